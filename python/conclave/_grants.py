@@ -340,8 +340,8 @@ class Grant(Lease):
                     await request
             else:
                 await link.start(_native.grant_release, self.group, self._use)
-        except LockLost as error:
-            self._lost_name = self._lost_name if self._lost else self.names[index or error._answer.total]
+        except LockLost as error:  # a notice that came after the release began could not tell the name
+            self._lost_name = self.names[index or error._answer.total]
             raise
 
     def _close(self) -> Pending[Answer] | None:

@@ -4,6 +4,7 @@ import datetime
 import importlib.metadata
 import os
 import pickle
+import queue
 import sys
 import time
 import unittest
@@ -85,6 +86,22 @@ class Fencing(WithClient):
             self.assertTrue(soon(lambda: not c.holders(kept)))
         with self.assertRaisesRegex(conclave.LockLost, "/b"), c.lock(["{two}/a", "{two}/b"], ttl=600):
             c.force_release("{two}/b")
+
+    def test_the_lost_name_is_told_if_its_notice_comes_during_the_release(self):
+        lock = self.client.lock(["{late}/a", "{late}/b"], ttl=600)
+        grant, notices = lock.acquire()._grant, queue.Queue()
+        link, start = grant._link, grant._link.start
+        link.grants[grant._use.handle, grant._use.id] = notices.put
+        self.client.force_release("{late}/b")
+        notice = notices.get(timeout=60)
+
+        def start_and_notify(*arguments):
+            request = start(*arguments)
+            grant._on_notice(notice)
+            return request
+
+        with mock.patch.object(link, "start", start_and_notify):
+            self.assertRaisesRegex(conclave.LockLost, "/b' was lost. It was released by force", lock.release)
 
     def test_a_lost_grant_ends_its_lease(self):
         c = self.client
