@@ -90,7 +90,7 @@ static uint16_t copy_steps(struct engine *engine, struct key_task *task,
         else
             status = transaction_copy_step(task, step, i);
     }
-    return status == WIRE_OK ? transaction_check(task) : status;
+    return status == WIRE_OK ? transaction_check(task, given->needs_no_results) : status;
 }
 
 // ---------------------------------------------------------------- fences

@@ -179,6 +179,10 @@ struct engine_transaction {
     // The steps are fences, perhaps a CONCLAVE_IF_VERSION, and one put or delete. The result is
     // that of conclave_key_put().
     bool is_single;
+    // The caller has a copy of the keys, so result.results may be NULL. That saves a long
+    // transaction its second round trip. The steps must be those of a commit without results.
+    // result.revision is that of the last change. After a failed condition, internal keys count.
+    bool needs_no_results;
 };
 
 // ---------------------------------------------------------------- locks and elections

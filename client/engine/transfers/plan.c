@@ -64,6 +64,7 @@ static bool txn_tells_all(const struct plan_shape *shape) {
 }
 
 enum plan_form plan_choose(const struct plan_shape *shape, enum plan_level level) {
+    if (shape->needs_no_results && shape->fits_plain && !shape->has_exclusive) return PLAN_PLAIN;
     if (level == PLAN_LEVEL_UNKNOWN && (shape->has_exclusive || !txn_tells_all(shape)))
         return PLAN_ASK;
     if (shape->lacks_room) return PLAN_PLAIN;

@@ -27,7 +27,8 @@ struct plan_shape {
     bool fits_txn, fits_plain;
     bool has_exclusive, has_gets, has_puts;
     bool else_changes_keys;
-    bool lacks_room; // the caller sets it if the cluster has no room for the results
+    bool lacks_room;       // the caller sets it if the cluster has no room for the results
+    bool needs_no_results; // ... and this as in struct engine_transaction
 };
 
 struct plan_shape plan_shape_of(const struct conclave_step *steps, uint32_t count);

@@ -146,7 +146,7 @@ uint16_t listing_start(struct key_task *task, const struct conclave_list_options
 uint16_t transaction_reserve(struct key_task *task, uint32_t count, bool is_single);
 uint16_t transaction_copy_step(struct key_task *task, const struct conclave_step *step,
                                uint32_t origin);
-uint16_t transaction_check(struct key_task *task);
+uint16_t transaction_check(struct key_task *task, bool needs_no_results);
 uint16_t transaction_start(struct key_task *task);
 uint16_t transaction_start_else(struct key_task *task, uint32_t lost_fence);
 // For the other stages.

@@ -48,7 +48,7 @@ uint16_t transaction_copy_step(struct key_task *task, const struct conclave_step
     return WIRE_OK;
 }
 
-uint16_t transaction_check(struct key_task *task) {
+uint16_t transaction_check(struct key_task *task, bool needs_no_results) {
     struct task_transaction *txn = &task->transaction;
     uint16_t status = steps_check(txn->steps, txn->count);
     if (status != WIRE_OK) return status;
@@ -57,6 +57,8 @@ uint16_t transaction_check(struct key_task *task) {
             return WIRE_BAD_REQUEST;
     }
     txn->shape = plan_shape_of(txn->steps, txn->count);
+    txn->shape.needs_no_results = needs_no_results;
+    txn->tells_last_change |= needs_no_results;
     txn->shape.fits_txn &= !txn->tells_last_change || txn->shape.has_puts;
     return WIRE_OK;
 }
@@ -75,7 +77,7 @@ void transaction_end(struct key_task *task, uint16_t status) {
     }
     if (task->transaction.is_single)
         single_end(task, status);
-    else if (status == WIRE_OK)
+    else if (status == WIRE_OK && !task->transaction.shape.needs_no_results)
         outcome_report(task);
     else
         task_finish(task, status);
@@ -111,7 +113,7 @@ static uint16_t take_too_old(struct key_task *task) {
 }
 
 // In a plain commit, all conditions fail like this. Some of them stand for other things.
-static void take_plain_conflict(struct key_task *task, uint32_t step) {
+static void take_plain_conflict(struct key_task *task, uint32_t step, uint64_t last_change) {
     struct task_transaction *txn = &task->transaction;
     if (step >= txn->shape.conditions) {
         task->result.step = txn->notes[step].origin;
@@ -120,7 +122,7 @@ static void take_plain_conflict(struct key_task *task, uint32_t step) {
     } else if (plan_must_read(&txn->steps[step])) {
         go_on(task, transaction_repeat(task));
     } else {
-        task->result.revision = task->result.index;
+        task->result.revision = txn->shape.needs_no_results ? last_change : task->result.index;
         transaction_blame(task, step);
         transaction_end(task, WIRE_OK);
     }
@@ -144,7 +146,7 @@ static void on_answer(void *context, const struct engine_result *answer) {
         go_on(task, transaction_start(task));
     } else if (answer->status == WIRE_CONFLICT && txn->form == PLAN_PLAIN &&
                step != CONCLAVE_NO_STEP) {
-        take_plain_conflict(task, step);
+        take_plain_conflict(task, step, answer->revision);
     } else {
         task->result.step = step != CONCLAVE_NO_STEP ? txn->notes[step].origin : step;
         if (answer->status == WIRE_BAD_REQUEST) task->result.reason = twice;

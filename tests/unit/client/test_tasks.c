@@ -194,6 +194,26 @@ static void small_tasks_are_one_request_and_allocate_nothing(void **state) {
     assert_int_equal(world.allocations, 0);
 }
 
+// The engine neither asks for the level nor fetches results.
+static void a_transaction_without_results_is_one_commit(void **state) {
+    static char names[200][4];
+    struct conclave_step steps[201] = {STEP(IF_MODIFIED, "001")};
+    for (uint32_t i = 0; i < 200; i++) {
+        (void)snprintf(names[i], sizeof names[i], "%03u", i);
+        steps[i + 1] = (struct conclave_step){CONCLAVE_DO_PUT, .name = names[i], .name_length = 3};
+    }
+    const struct engine_transaction transaction = {steps, 201, .needs_no_results = true};
+    assert_int_equal(await(engine_transact(h->engine, h->now_ns, &transaction, new_task())),
+                     WIRE_OK);
+    const uint64_t revision = told.result.revision;
+    assert_true(told.result.succeeded && told.result.count == 200 && !told.result.results);
+    assert_int_equal(await(engine_transact(h->engine, h->now_ns, &transaction, new_task())),
+                     WIRE_OK);
+    assert_true(!told.result.succeeded && told.result.step == 0);
+    assert_int_equal(told.result.revision, revision);
+    assert_int_equal(h->fake.by_op[WIRE_OP_READ_RESULTS], 0);
+}
+
 static void bad_transactions_are_not_started(void **state) {
     const struct conclave_step bad[][2] = {
         {PUT("k", 1), STEP(IF_VERSION, "k")},
@@ -576,6 +596,7 @@ static void a_task_ends_with_its_engine_at_any_moment(void **state) {
 SUITE(client_tasks) {
     const struct CMUnitTest tests[] = {
         TEST(small_tasks_are_one_request_and_allocate_nothing),
+        TEST(a_transaction_without_results_is_one_commit),
         TEST(bad_transactions_are_not_started),
         TEST(an_old_cluster_is_asked_now_and_then_and_gets_no_new_change),
         TEST(a_cluster_without_commits_runs_all_that_is_short),
