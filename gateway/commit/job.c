@@ -110,6 +110,7 @@ static void finish(struct job *job, uint16_t status) {
     uint64_t upload_bytes = job->upload_bytes;
     mirror_unpin(mirror_of(job), &job->pin); // nothing is forgotten during `done`
     plan_clear(&job->plan);
+    g_clear_pointer(&job->task, g_free);
     job->done(job, status);
     if (upload_bytes != 0) pass_room(keyspace, upload_bytes);
     if (turn != NULL) pass_turn(keyspace, turn);
@@ -142,10 +143,10 @@ static void finish_with_view(void *context, uint16_t status) {
     finish(job, job->wants_view ? status : WIRE_OK);
 }
 
-static void take_success(struct job *job, const struct engine_result *result) {
+static void take_success(struct job *job, const struct conclave_result *result) {
     struct keyspace *keyspace = job->link->keyspace;
     job->committed = true;
-    job->changed_keys = result->total;
+    job->changed_keys = result->count;
     job->after = max_u64(result->revision, 1);
     if (job->changed_keys == 0) job->before = job->after;
     if (mirror_state(keyspace->mirror)->generation == job->generation)
@@ -159,12 +160,13 @@ static void take_success(struct job *job, const struct engine_result *result) {
     link_await(job->link, &job->wait, result->revision, result->revision);
 }
 
-static void take_result(void *context, const struct engine_result *result) {
+static void take_result(void *context, struct conclave_result *result, uint16_t detail) {
     struct job *job = context;
-    bool no_lease = result->status == WIRE_NO_LEASE || result->status == WIRE_LEASE_EXPIRED;
-    if (result->status == WIRE_OK) {
+    uint16_t status = (uint16_t)result->status;
+    bool no_lease = status == WIRE_NO_LEASE || status == WIRE_LEASE_EXPIRED;
+    if (status == WIRE_OK && result->succeeded) {
         take_success(job, result);
-    } else if (result->status == WIRE_CONFLICT) {
+    } else if (status == WIRE_OK) {
         metrics[COUNT_COMMIT_CONFLICTS]++;
         job->contended = job->synced = true; // the refusal is as good as a barrier
         await_attempt(job, result->revision);
@@ -173,10 +175,20 @@ static void take_result(void *context, const struct engine_result *result) {
         job->lease_failed = true;
         sync_and_attempt(job);
     } else {
-        metrics[result->status == WIRE_UNKNOWN ? COUNT_COMMITS_UNKNOWN : COUNT_COMMITS_REFUSED]++;
-        job->link->was_full |= result->status == WIRE_FULL;
-        finish(job, result->status);
+        metrics[status == WIRE_UNKNOWN ? COUNT_COMMITS_UNKNOWN : COUNT_COMMITS_REFUSED]++;
+        job->link->was_full |= status == WIRE_FULL;
+        finish(job, status);
     }
+}
+
+static uint16_t send_plan(struct job *job, uint64_t now_ns) {
+    const struct engine_transaction transaction = {.steps = (const void *)job->plan.steps->data,
+                                                   .count = job->plan.steps->len,
+                                                   .needs_no_results = true};
+    if (job->task == NULL) job->task = g_malloc(engine_task_bytes());
+    job->link->wake(job->link);
+    return engine_transact(job->link->engine, now_ns, &transaction,
+                           &(struct engine_task){job->task, take_result, job});
 }
 
 static void commit(struct job *job) {
@@ -187,11 +199,7 @@ static void commit(struct job *job) {
                       : job->plan.steps->len > CONCLAVE_STEPS_MAX ? WIRE_TOO_LARGE
                                                                   : WIRE_OK;
     if (status == WIRE_OK && !take_turn_and_room(job)) return;
-    if (status == WIRE_OK) {
-        link->wake(link);
-        status = engine_commit(link->engine, now_ns, (const void *)job->plan.steps->data,
-                               job->plan.steps->len, take_result, job);
-    }
+    if (status == WIRE_OK) status = send_plan(job, now_ns);
     metrics[status == WIRE_OK ? COUNT_COMMITS : COUNT_COMMITS_REFUSED]++;
     if (status != WIRE_OK)
         finish(job, status);

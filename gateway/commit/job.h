@@ -37,6 +37,7 @@ struct job { // the caller's memory until `done`. Start with zeros
     bool lease_failed; // once
     bool contended;
     struct bytes *turn;
+    struct key_task *task; // memory for its transaction
     uint64_t upload_bytes; // its part of keyspace->upload_bytes, or what it waits for
     uint64_t deadline_ns, generation;
     struct mirror_pin pin;

@@ -31,7 +31,9 @@ static struct engine *create_engine(struct world *world) {
                                      .operations = 64,
                                      .leases = 1,
                                      .locks = 1,
-                                     .watches = 2};
+                                     .watches = 2,
+                                     .allocate = malloc,
+                                     .release = free};
     sim_tell_endpoints(world->sim, &options);
     size_t bytes = ROUND_UP(engine_bytes(&options), 64);
     return engine_create(memset(aligned_alloc(64, bytes), 0, bytes), &options, now_ns(world));
