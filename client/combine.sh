@@ -5,6 +5,11 @@
 set -euo pipefail
 object=$2.o
 ${LD:-ld} -r -d --whole-archive "$1" --no-whole-archive "${@:3}" -o "$object"
+# objcopy can't hide the names in gcc's intermediate code, so LTO_CC compiles that first.
+if [ -n "${LTO_CC:-}" ]; then
+    $LTO_CC -r -nostdlib -flto=auto -flinker-output=nolto-rel "$object" -o "$object.native"
+    mv "$object.native" "$object"
+fi
 ${OBJCOPY:-objcopy} --wildcard --keep-global-symbol='conclave_*' "$object"
 rm -f "$2"
 ${AR:-ar} rcsD "$2" "$object"

@@ -23,8 +23,7 @@ conclave_engine = static_library('conclave_engine',
 engine_dep = declare_dependency(link_with: conclave_engine, dependencies: wire_dep,
   include_directories: [inc_public, inc_engine])
 
-# The command line needs these functions too. In an archive that is linked after libconclave.a, they don't clash with
-# its own, which stay visible after link-time optimization.
+# The command line needs these functions too, and libconclave.a hides its own copy.
 conclave_announce = static_library('conclave_announce', 'announce/announce.c', dependencies: threads)
 inc_announce = include_directories('announce')
 
@@ -58,6 +57,9 @@ if meson.is_cross_build()
   foreach name : ['ld', 'objcopy', 'ar']
     binutils += {name.to_upper(): run_command(cc.cmd_array(), '-print-prog-name=' + name, check: true).stdout().strip()}
   endforeach
+endif
+if get_option('b_lto') and cc.get_id() == 'gcc'
+  binutils += {'LTO_CC': ' '.join(cc.cmd_array())}
 endif
 libconclave_static = custom_target('libconclave.a', input: conclave_whole,
   output: 'libconclave.a', command: [files('combine.sh'), '@INPUT@', '@OUTPUT@', openssl_archives], env: binutils,
