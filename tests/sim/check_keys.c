@@ -135,8 +135,13 @@ static int by_revision(const void *a, const void *b) {
     return x->revision < y->revision ? -1 : x->revision > y->revision;
 }
 
+// A text that did not fit into the history is empty.
+static bool has_value(const struct history *h, const struct fact *fact) {
+    return fact->value != NULL && (h->lost == 0 || fact->value->length > 0);
+}
+
 static bool same_value(const struct history *h, const struct fact *a, const struct fact *b) {
-    if (a->value == NULL || b->value == NULL) return true;
+    if (!has_value(h, a) || !has_value(h, b)) return true;
     return a->value->length == b->value->length &&
            memcmp(history_bytes(h, *a->value), history_bytes(h, *b->value), a->value->length) == 0;
 }
