@@ -119,9 +119,12 @@ uint32_t keep_returns_left(const struct engine_locks *locks) {
     return left;
 }
 
-// Then a return is repeated even under a lease that has been handed over.
+// Then a return is repeated even under a lease that has been handed over. The refusal of a second
+// copy is reported as WIRE_UNKNOWN. So is a return that a child leaves to its parent, but without
+// attempts.
 static bool may_pass(const struct engine_result *refusal) {
-    return reply_refuses_client(refusal->status, refusal->detail);
+    return reply_refuses_client(refusal->status, refusal->detail) ||
+           (refusal->status == WIRE_UNKNOWN && refusal->attempts > 0);
 }
 
 static void on_returned(void *context, const struct engine_result *result) {

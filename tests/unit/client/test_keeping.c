@@ -376,6 +376,22 @@ static void a_forgotten_lease_keeps_no_lock(void **state) {
     expect_release_after_refusals();
 }
 
+static bool refuse_second_copy(struct fake_cluster *fake, uint32_t node,
+                               const struct wire_request *request, struct wire_reply *reply) {
+    if (node != fake->leader || request->op != refused_op) return false;
+    fake->before = refuse;
+    reply->status = WIRE_BUSY;
+    return true;
+}
+
+static void a_return_with_an_unknown_result_is_repeated(void **state) {
+    assert_int_equal(release(hold(kept(WIRE_MODE_EXCLUSIVE))), WIRE_OK);
+    refused_op = WIRE_OP_RELEASE;
+    h->fake.before = refuse_second_copy;
+    forget();
+    expect_release_after_refusals();
+}
+
 static void the_close_waits_for_kept_locks(void **state) {
     assert_int_equal(release(hold(kept(WIRE_MODE_EXCLUSIVE))), WIRE_OK);
     assert_int_equal(give_back_all(), 0);
@@ -569,6 +585,7 @@ SUITE(client_keeping) {
         TEST(a_token_is_not_released_during_its_upgrade),
         TEST(the_release_of_a_use_outlasts_a_refusal),
         TEST(a_forgotten_lease_keeps_no_lock),
+        TEST(a_return_with_an_unknown_result_is_repeated),
         TEST(the_close_waits_for_kept_locks),
         TEST(the_close_waits_for_a_refused_return),
         TEST(the_close_waits_for_an_evicted_lock),
