@@ -123,8 +123,9 @@ uint64_t use_token(const struct engine_locks *locks, uint64_t now_ns, uint64_t i
 
 bool use_describe(const struct engine_locks *locks, uint64_t id, uint32_t index,
                   struct engine_release_options *grant) {
+    // Its state changes only with the next tick. The first call after fork() comes before that.
+    if (!use_is_held(locks, locks->requests->now_ns, id)) return false;
     const struct engine_use *part = use_find(locks, id);
-    if (!part || part->state != USE_HELD) return false;
     for (; part && index > 0; index--) part = part->next;
     if (!part) return false;
     const struct engine_name *name = &part->grant->name;

@@ -82,9 +82,46 @@ static void a_child_process_has_its_own_session_and_no_leases(void **state) {
     conclave_close(c);
 }
 
+static enum conclave_status write_under(struct conclave_grant *grant) {
+    const struct conclave_write_options fenced = {.grant = grant};
+    return conclave_key_put(grant->handle, "inherited", 9, "", 0, &fenced, NULL);
+}
+
+static enum conclave_status downgrade(struct conclave_grant *grant) {
+    return conclave_grant_downgrade(grant);
+}
+
+// The first call in a child comes before the round that reports the losses.
+static void expect_in_child(enum conclave_status expected,
+                            enum conclave_status (*call)(struct conclave_grant *),
+                            struct conclave_grant *grant) {
+    pid_t child = fork();
+    if (child == 0) {
+        CHECK(call(grant) == expected);
+        _exit(0);
+    }
+    must_succeed(child);
+}
+
+static void an_inherited_grant_is_lost_in_the_first_call(void **state) {
+    conclave_t *c = live_open();
+    struct conclave_grant_options options = {.lease = live_lease(c, 600000)};
+    struct conclave_grant grant;
+    for (int kept = 0; kept < 2; kept++) {
+        options.keep_ms = kept ? CONCLAVE_KEEP_FOREVER : 0;
+        ok(conclave_grant_acquire(c, "inherited", &options, &grant));
+        expect_in_child(CONCLAVE_NOT_HOLDER, downgrade, &grant);
+        expect_in_child(CONCLAVE_STALE_TOKEN, write_under, &grant);
+        ok(write_under(&grant));
+        ok(conclave_grant_release(&grant));
+    }
+    conclave_close(c);
+}
+
 SUITE(client_fork) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_child_process_has_its_own_session_and_no_leases),
+        cmocka_unit_test(an_inherited_grant_is_lost_in_the_first_call),
     };
     if (argc != 2) return 2;
     live_conclave = argv[1];
