@@ -9,6 +9,7 @@ import contextlib
 import functools
 import itertools
 import math
+import os
 import time
 from typing import Any, Callable
 
@@ -21,6 +22,16 @@ from ._values import decode_text, encode_text, to_ms
 from ._worker import Cancelled, Pending, Task, worker
 
 _REVIEW_S = 1.0
+_forks = 0
+
+
+def _count_fork() -> None:
+    """A child can write with the tokens that it inherits, and this process never learns when it has finished."""
+    global _forks
+    _forks += 1
+
+
+os.register_at_fork(before=_count_fork, after_in_parent=_count_fork)  # another thread can begin a use in between
 
 
 class Keeper(Lease):
@@ -89,6 +100,7 @@ class KeptGrant(Grant):
         self._terms = terms._replace(on_lost=None)
         self._keeper: Keeper | None = None
         self._open_writes = 0
+        self._forks = _forks
 
     def detach(self) -> None:
         raise invalid("A kept lock shares its lease with others, so it cannot be detached: leave out keep.")
@@ -137,7 +149,7 @@ class KeptGrant(Grant):
         number, self.number = self.number, 0
         if not number or not self._use.id:
             return 0
-        if not self.finished or self.gives_back or self._open_writes or self._lost:
+        if not self.finished or self.gives_back or self._open_writes or self._lost or self._forks != _forks:
             self._link.call(_native.give_back, self.group, self.name, number)
         return int(self._link.call(_native.grant_release, self.group, self._use, None, None))
 

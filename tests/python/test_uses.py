@@ -2,6 +2,8 @@
 import asyncio
 import contextlib
 import math
+import os
+import sys
 import threading
 import unittest
 from unittest import mock
@@ -38,6 +40,22 @@ class Uses(unittest.IsolatedAsyncioTestCase):
                     self.assertFalse(client.transaction([fence]))
             self.assertEqual(self.a.put(self.name, "", if_token=token).version, 1)
         self.assertEqual(self.use(self.a), token)
+
+    def test_a_child_cannot_write_during_the_next_block(self):
+        reader, writer = os.pipe()
+        self.addCleanup(os.close, reader)
+        with self.kept(self.a) as token:
+            if (child := os.fork()) == 0:
+                try:
+                    os.close(writer)
+                    os.read(reader, 1)
+                    self.a.put(self.name, "late", if_token=token)
+                finally:
+                    os._exit(0 if sys.exc_info()[0] is conclave.LockLost else 1)
+        with self.kept(self.a) as later:
+            os.close(writer)
+            self.assertEqual(os.waitpid(child, 0)[1], 0)
+        self.assertEqual(self.use(self.a), later)
 
     def test_a_stale_token_ends_nothing(self):
         stale = self.use(self.a)
