@@ -58,6 +58,11 @@ enum conclave_status blocking_refuse(enum conclave_status status) {
     return status;
 }
 
+enum conclave_status blocking_explain(enum conclave_status status, const char *sentence) {
+    if (!reason[0] && sentence) (void)snprintf(reason, sizeof reason, "%s", sentence);
+    return status;
+}
+
 void waiter_done(void *context, const struct conclave_result *result) {
     struct waiter *waiter = context;
     waiter->done = true;

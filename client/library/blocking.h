@@ -39,6 +39,8 @@ enum conclave_status waiter_wait(conclave_t *handle, struct waiter *waiter,
         if (!waiting.refused && !handle_calls_back(handle)) {                                      \
             (handle)->starts_blocking = true;                                                      \
             waited = waiter_wait(handle, waiter, start(handle, __VA_ARGS__, waiter_done, waiter)); \
+        } else if (!waiting.refused) {                                                             \
+            (void)blocking_explain(waited, "A callback cannot wait: use the _start function.");    \
         }                                                                                          \
         handle_end_turn(&waiting);                                                                 \
         waited;                                                                                    \
@@ -51,6 +53,14 @@ struct engine_result blocking_request(conclave_t *handle, const struct engine_ca
 
 // For a blocking call that fails before it waits: forgets the last reason, and returns the status.
 enum conclave_status blocking_refuse(enum conclave_status status);
+// Sets the reason unless the call has one already, and returns the status. NULL is allowed.
+enum conclave_status blocking_explain(enum conclave_status status, const char *sentence);
+// Only a call that did not start has no result that could have given a reason.
+static inline bool waiter_was_refused(const struct waiter *waiter, enum conclave_status status) {
+    return status == CONCLAVE_BAD_REQUEST && !waiter->done;
+}
+#define BLOCKING_BAD_NAME "A name must have 1 to 255 bytes."
+#define BLOCKING_BAD_SIZE "The options are NULL, or their `size` does not fit this release."
 
 // Stores the value if the caller wants it.
 static inline void store(uint64_t *to, uint64_t value) {

@@ -8,24 +8,27 @@ static_assert(sizeof(struct conclave_grant_options) ==
                   offsetof(struct conclave_grant_options, value) + sizeof(void *),
               "no padding at the end");
 
-static bool options_fit(const struct conclave_grant_options *options) {
-    if (!options || !SIZED_FITS(options) || (uint32_t)options->kind > CONCLAVE_LEADERSHIP)
-        return false;
-    if (!handle_times_fit(options->wait_ms, options->keep_ms)) return false;
+// What is wrong with them, or NULL.
+static const char *check_options(const struct conclave_grant_options *options) {
+    if (!options || !SIZED_FITS(options)) return BLOCKING_BAD_SIZE;
+    if ((uint32_t)options->kind > CONCLAVE_LEADERSHIP) return "`kind` is unknown.";
+    if (!handle_times_fit(options->wait_ms, options->keep_ms))
+        return "`wait_ms` and `keep_ms` must be at most 24 hours, or for ever.";
     if (options->permits > UINT16_MAX ||
         (options->permits != 0) != (options->kind == CONCLAVE_PERMIT))
-        return false;
+        return "`permits` must be 1 to 65535 for CONCLAVE_PERMIT, and otherwise 0.";
     if (options->more_count > 0 &&
         (options->kind != CONCLAVE_EXCLUSIVE || options->more_count >= CONCLAVE_ALL_MAX ||
          !options->more_names))
-        return false;
+        return "`more_names` must be up to 15 further names of exclusive locks.";
     if ((options->keep_ms || options->on_wanted) &&
         (options->kind > CONCLAVE_SHARED || options->more_count > 0))
-        return false;
-    if (options->kind != CONCLAVE_LEADERSHIP)
-        return !options->policy && !options->priority && !options->value_length;
-    return (uint32_t)options->policy <= CONCLAVE_PREEMPT &&
-           (options->value || !options->value_length);
+        return "`keep_ms` and `on_wanted` are only for one exclusive or shared lock.";
+    if (options->kind != CONCLAVE_LEADERSHIP &&
+        (options->policy || options->priority || options->value_length))
+        return "`policy`, `priority` and `value` are only for CONCLAVE_LEADERSHIP.";
+    if ((uint32_t)options->policy > CONCLAVE_PREEMPT) return "`policy` is unknown.";
+    return options->value_length && !options->value ? "`value` is NULL, but has a length." : NULL;
 }
 
 struct acquire {
@@ -36,7 +39,7 @@ struct acquire {
 
 static enum conclave_status
 read_options(const char *name, const struct conclave_grant_options *from, struct acquire *to) {
-    if (!options_fit(from)) return CONCLAVE_BAD_REQUEST;
+    if (check_options(from)) return CONCLAVE_BAD_REQUEST;
     if (from->value_length > CONCLAVE_VALUE_MAX) return CONCLAVE_TOO_LARGE;
     bool leads = from->kind == CONCLAVE_LEADERSHIP;
     to->given = from;
@@ -84,6 +87,9 @@ enum conclave_status conclave_grant_acquire(conclave_t *handle, const char *name
     if (!grant) return blocking_refuse(CONCLAVE_BAD_REQUEST);
     *grant = (struct conclave_grant){.handle = handle};
     enum conclave_status status = read_options(name, options, &acquire);
+    if (status == CONCLAVE_BAD_REQUEST)
+        return blocking_explain(blocking_refuse(status),
+                                check_options(options) ?: BLOCKING_BAD_NAME);
     if (status != CONCLAVE_OK) return blocking_refuse(status);
     pthread_testcancel(); // it is postponed in callbacks
     if (options->more_count == 0 && options->kind <= CONCLAVE_SHARED)
@@ -92,6 +98,9 @@ enum conclave_status conclave_grant_acquire(conclave_t *handle, const char *name
     struct waiter waiter = {0};
     status = WAIT_FOR(&waiter, start_acquire, handle, &acquire);
     if (status == CONCLAVE_OK) *grant = waiter.result.grant;
+    if (waiter_was_refused(&waiter, status) && !conclave_lease_remaining_ms(handle, options->lease))
+        return blocking_explain(status, "`lease` must be one that this handle renews: open it "
+                                        "with conclave_lease_open().");
     return status;
 }
 

@@ -58,9 +58,10 @@ enum conclave_status conclave_keys_list_start(conclave_t *handle,
 }
 
 // The ids of another handle's grants mean something else here.
-static bool has_own_grants(const conclave_t *handle, const struct engine_transaction *transaction) {
-    for (size_t i = 0; i < transaction->count; i++) {
-        const struct conclave_step *step = &transaction->steps[i];
+static bool has_own_grants(const conclave_t *handle, const struct conclave_step *steps,
+                           size_t count) {
+    for (size_t i = 0; i < count; i++) {
+        const struct conclave_step *step = &steps[i];
         if (step->kind == CONCLAVE_IF_GRANT && step->grant && step->grant->id != 0 &&
             step->grant->handle != handle)
             return false;
@@ -74,7 +75,7 @@ static enum conclave_status start_transaction(conclave_t *handle,
     struct handle_target target;
     struct engine_task task;
     if (!transaction->steps || transaction->count > CONCLAVE_STEPS_MAX ||
-        !has_own_grants(handle, transaction))
+        !has_own_grants(handle, transaction->steps, transaction->count))
         return CONCLAVE_BAD_REQUEST;
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     if (!handle_take_task(handle, done, context, &target, &task)) return CONCLAVE_LIMIT;
@@ -94,17 +95,24 @@ static bool is_fence(const struct conclave_step *step) {
            step->kind == CONCLAVE_IF_EXCLUSIVE || step->kind == CONCLAVE_IF_LEADER;
 }
 
-static bool options_fit(const struct conclave_write_options *options, uint8_t kind) {
-    if (!SIZED_FITS(options) || options->fence_count > CONCLAVE_FENCES_MAX ||
+// What is wrong with them, or NULL. The engine checks the rest.
+static const char *check_options(const struct conclave_write_options *options, uint8_t kind) {
+    if (!SIZED_FITS(options)) return BLOCKING_BAD_SIZE;
+    if (options->fence_count > CONCLAVE_FENCES_MAX ||
         (options->fence_count > 0 && !options->fences))
-        return false;
+        return "`fences` must have `fence_count` steps, and at most 32.";
     for (size_t i = 0; i < options->fence_count; i++) {
-        if (!is_fence(&options->fences[i])) return false;
+        if (!is_fence(&options->fences[i]))
+            return "Only a grant, a lock or a leadership can be a fence: use conclave_transact().";
     }
-    if (kind == CONCLAVE_DO_DELETE)
-        return !options->lease && !options->ttl_ms && !options->how && !options->tag;
-    return (uint32_t)options->how <= CONCLAVE_PUT_SEQUENTIAL && options->tag <= CONCLAVE_TAG_MAX &&
-           (options->how != CONCLAVE_PUT_CREATE || options->version == 0);
+    if (kind == CONCLAVE_DO_DELETE &&
+        (options->lease || options->ttl_ms || options->how || options->tag))
+        return "`lease`, `ttl_ms`, `how` and `tag` are only for a put.";
+    if ((uint32_t)options->how > CONCLAVE_PUT_SEQUENTIAL) return "`how` is unknown.";
+    if (options->tag > CONCLAVE_TAG_MAX) return "`tag` must be at most 15.";
+    if (options->how == CONCLAVE_PUT_CREATE && options->version)
+        return "CONCLAVE_PUT_CREATE and `version` contradict each other.";
+    return NULL;
 }
 
 static enum conclave_status start_as_transaction(conclave_t *handle, struct conclave_step action,
@@ -133,7 +141,7 @@ static enum conclave_status start_write(conclave_t *handle, const struct conclav
                                         conclave_done_fn done, void *context) {
     static const struct conclave_write_options none;
     if (!options) options = &none;
-    if (!options_fit(options, action->kind) || (action->value_length > 0 && !action->value) ||
+    if (check_options(options, action->kind) || (action->value_length > 0 && !action->value) ||
         !handle_bytes_fit(action->name, action->name_length))
         return CONCLAVE_BAD_REQUEST;
     bool is_large = action->value_length > CONCLAVE_VALUE_MAX;
@@ -172,6 +180,43 @@ enum conclave_status conclave_key_delete_start(conclave_t *handle, const void *n
     return start_write(handle, &step, options, done, context);
 }
 
+// ---------------------------------------------------------------- reasons
+//
+// A call that does not start has only a status. These functions find the cause afterwards.
+
+static const char foreign_grant[] =
+    "The grant belongs to another handle: use that one, or CONCLAVE_IF_LOCK with its token.";
+
+static bool is_name(const void *name, size_t length) {
+    return length > 0 && handle_bytes_fit(name, length);
+}
+
+static const char *explain_write(const conclave_t *handle, uint8_t kind, const void *name,
+                                 size_t name_length, const struct conclave_write_options *options) {
+    if (!is_name(name, name_length)) return BLOCKING_BAD_NAME;
+    if (!options) return NULL;
+    const char *problem = check_options(options, kind);
+    if (problem) return problem;
+    const struct conclave_step fence = {CONCLAVE_IF_GRANT, .grant = options->grant};
+    if (!has_own_grants(handle, &fence, 1) ||
+        !has_own_grants(handle, options->fences, options->fence_count))
+        return foreign_grant;
+    if (options->how == CONCLAVE_PUT_SEQUENTIAL)
+        return "A sequential put takes a name of up to 235 bytes, and no option but `lease`.";
+    if (options->lease && options->ttl_ms) return "A key has either a lease or a TTL.";
+    return options->ttl_ms > CONCLAVE_LONG_TTL_MS_MAX ? "`ttl_ms` must be at most 136 years."
+                                                      : NULL;
+}
+
+static const char *explain_steps(const conclave_t *handle, const struct conclave_step *steps,
+                                 size_t count) {
+    if (!steps || count == 0 || count > CONCLAVE_STEPS_MAX)
+        return "A transaction must have 1 to 1,024 steps.";
+    if (!has_own_grants(handle, steps, count)) return foreign_grant;
+    return "The steps must be conditions, then actions, then actions with CONCLAVE_STEP_ELSE. Each "
+           "needs the fields of its kind, and all others must be 0.";
+}
+
 // ---------------------------------------------------------------- blocking calls
 
 static enum conclave_status store_written(const struct waiter *waiter, enum conclave_status status,
@@ -188,6 +233,9 @@ enum conclave_status conclave_key_put(conclave_t *handle, const void *name, size
     struct waiter waiter = {0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_key_put_start, handle, name,
                                            name_length, value, value_length, options);
+    if (waiter_was_refused(&waiter, status))
+        return blocking_explain(status,
+                                explain_write(handle, CONCLAVE_DO_PUT, name, name_length, options));
     return store_written(&waiter, status, written);
 }
 
@@ -197,6 +245,9 @@ enum conclave_status conclave_key_delete(conclave_t *handle, const void *name, s
     struct waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_key_delete_start, handle, name, name_length, options);
+    if (waiter_was_refused(&waiter, status))
+        return blocking_explain(
+            status, explain_write(handle, CONCLAVE_DO_DELETE, name, name_length, options));
     return store_written(&waiter, status, written);
 }
 
@@ -206,6 +257,9 @@ enum conclave_status conclave_key_get(conclave_t *handle, const void *name, size
     if (key) *key = NULL;
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_key_get_start, handle, name, name_length, flags);
+    if (waiter_was_refused(&waiter, status))
+        return blocking_explain(status, is_name(name, name_length) ? "A flag is unknown."
+                                                                   : BLOCKING_BAD_NAME);
     return status == CONCLAVE_OK && key && !*key ? CONCLAVE_SYSTEM : status;
 }
 
@@ -213,7 +267,7 @@ enum conclave_status conclave_keys_list(conclave_t *handle,
                                         const struct conclave_list_options *options,
                                         const struct conclave_result **page) {
     struct waiter waiter = {.copy = page};
-    if (!page) return blocking_refuse(CONCLAVE_BAD_REQUEST);
+    if (!page) return blocking_explain(blocking_refuse(CONCLAVE_BAD_REQUEST), "`page` is NULL.");
     *page = NULL;
     enum conclave_status status = WAIT_FOR(&waiter, conclave_keys_list_start, handle, options);
     return status == CONCLAVE_OK && !*page ? CONCLAVE_SYSTEM : status;
@@ -223,9 +277,12 @@ enum conclave_status conclave_keys_list(conclave_t *handle,
 enum conclave_status conclave_transact(conclave_t *handle, const struct conclave_step *steps,
                                        size_t count, const struct conclave_result **result) {
     struct waiter waiter = {.copy = result};
-    if (!result) return blocking_refuse(CONCLAVE_BAD_REQUEST);
+    if (!result)
+        return blocking_explain(blocking_refuse(CONCLAVE_BAD_REQUEST), "`result` is NULL.");
     *result = NULL;
     enum conclave_status status = WAIT_FOR(&waiter, conclave_transact_start, handle, steps, count);
+    if (waiter_was_refused(&waiter, status))
+        return blocking_explain(status, explain_steps(handle, steps, count));
     return status == CONCLAVE_OK && !*result ? CONCLAVE_UNKNOWN : status;
 }
 

@@ -391,7 +391,7 @@ static void a_refusal_has_no_earlier_reason(void **state) {
     ok(conclave_time_start(nowhere, block_in_callback, nowhere));
     conclave_close(nowhere);
     is(CONCLAVE_BAD_REQUEST, last_status);
-    assert_null(conclave_reason());
+    assert_non_null(strstr(conclave_reason(), "callback"));
 }
 
 static void the_reason_belongs_to_the_thread(void **state) {

@@ -188,6 +188,40 @@ static void a_call_that_asks_nobody_has_no_earlier_reason(void **state) {
     conclave_close(c);
 }
 
+#define IS_EXPLAINED(word, call)                                                                   \
+    do {                                                                                           \
+        is(CONCLAVE_BAD_REQUEST, call);                                                            \
+        assert_non_null(conclave_reason());                                                        \
+        assert_non_null(strstr(conclave_reason(), word));                                          \
+    } while (0)
+#define WRITING(...) (&(struct conclave_write_options){__VA_ARGS__})
+#define LOCKING(...) (&(struct conclave_grant_options){__VA_ARGS__})
+
+static void a_wrong_argument_is_named(void **state) {
+    conclave_t *c = live_open(), *other = live_open();
+    uint64_t lease = live_lease(c, 600000);
+    struct conclave_grant grant;
+    IS_EXPLAINED("`lease`", conclave_grant_acquire(c, "named", LOCKING(0), &grant));
+    IS_EXPLAINED("`lease`",
+                 conclave_grant_acquire(other, "named", LOCKING(.lease = lease), &grant));
+    IS_EXPLAINED("name", conclave_grant_acquire(c, "", LOCKING(.lease = lease), &grant));
+    IS_EXPLAINED("`permits`", conclave_grant_acquire(c, "named", LOCKING(.permits = 2), &grant));
+    ok(conclave_grant_acquire(c, "named", LOCKING(.lease = lease), &grant));
+    IS_EXPLAINED("handle", conclave_key_put(other, "k", 1, "", 0, WRITING(.grant = &grant), NULL));
+    IS_EXPLAINED("TTL",
+                 conclave_key_put(c, "k", 1, "", 0, WRITING(.lease = lease, .ttl_ms = 9), NULL));
+    IS_EXPLAINED("only for a put", conclave_key_delete(c, "k", 1, WRITING(.ttl_ms = 9), NULL));
+    IS_EXPLAINED("name", conclave_key_get(c, "", 0, 0, NULL));
+    const struct conclave_step steps[] = {{CONCLAVE_DO_PUT, CONCLAVE_NAMED("k")},
+                                          {CONCLAVE_IF_GRANT, .grant = &grant}};
+    const struct conclave_result *result;
+    IS_EXPLAINED("then actions", conclave_transact(c, steps, 2, &result));
+    IS_EXPLAINED("handle", conclave_transact(other, steps + 1, 1, &result));
+    IS_EXPLAINED("`result`", conclave_transact(c, steps, 1, NULL));
+    conclave_close(other);
+    conclave_close(c);
+}
+
 static void abandoned_and_unheard_tasks_free_their_slot(void **state) {
     conclave_t *c = open_with((struct conclave_options){.operations = 1});
     enum conclave_status status = CONCLAVE_QUEUED;
@@ -292,6 +326,7 @@ SUITE(client_keys) {
         cmocka_unit_test(bad_arguments_are_refused_at_once),
         cmocka_unit_test(a_refusal_has_its_step_and_its_reason),
         cmocka_unit_test(a_call_that_asks_nobody_has_no_earlier_reason),
+        cmocka_unit_test(a_wrong_argument_is_named),
         cmocka_unit_test(abandoned_and_unheard_tasks_free_their_slot),
         cmocka_unit_test(a_thread_can_be_cancelled_at_any_moment),
         cmocka_unit_test(only_the_parent_completes_a_write),
