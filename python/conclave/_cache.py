@@ -86,13 +86,14 @@ async def _turn(turns: Turns, name: str, deadline: float | None) -> AsyncIterato
 
 
 @contextlib.asynccontextmanager
-async def _locked(link: Link, name: str, kind: int, wait: float | None, ttl: float) -> AsyncIterator[Token]:
+async def _locked(
+    link: Link, name: str, kind: int, wait: float | None, deadline: float | None, ttl: float
+) -> AsyncIterator[Token]:
     grant = KeptGrant(lambda: link, name, Terms(ttl), kind, math.inf)
     grant.counts, grant.finished = False, kind == _native.SHARED  # no reader of this client may get a writer's token
-    deadline = deadline_of("wait", wait)
     async with _turn(_Cache.of(link, name, ttl).turns, name, deadline):
         try:
-            grant.wait = _left(wait, deadline)
+            grant.wait, grant.whole_wait = _left(wait, deadline), wait or 0
             yield await grant.begin()
         finally:
             grant.end()
@@ -102,9 +103,9 @@ def _left(wait: float | None, deadline: float | None) -> float | None:
     return max(min(deadline - time.monotonic(), wait), 0.001) if wait and deadline else wait
 
 
-async def _read(link: Link, name: str, wait: float | None, ttl: float) -> Outcome:
+async def _read(link: Link, name: str, wait: float | None, deadline: float | None, ttl: float) -> Outcome:
     entries = _Cache.of(link, name, ttl).entries
-    async with _locked(link, name, _native.SHARED, wait, ttl) as token:
+    async with _locked(link, name, _native.SHARED, wait, deadline, ttl) as token:
         grant, lease, entry = token._grant, token._grant.number, entries.get(name)
         if entry and (entry.lease, entry.token) == (lease, token):
             return entry.key, token.held
@@ -123,7 +124,7 @@ async def _share_read(link: Link, name: str, ttl: float, deadline: float | None)
     reads = _Cache.of(link, name, ttl).reads
     read = reads.get((name, ttl))
     if read is None or read.done:
-        read = reads[name, ttl] = _Read(functools.partial(_read, link, name, None, ttl))
+        read = reads[name, ttl] = _Read(functools.partial(_read, link, name, None, None, ttl))
         read.start()
     read.readers += 1
     try:
@@ -141,7 +142,7 @@ async def get_cached(link: Link, name: str, wait: float | None, ttl: float) -> K
     while not (entry := look_up(link, name, wait, ttl)):
         # When the time is over, a try of its own tells a lock that is not free from a cluster that is silent.
         if wait == 0 or not (outcome := await _share_read(link, name, ttl, deadline)):
-            return (await _read(link, name, _left(wait, deadline), ttl))[0]
+            return (await _read(link, name, wait, deadline, ttl))[0]
         key, held = outcome
         if held:  # otherwise the key may have changed between the read and this call
             return key
@@ -153,5 +154,5 @@ async def put_cached(link: Link, name: str, value: Value | None, *, wait: float 
     action = txn.delete(name) if value is None else txn.put(name, value)
     deadline = deadline_of("wait", wait)
     async with _turn(_Cache.of(link, name, ttl).writers.setdefault(name, Turns(1)), name, deadline):
-        async with _locked(link, name, _native.EXCLUSIVE, _left(wait, deadline), ttl) as token:
+        async with _locked(link, name, _native.EXCLUSIVE, wait, deadline, ttl) as token:
             return (await _transactions.commit(link, [token], [action])).revision

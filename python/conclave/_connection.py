@@ -66,7 +66,9 @@ class Operation(Pending[Answer]):
 def _refusal(answer: Answer) -> Error:
     error = error_of(answer.status)
     if answer.reason:
-        error.args = (f"{error} {answer.reason.decode(errors='replace')}",)
+        # The general sentences of these two name a cause, which may be the wrong one.
+        outcome = "Nothing was changed." if error.status in ("bad_request", "full") else error
+        error.args = (f"{outcome} {answer.reason.decode(errors='replace')}",)
     error._answer = answer
     return error
 
@@ -347,13 +349,16 @@ class Link:
     async def change(self, function: Any, name: bytes, *arguments: Any) -> Answer:
         return await self.request(function, name, name, *arguments)
 
-    async def within(self, wait: float | None, work: Callable[[], Coroutine[Any, Any, T]]) -> T:
-        """Runs a coroutine that waits for `wait` seconds, and cancels it if a silent cluster keeps it longer."""
+    async def within(self, wait: float | None, work: Callable[[], Coroutine[Any, Any, T]], whole: float = 0) -> T:
+        """Runs a coroutine that waits for `wait` seconds, and cancels it if a silent cluster keeps it longer.
+
+        whole: the time that the program has passed, if `wait` is only the rest of it.
+        """
         if wait is None:
             return await work()
         limit = wait + min(self.timeout + _REPORT_S, _ANSWER_S) if wait else self.timeout + _REPORT_S
         deadline, task = time.monotonic() + limit, Task(work).start()
-        sentence = f"The cluster has not answered within wait={wait}."
+        sentence = f"The cluster has not answered within wait={whole or wait}."
         try:
             if await until(task, deadline):
                 return task.result()

@@ -221,6 +221,7 @@ class Grant(Lease):
 
     token = 0
     wait: float | None = None
+    whole_wait = 0.0  # for messages, if `wait` is only the rest of it
     wanted = gives_back = False
     _use = _native.Grant()  # what the library has granted. Calls on an empty one change nothing
     _on_wanted: OnWanted | None = None
@@ -327,7 +328,8 @@ class Grant(Lease):
                     raise
 
     async def _take(self) -> Token:
-        await self._get_link().within(self.wait, functools.partial(self._try_until, deadline_of("wait", self.wait)))
+        work = functools.partial(self._try_until, deadline_of("wait", self.wait))
+        await self._get_link().within(self.wait, work, self.whole_wait)
         return self._new_token()
 
     async def _give_back(self) -> None:

@@ -14,6 +14,8 @@ from ._transactions import demand, result_of
 from ._values import LARGE_BYTES_MAX, OMITTED, Decision, Name, Omitted, Value, Written
 from ._values import decode_text, encode_name, encode_text, encode_value, given, in_int64, in_range
 
+_SEQUENTIAL_PREFIX_MAX = 235
+
 
 async def _write(
     link: Link, name: bytes, data: bytes | None, fences: list[Step], lease: AnyLease | None = None, **fields: int
@@ -67,6 +69,8 @@ async def put(
 async def put_sequential(link: Link, prefix: Name, value: Value, *, lease: AnyLease | Omitted = OMITTED) -> str:
     """Creates a key whose name ends with a rising number, so that such names sort by age. Returns the name."""
     start, under = encode_name(prefix), given("lease", lease)
+    if len(start) > _SEQUENTIAL_PREFIX_MAX:
+        raise invalid(f"The prefix has at most {_SEQUENTIAL_PREFIX_MAX} bytes, because 20 digits follow it.")
     answer = await _write(link, start, encode_value(value), [], under, how=_native.PUT_SEQUENTIAL)
     name = b"%s%020d" % (start, answer.revision)
     if fences := _steps.fences(link, None, under):  # such a put takes no fence, but it replaces nothing

@@ -1,12 +1,13 @@
 """The cache: what a hit costs, where it is safe, and keys that are blocked."""
 import asyncio
 import contextlib
+import functools
 import os
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from support import run_program, soon
+from support import frozen_cluster, run_program, soon
 
 import conclave
 
@@ -18,6 +19,12 @@ class Cache(unittest.IsolatedAsyncioTestCase):
         self.client = self.enterContext(conclave.Client())
         self.tasks = self.enterContext(contextlib.closing(conclave.aio.Client()))
         self.client.put_cached(self.name, "old")
+
+    def test_a_silent_cluster_is_reported_with_the_time_that_was_passed(self):
+        with frozen_cluster():
+            for call in (self.client.get_cached, functools.partial(self.client.put_cached, value="new")):
+                with self.assertRaisesRegex(conclave.Unavailable, r"within wait=0\.1\. "):
+                    call(self.name + "/missed", wait=0.1)
 
     async def test_a_hit_takes_a_tenth_of_a_get(self):
         async def cost(read, count):

@@ -35,6 +35,13 @@ class Commits(unittest.TestCase):
         self.assertEqual(c.transaction([], [txn.get("{big}/a")]).results[0].value, LARGE)
         self.assertEqual(c.delete_prefix("{big}/"), 3)
 
+    def test_a_refusal_names_only_its_cause(self):
+        with self.assertRaisesRegex(conclave.InvalidArgument, r"refused\. Nothing was changed\. A list .* only once"):
+            self.client.commit([], [txn.delete("{twice}")] * 2)
+        with self.assertRaisesRegex(conclave.InvalidArgument, "235 bytes"):
+            self.client.put_sequential("{p}".ljust(236), "")
+        self.assertEqual(len(self.client.put_sequential("{p}".ljust(235), "")), 255)
+
     def test_conditions_mean_the_same_for_large_values(self):
         c = self.client
         self.assertRaises(conclave.NotFound, c.put, "{if}/k", LARGE, if_exists=True)
