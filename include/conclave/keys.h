@@ -61,7 +61,7 @@ enum conclave_status conclave_key_get_start(conclave_t *handle, const void *name
 enum conclave_status conclave_key_get(conclave_t *handle, const void *name, size_t name_length,
                                       uint32_t flags, const struct conclave_entry **key);
 // Frees what a blocking get, list or transaction has returned. These calls always set their
-// pointer, to NULL if they have nothing. NULL is allowed here.
+// pointer, to NULL if they have nothing, so lists and transactions need one. NULL is allowed here.
 void conclave_free(const void *copy);
 
 // ---------------------------------------------------------------- writing

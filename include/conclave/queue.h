@@ -35,7 +35,8 @@ enum conclave_status conclave_queue_open(conclave_queue_t **queue);
 // Close its handles first. NULL is allowed.
 void conclave_queue_close(conclave_queue_t *queue);
 // Chooses the queue for this handle, and for the other groups' handles that were opened with it.
-// Call it once, before you pass one of the callbacks below.
+// Call it once, before you pass one of the callbacks below: otherwise they abort the program.
+// In a child of fork(), the queue fills only after a call that uses the handle.
 void conclave_use_queue(conclave_t *handle, conclave_queue_t *queue);
 
 // Pass these wherever a handle takes a callback of their type. Don't call them yourself, except

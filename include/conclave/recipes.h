@@ -122,7 +122,8 @@ struct conclave_cache { // your memory. Start with zeros, and set the first thre
     char value[CONCLAVE_VALUE_MAX + 1]; // a zero byte follows that does not count
     uint64_t token;                     // for the library only
 };
-// Brings the struct up to date. It waits only for writers. CONCLAVE_OK, _NOT_FOUND.
+// Brings the struct up to date. It waits only for writers. CONCLAVE_OK, _NOT_FOUND, _TOO_LARGE
+// (the value has more than CONCLAVE_VALUE_MAX bytes).
 enum conclave_status conclave_cache_get(struct conclave_cache *cache, uint64_t wait_ms);
 // Writes the key, or deletes it if `value` is NULL. It waits for all readers, and so for the lease of one that has
 // crashed. CONCLAVE_OK, _STALE_TOKEN (the lock was lost, and nothing was written).
