@@ -49,12 +49,8 @@ static bool is_older(const struct wire_members *a, const struct wire_members *b)
     return a->version < b->version || removals_of(a) < removals_of(b);
 }
 
-bool keyring_set_roster(struct keyring *ring, const struct keyring_roster *roster,
+static void take_roster(struct keyring *ring, const struct keyring_roster *roster, bool reborn,
                         uint64_t wall_s) {
-    bool reborn = ring->roster.birth != 0 && roster->birth != ring->roster.birth;
-    if (roster->birth == 0 || memcmp(roster, &ring->roster, sizeof *roster) == 0 ||
-        (!reborn && is_older(&roster->members, &ring->roster.members)))
-        return false;
     if (reborn || removals_of(&roster->members) != removals_of(&ring->roster.members))
         ring->removal_s = wall_s;
     ring->roster = *roster;
@@ -66,6 +62,29 @@ bool keyring_set_roster(struct keyring *ring, const struct keyring_roster *roste
     for (struct keyring_wrap *wrap = ring->wraps; wrap < ring->wraps + WIRE_MEMBERS_MAX; wrap++)
         if (reborn || !shares_keys(ring, wrap->node) || !shares_keys(ring, ring->place.node))
             explicit_bzero(wrap, sizeof *wrap);
+}
+
+// A node that is told of its removal makes the table from its own. If it has lost data, that table
+// is older than the one from the ring's file, so only the removal is taken from it.
+static bool take_own_removal(struct keyring *ring, const struct wire_members *older,
+                             uint64_t wall_s) {
+    uint16_t self = (uint16_t)ring->place.node;
+    struct keyring_roster roster = ring->roster;
+    if (!members_have_retired(older, self) || members_have_retired(&roster.members, self))
+        return false;
+    if (members_find(&roster.members, self) != NULL) members_drop(&roster.members, self);
+    if (roster.members.retired < self) roster.members.retired = self;
+    take_roster(ring, &roster, false, wall_s);
+    return true;
+}
+
+bool keyring_set_roster(struct keyring *ring, const struct keyring_roster *roster,
+                        uint64_t wall_s) {
+    bool reborn = ring->roster.birth != 0 && roster->birth != ring->roster.birth;
+    if (roster->birth == 0 || memcmp(roster, &ring->roster, sizeof *roster) == 0) return false;
+    if (!reborn && is_older(&roster->members, &ring->roster.members))
+        return take_own_removal(ring, &roster->members, wall_s);
+    take_roster(ring, roster, reborn, wall_s);
     return true;
 }
 

@@ -95,7 +95,8 @@ struct keyring {
 
 void keyring_begin(struct keyring *ring, struct keyring_place place, struct cipher *cipher,
                    struct cipher_random *random);
-// Ignores a roster of the same birth that is older than the one that it has. True: it has taken this one.
+// From an older roster of the same birth, it takes only this node's own removal. True: the ring's
+// roster has changed.
 // Call keyring_tend() before the next ticket is sealed.
 bool keyring_set_roster(struct keyring *ring, const struct keyring_roster *roster, uint64_t wall_s);
 // Drops the keys that have ended, and makes those that are due. Returns the number of the new ones.

@@ -177,6 +177,26 @@ static void a_node_that_learns_of_its_removal_keeps_no_key_on_disk(void **state)
     assert_int_equal(files[4].slots[0].node, 0);
 }
 
+// Node 3 has lost its log, so it makes the table of its removal from the first one.
+static void a_node_learns_of_its_removal_from_an_older_table(void **state) {
+    struct keyring_roster made = roster;
+    members_drop(&made.members, 3);
+    remove_last();
+    tell(1);
+    tell(3);
+    assert_true(start(3, BIRTH));
+    assert_int_equal(call(3, 1), KEYRING_TAKEN_ALL);
+    const struct ticket_key old = key_of(3);
+    assert_false(keyring_set_roster(&rings[3], &(struct keyring_roster){BIRTH}, now_s));
+    assert_true(keyring_set_roster(&rings[3], &made, now_s));
+    tend(3);
+    assert_int_equal(standing(3, old), TICKET_ENDING);
+    assert_int_not_equal(key_of(3).id, old.id);
+    assert_int_equal(files[3].slots[0].node, 0);
+    assert_int_equal(call(4, 3), KEYRING_TAKEN_REMOVED); // it has not forgotten that removal
+    assert_false(keyring_set_roster(&rings[3], &made, now_s));
+}
+
 static void the_only_voter_opens_its_file_alone(void **state) {
     while (roster.members.count > 1) remove_last();
     tell(1);
@@ -215,6 +235,7 @@ SUITE(security_keyring) {
         TEST(tickets_survive_restarts_of_all_nodes),
         TEST(the_file_of_a_removed_node_gives_no_key),
         TEST(a_node_that_learns_of_its_removal_keeps_no_key_on_disk),
+        TEST(a_node_learns_of_its_removal_from_an_older_table),
         TEST(the_only_voter_opens_its_file_alone),
         TEST(another_birth_has_nothing_to_do_with_this_one),
         TEST(a_clock_that_jumps_leaves_a_key_to_seal_with),
