@@ -54,6 +54,20 @@ void play_late_denial_is_misjudged(struct scenario *s) {
     MUST(s, !accepts_denial(s->sim, 2), "a denial without a reason is accepted");
 }
 
+// The ledger looks at the nodes only in its steps, and a request can be sent long after the last.
+void play_denial_between_steps(struct scenario *s) {
+    (void)begin_with_operator(s);
+    scenario_isolate(s, 3);
+    run_operator(s, 300);
+    scenario_run(s, 10);
+    note_put(s->sim, 1);
+    MUST(s, accepts_denial(s->sim, 1), "the ledger overlooks a node that lacks the identity");
+    scenario_heal(s);
+    run_operator(s, 300);
+    note_put(s->sim, 2);
+    MUST(s, !accepts_denial(s->sim, 2), "a denial without a reason is accepted");
+}
+
 static void run_client(struct scenario *s, uint32_t ms) {
     for (uint32_t i = 0; i < ms; i++) {
         scenario_run(s, 1);

@@ -71,9 +71,11 @@ void play_follower_stores_revocation(struct scenario *s);
 
 // scenario_operator.c
 void play_late_denial_is_misjudged(struct scenario *s);
+void play_denial_between_steps(struct scenario *s);
 void play_new_credentials_go_unused(struct scenario *s);
 #define SCENARIOS_OPERATOR \
     {"late-denial-is-misjudged", "the ledger judges a denial by the first copy of its request, however many others follow", play_late_denial_is_misjudged}, \
+    {"denial-between-steps", "the ledger sees a node that lags", play_denial_between_steps}, \
     {"new-credentials-go-unused", "a simulated client repeats its denied requests as soon as it has new credentials", play_new_credentials_go_unused}
 
 // scenario_keys.c

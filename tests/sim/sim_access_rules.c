@@ -257,6 +257,7 @@ static void note_request(void *context, uint8_t client, const struct wire_reques
     struct asked *asked =
         place_of(ledger, client, request->op, request->session, request->sequence);
     bool again = asked->client != 0;
+    if (!again) ledger_step(ledger); // the last step can be more than 2 * SIM_FAULTS_NS ago
     ledger->asked_count += !again;
     *asked = (struct asked){request->session,
                             request->sequence,
