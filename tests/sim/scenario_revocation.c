@@ -26,6 +26,27 @@ static uint16_t ask_node(struct caller *c, uint16_t node, struct ask ask) {
     return caller_answer(c, sequence)->status;
 }
 
+// Node 1 hands over to node 2, and hears nothing more. Node 2 then creates the client's identity.
+void play_old_leader_denies(struct scenario *s) {
+    const uint8_t value[] = {[WIRE_QUOTA_BYTES_ALL + 1] = 1, 'r'};
+    const struct ask open = {WIRE_OP_SESSION_OPEN, .token = 1};
+    struct caller *admin;
+    (void)begin(s, &admin);
+    sim_seal_name_clients(s->sim->seal, "new");
+    struct caller *c = caller_create(s);
+    GIVEN(s, caller_call(c, &open)->status == WIRE_DENIED);
+    scenario_cut(s, 2, 1);
+    scenario_cut(s, 3, 1);
+    node_transfer_leadership(scenario_machine(s, 1)->node, 2);
+    AWAIT(s, 50, scenario_leader(s) == 2);
+    change(admin, WIRE_ACCESS_IDENTITY,
+           (struct ask){.name = "new", .value = value, .value_length = sizeof value});
+    uint16_t status = ask_node(c, 1, open);
+    GIVEN(s, scenario_leads(s, 1));
+    MUST(s, status == WIRE_BUSY, "a former leader answers a new identity with status %u", status);
+    GIVEN(s, caller_call(c, &open)->status == WIRE_OK);
+}
+
 void play_follower_denies_too_soon(struct scenario *s) {
     const struct wire_rule all = {WIRE_MAY_READ};
     struct caller *admin, *app = begin(s, &admin);

@@ -53,6 +53,7 @@ void play_old_stamp_is_denied(struct scenario *s);
     {"old-stamp-is-denied", "a revocation fails no request of credentials that it does not cover", play_old_stamp_is_denied}
 
 // scenario_revocation.c
+void play_old_leader_denies(struct scenario *s);
 void play_follower_denies_too_soon(struct scenario *s);
 void play_revoked_reads_members(struct scenario *s);
 void play_new_leader_drops_stamp(struct scenario *s);
@@ -66,6 +67,7 @@ void play_follower_stores_revocation(struct scenario *s);
     {"new-leader-drops-stamp", "a restarted leader checks the requests that followers pass on", play_new_leader_drops_stamp}, \
     {"new-leader-misses-revocation", "a restarted leader does not serve a revoked administrator", play_new_leader_misses_revocation}, \
     {"follower-misses-revocation", "nor does it through a follower that lags", play_follower_misses_revocation}, \
+    {"old-leader-denies", "a leader that hands over denies nothing", play_old_leader_denies}, \
     {"follower-denies-too-soon", "a follower that is behind a watch's revision does not deny it", play_follower_denies_too_soon}, \
     {"revoked-reads-members", "a revoked client can find the leader, but does not get the table of members", play_revoked_reads_members}
 

@@ -88,11 +88,12 @@ struct caller_stamp service_identify(struct service *service, const struct packe
     return caller;
 }
 
-// An entry that this node has yet to apply may allow the request.
+// An entry that this node has yet to apply may allow the request. A leader that hands over may
+// have a successor already, and not have heard of it.
 static bool may_be_behind(const struct service *service) {
     bool leads = raft_role(service->raft) == WIRE_ROLE_LEADER;
     return service->core->restoring || !has_roles(service) || raft_leader(service->raft) == 0 ||
-           (leads && !raft_leader_ready(service->raft)) ||
+           (leads && !raft_leader_ready(service->raft)) || raft_transferee(service->raft) != 0 ||
            machine_applied(service->machine) < raft_commit(service->raft);
 }
 
