@@ -144,3 +144,28 @@ void play_snapshots_in_turn(struct scenario *s) {
     for (uint16_t id = 3; id <= 4; id++) sim_disk_hold(scenario_machine(s, id)->disk, NULL);
     scenario_settle(s);
 }
+
+// Node 3 has reserved all that its state needs, and its disk has little more. The leader's state
+// would fit too, but its snapshot has too many parts.
+void play_snapshot_too_long(struct scenario *s) {
+    static const uint8_t value[1000];
+    s->sim->options.more_keys = 400;
+    struct caller *c = scenario_cluster(s, 3, SMALL_LOGS, 1);
+    struct sim_machine *late = scenario_machine(s, 3);
+    scenario_crash(s, 3, ALL_LANDS);
+    for (uint32_t i = 0; i < s->sim->options.more_keys; i++) {
+        const char name[] = {(char)('a' + i / 20), (char)('a' + i % 20), 0};
+        const struct ask put = {WIRE_OP_PUT, .name = name, .value = value,
+                                .value_length = sizeof value};
+        GIVEN(s, caller_call(c, &put)->status == WIRE_OK);
+    }
+    for (uint32_t i = 0; i < 100; i++) compact(s, c, 1, scenario_snapshot(s, 1));
+    sim_disk_set_room(late->disk, 11u << 19);
+    scenario_restart(s, 3);
+    AWAIT(s, 2000, scenario_counter(s, 3, "snapshots_failed") > 0);
+    GIVEN(s, scenario_counter(s, 3, "snapshots_received") == 0);
+    node_reserve_space(late->node, node_state_bytes(late->node));
+    AWAIT(s, 150, scenario_counter(s, 3, "snapshots_received") == 1); // before the log fills again
+    level(s, 3, 1);
+    scenario_settle(s);
+}

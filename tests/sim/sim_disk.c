@@ -249,7 +249,7 @@ static int32_t complete_write(struct sim_disk *d, const struct operation *o) {
     }
     if (is_snapshot(f) &&
         (d->full || (o->offset + o->bytes > d->room && o->offset + o->bytes > f->size))) {
-        if (!d->full && d->room >= SIM_ROOM_LEAST)
+        if (!d->full && d->room >= SIM_ROOM_LEAST && !d->need_not_fit)
             sim_broken(sim, "node %u writes a snapshot beyond its reserved space", d->machine->id);
         sim->stats.no_space++;
         return -ENOSPC;

@@ -49,6 +49,7 @@ struct sim_disk {
     uint64_t stalled_ns; // nothing completes until then
     bool full;
     uint64_t room;              // for each snapshot file
+    bool need_not_fit;          // the snapshot that is being written: see sim_merges.c
     bool appended;              // a write to the log has begun since the last crash
     bool doomed;                // a durable write has failed: its node must stop
     const char *held, *failing; // for scenarios: beginnings of names; NULL: none

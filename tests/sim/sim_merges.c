@@ -2,7 +2,8 @@
 // Each part repeats the history of events. So with a small log under load, the stream can be 40
 // times as large as the state, and is replaced before a follower has received it. Progress is
 // promised only for a real node's settings, so the nodes get those when the world has healed.
-#include "sim_internal.h"
+#include "sim_disk.h"
+#include "snapshot/snapshot_internal.h"
 
 // As in dataplane/daemon/host.c, for the smallest log of a life.
 #define REAL_PERCENT 200u
@@ -24,5 +25,20 @@ struct machine_part __wrap_machine_snapshot_begin(struct machine *machine,
     real.percent = REAL_PERCENT;
     real.bytes = REAL_BYTES;
     return __real_machine_snapshot_begin(machine, &real);
+}
+
+__typeof__(snapshot_submit) __real_snapshot_submit, __wrap_snapshot_submit;
+
+// A node reserves space for its own state, or for the one that it reports to have room for. It
+// cannot know how long the leader's snapshot will be, so a longer one need not fit.
+void __wrap_snapshot_submit(struct snapshots *snapshots, struct store_request *request,
+                            const struct snapshot_id *id, uint64_t offset, bool final) {
+    const struct sim_machine *machine = snapshots->core->options.clock_context;
+    uint64_t state_bytes =
+        max_u64(snapshots_room_kib(snapshots) * 1024ull, machine_state_bytes(snapshots->machine));
+    if (machine->disk != NULL)
+        ((struct sim_disk *)machine->disk)->need_not_fit =
+            snapshots->receiver.peer != 0 && id->bytes > machine_part_bytes_max(state_bytes);
+    __real_snapshot_submit(snapshots, request, id, offset, final);
 }
 // NOLINTEND(bugprone-reserved-identifier)

@@ -1,5 +1,6 @@
 // Receives the leader's snapshot, and installs it: the log then starts anew after it. Chunks may
 // arrive in any order. Each one is answered with the offset up to which all are here.
+#include <errno.h>
 #include <string.h>
 
 #include "snapshot_internal.h"
@@ -159,6 +160,8 @@ void snapshot_receive_written(struct snapshots *snapshots, struct store_request 
     bool installing = snapshots->job == JOB_INSTALL;
     r->in_flight--;
     if (request->status != 0) r->failed = true;
+    // The node now reserves this much, or else reports a full disk and gets a shorter snapshot.
+    if (request->status == -ENOSPC) snapshots->space.missed_bytes = r->id.bytes;
     if (request->status == 0 && request->snapshot.final) {
         snapshot_set_newest(snapshots, request);
         struct raft_event *event = core_add_event(snapshots->core, RAFT_EVENT_SNAPSHOT_INSTALLED);

@@ -58,6 +58,32 @@ bool snapshot_send_has_progress(const struct snapshots *snapshots) {
     return false;
 }
 
+// A follower puts all parts into one file. With a full disk, it has room only for one whole part.
+static bool is_too_long(const struct snapshots *snapshots, const struct peer *peer,
+                        uint64_t bytes) {
+    uint64_t room = peer->reported.room_kib * 1024ull;
+    uint64_t largest = max_u64(room, machine_state_bytes(snapshots->machine));
+    return room != 0 && bytes > machine_part_bytes_max(largest);
+}
+
+// A whole snapshot ends all transfers and backups, so it waits for those that can succeed.
+bool snapshot_send_needs_whole(const struct snapshots *snapshots) {
+    uint32_t waiting = snapshots->core->effects.snapshot_peers;
+    bool needed = false;
+    if (waiting == 0 || snapshots->is_one_part) return false;
+    EACH_MEMBER(snapshots->comms, raft_members(snapshots->raft), member, peer) {
+        uint32_t bit = raft_peer_bit(snapshots->raft, peer->id) & waiting;
+        if (bit == 0) continue;
+        const struct snapshot_sender *s = &snapshots->senders.list[lowest(bit)];
+        bool runs = (snapshots->sending & bit) != 0;
+        if (is_too_long(snapshots, peer, runs ? s->id.bytes : snapshots->newest.bytes))
+            needed = true;
+        else if (runs && s->window.acked > 0)
+            return false;
+    }
+    return needed && !snapshot_backup_runs(snapshots);
+}
+
 uint64_t snapshot_send_oldest(const struct snapshots *snapshots) {
     uint64_t index = snapshots->newest.index;
     for (uint32_t left = snapshots->sending; left != 0; left &= left - 1)

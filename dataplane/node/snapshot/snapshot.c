@@ -73,6 +73,7 @@ static bool take_wanted(const struct snapshots *snapshots) {
     if (snapshots->core->options.memory)
         return snapshots->core->effects.snapshot_peers != 0 &&
                raft_snapshot_awaited(snapshots->raft) && !newest_is_useful(snapshots);
+    if (snapshot_send_needs_whole(snapshots)) return true;
     uint32_t limit = snapshots->core->options.snapshot_percent;
     // A whole snapshot would end a transfer or a backup. It waits as long as this node's own log has room.
     if ((snapshots->sending != 0 || snapshot_backup_runs(snapshots)) &&
@@ -123,6 +124,8 @@ void snapshot_set_newest(struct snapshots *snapshots, const struct store_request
                                              final->snapshot.time_ns, final->snapshot.total};
     // The leader's objects have other slots than this node's, until it restores them.
     snapshots->needs_whole = final->snapshot.install;
+    snapshots->is_one_part = final->snapshot.part == STORE_PART_WHOLE && !final->snapshot.install;
+    snapshots->space.missed_bytes = 0;
     if (final->snapshot.part == STORE_PART_WHOLE) snapshots->unreadable = false;
     if (!replaces_stream(final->snapshot.part)) return;
     snapshot_send_end(snapshots);
@@ -214,7 +217,7 @@ static uint32_t step_job(struct snapshots *snapshots, bool busy) {
         if (snapshots->core->now_ns < take_due_ns(snapshots))
             return snapshots->trim.step == TRIM_NONE ? 0 : snapshot_trim_step(snapshots);
         if (!snapshot_trim_make_way(snapshots)) return 0;
-        snapshot_take_begin(snapshots, false);
+        snapshot_take_begin(snapshots, snapshot_send_needs_whole(snapshots));
         return 1;
     case JOB_TAKE:
         return snapshot_take_step(snapshots, busy);

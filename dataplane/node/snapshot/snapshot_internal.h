@@ -99,6 +99,7 @@ struct snapshot_space {
     _Atomic uint64_t packed_bytes; // of the state, when it was last measured
     _Atomic uint64_t state_bytes;  // at the same time
     _Atomic uint64_t merge_bytes;  // of the parts of a merge that has not ended
+    _Atomic uint64_t missed_bytes; // of a leader's snapshot that did not fit, until one is stored
     // The thread that reserves writes these.
     _Atomic uint64_t reserved; // bytes in each snapshot file
     _Atomic uint32_t room_kib; // the largest state that fits. 0: there is enough space
@@ -151,6 +152,7 @@ struct snapshots {
     uint32_t message_count;
     struct snapshot_id newest; // durable: taken or received
     bool needs_whole;          // the next part can't continue the newest snapshot
+    bool is_one_part;          // the newest snapshot is known to be a single whole part
     bool unreadable;           // the disk can't read the newest snapshot, so another one is needed
     uint32_t sending;          // raft_peer_bit() of the followers that are getting a snapshot
     struct snapshot_pace pace;
@@ -195,6 +197,8 @@ void snapshot_send_report(struct snapshots *snapshots, const struct wire_snapsho
 void snapshot_send_end(struct snapshots *snapshots); // all transfers
 // Has any follower received a part of what it is being sent?
 bool snapshot_send_has_progress(const struct snapshots *snapshots);
+// Does a follower with a full disk need a shorter snapshot than the newest one?
+bool snapshot_send_needs_whole(const struct snapshots *snapshots);
 // The index of the oldest snapshot that is being sent, or else of the newest one.
 uint64_t snapshot_send_oldest(const struct snapshots *snapshots);
 

@@ -22,7 +22,8 @@ static uint64_t file_bytes(const struct snapshot_space *space, uint64_t state_by
     packed += steps * packed / STEP_SHARE;
     uint64_t unpacked = machine_part_bytes_max(grown(state_bytes, steps) + MACHINE_SPARE_BYTES);
     // A merge that waits for a slow reader has unusually many parts, and must still be able to end.
-    return max_u64(max_u64(STATES_IN_FILE * packed, unpacked), space->merge_bytes + packed);
+    uint64_t merge = space->merge_bytes + max_u64(packed, space->missed_bytes);
+    return max_u64(max_u64(STATES_IN_FILE * packed, unpacked), merge);
 }
 
 uint64_t snapshot_space_wanted(const struct snapshot_space *space, uint64_t state_bytes,
