@@ -202,8 +202,8 @@ static void on_revision_read(void *context, const struct engine_result *answer) 
 
 // The watch must also report what others change between the call that opens it and the arrival of
 // its first question. So the node lists which revision was the newest at which time. The times are
-// relative to the moment when it replies. The reply was on its way for at least half of the
-// shortest round trip. If it took longer, the watch starts too early, but never too late.
+// relative to the moment when it replies. The engine assumes that the reply took half of the
+// shortest round trip. If it took longer, the watch starts that much too early, and otherwise late.
 uint64_t watch_opened_ago_ns(const void *context, uint64_t asked_ns) {
     const struct engine_watch *watch = context;
     uint64_t shortest_ns = watch->watches->requests->now_ns - asked_ns;
