@@ -21,7 +21,7 @@ foreach name, seconds : {'kills': 10, 'groups': 10, 'pause': 8, 'exclusion': 11,
   # Only one test uses hugepages, because such tests must wait for each other.
   test(name + '_dpdk', find_program(name + '.sh'), args: [meson.project_build_root(), 'dpdk'],
     env: {'CLUSTER_HUGEPAGES': name == 'kills' ? '1' : '0'}, depends: cluster_programs,
-    suite: name in ['kills', 'garbage', 'beacons'] ? 'cluster' : ['cluster', 'full'],
+    suite: name in ['kills', 'garbage'] ? 'cluster' : ['cluster', 'full'],
     timeout: cluster_timeout, priority: seconds + 2)
 endforeach
 # The same test with the other driver, and a link between every two nodes instead of a switch.

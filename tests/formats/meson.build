@@ -2,7 +2,9 @@
 formats = ['1', '2', '3', '4', '5', '6', '7', '8', '9', '10', '11', '12']
 foreach format : formats
   test('format_' + format, find_program('opens.sh'), args: [meson.project_build_root(), format],
-    depends: [conclaved, conclave_cli], suite: 'upgrade', timeout: 600, priority: format.to_int() < 5 ? 4 : 10)
+    depends: [conclaved, conclave_cli], timeout: 600,
+    suite: format in [formats[0], formats[-2], formats[-1]] ? 'upgrade' : ['upgrade', 'full'],
+    priority: format.to_int() < 5 ? 4 : 10)
 endforeach
 test('format_bft', find_program('bft.sh'), args: meson.project_build_root(),
   depends: [conclaved, conclave_cli], suite: 'upgrade', timeout: 600)

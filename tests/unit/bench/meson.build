@@ -28,7 +28,7 @@ test('bench_growth', find_program('../../cluster/run_isolated.sh'),
   args: [files('growth.sh'), meson.project_build_root()],
   depends: [growth_client, conclaved, conclave_cli], suite: ['cluster', 'full'], timeout: 600, priority: 10)
 test('bench_micro', find_program('micro.sh'), args: micro,
-  suite: 'unit', timeout: 120)
+  suite: ['unit', 'full'], timeout: 120)
 fake_node = executable('fake_node', 'fake_node.c',
   dependencies: [port_udp_dep, wire_dep])
 test('bench_floor_pairs', find_program('json.sh'),
