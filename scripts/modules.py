@@ -36,8 +36,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "protocol/wire": ("address.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h path.h "
                       "operations.def node_report.h wire.h commit.h feed.h byzantine.h", ""),
     "protocol/names": ("names.h trains.h", "protocol/wire"),
-    "security": ("acceptor.h authority.h cleanup.h dialer.h handshake.h handshake_queue.h keeper.h key_file.h "
-                 "key_text.h notary.h summary.h voters.h", "protocol/wire"),
+    "security": ("acceptor.h authority.h cleanup.h dialer.h gateway_identity.h handshake.h handshake_queue.h "
+                 "keeper.h key_file.h key_text.h notary.h summary.h voters.h", "protocol/wire"),
     "monitor/counters": ("descriptions.h", ""),
     "monitor/health": ("health.h", "protocol/wire"),
     "monitor/http": ("http.h", "protocol/names"),
@@ -75,7 +75,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/node/snapshot": ("snapshot.h checkpoint.h", node_parts("comms persist")),
     "dataplane/node/order": ("order.h", "protocol/wire consensus/containers " + node_parts("comms")),
     "dataplane/node/members": ("membership.h", "protocol/wire storage " + node_parts("comms audit")),
-    "dataplane/node/serve": ("serve.h", "protocol/wire dataplane/port "
+    "dataplane/node/serve": ("serve.h", "protocol/wire dataplane/port security "
                              + node_parts("trace watch snapshot members order")),
     "dataplane/node/reports": ("reports.h member_reports.h", "protocol/wire dataplane/port " + node_parts("serve")),
     "dataplane/node": ("node.h", "protocol/wire dataplane/port consensus/machine storage security "

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "gateway_identity.h"
 #include "key_file.h"
 
 #define AUTHORITY_S     (20 * 366 * 86400ull)
@@ -215,6 +216,7 @@ static bool name_subject(const struct key_file *issuer, const struct authority_o
         snprintf(error, 256,
                  "a certificate takes a name of at most 64 bytes, or a URI without commas that "
                  "does not begin with conclave://");
+        if (order->for_gateway && strcmp(order->name, GATEWAY_IDENTITY) == 0) return true;
         return is_uri ? strncmp(order->name, "conclave://", 11) != 0 &&
                             strchr(order->name, ',') == NULL
                       : strlen(order->name) <= COMMON_NAME_MAX;

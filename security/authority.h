@@ -29,6 +29,7 @@ struct authority_order {
     const char *name; // of a client. NULL: for a node
     uint16_t node;
     uint64_t valid_s;
+    bool for_gateway; // allows the name GATEWAY_IDENTITY
 };
 // The file also gets all certificates in the authority's file, and trusts them.
 bool authority_certify(const char *authority, const struct authority_order *order, const char *path,

@@ -5,6 +5,7 @@
 
 #include "base.h"
 #include "chain.h"
+#include "gateway_identity.h"
 #include "handshake.h"
 #include "tls.h"
 
@@ -134,10 +135,6 @@ static int verify_client(int valid, X509_STORE_CTX *store) {
 // ---------------------------------------------------------------- the client of a gateway
 // These return NULL, or the reason for a refusal.
 
-static bool is_listed(const struct identity *list, uint32_t count, const struct identity *one) {
-    return identity_find(list, count, one->name, one->name_length) >= 0;
-}
-
 // The gateway shows no private key of its client. So a stolen gateway can pass for anybody whose certificate
 // it has seen, and must not reach those who need no role, or who could outlast its revocation.
 static const char *name_client(const struct handshake_server_options *o, X509 *certificate,
@@ -147,10 +144,11 @@ static const char *name_client(const struct handshake_server_options *o, X509 *c
     if (!certificate_identity(certificate, identity) ||
         identity->name_length > TICKET_GATEWAY_NAME_MAX)
         return "a gateway's client needs a URI or common name of at most 104 bytes";
-    if (is_listed(o->administrators, o->administrator_count, identity))
+    if (identity_find(o->administrators, o->administrator_count, identity->name,
+                      identity->name_length) >= 0)
         return "no gateway may act for a name in [security] administrators. Use another identity, "
                "and give it a role with the permissions that it needs";
-    if (is_listed(o->gateways, o->gateway_count, identity) ||
+    if (gateway_identity_is(o->gateways, o->gateway_count, identity) ||
         certificate_of_cluster(certificate, &cluster, &node))
         return "no gateway may act for a gateway or a node. Give the client its own certificate";
     return lacks_prefix(o->uri_prefix, certificate, identity) ? NO_PREFIX : NULL;
@@ -163,7 +161,7 @@ static const char *take_client(struct talk *talk, STACK_OF(X509) * chain) {
     const struct handshake_server_options *o = &talk->server->options;
     const struct ticket own = talk->ticket;
     struct ticket *ticket = &talk->ticket;
-    if (!is_listed(o->gateways, o->gateway_count, &own.identity))
+    if (!gateway_identity_is(o->gateways, o->gateway_count, &own.identity))
         return "the gateway's identity is not in [security] gateways. Add it there at all nodes";
     if (chain == NULL) return "the gateway has sent damaged certificates";
     const struct chain_check check = {talk->server->context,

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "authority.h"
+#include "gateway_identity.h"
 #include "key_file.h"
 #include "parties.h"
 #include "suite.h"
@@ -144,6 +145,19 @@ static void only_listed_gateways_may_ask(void **state) {
     assert_refused("bob", certificate_of("alice"), "[security] gateways");
 }
 
+static void one_identity_is_a_gateway_without_being_listed(void **state) {
+    struct authority_order order = {GATEWAY_IDENTITY, 0, 86400};
+    assert_false(authority_certify(parties_file("authority"), &order, parties_file("own"), error));
+    order.for_gateway = true;
+    assert_true(authority_certify(parties_file("authority"), &order, parties_file("own"), error));
+    assert_int_equal(ask_for("own", certificate_of("alice"), 0), HANDSHAKE_DONE);
+    const uint32_t mark = last_ticket().origin.gateway.mark;
+    assert_string_equal(gateway_identity_find(gateways, 2, mark)->name, GATEWAY_IDENTITY);
+    assert_ptr_equal(gateway_identity_find(gateways, 2, identity_mark(&gateways[1])), &gateways[1]);
+    assert_null(gateway_identity_find(gateways, 1, identity_mark(&gateways[1])));
+    assert_refused("gate", certificate_of("own"), "no gateway may act for a gateway");
+}
+
 static void no_gateway_acts_for_the_powerful(void **state) {
     certify("admin", "admin", 86400);
     certify("twin", "twin", 86400);
@@ -230,6 +244,7 @@ SUITE(security_gateways) {
         cmocka_unit_test(the_ticket_ends_with_either_credentials),
         cmocka_unit_test(the_ticket_ends_with_either_authority),
         cmocka_unit_test(only_listed_gateways_may_ask),
+        cmocka_unit_test(one_identity_is_a_gateway_without_being_listed),
         cmocka_unit_test(no_gateway_acts_for_the_powerful),
         cmocka_unit_test(the_node_verifies_the_certificate_itself),
         cmocka_unit_test(a_long_chain_takes_several_datagrams),
