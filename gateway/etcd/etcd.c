@@ -2,8 +2,10 @@
 #include <event2/event.h>
 
 #include "auth.pb-c.h"
+#include "check.h"
 #include "cluster/handles.h"
 #include "lasting.h"
+#include "txn.h"
 
 #define TICK_US 100000
 
@@ -16,18 +18,30 @@
 #define LEASE_METHOD(path, json, request, handler)                                                 \
     { path, {json, "kv/" json}, RPC_UNARY, &etcd__##request##__descriptor, .handle = handler }
 
+static bool always(const ProtobufCMessage *request) {
+    return true;
+}
+
+static bool txn_only_reads(const ProtobufCMessage *request) {
+    const Etcd__RequestOp op = txn_op_of_txn((const Etcd__TxnRequest *)request);
+    return check_only_reads(&op);
+}
+
 // clang-format off
 static const struct rpc_method methods[] = {
-    METHOD("/etcdserverpb.KV/Range", "kv/range", UNARY, range_request, kv_range),
+    METHOD("/etcdserverpb.KV/Range", "kv/range", UNARY, range_request, kv_range,
+           .only_reads = always),
     METHOD("/etcdserverpb.KV/RangeStream", NULL, SERVER_STREAM, range_request, kv_range_stream),
     METHOD("/etcdserverpb.KV/Put", "kv/put", UNARY, put_request, kv_put),
     METHOD("/etcdserverpb.KV/DeleteRange", "kv/deleterange", UNARY, delete_range_request, kv_delete),
-    METHOD("/etcdserverpb.KV/Txn", "kv/txn", UNARY, txn_request, kv_txn),
+    METHOD("/etcdserverpb.KV/Txn", "kv/txn", UNARY, txn_request, kv_txn,
+           .only_reads = txn_only_reads),
     METHOD("/etcdserverpb.KV/Compact", "kv/compaction", UNARY, compaction_request, kv_compact),
     METHOD("/etcdserverpb.Watch/Watch", "watch", STREAM, watch_request, watch_take),
 
     METHOD("/etcdserverpb.Lease/LeaseGrant", "lease/grant", UNARY, lease_grant_request, lease_grant_call),
-    METHOD("/etcdserverpb.Lease/LeaseKeepAlive", "lease/keepalive", STREAM, lease_request, keepalive_take),
+    METHOD("/etcdserverpb.Lease/LeaseKeepAlive", "lease/keepalive", STREAM, lease_request, keepalive_take,
+           .is_urgent = true),
     LEASE_METHOD("/etcdserverpb.Lease/LeaseRevoke", "lease/revoke", lease_request, lease_revoke_call),
     LEASE_METHOD("/etcdserverpb.Lease/LeaseTimeToLive", "lease/timetolive", lease_time_to_live_request, lease_read_call),
     LEASE_METHOD("/etcdserverpb.Lease/LeaseLeases", "lease/leases", empty, lease_list_call),
@@ -57,7 +71,7 @@ static const struct rpc_method methods[] = {
     METHOD("/etcdserverpb.Maintenance/MoveLeader", "maintenance/transfer-leadership", UNARY, empty, members_refuse),
     METHOD("/etcdserverpb.Maintenance/Downgrade", "maintenance/downgrade", UNARY, empty, maintenance_downgrade),
     METHOD("/grpc.health.v1.Health/Check", NULL, UNARY, health_check_request, health_check,
-           .flags = WORKS_WHILE_LOADING | NEEDS_NO_USER),
+           .flags = WORKS_WHILE_LOADING | NEEDS_NO_USER, .is_urgent = true),
 
     METHOD("/etcdserverpb.Auth/Authenticate", "auth/authenticate", UNARY, authenticate_request, login_authenticate,
            .flags = WORKS_WHILE_LOADING | NEEDS_NO_USER),

@@ -10,6 +10,7 @@
 #include <systemd/sd-daemon.h>
 
 #include "base.h"
+#include "clocks.h"
 #include "conclave.h"
 #include "etcd/etcd.h"
 #include "logging.h"
@@ -17,8 +18,9 @@
 #include "redis/redis.h"
 #include "serve/server.h"
 
-#define ROUNDS_MAX  4    // of flushing, before the loop looks at the sockets again
-#define SPARE_FILES 256u // for handles of the cluster, the mirror's file and those of TLS
+#define ROUNDS_MAX  4     // of flushing, before the loop looks at the sockets again
+#define ROUNDS_NS   MS_NS // after this time, no further round begins
+#define SPARE_FILES 256u  // for handles of the cluster, the mirror's file and those of TLS
 
 static_assert(CONFIGURATION_INSTANCES_MAX == LAYOUT_INSTANCES &&
                   CONFIGURATION_PREFIX_MAX == LAYOUT_PREFIX_MAX,
@@ -238,14 +240,16 @@ static void begin_serving(struct gateway *gateway) {
 
 // ---------------------------------------------------------------- running
 
-// True: work is left.
+// Each part does one slice of its work in a round. True: work is left.
 static bool flush(struct gateway *gateway) {
+    uint64_t end_ns = node_clock_ns() + ROUNDS_NS;
     for (unsigned round = 0; round < ROUNDS_MAX; round++) {
         if (gateway->redis != NULL) redis_flush(gateway->redis);
         cluster_flush(gateway->cluster);
         bool is_busy = server_flush(gateway->server);
         if (gateway->redis != NULL && redis_has_work(gateway->redis)) return true;
         if (!is_busy) return false;
+        if (node_clock_ns() > end_ns) break;
     }
     return true;
 }

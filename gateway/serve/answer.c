@@ -1,6 +1,7 @@
 // The functions that a service calls (rpc.h), and the answers that the server gives in its place.
 #include "clocks.h"
 #include "serve/call.h"
+#include "serve/encoder.h"
 
 // ---------------------------------------------------------------- what a call has
 
@@ -40,13 +41,17 @@ size_t rpc_request_bytes(const struct rpc_call *call) {
     return call->request_bytes;
 }
 
+bool rpc_is_abandoned(const struct rpc_call *call) {
+    return call->is_answered;
+}
+
 void *rpc_state(const struct rpc_call *call) {
     return call->state;
 }
 
 // ---------------------------------------------------------------- the status
 
-static void announce(struct rpc_call *call) {
+void call_announce(struct rpc_call *call) {
     budget_update(call);
     if (call->connection->protocol->announce != NULL) call->connection->protocol->announce(call);
     connection_touch(call->connection);
@@ -56,6 +61,8 @@ void call_answer(struct rpc_call *call, enum rpc_code code, const char *text) {
     if (call->is_answered) return;
     call->is_answered = true;
     call->code = code;
+    call->reserved_bytes = 0;
+    g_clear_pointer(&call->encoder, encoder_free);
     call->text = g_strdup(text);
     if (call->head.has_timeout || call->timer_is_for_input) event_del(&call->timer);
     if (call->route != NULL) call->route->answers[code]++;
@@ -63,9 +70,9 @@ void call_answer(struct rpc_call *call, enum rpc_code code, const char *text) {
         histogram_add(&call->route->durations, node_clock_ns() - call->begin_ns);
     call_wake(call);
     if (!call->is_attached) return;
-    if (code != RPC_OK && call->form != NULL && !call_streams(call)) buffer_clear(&call->output);
+    if (code != RPC_OK && call->form != NULL && !call_streams(call)) call_drop_output(call);
     if (call->form != NULL && call->form->end != NULL) call->form->end(call);
-    announce(call);
+    call_announce(call);
 }
 
 void call_fail(struct rpc_call *call, enum metric counter, enum rpc_code code, const char *format,
@@ -101,24 +108,13 @@ void rpc_admit(struct rpc_call *call, void *user) {
     call_wake(call);
 }
 
-void rpc_send(struct rpc_call *call, const ProtobufCMessage *response) {
-    g_assert(call->stage < CALL_FINISHED);
-    if (call->is_answered) return;
-    size_t bytes = protobuf_c_message_get_packed_size(response);
-    if (bytes > INT32_MAX)
-        call_fail(call, COUNT_RESPONSES_SHED, RPC_RESOURCE_EXHAUSTED,
-                  "grpc: trying to send message larger than max (%zu vs. %d)", bytes, INT32_MAX);
-    else if (!budget_allows_output(call, bytes))
-        call_fail(call, COUNT_RESPONSES_SHED, RPC_UNAVAILABLE,
-                  "too many responses wait for this client, so this one was dropped. The request "
-                  "has run");
-    else
-        call->form->encode(call, response, bytes);
-    if (call_streams(call)) announce(call);
-}
-
 void rpc_finish(struct rpc_call *call, enum rpc_code code, const char *text) {
     g_assert(call->stage < CALL_FINISHED && code < RPC_CODES);
+    g_assert(code != RPC_OK || call->encoder == NULL);
+    if (code == RPC_OK && call->wanted_bytes > 0 && !call->is_answered) {
+        postponed_add(call);
+        return;
+    }
     call->stage = CALL_FINISHED;
     call_answer(call, code, text);
     call_wake(call);

@@ -10,14 +10,15 @@ static const struct rpc_service *service_of(const struct rpc_call *call) {
 }
 
 void call_wake(struct rpc_call *call) {
-    if (call->is_ready) return;
-    call->is_ready = true;
-    g_queue_push_tail_link(&call->connection->server->ready, &call->ready_link);
+    struct server *server = call->connection->server;
+    if (call->queue != NULL) return;
+    call->queue = call_is_urgent(call) ? &server->urgent : &server->ready;
+    g_queue_push_tail_link(call->queue, &call->ready_link);
 }
 
 static void leave_queue(struct rpc_call *call) {
-    if (call->is_ready) g_queue_unlink(&call->connection->server->ready, &call->ready_link);
-    call->is_ready = false;
+    if (call->queue != NULL) g_queue_unlink(call->queue, &call->ready_link);
+    call->queue = NULL;
 }
 
 // ---------------------------------------------------------------- time
@@ -78,16 +79,10 @@ void call_end_input(struct rpc_call *call) {
     call_wake(call);
 }
 
-void call_move_output(struct rpc_call *call, size_t length) {
-    buffer_add(&call->connection->output, bytes_head(buffer_bytes(&call->output), length));
-    buffer_drop(&call->output, length);
-    budget_update(call);
-}
-
 void call_detach(struct rpc_call *call) {
     call->is_attached = false;
     call_answer(call, RPC_CANCELLED, NULL);
-    buffer_clear(&call->output);
+    call_drop_output(call);
     budget_update(call);
     if (call->stage == CALL_RELEASED) call_free(call);
 }
@@ -100,6 +95,7 @@ void call_stop(struct rpc_call *call) {
 void call_free(struct rpc_call *call) {
     struct connection *connection = call->connection;
     leave_queue(call);
+    postponed_remove(call);
     budget_return(call);
     buffer_clear(&call->input);
     arena_clear(&call->arena);
@@ -123,6 +119,7 @@ static void deliver(struct rpc_call *call, size_t length) {
     if (message != NULL && budget_check_input(call)) {
         if (call->timer_is_for_input) call_set_timer(call, false);
         call->stage = CALL_HANDLED;
+        if (method->kind == RPC_UNARY) call->request = message;
         method->handle(call, message);
     }
     arena_clear(&passing);
@@ -175,6 +172,11 @@ static void introduce(struct rpc_call *call) {
     service_of(call)->admit(service_of(call)->context, call);
 }
 
+static void repeat(struct rpc_call *call) {
+    call->stage = CALL_HANDLED;
+    call->route->method->handle(call, call->request);
+}
+
 static void tell_drained(struct rpc_call *call) {
     if (!call->owes_drained || call->is_answered || rpc_is_congested(call)) return;
     call->owes_drained = false;
@@ -194,6 +196,7 @@ static void abandon(struct rpc_call *call) {
 
 static void release(struct rpc_call *call) {
     call->stage = CALL_RELEASED;
+    postponed_remove(call);
     if (call->is_admitted && service_of(call)->release != NULL)
         service_of(call)->release(service_of(call)->context, call->user);
     buffer_clear(&call->input);
@@ -205,6 +208,7 @@ static void release(struct rpc_call *call) {
 void call_advance(struct rpc_call *call) {
     leave_queue(call);
     if (call->stage == CALL_NEW && !call->is_answered) introduce(call);
+    if (call->stage == CALL_RESUMED && !call->is_answered) repeat(call);
     tell_drained(call);
     if (call->stage == CALL_ADMITTED || call->stage == CALL_HANDLED) feed(call);
     if (call->is_answered && call->stage < CALL_FINISHED) abandon(call);

@@ -21,6 +21,8 @@ enum call_stage {
     CALL_ADMITTING, // the service owes rpc_admit() or rpc_finish()
     CALL_ADMITTED,  // the handler has not seen it
     CALL_HANDLED,   // the service owes rpc_finish()
+    CALL_POSTPONED, // its response had no room
+    CALL_RESUMED,   // now it has, so the handler gets the request again
     CALL_FINISHED,
     CALL_RELEASED, // only its output is left
 };
@@ -42,9 +44,9 @@ struct json_scan { // the search for the end of a JSON object
 
 struct rpc_call {
     struct connection *connection;
-    GList link, ready_link;
+    GList link, ready_link, postponed_link;
     enum call_stage stage;
-    bool is_ready;
+    GQueue *queue; // that has its ready_link, or NULL
     struct held held;
 
     // The protocol's side
@@ -60,6 +62,7 @@ struct rpc_call {
     struct buffer input;
     struct json_scan scan;
     bool input_has_ended;
+    const ProtobufCMessage *request; // of a unary call
     size_t request_bytes;
     uint64_t begin_ns;
     bool timer_is_for_input; // and not for the deadline
@@ -67,8 +70,14 @@ struct rpc_call {
 
     // The response
     struct buffer output;
-    bool is_answered; // nothing more is added to it
-    bool is_full;     // it has had too much output, and not all of that has left
+    GQueue blocks; // struct buffer. They follow the output, which is not empty before they are
+    size_t block_bytes;
+    struct encoder *encoder; // between two slices
+    bool is_measured;        // by the encoder
+    size_t reserved_bytes;   // in the budget, for a response that is not complete yet
+    size_t wanted_bytes;     // of a response that was dropped, because it had no room
+    bool is_answered;        // nothing more is added to it
+    bool is_full;            // it has had too much output, and not all of that has left
     int http_status;
     const char *content_type;
     enum rpc_code code;
@@ -90,11 +99,20 @@ struct form {
     ProtobufCMessage *(*decode)(struct rpc_call *call, struct bytes bytes, struct arena *arena);
     void (*encode)(struct rpc_call *call, const ProtobufCMessage *message, size_t packed_bytes);
     void (*end)(struct rpc_call *call); // the call has its code and text. May be NULL
+    void (*introduce)(size_t packed_bytes, struct buffer *out); // a unary response. May be NULL
 };
 extern const struct form form_grpc, form_json;
 
 static inline bool call_streams(const struct rpc_call *call) {
     return call->route != NULL && call->route->method->kind != RPC_UNARY;
+}
+
+static inline size_t call_output_bytes(const struct rpc_call *call) {
+    return buffer_length(&call->output) + call->block_bytes;
+}
+
+static inline bool call_is_urgent(const struct rpc_call *call) { // pages are for probes
+    return call->route != NULL ? call->route->method->is_urgent : call->form == NULL;
 }
 
 // ---------------------------------------------------------------- for the protocols
@@ -105,7 +123,7 @@ void request_add_header(struct rpc_call *call, const char *name, const char *val
 void request_begin(struct rpc_call *call); // the headers are complete
 void call_receive(struct rpc_call *call, struct bytes bytes);
 void call_end_input(struct rpc_call *call);
-// Moves the first bytes of its output to that of the connection.
+// Moves the first bytes of call->output to the output of the connection.
 void call_move_output(struct rpc_call *call, size_t length);
 void call_detach(struct rpc_call *call); // the protocol is done with it. This may free it
 
@@ -115,6 +133,11 @@ void call_wake(struct rpc_call *call);
 void call_advance(struct rpc_call *call);
 void call_stop(struct rpc_call *call); // the gateway is stopping
 void call_free(struct rpc_call *call);
+void call_announce(struct rpc_call *call); // it has more output, or its answer
+void call_drop_output(struct rpc_call *call);
+
+void postponed_add(struct rpc_call *call);
+void postponed_remove(struct rpc_call *call); // it need not be postponed
 
 void call_answer(struct rpc_call *call, enum rpc_code code,
                  const char *text); // the first one counts
@@ -135,6 +158,12 @@ void budget_update(struct rpc_call *call); // after its buffers or its arena hav
 void budget_return(struct rpc_call *call); // before it is freed
 // Fails the call if it holds more input than the gateway can afford.
 bool budget_check_input(struct rpc_call *call);
-bool budget_allows_output(const struct rpc_call *call, size_t bytes);
+void budget_reserve(struct rpc_call *call, size_t bytes); // for its response, until it is answered
+void budget_note_taken(struct connection *connection, size_t bytes); // of the output of a call
+// The half of budget_has_room() that is about the connection alone.
+bool budget_is_within_share(const struct connection *connection, enum direction direction,
+                            size_t own);
+// Does it hold so much that even the responses to its writes cannot be kept?
+bool budget_is_overrun(const struct connection *connection);
 
 #endif

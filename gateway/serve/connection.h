@@ -37,7 +37,8 @@ struct connection {
     bool is_stopping; // the client has been told, or will be, that further calls do not run
     struct buffer input, output;
     struct held held;
-    uint64_t behind_since_ns; // when held.output was last 0
+    uint64_t behind_since_ns; // when held.output was last 0, or the client has made good progress
+    size_t taken_bytes;       // of the output of its calls since then
     GQueue calls;
     GList link, dirty_link;
     struct event readable, writable, timer;

@@ -136,8 +136,7 @@ static void write_head(struct session *session, struct buffer *out) {
                  http_status_str(call->http_status), call->content_type,
                  session->is_last ? "Connection: close\r\n" : "",
                  session->is_chunked ? "Transfer-Encoding: chunked\r\n" : "");
-    if (!call_streams(call))
-        buffer_print(out, "Content-Length: %zu\r\n", buffer_length(&call->output));
+    if (!call_streams(call)) buffer_print(out, "Content-Length: %zu\r\n", call_output_bytes(call));
     buffer_add_text(out, "\r\n");
     if (call->head.verb == VERB_HEAD) buffer_clear(&call->output);
     call->has_sent_head = true;

@@ -2,6 +2,7 @@
 //
 // The window of the connection is always open, so a call that takes no input stops only its own stream. The
 // bodies of responses go straight from the call to the connection, and not through the library's buffer.
+#include <netinet/tcp.h>
 #include <nghttp2/nghttp2.h>
 
 #include "serve/call.h"
@@ -146,7 +147,8 @@ static ssize_t measure_data(nghttp2_session *session, int32_t stream, uint8_t *u
     size_t waiting = buffer_length(&call->output);
     if (waiting == 0 && !call->is_answered) return NGHTTP2_ERR_DEFERRED;
     *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
-    if (waiting > room || !call->is_answered) return (ssize_t)MIN(waiting, room);
+    if (waiting > room || call->block_bytes > 0 || !call->is_answered)
+        return (ssize_t)MIN(waiting, room);
     *flags |= NGHTTP2_DATA_FLAG_EOF;
     if (call->form != &form_grpc) return (ssize_t)waiting;
     struct headers trailers;
@@ -240,6 +242,13 @@ static void set_options(nghttp2_option *options) {
 #endif
 }
 
+// What the kernel has taken is beyond the turns of the streams. By default that can be megabytes,
+// which a small response or the answer to a ping would have to wait for.
+static void limit_unsent_bytes(const struct connection *connection) {
+    (void)setsockopt(event_get_fd(&connection->readable), IPPROTO_TCP, TCP_NOTSENT_LOWAT,
+                     &(int){CONNECTION_WRITE_BYTES}, sizeof(int));
+}
+
 static void open_session(struct connection *connection) {
     const nghttp2_settings_entry settings[] = {
         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, connection->server->options->streams},
@@ -257,6 +266,7 @@ static void open_session(struct connection *connection) {
     nghttp2_session_callbacks_del(callbacks);
     nghttp2_option_del(options);
     connection->session = session;
+    limit_unsent_bytes(connection);
     check(connection,
           nghttp2_submit_settings(session, NGHTTP2_FLAG_NONE, settings, G_N_ELEMENTS(settings)));
     check(connection, nghttp2_session_set_local_window_size(session, NGHTTP2_FLAG_NONE, 0,

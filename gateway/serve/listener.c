@@ -7,7 +7,7 @@
 #include "serve/connection.h"
 
 #define BACKLOG         65535 // the kernel lowers it to net.core.somaxconn
-#define ACCEPTS_AT_ONCE 64u
+#define ACCEPTS_AT_ONCE 16u   // each may need a millisecond for TLS in the next turn
 #define REST_NS         (100 * MS_NS)
 #define PROBES          3
 

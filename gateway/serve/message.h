@@ -21,6 +21,11 @@ ProtobufCMessage *message_from_json(const ProtobufCMessageDescriptor *type, stru
 // These write no line breaks.
 void message_to_json(const ProtobufCMessage *message, struct buffer *out);
 void text_to_json(const char *text, struct buffer *out);
+void field_to_json(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field,
+                   struct buffer *out); // its name and its value
+
+// False: the field has its default value, so it is not encoded.
+bool message_has_field(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field);
 
 // Of one value of a field in its struct or array.
 static inline size_t message_value_bytes(ProtobufCType type) {

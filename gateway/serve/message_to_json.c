@@ -69,7 +69,7 @@ static void write_value(const ProtobufCFieldDescriptor *field, const void *value
     }
 }
 
-static bool is_set(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field) {
+bool message_has_field(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field) {
     static const uint64_t zero;
     const void *value = (const uint8_t *)message + field->offset;
     const void *quantifier = (const uint8_t *)message + field->quantifier_offset;
@@ -81,8 +81,8 @@ static bool is_set(const ProtobufCMessage *message, const ProtobufCFieldDescript
     return field->type != PROTOBUF_C_TYPE_STRING || **(const char *const *)value != 0;
 }
 
-static void write_field(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field,
-                        struct buffer *out) {
+void field_to_json(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field,
+                   struct buffer *out) {
     const void *value = (const uint8_t *)message + field->offset;
     buffer_add_text(out, "\"");
     buffer_add_text(out, field->name);
@@ -105,9 +105,9 @@ void message_to_json(const ProtobufCMessage *message, struct buffer *out) {
     buffer_add_text(out, "{");
     for (unsigned i = 0; message != NULL && i < message->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
-        if (!is_set(message, field)) continue;
+        if (!message_has_field(message, field)) continue;
         buffer_add_text(out, separator);
-        write_field(message, field, out);
+        field_to_json(message, field, out);
         separator = ",";
     }
     buffer_add_text(out, "}");

@@ -102,7 +102,7 @@ void request_answer_page(struct rpc_call *call) {
     if (call->is_answered) return;
     if (call->head.verb != VERB_GET && call->head.verb != VERB_HEAD)
         refuse(call, COUNT_REQUESTS_MALFORMED, 405, "Method Not Allowed\n");
-    else if (!budget_allows_output(call, body != NULL ? strlen(body) : 0))
+    else if (!budget_has_room(call->connection, OUTPUT, body != NULL ? strlen(body) : 0))
         refuse(call, COUNT_RESPONSES_SHED, 503, "too many responses wait for this client\n");
     else
         answer_with(call, page.status, page.content_type ? page.content_type : TEXT_TYPE,

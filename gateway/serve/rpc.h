@@ -53,6 +53,10 @@ struct rpc_method {
     unsigned flags; // for the service
     // With RPC_STREAM, the message is valid until the handler returns. Otherwise until the call is finished.
     void (*handle)(struct rpc_call *call, const ProtobufCMessage *request);
+    // For RPC_UNARY: does this request change nothing? If its response then has no room, the
+    // handler gets the request again later. NULL: no. Other unary responses are never dropped.
+    bool (*only_reads)(const ProtobufCMessage *request);
+    bool is_urgent; // it runs before other calls, and does not wait for their output
 };
 
 struct rpc_page { // the answer to a GET
@@ -93,6 +97,14 @@ rpc_request_bytes(const struct rpc_call *call); // of the last message, in proto
 void rpc_admit(struct rpc_call *call, void *user);
 void rpc_send(struct rpc_call *call, const ProtobufCMessage *response);       // encodes it at once
 void rpc_finish(struct rpc_call *call, enum rpc_code code, const char *text); // text may be NULL
+// Like rpc_send(), for a response that may be very large. It does about a millisecond of work.
+// False: call it again in a later turn of the loop, with the same message at the same address,
+// unchanged. The message is read only during these calls. True: the message is not needed any
+// more, also because the client has gone; finish the call as usual. Between two slices,
+// rpc_finish() with an error drops what has been encoded. Responses of streams are not cut.
+bool rpc_send_slice(struct rpc_call *call, const ProtobufCMessage *response);
+// Has the client gone, or its deadline passed? Then long work for the call can stop.
+bool rpc_is_abandoned(const struct rpc_call *call);
 static inline void rpc_reply(struct rpc_call *call, const ProtobufCMessage *response) {
     rpc_send(call, response);
     rpc_finish(call, RPC_OK, NULL);

@@ -7,6 +7,7 @@
 #include "serve/tls.h"
 
 #define WARNING_INTERVAL_NS (10 * SECOND_NS)
+#define SLICE_NS            (2 * MS_NS) // for calls, before the loop looks at the sockets again
 
 struct server *server_create(struct event_base *loop, const struct server_options *options,
                              char error[SERVER_ERROR_BYTES]) {
@@ -41,19 +42,32 @@ void server_start(struct server *server, const struct rpc_service *service) {
     listeners_start(server);
 }
 
-// What joins a queue meanwhile waits for the next round, so one busy client cannot keep the loop here.
+// What joins a queue meanwhile waits for the next round, so one busy client cannot keep the loop
+// here. Returns the time that it took, which is 0 only if no call ran.
+static uint64_t run_queue(GQueue *queue, uint64_t allowed_ns) {
+    if (queue->length == 0 || allowed_ns == 0) return 0;
+    uint64_t begin_ns = node_clock_ns(), spent_ns = 0;
+    for (guint left = queue->length; left > 0 && queue->head != NULL && spent_ns < allowed_ns;
+         left--) {
+        call_advance(queue->head->data);
+        spent_ns = node_clock_ns() - begin_ns;
+    }
+    return MAX(spent_ns, 1);
+}
+
 bool server_run_calls(struct server *server) {
-    unsigned count = server->ready.length;
-    for (unsigned i = 0; i < count && server->ready.head != NULL; i++)
-        call_advance(server->ready.head->data);
-    return count > 0;
+    uint64_t urgent_ns = run_queue(&server->urgent, SLICE_NS);
+    uint64_t ready_ns = run_queue(&server->ready, SLICE_NS - MIN(server->busy_ns, SLICE_NS));
+    server->busy_ns += ready_ns;
+    return urgent_ns + ready_ns > 0;
 }
 
 bool server_flush(struct server *server) {
     bool ran = server_run_calls(server);
+    server->busy_ns = 0;
     for (unsigned left = server->dirty.length; left > 0 && server->dirty.head != NULL; left--)
         connection_flush(server->dirty.head->data);
-    return ran || server->ready.length > 0 || server->dirty.length > 0;
+    return ran || server->urgent.length + server->ready.length + server->dirty.length > 0;
 }
 
 void server_reload(struct server *server) {
@@ -95,6 +109,7 @@ void server_free(struct server *server) {
         struct connection *connection = server->connections.head->data;
         call_free(connection->calls.head->data);
     }
+    g_clear_pointer(&server->retry, event_free);
     if (server->tls != NULL) tls_free(server->tls);
     g_ptr_array_unref(server->listeners);
     g_hash_table_unref(server->grpc_paths);

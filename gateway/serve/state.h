@@ -20,6 +20,7 @@ struct route {
 
 struct held { // bytes that calls hold
     size_t input, output;
+    size_t bulk; // the part of the output by which single responses exceed the usual size
 };
 
 // An answered call holds its input too, until the client has read the answer.
@@ -35,13 +36,16 @@ struct server {
     GHashTable *grpc_paths, *json_paths; // to routes
     GQueue connections;                  // also closed ones, until their last call is over
     GQueue dirty;                        // connections for connection_flush()
-    GQueue ready;                        // calls for call_advance()
+    GQueue urgent, ready;                // calls for call_advance()
+    uint64_t busy_ns;                    // with those that are ready, since the last flush
+    GQueue postponed;                    // calls, see postponed.c
+    struct event *retry;                 // for them. NULL: there was none yet
     uint32_t sockets;                    // open connections
     struct held held;
     uint64_t quiet_until_ns; // for server_warn()
 };
 
-// Runs the calls that are ready now. False: there were none.
+// Runs the urgent calls, and the others that are ready as far as there is time. False: none ran.
 bool server_run_calls(struct server *server);
 // For trouble that clients can cause at any rate. It writes at most one line in ten seconds.
 G_GNUC_PRINTF(2, 3) void server_warn(struct server *server, const char *format, ...);

@@ -81,7 +81,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     converse(server, buffer_bytes(&input), data[0] & 8 ? 1 + size / 8 : SIZE_MAX, data[0] & 16);
     buffer_clear(&input);
     probe_admit_waiting();
-    while (server_flush(server)) continue;
+    while (probe_work() || server_flush(server)) continue;
     MUST(server->connections.length == 0 && probe_users == 0);
     MUST(server->held.input == 0 && server->held.output == 0);
     return 0;

@@ -10,7 +10,7 @@ probe_server = executable('probe_server', 'probe_server.c', dependencies: [probe
 serve_python = find_program('python3', native: true)
 serve_environment = {'PYTHONPATH': meson.current_source_dir(), 'PYTHONDONTWRITEBYTECODE': '1',
   'PROBE_SERVER': probe_server.full_path(), 'GATEWAY': conclave_gateway.full_path(), 'CONCLAVE': conclave_cli.full_path()}
-foreach name : ['grpc', 'json', 'limits', 'tls']
+foreach name : ['grpc', 'json', 'large', 'limits', 'tls']
   test('serve_' + name, serve_python, args: ['-m', 'unittest', 'test_' + name], env: serve_environment,
     depends: probe_server, suite: 'unit', timeout: 180)
 endforeach

@@ -9,7 +9,7 @@
 #define FLOOD_BYTES 50000u
 
 unsigned probe_users;
-static GQueue waiting;
+static GQueue waiting, lists;
 
 static const Probe__Thing *thing(const ProtobufCMessage *request) {
     return (const Probe__Thing *)request;
@@ -46,6 +46,59 @@ static void send_zeros(struct rpc_call *call, size_t bytes, int64_t number) {
 static void large(struct rpc_call *call, const ProtobufCMessage *request) {
     send_zeros(call, thing(request)->hash, 0);
     rpc_finish(call, RPC_OK, NULL);
+}
+
+struct list {
+    struct rpc_call *call;
+    Probe__Thing response, inner;
+    Probe__Leaf leaf, **leaves;
+    int32_t slices_left; // until it fails. 0: it does not
+    bool is_whole;
+};
+
+// The request, but with an `inner` that has `number` leaves of `hash` bytes. It is sent in slices,
+// and fails after `small` of them. With `flag`, it is sent in one piece.
+static void list(struct rpc_call *call, const ProtobufCMessage *request) {
+    static uint8_t zeros[1 << 20];
+    struct list *list = g_new(struct list, 1);
+    size_t count = (size_t)thing(request)->number % 1000000;
+    *list = (struct list){call,
+                          *thing(request),
+                          PROBE__THING__INIT,
+                          .leaf = PROBE__LEAF__INIT,
+                          .leaves = g_new(Probe__Leaf *, count),
+                          .slices_left = thing(request)->small};
+    list->leaf.raw_bytes = (ProtobufCBinaryData){thing(request)->hash % sizeof zeros, zeros};
+    for (size_t i = 0; i < count; i++) list->leaves[i] = &list->leaf;
+    list->inner.leaves = list->leaves;
+    list->inner.n_leaves = count;
+    list->response.choice_case = PROBE__THING__CHOICE_INNER;
+    list->response.inner = &list->inner;
+    list->response.flag = false;
+    list->leaf.number = 7;
+    list->is_whole = thing(request)->flag;
+    g_queue_push_tail(&lists, list);
+}
+
+bool probe_work(void) {
+    struct list *list = g_queue_pop_head(&lists);
+    if (list == NULL) return false;
+    bool fails = list->slices_left > 0 && --list->slices_left == 0;
+    if (list->is_whole) {
+        rpc_send(list->call, &list->response.base);
+    } else if (!fails && !rpc_send_slice(list->call, &list->response.base)) {
+        g_queue_push_tail(&lists, list);
+        return true;
+    }
+    rpc_finish(list->call, fails ? RPC_ABORTED : RPC_OK, NULL);
+    g_free(list->leaves);
+    g_free(list);
+    return true;
+}
+
+// A request with an ID stands for a write.
+static bool only_reads(const ProtobufCMessage *request) {
+    return thing(request)->id == 0;
 }
 
 static void about(struct rpc_call *call, const ProtobufCMessage *request) {
@@ -134,14 +187,20 @@ static bool get(void *context, const char *path, const char *query, struct rpc_p
     return true;
 }
 
-#define METHOD(name, kind, handler)                                                                \
-    { "/probe.Probe/" name, {G_STRINGIFY(handler)}, kind, &probe__thing__descriptor, 0, handler }
+#define METHOD(name, kind, handler, ...)                                                           \
+    {                                                                                              \
+        "/probe.Probe/" name, {G_STRINGIFY(handler)}, kind, &probe__thing__descriptor, 0, handler, \
+            __VA_ARGS__                                                                            \
+    }
 
-static const struct rpc_method methods[] = {
-    METHOD("Echo", RPC_UNARY, echo),          METHOD("Fail", RPC_UNARY, fail),
-    METHOD("Hold", RPC_UNARY, hold),          METHOD("Large", RPC_UNARY, large),
-    METHOD("About", RPC_UNARY, about),        METHOD("Chat", RPC_STREAM, chat),
-    METHOD("Flood", RPC_SERVER_STREAM, flood)};
+static const struct rpc_method methods[] = {METHOD("Echo", RPC_UNARY, echo),
+                                            METHOD("Fail", RPC_UNARY, fail),
+                                            METHOD("Hold", RPC_UNARY, hold),
+                                            METHOD("Large", RPC_UNARY, large, only_reads),
+                                            METHOD("List", RPC_UNARY, list, only_reads),
+                                            METHOD("About", RPC_UNARY, about, .is_urgent = true),
+                                            METHOD("Chat", RPC_STREAM, chat),
+                                            METHOD("Flood", RPC_SERVER_STREAM, flood)};
 
 const struct rpc_service probe_service = {methods, G_N_ELEMENTS(methods), NULL, admit, release,
                                           get};

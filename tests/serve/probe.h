@@ -9,5 +9,7 @@ extern unsigned probe_users; // calls that were admitted and not yet released
 
 // Admits the calls with the token "later".
 void probe_admit_waiting(void);
+// Does one slice of a large response. False: there is none.
+bool probe_work(void);
 
 #endif

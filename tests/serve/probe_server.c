@@ -47,11 +47,13 @@ int main(void) {
     printf("%u\n", address.port);
     fflush(stdout);
     for (;;) {
-        while (server_flush(server)) continue;
+        bool is_busy = probe_work();
+        is_busy |= server_flush(server);
         if (is_stopping && server_has_stopped(server)) break;
-        event_base_loop(loop, EVLOOP_ONCE);
+        event_base_loop(loop, EVLOOP_ONCE | (is_busy ? EVLOOP_NONBLOCK : 0));
     }
     server_close(server);
+    while (probe_work() || server_flush(server)) continue;
     server_free(server);
     event_free(terminate);
     event_base_free(loop);
