@@ -33,6 +33,11 @@ static bool read_float(struct bytes text, bool is_long, long double *number) {
 }
 
 bool number_read_double(struct bytes text, double *number) {
+    int64_t whole; // most scores are, and strtod() is slow
+    if (number_read_integer(text, &whole)) {
+        *number = (double)whole;
+        return true;
+    }
     long double read = 0;
     bool is_good = read_float(text, false, &read);
     *number = (double)read;
@@ -54,6 +59,8 @@ struct bytes number_write_integer(int64_t number, char room[NUMBER_BYTES]) {
 }
 
 struct bytes number_write_double(double number, char room[NUMBER_BYTES]) {
+    if (number != 0 && fabs(number) < 1e17 && number == (double)(int64_t)number)
+        return number_write_integer((int64_t)number, room);
     g_snprintf(room, NUMBER_BYTES, "%.17g", number);
     return bytes_of_text(room);
 }

@@ -1,6 +1,4 @@
 // The table `redis` of scripts.
-#include <stdio.h>
-
 #include "interpreter.h"
 #include "redis/data/watchdog.h"
 #include "redis/resp/reader.h"
@@ -23,9 +21,10 @@ static const struct bytes *take_arguments(lua_State *lua, int count) {
     struct bytes *args = lua_newuserdata(lua, (size_t)count * sizeof *args);
     for (int i = 1; i <= count; i++) {
         if (lua_type(lua, i) == LUA_TNUMBER) {
-            char text[NUMBER_BYTES];
-            WATCHDOG_HELD(snprintf(text, sizeof text, "%.17g", lua_tonumber(lua, i)));
-            lua_pushstring(lua, text);
+            char room[NUMBER_BYTES];
+            struct bytes text;
+            WATCHDOG_HELD(text = number_write_double(lua_tonumber(lua, i), room));
+            push_bytes(lua, text);
             lua_replace(lua, i);
         }
         if (!lua_isstring(lua, i)) return NULL;
