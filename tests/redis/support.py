@@ -90,6 +90,13 @@ class Gateway:
         page = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(self.url + "/metrics").read().decode()
         return int(re.search(rf"^conclave_gateway_{name} (\d+)", page, re.M)[1])
 
+    @contextmanager
+    def counting(self, *names):
+        """Gives a list that afterwards has the increase of each counter."""
+        before, rises = [self.metric(name + "_total") for name in names], []
+        yield rises
+        rises += [self.metric(name + "_total") - old for name, old in zip(names, before)]
+
     def cpu_seconds(self):
         with open(f"/proc/{self.process.pid}/stat") as file:
             return int(file.read().split()[13]) / os.sysconf("SC_CLK_TCK")

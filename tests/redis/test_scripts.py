@@ -33,7 +33,7 @@ class Limits(RedisTest):
 
     def test_a_long_transaction_is_stopped_too(self):
         self.client("RPUSH", "list", *range(20000))
-        replies = self.client.pipeline(["MULTI"], ["SET", "key", 1], *[["LLEN", "list"]] * 3000, ["EXEC"])
+        replies = self.client.pipeline(["MULTI"], ["SET", "key", 1], *[["LREM", "list", 0, "x"]] * 3000, ["EXEC"])
         self.assert_error(replies[-1], "^BUSY")
         self.assertEqual(self.client("EXISTS", "key"), 0)
 

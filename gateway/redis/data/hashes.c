@@ -10,7 +10,7 @@ static bool open_hash(struct collection *hash, struct run *run) {
 // ---------------------------------------------------------------- reading
 
 static void reply_field(struct collection *hash, struct bytes field) {
-    const struct item *item = collection_find(hash, field);
+    const struct item *item = items_find(hash->items, field);
     if (item != NULL)
         reply_string(hash->run->reply, item->value);
     else
@@ -40,17 +40,17 @@ void hash_length(struct run *run) {
 void hash_value_length(struct run *run) {
     SCOPED_COLLECTION(hash);
     if (!open_hash(&hash, run)) return;
-    const struct item *item = collection_find(&hash, run->args[2]);
+    const struct item *item = items_find(hash.items, run->args[2]);
     reply_integer(run->reply, item != NULL ? (int64_t)item->value.length : 0);
 }
 
 static void reply_all(struct run *run, bool with_fields, bool with_values) {
     SCOPED_COLLECTION(hash);
     if (!open_hash(&hash, run)) return;
-    (with_fields && with_values ? reply_map : reply_array)(run->reply, hash.length);
-    for (size_t i = 0; i < hash.length; i++) {
-        if (with_fields) reply_string(run->reply, hash.items[i].name);
-        if (with_values) reply_string(run->reply, hash.items[i].value);
+    (with_fields && with_values ? reply_map : reply_array)(run->reply, collection_length(&hash));
+    for (size_t i = 0; i < collection_length(&hash); i++) {
+        if (with_fields) reply_string(run->reply, items_at(hash.items, i)->name);
+        if (with_values) reply_string(run->reply, items_at(hash.items, i)->value);
     }
 }
 
@@ -69,8 +69,7 @@ void hash_all(struct run *run) {
 // ---------------------------------------------------------------- writing
 
 static void set_field(struct collection *hash, struct bytes field, struct bytes value) {
-    struct item *item = collection_find(hash, field);
-    collection_set(hash, item != NULL ? item : collection_add(hash, field), value);
+    items_set_field(hash->items, items_find(hash->items, field), field, value);
 }
 
 // Returns the number of new fields, or -1 after an error.
@@ -78,10 +77,10 @@ static int64_t set_pairs(struct run *run) {
     SCOPED_COLLECTION(hash);
     if (run->count % 2 != 0) run_refuse_arity(run);
     if (run->count % 2 != 0 || !open_hash(&hash, run)) return -1;
-    size_t before = hash.length;
+    size_t before = collection_length(&hash);
     for (uint32_t i = 2; i < run->count; i += 2) set_field(&hash, run->args[i], run->args[i + 1]);
     collection_save(&hash);
-    return (int64_t)(hash.length - before);
+    return (int64_t)(collection_length(&hash) - before);
 }
 
 void hash_set(struct run *run) {
@@ -96,9 +95,10 @@ void hash_set_many(struct run *run) {
 void hash_set_if_new(struct run *run) {
     SCOPED_COLLECTION(hash);
     if (!open_hash(&hash, run)) return;
-    if (collection_find(&hash, run->args[2]) == NULL) set_field(&hash, run->args[2], run->args[3]);
+    bool is_new = items_find(hash.items, run->args[2]) == NULL;
+    if (is_new) set_field(&hash, run->args[2], run->args[3]);
     collection_save(&hash);
-    reply_integer(run->reply, hash.is_changed);
+    reply_integer(run->reply, is_new);
 }
 
 void hash_remove(struct run *run) {
@@ -109,7 +109,7 @@ void hash_add_integer(struct run *run) {
     SCOPED_COLLECTION(hash);
     int64_t sum = 0, more;
     if (!run_read_integer(run, 3, &more) || !open_hash(&hash, run)) return;
-    const struct item *item = collection_find(&hash, run->args[2]);
+    const struct item *item = items_find(hash.items, run->args[2]);
     if (item != NULL && !number_read_integer(item->value, &sum)) {
         reply_error(run->reply, "ERR hash value is not an integer");
     } else if (run_add_integers(run, &sum, more)) {
@@ -123,7 +123,7 @@ static void add_float(struct run *run, long double more) {
     SCOPED_COLLECTION(hash);
     long double sum = 0;
     if (!open_hash(&hash, run)) return;
-    const struct item *item = collection_find(&hash, run->args[2]);
+    const struct item *item = items_find(hash.items, run->args[2]);
     if (item != NULL && !number_read_long_double(item->value, &sum)) {
         reply_error(run->reply, "ERR hash value is not a float");
     } else if (run_add_floats(run, &sum, more)) {

@@ -9,7 +9,7 @@ void key_count(struct run *run) {
 }
 
 void key_type(struct run *run) {
-    reply_status(run->reply, type_names[slot_type(run_read(run, run->args[1]))]);
+    reply_status(run->reply, type_names[run_read(run, run->args[1])->now.type]);
 }
 
 void key_delete(struct run *run) {
@@ -36,7 +36,7 @@ static void move(struct store *store, struct slot *source, struct slot *target) 
     if (source == target) return;
     int64_t ttl_ms = store_ttl_ms(store, source);
     store_delete(store, target);
-    store_put(store, target, source->now.value, source->now.is_collection);
+    store_put(store, target, store_value(source), source->now.type);
     store_set_ttl(store, target, ttl_ms < 0 ? 0 : (uint64_t)MAX(ttl_ms, 1));
     store_delete(store, source);
 }
@@ -72,11 +72,11 @@ void key_token(struct run *run) {
     }
     const struct slot *slot = run_read(run, run->args[1]);
     bool is_held = slot->now.exists;
-    if (is_held && run->count == 3 && slot_type(slot) == TYPE_STRING) {
+    if (is_held && run->count == 3 && slot->now.type == TYPE_STRING) {
         is_held = bytes_equal(slot->now.value, run->args[2]);
     } else if (is_held && run->count == 3) {
-        if (!collection_open(&collection, run, run->args[1], slot_type(slot))) return;
-        is_held = collection_find(&collection, run->args[2]) != NULL;
+        if (!collection_open(&collection, run, run->args[1], slot->now.type)) return;
+        is_held = items_find(collection.items, run->args[2]) != NULL;
     }
     if (!is_held)
         reply_null(run->reply);

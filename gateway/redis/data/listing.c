@@ -50,14 +50,14 @@ static bool may_read(const struct visit *visit, struct bytes name) {
 
 static bool visit_slot(const struct visit *visit, const struct slot *slot) {
     return !slot->now.exists || !may_read(visit, *slot->name) ||
-           visit->visitor(visit->context, *slot->name, slot->now.value, slot->now.is_collection);
+           visit->visitor(visit->context, *slot->name, slot->now.type);
 }
 
 static bool visit_version(const struct visit *visit, const struct version *version) {
     struct bytes name = version->key->name;
     return store_range_is_deleted(visit->store, name) || !may_read(visit, name) ||
-           visit->visitor(visit->context, name, version_value(version),
-                          store_is_collection(version));
+           visit->visitor(visit->context, name,
+                          type_of(version_value(version), store_is_collection(version)));
 }
 
 static gint compare_slots(gconstpointer a, gconstpointer b) {

@@ -5,10 +5,10 @@ static bool open_list(struct collection *list, struct run *run) {
     return collection_open(list, run, run->args[1], TYPE_LIST);
 }
 
-// A negative index counts from the end. NULL: there is no such element.
-static struct item *item_at(const struct collection *list, int64_t index) {
-    if (index < 0) index += (int64_t)list->length;
-    return (uint64_t)index < list->length ? &list->items[index] : NULL;
+// A negative index counts from the end. False: there is no such element.
+static bool find_position(const struct collection *list, int64_t index, size_t *at) {
+    *at = (size_t)(index < 0 ? index + (int64_t)collection_length(list) : index);
+    return *at < collection_length(list);
 }
 
 static bool open_span(struct collection *list, struct run *run, struct span *span) {
@@ -16,7 +16,7 @@ static bool open_span(struct collection *list, struct run *run, struct span *spa
     if (!run_read_integer(run, 2, &first) || !run_read_integer(run, 3, &last) ||
         !open_list(list, run))
         return false;
-    *span = span_of(first, last, list->length);
+    *span = span_of(first, last, collection_length(list));
     return true;
 }
 
@@ -29,10 +29,12 @@ void list_length(struct run *run) {
 void list_get(struct run *run) {
     SCOPED_COLLECTION(list);
     int64_t index = 0;
-    if (!open_list(&list, run) || (list.length > 0 && !run_read_integer(run, 2, &index))) return;
-    const struct item *item = item_at(&list, index);
-    if (item != NULL)
-        reply_string(run->reply, item->name);
+    if (!open_list(&list, run) ||
+        (collection_length(&list) > 0 && !run_read_integer(run, 2, &index)))
+        return;
+    size_t at;
+    if (find_position(&list, index, &at))
+        reply_string(run->reply, items_at(list.items, at)->name);
     else
         reply_null(run->reply);
 }
@@ -42,7 +44,8 @@ void list_range(struct run *run) {
     struct span span;
     if (!open_span(&list, run, &span)) return;
     reply_array(run->reply, span.to - span.from);
-    for (size_t i = span.from; i < span.to; i++) reply_string(run->reply, list.items[i].name);
+    for (size_t i = span.from; i < span.to; i++)
+        reply_string(run->reply, items_at(list.items, i)->name);
 }
 
 // ---------------------------------------------------------------- adding
@@ -50,14 +53,12 @@ void list_range(struct run *run) {
 static void push(struct run *run, bool is_left, bool creates) {
     SCOPED_COLLECTION(list);
     if (!open_list(&list, run)) return;
-    if (creates || list.length > 0) {
-        size_t count = run->count - 2;
-        struct item *items = collection_insert(&list, is_left ? 0 : list.length, count);
-        for (size_t i = 0; i < count; i++)
-            items[is_left ? count - 1 - i : i] = (struct item){run->args[2 + i]};
+    if (creates || collection_length(&list) > 0) {
+        for (uint32_t i = 2; i < run->count; i++)
+            items_insert(list.items, is_left ? 0 : collection_length(&list), run->args[i]);
         collection_save(&list);
     }
-    reply_integer(run->reply, (int64_t)list.length);
+    reply_integer(run->reply, (int64_t)collection_length(&list));
 }
 
 void list_push_left(struct run *run) {
@@ -79,14 +80,17 @@ void list_extend_right(struct run *run) {
 void list_set(struct run *run) {
     SCOPED_COLLECTION(list);
     int64_t index = 0;
-    if (!open_list(&list, run) || (list.length > 0 && !run_read_integer(run, 2, &index))) return;
-    struct item *item = item_at(&list, index);
-    if (item == NULL) {
-        reply_error(run->reply, list.length == 0 ? "ERR no such key" : "ERR index out of range");
+    if (!open_list(&list, run) ||
+        (collection_length(&list) > 0 && !run_read_integer(run, 2, &index)))
+        return;
+    size_t at;
+    if (!find_position(&list, index, &at)) {
+        reply_error(run->reply,
+                    collection_length(&list) == 0 ? "ERR no such key" : "ERR index out of range");
         return;
     }
-    item->name = run->args[3];
-    list.is_changed = true;
+    (void)items_remove(list.items, at);
+    items_insert(list.items, at, run->args[3]);
     collection_save(&list);
     reply_ok(run->reply);
 }
@@ -99,12 +103,11 @@ void list_insert(struct run *run) {
         return;
     }
     if (!open_list(&list, run)) return;
-    const struct item *pivot = collection_find(&list, run->args[3]);
-    if (pivot != NULL)
-        *collection_insert(&list, (size_t)(pivot - list.items) + is_after, 1) =
-            (struct item){run->args[4]};
+    size_t length = collection_length(&list), at = 0;
+    while (at < length && !bytes_equal(items_at(list.items, at)->name, run->args[3])) at++;
+    if (at < length) items_insert(list.items, at + is_after, run->args[4]);
     collection_save(&list);
-    reply_integer(run->reply, pivot == NULL && list.length > 0 ? -1 : (int64_t)list.length);
+    reply_integer(run->reply, at == length && length > 0 ? -1 : (int64_t)collection_length(&list));
 }
 
 // ---------------------------------------------------------------- removing
@@ -114,21 +117,24 @@ void list_remove(struct run *run) {
     int64_t count;
     if (!run_read_integer(run, 2, &count) || !open_list(&list, run)) return;
     uint64_t most = count == 0 ? UINT64_MAX : count < 0 ? -(uint64_t)count : (uint64_t)count;
-    for (size_t i = 0; i < list.length && list.removed < most; i++) {
-        struct item *item = &list.items[count < 0 ? list.length - 1 - i : i];
-        if (bytes_equal(item->name, run->args[3])) collection_remove(&list, item);
+    size_t length = collection_length(&list), removed = 0;
+    for (size_t i = 0; i < length && removed < most; i++) {
+        size_t at = count < 0 ? length - 1 - i : i - removed;
+        if (!bytes_equal(items_at(list.items, at)->name, run->args[3])) continue;
+        (void)items_remove(list.items, at);
+        removed++;
     }
     collection_save(&list);
-    reply_integer(run->reply, (int64_t)list.removed);
+    reply_integer(run->reply, (int64_t)removed);
 }
 
 void list_trim(struct run *run) {
     SCOPED_COLLECTION(list);
     struct span kept;
     if (!open_span(&list, run, &kept)) return;
+    size_t length = collection_length(&list);
+    collection_remove_span(&list, (struct span){kept.to, length});
     collection_remove_span(&list, (struct span){0, kept.from});
-    collection_remove_span(&list, (struct span){kept.to, list.length});
-    list.is_changed = list.length > 0; // for WATCH, Redis counts it as a change in any case
-    collection_save(&list);
+    if (length > 0) collection_write(&list); // for WATCH, Redis counts it as a change in any case
     reply_ok(run->reply);
 }

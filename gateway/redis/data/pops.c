@@ -4,9 +4,7 @@
 #include "collection.h"
 
 static struct bytes take(struct collection *list, bool is_left) {
-    struct item *item = &list->items[is_left ? list->removed : list->length - 1 - list->removed];
-    collection_remove(list, item);
-    return item->name;
+    return items_remove(list->items, is_left ? 0 : collection_length(list) - 1)->name;
 }
 
 // ---------------------------------------------------------------- without waiting
@@ -22,12 +20,12 @@ static void pop(struct run *run, bool is_left) {
     if ((has_count && !run_read_count(run, 2, &count)) ||
         !collection_open(&list, run, run->args[1], TYPE_LIST))
         return;
-    size_t taken = min_u64((uint64_t)count, list.length);
-    if (list.length == 0)
+    size_t taken = min_u64((uint64_t)count, collection_length(&list));
+    if (collection_length(&list) == 0)
         (has_count ? reply_null_array : reply_null)(run->reply);
     else if (has_count)
         reply_array(run->reply, taken);
-    while (list.removed < taken) reply_string(run->reply, take(&list, is_left));
+    for (; taken > 0; taken--) reply_string(run->reply, take(&list, is_left));
     collection_save(&list);
 }
 
@@ -63,7 +61,7 @@ static void block(struct run *run, uint32_t keys) {
 
 // For a command that waits already, a key that has got another type is like an empty list.
 static bool open_awaited(struct collection *list, struct run *run, struct bytes key) {
-    return (run->has_waited && slot_type(run_read(run, key)) != TYPE_LIST) ||
+    return (run->has_waited && run_read(run, key)->now.type != TYPE_LIST) ||
            collection_open(list, run, key, TYPE_LIST);
 }
 
@@ -72,7 +70,7 @@ static void pop_or_wait(struct run *run, bool is_left) {
     for (uint32_t i = 1; i < run->count - 1; i++) {
         SCOPED_COLLECTION(list);
         if (!open_awaited(&list, run, run->args[i])) return;
-        if (list.length == 0) continue;
+        if (collection_length(&list) == 0) continue;
         reply_array(run->reply, 2);
         reply_string(run->reply, run->args[i]);
         reply_string(run->reply, take(&list, is_left));
@@ -101,7 +99,7 @@ static void move_element(struct run *run, struct collection *source, bool from_l
     struct collection *target = is_same ? source : &other;
     if (!is_same && !collection_open(target, run, run->args[2], TYPE_LIST)) return;
     struct bytes element = take(source, from_left);
-    *collection_insert(target, to_left ? 0 : target->length, 1) = (struct item){element};
+    items_insert(target->items, to_left ? 0 : collection_length(target), element);
     reply_string(run->reply, element);
     collection_save(target);
     if (!is_same) collection_save(source);
@@ -110,7 +108,7 @@ static void move_element(struct run *run, struct collection *source, bool from_l
 static void move(struct run *run, bool from_left, bool to_left, bool waits) {
     SCOPED_COLLECTION(source);
     if ((waits && !read_timeout(run)) || !open_awaited(&source, run, run->args[1])) return;
-    if (source.length > 0)
+    if (collection_length(&source) > 0)
         move_element(run, &source, from_left, to_left);
     else if (waits && !run->is_nested)
         block(run, 1);

@@ -3,7 +3,6 @@
 
 #include <math.h>
 
-#include "collection.h"
 #include "common/metrics.h"
 #include "pattern.h"
 
@@ -29,7 +28,7 @@ struct slot *run_read(struct run *run, struct bytes key) {
 
 struct slot *run_read_as(struct run *run, struct bytes key, enum value_type type) {
     struct slot *slot = run_read(run, key);
-    if (!slot->now.exists || slot_type(slot) == type) return slot;
+    if (!slot->now.exists || slot->now.type == type) return slot;
     run_refuse_type(run);
     return NULL;
 }

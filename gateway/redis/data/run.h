@@ -88,8 +88,6 @@ void command_run_inside(const struct run *outer, const struct command *command,
 
 // ---------------------------------------------------------------- run.c
 
-enum value_type { TYPE_NONE, TYPE_STRING, TYPE_HASH, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET, TYPES };
-
 #define TEXT_OF(bytes, most)                                                                       \
     (int)bytes_head(bytes, most).length, (const char *)(bytes).data // for %.*s
 

@@ -68,7 +68,7 @@ static struct scan whole_scan(struct run *run) {
     return (struct scan){run, bytes_of_text("*"), .left = INT64_MAX};
 }
 
-static bool visit(void *context, struct bytes name, struct bytes value, bool is_collection) {
+static bool visit(void *context, struct bytes name, enum value_type type) {
     struct scan *scan = context;
     struct bytes key;
     if (scan->left-- == 0) {
@@ -77,8 +77,7 @@ static bool visit(void *context, struct bytes name, struct bytes value, bool is_
     }
     if (!layout_key(*scan->run->place, name, &key) || !pattern_matches(scan->pattern, key))
         return true;
-    if (scan->type_at != 0 &&
-        !run_has_word(scan->run, scan->type_at, type_names[type_of(value, is_collection)]))
+    if (scan->type_at != 0 && !run_has_word(scan->run, scan->type_at, type_names[type]))
         return true;
     if (scan->keys != NULL) g_array_append_val(scan->keys, key);
     scan->found++;
@@ -186,10 +185,10 @@ static void scan_collection(struct run *run, enum value_type type) {
     struct scan scan = whole_scan(run);
     int64_t cursor;
     if (!read_cursor(run, 2, &cursor) || !collection_open(&collection, run, run->args[1], type) ||
-        (collection.length > 0 && !read_options(run, 3, false, &scan)))
+        (collection_length(&collection) > 0 && !read_options(run, 3, false, &scan)))
         return;
-    for (const struct item *item = collection.items;
-         item < collection.items + collection.length && store_may_go_on(run->store); item++) {
+    for (size_t i = 0; i < collection_length(&collection) && store_may_go_on(run->store); i++) {
+        const struct item *item = items_at(collection.items, i);
         if (!pattern_matches(scan.pattern, item->name)) continue;
         g_array_append_val(strings, item->name);
         if (type != TYPE_SET) g_array_append_val(strings, item->value);

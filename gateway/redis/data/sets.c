@@ -12,8 +12,9 @@ void set_length(struct run *run) {
 void set_members(struct run *run) {
     SCOPED_COLLECTION(set);
     if (!open_set(&set, run)) return;
-    reply_set(run->reply, set.length);
-    for (size_t i = 0; i < set.length; i++) reply_string(run->reply, set.items[i].name);
+    reply_set(run->reply, collection_length(&set));
+    for (size_t i = 0; i < collection_length(&set); i++)
+        reply_string(run->reply, items_at(set.items, i)->name);
 }
 
 void set_has(struct run *run) {
@@ -25,24 +26,23 @@ void set_has_many(struct run *run) {
     if (!open_set(&set, run)) return;
     reply_array(run->reply, run->count - 2);
     for (uint32_t i = 2; i < run->count; i++)
-        reply_integer(run->reply, collection_find(&set, run->args[i]) != NULL);
+        reply_integer(run->reply, items_find(set.items, run->args[i]) != NULL);
 }
 
 void set_add(struct run *run) {
     SCOPED_COLLECTION(set);
     if (!open_set(&set, run)) return;
-    size_t before = set.length;
+    size_t before = collection_length(&set);
     for (uint32_t i = 2; i < run->count; i++)
-        if (collection_find(&set, run->args[i]) == NULL) (void)collection_add(&set, run->args[i]);
+        if (items_find(set.items, run->args[i]) == NULL) items_add(set.items, run->args[i]);
     collection_save(&set);
-    reply_integer(run->reply, (int64_t)(set.length - before));
+    reply_integer(run->reply, (int64_t)(collection_length(&set) - before));
 }
 
 void set_remove(struct run *run) {
     collection_remove_names(run, TYPE_SET);
 }
 
-// Each member is taken with the chance that gives all selections the same one.
 void set_pop(struct run *run) {
     SCOPED_COLLECTION(set);
     int64_t count = 1;
@@ -51,16 +51,14 @@ void set_pop(struct run *run) {
         return;
     }
     if ((run->count == 3 && !run_read_count(run, 2, &count)) || !open_set(&set, run)) return;
-    size_t taken = min_u64((uint64_t)count, set.length);
+    size_t taken = min_u64((uint64_t)count, collection_length(&set));
     if (run->count == 3)
         reply_set(run->reply, taken);
     else if (taken == 0)
         reply_null(run->reply);
-    for (size_t i = 0; set.removed < taken; i++) {
-        if ((size_t)g_random_int_range(0, (gint32)(set.length - i)) >= taken - set.removed)
-            continue;
-        reply_string(run->reply, set.items[i].name);
-        collection_remove(&set, &set.items[i]);
+    for (; taken > 0; taken--) {
+        size_t at = (size_t)g_random_int_range(0, (gint32)collection_length(&set));
+        reply_string(run->reply, items_remove(set.items, at)->name);
     }
     collection_save(&set);
 }

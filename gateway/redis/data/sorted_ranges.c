@@ -23,14 +23,6 @@ static bool read_bound(struct bytes text, struct bound *bound) {
     return *end == 0 && !isnan(bound->score);
 }
 
-static size_t count_below(const struct collection *set, double score, bool or_equal) {
-    size_t count = 0;
-    while (count < set->length &&
-           (set->items[count].score < score || (or_equal && set->items[count].score == score)))
-        count++;
-    return count;
-}
-
 // These two open the set, and find the positions of the range in it. False: they have replied with an error.
 static bool open_by_score(struct collection *set, struct run *run, bool is_reverse,
                           struct span *span) {
@@ -41,8 +33,8 @@ static bool open_by_score(struct collection *set, struct run *run, bool is_rever
         return false;
     }
     if (!collection_open(set, run, run->args[1], TYPE_SORTED_SET)) return false;
-    span->from = count_below(set, low.score, low.is_excluded);
-    span->to = max_u64(count_below(set, high.score, !high.is_excluded), span->from);
+    span->from = items_count_below(set->items, low.score, low.is_excluded);
+    span->to = max_u64(items_count_below(set->items, high.score, !high.is_excluded), span->from);
     return true;
 }
 
@@ -52,8 +44,10 @@ static bool open_by_rank(struct collection *set, struct run *run, bool is_revers
     if (!run_read_integer(run, 2, &first) || !run_read_integer(run, 3, &last) ||
         !collection_open(set, run, run->args[1], TYPE_SORTED_SET))
         return false;
-    *span = span_of(first, last, set->length);
-    if (is_reverse) *span = (struct span){set->length - span->to, set->length - span->from};
+    *span = span_of(first, last, collection_length(set));
+    if (is_reverse)
+        *span =
+            (struct span){collection_length(set) - span->to, collection_length(set) - span->from};
     return true;
 }
 
@@ -72,7 +66,8 @@ static void reply_members(const struct collection *set, struct span span, struct
     size_t count = span.to - span.from;
     reply_array(reply, query.with_scores && !in_pairs ? 2 * count : count);
     for (size_t i = 0; i < count; i++) {
-        const struct item *item = &set->items[query.is_reverse ? span.to - 1 - i : span.from + i];
+        const struct item *item =
+            items_at(set->items, query.is_reverse ? span.to - 1 - i : span.from + i);
         if (query.with_scores && in_pairs) reply_array(reply, 2);
         reply_string(reply, item->name);
         if (query.with_scores) reply_double(reply, item->value);
@@ -146,7 +141,7 @@ static void remove_range(struct run *run, bool is_by_score) {
     if (!(is_by_score ? open_by_score : open_by_rank)(&set, run, false, &span)) return;
     collection_remove_span(&set, span);
     collection_save(&set);
-    reply_integer(run->reply, (int64_t)set.removed);
+    reply_integer(run->reply, (int64_t)(span.to - span.from));
 }
 
 void sorted_remove_by_rank(struct run *run) {
@@ -167,7 +162,7 @@ static void pop(struct run *run, bool is_highest) {
     if ((run->count == 3 && !run_read_count(run, 2, &query.count)) ||
         !collection_open(&set, run, run->args[1], TYPE_SORTED_SET))
         return;
-    struct span span = limit((struct span){0, set.length}, query);
+    struct span span = limit((struct span){0, collection_length(&set)}, query);
     reply_members(&set, span, query, run->count == 3 && run->reply->version == 3);
     collection_remove_span(&set, span);
     collection_save(&set);

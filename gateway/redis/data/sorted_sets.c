@@ -22,7 +22,7 @@ static void reply_score(struct reply *reply, const struct item *item) {
 
 void sorted_score(struct run *run) {
     SCOPED_COLLECTION(set);
-    if (open_set(&set, run)) reply_score(run->reply, collection_find(&set, run->args[2]));
+    if (open_set(&set, run)) reply_score(run->reply, items_find(set.items, run->args[2]));
 }
 
 void sorted_scores(struct run *run) {
@@ -30,18 +30,19 @@ void sorted_scores(struct run *run) {
     if (!open_set(&set, run)) return;
     reply_array(run->reply, run->count - 2);
     for (uint32_t i = 2; i < run->count; i++)
-        reply_score(run->reply, collection_find(&set, run->args[i]));
+        reply_score(run->reply, items_find(set.items, run->args[i]));
 }
 
 static void reply_rank(struct run *run, bool is_reverse) {
     SCOPED_COLLECTION(set);
     if (!open_set(&set, run)) return;
-    const struct item *item = collection_find(&set, run->args[2]);
-    if (item == NULL)
+    const struct item *item = items_find(set.items, run->args[2]);
+    if (item == NULL) {
         reply_null(run->reply);
-    else
-        reply_integer(run->reply,
-                      is_reverse ? set.items + set.length - 1 - item : item - set.items);
+        return;
+    }
+    size_t at = items_position(set.items, item);
+    reply_integer(run->reply, (int64_t)(is_reverse ? collection_length(&set) - 1 - at : at));
 }
 
 void sorted_rank(struct run *run) {
@@ -95,7 +96,7 @@ static const char *check_addition(const struct run *run, const struct addition *
 // False: the new score is not a number.
 static bool add_pair(struct collection *set, const struct bytes pair[2],
                      struct addition *addition) {
-    struct item *item = collection_find(set, pair[1]);
+    const struct item *item = items_find(set->items, pair[1]);
     double score;
     (void)number_read_double(pair[0], &score);
     if (item != NULL ? addition->if_new : addition->if_present) return true;
@@ -107,9 +108,7 @@ static bool add_pair(struct collection *set, const struct bytes pair[2],
     addition->last = item;
     if (item != NULL && score == item->score) return true;
     ++*(item != NULL ? &addition->changed : &addition->added);
-    addition->last = item = item != NULL ? item : collection_add(set, pair[1]);
-    item->score = score;
-    collection_set(set, item, number_write_double(score, (char[NUMBER_BYTES]){0}));
+    addition->last = items_set_score(set->items, item, pair[1], score);
     return true;
 }
 

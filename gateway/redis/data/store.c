@@ -1,6 +1,8 @@
 // See store.h.
 #include "store.h"
 
+#include <assert.h>
+
 #include "common/tables.h"
 #include "message.h"
 #include "watchdog.h"
@@ -12,10 +14,15 @@ static void release(void *memory) {
     if (memory != NULL) g_rc_box_release(memory);
 }
 
+static void release_content(const struct content *content) {
+    release(content->memory);
+    items_release(content->items);
+}
+
 static void free_slot(gpointer pointer) {
     struct slot *slot = pointer;
-    release(slot->now.memory);
-    if (slot->is_touched) release(slot->before.memory);
+    release_content(&slot->now);
+    if (slot->is_touched) release_content(&slot->before);
     g_free(slot->name);
     g_free(slot);
 }
@@ -63,9 +70,10 @@ static struct slot *add_slot(struct store *store, struct bytes *name) {
     struct slot *slot = g_new(struct slot, 1);
     *slot = (struct slot){name, base};
     if (base != NULL)
-        slot->now = (struct content){.exists = true,
-                                     .is_collection = store_is_collection(base),
-                                     .value = version_value(base)};
+        slot->now =
+            (struct content){.type = type_of(version_value(base), store_is_collection(base)),
+                             .exists = true,
+                             .value = version_value(base)};
     g_hash_table_insert(store->by_name, name, slot);
     g_ptr_array_add(store->slots, slot);
     return slot;
@@ -83,6 +91,7 @@ struct slot *store_find(struct store *store, struct bytes *name) {
     slot->is_touched = true;
     slot->before = slot->now;
     if (slot->before.memory != NULL) (void)g_rc_box_acquire(slot->before.memory);
+    (void)items_acquire(slot->before.items);
     g_ptr_array_add(store->touched, slot);
     if (is_new && store_range_is_deleted(store, *slot->name)) store_delete(store, slot);
     return slot;
@@ -118,6 +127,26 @@ void store_read(struct store *store, struct slot *slot) {
     store->totals.guards++;
 }
 
+struct items *store_items(struct store *store, struct slot *slot) {
+    struct content *now = &slot->now;
+    assert(slot->is_touched && now->type >= TYPE_HASH);
+    if (now->items != NULL) return now->items;
+    now->items = items_decode(now->type, now->value, now->memory);
+    // They outlast the undoing of a command that has only met a busy key.
+    if (slot->before.items == NULL && slot->before.value.data == now->value.data)
+        slot->before.items = items_acquire(now->items);
+    return store_may_go_on(store) ? now->items : NULL;
+}
+
+struct bytes store_value(struct slot *slot) {
+    struct content *now = &slot->now;
+    if (now->items == NULL || now->value.data != NULL) return now->value;
+    assert(now->memory == NULL && now->value.length == now->items->bytes);
+    now->value.data = now->memory = g_rc_box_alloc(now->value.length);
+    items_encode(now->items, now->memory);
+    return now->value;
+}
+
 int64_t store_ttl_ms(const struct store *store, const struct slot *slot) {
     if (slot->now.has_new_ttl) return slot->now.ttl_ms != 0 ? (int64_t)slot->now.ttl_ms : -1;
     if (slot->base == NULL || !(slot->base->form & WIRE_FORM_EXPIRES)) return -1;
@@ -142,28 +171,45 @@ static void begin_change(struct store *store, struct slot *slot) {
     store->totals.bytes += slot->name->length;
 }
 
-static void set_value(struct store *store, struct slot *slot, struct bytes value) {
+// The caller fills in the new value.
+static void drop_value(struct store *store, struct slot *slot, size_t new_length) {
     struct content *now = &slot->now;
     begin_change(store, slot);
-    store->totals.bytes += value.length - (now->has_new_value ? now->value.length : 0);
-    if (now->memory != NULL) g_ptr_array_add(store->garbage, now->memory);
-    now->memory =
-        value.length > 0 ? memcpy(g_rc_box_alloc(value.length), value.data, value.length) : NULL;
-    now->value = (struct bytes){now->memory, value.length};
+    store->totals.bytes += new_length - (now->has_new_value ? now->value.length : 0);
+    if (now->memory != NULL) g_ptr_array_add(store->garbage, g_steal_pointer(&now->memory));
+    items_release(g_steal_pointer(&now->items));
+    now->value = (struct bytes){NULL, new_length};
     now->has_new_value = true;
 }
 
-void store_put(struct store *store, struct slot *slot, struct bytes value, bool is_collection) {
+// False: the command has failed.
+static bool begin_put(struct store *store, struct slot *slot, size_t length, enum value_type type) {
+    // The value has the rest of a long name.
     bool is_long = names_is_long(mirror_prefix(store->link->keyspace->mirror), *slot->name);
-    if (value.length + (is_long ? slot->name->length : 0) >
-        CONCLAVE_LARGE_MAX) // the value has the rest of such a name
+    if (length + (is_long ? slot->name->length : 0) > CONCLAVE_LARGE_MAX)
         store_fail(store, STORE_VALUE_TOO_LARGE);
     if (store->totals.bytes > STORE_CHANGE_BYTES) store_fail(store, STORE_TOO_MANY_CHANGES);
-    if (store->failure != STORE_GOOD) return;
-    set_value(store, slot, value);
+    if (store->failure != STORE_GOOD) return false;
+    drop_value(store, slot, length);
     slot->now.flips += !slot->now.exists;
     slot->now.exists = true;
-    slot->now.is_collection = is_collection;
+    slot->now.type = type;
+    return true;
+}
+
+void store_put(struct store *store, struct slot *slot, struct bytes value, enum value_type type) {
+    if (!begin_put(store, slot, value.length, type) || value.length == 0) return;
+    slot->now.value.data = slot->now.memory =
+        memcpy(g_rc_box_alloc(value.length), value.data, value.length);
+}
+
+// The caller has a reference of its own.
+void store_put_items(struct store *store, struct slot *slot, struct items *items) {
+    if (!begin_put(store, slot, items->bytes, items->type)) return;
+    slot->now.items = items_acquire(items);
+    if (!items_are_wasteful(items)) return;
+    (void)store_value(slot);
+    items_release(g_steal_pointer(&slot->now.items));
 }
 
 void store_set_ttl(struct store *store, struct slot *slot, uint64_t ttl_ms) {
@@ -173,11 +219,12 @@ void store_set_ttl(struct store *store, struct slot *slot, uint64_t ttl_ms) {
 }
 
 void store_delete(struct store *store, struct slot *slot) {
-    set_value(store, slot, (struct bytes){0});
+    drop_value(store, slot, 0);
     store_set_ttl(store, slot, 0);
     slot->now.was_deleted = true;
     slot->now.flips += slot->now.exists;
-    slot->now.exists = slot->now.is_collection = false;
+    slot->now.exists = false;
+    slot->now.type = TYPE_NONE;
 }
 
 void store_publish(struct store *store, struct bytes channel, struct bytes text) {
@@ -234,7 +281,8 @@ void store_keep(struct store *store) {
     for (guint i = 0; i < store->touched->len; i++) {
         struct slot *slot = store->touched->pdata[i];
         slot->is_touched = false;
-        release(slot->before.memory);
+        if (slot->now.items != NULL) items_keep(slot->now.items);
+        release_content(&slot->before);
     }
     g_ptr_array_set_size(store->touched, 0);
     store->totals_before = store->totals;
@@ -245,8 +293,9 @@ void store_keep(struct store *store) {
 void store_undo(struct store *store) {
     for (guint i = 0; i < store->touched->len; i++) {
         struct slot *slot = store->touched->pdata[i];
-        release(slot->now.memory);
+        release_content(&slot->now);
         slot->now = slot->before;
+        if (slot->now.items != NULL) items_undo(slot->now.items);
         slot->is_touched = false;
     }
     g_ptr_array_set_size(store->touched, 0);
@@ -258,20 +307,21 @@ void store_undo(struct store *store) {
 
 // ---------------------------------------------------------------- the plan
 
-static void plan_write(const struct store *store, const struct slot *slot, struct plan *plan) {
+static void plan_write(const struct store *store, struct slot *slot, struct plan *plan) {
     const struct content *now = &slot->now;
     if (!now->exists || !content_is_changed(now)) return;
     const struct conclave_step step = {
         .flags = (now->has_new_value ? 0 : CONCLAVE_STEP_KEEP_VALUE) |
                  (now->has_new_ttl ? 0 : CONCLAVE_STEP_KEEP_LEASE) |
                  (now->was_deleted && store_has_tokens(store) ? CONCLAVE_STEP_ANEW : 0),
-        .tag = now->has_new_value && now->is_collection ? NAMES_TAG_COLLECTION : 0,
+        .tag = now->has_new_value && now->type != TYPE_STRING ? NAMES_TAG_COLLECTION : 0,
         .ttl_ms = now->ttl_ms};
-    plan_put_as(plan, *slot->name, now->has_new_value ? now->value : (struct bytes){0}, step);
+    plan_put_as(plan, *slot->name, now->has_new_value ? store_value(slot) : (struct bytes){0},
+                step);
 }
 
 // Deletions come first, so that the writes can use their room in a full cluster or quota.
-void store_plan(const struct store *store, struct plan *plan) {
+void store_plan(struct store *store, struct plan *plan) {
     if (store->totals.actions == 0) return;
     for (guint i = 0; i < store->slots->len; i++) {
         const struct slot *slot = store->slots->pdata[i];

@@ -8,6 +8,7 @@
 
 #include "commit/link.h"
 #include "commit/plan.h"
+#include "items.h"
 #include "mirror/names.h"
 
 #define STORE_NAME_BYTES   (64 * KIB)
@@ -39,14 +40,16 @@ struct denial {
 };
 struct denial denial_of(const struct link *link, uint8_t permission, struct range range);
 
-struct content { // of a key
-    bool exists, is_collection;
+struct content {          // of a key
+    enum value_type type; // TYPE_NONE unless it exists
+    bool exists;
     bool is_guarded, was_deleted;
     bool has_new_value, has_new_ttl; // a deletion sets both
     uint32_t flips;                  // how often the key was created or deleted
-    struct bytes value;
-    uint64_t ttl_ms; // the new one. 0: none
-    void *memory;    // of a new value: a counted box of GLib
+    struct bytes value;              // after store_put_items(), only the length is known
+    uint64_t ttl_ms;                 // the new one. 0: none
+    void *memory;                    // of a new value: a counted box of GLib
+    struct items *items;             // NULL: it is no collection, or has not been decoded
 };
 
 static inline bool content_is_changed(const struct content *content) {
@@ -90,7 +93,7 @@ struct store_range {
 void store_init(struct store *store, struct link *link);
 void store_clear(struct store *store);
 void store_fail(struct store *store, enum store_failure failure); // the first one counts
-void store_plan(const struct store *store, struct plan *plan);    // it points into the store
+void store_plan(struct store *store, struct plan *plan);          // it points into the store
 
 // ---------------------------------------------------------------- for the caller of a command
 
@@ -111,6 +114,10 @@ bool store_may_go_on(struct store *store);
 struct slot *store_find(struct store *store, struct bytes *name);
 bool store_is_collection(const struct version *version);
 void store_read(struct store *store, struct slot *slot);
+// After store_read(), for a collection. It is decoded only once. NULL: it is malformed, or the
+// command has failed.
+struct items *store_items(struct store *store, struct slot *slot);
+struct bytes store_value(struct slot *slot); // encodes a collection if that is necessary
 bool store_may(const struct link *link, uint8_t permission, struct bytes name); // from layout.h
 void store_require(struct store *store, uint8_t permission, struct bytes name);
 // After store_read(). -1: the key has no TTL, or does not exist.
@@ -121,7 +128,9 @@ uint64_t store_token(const struct slot *slot);
 bool store_has_tokens(const struct store *store);
 
 // This copies the value, and keeps the TTL. The former value stays valid until store_sweep().
-void store_put(struct store *store, struct slot *slot, struct bytes value, bool is_collection);
+void store_put(struct store *store, struct slot *slot, struct bytes value, enum value_type type);
+// Call this after each change of store_items(), or with new ones. They are encoded for the plan.
+void store_put_items(struct store *store, struct slot *slot, struct items *items);
 void store_set_ttl(struct store *store, struct slot *slot, uint64_t ttl_ms); // 0: none
 void store_delete(struct store *store, struct slot *slot);
 void store_publish(struct store *store, struct bytes channel, struct bytes text);
@@ -130,8 +139,7 @@ void store_sweep(struct store *store);
 // ---------------------------------------------------------------- ranges (listing.c)
 
 // Visits the names of the keys in their order, until `visit` returns false. It leaves out what may not be read.
-typedef bool store_visitor(void *context, struct bytes name, struct bytes value,
-                           bool is_collection);
+typedef bool store_visitor(void *context, struct bytes name, enum value_type type);
 bool store_visit(struct store *store, struct range range, store_visitor *visit,
                  void *context); // false: it was stopped
 void store_delete_range(struct store *store, struct range range);

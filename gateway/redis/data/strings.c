@@ -1,8 +1,8 @@
 // The commands for strings. A string is a plain value, which native clients read and write too.
-#include "collection.h"
+#include "run.h"
 
 static void reply_value(struct run *run, const struct slot *slot) {
-    if (slot_type(slot) == TYPE_STRING)
+    if (slot->now.type == TYPE_STRING)
         reply_string(run->reply, slot->now.value);
     else
         reply_null(run->reply);
@@ -16,7 +16,7 @@ static struct slot *get(struct run *run) {
 }
 
 static void replace(struct run *run, struct slot *slot, struct bytes value) {
-    store_put(run->store, slot, value, false);
+    store_put(run->store, slot, value, TYPE_STRING);
     store_set_ttl(run->store, slot, 0);
 }
 
@@ -104,7 +104,7 @@ static void set(struct run *run, struct bytes value, struct options options) {
         if (!options.gets) reply_null(run->reply);
         return;
     }
-    store_put(run->store, slot, value, false);
+    store_put(run->store, slot, value, TYPE_STRING);
     if (options.ttl_at != 0)
         expiry_set(run, slot, ttl_ms);
     else if (!options.has_other_ttl)
@@ -182,7 +182,7 @@ void string_append(struct run *run) {
     struct buffer both = {0};
     buffer_add(&both, slot->now.value);
     buffer_add(&both, run->args[2]);
-    store_put(run->store, slot, buffer_bytes(&both), false);
+    store_put(run->store, slot, buffer_bytes(&both), TYPE_STRING);
     reply_integer(run->reply, (int64_t)buffer_length(&both));
     buffer_clear(&both);
 }
@@ -196,7 +196,8 @@ static void add(struct run *run, int64_t more) {
     if (slot->now.exists && !number_read_integer(slot->now.value, &sum)) {
         reply_error(run->reply, "ERR value is not an integer or out of range");
     } else if (run_add_integers(run, &sum, more)) {
-        store_put(run->store, slot, number_write_integer(sum, (char[NUMBER_BYTES]){0}), false);
+        store_put(run->store, slot, number_write_integer(sum, (char[NUMBER_BYTES]){0}),
+                  TYPE_STRING);
         reply_integer(run->reply, sum);
     }
 }
@@ -225,7 +226,7 @@ void string_add_float(struct run *run) {
     } else if (run_add_floats(run, &sum, more)) {
         char room[NUMBER_LONG_BYTES];
         struct bytes text = number_write_long_double(sum, room);
-        store_put(run->store, slot, text, false);
+        store_put(run->store, slot, text, TYPE_STRING);
         reply_string(run->reply, text);
     }
 }

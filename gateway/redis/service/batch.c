@@ -12,10 +12,12 @@
 #include "redis/data/watchdog.h"
 #include "service.h"
 
-#define MEMBERS_MAX    128u
-#define REQUESTS_MAX   256u
-#define STEPS_MAX      512u // no further request runs after one of these three
-#define BYTES_MAX      MIB  // of changes, or of replies
+#define MEMBERS_MAX  128u
+#define REQUESTS_MAX 256u
+// No further request runs after one of these three. The first request does not count, so that the
+// commands for a large collection share its decoding and its commit.
+#define STEPS_MAX      512u
+#define BYTES_MAX      MIB // of changes, or of replies
 #define PLAN_NS        MS_NS
 #define TRIAL_MS       2u
 #define DEFERRALS_MAX  8u // then a request ignores claims, or one with several keys could starve
@@ -88,8 +90,10 @@ static struct batch *find_rival(const struct batch *batch, const struct request 
 // ---------------------------------------------------------------- planning
 
 struct planning {
-    uint64_t end_ns;
-    uint32_t most; // requests
+    uint64_t began_ns;
+    uint64_t end_ns;           // 0: the first request has not ended
+    struct store_totals first; // after that
+    uint32_t most;             // requests
     size_t reply_bytes;
     bool is_full;
     GQueue *queue; // in which the session of a request that has left waits
@@ -160,11 +164,17 @@ static bool run_request(struct batch *batch, struct planning *planning, struct m
     return stays;
 }
 
-static bool is_full(const struct batch *batch, const struct planning *planning) {
-    const struct store_totals *totals = &batch->store.totals;
-    return batch->requests >= planning->most || totals->guards + totals->actions >= STEPS_MAX ||
-           totals->bytes >= BYTES_MAX || planning->reply_bytes >= BYTES_MAX ||
-           node_clock_ns() > planning->end_ns;
+static bool is_full(const struct batch *batch, struct planning *planning) {
+    const struct store_totals *totals = &batch->store.totals, *first = &planning->first;
+    uint64_t now_ns = node_clock_ns();
+    if (planning->end_ns == 0) {
+        planning->end_ns = now_ns + max_u64(PLAN_NS, now_ns - planning->began_ns);
+        planning->first = *totals;
+    }
+    return batch->requests >= planning->most ||
+           totals->guards + totals->actions >= first->guards + first->actions + STEPS_MAX ||
+           totals->bytes >= first->bytes + BYTES_MAX || planning->reply_bytes >= BYTES_MAX ||
+           now_ns > planning->end_ns;
 }
 
 static void run_member(struct batch *batch, struct planning *planning, struct member *member) {
@@ -212,8 +222,7 @@ static void make_plan(struct job *job) {
         yield_to_slow_scripts(batch);
         return;
     }
-    uint64_t began_ns = node_clock_ns();
-    struct planning planning = {began_ns + PLAN_NS, batch->requests};
+    struct planning planning = {.began_ns = node_clock_ns(), .most = batch->requests};
     if (++batch->plans > PLANS_UNHALVED) planning.most = (planning.most + 1) / 2;
     release_keys(batch);
     store_init(&batch->store, job->link);
@@ -231,7 +240,7 @@ static void make_plan(struct job *job) {
     job->serializable = kept == 0; // it needs no barrier for nobody
     store_plan(&batch->store, &job->plan);
     claim_keys(batch);
-    batch->busy_ns += node_clock_ns() - began_ns;
+    batch->busy_ns += node_clock_ns() - planning.began_ns;
 }
 
 // ---------------------------------------------------------------- the end
