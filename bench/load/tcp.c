@@ -192,6 +192,7 @@ static size_t moved(struct tcp *tcp, ssize_t result) {
 bool tcp_send(struct tcp *tcp) {
     struct bytes *out = &tcp->out;
     if (tcp_trouble(tcp) == NULL && out->length > 0) {
+        if (tcp->tls != NULL) ERR_clear_error(); // as SSL_get_error() requires
         ssize_t sent = tcp->tls != NULL ? SSL_write(tcp->tls, out->data, (int)out->length)
                                         : send(tcp->fd, out->data, out->length, MSG_NOSIGNAL);
         bytes_drop_front(out, (uint32_t)moved(tcp, sent));
@@ -202,6 +203,7 @@ bool tcp_send(struct tcp *tcp) {
 // The buffer holds a whole record of TLS, so nothing stays in OpenSSL where poll() cannot see it.
 size_t tcp_receive(struct tcp *tcp, uint8_t buffer[TCP_READ_BYTES]) {
     if (tcp_trouble(tcp) != NULL) return 0;
+    if (tcp->tls != NULL) ERR_clear_error();
     return moved(tcp, tcp->tls != NULL ? SSL_read(tcp->tls, buffer, TCP_READ_BYTES)
                                        : recv(tcp->fd, buffer, TCP_READ_BYTES, 0));
 }

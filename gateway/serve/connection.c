@@ -1,6 +1,7 @@
 // See connection.h.
 #include <arpa/inet.h>
 #include <errno.h>
+#include <openssl/err.h>
 #include <unistd.h>
 
 #include "serve/call.h"
@@ -81,6 +82,19 @@ static size_t after_tls(struct connection *connection, int result) {
     return 0;
 }
 
+// SSL_get_error() takes anything in the thread's queue of errors for a failure of this connection.
+// Other connections leave errors there, and so may any other user of OpenSSL in the process.
+static size_t read_tls(struct connection *connection, uint8_t *data, size_t room) {
+    ERR_clear_error();
+    return after_tls(connection, SSL_read(connection->tls, data, (int)room));
+}
+
+static size_t write_tls(struct connection *connection, struct bytes bytes) {
+    ERR_clear_error();
+    int length = (int)MIN(bytes.length, INT_MAX);
+    return after_tls(connection, SSL_write(connection->tls, bytes.data, length));
+}
+
 static size_t after_socket(struct connection *connection, ssize_t result) {
     if (result == 0) finish_input(connection);
     if (result < 0 && errno != EAGAIN) connection_break(connection);
@@ -114,8 +128,7 @@ static size_t read_some(struct connection *connection, uint8_t data[READ_BYTES])
         return after_socket(connection, recv(socket_of(connection), data, READ_BYTES, 0));
     size_t length = 0;
     do {
-        size_t more = after_tls(
-            connection, SSL_read(connection->tls, data + length, (int)(READ_BYTES - length)));
+        size_t more = read_tls(connection, data + length, READ_BYTES - length);
         length += more;
         connection->has_unread = more > 0 && SSL_has_pending(connection->tls);
     } while (connection->has_unread && length < READ_BYTES);
@@ -158,8 +171,7 @@ static void adjust_reading(struct connection *connection) {
 // ---------------------------------------------------------------- writing
 
 static size_t write_some(struct connection *connection, struct bytes bytes) {
-    if (connection->tls != NULL)
-        return after_tls(connection, SSL_write(connection->tls, bytes.data, (int)bytes.length));
+    if (connection->tls != NULL) return write_tls(connection, bytes);
     size_t length =
         after_socket(connection, send(socket_of(connection), bytes.data, bytes.length, 0));
     if (length < bytes.length) await_room(connection);
@@ -270,7 +282,7 @@ void connection_stop(struct connection *connection) {
 }
 
 static void linger(struct connection *connection) {
-    if (connection->tls != NULL && SSL_shutdown(connection->tls) < 0) tls_take_error();
+    if (connection->tls != NULL) (void)SSL_shutdown(connection->tls);
     (void)shutdown(socket_of(connection), SHUT_WR);
     connection->stage = CONNECTION_LINGERING;
     connection->has_unread = false;

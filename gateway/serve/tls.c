@@ -116,6 +116,7 @@ static void note_expiry(const X509 *certificate) {
 
 static bool load(struct tls *tls, char error[SERVER_ERROR_BYTES]) {
     tls->versions = find_versions(tls->options);
+    ERR_clear_error(); // or an older error would be given as the reason
     SSL_CTX *context = SSL_CTX_new(TLS_server_method());
     if (context == NULL) {
         g_snprintf(error, SERVER_ERROR_BYTES, "cannot start OpenSSL: %s", tls_take_error());

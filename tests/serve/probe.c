@@ -2,6 +2,7 @@
 #include "probe.h"
 
 #include <glib.h>
+#include <openssl/err.h>
 #include <openssl/x509.h>
 
 #include "probe.pb-c.h"
@@ -42,8 +43,9 @@ static void send_zeros(struct rpc_call *call, size_t bytes, int64_t number) {
     rpc_send(call, &response.base);
 }
 
-// With `hash` bytes.
+// With `hash` bytes. With `flag`, it leaves an error in OpenSSL's queue.
 static void large(struct rpc_call *call, const ProtobufCMessage *request) {
+    if (thing(request)->flag) ERR_raise(ERR_LIB_SSL, ERR_R_INTERNAL_ERROR);
     send_zeros(call, thing(request)->hash, 0);
     rpc_finish(call, RPC_OK, NULL);
 }

@@ -1,10 +1,11 @@
 """TLS, certificates of clients, and files that change."""
 import os
+import signal
 import ssl
 import tempfile
 
 from support import ServerTest, make_certificate, probe, tls_client
-from wire import Address, eventually, field, framed
+from wire import PING, Address, eventually, field, frame, framed
 
 
 class Tls(ServerTest):
@@ -27,6 +28,28 @@ class Tls(ServerTest):
         self.assertEqual(client.socket.selected_alpn_protocol(), "h2")
         messages = [field(1, os.urandom(size)) for size in [1500000] + [10] * 3000]
         self.assertTrue(client.call(probe("Chat"), b"".join(map(framed, messages))).messages() == messages)
+
+    def assert_survives_a_full_socket(self, server, client, request=b""):
+        number = client.start(probe("Large"), framed(field(6, 4000000) + request))
+        client.until(lambda: client.streams[number].headers)
+        client.socket.sendall(frame(PING, 0, 0, bytes(8)))
+        self.assertEqual(client.finish(number).status(), (0, ""))
+        self.assertEqual(server.metric("tls_failures_total"), 0)
+
+    def test_errors_of_others_do_not_end_a_connection(self):
+        server = self.serve_tls()
+        self.assert_survives_a_full_socket(server, server.http2(), field(7, 1))
+
+    def test_a_client_that_leaves_ends_no_other_connection(self):
+        """Since OpenSSL 3.2, a failed write leaves an error in the queue."""
+        server = self.serve_tls()
+        other, leaver = server.http2(), server.http2()
+        self.process.send_signal(signal.SIGSTOP)
+        leaver.start(probe("Large"), framed(field(6, 4000000)))
+        leaver.close()
+        self.process.send_signal(signal.SIGCONT)
+        other.sync()
+        self.assert_survives_a_full_socket(server, other)
 
     def test_certificates_of_clients(self):
         alice, stranger = make_certificate(self.folder, "alice", self.authority), make_certificate(self.folder, "eve")
