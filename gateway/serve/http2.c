@@ -45,14 +45,21 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
     return nghttp2_session_set_stream_user_data(session, call->stream, call);
 }
 
-// The library has checked both texts, and ends them with a zero byte.
+// The library ends both texts with a zero byte.
 static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name,
                      size_t name_length, const uint8_t *value, size_t value_length, uint8_t flags,
                      void *context) {
     struct rpc_call *call = call_of(session, frame->hd.stream_id);
-    if (call != NULL && is_request_head(frame))
+    if (call == NULL || !is_request_head(frame)) return 0;
+    if (nghttp2_check_header_name(name, name_length) &&
+        nghttp2_check_header_value(value, value_length)) {
         request_add_header(call, (const char *)name, (const char *)value);
-    return 0;
+        return 0;
+    }
+    metrics[COUNT_HTTP_ERRORS]++;
+    check(context, nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
+                                             NGHTTP2_PROTOCOL_ERROR));
+    return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
 }
 
 static int on_data(nghttp2_session *session, uint8_t flags, int32_t stream, const uint8_t *data,
@@ -232,6 +239,9 @@ static void set_callbacks(nghttp2_session_callbacks *callbacks) {
 }
 
 static void set_options(nghttp2_option *options) {
+    // Some of etcd's own clients send an invalid :authority, which the library would refuse.
+    // The gateway passes no request on, so it needs only the checks of on_header() and request.c.
+    nghttp2_option_set_no_http_messaging(options, 1);
     nghttp2_option_set_no_auto_window_update(options, 1);
     nghttp2_option_set_max_deflate_dynamic_table_size(options, HEADER_TABLE_BYTES);
     nghttp2_option_set_no_closed_streams(options, 1);

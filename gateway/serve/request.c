@@ -45,12 +45,22 @@ static bool is_grpc_type(const char *type) {
     return g_str_has_prefix(type, GRPC_TYPE) && strchr("+;", type[strlen(GRPC_TYPE)]) != NULL;
 }
 
+// A target may be a whole URL: RFC 9112, section 3.2.2.
+static const char *path_of(const char *target) {
+    if (target[0] == '/') return target;
+    if (g_ascii_strncasecmp(target, "http://", 7) != 0 &&
+        g_ascii_strncasecmp(target, "https://", 8) != 0)
+        return target;
+    const char *host = strchr(target, '/') + 2;
+    return host + strcspn(host, "/?#");
+}
+
 void request_add_header(struct rpc_call *call, const char *name, const char *value) {
     static const char metadata[] = "grpc-metadata-"; // how JSON requests carry it
     struct request_head *head = &call->head;
     if (strncmp(name, metadata, strlen(metadata)) == 0) name += strlen(metadata);
     if (is(name, ":path"))
-        keep(call, &head->path, value);
+        keep(call, &head->path, path_of(value));
     else if (is(name, ":method"))
         head->verb = verb_of(value);
     else if (is(name, "content-type"))

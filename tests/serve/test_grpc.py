@@ -22,6 +22,14 @@ class Grpc(ServerTest):
         self.client = self.server.http2()
         self.addCleanup(self.client.close)
 
+    def test_any_authority_is_accepted_but_no_invalid_header(self):
+        for authority in "#initially=[127.0.0.1:2379]", "http://127.0.0.1:2379", "/run/etcd.sock", "":
+            self.assertEqual(self.client.call(probe("Echo"), framed(b""), {":authority": authority}).status(), (0, ""))
+        for headers in {"token": "a\0b"}, {"token": "a\nb"}, {"Token": "a"}, {":path": probe("Echo") + "\0"}:
+            self.assertEqual(self.client.call(probe("Echo"), framed(b""), headers).reset, 1)
+        self.assertEqual(self.client.call("", framed(b"")).status()[0], 12)
+        self.assert_alive(self.client)
+
     def refuses(self, body, code, text, method="Echo", headers=None):
         status = self.client.call(probe(method), body, headers).status()
         self.assertEqual(status[0], code, status)

@@ -90,6 +90,12 @@ class Json(ServerTest):
         answer = self.server.exchange(requests + b"GET /admit HTTP/1.0\r\n\r\n")
         self.assertEqual(list(map(int, re.findall(rb'"small":(\d+)', answer))), list(range(1, 1000)))
 
+    def test_a_target_may_be_a_whole_url(self):
+        self.assertEqual(self.server.post("http://a:1/v3/echo", {"small": 1}), (200, {"small": 1}))
+        self.assertEqual(self.server.fetch("GET", "HTTPS://[::1]/admit?q"), (200, "0 q"))
+        for target in "http://a", "http://a?/admit", "ftp://a/admit":
+            self.assertEqual(self.server.fetch("GET", target)[0], 404)
+
     def test_wrong_http(self):
         self.assertIn(b"400 Bad Request", self.server.exchange(b"\x16\x03\x01 nonsense"))
         self.assertIn(b"400 Bad Request", self.server.exchange(request("/v3/echo", "{}", "Content-Length: 1\r\n")))
