@@ -3,8 +3,19 @@ gateway_libraries = {}
 foreach name : ['glib-2.0', 'libevent_core', 'libnghttp2', 'libprotobuf-c', 'lua5.1', 'zlib']
   gateway_libraries += {name: dependency(name, required: get_option('gateway'), include_type: 'system')}
 endforeach
+# Debian 12 has no library of llhttp, but its sources, in the package node-llhttp.
+llhttp = dependency('libllhttp', version: '>= 8.1', required: false, include_type: 'system')
+llhttp_sources = '/usr/share/llhttp'
+if not llhttp.found() and get_option('gateway').allowed() and import('fs').exists(llhttp_sources / 'llhttp.c')
+  inc_llhttp = include_directories('/usr/share/include/llhttp', is_system: true)
+  llhttp = declare_dependency(include_directories: inc_llhttp,
+    link_with: static_library('llhttp', llhttp_sources / 'llhttp.c', llhttp_sources / 'api.c', llhttp_sources / 'http.c',
+      include_directories: inc_llhttp, c_args: ['-w', '-DLLHTTP_STRICT_MODE=1'], build_by_default: false))
+elif not llhttp.found()
+  llhttp = dependency('libllhttp', version: '>= 8.1', required: get_option('gateway'))
+endif
 gateway_libraries += {
-  'http_parser': cc.find_library('http_parser', has_headers: 'http_parser.h', required: get_option('gateway')),
+  'llhttp': llhttp,
   'protoc-c': find_program('protoc-c', required: get_option('gateway'), native: true),
 }
 gateway = get_option('gateway').allowed()

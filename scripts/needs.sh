@@ -36,7 +36,7 @@ provided_by() { # PACKAGE
     liblua5.1-0-dev) echo library:lua5.1 ;;
     zlib1g-dev) echo library:zlib ;;
     protobuf-c-compiler) echo program:protoc-c ;;
-    libhttp-parser-dev) echo optional-header:http_parser.h ;;
+    libllhttp-dev | node-llhttp) echo optional-header:llhttp.h ;;
     libhiredis-dev) echo optional-header:hiredis/hiredis.h ;;
     libzookeeper-st-dev) echo optional-header:zookeeper/zookeeper.h ;;
     libipsec-mb-dev) echo optional-header:intel-ipsec-mb.h ;;

@@ -151,6 +151,7 @@ void call_fail_decoding(struct rpc_call *call, const struct arena *arena, enum r
                         const char *prefix, const char *error);
 void call_set_timer(struct rpc_call *call, bool for_input);
 void request_answer_page(struct rpc_call *call);
+const char *http_reason(int status); // of one that the gateway uses
 
 // ---------------------------------------------------------------- budget.c
 

@@ -1,6 +1,4 @@
 // etcd's JSON form. A body is a series of objects. A stream is answered with a line for each response.
-#include <http_parser.h>
-
 #include "serve/call.h"
 
 // Base64 adds a third, and a client may escape or indent.
@@ -109,7 +107,7 @@ static void end(struct rpc_call *call) {
     buffer_add_text(out, "{\"error\":");
     if (call_streams(call))
         buffer_print(out, "{\"grpc_code\":%d,\"http_code\":%d,\"http_status\":\"%s\"", call->code,
-                     status, http_status_str(status));
+                     status, http_reason(status));
     else
         text_to_json(text, out);
     buffer_print(out, ",\"code\":%d,\"message\":", call->code);

@@ -1,20 +1,47 @@
-// HTTP/1.1, with http-parser. A connection has one call at a time. Further requests wait in its input.
-#include <http_parser.h>
+// HTTP/1.1, with llhttp. A connection has one call at a time. Further requests wait in its input.
+#include <llhttp.h>
 
 #include "serve/call.h"
 
+#define HEAD_BYTES_MAX (80 * KIB) // llhttp has no limit
+
 struct session {
-    http_parser parser;
+    llhttp_t parser;
     struct rpc_call *call;
     struct buffer name, value; // of the header that is arriving. The path comes first
-    bool has_value;
+    size_t head_bytes;
+    bool is_in_body, is_after_return;
     bool expects_continue, is_chunked, is_last;
     bool has_responded;
     size_t chunk_left;
 };
 
-static struct session *session_of(const http_parser *parser) {
+static struct session *session_of(const llhttp_t *parser) {
     return ((struct connection *)parser->data)->session;
+}
+
+const char *http_reason(int status) {
+    static const struct {
+        int status;
+        const char *reason;
+    } reasons[] = {{200, "OK"},
+                   {400, "Bad Request"},
+                   {401, "Unauthorized"},
+                   {403, "Forbidden"},
+                   {404, "Not Found"},
+                   {405, "Method Not Allowed"},
+                   {409, "Conflict"},
+                   {415, "Unsupported Media Type"},
+                   {429, "Too Many Requests"},
+                   {431, "Request Header Fields Too Large"},
+                   {499, "Client Closed Request"},
+                   {501, "Not Implemented"},
+                   {503, "Service Unavailable"},
+                   {504, "Gateway Timeout"}};
+    for (size_t i = 0; i < G_N_ELEMENTS(reasons); i++)
+        if (reasons[i].status == status) return reasons[i].reason;
+    g_assert(status == 500);
+    return "Internal Server Error";
 }
 
 // ---------------------------------------------------------------- requests
@@ -24,19 +51,9 @@ static char *as_text(struct buffer *buffer) {
     return (char *)buffer->memory;
 }
 
-static void finish_header(struct session *session) {
-    g_autofree char *name = g_ascii_strdown(as_text(&session->name), -1);
-    const char *value = g_strchomp(as_text(&session->value));
-    if (strcmp(name, "expect") == 0)
-        session->expects_continue = g_ascii_strcasecmp(value, "100-continue") == 0;
-    request_add_header(session->call, name, value);
-    buffer_clear(&session->name);
-    buffer_clear(&session->value);
-    session->has_value = false;
-}
-
-static int on_begin(http_parser *parser) {
+static int on_begin(llhttp_t *parser) {
     struct session *session = session_of(parser);
+    g_assert(session->call == NULL);
     session->call = call_create(parser->data);
     session->expects_continue = session->has_responded = false;
     buffer_add_text(&session->name, ":path");
@@ -45,33 +62,45 @@ static int on_begin(http_parser *parser) {
 }
 
 // Trailers are left out.
-static int on_name(http_parser *parser, const char *text, size_t length) {
+static int on_name(llhttp_t *parser, const char *text, size_t length) {
     struct session *session = session_of(parser);
-    if (session->call->stage != CALL_ARRIVING) return 0;
-    if (session->has_value) finish_header(session);
-    buffer_add(&session->name, (struct bytes){(const uint8_t *)text, length});
+    if (!session->is_in_body)
+        buffer_add(&session->name, (struct bytes){(const uint8_t *)text, length});
     return 0;
 }
 
-static int on_value(http_parser *parser, const char *text, size_t length) {
+static int on_value(llhttp_t *parser, const char *text, size_t length) {
     struct session *session = session_of(parser);
-    if (session->call->stage != CALL_ARRIVING) return 0;
-    session->has_value = true;
-    buffer_add(&session->value, (struct bytes){(const uint8_t *)text, length});
+    if (!session->is_in_body)
+        buffer_add(&session->value, (struct bytes){(const uint8_t *)text, length});
     return 0;
 }
 
-static bool knows_chunks(const http_parser *parser) {
+static int on_value_end(llhttp_t *parser) {
+    struct session *session = session_of(parser);
+    if (session->is_in_body) return 0;
+    g_autofree char *name = g_ascii_strdown(as_text(&session->name), -1);
+    const char *value = g_strchomp(as_text(&session->value));
+    if (strcmp(name, "expect") == 0)
+        session->expects_continue = g_ascii_strcasecmp(value, "100-continue") == 0;
+    request_add_header(session->call, name, value);
+    buffer_clear(&session->name);
+    buffer_clear(&session->value);
+    return 0;
+}
+
+static bool knows_chunks(const llhttp_t *parser) {
     return parser->http_major == 1 && parser->http_minor >= 1;
 }
 
-static int on_head(http_parser *parser) {
+static int on_head(llhttp_t *parser) {
     struct connection *connection = parser->data;
     struct session *session = connection->session;
-    finish_header(session);
-    request_add_header(session->call, ":method", http_method_str(parser->method));
+    session->is_in_body = true;
+    session->head_bytes = 0;
+    request_add_header(session->call, ":method", llhttp_method_name(parser->method));
     parser->upgrade = 0; // a server may ignore that wish
-    session->is_last |= !knows_chunks(parser) || !http_should_keep_alive(parser);
+    session->is_last |= !knows_chunks(parser) || !llhttp_should_keep_alive(parser);
     connection_set_waiting(connection, false);
     if (session->expects_continue && knows_chunks(parser))
         buffer_add_text(&connection->output, "HTTP/1.1 100 Continue\r\n\r\n");
@@ -79,47 +108,69 @@ static int on_head(http_parser *parser) {
     return 0;
 }
 
-static int on_body(http_parser *parser, const char *data, size_t length) {
+static int on_body(llhttp_t *parser, const char *data, size_t length) {
     call_receive(session_of(parser)->call, (struct bytes){(const uint8_t *)data, length});
     return 0;
 }
 
-static int on_end(http_parser *parser) {
+static int on_end(llhttp_t *parser) {
     call_end_input(session_of(parser)->call);
-    http_parser_pause(parser, 1);
-    return 0;
+    return HPE_PAUSED;
 }
 
-static void refuse(struct connection *connection, enum http_errno problem) {
+static void refuse(struct connection *connection, int status, const char *why) {
     const struct session *session = connection->session;
-    int status = problem == HPE_HEADER_OVERFLOW ? 431 : 400;
     metrics[COUNT_HTTP_ERRORS]++;
     if (session->call == NULL || !session->call->has_sent_head)
         buffer_print(&connection->output,
                      "HTTP/1.1 %d %s\r\nContent-Type: text/plain; charset=utf-8\r\n"
                      "Connection: close\r\n\r\n%d %s: %s\n",
-                     status, http_status_str(status), status, http_status_str(status),
-                     http_errno_description(problem));
+                     status, http_reason(status), status, http_reason(status), why);
     connection->is_ending = true;
 }
 
-static size_t receive(struct connection *connection, struct bytes bytes) {
-    static const http_parser_settings settings = {.on_message_begin = on_begin,
-                                                  .on_url = on_value,
-                                                  .on_header_field = on_name,
-                                                  .on_header_value = on_value,
-                                                  .on_headers_complete = on_head,
-                                                  .on_body = on_body,
-                                                  .on_message_complete = on_end};
+// These return how many bytes they have taken.
+static size_t parse(struct connection *connection, struct bytes bytes) {
+    llhttp_t *parser = &((struct session *)connection->session)->parser;
+    const char *text = (const char *)bytes.data;
+    llhttp_errno_t problem = llhttp_execute(parser, text, bytes.length);
+    if (problem == HPE_PAUSED) return (size_t)(llhttp_get_error_pos(parser) - text);
+    if (problem != HPE_OK) refuse(connection, 400, llhttp_get_error_reason(parser));
+    return bytes.length;
+}
+
+// Releases of llhttp differ in what may end a line, and some can be made to see other lines than a
+// proxy has seen. So they only get CR LF. As with etcd, a client may leave out the CR.
+static size_t parse_head(struct connection *connection, struct bytes bytes) {
     struct session *session = connection->session;
-    const struct rpc_call *call = session->call;
-    if (call != NULL && (call->input_has_ended || call->uninvited_bytes >= CALL_WINDOW_BYTES))
-        return 0;
-    size_t taken =
-        http_parser_execute(&session->parser, &settings, (const char *)bytes.data, bytes.length);
-    enum http_errno problem = HTTP_PARSER_ERRNO(&session->parser);
-    if (problem != HPE_OK && problem != HPE_PAUSED) refuse(connection, problem);
-    return taken;
+    size_t length = 0;
+    while (length < bytes.length && bytes.data[length] != '\r' && bytes.data[length] != '\n')
+        length++;
+    session->head_bytes += MAX(length, 1);
+    if (session->head_bytes > HEAD_BYTES_MAX)
+        refuse(connection, 431, "the headers have more than 80 KiB");
+    else if (bytes.data[0] == '\n')
+        parse(connection, bytes_of_text("\r\n"));
+    else if (session->is_after_return)
+        refuse(connection, 400, "CR without LF");
+    else if (length > 0)
+        parse(connection, bytes_head(bytes, length));
+    session->is_after_return = bytes.data[0] == '\r';
+    return MAX(length, 1);
+}
+
+static bool wants_input(const struct connection *connection) {
+    const struct rpc_call *call = ((const struct session *)connection->session)->call;
+    return !connection->is_ending &&
+           (call == NULL || (!call->input_has_ended && call->uninvited_bytes < CALL_WINDOW_BYTES));
+}
+
+static size_t receive(struct connection *connection, struct bytes bytes) {
+    const struct session *session = connection->session;
+    struct bytes rest = bytes;
+    while (rest.length > 0 && wants_input(connection))
+        rest = bytes_after(rest, (session->is_in_body ? parse : parse_head)(connection, rest));
+    return bytes.length - rest.length;
 }
 
 static void invite(struct rpc_call *call) {
@@ -133,7 +184,7 @@ static void write_head(struct session *session, struct buffer *out) {
     struct rpc_call *call = session->call;
     session->is_chunked = call_streams(call) && knows_chunks(&session->parser);
     buffer_print(out, "HTTP/1.1 %d %s\r\nContent-Type: %s\r\n%s%s", call->http_status,
-                 http_status_str(call->http_status), call->content_type,
+                 http_reason(call->http_status), call->content_type,
                  session->is_last ? "Connection: close\r\n" : "",
                  session->is_chunked ? "Transfer-Encoding: chunked\r\n" : "");
     if (!call_streams(call)) buffer_print(out, "Content-Length: %zu\r\n", call_output_bytes(call));
@@ -180,15 +231,25 @@ static void produce(struct connection *connection) {
     connection_set_waiting(connection, false);
     call_detach(g_steal_pointer(&session->call));
     connection->is_ending = session->is_last;
-    http_parser_pause(&session->parser, 0);
+    session->is_in_body = false;
+    llhttp_resume(&session->parser);
     connection_parse(connection);
 }
 
 // ---------------------------------------------------------------- sessions
 
 static void open_session(struct connection *connection) {
+    static const llhttp_settings_t settings = {.on_message_begin = on_begin,
+                                               .on_url = on_value,
+                                               .on_url_complete = on_value_end,
+                                               .on_header_field = on_name,
+                                               .on_header_value = on_value,
+                                               .on_header_value_complete = on_value_end,
+                                               .on_headers_complete = on_head,
+                                               .on_body = on_body,
+                                               .on_message_complete = on_end};
     struct session *session = g_new0(struct session, 1);
-    http_parser_init(&session->parser, HTTP_REQUEST);
+    llhttp_init(&session->parser, HTTP_REQUEST, &settings);
     session->parser.data = connection;
     connection->session = session;
 }

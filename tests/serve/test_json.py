@@ -96,6 +96,23 @@ class Json(ServerTest):
         for target in "http://a", "http://a?/admit", "ftp://a/admit":
             self.assertEqual(self.server.fetch("GET", target)[0], 404)
 
+    def test_lines_end_as_with_etcd(self):
+        head = b"POST /v3/about HTTP/1.1\nEmpty:\nToken: t\r\nConnection: close\nContent-Length: 2\n\n"
+        self.assertIn(b' - t"', self.server.exchange(head + b"{}"))
+        for line in b"X:\rToken: t\r\n\r\n", b"X: y\r\n\rX", b"X: y\0z\r\n\r\n", b"Content-Length : 0\r\n\r\n":
+            self.assertIn(b"HTTP/1.1 400", self.server.exchange(b"GET /admit HTTP/1.0\r\n" + line), line)
+
+    def test_many_small_headers_are_limited_for_each_request(self):
+        half = "X: y\r\n" * 10000
+        answer = self.server.exchange(b"".join(request("/v3/echo", "{}", more) for more in (half, half, half * 2)))
+        self.assertEqual(re.findall(rb"HTTP/1.1 (\d+)", answer), [b"200", b"200", b"431"])
+
+    def test_a_body_has_one_length(self):
+        chunked = b"POST /v3/about HTTP/1.1\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n"
+        self.assertIn(b' - -"', self.server.exchange(chunked + b"\r\n2\r\n{}\r\n0\r\nToken: t\r\n\r\n"))
+        for rest in b"Content-Length: 2\r\n\r\n{}", b"\r\n1\r\n{}\r\n0\r\n\r\n", b"Transfer-Encoding: gzip\r\n\r\n":
+            self.assertIn(b"HTTP/1.1 400", self.server.exchange(chunked + rest), rest)
+
     def test_wrong_http(self):
         self.assertIn(b"400 Bad Request", self.server.exchange(b"\x16\x03\x01 nonsense"))
         self.assertIn(b"400 Bad Request", self.server.exchange(request("/v3/echo", "{}", "Content-Length: 1\r\n")))

@@ -6,7 +6,7 @@ dpkg --add-architecture arm64
 # With ipsec-mb for x86, whose header the cross compiler sees too.
 need build-essential gcc-aarch64-linux-gnu meson ninja-build pkgconf pkgconf:arm64 qemu-user jq procps libipsec-mb-dev \
     lib{c6,dpdk,uring,jemalloc,inih,jansson,isal,xxhash,systemd,cmocka,edit,ssl,seccomp,microhttpd}-dev:arm64 \
-    lib{glib2.0,event,nghttp2,http-parser,protobuf-c,lua5.1-0}-dev:arm64 zlib1g-dev:arm64 protobuf-c-compiler
+    lib{glib2.0,event,nghttp2,llhttp,protobuf-c,lua5.1-0}-dev:arm64 zlib1g-dev:arm64 protobuf-c-compiler
 
 build_targets="dataplane/conclaved client/conclave gateway/program/conclave-gateway client/libconclave.a python/_conclave.so
     $(echo tests/unit/{wire/unit_wire,raft/unit_raft,machine/unit_machine,security/unit_security,client/unit_engine})" \
