@@ -9,6 +9,8 @@ struct reader {
     struct arena *arena;
     char *error;
     unsigned depth;
+    struct bytes text;
+    enum { UNSEEN, ABSENT, PRESENT } exponents;
 };
 
 G_GNUC_PRINTF(2, 3) static bool refuse(struct reader *reader, const char *format, ...) {
@@ -122,6 +124,47 @@ static bool read_value(struct reader *reader, json_t *json, const ProtobufCField
     }
 }
 
+// ---------------------------------------------------------------- rounded revisions
+
+// jansson does not keep the text of a number, so this asks whether any number has an exponent.
+static bool has_exponents(struct reader *reader) {
+    bool in_string = false;
+    for (size_t i = 1; reader->exponents == UNSEEN && i < reader->text.length; i++) {
+        const uint8_t *at = reader->text.data + i;
+        if (*at == '\\') i++;
+        if (*at == '"') in_string = !in_string;
+        if (!in_string && g_ascii_tolower(*at) == 'e' && g_ascii_isdigit(at[-1]))
+            reader->exponents = PRESENT;
+    }
+    if (reader->exponents == UNSEEN) reader->exponents = ABSENT;
+    return reader->exponents == PRESENT;
+}
+
+// printf's %g writes numbers below a million in full.
+static bool may_be_rounded(struct reader *reader, const json_t *json, int64_t number) {
+    if (number < 1000000 || number % 10 != 0 || json_is_integer(json)) return false;
+    return json_is_string(json) ? strpbrk(text_of(json), "eE") != NULL : has_exponents(reader);
+}
+
+// Revisions have 16 digits, and Lua's cjson writes 14: 1.7985312000002e+15. A watch that begins too
+// early misses nothing, and a compaction that ends too early loses nothing. So these two get the
+// lowest number that rounds to the given one. Other requests would get a wrong answer.
+static bool check_revision(struct reader *reader, const json_t *json,
+                           const ProtobufCMessage *message, const char *name, int64_t *revision) {
+    if (!g_str_has_suffix(name, "revision") && strcmp(name, "rev") != 0) return true;
+    if (!may_be_rounded(reader, json, *revision)) return true;
+    if (strcmp(name, "start_revision") != 0 &&
+        strcmp(message->descriptor->short_name, "CompactionRequest") != 0)
+        return refuse(reader,
+                      "conclave: %s is in exponent form, and may have lost its last digits. Send "
+                      "it as a string of digits",
+                      name);
+    int64_t unit = 10;
+    while (*revision % (10 * unit) == 0) unit *= 10;
+    *revision -= *revision == unit ? unit / 20 : unit / 2;
+    return true;
+}
+
 // ---------------------------------------------------------------- fields
 
 static bool read_list(struct reader *reader, json_t *json, const ProtobufCFieldDescriptor *field,
@@ -146,7 +189,10 @@ static bool read_field(struct reader *reader, json_t *json, const ProtobufCField
                           field->name);
         *chosen = field->id;
     }
-    return read_value(reader, json, field, G_STRUCT_MEMBER_P(message, field->offset));
+    void *value = G_STRUCT_MEMBER_P(message, field->offset);
+    return read_value(reader, json, field, value) &&
+           (field->type != PROTOBUF_C_TYPE_INT64 ||
+            check_revision(reader, json, message, field->name, value));
 }
 
 // Finds range_end as rangeEnd. NULL also if the name is the same in both spellings.
@@ -192,7 +238,7 @@ static ProtobufCMessage *read_message(struct reader *reader, json_t *json,
 
 ProtobufCMessage *message_from_json(const ProtobufCMessageDescriptor *type, struct bytes text,
                                     struct arena *arena, char error[MESSAGE_ERROR_BYTES]) {
-    struct reader reader = {.arena = arena, .error = error};
+    struct reader reader = {.arena = arena, .error = error, .text = text};
     json_error_t syntax;
     json_auto_t *json = json_loadb((const char *)text.data, text.length,
                                    JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &syntax);

@@ -51,6 +51,14 @@ class Json(ServerTest):
             response = client.getresponse()
             self.assertEqual((response.status, json.load(response).get("code", 8)), (status, 8))
 
+    def test_rounded_revisions(self):
+        for text, taken in ("1.7985312000002e+15", 1798531200000150), ("1798531200000200.0", 1798531200000200):
+            self.assertEqual(
+                self.server.post("/v3/echo", '{"start_revision":%s}' % text), (200, {"start_revision": str(taken)})
+            )
+        status, answer = self.server.post("/v3/echo", '{"create_revision":1.7985312000002e+15}')
+        self.assertEqual((status, "exponent form" in answer["message"]), (400, True))
+
     def test_errors(self):
         for code, status in (3, 400), (5, 404), (7, 403), (9, 400), (13, 500), (14, 503), (16, 401):
             expected = {"error": "why", "code": code, "message": "why"}
