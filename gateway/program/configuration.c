@@ -79,11 +79,22 @@ static bool is_path(const struct config_key *key) {
     return key->width == CONFIG_PATH_BYTES;
 }
 
+// A template with an unset variable writes an empty value. That must not turn a protection off.
+static bool set_value(void *configuration, const struct config_key *key, const char *value,
+                      char why[CONFIG_WHY_BYTES]) {
+    bool protects = strcmp(key->section, "tls") == 0 || strcmp(key->section, "security") == 0;
+    if (value[0] != 0 || !protects || !is_path(key))
+        return config_set_plain(configuration, key, value, why, CONFIG_WHY_BYTES);
+    g_strlcpy(why, "is empty; name a file, or leave the setting out to do without this protection",
+              CONFIG_WHY_BYTES);
+    return false;
+}
+
 static bool take_value(void *configuration, const struct config_key *key, const char *text,
                        char why[CONFIG_WHY_BYTES]) {
     char value[CONFIG_LINE_BYTES];
     return config_read_value(key, text, is_path(key), value, why, CONFIG_WHY_BYTES) &&
-           config_set_plain(configuration, key, value, why, CONFIG_WHY_BYTES);
+           set_value(configuration, key, value, why);
 }
 
 const struct config_table configuration_table = {keys, G_N_ELEMENTS(keys), take_value};
@@ -114,7 +125,7 @@ static void apply_flag(struct config_reader *reader, const struct flag *flag) {
     char why[CONFIG_WHY_BYTES];
     if (flag->value == NULL) return;
     reader->lines[key - keys] = 0;
-    if (!config_set_plain(reader->config, key, flag->value, why, sizeof why))
+    if (!set_value(reader->config, key, flag->value, why))
         config_error(reader, 0, key->section, key->name, "%s", why);
 }
 

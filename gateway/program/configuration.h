@@ -85,6 +85,8 @@ extern const struct config_table configuration_table;
 bool configuration_read(struct configuration *configuration,
                         const struct configuration_source *source, struct config_errors *errors);
 void configuration_print(const struct configuration *configuration, FILE *out);
+// Logs what is allowed, but probably less protected than its author thinks.
+void configuration_warn(const struct configuration *configuration);
 bool listen_address_is_loopback(const struct listen_address *listener);
 
 // Finds values that are wrong together, and splits the lists. For configuration_read().

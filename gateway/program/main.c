@@ -90,11 +90,13 @@ static enum exit_status run(const struct configuration_source *source, bool only
     }
     if (only_check) {
         if (!gateway_check_files(&configuration)) return EXIT_USAGE;
+        configuration_warn(&configuration);
         configuration_print(&configuration, stdout);
         return EXIT_OK;
     }
     log_begin();
     log_line(LEVEL_INFO, "conclave-gateway %s", CONCLAVE_VERSION_TEXT);
+    configuration_warn(&configuration);
     return gateway_run(&configuration);
 }
 

@@ -1,5 +1,5 @@
 gateway_configuration_dep = declare_dependency(dependencies: [gateway_common_dep, settings_dep, names_dep],
-  link_with: static_library('gateway_configuration', 'configuration.c', 'configuration_check.c',
+  link_with: static_library('gateway_configuration', 'configuration.c', 'configuration_check.c', 'configuration_warn.c',
     include_directories: inc_public, dependencies: [gateway_common_dep, settings_dep, names_dep]))
 conclave_gateway = executable('conclave-gateway', 'main.c', 'gateway.c',
   c_args: '-DCONCLAVE_VERSION_TEXT="' + meson.project_version() + '"', install: true,

@@ -62,12 +62,42 @@ class Program(unittest.TestCase):
             [self.run_gateway(word)[0] for word in ("--what", "file", "--help", "--version")], [2, 2, 0, 0]
         )
 
-    def test_a_secure_cluster_is_not_opened_by_mistake(self):
+    def test_an_empty_value_turns_no_protection_off(self):
+        tls = "[tls]\ncertificate = c\nkey = c\n"
+        for start in "[tls]\ncertificate", "[tls]\nkey", tls + "client_authority", "[security]\ncredentials":
+            for nothing in "", "''", "; unset":
+                status, said = self.check(f"{start} = {nothing}\n")
+                self.assertEqual((status, "is empty; name a file" in said), (2, True), (start, nothing, said))
+        self.assertEqual(self.run_gateway("--check", "--credentials", "")[0], 2)
+        for key in re.findall(r"^\| `(\[\w+\]) (\w+)` \|", PAGE, re.M):
+            status, said = self.check("%s\n%s =\n" % key, "--redis-listen", "127.0.0.1:1")
+            is_harmless = key[1] in ("advertise", "name") or key == ("[redis]", "listen")
+            self.assertTrue(status == 2 or "%s %s is empty" % key in said or is_harmless, key)
+
+    def secure_settings(self):
         new = [os.environ["CONCLAVE"], "cluster", "new", "--nodes", "1@127.0.0.1:7100"]
         subprocess.run(new, cwd=self.file.parent, capture_output=True, check=True)
         secure = f"[security]\ncredentials = {next(self.file.parent.glob('cluster/admin*/*.pem'))}\n"
         make_certificate(self.file.parent, "own")
         tls = "[tls]\ncertificate = own.pem\nkey = own.pem\n"
+        return secure, tls
+
+    def test_open_doors_beside_protections_get_a_warning(self):
+        secure, tls = self.secure_settings()
+        required, shared = tls + "client_authority = own.pem\n", secure + "[users]\nidentity = gateway\n"
+        for text, listen, warning in [
+            (required, "0.0.0.0:1, http://127.0.0.1:2", "port 2 of 127.0.0.1 has no TLS"),
+            (shared + tls, "0.0.0.0:1", "acts with the gateway's credentials"),
+            (shared + required + "client_certificates = optional", "0.0.0.0:1", "acts with the gateway's"),
+            (shared + required, "0.0.0.0:1", None),
+            (secure + required, "0.0.0.0:1, http://127.0.0.1:2", None),
+        ]:
+            status, said = self.check(text, "--listen", listen)
+            self.assertEqual((status, "[etcd] listen: " in said), (0, bool(warning)), said)
+            self.assertIn(warning or "", said)
+
+    def test_a_secure_cluster_is_not_opened_by_mistake(self):
+        secure, tls = self.secure_settings()
         for text, listen, status in [
             (secure, "0.0.0.0:2379", 2),
             (secure + tls, "http://[::]:2379", 2),

@@ -1,0 +1,45 @@
+// Settings that are allowed, but probably less protected than their author thinks.
+#include <glib.h>
+
+#include "logging.h"
+#include "program/configuration.h"
+
+static void warn_if_empty(const struct configuration *configuration, const char *section,
+                          const char *name, const char *consequence) {
+    const struct config_key *key = config_find_in(&configuration_table, section, name);
+    const char *value = (const char *)configuration + key->offset;
+    if (configuration->lines[key - configuration_table.keys] != 0 && value[0] == 0)
+        log_line(LEVEL_WARNING, "[%s] %s is empty, so %s. Set it, or leave the line out", section,
+                 name, consequence);
+}
+
+static void warn_of_listener(const struct configuration *configuration, const char *section,
+                             const struct listen_address *listener) {
+    const struct host_port *address = &listener->address;
+    bool wants_certificates =
+        configuration->tls.client_authority[0] != 0 && configuration->tls.requires_certificate;
+    bool is_secure = configuration->security.credentials[0] != 0;
+    if (is_secure && !configuration->users.as_gateway) return; // each client logs in
+    if (wants_certificates && !listener->with_tls)
+        log_line(LEVEL_WARNING,
+                 "[%s] listen: port %u of %s has no TLS, so it serves all keys without the "
+                 "certificate that [tls] requires. For probes and metrics, use [status] listen",
+                 section, address->port, address->host);
+    else if (is_secure && !wants_certificates && !listen_address_is_loopback(listener))
+        log_line(LEVEL_WARNING,
+                 "[%s] listen: whoever reaches port %u of %s acts with the gateway's credentials. "
+                 "Require certificates with [tls] client_authority, or set [users] identity = "
+                 "client",
+                 section, address->port, address->host);
+}
+
+void configuration_warn(const struct configuration *configuration) {
+    warn_if_empty(configuration, "mirror", "prefix", "clients are not kept from other keys");
+    warn_if_empty(configuration, "mirror", "data_dir", "a restart loses the history of keys");
+    if (configuration->redis.listeners.count > 0)
+        warn_if_empty(configuration, "redis", "prefix", "Redis' clients see the keys of others");
+    for (uint32_t i = 0; i < configuration->etcd.listeners.count; i++)
+        warn_of_listener(configuration, "etcd", &configuration->etcd.listeners.items[i]);
+    for (uint32_t i = 0; i < configuration->redis.listeners.count; i++)
+        warn_of_listener(configuration, "redis", &configuration->redis.listeners.items[i]);
+}
