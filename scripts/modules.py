@@ -37,7 +37,7 @@ MODULES: dict[str, tuple[str, str]] = {
                       "operations.def node_report.h wire.h commit.h feed.h byzantine.h", ""),
     "protocol/names": ("names.h trains.h", "protocol/wire"),
     "security": ("acceptor.h authority.h cleanup.h dialer.h gateway_identity.h handshake.h handshake_queue.h "
-                 "keeper.h key_file.h key_text.h notary.h summary.h voters.h", "protocol/wire"),
+                 "keeper.h key_file.h key_text.h notary.h summary.h tls.h voters.h", "protocol/wire"),
     "monitor/counters": ("descriptions.h", ""),
     "monitor/health": ("health.h", "protocol/wire"),
     "monitor/http": ("http.h", "protocol/names"),
@@ -113,7 +113,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "client/cli": ("", "client/cli/base client/cli/verbs client/cli/shell client/cli/tune client/cli/qualify "
                        "client/cli/offline"),
     "gateway/common": ("bytes.h metrics.h metrics.def tables.h", ""),
-    "gateway/serve": ("buffer.h connection.h rpc.h server.h", "protocol/names gateway/common"),
+    "gateway/serve": ("buffer.h connection.h rpc.h server.h", "protocol/names security gateway/common"),
     "gateway/mirror": ("image.h mirror.h names.h watchers.h", "protocol/wire client/engine gateway/common"),
     "gateway/commit": ("job.h link.h plan.h", f"{PUBLIC} protocol/wire client/engine gateway/common gateway/mirror"),
     "gateway/follow": ("follower.h", "gateway/common gateway/mirror gateway/commit"),

@@ -4,10 +4,10 @@ serve_uses = [gateway_common_dep, names_dep, libevent, protobuf_c, nghttp2, jans
   gateway_libraries['zlib'], gateway_libraries['llhttp']]
 gateway_serve_dep = declare_dependency(dependencies: serve_uses,
   link_with: static_library('gateway_serve',
-    'answer.c', 'arena.c', 'budget.c', 'buffer.c', 'call.c', 'connection.c', 'encoder.c', 'form_grpc.c', 'form_json.c',
+    'answer.c', 'arena.c', 'authorities.c', 'budget.c', 'buffer.c', 'call.c', 'connection.c', 'encoder.c', 'form_grpc.c', 'form_json.c',
     'http1.c', 'http2.c', 'listener.c', 'message_from_json.c', 'message_protobuf.c', 'message_to_json.c',
     'metrics_page.c', 'postponed.c', 'request.c', 'response.c', 'server.c', 'session_memory.c', 'tls.c',
     # Distributions have added this function to older releases.
     c_args: cc.has_function('nghttp2_option_set_stream_reset_rate_limit', dependencies: nghttp2)
       ? ['-DHAVE_RESET_RATE_LIMIT'] : [],
-    dependencies: serve_uses))
+    include_directories: [inc_security, inc_wire], link_with: conclave_security, dependencies: serve_uses))

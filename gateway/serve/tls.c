@@ -7,6 +7,7 @@
 
 #include "common/metrics.h"
 #include "logging.h"
+#include "serve/authorities.h"
 
 // For TLS 1.2. HTTP/2 forbids all others: RFC 9113, section 9.2.2.
 #define CIPHERS "ECDHE+AESGCM:ECDHE+CHACHA20"
@@ -76,16 +77,6 @@ static void configure(SSL_CTX *context) {
     SSL_CTX_set_default_passwd_cb(context, refuse_password);
 }
 
-static bool trust_clients(SSL_CTX *context, const struct tls_options *options) {
-    if (SSL_CTX_load_verify_file(context, options->client_authority) != 1) return false;
-    SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(options->client_authority));
-    SSL_CTX_set_verify(context,
-                       SSL_VERIFY_PEER |
-                           (options->requires_certificate ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
-                       NULL);
-    return true;
-}
-
 static bool explain(const char *path, const char *content, char error[SERVER_ERROR_BYTES]) {
     g_snprintf(error, SERVER_ERROR_BYTES, "cannot use %.300s: %s. It must contain %s, in PEM", path,
                tls_take_error(), content);
@@ -99,7 +90,7 @@ static bool read_files(SSL_CTX *context, const struct tls_options *options,
     if (SSL_CTX_use_PrivateKey_file(context, options->key, SSL_FILETYPE_PEM) != 1 ||
         SSL_CTX_check_private_key(context) != 1)
         return explain(options->key, "the key of the certificate, without a password", error);
-    if (options->client_authority[0] != 0 && !trust_clients(context, options))
+    if (options->client_authority[0] != 0 && !authorities_trust(context, options))
         return explain(options->client_authority, "the certificates of authorities", error);
     return true;
 }
@@ -127,6 +118,7 @@ static bool load(struct tls *tls, char error[SERVER_ERROR_BYTES]) {
         SSL_CTX_free(context);
         return false;
     }
+    authorities_warn_of_keys(tls->options);
     note_expiry(SSL_CTX_get0_certificate(context));
     SSL_CTX_free(tls->context); // its connections keep it alive
     tls->context = context;

@@ -39,6 +39,7 @@ def make_certificate(folder, name, issuer=None):
     text = subprocess.run(command + (["-CA", issuer] if issuer else []), capture_output=True, check=True).stdout
     with open(path, "wb") as file:
         file.write(text)
+    os.chmod(path, 0o600)
     return path
 
 

@@ -74,6 +74,16 @@ class Program(unittest.TestCase):
             is_harmless = key[1] in ("advertise", "name") or key == ("[redis]", "listen")
             self.assertTrue(status == 2 or "%s %s is empty" % key in said or is_harmless, key)
 
+    def test_exposed_keys_get_a_warning(self):
+        own = Path(make_certificate(self.file.parent, "own"))
+        own.with_suffix(".crt").write_text("".join(own.read_text().partition("-----BEGIN CERT")[1:]))
+        tls = "[tls]\ncertificate = own.pem\nkey = own.pem\nclient_authority = own."
+        self.assertNotIn("WARNING", self.check(tls + "crt")[1])
+        self.assertIn("own.pem contains a private key", self.check(tls + "pem")[1])
+        own.chmod(0o644)
+        status, said = self.check(tls + "crt")
+        self.assertEqual((status, "other users have access to the key file own.pem" in said), (0, True))
+
     def secure_settings(self):
         new = [os.environ["CONCLAVE"], "cluster", "new", "--nodes", "1@127.0.0.1:7100"]
         subprocess.run(new, cwd=self.file.parent, capture_output=True, check=True)

@@ -1,8 +1,10 @@
 """TLS, certificates of clients, and files that change."""
+import contextlib
 import os
 import signal
 import ssl
 import tempfile
+from pathlib import Path
 
 from support import ServerTest, make_certificate, probe, tls_client
 from wire import PING, Address, eventually, field, frame, framed
@@ -59,6 +61,29 @@ class Tls(ServerTest):
         for server, certificate in (required, None), (required, stranger), (optional, stranger):
             with self.assertRaises((ssl.SSLError, ConnectionError)):
                 self.about(server, certificate)
+
+    def write(self, name, *paths, with_key=False):
+        """A file with the certificates of these files."""
+        texts = [Path(path).read_text() for path in paths]
+        parts = [text if with_key and text is texts[0] else text[text.index("-----BEGIN CERT") :] for text in texts]
+        Path(self.folder, name).write_text("".join(parts))
+        return f"{self.folder}/{name}"
+
+    def test_intermediate_authorities_as_at_the_nodes(self):
+        ours, sibling = (make_certificate(self.folder, name, self.authority) for name in ("ours", "sibling"))
+        alice = make_certificate(self.folder, "alice", ours)
+        bob = self.write("bob", make_certificate(self.folder, "bob", sibling), sibling, with_key=True)
+        other_root = make_certificate(self.folder, "other")
+        for authorities, accepted in [
+            (self.write("alone", ours), [alice]),
+            (ours, [alice]),
+            (self.write("with_root", ours, self.authority), [alice, bob]),
+            (self.write("with_other_root", ours, other_root), []),
+        ]:
+            server = self.serve_tls(authority=authorities, required=1)
+            for client in alice, bob:
+                with contextlib.nullcontext() if client in accepted else self.assertRaises(OSError):
+                    self.about(server, client)
 
     def test_a_plain_client_is_counted(self):
         server = self.serve_tls()
