@@ -18,7 +18,7 @@ struct cluster_options { // must outlive the cluster
     struct bytes prefix;     // of all its keys in the cluster. Its clients don't see it
     const char *directory;   // for the mirror's file. NULL: there is none
     uint64_t history_bytes;  // memory for old versions
-    // Called once, when the mirror is loaded. Open the listeners then.
+    // Called once, when the mirror is loaded. Serve clients from then on.
     void (*ready)(void *context);
     // The gateway cannot work with this cluster. The text says why, and what to do.
     void (*failed)(void *context, const char *text);

@@ -54,6 +54,8 @@ static const struct config_key keys[] = {
     // The least holds the arguments of the largest request.
     RANGE(redis, "script_memory", SIZE, script_bytes, "64MiB", 16 * MIB, GIB),
 
+    TEXT(status, listen, "off"),
+
     TEXT(tls, certificate, ""),
     TEXT(tls, key, ""),
     TEXT(tls, client_authority, ""),
@@ -147,6 +149,7 @@ bool configuration_read(struct configuration *configuration,
 
 static bool applies(const struct configuration *configuration, const struct config_key *key) {
     if (strcmp(key->section, "redis") == 0) return configuration->redis.listeners.count > 0;
+    if (strcmp(key->section, "status") == 0) return configuration->status.listeners.count > 0;
     if (key->fallback == NULL) return config_number(configuration, key) != 0;
     return key->offset != offsetof(struct configuration, tls.requires_certificate) ||
            configuration->tls.client_authority[0] != 0;

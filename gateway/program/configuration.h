@@ -51,6 +51,10 @@ struct configuration {
         struct listen_list listeners; // of the first instance
     } redis;
     struct {
+        char listen[CONFIGURATION_LIST_BYTES];
+        struct listen_list listeners;
+    } status;
+    struct {
         char certificate[CONFIG_PATH_BYTES], key[CONFIG_PATH_BYTES];
         char client_authority[CONFIG_PATH_BYTES];
         bool requires_certificate;

@@ -76,7 +76,8 @@ struct service {
     struct schemes schemes;
     char *listen;
     struct listen_list *listeners;
-    uint32_t ports; // of each address
+    uint32_t ports;   // of each address
+    bool has_no_keys; // so it needs no TLS
 };
 
 // Each address of the list has `each` ports, and the other one has `ports`.
@@ -94,7 +95,8 @@ static bool ports_overlap(const struct listen_list *list, uint32_t each,
 // Returns what is wrong, or NULL. The caller frees it.
 static char *add_listener(const struct configuration *configuration, const struct service *service,
                           const char *item) {
-    struct listen_address listener = {.with_tls = configuration->tls.certificate[0] != 0};
+    struct listen_address listener = {.with_tls = configuration->tls.certificate[0] != 0 &&
+                                                  !service->has_no_keys};
     if (service->listeners->count == CONFIGURATION_LISTENERS_MAX)
         return g_strdup(
             "is one address too many; use 0.0.0.0 or [::] for all addresses of this machine");
@@ -108,14 +110,18 @@ static char *add_listener(const struct configuration *configuration, const struc
     const struct listen_list *etcd = &configuration->etcd.listeners;
     if (service->listeners != etcd && ports_overlap(etcd, 1, &listener.address, service->ports))
         return g_strdup("needs a port of [etcd] listen; change one of them");
+    if (service->has_no_keys && ports_overlap(&configuration->redis.listeners,
+                                              configuration->redis.instances, &listener.address, 1))
+        return g_strdup("needs a port of [redis] listen; change one of them");
     if (service->listeners != etcd &&
         ports_overlap(service->listeners, service->ports, &listener.address, service->ports))
         return g_strdup(
             "overlaps the ports of an earlier address; name only the port of the first instance");
     if (listener.with_tls && configuration->tls.certificate[0] == 0)
         return g_strdup("needs [tls] certificate and key");
-    if (!listener.with_tls && configuration->security.credentials[0] != 0 &&
-        !configuration->security.without_tls && !listen_address_is_loopback(&listener))
+    if (!listener.with_tls && !service->has_no_keys &&
+        configuration->security.credentials[0] != 0 && !configuration->security.without_tls &&
+        !listen_address_is_loopback(&listener))
         return g_strdup("would open a secure cluster to the network without encryption; set [tls] "
                         "certificate and key, or allow it with [security] without_tls = on");
     service->listeners->items[service->listeners->count++] = listener;
@@ -141,6 +147,8 @@ static void check_listeners(struct config_reader *reader) {
     bool has_redis =
         check_service(reader, (struct service){"redis", redis_schemes, all->redis.listen,
                                                &all->redis.listeners, all->redis.instances});
+    check_service(reader, (struct service){"status", etcd_schemes, all->status.listen,
+                                           &all->status.listeners, 1, .has_no_keys = true});
     if (!has_etcd && !has_redis)
         REFUSE(reader, "etcd", "listen",
                "is off, so the gateway would serve nobody; set it, or [redis] listen");

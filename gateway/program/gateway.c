@@ -42,7 +42,7 @@ struct gateway {
     struct users *users;
     struct etcd *etcd;
     struct redis *redis; // NULL: it has no listener
-    GString *etcd_urls, *redis_urls;
+    GString *etcd_urls, *redis_urls, *status_urls;
     char *default_name; // several gateways on a host are different members
     enum { LOADING, LOADED, SERVING, STOPPING, OVER } stage;
     enum exit_status status;
@@ -114,21 +114,33 @@ static uint32_t raise_file_limit(uint32_t wanted, uint32_t spare) {
     return (uint32_t)possible;
 }
 
-// Port 0 is replaced by the one that it gets.
-static bool open_listener(struct gateway *gateway, struct listen_address *listener,
-                          struct listener_kind kind, char error[SERVER_ERROR_BYTES]) {
+static const char *scheme_of(struct listener_kind kind) {
     static const char *const schemes[2][2] = {{"http", "https"}, {"redis", "rediss"}};
-    bool is_redis = kind.protocol != NULL;
-    GString *urls = is_redis ? gateway->redis_urls : gateway->etcd_urls;
-    if (!server_listen(gateway->server, &listener->address, kind, error)) return false;
-    g_autofree char *url =
-        g_uri_join(G_URI_FLAGS_NONE, schemes[is_redis][kind.with_tls], NULL, listener->address.host,
-                   listener->address.port, "", NULL, NULL);
-    if (gateway->default_name == NULL)
-        gateway->default_name = g_strdup_printf("%s:%u", g_get_host_name(), listener->address.port);
+    return schemes[kind.protocol != NULL][kind.with_tls];
+}
+
+// Adds its URL to the list, with the port that it has got.
+static bool open_listener(struct gateway *gateway, struct host_port address,
+                          struct listener_kind kind, GString *urls,
+                          char error[SERVER_ERROR_BYTES]) {
+    if (!server_listen(gateway->server, &address, kind, error)) return false;
+    g_autofree char *url = g_uri_join(G_URI_FLAGS_NONE, scheme_of(kind), NULL, address.host,
+                                      address.port, "", NULL, NULL);
     g_string_append_printf(urls, "%s%s", urls->len > 0 ? ", " : "", url);
-    if (!kind.with_tls && !listen_address_is_loopback(listener))
+    if (kind.is_for_status) return true;
+    if (gateway->default_name == NULL)
+        gateway->default_name = g_strdup_printf("%s:%u", g_get_host_name(), address.port);
+    if (!kind.with_tls && !listen_address_is_loopback(&(struct listen_address){address}))
         log_line(LEVEL_WARNING, "%s has no TLS, so use it only in a network that you trust", url);
+    return true;
+}
+
+static bool open_http(struct gateway *gateway, const struct listen_list *listeners,
+                      struct listener_kind kind, GString *urls, char error[SERVER_ERROR_BYTES]) {
+    for (uint32_t i = 0; i < listeners->count; i++) {
+        kind.with_tls = listeners->items[i].with_tls;
+        if (!open_listener(gateway, listeners->items[i].address, kind, urls, error)) return false;
+    }
     return true;
 }
 
@@ -150,8 +162,9 @@ static bool open_redis(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) 
         struct listen_address listener = listeners->items[i / configuration->redis.instances];
         uint32_t instance = i % configuration->redis.instances;
         if (listener.address.port != 0) listener.address.port += (uint16_t)instance;
-        if (!open_listener(gateway, &listener,
-                           redis_listener_kind(gateway->redis, instance, listener.with_tls), error))
+        if (!open_listener(gateway, listener.address,
+                           redis_listener_kind(gateway->redis, instance, listener.with_tls),
+                           gateway->redis_urls, error))
             return false;
     }
     return true;
@@ -164,12 +177,13 @@ static bool open_server(struct gateway *gateway, char error[SERVER_ERROR_BYTES])
         configuration->limits.connections, SPARE_FILES + configuration->users.limit);
     gateway->server = server_create(gateway->loop, &gateway->server_options, error);
     if (gateway->server == NULL) return false;
-    for (uint32_t i = 0; i < configuration->etcd.listeners.count; i++) {
-        struct listen_address listener = configuration->etcd.listeners.items[i];
-        if (!open_listener(gateway, &listener, (struct listener_kind){listener.with_tls}, error))
-            return false;
-    }
-    return open_redis(gateway, error);
+    // Without a status port, probes have only etcd's.
+    const struct listener_kind etcd = {.opens_early = configuration->status.listeners.count == 0};
+    const struct listener_kind status = {.is_for_status = true, .opens_early = true};
+    return open_http(gateway, &configuration->etcd.listeners, etcd, gateway->etcd_urls, error) &&
+           open_redis(gateway, error) &&
+           open_http(gateway, &configuration->status.listeners, status, gateway->status_urls,
+                     error);
 }
 
 static const char *text_or(const char *text, const char *otherwise) {
@@ -224,14 +238,21 @@ static bool open_parts(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) 
     open_users(gateway);
     open_etcd(gateway);
     if (gateway->redis != NULL) redis_attach(gateway->redis, gateway->cluster, gateway->users);
+    if (!server_open(gateway->server, etcd_service(gateway->etcd), error)) return false;
+    if (gateway->status_urls->len > 0)
+        log_line(LEVEL_INFO, "health and metrics are at %s", gateway->status_urls->str);
     return true;
 }
 
 // `conclave dev` reads these lines.
 static void begin_serving(struct gateway *gateway) {
     const char *etcd = gateway->etcd_urls->str, *redis = gateway->redis_urls->str;
+    char error[SERVER_ERROR_BYTES];
+    if (!server_start(gateway->server, error)) {
+        on_failed(gateway, error);
+        return;
+    }
     gateway->stage = SERVING;
-    server_start(gateway->server, etcd_service(gateway->etcd));
     if (etcd[0] != 0) log_line(LEVEL_INFO, "ready for etcd's clients at %s", etcd);
     if (redis[0] != 0) log_line(LEVEL_INFO, "ready for Redis clients at %s", redis);
     sd_notifyf(0, "READY=1\nSTATUS=serving %s%s%s", etcd, etcd[0] != 0 && redis[0] != 0 ? ", " : "",
@@ -294,6 +315,7 @@ enum exit_status gateway_run(const struct configuration *configuration) {
     }
     gateway.etcd_urls = g_string_new("");
     gateway.redis_urls = g_string_new("");
+    gateway.status_urls = g_string_new("");
     if (open_parts(&gateway, error))
         run_loop(&gateway);
     else
@@ -301,6 +323,7 @@ enum exit_status gateway_run(const struct configuration *configuration) {
     close_parts(&gateway);
     g_string_free(gateway.etcd_urls, true);
     g_string_free(gateway.redis_urls, true);
+    g_string_free(gateway.status_urls, true);
     g_free(gateway.default_name);
     event_base_free(gateway.loop);
     if (gateway.status == EXIT_OK) log_line(LEVEL_INFO, "stopped");

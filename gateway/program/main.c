@@ -21,6 +21,7 @@ static const char help[] =
     "  --redis-listen HOST:PORT   for Redis' clients (default off)\n"
     "  --redis-instances N        for Redlock: N instances, at PORT, PORT + 1 and so on\n"
     "  --redis-flush on|off       allow FLUSHDB and FLUSHALL (default off)\n"
+    "  --status-listen HOST:PORT  only for health, probes and metrics (default off)\n"
     "  --prefix PREFIX            store the clients' keys under this prefix\n"
     "  --credentials FILE         of the gateway, for a secure cluster\n"
     "  --identity gateway         all clients act with these credentials\n"
@@ -40,6 +41,9 @@ static const char help[] =
     "  [redis]\n"
     "  listen = 0.0.0.0:6379\n"
     "\n"
+    "  [status]\n"
+    "  listen = 0.0.0.0:2381\n"
+    "\n"
     "  [tls]\n"
     "  certificate = server.crt\n"
     "  key = server.key\n"
@@ -58,6 +62,7 @@ enum {
     REDIS_LISTEN,
     REDIS_INSTANCES,
     REDIS_FLUSH,
+    STATUS_LISTEN,
     PREFIX,
     CREDENTIALS,
     DATA_DIR,
@@ -71,6 +76,7 @@ static const struct option options[] = {
     {"redis-listen", required_argument, NULL, REDIS_LISTEN},
     {"redis-instances", required_argument, NULL, REDIS_INSTANCES},
     {"redis-flush", required_argument, NULL, REDIS_FLUSH},
+    {"status-listen", required_argument, NULL, STATUS_LISTEN},
     {"prefix", required_argument, NULL, PREFIX},
     {"credentials", required_argument, NULL, CREDENTIALS},
     {"identity", required_argument, NULL, IDENTITY},
@@ -106,7 +112,7 @@ int main(int argc, char **argv) {
         [REDIS_LISTEN] = {"redis", "listen"},        [REDIS_INSTANCES] = {"redis", "instances"},
         [REDIS_FLUSH] = {"redis", "flush"},          [PREFIX] = {"mirror", "prefix"},
         [CREDENTIALS] = {"security", "credentials"}, [DATA_DIR] = {"mirror", "data_dir"},
-        [IDENTITY] = {"users", "identity"}};
+        [IDENTITY] = {"users", "identity"},          [STATUS_LISTEN] = {"status", "listen"}};
     struct configuration_source source = {.flags = flags, .flag_count = FLAGS};
     bool only_check = false;
     standard_files_reserve();

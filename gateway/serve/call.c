@@ -168,6 +168,14 @@ static void introduce(struct rpc_call *call) {
         request_answer_page(call);
         return;
     }
+    const struct server *server = call->connection->server;
+    if (!server->is_started) {
+        if (!server_lets_early_clients_wait(server))
+            call_fail(call, COUNT_EARLY_CLIENTS, RPC_UNAVAILABLE,
+                      "conclave: the gateway has not loaded its keys yet. Try again, or use "
+                      "another gateway");
+        return;
+    }
     call->stage = CALL_ADMITTING;
     service_of(call)->admit(service_of(call)->context, call);
 }

@@ -7,9 +7,10 @@
 #include "serve/call.h"
 #include "serve/tls.h"
 
-#define READ_BYTES (64 * KIB) // for each turn of the loop
-#define LINGER_NS  (2 * SECOND_NS)
-#define PREFACE    "PRI * HTTP/2.0"
+#define READ_BYTES    (64 * KIB) // for each turn of the loop
+#define LINGER_NS     (2 * SECOND_NS)
+#define OBSERVERS_MAX 64u // connections of status ports
+#define PREFACE       "PRI * HTTP/2.0"
 
 static int socket_of(const struct connection *connection) {
     return event_get_fd(&connection->readable);
@@ -103,9 +104,21 @@ static size_t after_socket(struct connection *connection, ssize_t result) {
 
 // ---------------------------------------------------------------- reading
 
+// A client of gRPC spreads its calls over all gateways that have answered its preface. So it must
+// not get that answer from one that cannot serve yet.
+static bool admits_http2(struct connection *connection) {
+    const struct server *server = connection->server;
+    if (server->is_started || connection->is_for_status) return true;
+    if (server_lets_early_clients_wait(server)) return false;
+    metrics[COUNT_EARLY_CLIENTS]++;
+    connection_break(connection);
+    return false;
+}
+
 static bool choose_protocol(struct connection *connection, struct bytes first) {
     struct bytes preface = bytes_of_text(PREFACE);
     if (first.length < preface.length && bytes_begin_with(preface, first)) return false;
+    if (bytes_begin_with(first, preface) && !admits_http2(connection)) return false;
     connection->protocol = bytes_begin_with(first, preface) ? &http2 : &http1;
     connection->protocol->open(connection);
     return true;
@@ -225,6 +238,16 @@ static uint64_t network_of_peer(int fd) {
     return ~network;
 }
 
+// The oldest one makes room, so idle connections cannot keep a probe out.
+static void add_observer(struct connection *connection) {
+    GQueue *observers = &connection->server->observers;
+    connection->is_for_status = true;
+    g_queue_push_tail(observers, connection);
+    if (observers->length <= OBSERVERS_MAX) return;
+    metrics[COUNT_STATUS_EVICTIONS]++;
+    connection_break(g_queue_pop_head(observers));
+}
+
 void connection_open(struct server *server, int fd, struct listener_kind kind) {
     struct connection *connection = g_new0(struct connection, 1);
     connection->server = server;
@@ -238,7 +261,10 @@ void connection_open(struct server *server, int fd, struct listener_kind kind) {
     g_queue_push_tail_link(&server->connections, &connection->link);
     metrics[COUNT_CONNECTIONS_ACCEPTED]++;
     metrics[GAUGE_CONNECTIONS] = ++server->sockets;
-    if (kind.with_tls && (connection->tls = tls_accept(server->tls, fd)) == NULL)
+    if (kind.is_for_status) add_observer(connection);
+    const struct tls_use use = {.asks_nobody = kind.is_for_status,
+                                .prefers_http1 = !server->is_started};
+    if (kind.with_tls && (connection->tls = tls_accept(server->tls, fd, use)) == NULL)
         connection_break(connection);
     connection_set_waiting(connection, true);
     adjust_reading(connection);
@@ -304,6 +330,7 @@ static void close_socket(struct connection *connection) {
     buffer_clear(&connection->input);
     buffer_clear(&connection->output);
     if (connection->is_dirty) g_queue_unlink(&connection->server->dirty, &connection->dirty_link);
+    if (connection->is_for_status) g_queue_remove(&connection->server->observers, connection);
     connection->stage = CONNECTION_CLOSED;
     metrics[GAUGE_CONNECTIONS] = --connection->server->sockets;
     connection_free_if_unused(connection);

@@ -29,6 +29,7 @@ struct connection {
     struct ssl_st *tls;
     enum connection_stage stage;
     bool is_dirty, is_reading;
+    bool is_for_status;
     bool is_blocked;  // the socket is full
     bool has_unread;  // OpenSSL holds input, which the socket does not announce
     bool is_deaf;     // it reads no more, but can still write

@@ -14,6 +14,8 @@
 struct listener {
     struct server *server;
     struct listener_kind kind;
+    struct host_port address;
+    bool is_open;
     struct event readable, rested;
 };
 
@@ -54,17 +56,11 @@ static void on_readable(int listening, short what, void *context) {
             if (errno != EAGAIN && errno != ECONNABORTED && errno != EINTR) rest(listener);
             return;
         }
-        if (server->sockets < server->options->connections)
+        if (listener->kind.is_for_status ||
+            server->sockets - server->observers.length < server->options->connections)
             connection_open(server, fd, listener->kind);
         else
             turn_away(server, fd);
-    }
-}
-
-void listeners_start(struct server *server) {
-    for (unsigned i = 0; i < server->listeners->len; i++) {
-        struct listener *listener = server->listeners->pdata[i];
-        event_add(&listener->readable, NULL);
     }
 }
 
@@ -96,25 +92,24 @@ static bool set_options(int fd, uint64_t keepalive_ns) {
 }
 
 // Returns 0 or an errno.
-static int add_listener(struct server *server, const struct addrinfo *found, uint16_t *port,
-                        struct listener_kind kind) {
+static int add_listener(struct server *server, const struct addrinfo *found,
+                        struct host_port *wanted, struct listener_kind kind) {
     union socket_address address = {0};
     socklen_t length = found->ai_addrlen;
     memcpy(&address, found->ai_addr, length);
-    address.v4.sin_port = htons(*port); // at the same place for IPv6
+    address.v4.sin_port = htons(wanted->port); // at the same place for IPv6
     int fd = socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0) return errno;
     if (!set_options(fd, server->options->keepalive_ns) ||
         (found->ai_family == AF_INET6 && !set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0)) ||
-        bind(fd, &address.any, length) != 0 || listen(fd, BACKLOG) != 0 ||
-        getsockname(fd, &address.any, &length) != 0) {
+        bind(fd, &address.any, length) != 0 || getsockname(fd, &address.any, &length) != 0) {
         int problem = errno;
         close(fd);
         return problem;
     }
-    *port = ntohs(address.v4.sin_port);
+    wanted->port = ntohs(address.v4.sin_port);
     struct listener *listener = g_new(struct listener, 1);
-    *listener = (struct listener){.server = server, .kind = kind};
+    *listener = (struct listener){.server = server, .kind = kind, .address = *wanted};
     event_assign(&listener->readable, server->loop, fd, EV_READ | EV_PERSIST, on_readable,
                  listener);
     evtimer_assign(&listener->rested, server->loop, on_rested, listener);
@@ -131,12 +126,12 @@ static bool is_repeated(const struct addrinfo *list, const struct addrinfo *one)
 }
 
 // A name may also have addresses that this machine lacks, such as ::1 where IPv6 is off.
-static int add_listeners(struct server *server, const struct addrinfo *list, uint16_t *port,
-                         struct listener_kind kind) {
+static int add_listeners(struct server *server, const struct addrinfo *list,
+                         struct host_port *wanted, struct listener_kind kind) {
     int result = EADDRNOTAVAIL;
     for (const struct addrinfo *found = list; found != NULL; found = found->ai_next) {
         if (is_repeated(list, found)) continue;
-        int problem = add_listener(server, found, port, kind);
+        int problem = add_listener(server, found, wanted, kind);
         if (problem == 0) result = 0;
         if (problem != 0 && problem != EADDRNOTAVAIL && problem != EAFNOSUPPORT) return problem;
     }
@@ -154,16 +149,37 @@ static const char *advice_for(int problem) {
     }
 }
 
+static bool explain(const struct host_port *address, const char *reason, int problem,
+                    char error[SERVER_ERROR_BYTES]) {
+    g_snprintf(error, SERVER_ERROR_BYTES, "cannot listen on port %u of %s: %s. %s", address->port,
+               address->host, reason, advice_for(problem));
+    return false;
+}
+
 bool server_listen(struct server *server, struct host_port *address, struct listener_kind kind,
                    char error[SERVER_ERROR_BYTES]) {
     struct addrinfo *list;
     int unknown =
         getaddrinfo(address->host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &list);
-    int problem = unknown == 0 ? add_listeners(server, list, &address->port, kind) : 0;
+    int problem = unknown == 0 ? add_listeners(server, list, address, kind) : 0;
     if (unknown == 0) freeaddrinfo(list);
+    server->has_tls_clients |= kind.with_tls && !kind.is_for_status;
     if (unknown == 0 && problem == 0) return true;
-    g_snprintf(error, SERVER_ERROR_BYTES, "cannot listen on port %u of %s: %s. %s", address->port,
-               address->host, unknown != 0 ? gai_strerror(unknown) : g_strerror(problem),
-               advice_for(problem));
-    return false;
+    return explain(address, unknown != 0 ? gai_strerror(unknown) : g_strerror(problem), problem,
+                   error);
+}
+
+// The system accepts connections from listen() on, so that comes only when they are served.
+bool listeners_start(struct server *server, char error[SERVER_ERROR_BYTES]) {
+    for (unsigned i = 0; i < server->listeners->len; i++) {
+        struct listener *listener = server->listeners->pdata[i];
+        if (listener->is_open || !(server->is_started || listener->kind.opens_early)) continue;
+        if (listen(event_get_fd(&listener->readable), BACKLOG) != 0) {
+            int problem = errno;
+            return explain(&listener->address, g_strerror(problem), problem, error);
+        }
+        listener->is_open = true;
+        event_add(&listener->readable, NULL);
+    }
+    return true;
 }

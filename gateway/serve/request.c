@@ -185,6 +185,18 @@ static char *json_name(char *path) {
     return NULL;
 }
 
+// Without a route, the call asks for a page.
+static void find_route(struct rpc_call *call) {
+    const struct request_head *head = &call->head;
+    if (head->is_grpc && call->connection->protocol == &http2)
+        route_grpc(call);
+    else if (json_name(head->path) != NULL)
+        route_json(call, json_name(head->path));
+    else if (g_hash_table_contains(call->connection->server->grpc_paths, head->path))
+        refuse(call, COUNT_REQUESTS_MALFORMED, 415,
+               "gRPC needs HTTP/2 and the content type " GRPC_TYPE "\n");
+}
+
 void request_begin(struct rpc_call *call) {
     const struct request_head *head = &call->head;
     call->stage = CALL_NEW;
@@ -192,13 +204,8 @@ void request_begin(struct rpc_call *call) {
         refuse(call, COUNT_REQUESTS_OVERSIZED, 431, "431 Request Header Fields Too Large\n");
     else if (head->path == NULL)
         refuse(call, COUNT_REQUESTS_MALFORMED, 400, "400 Bad Request\n");
-    else if (head->is_grpc && call->connection->protocol == &http2)
-        route_grpc(call);
-    else if (json_name(head->path) != NULL)
-        route_json(call, json_name(head->path));
-    else if (g_hash_table_contains(call->connection->server->grpc_paths, head->path))
-        refuse(call, COUNT_REQUESTS_MALFORMED, 415,
-               "gRPC needs HTTP/2 and the content type " GRPC_TYPE "\n");
+    else if (!call->connection->is_for_status)
+        find_route(call);
     if (!call->is_answered && call->route != NULL && budget_check_input(call) && head->has_timeout)
         call_set_timer(call, false);
     call_wake(call);

@@ -8,6 +8,8 @@
 
 #define WARNING_INTERVAL_NS (10 * SECOND_NS)
 #define SLICE_NS            (2 * MS_NS) // for calls, before the loop looks at the sockets again
+// Most starts are over by then, and scripts send requests right after starting a gateway.
+#define PATIENCE_NS (2 * SECOND_NS)
 
 struct server *server_create(struct event_base *loop, const struct server_options *options,
                              char error[SERVER_ERROR_BYTES]) {
@@ -29,7 +31,24 @@ static void add_path(GHashTable *paths, const char *path, struct route *route) {
     if (path != NULL) g_hash_table_insert(paths, (void *)(uintptr_t)path, route);
 }
 
-void server_start(struct server *server, const struct rpc_service *service) {
+static void wake_early_clients(struct server *server) {
+    g_clear_pointer(&server->patience, event_free);
+    for (GList *link = server->connections.head; link != NULL; link = link->next) {
+        struct connection *connection = link->data;
+        if (connection->stage == CONNECTION_OPEN && connection->protocol == NULL)
+            connection_parse(connection);
+        for (GList *each = connection->calls.head; each != NULL; each = each->next)
+            call_wake(each->data);
+    }
+}
+
+static void on_patience_over(int fd, short what, void *server) {
+    wake_early_clients(server);
+}
+
+bool server_open(struct server *server, const struct rpc_service *service,
+                 char error[SERVER_ERROR_BYTES]) {
+    g_assert(server->service == NULL);
     server->service = service;
     server->routes = g_new0(struct route, service->method_count);
     for (size_t i = 0; i < service->method_count; i++) {
@@ -39,7 +58,20 @@ void server_start(struct server *server, const struct rpc_service *service) {
         for (size_t j = 0; j < G_N_ELEMENTS(method->json_paths); j++)
             add_path(server->json_paths, method->json_paths[j], &server->routes[i]);
     }
-    listeners_start(server);
+    server->patience = evtimer_new(server->loop, on_patience_over, server);
+    timer_start(server->patience, PATIENCE_NS);
+    return listeners_start(server, error);
+}
+
+bool server_start(struct server *server, char error[SERVER_ERROR_BYTES]) {
+    g_assert(server->service != NULL && !server->is_started);
+    server->is_started = true;
+    wake_early_clients(server);
+    return listeners_start(server, error);
+}
+
+bool server_certificate_has_expired(struct server *server) {
+    return server->has_tls_clients && tls_has_expired(server->tls);
 }
 
 // What joins a queue meanwhile waits for the next round, so one busy client cannot keep the loop
@@ -110,6 +142,7 @@ void server_free(struct server *server) {
         call_free(connection->calls.head->data);
     }
     g_clear_pointer(&server->retry, event_free);
+    g_clear_pointer(&server->patience, event_free);
     if (server->tls != NULL) tls_free(server->tls);
     g_ptr_array_unref(server->listeners);
     g_hash_table_unref(server->grpc_paths);

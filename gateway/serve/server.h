@@ -34,9 +34,13 @@ struct server_options { // must outlive the server
 
 struct listener_kind {
     bool with_tls;
-    const struct protocol
-        *protocol; // see connection.h. NULL: HTTP, for the calls of server_start()
-    void *context; // for the protocol
+    const struct protocol *protocol; // see connection.h. NULL: HTTP, for the calls of server_open()
+    void *context;                   // for the protocol
+    // It serves only pages, asks for no certificate, and has connections of its own.
+    bool is_for_status;
+    // For HTTP: it serves pages from server_open() on. Other clients are sent away until
+    // server_start(). Without this, the system refuses connections until then.
+    bool opens_early;
 };
 
 struct server;
@@ -44,10 +48,15 @@ struct server;
 // Makes the process ignore SIGPIPE. NULL: the files for TLS cannot be used.
 struct server *server_create(struct event_base *loop, const struct server_options *options,
                              char error[SERVER_ERROR_BYTES]);
-// Binds all addresses of the host. Clients wait until server_start(). Port 0 is replaced by a free one.
+// Binds all addresses of the host. Port 0 is replaced by a free one.
 bool server_listen(struct server *server, struct host_port *address, struct listener_kind kind,
                    char error[SERVER_ERROR_BYTES]);
-void server_start(struct server *server, const struct rpc_service *service);
+// These begin to serve pages, and everything. False: another program has taken a port meanwhile.
+bool server_open(struct server *server, const struct rpc_service *service,
+                 char error[SERVER_ERROR_BYTES]);
+bool server_start(struct server *server, char error[SERVER_ERROR_BYTES]);
+// The certificate that its clients get. It reads the files for TLS first if they have changed.
+bool server_certificate_has_expired(struct server *server);
 // Runs the calls that can go on, and writes to each connection once. True: the service may have run, or work
 // is left, so call this again before the loop sleeps.
 bool server_flush(struct server *server);

@@ -40,7 +40,11 @@ struct server {
     uint64_t busy_ns;                    // with those that are ready, since the last flush
     GQueue postponed;                    // calls, see postponed.c
     struct event *retry;                 // for them. NULL: there was none yet
-    uint32_t sockets;                    // open connections
+    GQueue observers;                    // the connections of status ports, the oldest first
+    bool is_started;
+    bool has_tls_clients;   // a listener that is no status port has TLS
+    struct event *patience; // until it ends, early clients wait for the start. Or NULL
+    uint32_t sockets;       // open connections
     struct held held;
     uint64_t quiet_until_ns; // for server_warn()
 };
@@ -50,10 +54,14 @@ bool server_run_calls(struct server *server);
 // For trouble that clients can cause at any rate. It writes at most one line in ten seconds.
 G_GNUC_PRINTF(2, 3) void server_warn(struct server *server, const char *format, ...);
 
-void listeners_start(struct server *server);
+bool listeners_start(struct server *server, char error[SERVER_ERROR_BYTES]); // those that are due
 void listeners_close(struct server *server);
 
 char *metrics_page(const struct server *server); // the caller frees it with g_free()
+
+static inline bool server_lets_early_clients_wait(const struct server *server) {
+    return server->patience != NULL;
+}
 
 static inline void timer_start(struct event *timer, uint64_t wait_ns) {
     event_add(timer, &(struct timeval){(time_t)(wait_ns / SECOND_NS),

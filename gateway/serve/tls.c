@@ -22,6 +22,7 @@ struct versions { // of the three files
 struct tls {
     const struct tls_options *options;
     SSL_CTX *context;
+    time_t end_s;             // of the certificate
     struct versions versions; // when the files were last read, with or without success
 };
 
@@ -48,9 +49,10 @@ static struct versions find_versions(const struct tls_options *options) {
 
 static int choose_protocol(SSL *ssl, const uint8_t **chosen, uint8_t *length,
                            const uint8_t *offered, unsigned offered_bytes, void *context) {
-    static const uint8_t ours[] = "\2h2\10http/1.1";
+    static const uint8_t orders[2][13] = {"\2h2\10http/1.1", "\10http/1.1\2h2"};
+    const uint8_t *ours = orders[SSL_get_app_data(ssl) != NULL];
     uint8_t *match;
-    if (SSL_select_next_proto(&match, length, ours, sizeof ours - 1, offered, offered_bytes) !=
+    if (SSL_select_next_proto(&match, length, ours, sizeof orders[0] - 1, offered, offered_bytes) !=
         OPENSSL_NPN_NEGOTIATED)
         return SSL_TLSEXT_ERR_NOACK;
     *chosen = match;
@@ -95,10 +97,10 @@ static bool read_files(SSL_CTX *context, const struct tls_options *options,
     return true;
 }
 
-static void note_expiry(const X509 *certificate) {
+static void note_expiry(struct tls *tls, const X509 *certificate) {
     struct tm end;
     if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) != 1) return;
-    time_t end_s = timegm(&end);
+    time_t end_s = tls->end_s = timegm(&end);
     metrics[GAUGE_TLS_EXPIRY] = (uint64_t)MAX(end_s, 0);
     if (end_s < time(NULL))
         log_line(LEVEL_WARNING,
@@ -119,7 +121,7 @@ static bool load(struct tls *tls, char error[SERVER_ERROR_BYTES]) {
         return false;
     }
     authorities_warn_of_keys(tls->options);
-    note_expiry(SSL_CTX_get0_certificate(context));
+    note_expiry(tls, SSL_CTX_get0_certificate(context));
     SSL_CTX_free(tls->context); // its connections keep it alive
     tls->context = context;
     return true;
@@ -141,14 +143,25 @@ void tls_reload(struct tls *tls) {
     log_line(LEVEL_WARNING, "%s. The former files of [tls] stay in use", error);
 }
 
-SSL *tls_accept(struct tls *tls, int fd) {
+static void refresh(struct tls *tls) {
     struct versions now = find_versions(tls->options);
     if (memcmp(&now, &tls->versions, sizeof now) != 0) tls_reload(tls);
+}
+
+bool tls_has_expired(struct tls *tls) {
+    refresh(tls);
+    return tls->end_s < time(NULL);
+}
+
+SSL *tls_accept(struct tls *tls, int fd, struct tls_use use) {
+    refresh(tls);
     SSL *ssl = SSL_new(tls->context);
     if (ssl == NULL || SSL_set_fd(ssl, fd) != 1) {
         SSL_free(ssl);
         return NULL;
     }
+    if (use.asks_nobody) SSL_set_verify(ssl, SSL_VERIFY_NONE, NULL);
+    if (use.prefers_http1) SSL_set_app_data(ssl, ssl); // only a flag, for choose_protocol()
     SSL_set_accept_state(ssl);
     return ssl;
 }

@@ -12,8 +12,13 @@ struct tls;
 struct tls *tls_open(const struct tls_options *options, char error[SERVER_ERROR_BYTES]);
 // Logs the result. If the files cannot be used, the former ones stay in use.
 void tls_reload(struct tls *tls);
-// Reloads the files first if they have changed. NULL: not enough memory.
-SSL *tls_accept(struct tls *tls, int fd);
+struct tls_use {
+    bool asks_nobody;   // for a certificate
+    bool prefers_http1; // if the client offers it
+};
+// These reload the files first if they have changed.
+SSL *tls_accept(struct tls *tls, int fd, struct tls_use use); // NULL: not enough memory
+bool tls_has_expired(struct tls *tls);
 void tls_free(struct tls *tls);
 
 // The verified certificates of a connection's client, as rpc_certificates() returns them.

@@ -72,7 +72,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static struct server *server;
     if (server == NULL) {
         server = server_create(event_base_new(), &options, NULL);
-        server_start(server, &probe_service);
+        MUST(server_open(server, &probe_service, NULL) && server_start(server, NULL));
     }
     if (size == 0 || size > 16000) return 0;
     struct buffer input = {0};

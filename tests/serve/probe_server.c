@@ -43,7 +43,8 @@ int main(void) {
         g_error("%s", error);
     struct event *terminate = evsignal_new(loop, SIGTERM, on_signal, server);
     event_add(terminate, NULL);
-    server_start(server, &probe_service);
+    if (!server_open(server, &probe_service, error) || !server_start(server, error))
+        g_error("%s", error);
     printf("%u\n", address.port);
     fflush(stdout);
     for (;;) {

@@ -43,10 +43,10 @@ def make_certificate(folder, name, issuer=None):
     return path
 
 
-def tls_client(authority, certificate=None):
+def tls_client(authority, certificate=None, protocols=("h2",)):
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.load_verify_locations(authority)
-    context.set_alpn_protocols(["h2"])
+    context.set_alpn_protocols(protocols)
     if certificate:
         context.load_cert_chain(certificate)
     return context

@@ -46,6 +46,10 @@ class Program(unittest.TestCase):
             ("[redis]\nlisten = a:65535\ninstances = 3", "leaves too few ports"),
             ("[redis]\nlisten = a:7, a:9\ninstances = 3", "overlaps the ports"),
             ("[redis]\nlisten = 127.0.0.1:2378\ninstances = 2", "needs a port of"),
+            ("[status]\nlisten = 127.0.0.1:2379", "needs a port of [etcd] listen"),
+            ("[redis]\nlisten = a:7\ninstances = 3\n[status]\nlisten = a:9", "needs a port of [redis] listen"),
+            ("[status]\nlisten = https://a:1", "needs [tls] certificate and key"),
+            ("[etcd]\nlisten = off\n[status]\nlisten = a:1", "would serve nobody"),
             ("[redis]\ninstances = 10", "g.ini:2: [redis] instances"),
             ("[redis]\nscript_time = 0s", "g.ini:2: [redis] script_time"),
             ("[etcd]\nadvertise = a:1", "is not a URL"),
@@ -118,6 +122,7 @@ class Program(unittest.TestCase):
             self.assertEqual(self.check(text, "--listen", listen)[0], status, (text, listen))
             for_redis = listen.replace("http", "redis").replace(":23", ":63")
             self.assertEqual(self.check(text, "--redis-listen", for_redis)[0], status, (text, for_redis))
+        self.assertEqual(self.check(secure, "--status-listen", "0.0.0.0:2381")[0], 0)
 
     def test_a_port_in_use_is_reported_without_a_cluster(self):
         with socket.create_server(("127.0.0.1", 0)) as other:

@@ -1,0 +1,70 @@
+"""The status port, and what a gateway does before it can serve. They run in a network of their own."""
+import json
+import os
+import signal
+from pathlib import Path
+
+from support import make_certificate, tls_client
+from test_running import PUT, Running, is_listening
+from wire import PREFACE, Address, eventually, field, framed
+
+ETCD, REDIS, STATUS = 2379, 6379, 2381
+
+
+class Status(Running):
+    def start_gateway(self, port, settings):
+        Path(path := self.folder + "/gateway.ini").write_text(settings)
+        self.gateway = self.start(os.environ["GATEWAY"], "--config", path)
+        eventually(lambda: is_listening(port))
+
+    def make_tls(self):
+        self.authority = make_certificate(self.folder, "authority")
+        self.own = make_certificate(self.folder, "own", self.authority)
+        return "[tls]\ncertificate = own.pem\nkey = own.pem\n"
+
+    def start_cluster(self):
+        self.start_dev("--nodes", "1", "--etcd-port", "0")
+
+    def assert_starting(self, server):
+        pages = [server.fetch("GET", page)[0] for page in ("/livez", "/readyz", "/health", "/metrics")]
+        self.assertEqual(pages, [200, 503, 503, 200])
+
+    def test_the_status_port_has_only_pages_and_comes_first(self):
+        settings = f"[redis]\nlisten = 127.0.0.1:{REDIS}\n[limits]\nconnections = 1\n"
+        settings += f"[status]\nlisten = 127.0.0.1:{STATUS}, https://127.0.0.1:{STATUS + 1}\n"
+        self.start_gateway(STATUS + 1, settings + self.make_tls() + "client_authority = authority.pem")
+        status = Address(STATUS)
+        self.assert_starting(status)
+        self.assert_starting(Address(STATUS + 1, tls=tls_client(self.authority, protocols=["http/1.1"])))
+        self.assertFalse(is_listening(ETCD) or is_listening(REDIS))
+        self.start_cluster()
+        eventually(lambda: status.fetch("GET", "/readyz")[0] == 200 and is_listening(ETCD) and is_listening(REDIS))
+
+        crowd = [Address(ETCD).connect()] + [status.connect() for _ in range(100)]
+        self.assertEqual(json.loads(status.fetch("GET", "/health")[1]), {"health": "true", "reason": ""})
+        self.assertEqual(crowd[1].recv(1), b"")
+        self.assertEqual(status.fetch("POST", "/v3/kv/put", '{"key":"aw=="}')[0], 404)
+        self.assertEqual(status.http2().call(PUT, framed(field(1, b"k"))).headers[":status"], "404")
+
+    def test_it_needs_no_port_for_etcd(self):
+        settings = f"[etcd]\nlisten = off\n[redis]\nlisten = 127.0.0.1:{REDIS}\n[status]\nlisten = 127.0.0.1:{STATUS}"
+        self.start_gateway(STATUS, settings)
+        self.assert_starting(Address(STATUS))
+        self.gateway.send_signal(signal.SIGTERM)
+        self.assertEqual(self.gateway.wait(), 0)
+
+    def test_without_it_probes_are_answered_and_clients_sent_away(self):
+        self.start_gateway(
+            ETCD + 1, f"[etcd]\nlisten = http://127.0.0.1:{ETCD}, 127.0.0.1:{ETCD + 1}\n" + self.make_tls()
+        )
+        server = Address(ETCD)
+        self.assert_starting(server)
+        secure = Address(ETCD + 1, tls=tls_client(self.authority, protocols=["h2", "http/1.1"]))
+        self.assertEqual(secure.connect().selected_alpn_protocol(), "http/1.1")
+        (grpc := server.connect()).sendall(PREFACE)
+        self.assertEqual(server.post("/v3/cluster/member/list", {})[0], 503)
+        self.assertEqual(grpc.recv(1), b"")
+        self.assertEqual(server.metric("early_clients_total"), 2)
+        self.start_cluster()
+        eventually(lambda: server.fetch("GET", "/readyz")[0] == 200)
+        self.put(secure.http2(), b"k", b"v")
