@@ -98,6 +98,7 @@ static void tell(void *context, enum follower_news news, uint16_t status) {
     if (news == FOLLOWER_OPENED) {
         tell_opened(cluster);
     } else if (news == FOLLOWER_FAILED) {
+        credentials_note_failure(cluster, status);
         tell_failure(cluster, status);
     } else {
         log_line(LEVEL_WARNING, "the mirror is loaded again: %s", reasons[news]);
@@ -131,6 +132,7 @@ static void write_file(evutil_socket_t fd, short what, void *context) {
 static void tick(evutil_socket_t fd, short what, void *context) {
     struct cluster *cluster = context;
     follower_tick(cluster->follower);
+    credentials_tick(cluster);
     tell_progress(cluster);
     write_file(fd, what, cluster);
     metrics[GAUGE_MIRROR_OPEN] = mirror_state(cluster->keyspace.mirror)->open;

@@ -32,6 +32,12 @@ struct cluster *cluster_open(struct event_base *loop, const struct cluster_optio
                              char error[256]);
 // Sends the requests of this turn of the loop. Call it before the loop sleeps. It may run callbacks.
 void cluster_flush(struct cluster *cluster);
+enum cluster_credentials {
+    CREDENTIALS_GOOD, // as far as it knows, or the cluster needs none
+    CREDENTIALS_EXPIRED,
+    CREDENTIALS_REFUSED, // they are missing, revoked, from another authority, or have no identity
+};
+enum cluster_credentials cluster_credentials(const struct cluster *cluster);
 // Ends all open requests, which runs their callbacks. Close the listeners first, and the services afterwards.
 void cluster_close(struct cluster *cluster);
 void cluster_free(struct cluster *cluster);

@@ -7,6 +7,13 @@
 
 #define TELL_NS (5 * SECOND_NS) // between log lines about a load or a failure
 
+struct standing {   // of the gateway's credentials
+    uint64_t end_s; // since 1970. 0: not known
+    uint64_t inode, look_ns;
+    struct timespec changed;
+    bool was_refused; // in the follower's last failure
+};
+
 struct cluster {
     const struct cluster_options *options;
     struct event_base *loop;
@@ -18,9 +25,14 @@ struct cluster {
     char *group_name;
     uint64_t generation; // of the mirror when it was last opened
     bool was_ready, has_failed;
+    struct standing standing;
     uint64_t began_ns, told_ns;  // of the load, and of the last log line about it
     uint64_t failed_ns, full_ns; // of the last log lines about a failure, and about a lack of room
 };
+
+// credentials.c
+void credentials_tick(struct cluster *cluster);
+void credentials_note_failure(struct cluster *cluster, uint16_t status);
 
 // handles.c
 void handles_flush(struct cluster *cluster);

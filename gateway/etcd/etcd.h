@@ -6,6 +6,11 @@
 #include "serve/rpc.h"
 #include "users/users.h"
 
+struct etcd_fault {     // why a gateway cannot serve
+    const char *reason; // for /health: capital letters and blanks
+    const char *text;   // for /readyz: what has happened, and what to do
+};
+
 struct etcd_options { // must outlive the service
     const char *name; // of this gateway, in the list of members
     // The URLs of all gateways, this one first, with commas between them. NULL: the one at which
@@ -14,6 +19,9 @@ struct etcd_options { // must outlive the service
     uint32_t progress_ms;  // between the notifications that a watch can ask for
     uint32_t txn_ops;      // most operations in a branch of a transaction
     const char *directory; // for a backup on its way to a client. NULL: that for temporary files
+    // What only the program knows. It returns NULL if all is well.
+    const struct etcd_fault *(*find_fault)(void *context);
+    void *context;
 };
 
 struct etcd;
@@ -21,7 +29,8 @@ struct etcd;
 struct etcd *etcd_create(struct event_base *loop, struct cluster *cluster, struct users *users,
                          const struct etcd_options *options);
 const struct rpc_service *etcd_service(const struct etcd *etcd);
-void etcd_stop(struct etcd *etcd); // ends the calls that wait without a limit
+bool pages_is_ready(const struct etcd *etcd); // as /readyz says
+void etcd_stop(struct etcd *etcd);            // ends the calls that wait without a limit
 void etcd_free(struct etcd *etcd);
 
 #endif

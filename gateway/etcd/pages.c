@@ -9,6 +9,21 @@ enum etcd_error pages_trouble(const struct etcd *etcd) {
     return mirror_state(etcd->mirror)->open ? ETCD_OK : ETCD_LOADING;
 }
 
+static const struct etcd_fault *find_fault(const struct etcd *etcd) {
+    return etcd->options->find_fault(etcd->options->context);
+}
+
+// NULL: it is ready.
+static const char *find_obstacle(const struct etcd *etcd) {
+    const struct etcd_fault *fault = find_fault(etcd);
+    if (fault != NULL) return fault->text;
+    return pages_trouble(etcd) != ETCD_OK ? etcd_error_text(pages_trouble(etcd)) : NULL;
+}
+
+bool pages_is_ready(const struct etcd *etcd) {
+    return find_obstacle(etcd) == NULL;
+}
+
 static bool has_parameter(const char *query, const char *parameter) {
     g_auto(GStrv) parameters = g_strsplit(query != NULL ? query : "", "&", -1);
     return g_strv_contains((const char *const *)parameters, parameter);
@@ -16,9 +31,12 @@ static bool has_parameter(const char *query, const char *parameter) {
 
 // The reasons are etcd's, where it has one.
 static struct rpc_page report_health(const struct etcd *etcd, const char *query) {
+    const struct etcd_fault *fault = find_fault(etcd);
     const char *reason = "";
-    if ((etcd->keyspace->barrier.flags & WIRE_BARRIER_FULL) &&
-        !has_parameter(query, "exclude=NOSPACE"))
+    if (fault != NULL)
+        reason = fault->reason;
+    else if ((etcd->keyspace->barrier.flags & WIRE_BARRIER_FULL) &&
+             !has_parameter(query, "exclude=NOSPACE"))
         reason = "ALARM NOSPACE";
     else if (!keyspace_has_leader(etcd->keyspace) && !has_parameter(query, "serializable=true"))
         reason = "RAFT NO LEADER";
@@ -30,10 +48,9 @@ static struct rpc_page report_health(const struct etcd *etcd, const char *query)
                                              healthy ? "true" : "false", reason)};
 }
 
-static struct rpc_page report_probe(enum etcd_error trouble) {
-    return (struct rpc_page){
-        trouble == ETCD_OK ? 200 : 503, TEXT,
-        g_strconcat(trouble == ETCD_OK ? "ok" : etcd_error_text(trouble), "\n", NULL)};
+static struct rpc_page report_probe(const char *obstacle) {
+    return (struct rpc_page){obstacle == NULL ? 200 : 503, TEXT,
+                             g_strconcat(obstacle == NULL ? "ok" : obstacle, "\n", NULL)};
 }
 
 bool pages_get(void *etcd, const char *path, const char *query, struct rpc_page *page) {
@@ -45,9 +62,9 @@ bool pages_get(void *etcd, const char *path, const char *query, struct rpc_page 
     else if (strcmp(path, "/health") == 0)
         *page = report_health(etcd, query);
     else if (strcmp(path, "/livez") == 0)
-        *page = report_probe(ETCD_OK);
+        *page = report_probe(NULL);
     else if (strcmp(path, "/readyz") == 0)
-        *page = report_probe(pages_trouble(etcd));
+        *page = report_probe(find_obstacle(etcd));
     else
         return false;
     return true;

@@ -87,6 +87,23 @@ static void on_signal(int number, short what, void *context) {
         stop(gateway);
 }
 
+// ---------------------------------------------------------------- health
+
+static const struct etcd_fault *find_fault(void *context) {
+    static const struct etcd_fault certificate = {
+        "CERTIFICATE EXPIRED", "conclave: [tls] certificate has expired. Replace its file"};
+    static const struct etcd_fault expired = {
+        "CREDENTIALS EXPIRED", "conclave: [security] credentials have expired. Replace their file"};
+    static const struct etcd_fault refused = {
+        "CREDENTIALS REFUSED",
+        "conclave: the cluster refuses [security] credentials. The gateway's log says why"};
+    struct gateway *gateway = context;
+    enum cluster_credentials credentials = cluster_credentials(gateway->cluster);
+    if (credentials == CREDENTIALS_EXPIRED) return &expired;
+    if (credentials == CREDENTIALS_REFUSED) return &refused;
+    return server_certificate_has_expired(gateway->server) ? &certificate : NULL;
+}
+
 // ---------------------------------------------------------------- starting
 
 static struct server_options server_options_of(const struct configuration *configuration) {
@@ -223,7 +240,9 @@ static void open_etcd(struct gateway *gateway) {
                               .advertise = text_or(configuration->etcd.advertise, NULL),
                               .progress_ms = (uint32_t)(configuration->etcd.progress_ns / MS_NS),
                               .txn_ops = configuration->etcd.txn_operations,
-                              .directory = gateway->cluster_options.directory};
+                              .directory = gateway->cluster_options.directory,
+                              .find_fault = find_fault,
+                              .context = gateway};
     gateway->etcd =
         etcd_create(gateway->loop, gateway->cluster, gateway->users, &gateway->etcd_options);
 }

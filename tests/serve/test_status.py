@@ -1,7 +1,9 @@
 """The status port, and what a gateway does before it can serve. They run in a network of their own."""
 import json
 import os
+import re
 import signal
+import ssl
 from pathlib import Path
 
 from support import make_certificate, tls_client
@@ -9,6 +11,15 @@ from test_running import PUT, Running, is_listening
 from wire import PREFACE, Address, eventually, field, framed
 
 ETCD, REDIS, STATUS = 2379, 6379, 2381
+
+
+def expire(path):
+    """Returns a file with the key of this one, and a certificate that has ended. Its signature is wrong."""
+    key, start, rest = Path(path).read_text().partition("-----BEGIN CERT")
+    dates = re.compile(rb"(?<=\x17\x0d)\d\d(?=\d{10}Z)")
+    ended = dates.sub(b"20", ssl.PEM_cert_to_DER_cert(start + rest))
+    Path(path + ".old").write_text(key + ssl.DER_cert_to_PEM_cert(ended))
+    return path + ".old"
 
 
 class Status(Running):
@@ -68,3 +79,14 @@ class Status(Running):
         self.start_cluster()
         eventually(lambda: server.fetch("GET", "/readyz")[0] == 200)
         self.put(secure.http2(), b"k", b"v")
+
+    def test_an_expired_certificate_is_named_until_it_is_replaced(self):
+        tls = self.make_tls()
+        renewed = make_certificate(self.folder, "renewed", self.authority)
+        os.rename(expire(self.own), self.own)
+        self.start_gateway(STATUS, f"[status]\nlisten = 127.0.0.1:{STATUS}\n" + tls)
+        status = Address(STATUS)
+        self.assertIn("CERTIFICATE EXPIRED", status.fetch("GET", "/health?serializable=true")[1])
+        self.assertIn("[tls] certificate has expired", status.fetch("GET", "/readyz")[1])
+        os.rename(renewed, self.own)
+        self.assertIn("RAFT NO LEADER", status.fetch("GET", "/health")[1])

@@ -9,7 +9,7 @@ put_for = executable('put_for', 'put_for.c', dependencies: gateway_cluster_dep,
 # For each test: about its seconds, whether it runs by default, its script, and the script's arguments.
 foreach name, how : {'certificates': [8, true, 'roles', 'certificate'], 'passwords': [8, false, 'roles', 'password'],
     'logins': [20, false, 'logins'], 'auth': [6, false, 'auth', '1'], 'auth_groups': [6, true, 'auth', '2'],
-    'tickets': [12, false, 'tickets']}
+    'tickets': [12, false, 'tickets'], 'health': [10, false, 'health']}
   test('users_' + name, find_program(how[2] + '.sh'), args: [meson.project_build_root(), how.get(3, [])],
     depends: [conclaved, conclave_cli, conclave_gateway, put_for], suite: how[1] ? 'cluster' : ['cluster', 'full'],
     timeout: cluster_timeout, priority: how[0])

@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# health.sh BUILD: a gateway whose credentials are refused or have expired says so, until they are of use again.
+export CLUSTER_NODES=1
+. "$(dirname "$0")/lib.sh"
+
+users_prepare "$1"
+users_start
+cp gateway.pem own.pem
+OWN=own.pem gateway_start 1 '[status]\nlisten = 127.0.0.1:0'
+STATUS=$(sed -n 's/.*health and metrics are at //p' gateway1.log)
+has_reason() { [ "$(web "$STATUS/health" | jq -r .reason)" = "$1" ]; } # REASON
+health_becomes() { eventually "the reason '$1'" has_reason "$1"; } # REASON
+install_credentials() { cp "$1" own.new && mv own.new own.pem; } # FILE
+
+headline "its identity is removed, and comes back"
+health_becomes ''
+conclave identity remove gateway > /dev/null
+health_becomes 'CREDENTIALS REFUSED'
+says 'cluster refuses' web "$STATUS/readyz"
+conclave identity set gateway gateway > /dev/null
+health_becomes ''
+
+headline "its credentials expire, and are replaced"
+conclave credentials new gateway --authority keys/authority --valid 2s --out short.pem > /dev/null
+install_credentials short.pem
+health_becomes 'CREDENTIALS EXPIRED'
+[ "$(metric credentials_expiry_seconds)" -le "$(date +%s)" ] || die "the metric does not show the end"
+prints ok web "$STATUS/livez"
+install_credentials gateway.pem
+health_becomes ''
+users_end
