@@ -1,6 +1,7 @@
 // See job.h. keyspace->turns has a queue for each name that a contended job guards at present.
 #include "job.h"
 
+#include "backlog.h"
 #include "common/metrics.h"
 #include "common/tables.h"
 
@@ -187,8 +188,8 @@ static uint16_t send_plan(struct job *job, uint64_t now_ns) {
                                                    .needs_no_results = true};
     if (job->task == NULL) job->task = g_malloc(engine_task_bytes());
     job->link->wake(job->link);
-    return engine_transact(job->link->engine, now_ns, &transaction,
-                           &(struct engine_task){job->task, take_result, job});
+    return backlog_transact(job->link, &transaction,
+                            &(struct engine_task){job->task, take_result, job});
 }
 
 static void commit(struct job *job) {

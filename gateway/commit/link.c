@@ -1,6 +1,7 @@
 // See link.h.
 #include "link.h"
 
+#include "backlog.h"
 #include "common/metrics.h"
 #include "mirror/names.h"
 
@@ -29,7 +30,7 @@ void link_clear(struct link *link) {
 uint16_t link_call(struct link *link, const struct engine_call *call, engine_done_fn done,
                    void *context) {
     link->wake(link);
-    return engine_start(link->engine, link_now_ns(link), call, done, context);
+    return backlog_call(link, call, done, context);
 }
 
 static void enqueue(GQueue *queue, struct link *link, struct link_wait *wait) {
@@ -195,6 +196,7 @@ static void take_barrier(void *context, const struct engine_result *result) {
 }
 
 void link_flush(struct link *link) {
+    backlog_flush(link);
     while (link->unsent.length > 0 && link->sent.length == 0) {
         link->sent = take_all(&link->unsent);
         metrics[COUNT_BARRIERS]++;

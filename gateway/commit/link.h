@@ -47,6 +47,7 @@ struct link {
     // Only link.c changes these.
     GQueue unsent, sent; // waits for the next barrier, and for the one that is on its way
     GQueue lack_rights;
+    GQueue backlog; // of backlog.c
     struct rights rights, reading;
     uint64_t rights_access, reading_access; // `access` when they were read
     uint64_t rights_ns;                     // when they were read. 0: never
@@ -59,7 +60,7 @@ void link_clear(struct link *link);
 static inline uint64_t link_now_ns(const struct link *link) {
     return link->keyspace->now_ns(link->keyspace->context);
 }
-// engine_start() for this link.
+// engine_start() for this link. If the engine is full, the call waits (backlog.h).
 uint16_t link_call(struct link *link, const struct engine_call *call, engine_done_fn done,
                    void *context);
 

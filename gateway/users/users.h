@@ -8,7 +8,7 @@
 struct users_options {   // must outlive the users
     bool as_gateway;     // everybody is served with the gateway's own identity
     uint32_t limit;      // of users with a handle
-    uint32_t operations; // that each of them can have open at the cluster
+    uint32_t operations; // that each of them can have open at the cluster. Further ones wait
     uint64_t idle_ns;    // a handle that no call has used for this long is closed
 };
 

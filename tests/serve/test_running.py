@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 import unittest
 import warnings
+from pathlib import Path
 
 from wire import PATIENCE_S, Address, eventually, field, framed
 
@@ -104,14 +105,17 @@ class Dev(Running):
 
 
 class WithGateway(Running):
+    SETTINGS = ""
+
     def setUp(self):
         super().setUp()
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
             systemd.bind(path := self.folder + "/notify")
             systemd.settimeout(PATIENCE_S)
-            words = ["--endpoints", "127.0.0.1:7100", "--listen", "127.0.0.1:0"]
+            Path(file := self.folder + "/gateway.ini").write_text(self.SETTINGS)
+            words = ["--config", file, "--endpoints", "127.0.0.1:7100", "--listen", "127.0.0.1:0"]
             self.gateway = self.start(os.environ["GATEWAY"], *words, NOTIFY_SOCKET=path)
-            self.start_dev("--nodes", "1", "--etcd-port", "0")
+            self.dev, _ = self.start_dev("--nodes", "1", "--etcd-port", "0")
             while "READY=1" not in (message := systemd.recv(1000).decode()):
                 pass
         self.server = Address(int(re.search(r":(\d+)$", message)[1]))
@@ -141,6 +145,30 @@ class Gateway(WithGateway):
         self.assertEqual(self.client.finish(watch).status()[0], 14)
         self.assertIn("conclave_gateway_requests_oversized_total 1", self.gateway.communicate()[1])
         self.assertEqual(self.gateway.returncode, 0)
+
+
+class Burst(WithGateway):
+    SETTINGS = "[cluster]\ntimeout = 60s\n"
+
+    def start_burst(self):
+        """More changes than a handle has places, while the cluster answers none."""
+        self.put(self.client, b"k", b"v")
+        self.dev.send_signal(signal.SIGSTOP)
+        calls = [(PUT, field(1, b"k%d" % i) + field(2, b"v%d" % i)) for i in range(4300)]
+        calls += [("/etcdserverpb.Lease/LeaseGrant", field(1, 600))] * 20
+        numbers = [self.client.start(path, framed(request)) for path, request in calls]
+        eventually(lambda: self.server.metric("backlog") >= len(calls) - 4096)
+        return numbers
+
+    def test_a_burst_waits_and_a_stop_ends_it(self):
+        numbers = self.start_burst()
+        self.dev.send_signal(signal.SIGCONT)
+        self.assertEqual({self.client.finish(number).status() for number in numbers}, {(0, "")})
+        self.assertIn(b"v4299", self.client.call(RANGE, framed(field(1, b"k4299"))).body)
+        self.start_burst()
+        for number in signal.SIGTERM, signal.SIGINT:
+            self.gateway.send_signal(number)
+        self.assertEqual(self.gateway.wait(), 0)
 
 
 class Crowd(WithGateway):

@@ -1,0 +1,117 @@
+// See backlog.h. A request that waits has a copy of its bytes, as it would have in the engine.
+#include "backlog.h"
+
+#include "common/metrics.h"
+
+struct waiting {
+    GList node;
+    uint64_t deadline_ns;
+    bool is_transaction;
+    struct engine_call call;
+    engine_done_fn done;
+    struct engine_transaction transaction;
+    struct engine_task task; // only its context for a call
+    uint64_t copies[];
+};
+
+// ---------------------------------------------------------------- waiting
+
+// NULL: the backlog is full.
+static struct waiting *add(struct link *link, size_t bytes, bool comes_first) {
+    if (link->backlog.length >= BACKLOG_MAX && !comes_first) {
+        metrics[COUNT_BACKLOG_REFUSALS]++;
+        return NULL;
+    }
+    struct waiting *waiting = g_malloc(sizeof *waiting + bytes);
+    *waiting = (struct waiting){.node.data = waiting,
+                                .deadline_ns = link_now_ns(link) + link->keyspace->timeout_ns};
+    (comes_first ? g_queue_push_head_link : g_queue_push_tail_link)(&link->backlog, &waiting->node);
+    metrics[GAUGE_BACKLOG]++;
+    return waiting;
+}
+
+static void *copy(uint8_t **next, const void *bytes, size_t length) {
+    if (bytes == NULL) return NULL;
+    void *place = memcpy(*next, bytes, length);
+    *next += PADDED(length);
+    return place;
+}
+
+uint16_t backlog_call(struct link *link, const struct engine_call *call, engine_done_fn done,
+                      void *context) {
+    bool comes_first = call->urgent || call->op == WIRE_OP_BARRIER || call->op == WIRE_OP_RIGHTS;
+    if (comes_first || link->backlog.length == 0) {
+        uint16_t status = engine_start(link->engine, link_now_ns(link), call, done, context);
+        if (status != ENGINE_LIMIT) return status;
+    }
+    struct waiting *waiting =
+        add(link, PADDED(call->name_length) + PADDED(call->value_length), comes_first);
+    if (waiting == NULL) return ENGINE_LIMIT;
+    uint8_t *next = (uint8_t *)waiting->copies;
+    waiting->call = *call;
+    waiting->call.name = copy(&next, call->name, call->name_length);
+    waiting->call.value = copy(&next, call->value, call->value_length);
+    waiting->done = done;
+    waiting->task.context = context;
+    return WIRE_OK;
+}
+
+uint16_t backlog_transact(struct link *link, const struct engine_transaction *transaction,
+                          const struct engine_task *task) {
+    if (link->backlog.length == 0) {
+        uint16_t status = engine_transact(link->engine, link_now_ns(link), transaction, task);
+        if (status != ENGINE_LIMIT) return status;
+    }
+    size_t step_bytes = transaction->count * sizeof *transaction->steps, bytes = step_bytes;
+    for (size_t i = 0; i < transaction->count; i++)
+        bytes +=
+            PADDED(transaction->steps[i].name_length) + PADDED(transaction->steps[i].value_length);
+    struct waiting *waiting = add(link, bytes, false);
+    if (waiting == NULL) return ENGINE_LIMIT;
+    uint8_t *next = (uint8_t *)waiting->copies;
+    struct conclave_step *steps = copy(&next, transaction->steps, step_bytes);
+    for (size_t i = 0; i < transaction->count; i++) {
+        steps[i].name = copy(&next, steps[i].name, steps[i].name_length);
+        steps[i].value = copy(&next, steps[i].value, steps[i].value_length);
+    }
+    g_assert(next <= (uint8_t *)waiting->copies + bytes);
+    waiting->is_transaction = true;
+    waiting->transaction = *transaction;
+    waiting->transaction.steps = steps;
+    waiting->task = *task;
+    return WIRE_OK;
+}
+
+// ---------------------------------------------------------------- starting
+
+static uint16_t start(struct link *link, const struct waiting *waiting) {
+    uint64_t now_ns = link_now_ns(link);
+    if (now_ns >= waiting->deadline_ns) {
+        metrics[COUNT_BACKLOG_REFUSALS]++;
+        return ENGINE_TIMEOUT;
+    }
+    if (waiting->is_transaction)
+        return engine_transact(link->engine, now_ns, &waiting->transaction, &waiting->task);
+    return engine_start(link->engine, now_ns, &waiting->call, waiting->done, waiting->task.context);
+}
+
+static void fail(const struct waiting *waiting, uint16_t status) {
+    struct conclave_result result = {.status = (enum conclave_status)status,
+                                     .step = CONCLAVE_NO_STEP};
+    if (waiting->is_transaction)
+        waiting->task.done(waiting->task.context, &result, 0);
+    else if (waiting->done != NULL)
+        waiting->done(waiting->task.context,
+                      &(struct engine_result){.op = waiting->call.op, .status = status});
+}
+
+void backlog_flush(struct link *link) {
+    for (struct waiting *waiting; (waiting = g_queue_peek_head(&link->backlog)) != NULL;) {
+        uint16_t status = start(link, waiting);
+        if (status == ENGINE_LIMIT) return;
+        g_queue_unlink(&link->backlog, &waiting->node);
+        metrics[GAUGE_BACKLOG]--;
+        if (status != WIRE_OK) fail(waiting, status);
+        g_free(waiting);
+    }
+}
