@@ -3,6 +3,7 @@
 // few requests that the node serves itself are checked here.
 #include <string.h>
 
+#include "gateway_identity.h"
 #include "serve_internal.h"
 
 // An identity that is not accepted can only ask who leads. More requests than this are refused at the port.
@@ -43,9 +44,9 @@ void service_complete_standing(const struct service *service, const struct wire_
 // judged here like any caller. Returns 0, or the denial.
 static uint16_t judge_gateway(const struct service *service, const struct packet_sender *sender) {
     const struct node_security *security = &service->core->options.security;
-    const struct identity *one = security->gateways, *end = one + security->gateway_count;
-    while (one < end && identity_mark(one) != sender->gateway_mark) one++;
-    if (one == end || administrator_stamp(security, sender->name, sender->name_length) != 0)
+    const struct identity *one =
+        gateway_identity_find(security->gateways, security->gateway_count, sender->gateway_mark);
+    if (one == NULL || administrator_stamp(security, sender->name, sender->name_length) != 0)
         return WIRE_DENIED_IDENTITY;
     struct machine_identity known =
         machine_find_identity(service->machine, one->name, one->name_length);
