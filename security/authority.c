@@ -1,62 +1,19 @@
-// See authority.h. Keys are Ed25519.
+// See authority.h.
 #include "authority.h"
 
-#include <errno.h>
-#include <fcntl.h>
+#include <arpa/inet.h>
 #include <inttypes.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/random.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "gateway_identity.h"
-#include "key_file.h"
+#include "issue.h"
+#include "key_file_write.h"
 
 #define AUTHORITY_S     (20 * 366 * 86400ull)
 #define COMMON_NAME_MAX 64u // RFC 5280
-
-// ---------------------------------------------------------------- files
-
-static bool write_blocks(BIO *bio, const struct key_file *file) {
-    const struct pre_shared_key *key = &file->pre_shared;
-    bool written = file->key == NULL ||
-                   (openssl.PEM_write_bio_PrivateKey(bio, file->key, NULL, NULL, 0, NULL, NULL) &&
-                    openssl.PEM_write_bio_X509(bio, file->own));
-    for (uint32_t i = 0; i < file->other_count; i++)
-        written = written && openssl.PEM_write_bio_X509(bio, file->others[i]);
-    for (uint32_t i = 0; i < file->secrets.count; i++)
-        written = written && openssl.PEM_write_bio(bio, KEY_FILE_SECRET, "", file->secrets.list[i],
-                                                   CIPHER_SECRET_BYTES);
-    if (file->voters.count != 0)
-        written = written &&
-                  openssl.PEM_write_bio(bio, KEY_FILE_VOTERS, "", (const uint8_t *)&file->voters,
-                                        (long)voter_list_bytes(&file->voters));
-    if (file->has_voter_secret)
-        written = written && openssl.PEM_write_bio(bio, KEY_FILE_VOTER_SECRET, "",
-                                                   file->voter_secret, CIPHER_SECRET_BYTES);
-    return written &&
-           (!file->has_pre_shared ||
-            openssl.PEM_write_bio(bio, KEY_FILE_PRE_SHARED, "", (const uint8_t *)key,
-                                  (long)(sizeof key->key + pre_shared_label_bytes(&key->label))));
-}
-
-// "-" is standard output.
-static bool write_file(const char *path, const struct key_file *file, char error[256]) {
-    bool named = strcmp(path, "-") != 0;
-    sigset_t all, before;
-    sigfillset(&all);
-    sigprocmask(SIG_BLOCK, named ? &all : NULL, &before); // a signal must not leave half a file
-    int fd = named ? open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : dup(STDOUT_FILENO);
-    BIO *bio = fd >= 0 ? openssl.BIO_new_fd(fd, BIO_NOCLOSE) : NULL;
-    bool written = bio != NULL && write_blocks(bio, file) && (!named || fsync(fd) == 0);
-    if (!written) snprintf(error, 256, "cannot create %.150s: %s", path, strerror(errno));
-    openssl.BIO_free(bio);
-    if (fd >= 0) close(fd);
-    if (fd >= 0 && named && !written) unlink(path);
-    sigprocmask(SIG_SETMASK, &before, NULL);
-    return written;
-}
+#define URI_BYTES       (sizeof "URI:" + WIRE_IDENTITY_MAX)
 
 // ---------------------------------------------------------------- secrets
 
@@ -65,7 +22,7 @@ bool authority_new_secret(const char *path, char error[256]) {
     if (!openssl_load(error)) return false;
     snprintf(error, 256, "the kernel returned no random numbers");
     bool made = getrandom(file.secrets.list[0], CIPHER_SECRET_BYTES, 0) == CIPHER_SECRET_BYTES &&
-                write_file(path, &file, error);
+                key_file_create(path, &file, error);
     key_file_close(&file);
     return made;
 }
@@ -73,7 +30,7 @@ bool authority_new_secret(const char *path, char error[256]) {
 bool authority_copy_secret(const char *from, const char *path, char error[256]) {
     struct key_file file;
     if (!key_file_read(&file, from, error)) return false;
-    bool made = write_file(path, &file, error);
+    bool made = key_file_create(path, &file, error);
     key_file_close(&file);
     return made;
 }
@@ -91,7 +48,7 @@ bool authority_pre_share(const char *secret, const struct authority_order *order
     memcpy(label->identity.name, order->name, label->identity.name_length);
     pre_shared_derive(from.secrets.list[0], &file.pre_shared);
     snprintf(error, 256, "the key file %.150s has no block " KEY_FILE_SECRET, secret);
-    bool made = from.secrets.count > 0 && write_file(path, &file, error);
+    bool made = from.secrets.count > 0 && key_file_create(path, &file, error);
     key_file_close(&from);
     key_file_close(&file);
     return made;
@@ -117,76 +74,19 @@ bool authority_write_voter(const struct new_voters *voters, uint16_t id, const c
     if (id != 0)
         memcpy(file.voter_secret, voters->secrets[voter_seat(&voters->list, id)],
                CIPHER_SECRET_BYTES);
-    bool made = write_file(path, &file, error);
-    if (made && id == 0) (void)chmod(path, 0644);
+    bool made = key_file_create(path, &file, error);
     key_file_close(&file);
     return made;
 }
 
-// ---------------------------------------------------------------- certificates
+// ---------------------------------------------------------------- authorities
 
-struct subject {
-    const char *common_name;
-    const char *uri;   // NULL: none
-    const char *usage; // extended key usage. NULL: it is an authority
-    uint64_t valid_s;
-};
-
-static bool add_extension(X509 *certificate, X509 *issuer, int nid, const char *value) {
-    X509V3_CTX context = {0};
-    openssl.X509V3_set_ctx(&context, issuer, certificate, NULL, NULL, 0);
-    X509_EXTENSION *extension = openssl.X509V3_EXT_conf_nid(NULL, &context, nid, value);
-    bool added = extension != NULL && openssl.X509_add_ext(certificate, extension, -1);
-    openssl.X509_EXTENSION_free(extension);
-    return added;
-}
-
-static bool add_extensions(X509 *certificate, X509 *issuer, const struct subject *subject) {
-    char uri[sizeof "URI:" + WIRE_IDENTITY_MAX];
-    bool leaf = subject->usage != NULL;
-    snprintf(uri, sizeof uri, "URI:%s", subject->uri != NULL ? subject->uri : "");
-    return add_extension(certificate, issuer, NID_basic_constraints,
-                         leaf ? "critical,CA:FALSE" : "critical,CA:TRUE") &&
-           add_extension(certificate, issuer, NID_key_usage,
-                         leaf ? "critical,digitalSignature" : "critical,keyCertSign") &&
-           add_extension(certificate, issuer, NID_subject_key_identifier, "hash") &&
-           (!leaf || (add_extension(certificate, issuer, NID_authority_key_identifier, "keyid") &&
-                      add_extension(certificate, issuer, NID_ext_key_usage, subject->usage))) &&
-           (subject->uri == NULL || add_extension(certificate, issuer, NID_subject_alt_name, uri));
-}
-
-static bool describe(X509 *certificate, const struct subject *subject) {
-    uint64_t serial;
-    return getrandom(&serial, sizeof serial, 0) == sizeof serial &&
-           openssl.X509_set_version(certificate, X509_VERSION_3) &&
-           openssl.ASN1_INTEGER_set_uint64(openssl.X509_get_serialNumber(certificate),
-                                           serial | 1) &&
-           openssl.X509_time_adj_ex(openssl.X509_getm_notBefore(certificate), 0, 0, NULL) &&
-           openssl.X509_time_adj_ex(openssl.X509_getm_notAfter(certificate),
-                                    (int)(subject->valid_s / 86400),
-                                    (long)(subject->valid_s % 86400), NULL) &&
-           openssl.X509_NAME_add_entry_by_txt(openssl.X509_get_subject_name(certificate), "CN",
-                                              MBSTRING_UTF8, (const uint8_t *)subject->common_name,
-                                              -1, -1, 0);
-}
-
-// Gives the file a new key and its certificate. `issuer` may be the file itself.
-static bool make_certificate(struct key_file *file, const struct key_file *issuer,
-                             const struct subject *subject, char error[256]) {
-    file->key = openssl.EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
-    file->own = openssl.X509_new();
-    if (file->key != NULL && file->own != NULL && describe(file->own, subject) &&
-        openssl.X509_set_pubkey(file->own, file->key) &&
-        openssl.X509_set_issuer_name(file->own, openssl.X509_get_subject_name(issuer->own)) &&
-        add_extensions(file->own, issuer->own, subject) &&
-        openssl.X509_sign(file->own, issuer->key,
-                          openssl.EVP_PKEY_is_a(issuer->key, "ED25519") ? NULL
-                                                                        : openssl.EVP_sha256()))
-        return true;
-    const char *reason = openssl.ERR_reason_error_string(openssl.ERR_peek_error());
-    snprintf(error, 256, "OpenSSL cannot make the certificate: %s",
-             reason != NULL ? reason : "no reason given");
-    return false;
+static bool create_authority(const char *path, struct key_file *file, const struct subject *subject,
+                             char error[256]) {
+    if (!openssl_load(error)) return false;
+    bool made = issue_certificate(file, file, subject, error) && key_file_create(path, file, error);
+    key_file_close(file);
+    return made;
 }
 
 bool authority_new(const char *path, uint64_t cluster, char error[256]) {
@@ -194,25 +94,55 @@ bool authority_new(const char *path, uint64_t cluster, char error[256]) {
 }
 
 bool authority_new_for(const char *path, const struct voter_list *voters, char error[256]) {
-    struct key_file file = {.voters = *voters};
-    char uri[WIRE_IDENTITY_MAX];
-    if (!openssl_load(error)) return false;
-    snprintf(uri, sizeof uri, "conclave://0x%" PRIx64 "/authority", voters->cluster);
-    const struct subject subject = {.common_name = uri, .uri = uri, .valid_s = AUTHORITY_S};
-    bool made = make_certificate(&file, &file, &subject, error) && write_file(path, &file, error);
-    key_file_close(&file);
+    return authority_new_with(path, voters, AUTHORITY_ED25519, error);
+}
+
+bool authority_new_with(const char *path, const struct voter_list *voters, enum authority_key key,
+                        char error[256]) {
+    char uri[URI_BYTES];
+    snprintf(uri, sizeof uri, "URI:conclave://0x%" PRIx64 "/authority", voters->cluster);
+    const struct subject subject = {uri + 4, uri, NULL, AUTHORITY_S, key};
+    return create_authority(path, &(struct key_file){.voters = *voters}, &subject, error);
+}
+
+// Writes the file with all certificates of the issuer's file.
+static bool create_trusting(const char *path, struct key_file *file, const struct key_file *issuer,
+                            char error[256]) {
+    // They are only borrowed. The issuer's own one has left a place free.
+    memcpy(file->others, issuer->others, sizeof file->others);
+    file->others[issuer->other_count] = issuer->own;
+    file->other_count = issuer->other_count + 1;
+    bool made = key_file_create(path, file, error);
+    file->other_count = 0;
     return made;
 }
 
-// A client's name that is a URI goes where such names belong. `uri` is room for a node's.
+bool authority_publish(const char *authority, const char *path, char error[256]) {
+    struct key_file issuer, former;
+    if (!issue_read_issuer(&issuer, authority, error)) return false;
+    bool made = false;
+    if (key_file_inspect(&former, path, error)) {
+        made = key_file_find(&former, issuer.own) >= 0;
+        if (!made && former.key == NULL) (void)unlink(path);
+        key_file_close(&former);
+    }
+    made = made || create_trusting(path, &(struct key_file){0}, &issuer, error);
+    key_file_close(&issuer);
+    return made;
+}
+
+// ---------------------------------------------------------------- nodes and clients
+
+// A client's name that is a URI goes where such names belong. `uri` is room for that.
 static bool name_subject(const struct key_file *issuer, const struct authority_order *order,
-                         char uri[WIRE_IDENTITY_MAX], struct subject *subject, char error[256]) {
+                         char uri[URI_BYTES], struct subject *subject, char error[256]) {
     uint64_t cluster;
     uint16_t node;
     if (order->name != NULL) {
         bool is_uri = strstr(order->name, "://") != NULL;
-        *subject = (struct subject){is_uri ? "client" : order->name, is_uri ? order->name : NULL,
-                                    "clientAuth", order->valid_s};
+        snprintf(uri, URI_BYTES, "URI:%s", order->name);
+        *subject = (struct subject){is_uri ? "client" : order->name, is_uri ? uri : NULL,
+                                    "clientAuth", order->valid_s, order->key};
         snprintf(error, 256,
                  "a certificate takes a name of at most 64 bytes, or a URI without commas that "
                  "does not begin with conclave://");
@@ -225,28 +155,112 @@ static bool name_subject(const struct key_file *issuer, const struct authority_o
              "the authority's certificate does not name its cluster with the URI "
              "conclave://CLUSTER/authority");
     if (!certificate_of_cluster(issuer->own, &cluster, &node) || node != 0) return false;
-    snprintf(uri, WIRE_IDENTITY_MAX, "conclave://0x%" PRIx64 "/node/%u", cluster, order->node);
-    *subject = (struct subject){uri, uri, "serverAuth", order->valid_s};
+    snprintf(uri, URI_BYTES, "URI:conclave://0x%" PRIx64 "/node/%u", cluster, order->node);
+    *subject = (struct subject){uri + 4, uri, "serverAuth", order->valid_s, order->key};
     return true;
+}
+
+static bool fill_order(struct key_file *file, const struct key_file *issuer,
+                       const struct authority_order *order, char error[256]) {
+    struct subject subject;
+    char uri[URI_BYTES];
+    return name_subject(issuer, order, uri, &subject, error) &&
+           issue_certificate(file, issuer, &subject, error);
 }
 
 bool authority_certify(const char *authority, const struct authority_order *order, const char *path,
                        char error[256]) {
+    struct key_file issuer;
+    if (!issue_read_issuer(&issuer, authority, error)) return false;
+    struct key_file file = {.voters = issuer.voters};
+    bool made =
+        fill_order(&file, &issuer, order, error) && create_trusting(path, &file, &issuer, error);
+    key_file_close(&issuer);
+    key_file_close(&file);
+    return made;
+}
+
+bool authority_certify_apart(const char *authority, const struct authority_order *order,
+                             const char *key_path, const char *certificate_path, char error[256]) {
     struct key_file issuer, file = {0};
-    struct subject subject;
-    char uri[WIRE_IDENTITY_MAX];
-    if (!key_file_read(&issuer, authority, error)) return false;
-    snprintf(error, 256, "%.150s has no private key with a certificate", authority);
-    bool made = issuer.own != NULL && name_subject(&issuer, order, uri, &subject, error) &&
-                make_certificate(&file, &issuer, &subject, error);
-    if (made) { // they are only borrowed. The issuer's own one has left a place free
-        memcpy(file.others, issuer.others, sizeof file.others);
-        file.others[issuer.other_count] = issuer.own;
-        file.other_count = issuer.other_count + 1;
-        file.voters = issuer.voters;
-        made = write_file(path, &file, error);
-        file.other_count = 0;
+    if (!issue_read_issuer(&issuer, authority, error)) return false;
+    bool has_key = fill_order(&file, &issuer, order, error) &&
+                   key_file_create(key_path, &(struct key_file){.key = file.key}, error);
+    bool made =
+        has_key && key_file_create(certificate_path, &(struct key_file){.own = file.own}, error);
+    if (has_key && !made) (void)unlink(key_path);
+    key_file_close(&issuer);
+    key_file_close(&file);
+    return made;
+}
+
+// ---------------------------------------------------------------- listeners
+
+#define DIGITS "0123456789"
+#define LABEL  DIGITS "-_abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+
+// Returns the bytes of the address. 0: the text is none.
+static size_t parse_address(const char *text, uint8_t address[16]) {
+    if (inet_pton(AF_INET, text, address) == 1) return 4;
+    return inet_pton(AF_INET6, text, address) == 1 ? 16 : 0;
+}
+
+// If the last label is a number, it is a mistyped address.
+static bool is_dns_name(const char *name) {
+    for (const char *label = strncmp(name, "*.", 2) == 0 ? name + 2 : name;;) {
+        size_t length = strspn(label, LABEL);
+        if (length == 0 || length > 63) return false;
+        if (label[length] != '.') return label[length] == 0 && strspn(label, DIGITS) < length;
+        label += length + 1;
     }
+}
+
+const char *authority_add_host(struct authority_hosts *hosts, const char *text, size_t length) {
+    static const uint8_t wildcard[16];
+    uint8_t address[16];
+    bool in_brackets = length > 2 && text[0] == '[' && text[length - 1] == ']';
+    if (hosts->count == AUTHORITY_HOSTS_MAX) return "is one too many: a listener can have 64 names";
+    if (length >= AUTHORITY_HOST_BYTES) return "is longer than 253 bytes";
+    char *host = hosts->list[hosts->count];
+    snprintf(host, AUTHORITY_HOST_BYTES, "%.*s", (int)length - 2 * in_brackets, text + in_brackets);
+    size_t bytes = parse_address(host, address);
+    if (bytes == 0 && (in_brackets || !is_dns_name(host)))
+        return "is neither a DNS name in ASCII nor an IP address. Write it without a scheme, a "
+               "port and a final dot";
+    if (bytes != 0 && memcmp(address, wildcard, bytes) == 0)
+        return "is no address that a client can use. Write one that reaches the gateway";
+    hosts->count++;
+    return NULL;
+}
+
+// The name differs each time, because some libraries find an issuer only by its name.
+bool authority_new_for_listeners(const char *path, char error[256]) {
+    char name[COMMON_NAME_MAX];
+    uint64_t number;
+    snprintf(error, 256, "the kernel returned no random numbers");
+    if (getrandom(&number, sizeof number, 0) != sizeof number) return false;
+    snprintf(name, sizeof name, "Conclave listeners %016" PRIx64, number);
+    const struct subject subject = {name, NULL, NULL, AUTHORITY_S, AUTHORITY_P256, ISSUE_EARLY_S};
+    return create_authority(path, &(struct key_file){0}, &subject, error);
+}
+
+bool authority_certify_listener(const char *authority, const struct authority_hosts *hosts,
+                                uint64_t valid_s, const char *path, char error[256]) {
+    struct key_file issuer, file = {0};
+    char names[AUTHORITY_HOSTS_MAX * (AUTHORITY_HOST_BYTES + sizeof ",DNS:")], *end = names;
+    uint8_t address[16];
+    assert(hosts->count > 0);
+    for (uint32_t i = 0; i < hosts->count; i++) {
+        if (i > 0) *end++ = ',';
+        end = stpcpy(end, parse_address(hosts->list[i], address) != 0 ? "IP:" : "DNS:");
+        end = stpcpy(end, hosts->list[i]);
+    }
+    const char *first = strlen(hosts->list[0]) <= COMMON_NAME_MAX ? hosts->list[0] : "listener";
+    const struct subject subject = {first,   names,          "serverAuth",
+                                    valid_s, AUTHORITY_P256, ISSUE_EARLY_S};
+    if (!issue_read_issuer(&issuer, authority, error)) return false;
+    bool made =
+        issue_certificate(&file, &issuer, &subject, error) && key_file_create(path, &file, error);
     key_file_close(&issuer);
     key_file_close(&file);
     return made;

@@ -1,5 +1,5 @@
-// Makes the key files of a cluster. Each function creates its file with mode 600, and refuses one that
-// exists. False: see `error`.
+// Makes the key files of a cluster. Each function creates its file with mode 600, or 644 if it is
+// public, and refuses one that exists. False: see `error`.
 #ifndef CONCLAVE_SECURITY_AUTHORITY_H
 #define CONCLAVE_SECURITY_AUTHORITY_H
 
@@ -8,6 +8,10 @@
 
 #include "voters.h"
 
+// Ed25519 is the fastest, but the TLS libraries of gRPC and of older Java cannot use it.
+enum authority_key { AUTHORITY_ED25519, AUTHORITY_P256, AUTHORITY_RSA, AUTHORITY_KEYS };
+#define AUTHORITY_KEY_NAMES "ed25519|p256|rsa"
+
 bool authority_new_secret(const char *path, char error[256]);
 bool authority_copy_secret(const char *from, const char *path, char error[256]);
 // A private key with a self-signed certificate, valid for 20 years.
@@ -15,6 +19,12 @@ bool authority_new(const char *path, uint64_t cluster, char error[256]);
 
 // The same for the Byzantine mode. All credentials that it certifies get the list.
 bool authority_new_for(const char *path, const struct voter_list *voters, char error[256]);
+// The same with another kind of key than Ed25519. The list may have no voters.
+bool authority_new_with(const char *path, const struct voter_list *voters, enum authority_key key,
+                        char error[256]);
+// A public file with the certificates of the authority's file, and nothing else. A public file that
+// exists stays as it is if it has the authority's own certificate, and is replaced otherwise.
+bool authority_publish(const char *authority, const char *path, char error[256]);
 
 struct new_voters { // the caller zeroes it, sets list.cluster, and wipes it after use
     struct voter_list list;
@@ -30,11 +40,35 @@ struct authority_order {
     uint16_t node;
     uint64_t valid_s;
     bool for_gateway; // allows the name GATEWAY_IDENTITY
+    enum authority_key key;
 };
 // The file also gets all certificates in the authority's file, and trusts them.
 bool authority_certify(const char *authority, const struct authority_order *order, const char *path,
                        char error[256]);
+// One file with only the key, and one with only its certificate.
+bool authority_certify_apart(const char *authority, const struct authority_order *order,
+                             const char *key_path, const char *certificate_path, char error[256]);
 bool authority_pre_share(const char *secret, const struct authority_order *order, const char *path,
                          char error[256]);
+
+// ---------------------------------------------------------------- the listeners of gateways
+// They have an authority of their own, and all its keys are P-256. So every TLS library can verify
+// them, whatever the cluster's authority is, and no node or client can pass for a gateway.
+
+#define AUTHORITY_HOSTS_MAX  64u
+#define AUTHORITY_HOST_BYTES 254u
+
+struct authority_hosts { // names and addresses by which clients reach a listener
+    uint32_t count;
+    char list[AUTHORITY_HOSTS_MAX][AUTHORITY_HOST_BYTES];
+};
+// Takes a DNS name, which may begin with "*.", or an IP address, which may be in brackets. Returns
+// NULL, or what is wrong with it, as words that follow the name.
+const char *authority_add_host(struct authority_hosts *hosts, const char *text, size_t length);
+
+bool authority_new_for_listeners(const char *path, char error[256]);
+// The file has the key and its certificate. There must be at least one host.
+bool authority_certify_listener(const char *authority, const struct authority_hosts *hosts,
+                                uint64_t valid_s, const char *path, char error[256]);
 
 #endif

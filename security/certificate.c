@@ -11,6 +11,10 @@ static uint64_t seconds_of(const ASN1_TIME *time) {
     return seconds > 0 ? (uint64_t)seconds : 0;
 }
 
+uint64_t certificate_start_s(const X509 *certificate) {
+    return seconds_of(openssl.X509_get0_notBefore(certificate));
+}
+
 uint64_t certificate_end_s(const X509 *certificate) {
     return seconds_of(openssl.X509_get0_notAfter(certificate));
 }
@@ -57,7 +61,7 @@ bool certificate_has_uri(X509 *certificate) {
 }
 
 bool certificate_identity(X509 *certificate, struct identity *identity) {
-    *identity = (struct identity){.issued_s = seconds_of(openssl.X509_get0_notBefore(certificate))};
+    *identity = (struct identity){.issued_s = certificate_start_s(certificate)};
     int by_uri = name_by_uri(certificate, identity);
     if (by_uri >= 0) return by_uri;
     const X509_NAME *subject = openssl.X509_get_subject_name(certificate);

@@ -8,6 +8,7 @@
 // Its first URI, or else its common name. False: it has neither, or the name is too long.
 bool certificate_identity(X509 *certificate, struct identity *identity);
 bool certificate_has_uri(X509 *certificate);
+uint64_t certificate_start_s(const X509 *certificate);
 uint64_t certificate_end_s(const X509 *certificate);
 // The first 8 bytes of the SHA-256 of its public key, as a big-endian number. 0: no memory. A hash of the
 // whole certificate would not do for revocation: its holder can alter an ECDSA signature, and it stays valid.

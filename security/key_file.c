@@ -128,6 +128,12 @@ static const char *find_own(struct key_file *file) {
     return file->key != NULL ? "has no certificate for its private key" : NULL;
 }
 
+int key_file_find(const struct key_file *file, const X509 *certificate) {
+    for (uint32_t i = 0; i < file->other_count; i++)
+        if (openssl.X509_cmp(file->others[i], certificate) == 0) return (int)i;
+    return -1;
+}
+
 // Of several certificates of one issuer, the one that lasts longest counts.
 uint64_t key_file_end_s(const struct key_file *file, X509 *certificate) {
     uint64_t end_s = certificate_end_s(certificate);

@@ -50,6 +50,7 @@ bool key_file_read(struct key_file *file, const char *path, char error[256]);
 bool key_file_inspect(struct key_file *file, const char *path, char error[256]);
 // Makes a file of the decoded block of a pre-shared key. False: it is damaged.
 bool key_file_of_pre_shared(struct key_file *file, const uint8_t *bytes, uint32_t length);
+int key_file_find(const struct key_file *file, const X509 *certificate); // in `others`, or -1
 // When this certificate ends, or the first of the file's authorities above it.
 uint64_t key_file_end_s(const struct key_file *file, X509 *certificate);
 void key_file_close(struct key_file *file); // wipes it
