@@ -37,7 +37,7 @@ MODULES: dict[str, tuple[str, str]] = {
                       "operations.def node_report.h wire.h commit.h feed.h byzantine.h", ""),
     "protocol/names": ("names.h trains.h", "protocol/wire"),
     "security": ("acceptor.h authority.h cleanup.h dialer.h gateway_identity.h handshake.h handshake_queue.h "
-                 "keeper.h key_file.h key_text.h notary.h summary.h tls.h voters.h", "protocol/wire"),
+                 "keeper.h key_file.h key_text.h notary.h renewal.h summary.h tls.h voters.h", "protocol/wire"),
     "monitor/counters": ("descriptions.h", ""),
     "monitor/health": ("health.h", "protocol/wire"),
     "monitor/http": ("http.h", "protocol/names"),
@@ -108,8 +108,9 @@ MODULES: dict[str, tuple[str, str]] = {
     "client/cli/tune": ("tune.h", "client/cli/base protocol/wire dataplane/port dataplane/daemon"),
     "client/cli/qualify": ("qualify.h", "client/cli/base protocol/wire security storage dataplane/port dataplane/daemon "
                                         "client/library"),
-    "client/cli/offline": ("offline.h", f"{PUBLIC} client/cli/base protocol/wire security storage dataplane/daemon "
-                                        "dataplane/salvage dataplane/capture client/cli/tune client/cli/qualify"),
+    "client/cli/offline": ("offline.h", f"{PUBLIC} client/cli/base protocol/wire protocol/names security storage "
+                                        "dataplane/daemon dataplane/salvage dataplane/capture client/cli/tune "
+                                        "client/cli/qualify"),
     "client/cli": ("", "client/cli/base client/cli/verbs client/cli/shell client/cli/tune client/cli/qualify "
                        "client/cli/offline"),
     "gateway/common": ("bytes.h metrics.h metrics.def tables.h", ""),

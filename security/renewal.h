@@ -1,0 +1,48 @@
+// Changes key files in place: it renews their certificates, or moves them to a new authority.
+//
+// A renewed certificate has a new key of the same kind, the same names and usage, and the same
+// length of life. The other blocks of key_file.h stay, and text between them is lost. If NAME.crt
+// begins with a certificate and has no key, that key is NAME.key beside it.
+#ifndef CONCLAVE_SECURITY_RENEWAL_H
+#define CONCLAVE_SECURITY_RENEWAL_H
+
+#include "authority.h"
+
+enum renewal_result { // of two results, the later one counts
+    RENEWAL_FOREIGN,  // the file has nothing of this authority
+    RENEWAL_CURRENT,  // it needs no change
+    RENEWAL_CHANGED,
+    RENEWAL_FAILED, // see `error`
+};
+
+// valid_s 0: as long as before.
+enum renewal_result renewal_renew(const char *authority, const char *path, uint64_t valid_s,
+                                  char error[256]);
+
+// ---------------------------------------------------------------- a new authority
+// A step includes those before it, and can be repeated. Files that differ by one step accept each
+// other's certificates.
+
+enum rotation_step {
+    ROTATION_TRUST = 1, // whoever trusts the old authority also trusts the new one
+    ROTATION_CLIENTS,   // clients get certificates of the new one
+    ROTATION_SERVERS,   // so do nodes and listeners
+    ROTATION_END,       // nobody trusts the old one
+};
+
+struct rotation {          // the paths of three files
+    const char *authority; // the one in use
+    const char *old;       // the certificate that it had at the beginning
+    const char *new;       // the key and certificate that it will have
+    bool of_listeners;
+};
+
+// Creates `old` and `new`. With AUTHORITY_KEYS, the kind of key stays. False: see `error`.
+bool rotation_prepare(const struct rotation *rotation, enum authority_key key, char error[256]);
+// Takes the authority's own file to the step, so that what it issues fits in. False: see `error`.
+bool rotation_advance(const struct rotation *rotation, enum rotation_step step, char error[256]);
+// Takes any other file to the step.
+enum renewal_result rotation_apply(const struct rotation *rotation, enum rotation_step step,
+                                   const char *path, char error[256]);
+
+#endif
