@@ -61,6 +61,8 @@ static const struct verb_entry verbs[] = {
     {NULL, &verb_upgrade_confirm},
     {"Security", &verb_cluster_new},
     {NULL, &verb_cluster_extend},
+    {NULL, &verb_cluster_gateway},
+    {NULL, &verb_cluster_listener},
     {NULL, &verb_credentials_new},
     {NULL, &verb_credentials_node},
     {NULL, &verb_credentials_secret},

@@ -1,96 +1,46 @@
 // conclave cluster new and extend, conclave credentials: make the files of a secure cluster. No cluster is contacted.
 #include <conclave/access.h>
-#include <ctype.h>
-#include <errno.h>
-#include <glob.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "authority.h"
-#include "cli.h"
-#include "config.h"
+#include "gateway_files.h"
+#include "gateway_identity.h"
 #include "offline.h"
 
-#define DAY_MS         86400000ull
-#define VALID_MS       (3650 * DAY_MS)
-#define AUTHORITY_FILE "authority.pem"
-#define SECRET_FILE    "cluster.secret"
-#define VOTER_FILE     "voter.key"
-#define VOTERS_FILE    "voters.pem"
+#define VOTER_FILE  "voter.key"
+#define VOTERS_FILE "voters.pem"
 #define BFT_SETTINGS                                                                               \
     "[consensus]\nprotocol = bft\nkey = " VOTER_FILE "\n\n[raft]\nlog_size = 64MiB\n\n"
-#define ADMINISTRATOR   "admin"
-#define DIRECTORY_BYTES 400u // so that data_dir fits
-#define EXITS           (1u << EXIT_SYSTEM)
+#define ADMINISTRATOR "admin"
+#define EXITS         (1u << EXIT_SYSTEM)
 
 struct order {
     const char *nodes, *id, *directory, *data_dir, *out;
     uint64_t groups, valid_ms;
     bool pre_shared;
     unsigned bft; // the place in "raft|bft"
+    unsigned key; // AUTHORITY_KEYS: none was chosen
+    bool split;
+    const char *gateway_names; // for [security] gateways. NULL: none
+    struct gateway_order gateways;
     struct new_voters voters;
     char error[256];
 };
 #define AT(field) offsetof(struct order, field)
-#define VALID_OPTION                                                                               \
-    {                                                                                              \
-        0, "valid", "DURATION", OPTION_MS, AT(valid_ms), 1000, 2 * VALID_MS,                       \
-            "how long the credentials are valid (default 3650d)"                                   \
-    }
-
-// Valid until the end of the block.
-#define PATH(...) format_path((char[PATH_MAX]){0}, __VA_ARGS__)
-__attribute__((format(printf, 2, 3))) static const char *format_path(char path[PATH_MAX],
-                                                                     const char *format, ...) {
-    va_list list;
-    va_start(list, format);
-    (void)vsnprintf(path, PATH_MAX, format, list);
-    va_end(list);
-    return path;
-}
-
-static int failed(const struct order *order) {
-    output_error("system", "%c%s.", toupper((unsigned char)order->error[0]), order->error + 1);
-    return EXIT_SYSTEM;
-}
 
 static int print_file(bool made, const struct order *order, const char *path) {
-    static const struct column columns[] = {{"file", "FILE", COLUMN_TEXT, true},
-                                            {NULL, NULL, COLUMN_TEXT, false}};
-    struct records records;
-    if (!made) return failed(order);
-    if (strcmp(path, "-") == 0) return EXIT_DONE; // standard output has the content
-    records_begin(&records, columns);
-    cell_text(records_add(&records), path);
-    cli_print(&records, NULL, NULL);
-    return EXIT_DONE;
+    return made ? files_print((const char *[]){path, NULL}) : files_failed(order->error);
 }
 
 // ---------------------------------------------------------------- a new cluster
 
 static bool make_directory(struct order *order, const char *path) {
-    if (mkdir(path, 0700) == 0) return true;
-    (void)snprintf(order->error, sizeof order->error, "cannot create the directory %.150s: %s%s",
-                   path, strerror(errno), errno == EEXIST ? ". Choose another one with --dir" : "");
-    return false;
-}
-
-static bool write_text(struct order *order, const char *path, const char *text) {
-    FILE *file = fopen(path, "wxe");
-    bool written = file && fputs(text, file) >= 0;
-    if (file) written &= fclose(file) == 0;
-    if (!written)
-        (void)snprintf(order->error, sizeof order->error, "cannot write %.150s: %s", path,
-                       strerror(errno));
-    return written;
+    return files_make_directory(path, "--dir", order->error);
 }
 
 // The status port gets the number of the node's UDP port, so that nodes on one machine have different ones.
@@ -101,11 +51,12 @@ static char *config_text(const struct order *order, unsigned node, const char *d
                  "[cluster]\nid = %s\nnodes = %s\ngroups = %" PRIu64
                  "\n\n[node]\nid = %u\ndata_dir = \"%s\"\n\n[status]\nlisten = 127.0.0.1:%u\n\n"
                  "[limits]\nhistory = 64MiB\n\n[wal]\nsubmit = worker\n\n"
-                 "%s[security]\n%s%sadministrators = " ADMINISTRATOR "\n",
+                 "%s[security]\n%s%sadministrators = " ADMINISTRATOR "\n%s",
                  order->id, order->nodes, order->groups, node, data_dir, port,
                  order->bft ? BFT_SETTINGS : "",
                  order->bft && !order->pre_shared ? "" : "secret = " SECRET_FILE "\n",
-                 order->pre_shared ? "" : "credentials = node.pem\npre_shared = off\n") < 0)
+                 order->pre_shared ? "" : "credentials = node.pem\npre_shared = off\n",
+                 order->gateway_names ? PATH("gateways = %s\n", order->gateway_names) : "") < 0)
         output_no_memory();
     return text;
 }
@@ -148,7 +99,7 @@ static bool make_node(struct order *order, const struct config *config, const ch
     char *text = config_text(order, id, data_dir, port_of_node(config, id));
     bool made =
         make_directory(order, directory) &&
-        write_text(order, PATH("%s/node.ini", directory), text) &&
+        files_write_text(PATH("%s/node.ini", directory), text, order->error) &&
         (order->bft ? authority_write_voter(&order->voters, id, PATH("%s/" VOTER_FILE, directory),
                                             order->error)
                     : authority_copy_secret(PATH("%s/authority/" SECRET_FILE, root),
@@ -160,30 +111,24 @@ static bool make_node(struct order *order, const struct config *config, const ch
     return made;
 }
 
+static enum authority_key key_of(const struct order *order, enum authority_key fallback) {
+    return order->key != AUTHORITY_KEYS ? order->key : fallback;
+}
+
 static bool make_client(struct order *order, const char *authority, const char *name,
                         const char *path) {
-    const struct authority_order credentials = {.name = name, .valid_s = order->valid_ms / 1000};
+    const struct authority_order credentials = {
+        .name = name, .valid_s = order->valid_ms / 1000, .key = key_of(order, AUTHORITY_ED25519)};
     const char *certifier = PATH("%s/" AUTHORITY_FILE, authority);
-    if (order->pre_shared && access(certifier, F_OK) == 0)
+    if (order->pre_shared && files_exist(certifier))
         output_error("warning",
                      "The nodes accept this key only with pre_shared = on in [security]. 'cluster "
                      "new' writes off.");
-    if (order->pre_shared ||
-        (access(certifier, F_OK) != 0 && access(PATH("%s/" SECRET_FILE, authority), F_OK) == 0))
+    if (order->pre_shared || (order->key == AUTHORITY_KEYS && !files_exist(certifier) &&
+                              files_exist(PATH("%s/" SECRET_FILE, authority))))
         return authority_pre_share(PATH("%s/" SECRET_FILE, authority), &credentials, path,
                                    order->error);
     return authority_certify(certifier, &credentials, path, order->error);
-}
-
-// The list of nodes without their ids. The caller frees it.
-static char *endpoints_of(const char *nodes) {
-    char *list = strdup(nodes), *to = list;
-    if (!list) output_no_memory();
-    for (const char *at = nodes; (at = strchr(at, '@')) != NULL;) {
-        size_t length = strcspn(++at, ", \t");
-        to += sprintf(to, "%s%.*s", to == list ? "" : ",", (int)length, at);
-    }
-    return list;
 }
 
 static bool make_voters(struct order *order, const struct config *config, const char *root) {
@@ -202,23 +147,30 @@ static bool make_cluster(struct order *order, const struct config *config, const
         make_directory(order, authority) &&
         (order->bft ? make_voters(order, config, root)
                     : authority_new_secret(PATH("%s/" SECRET_FILE, authority), order->error)) &&
-        (order->pre_shared || authority_new_for(PATH("%s/" AUTHORITY_FILE, authority),
-                                                &order->voters.list, order->error));
+        (order->pre_shared ||
+         authority_new_with(PATH("%s/" AUTHORITY_FILE, authority), &order->voters.list,
+                            key_of(order, AUTHORITY_ED25519), order->error));
     for (uint32_t i = 0; made && i < config->node.node_count; i++)
         made = make_node(order, config, root, config->node.nodes[i].id);
     return made && make_directory(order, PATH("%s/" ADMINISTRATOR, root)) &&
            make_client(order, authority, ADMINISTRATOR, pem) &&
-           write_text(order, PATH("%s/" ADMINISTRATOR "/env", root),
-                      PATH("export CONCLAVE_ENDPOINTS='%s'\nexport CONCLAVE_CREDENTIALS='%s'\n",
-                           endpoints, pem));
+           files_write_text(
+               PATH("%s/" ADMINISTRATOR "/env", root),
+               PATH("export CONCLAVE_ENDPOINTS='%s'\nexport CONCLAVE_CREDENTIALS='%s'\n", endpoints,
+                    pem),
+               order->error) &&
+           files_complete(root, order->error) &&
+           gateway_files_make(&order->gateways, root, order->error);
 }
 
 static void print_cluster(const struct order *order, const struct config *config,
                           const char *endpoints) {
     const char *directory = order->directory;
     if (output_manner.format == OUTPUT_JSON) {
-        output_json(json_pack("{s:s, s:s, s:s}", "cluster", order->id, "directory", directory,
-                              "endpoints", endpoints));
+        json_t *gateways =
+            order->gateways.count ? gateway_files_json(&order->gateways, directory) : NULL;
+        output_json(json_pack("{s:s, s:s, s:s, s:o*}", "cluster", order->id, "directory", directory,
+                              "endpoints", endpoints, "gateways", gateways));
         return;
     }
     (void)printf("Created the files of cluster %s in %s.\n\n1. %s:\n", order->id, directory,
@@ -228,27 +180,35 @@ static void print_cluster(const struct order *order, const struct config *config
         (void)printf("     conclaved --config %s/node-%u/node.ini\n", directory,
                      config->node.nodes[i].id);
     (void)printf("2. Use the cluster as its administrator:\n     . %s/" ADMINISTRATOR
-                 "/env && conclave status -w table\n\n"
-                 "Keep %s/authority safe: whoever has it can make credentials.\n",
-                 directory, directory);
+                 "/env && conclave status -w table\n",
+                 directory);
+    if (order->gateways.count) gateway_files_print(&order->gateways, directory, 3);
+    (void)printf("\nKeep %s/authority safe: whoever has it can make credentials.\n", directory);
 }
 
-// The files name it in quotes.
-static bool take_directory(const struct order *order, char root[PATH_MAX]) {
-    char here[PATH_MAX] = "";
-    if (order->directory[0] != '/' && !getcwd(here, sizeof here)) here[0] = 0;
-    (void)format_path(root, "%s%s%s", here, *here ? "/" : "", order->directory);
-    if (!check_prefix(order->directory)) return false;
-    if (strlen(root) < DIRECTORY_BYTES && !strpbrk(root, "'\"\n")) return true;
-    output_error(
-        "usage",
-        "The directory's path is too long, or has a quote in it: choose another one with --dir.");
+static bool check_key(const struct order *order) {
+    if (!order->pre_shared || (order->key == AUTHORITY_KEYS && !order->split)) return true;
+    output_error("usage", "%s is for certificates, so it does not go with --pre-shared.",
+                 order->split ? "--split" : "--key-type");
+    return false;
+}
+
+static bool check_gateways(struct order *order) {
+    struct gateway_order *gateways = &order->gateways;
+    if (gateways->list && !order->pre_shared) order->gateway_names = GATEWAY_IDENTITY;
+    gateways->valid_ms = order->valid_ms;
+    gateways->groups = order->groups;
+    gateways->pre_shared = order->pre_shared;
+    if (gateways->list || (!gateways->names && gateways->protocols == GATEWAY_BOTH))
+        return gateway_files_check(gateways);
+    output_error("usage", "--names and --serve are for gateways: add --gateways ID@HOST,...");
     return false;
 }
 
 static int run_cluster_new(struct cli *cli, struct args *args) {
     static struct config config;
-    struct order order = {.directory = "cluster", .groups = 1, .valid_ms = VALID_MS};
+    struct order order = {
+        .directory = "cluster", .groups = 1, .valid_ms = VALID_MS, .key = AUTHORITY_KEYS};
     struct words words;
     char id[24], root[PATH_MAX];
     uint64_t random = 0;
@@ -262,10 +222,13 @@ static int run_cluster_new(struct cli *cli, struct args *args) {
     if (getrandom(&random, sizeof random, 0) != sizeof random) random = (uint64_t)getpid();
     (void)snprintf(id, sizeof id, "0x%" PRIx64, random | 1);
     if (!order.id) order.id = id;
-    if (!check_order(&order, (unsigned)strtoul(order.nodes, NULL, 10), &config) ||
-        !take_directory(&order, root))
+    if (!check_key(&order) || !check_gateways(&order) ||
+        !check_order(&order, (unsigned)strtoul(order.nodes, NULL, 10), &config) ||
+        !files_take_root(order.directory, root))
         return EXIT_USAGE;
-    char *endpoints = endpoints_of(order.nodes);
+    char *endpoints = files_endpoints_of(order.nodes);
+    order.gateways.endpoints = endpoints;
+    order.gateways.cluster = config.node.cluster;
     sigset_t all, before;
     (void)sigfillset(&all);
     (void)sigprocmask(SIG_BLOCK, &all, &before); // a signal must not leave half of the files
@@ -279,46 +242,16 @@ static int run_cluster_new(struct cli *cli, struct args *args) {
                      "These keys are new, so nodes that already have keys refuse them. For a "
                      "further node of a secure cluster, use 'conclave cluster extend'.");
     free(endpoints);
-    return made ? EXIT_DONE : failed(&order);
+    return made ? EXIT_DONE : files_failed(order.error);
 }
 
 // ---------------------------------------------------------------- a further node
 
-// Reads the configuration of the node with the highest id, which is usually the newest. False: an error
-// was printed.
-static bool read_model(const struct order *order, struct config *model) {
-    static struct config_errors errors;
-    glob_t found = {0};
-    const char *path = NULL;
-    (void)glob(PATH("%s/node-[0-9]*/node.ini", order->directory), 0, NULL, &found);
-    for (size_t i = 0; i < found.gl_pathc; i++)
-        if (!path || strverscmp(found.gl_pathv[i], path) > 0) path = found.gl_pathv[i];
-    bool valid = path && config_read(model, path, &errors);
-    if (!path)
-        output_error("usage",
-                     "%s has no node-ID/node.ini: give --dir the directory that 'conclave cluster "
-                     "new' has made.",
-                     order->directory);
-    else if (!valid)
-        output_error("usage", "%s", errors.list[0].text);
-    globfree(&found);
-    return valid;
-}
-
 // The members, and then the new node. The caller frees it.
 static char *nodes_with(const char *members, const struct config *model, const char *node) {
-    char *text;
-    size_t length;
-    FILE *out = open_memstream(&text, &length);
-    if (!out) output_no_memory();
-    if (members) (void)fprintf(out, "%s,", members);
-    for (uint32_t i = 0; !members && i < model->node.node_count; i++) {
-        const struct host_port *at = &model->hosts[i];
-        (void)fprintf(out, strchr(at->host, ':') ? "%u@[%s]:%u," : "%u@%s:%u,",
-                      model->node.nodes[i].id, at->host, at->port);
-    }
-    (void)fputs(node, out);
-    if (fclose(out) != 0) output_no_memory();
+    char *text, *listed = files_nodes_of(model);
+    if (asprintf(&text, "%s,%s", members ? members : listed, node) < 0) output_no_memory();
+    free(listed);
     return text;
 }
 
@@ -350,27 +283,21 @@ static void print_node(const struct order *order, uint16_t id, const char *node)
                      id, directory, directory, node);
 }
 
-// So that the command can be repeated.
-static void remove_node(const char *root, uint16_t id) {
-    (void)unlink(PATH("%s/node-%u/node.ini", root, id));
-    (void)unlink(PATH("%s/node-%u/" SECRET_FILE, root, id));
-    (void)rmdir(PATH("%s/node-%u", root, id));
-}
-
 static int extend_cluster(struct order *order, const struct config *model, const char *node) {
     static struct config config;
     char root[PATH_MAX];
     unsigned id = (unsigned)strtoul(node, NULL, 10);
-    if (!take_directory(order, root)) return EXIT_USAGE;
-    if (access(PATH("%s/node-%u", root, id), F_OK) == 0) {
+    if (!files_take_root(order->directory, root)) return EXIT_USAGE;
+    if (files_exist(PATH("%s/node-%u", root, id))) {
         output_error("usage", "%s/node-%u exists: choose another id, or remove that directory.",
                      order->directory, id);
         return EXIT_USAGE;
     }
     if (!check_order(order, id, &config)) return EXIT_USAGE;
     if (!make_node(order, &config, root, config.node.id)) {
-        remove_node(root, config.node.id);
-        return failed(order);
+        files_remove_directory(
+            PATH("%s/node-%u", root, config.node.id)); // so that it can be repeated
+        return files_failed(order->error);
     }
     print_node(order, config.node.id, node);
     warn_of_other_settings(model, &config);
@@ -390,7 +317,7 @@ static int run_cluster_extend(struct cli *cli, struct args *args) {
         output_error("usage", "Write each node as ID@HOST:PORT, for example 4@10.0.0.4:7100.");
         return EXIT_USAGE;
     }
-    if (!read_model(&order, &model)) return EXIT_USAGE;
+    if (!files_read_model(order.directory, &model)) return EXIT_USAGE;
     if (model.consensus.bft) {
         output_error("usage", "The members of a cluster in the Byzantine mode cannot change: "
                               "restore a backup into a new one.");
@@ -402,6 +329,7 @@ static int run_cluster_extend(struct cli *cli, struct args *args) {
     order.nodes = nodes;
     order.groups = model.groups;
     order.pre_shared = model.security.credentials[0] == 0;
+    order.gateway_names = model.security.gateways[0] ? model.security.gateways : NULL;
     if (!order.data_dir && !is_local(&model)) order.data_dir = model.data_dir;
     ends = extend_cluster(&order, &model, node);
     free(nodes);
@@ -410,18 +338,52 @@ static int run_cluster_extend(struct cli *cli, struct args *args) {
 
 // ---------------------------------------------------------------- single files
 
+// The names of the files are those that Kubernetes gives to the parts of a secret for TLS.
+static int make_split(struct order *order, const char *name, const char *directory) {
+    const struct authority_order credentials = {
+        .name = name, .valid_s = order->valid_ms / 1000, .key = key_of(order, AUTHORITY_P256)};
+    const char *listeners = PATH("%s/" LISTENERS_FILE, order->directory);
+    const char *paths[] = {PATH("%s/tls.key", directory), PATH("%s/tls.crt", directory),
+                           files_exist(listeners) ? PATH("%s/ca.crt", directory) : NULL, NULL};
+    if (strcmp(directory, "-") == 0 || strlen(name) > TICKET_GATEWAY_NAME_MAX) {
+        output_error("usage", "%s.",
+                     strlen(name) > TICKET_GATEWAY_NAME_MAX
+                         ? "The name of a gateway's client can have at most 104 bytes"
+                         : "--split makes several files: give --out a directory");
+        return EXIT_USAGE;
+    }
+    if (!files_make_directory(directory, "--out", order->error)) return files_failed(order->error);
+    if (!authority_certify_apart(PATH("%s/" AUTHORITY_FILE, order->directory), &credentials,
+                                 paths[0], paths[1], order->error) ||
+        (paths[2] && !authority_publish(listeners, paths[2], order->error))) {
+        files_remove_directory(directory);
+        return files_failed(order->error);
+    }
+    if (!paths[2])
+        output_error("warning",
+                     "There is no ca.crt, because %s has no " LISTENERS_FILE ". The client must "
+                     "trust whoever has signed the gateways' own certificates.",
+                     order->directory);
+    return files_print(paths);
+}
+
 static int run_credentials_new(struct cli *cli, struct args *args) {
-    struct order order = {.directory = "cluster/authority", .valid_ms = VALID_MS};
+    struct order order = {
+        .directory = "cluster/authority", .valid_ms = VALID_MS, .key = AUTHORITY_KEYS};
     struct words words;
     int ends = cli_read(cli, args, &order, &words);
     if (ends >= 0) return ends;
-    const char *name = words.word[0], *path = order.out ? order.out : PATH("%s.pem", name);
-    if (!check_name(name)) return EXIT_USAGE;
-    if (strlen(name) <= CONCLAVE_IDENTITY_MAX && (order.out || !strchr(name, '/')))
-        return print_file(make_client(&order, order.directory, name, path), &order, path);
-    output_error("usage",
-                 "NAME can have at most 128 bytes. If it has a slash, name the file with --out.");
-    return EXIT_USAGE;
+    const char *name = words.word[0],
+               *path = order.out ? order.out : PATH("%s%s", name, order.split ? "" : ".pem");
+    if (!check_name(name) || !check_key(&order)) return EXIT_USAGE;
+    if (strlen(name) > CONCLAVE_IDENTITY_MAX || (!order.out && strchr(name, '/'))) {
+        output_error(
+            "usage",
+            "NAME can have at most 128 bytes. If it has a slash, name the file with --out.");
+        return EXIT_USAGE;
+    }
+    if (order.split) return make_split(&order, name, path);
+    return print_file(make_client(&order, order.directory, name, path), &order, path);
 }
 
 static int run_credentials_node(struct cli *cli, struct args *args) {
@@ -466,27 +428,34 @@ static const struct option_spec cluster_options[] = {
      "of each node (default: /var/lib/conclave/data; on the loopback address, one below --dir)"},
     {0, "pre-shared", NULL, OPTION_FLAG, AT(pre_shared), 0, 0,
      "use pre-shared keys only, and no certificates"},
-    VALID_OPTION,
+    {0, "key-type", AUTHORITY_KEY_NAMES, OPTION_CHOICE, AT(key), 0, 0,
+     "of the authority and the administrator (default: ed25519)"},
+    {0, "gateways", "ID@HOST,...", OPTION_TEXT, AT(gateways.list), 0, 0,
+     "also create a directory for each of these gateways, as 'cluster gateway' does"},
+    GATEWAY_NAMES_OPTION(AT(gateways)),
+    GATEWAY_SERVE_OPTION(AT(gateways)),
+    VALID_OPTION(AT(valid_ms)),
     {0},
 };
 const struct verb verb_cluster_new = {
     .name = "cluster new",
     .summary = "create the configurations and keys of a secure cluster",
     .options = cluster_options,
-    .help = "It creates a directory for each node, one for the first administrator, and one for "
-            "the authority that issues further credentials.",
+    .help =
+        "It creates a directory for each node, one for the first administrator, and one for "
+        "the authority that issues further credentials. The files *.crt beside them are public.",
     .example = "  $ conclave cluster new --nodes 1@10.0.0.1:7100,2@10.0.0.2:7100,3@10.0.0.3:7100\n",
     .exits = EXITS,
     .run = run_cluster_new,
 };
 
 static const struct option_spec extend_options[] = {
-    {0, "dir", "DIR", OPTION_TEXT, AT(directory), 0, 0, "made by cluster new (default: cluster)"},
+    DIRECTORY_OPTION(AT(directory)),
     {0, "nodes", "ID@HOST:PORT,...", OPTION_TEXT, AT(nodes), 0, 0,
      "the present members (default: the list of the node in DIR with the highest id)"},
     {0, "data-dir", "DIR", OPTION_TEXT, AT(data_dir), 0, 0,
      "of the new node (default: as that node has it; on the loopback address, one below --dir)"},
-    VALID_OPTION,
+    VALID_OPTION(AT(valid_ms)),
     {0},
 };
 const struct verb verb_cluster_extend = {
@@ -502,14 +471,20 @@ const struct verb verb_cluster_extend = {
     .run = run_cluster_extend,
 };
 
+#define CLIENT_OPTIONS 3 // the first ones, which are not for nodes
 static const struct option_spec file_options[] = {
+    {0, "split", NULL, OPTION_FLAG, AT(split), 0, 0,
+     "for a client of a gateway: create the directory NAME, or --out, with tls.key, tls.crt and "
+     "ca.crt"},
+    {0, "key-type", AUTHORITY_KEY_NAMES, OPTION_CHOICE, AT(key), 0, 0,
+     "default: ed25519, which gRPC's libraries for Java and Python cannot use; with --split, p256"},
     {0, "pre-shared", NULL, OPTION_FLAG, AT(pre_shared), 0, 0,
      "make a pre-shared key, even if the authority has a certificate"},
     {0, "authority", "DIR", OPTION_TEXT, AT(directory), 0, 0,
      "made by cluster new (default: cluster/authority)"},
     {0, "out", "FILE", OPTION_TEXT, AT(out), 0, 0,
      "the file to create, or - for standard output (default: NAME.pem, or node.pem)"},
-    VALID_OPTION,
+    VALID_OPTION(AT(valid_ms)),
     {0},
 };
 const struct verb verb_credentials_new = {
@@ -527,7 +502,7 @@ const struct verb verb_credentials_node = {
     .name = "credentials node",
     .words = "ID",
     .summary = "create the certificate of a further node, or renew one",
-    .options = file_options + 1,
+    .options = file_options + CLIENT_OPTIONS,
     .help = "A running node reads the file again when it is replaced. 'conclave cluster extend' "
             "creates all files of a new node.",
     .example = "  $ conclave credentials node 4\n  node.pem\n",

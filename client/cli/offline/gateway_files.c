@@ -1,0 +1,372 @@
+// See gateway_files.h. Also the verbs for an existing cluster: cluster gateway, cluster listener.
+#include "gateway_files.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "gateway_identity.h"
+#include "names.h"
+#include "offline.h"
+
+#define ETCD_PORT  "2379"
+#define REDIS_PORT "6379"
+
+// ---------------------------------------------------------------- the order
+
+static bool add_host(struct authority_hosts *hosts, const char *text, size_t length) {
+    const char *wrong = authority_add_host(hosts, text, length);
+    if (!wrong) return true;
+    char *shown = output_shown(text, length < 80 ? length : 80);
+    output_error("usage", "'%s' %s.", shown, wrong);
+    free(shown);
+    return false;
+}
+
+// Finds the next item of a list with commas, without the blanks around it. False: there is none.
+static bool next_item(const char **rest, const char **item, size_t *length) {
+    if (!*rest) return false;
+    *item = *rest + strspn(*rest, " \t");
+    *length = strcspn(*item, ",");
+    *rest = (*item)[*length] ? *item + *length + 1 : NULL;
+    while (*length > 0 && isblank((unsigned char)(*item)[*length - 1])) --*length;
+    return true;
+}
+
+static bool add_hosts(struct authority_hosts *hosts, const char *list) {
+    const char *item;
+    size_t length;
+    while (next_item(&list, &item, &length))
+        if (!add_host(hosts, item, length)) return false;
+    return true;
+}
+
+static bool take_place(struct gateway_order *order, const char *item, size_t length) {
+    struct authority_hosts hosts = {0};
+    size_t digits = strspn(item, "0123456789");
+    unsigned long id = digits <= 5 ? strtoul(item, NULL, 10) : 0;
+    if (digits == 0 || id == 0 || id > UINT16_MAX || item[digits] != '@' ||
+        item[digits + 1] == '*') {
+        output_error("usage", "Write each gateway as ID@HOST, with an ID from 1 to 65535, for "
+                              "example 1@10.0.0.11.");
+        return false;
+    }
+    if (!add_host(&hosts, item + digits + 1, length - digits - 1) ||
+        !add_hosts(&hosts, order->names))
+        return false;
+    for (uint32_t i = 0; i < order->count; i++) {
+        if (order->places[i].id != id && strcasecmp(order->places[i].host, hosts.list[0]) != 0)
+            continue;
+        output_error("usage", "Two gateways have the same id or host. On one machine, use "
+                              "1@127.0.0.1,2@127.0.0.2.");
+        return false;
+    }
+    if (order->count == GATEWAYS_MAX) {
+        output_error("usage", "One command makes at most %u gateways.", GATEWAYS_MAX);
+        return false;
+    }
+    struct gateway_place *place = &order->places[order->count++];
+    place->id = (uint16_t)id;
+    memcpy(place->host, hosts.list[0], sizeof place->host);
+    return true;
+}
+
+bool gateway_files_check(struct gateway_order *order) {
+    const char *rest = order->list, *item;
+    size_t length;
+    if (!order->identity) order->identity = GATEWAY_IDENTITY;
+    while (next_item(&rest, &item, &length))
+        if (!take_place(order, item, length)) return false;
+    return true;
+}
+
+// ---------------------------------------------------------------- the files
+
+static bool is_loopback(const char *host) {
+    struct host_port address = {.port = 1};
+    (void)snprintf(address.host, sizeof address.host, "%s", host);
+    return strcasecmp(host, "localhost") == 0 || endpoint_is_loopback(host_port_literal(&address));
+}
+
+static bool has_ipv6(const struct authority_hosts *hosts) {
+    bool found = false;
+    for (uint32_t i = 0; i < hosts->count; i++) found |= strchr(hosts->list[i], ':') != NULL;
+    return found;
+}
+
+// A gateway on the loopback address is for a trial: it takes only that address, so that several
+// fit on one machine. The caller frees the text.
+static char *config_text(const struct gateway_order *order, const struct authority_hosts *hosts,
+                         const char *directory) {
+    const bool local = is_loopback(hosts->list[0]);
+    const char *host = PATH(strchr(hosts->list[0], ':') ? "[%s]" : "%s", hosts->list[0]);
+    const char *listen = local ? host : has_ipv6(hosts) ? "[::]" : "0.0.0.0";
+    char *text;
+    size_t length;
+    FILE *out = open_memstream(&text, &length);
+    if (!out) output_no_memory();
+    (void)fprintf(out, "[cluster]\nendpoints = %s\n", order->endpoints);
+    if (order->cluster) (void)fprintf(out, "id = 0x%" PRIx64 "\n", order->cluster);
+    (void)fprintf(out, "\n[security]\ncredentials = gateway.pem\n\n[mirror]\ndata_dir = \"%s\"\n%s",
+                  local ? PATH("%s/data", directory) : "/var/lib/conclave-gateway",
+                  order->groups > 1 ? "prefix = {etcd}/\n" : "");
+    if (order->protocols == GATEWAY_REDIS)
+        (void)fputs("\n[etcd]\nlisten = off\n", out);
+    else
+        (void)fprintf(out,
+                      "\n[etcd]\nlisten = %s:" ETCD_PORT "\nadvertise = https://%s:" ETCD_PORT "\n",
+                      listen, host);
+    if (order->protocols != GATEWAY_ETCD)
+        (void)fprintf(out, "\n[redis]\nlisten = %s:" REDIS_PORT "\n", listen);
+    (void)fprintf(out, "\n[tls]\ncertificate = listener.pem\nkey = listener.pem\n%s",
+                  order->pre_shared ? "" : "client_authority = clients.crt\n");
+    if (fclose(out) != 0) output_no_memory();
+    return text;
+}
+
+static bool make_credentials(const struct gateway_order *order, const char *root,
+                             const char *directory, char error[256]) {
+    const struct authority_order credentials = {order->identity, .valid_s = order->valid_ms / 1000,
+                                                .for_gateway = true};
+    const char *authority = PATH("%s/authority/" AUTHORITY_FILE, root),
+               *path = PATH("%s/gateway.pem", directory);
+    if (order->pre_shared)
+        return authority_pre_share(PATH("%s/authority/" SECRET_FILE, root), &credentials, path,
+                                   error);
+    return authority_certify(authority, &credentials, path, error) &&
+           authority_publish(authority, PATH("%s/clients.crt", directory), error);
+}
+
+static bool fill_directory(const struct gateway_order *order, const struct gateway_place *place,
+                           const char *root, char error[256]) {
+    const char *directory = PATH("%s/gateway-%u", root, place->id);
+    struct authority_hosts hosts = {0};
+    bool valid =
+        add_host(&hosts, place->host, strlen(place->host)) && add_hosts(&hosts, order->names);
+    assert(valid); // gateway_files_check() has tried it
+    char *text = config_text(order, &hosts, directory);
+    bool made = valid && files_write_text(PATH("%s/gateway.ini", directory), text, error) &&
+                make_credentials(order, root, directory, error) &&
+                authority_certify_listener(PATH("%s/authority/" LISTENERS_FILE, root), &hosts,
+                                           order->valid_ms / 1000,
+                                           PATH("%s/listener.pem", directory), error);
+    free(text);
+    return made;
+}
+
+bool gateway_files_make(const struct gateway_order *order, const char *root, char error[256]) {
+    uint32_t begun = 0;
+    bool made = true;
+    while (made && begun < order->count) {
+        const struct gateway_place *place = &order->places[begun];
+        made = files_make_directory(PATH("%s/gateway-%u", root, place->id), "another id", error);
+        begun += made;
+        made = made && fill_directory(order, place, root, error);
+    }
+    while (!made && begun > 0)
+        files_remove_directory(PATH("%s/gateway-%u", root, order->places[--begun].id));
+    return made;
+}
+
+void gateway_files_print(const struct gateway_order *order, const char *directory, int step) {
+    (void)printf("%d. Let the gateways read the keys:\n"
+                 "     conclave role set mirror read:\n     conclave identity set '%s' mirror\n"
+                 "%d. %s:\n",
+                 step, order->identity, step + 1,
+                 is_loopback(order->places[0].host)
+                     ? "Start each gateway"
+                     : "Copy each gateway's directory to its host, and start it there");
+    for (uint32_t i = 0; i < order->count; i++)
+        (void)printf("     conclave-gateway --config %s/gateway-%u/gateway.ini\n", directory,
+                     order->places[i].id);
+    (void)printf("   Their clients trust %s/listeners.crt, and get %s.\n", directory,
+                 order->pre_shared ? "passwords from 'conclave credentials new NAME'"
+                                   : "their files from 'conclave credentials new NAME --split'");
+}
+
+json_t *gateway_files_json(const struct gateway_order *order, const char *directory) {
+    json_t *list = json_array();
+    for (const struct gateway_place *at = order->places; at < order->places + order->count; at++)
+        (void)json_array_append_new(list,
+                                    json_pack("{s:i, s:s, s:s, s:s}", "gateway", at->id, "host",
+                                              at->host, "identity", order->identity, "directory",
+                                              PATH("%s/gateway-%u", directory, at->id)));
+    return list;
+}
+
+// ---------------------------------------------------------------- cluster gateway
+
+struct addition {
+    const char *directory, *nodes, *out;
+    struct gateway_order gateways;
+};
+#define AT(field) offsetof(struct addition, field)
+
+static bool check_nodes(const char *nodes) {
+    const char *item;
+    size_t length;
+    for (uint32_t count = 1; next_item(&nodes, &item, &length); count++) {
+        const char *text = PATH("%.*s", (int)length, item), *at = strchr(text, '@');
+        if (count <= CONCLAVE_ENDPOINTS_MAX && at && !strpbrk(text, "\n\r#;\"") &&
+            host_port_parse(at + 1, &(struct host_port){0}) == HOST_PORT_GOOD)
+            continue;
+        output_error("usage", "--nodes: write 1 to %u nodes as ID@HOST:PORT, separated by commas.",
+                     CONCLAVE_ENDPOINTS_MAX);
+        return false;
+    }
+    return true;
+}
+
+static bool check_identity(const struct gateway_order *order, const struct config *model) {
+    const char *prefix = order->pre_shared ? "" : model->security.uri_prefix;
+    if (!check_name(order->identity)) return false;
+    if (strlen(order->identity) > WIRE_IDENTITY_MAX)
+        output_error("usage", "--identity can have at most 128 bytes.");
+    else if (strncmp(order->identity, prefix, strlen(prefix)) != 0)
+        output_error("usage",
+                     "The nodes have [security] uri_prefix: choose a name that begins with '%s', "
+                     "and give it to --identity.",
+                     prefix);
+    else
+        return true;
+    return false;
+}
+
+static void warn_of_listing(const struct gateway_order *order, const struct config *model) {
+    const struct node_security *nodes = &model->node.security;
+    if (order->pre_shared || identity_find(nodes->gateways, nodes->gateway_count, order->identity,
+                                           (uint32_t)strlen(order->identity)) >= 0)
+        return;
+    output_error("warning", "%s '%s' in [security] gateways, and a restart after that change.",
+                 strcmp(order->identity, GATEWAY_IDENTITY) == 0
+                     ? "If a node still runs release 0.6.0, all nodes need"
+                     : "All nodes need",
+                 order->identity);
+}
+
+static int add_gateways(const struct addition *addition, const struct config *model) {
+    const struct gateway_order *order = &addition->gateways;
+    char root[PATH_MAX], error[256];
+    sigset_t all, before;
+    if (!files_take_root(addition->directory, root) || !check_identity(order, model))
+        return EXIT_USAGE;
+    for (const struct gateway_place *at = order->places; at < order->places + order->count; at++) {
+        if (!files_exist(PATH("%s/gateway-%u", root, at->id))) continue;
+        output_error("usage", "%s/gateway-%u exists: choose another id, or remove that directory.",
+                     addition->directory, at->id);
+        return EXIT_USAGE;
+    }
+    (void)sigfillset(&all);
+    (void)sigprocmask(SIG_BLOCK, &all, &before); // a signal must not leave half of the files
+    bool made = files_complete(root, error) && gateway_files_make(order, root, error);
+    (void)sigprocmask(SIG_SETMASK, &before, NULL);
+    if (!made) return files_failed(error);
+    if (output_manner.format == OUTPUT_JSON) {
+        output_json(json_pack("{s:o}", "gateways", gateway_files_json(order, addition->directory)));
+    } else {
+        (void)printf("Created the files of %u gateway%s in %s.\n\n", order->count,
+                     order->count == 1 ? "" : "s", addition->directory);
+        gateway_files_print(order, addition->directory, 1);
+    }
+    (void)fflush(stdout);
+    warn_of_listing(order, model);
+    return EXIT_DONE;
+}
+
+static int run_gateway(struct cli *cli, struct args *args) {
+    static struct config model;
+    struct addition addition = {"cluster", .gateways.valid_ms = VALID_MS};
+    struct gateway_order *order = &addition.gateways;
+    struct words words;
+    int ends = cli_read(cli, args, &addition, &words);
+    if (ends >= 0) return ends;
+    order->list = words.word[0];
+    if (!gateway_files_check(order) || (addition.nodes && !check_nodes(addition.nodes)) ||
+        !files_check_authority(addition.directory))
+        return EXIT_USAGE;
+    const bool has_model = files_have_model(addition.directory);
+    if (!has_model && !addition.nodes) {
+        output_error("usage", "%s has no node-ID/node.ini: name the nodes with --nodes.",
+                     addition.directory);
+        return EXIT_USAGE;
+    }
+    memset(&model, 0, sizeof model);
+    if (has_model && !files_read_model(addition.directory, &model)) return EXIT_USAGE;
+    char *nodes = files_nodes_of(&model),
+         *endpoints = files_endpoints_of(addition.nodes ? addition.nodes : nodes);
+    order->endpoints = endpoints;
+    order->cluster = model.node.cluster;
+    order->groups = model.groups;
+    order->pre_shared =
+        has_model ? model.security.credentials[0] == 0
+                  : !files_exist(PATH("%s/authority/" AUTHORITY_FILE, addition.directory));
+    ends = add_gateways(&addition, &model);
+    free(nodes);
+    free(endpoints);
+    return ends;
+}
+
+static const struct option_spec gateway_options[] = {
+    DIRECTORY_OPTION(AT(directory)),
+    GATEWAY_NAMES_OPTION(AT(gateways)),
+    GATEWAY_SERVE_OPTION(AT(gateways)),
+    {0, "identity", "NAME", OPTION_TEXT, AT(gateways.identity), 0, 0,
+     "of the gateway. Any other than the default, " GATEWAY_IDENTITY
+     ", must be in the nodes' [security] gateways"},
+    {0, "nodes", "ID@HOST:PORT,...", OPTION_TEXT, AT(nodes), 0, 0,
+     "the present members (default: the list of the node in DIR with the highest id)"},
+    VALID_OPTION(AT(gateways.valid_ms)),
+    {0},
+};
+const struct verb verb_cluster_gateway = {
+    .name = "cluster gateway",
+    .words = "ID@HOST,...",
+    .summary = "create the configuration and keys of gateways for a secure cluster",
+    .options = gateway_options,
+    .help = "It creates DIR/gateway-ID with all that the gateway needs. Clients reach it at HOST, "
+            "a name or an address. No cluster is contacted, and no node needs a restart.",
+    .example = "  $ conclave cluster gateway 1@10.0.0.11,2@10.0.0.12 --names etcd.example\n",
+    .exits = 1u << EXIT_SYSTEM,
+    .run = run_gateway,
+};
+
+// ---------------------------------------------------------------- cluster listener
+
+static int run_listener(struct cli *cli, struct args *args) {
+    struct addition order = {"cluster", .out = "listener.pem", .gateways.valid_ms = VALID_MS};
+    struct authority_hosts hosts = {0};
+    struct words words;
+    char error[256];
+    int ends = cli_read(cli, args, &order, &words);
+    if (ends >= 0) return ends;
+    for (int i = 0; i < words.count; i++)
+        if (!add_hosts(&hosts, words.word[i])) return EXIT_USAGE;
+    if (!files_check_authority(order.directory)) return EXIT_USAGE;
+    bool made =
+        files_complete(order.directory, error) &&
+        authority_certify_listener(PATH("%s/authority/" LISTENERS_FILE, order.directory), &hosts,
+                                   order.gateways.valid_ms / 1000, order.out, error);
+    return made ? files_print((const char *[]){order.out, NULL}) : files_failed(error);
+}
+
+static const struct option_spec listener_options[] = {
+    DIRECTORY_OPTION(AT(directory)),
+    {0, "out", "FILE", OPTION_TEXT, AT(out), 0, 0,
+     "the file to create, or - for standard output (default: listener.pem)"},
+    VALID_OPTION(AT(gateways.valid_ms)),
+    {0},
+};
+const struct verb verb_cluster_listener = {
+    .name = "cluster listener",
+    .words = "HOST...",
+    .summary = "create the certificate of a gateway's listeners, for these names and addresses",
+    .options = listener_options,
+    .help = "The file serves as both [tls] certificate and key. Clients verify it with "
+            "DIR/listeners.crt. 'conclave credentials renew' renews it with the same names.",
+    .example = "  $ conclave cluster listener etcd.example 10.0.0.11\n  listener.pem\n",
+    .exits = 1u << EXIT_SYSTEM,
+    .run = run_listener,
+};
