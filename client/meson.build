@@ -122,7 +122,7 @@ if server
     'cli/offline/cluster.c', 'cli/offline/credentials.c', 'cli/offline/dev_verb.c', 'cli/offline/doctor.c',
     'cli/offline/credentials_show.c', 'cli/offline/undone.c', 'cli/offline/upgrade_hold.c',
     'cli/offline/snapshot.c', 'cli/offline/wal.c')
-  cli_sources += files('cli/offline/cluster_files.c', 'cli/offline/gateway_files.c')
+  cli_sources += files('cli/offline/cluster_files.c', 'cli/offline/gateway_files.c', 'cli/offline/rotate.c')
   cli_sources += files('cli/offline/capture_pipe.c', 'cli/offline/capture_verb.c')
   cli_deps += pcapng_dep
   cli_sources += tune_sources

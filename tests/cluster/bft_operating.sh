@@ -30,8 +30,8 @@ conclave cluster new --protocol bft --nodes "$(sed -n 's/^nodes = //p' node1.ini
 refuses handshake as foreign/admin/admin.pem put a 1
 
 say "a new authority passes the list on"
-conclave cluster new --id 0xc0c1 --nodes "$(sed -n 's/^nodes = //p' node1.ini)" --dir next > /dev/null
-cat keys/voters.pem >> next/authority/authority.pem
+cp -r keys next
+for step in 1 2; do conclave cluster rotate $step --dir next > /dev/null; done
 conclave credentials new later --authority next/authority > /dev/null
 grep -qF -- "$(sed -n '/BEGIN/{n;p}' keys/voters.pem)" later.pem || die "its credentials lack the list"
 

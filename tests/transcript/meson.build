@@ -2,7 +2,8 @@
 transcript_runner = find_program('run.py')
 foreach name : ['usage', 'help', 'unreachable', 'lock', 'queue', 'lost', 'lease', 'status',
     'contradictions', 'terminal', 'dev', 'shell', 'shared', 'force', 'elect', 'keys', 'txn', 'watch', 'groups', 'trace', 'recover',
-    'guard', 'container', 'holders', 'backup', 'taken', 'leftovers', 'unkillable', 'import', 'large']
+    'guard', 'container', 'holders', 'backup', 'taken', 'leftovers', 'unkillable', 'import', 'large',
+    'key_files']
   test('transcript_' + name, transcript_runner, args: [conclave_cli, files(name + '.txt')],
     suite: 'transcript', timeout: 180, priority: 5)
 endforeach

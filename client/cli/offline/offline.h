@@ -10,7 +10,8 @@
 #include "cli.h"
 
 extern const struct verb verb_upgrade_hold, verb_capture;
-extern const struct verb verb_cluster_gateway, verb_cluster_listener;
+extern const struct verb verb_cluster_gateway, verb_cluster_listener, verb_cluster_rotate,
+    verb_credentials_renew;
 extern const struct verb verb_dev, verb_doctor, verb_wal_inspect, verb_cluster_inspect,
     verb_cluster_recover, verb_cluster_new, verb_cluster_extend, verb_credentials_new,
     verb_credentials_node, verb_credentials_secret, verb_credentials_show, verb_snapshot_save,
