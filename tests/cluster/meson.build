@@ -85,11 +85,18 @@ foreach name, how : {
     suite: how[0] > 20 ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: how[0])
 endforeach
 foreach page, seconds : {'addresses': 1, 'backup': 3, 'disks': 2, 'members': 4, 'recovering': 3, 'upgrading': 2,
-    'security': 14, 'securing': 3, 'roles': 3, 'revoking': 6}
+    'securing': 3, 'roles': 3, 'revoking': 6}
   test('operating_' + page, find_program('operating.sh'), args: [meson.project_build_root(), page],
-    depends: cluster_programs, suite: page == 'security' ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout,
-    priority: seconds)
+    depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: seconds)
 endforeach
+# These also run gateways, and are skipped in a build without them.
+with_gateway = cluster_programs + (gateway ? [conclave_gateway] : [])
+foreach page, seconds : {'security': 30, 'gateway-users': 6}
+  test('operating_' + page.underscorify(), find_program('operating.sh'), args: [meson.project_build_root(), page],
+    depends: with_gateway, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: seconds)
+endforeach
+test('gateway_files', find_program('gateway_files.sh'), args: meson.project_build_root(), depends: with_gateway,
+  suite: 'cluster', timeout: cluster_timeout, priority: 3)
 test('damaged_disk', isolated,
   args: [files('damaged_disk.py'), meson.project_build_root(), '--trials', '12', '--jobs', '2'],
   depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 16)

@@ -2,12 +2,15 @@
 # Runs every command of one page in docs/operating on a cluster of three nodes. Each must succeed, and afterwards the
 # cluster must work and have its data. The page's hosts become loopback addresses, each with its own directory. Small
 # functions stand in for ssh, scp and systemctl. On the pages about security, a client works during all restarts, and must
-# keep its lease and its watch. The pages about roles and revoking begin with the cluster that the pages before them set up.
+# keep its lease and its watch. The pages about roles, revoking and the users of gateways begin with the cluster that the pages
+# before them set up. During the rotations, gateways run as deploying.md installs them, and must serve after each command.
 #
 #   tests/cluster/operating.sh BUILD PAGE
 # shellcheck disable=SC2034,SC2317 # cluster_config reads the variables, and the page calls the functions
 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
 . "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/lib_gateways.sh"
+[[ ! $2 =~ ^(security|gateway-users)$ ]] || needs_gateways "$1"
 cluster_test_prepare "$1" udp
 STATUS_PATIENCE=10 # the pages ask only once
 page=$PWD/docs/operating/$2.md
@@ -16,15 +19,21 @@ net=127.$((1 + $$ % 250)).$(($$ / 250 % 250)).
 on_host() { sed "s|/var/lib/conclave/|$CLUSTER_DIR/host$1/|g; s|/etc/conclave/|$CLUSTER_DIR/host$1/|g" <<< "$2"; }
 cluster_config_file() { echo "$CLUSTER_DIR/host$1/node.ini"; }
 ssh() {
-    HOST=${1##*.}
+    local here=$PWD status
+    HOST=${1##*[.t]} # 10.0.0.1 or host1
     eval "$(on_host "$HOST" "${*:2}")"
+    status=$?
+    cd "$here" && return $status
 }
 scp() {
     local target=${*: -1} host
-    host=${target%%:*} host=${host##*.}
+    host=${target%%:*} host=${host##*[.t]}
+    [ "${target#*:}" != /tmp/ ] || return 0 # a package
     cp "${@:1:$#-1}" "$(on_host "$host" "${target#*:}")"
-    sed -i "s|/var/lib/conclave/|$CLUSTER_DIR/host$host/|" "$(cluster_config_file "$host")"
+    [ "$host" -gt 10 ] || sed -i "s|/var/lib/conclave/|$CLUSTER_DIR/host$host/|" "$(cluster_config_file "$host")"
 }
+apt-get() { mkdir "$CLUSTER_DIR/host$HOST"; } # install -y PACKAGE
+chgrp() { command chgrp "$(id -g)" "${@:2}"; }
 start_witness() {
     conclave put before 1 > /dev/null
     "$BIN/tests/cluster/witness" "$CONCLAVE_ENDPOINTS" witness > "$CLUSTER_DIR/witness.out" 2> "$CLUSTER_DIR/witness.log" &
@@ -32,6 +41,7 @@ start_witness() {
     eventually "the witness" [ -s "$CLUSTER_DIR/witness.out" ]
 }
 systemctl() { # VERB conclave. As with Type=notify, a start returns when the node answers.
+    [ "${*: -1}" != conclave-gateway ] || { CONCLAVE_KEY_ACCESS=group gateway_start "host$HOST/gateway.ini" && return; }
     [[ $1 != restart || $page != */secur* || -n $LEDGER ]] || start_witness
     [ "$1" = start ] || cluster_stop "$HOST"
     [ "$1" != stop ] || return 0
@@ -48,7 +58,7 @@ for host in 1 2 3 4 5 6; do
     cluster_config $host "$founders" | sed "s|^data_dir = .*|data_dir = $CLUSTER_DIR/host$host/data|" > "$(cluster_config_file $host)"
 done
 CONCLAVE_ENDPOINTS=${net}1:7100,${net}2:7100,${net}3:7100
-if [[ ! $2 =~ ^(security|roles|revoking)$ ]]; then # the first of these pages begins without a cluster
+if [[ ! $2 =~ ^(security|roles|revoking|gateway-users)$ ]]; then # the first of these pages begins without a cluster
     cluster_start 1 2 3
     conclave put before 1 > /dev/null
     eventually "all nodes to have the same log" logs_are_equal
@@ -56,11 +66,33 @@ fi
 
 commands_of() { sed -n '/^```sh$/,/^```$/ { /^```/d; p }'; }
 first_commands_of() { sed '/^```$/q' "docs/operating/$1.md" | commands_of; }
+commands_below() { sed -n "/^## $2\$/,/^## /p" "docs/operating/$1.md" | commands_of; } # PAGE HEADING
+gateways_serve() { for host in 11 12; do eventually "gateway $host to serve" gateway_serves "$net$host" shop; done; }
+add_gateways() {
+    commands_below gateway-users 'Set up'
+    echo 'for file in cluster/gateway-*/gateway.ini; do gateway_be_patient $file; done'
+    [ "$1" = certificates ] || echo "sed -i '\$a client_certificates = optional' cluster/gateway-*/gateway.ini"
+    commands_below deploying 'Add gateways' | sed 's/|| echo/|| die/'
+}
 [ -n "$(commands_of < "$page")" ] || die "$page has no commands"
 {
     [[ $2 != roles && $2 != revoking ]] || { first_commands_of security && echo start_witness; }
     [ "$2" != revoking ] || first_commands_of roles
-    commands_of < "$page" | sed 's/^conclave role set billing/start_witness; &/'
+    if [ "$2" = gateway-users ]; then # for its passwords
+        first_commands_of security | sed '/cluster new/a sed -i s/^pre_shared.*/pre_shared=on/ cluster/node-*/node.ini'
+        echo start_witness
+        add_gateways passwords
+        sed '1,/^## Certificates$/d' "$page" | commands_of | sed 's/^.*redis-cli .*/& | grep -xE "OK|me"/'
+    elif [ "$2" = security ]; then
+        sed '/^## Rotate$/q' "$page" | commands_of | sed 's/^conclave role set billing/start_witness; &/'
+        add_gateways certificates
+        commands_below gateway-users Certificates
+        echo 'cp -r shop former'
+        sed '1,/^## Rotate$/d' "$page" | commands_of | sed 's/ && \(hand_out .*\)/; gateways_serve; \1; gateways_serve/'
+        echo 'gateways_serve; cp shop/ca.crt former; ! gateway_serves "${net}11" former || die "the old certificate is still good"'
+    else
+        commands_of < "$page" | sed 's/^conclave role set billing/start_witness; &/'
+    fi
 } | sed "s/10\.0\.0\./$net/g" > "$CLUSTER_DIR/commands"
 cd "$CLUSTER_DIR" || exit
 # shellcheck disable=SC1091
@@ -71,4 +103,5 @@ cd "$CLUSTER_DIR" || exit
 eventually "three voters that work" members_work
 healthy() { conclave status --check -e "$(conclave member list -w json | jq -r '[.members[].address] | join(",")')" > /dev/null 2>&1; }
 [ "$2" != members ] || eventually "status --check to pass without a restart" healthy
+gateways_stop
 cluster_test_end

@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# A running cluster gets its first gateway, without a restart and without an entry in [security] gateways.
+# tests/transcript/key_files.txt checks the files themselves, and operating.sh rotates them.
+#
+#   tests/cluster/gateway_files.sh BUILD
+# shellcheck disable=SC2034 # for cluster_init
+CLUSTER_NODES=1 CLUSTER_GROUPS=2
+. "$(dirname "$0")/lib_keys.sh"
+. tests/cluster/lib_gateways.sh
+needs_gateways "$1"
+keys_prepare "$1" udp
+rm keys/*.crt keys/authority/listeners.pem # as in a directory of release 0.6.0
+start_all
+! grep -q gateways keys/node-1/node.ini || die "the node lists gateways"
+serial() { openssl s_client -connect 127.0.0.1:2379 < /dev/null 2> /dev/null | openssl x509 -noout -serial; }
+
+headline "the files work as they are"
+expect 0 conclave cluster gateway 1@127.0.0.1 --names localhost --dir keys
+conclave role set mirror read: > /dev/null
+conclave identity set conclave://gateway mirror > /dev/null
+conclave role set team-a 'read,write:{etcd}/team-a/' > /dev/null
+conclave identity set shop team-a > /dev/null
+conclave credentials new shop --split --authority keys/authority > /dev/null
+gateway_be_patient keys/gateway-1/gateway.ini
+gateway_start keys/gateway-1/gateway.ini
+gateway_serves localhost shop || die "the gateway does not serve"
+[ "$(redis-cli --tls --cacert shop/ca.crt PING 2>&1)" != PONG ] || die "it serves a client without a certificate"
+
+headline "renewed files work without a restart"
+expect 0 conclave credentials renew keys/gateway-1 shop --authority keys/authority
+gateway_serves 127.0.0.1 shop || die "the gateway does not serve with the new files"
+[ "$(serial || true)" = "$(openssl x509 -in keys/gateway-1/listener.pem -noout -serial)" ] || die "it shows the old certificate"
+
+headline "the built-in identity can be revoked"
+expect 0 conclave identity revoke conclave://gateway
+conclave credentials new shop --split --authority keys/authority --out later > /dev/null
+[ "$(redis-cli --tls --cacert later/ca.crt --cert later/tls.crt --key later/tls.key SET team-a/late 1 2>&1)" != OK ] ||
+    die "a revoked gateway writes for its clients"
+gateways_stop
+cluster_test_end
