@@ -18,13 +18,21 @@
 #include "conclave_ops.h"
 
 #define WIRE_LARGE_MAX         (1536u * 1024u) // bytes of a value
-#define WIRE_STEPS_MAX         1024u           // of a commit
+#define WIRE_STEPS_MAX         1024u           // of a commit, and parts of an upload of steps
 #define WIRE_RANGE_KEYS_MAX    65536u // that a commit's ranges guard, and as many that they delete
 #define WIRE_OPERAND_BYTES_MAX (32u << 20) // that a commit's guards take from uploads: TOO_LARGE
 #define WIRE_UPLOAD_IDLE_MS    60000u
 // The longest TTL of a key, and of a lease from FEATURE_COMMITS on: 136 years. The TTL of a lease is
 // rounded up to whole seconds if it is above WIRE_TTL_MS_MAX.
 #define WIRE_LONG_TTL_MS_MAX (UINT32_MAX * 1000ull)
+
+// (13) A commit with a `count` is *long*. Its steps are in that many uploads with consecutive ids,
+// because release 0.6.0 could not save a state with a longer upload.
+#define WIRE_LONG_STEPS_MAX   8192u
+#define WIRE_STEP_UPLOADS_MAX (WIRE_LONG_STEPS_MAX / WIRE_STEPS_MAX)
+// The sum of wire_step_length(), or the answer is TOO_LARGE. The default history has room for the
+// events of that many bytes.
+#define WIRE_STEPS_BYTES_MAX (3u << 20)
 
 // ---------------------------------------------------------------- the form of a key
 
@@ -174,7 +182,8 @@ enum wire_commit { // the `mode` of COMMIT
     // (13) A guard that fails chooses the `else` branch, and the answer is OK. Its value is a
     // wire_outcome. Its two numbers, and all other refusals, are those of a plain commit: nothing
     // has changed, and `blocking` is the step, counted over all three lists. If there is no room
-    // for the results, the answer is FULL, and `blocking` is the number of steps.
+    // for the results, the answer is FULL, and `blocking` is the number of steps. It is TOO_LARGE
+    // if they could be longer than WIRE_RESULTS_MAX, which takes a long commit.
     WIRE_COMMIT_RESULTS = 1,
     WIRE_COMMITS
 };
@@ -206,8 +215,8 @@ struct wire_outcome { // followed by the results if `upload` is 0
 static_assert(sizeof(struct wire_outcome) == 16, "no padding");
 #define WIRE_NONE_FAILED        UINT32_MAX
 #define WIRE_RESULTS_INLINE_MAX (WIRE_VALUE_MAX - 16u)
-#define WIRE_RESULTS_MAX        (WIRE_STEPS_MAX * (24u + 40u + WIRE_VALUE_MAX))
-static_assert(WIRE_RESULTS_MAX <= WIRE_LARGE_MAX, "they fit into an upload");
+#define WIRE_RESULTS_MAX        WIRE_LARGE_MAX
+static_assert(WIRE_STEPS_MAX * (24u + 40u + WIRE_VALUE_MAX) <= WIRE_RESULTS_MAX, "any gets fit");
 
 // Operands, stored results, and the steps of an identity that may write nothing are *private*
 // uploads. Each counts as one key with its length. An identity has its quotas a second time for

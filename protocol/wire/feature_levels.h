@@ -56,6 +56,7 @@ enum feature {
     FEATURE_COMMIT_RESULTS = 13,  // commits have all that transactions have, see commit.h
     FEATURE_RETIRED_VALUES = 13,  // a large value stays readable after its key has changed
     FEATURE_END_NOTICES = 13,     // a holder learns that its lease or its grant has ended
+    FEATURE_LONG_COMMITS = 13,    // a commit can have WIRE_LONG_STEPS_MAX steps
 };
 
 #define FEATURE_LEVEL_NEWEST 13u // the highest level that this release supports

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "commit.h"
+#include "feature_levels.h"
 
 struct wire_barrier { // the answer to BARRIER
     uint64_t changed, access, touched;
@@ -20,12 +21,18 @@ struct wire_barrier { // the answer to BARRIER
     uint64_t time_ns; // cluster time
     uint64_t state_bytes;
     uint32_t flags;
-    uint32_t reserved;
+    uint32_t level; // the cluster's feature level. 0 below WIRE_BARRIER_LEVEL_MIN
 };
 static_assert(sizeof(struct wire_barrier) == 64, "no padding");
 #define WIRE_BARRIER_FULL   1u // flags: there is no room for more keys or values
 #define WIRE_BARRIER_CLOSED 2u // flags: no lock is granted yet, after a restore with a lock-delay
 #define WIRE_BARRIER_ANEW   4u // flags: the cluster has FEATURE_PUT_ANEW
+// In the Byzantine mode, nodes of two releases must give the same answer.
+#define WIRE_BARRIER_LEVEL_MIN 13u
+
+static inline uint32_t wire_barrier_steps_max(const struct wire_barrier *barrier) {
+    return barrier->level >= FEATURE_LONG_COMMITS ? WIRE_LONG_STEPS_MAX : WIRE_STEPS_MAX;
+}
 
 // Bits in `mode` of SCAN.
 #define WIRE_SCAN_INTERNAL 1u // WIRE_SPACE_INTERNAL instead of WIRE_SPACE_KEY

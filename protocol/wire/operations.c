@@ -129,6 +129,7 @@ static bool txn_fits(const struct wire_request *r, const uint8_t *value) {
 }
 
 static bool commit_fits(const struct wire_request *r, const uint8_t *value) {
+    if (r->count > (r->upload != 0 ? WIRE_STEP_UPLOADS_MAX : 0)) return false;
     return wire_steps_fit(value, r->value_length);
 }
 

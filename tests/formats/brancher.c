@@ -44,6 +44,7 @@ static void be_refused(void) {
     const struct engine_call calls[] = {
         {.op = WIRE_OP_COMMIT},
         {.op = WIRE_OP_COMMIT, .mode = WIRE_COMMIT_RESULTS},
+        {.op = WIRE_OP_COMMIT, .upload = 1, .count = 2},
         {.op = WIRE_OP_TXN, .value = &txn, .value_length = sizeof txn},
         {.op = WIRE_OP_READ_RESULTS, .upload = 1},
         {.op = WIRE_OP_UPLOAD,

@@ -13,8 +13,8 @@ struct step {
 };
 
 struct commit {
-    struct step steps[WIRE_STEPS_MAX];
-    uint32_t count;
+    struct step steps[WIRE_LONG_STEPS_MAX];
+    uint32_t count, most, step_bytes;
     bool has_results;
     enum wire_list_of_steps branch; // that runs
     uint32_t result_bytes;
@@ -59,9 +59,10 @@ static bool runs(const struct commit *c, const struct step *step) {
 
 // ---------------------------------------------------------------- checking
 
-static bool read_steps(struct commit *c, struct model_text list) {
+static uint16_t read_steps(struct commit *c, struct model_text list) {
+    if ((c->step_bytes += list.length) > WIRE_STEPS_BYTES_MAX) return WIRE_TOO_LARGE;
     for (uint32_t at = 0; at < list.length; c->count++) {
-        if (c->count == WIRE_STEPS_MAX) return false;
+        if (c->count == c->most) return WIRE_BAD_REQUEST;
         struct step *step = &c->steps[c->count];
         *step = (struct step){0};
         memcpy(&step->is, list.bytes + at, sizeof step->is);
@@ -70,10 +71,11 @@ static bool read_steps(struct commit *c, struct model_text list) {
             (struct model_text){step->name.bytes + step->name.length, step->is.value_length};
         if (step->is.form & WIRE_FORM_LARGE)
             memcpy(&step->large, step->value.bytes, sizeof step->large);
-        if (c->count > 0 && wire_step_list(&step->is) < wire_step_list(&step[-1].is)) return false;
+        if (c->count > 0 && wire_step_list(&step->is) < wire_step_list(&step[-1].is))
+            return WIRE_BAD_REQUEST;
         at += wire_step_length(&step->is);
     }
-    return true;
+    return WIRE_OK;
 }
 
 // Sets *missing if an upload is not complete.
@@ -237,6 +239,8 @@ static struct model_answer check_branch(struct model *m, struct commit *c) {
         if (answer.status != WIRE_OK) return answer;
     }
     m->action = c->count;
+    if (c->has_results && c->count > WIRE_STEPS_MAX && most_result_bytes(m, c) > WIRE_RESULTS_MAX)
+        return refuse(WIRE_TOO_LARGE, c->count);
     if (c->has_results && model_lacks_room(m)) return refuse_full(WIRE_TABLE_PIECE, c->count);
     if (c->has_results) count_results(m, c);
     return model_cannot_grow(m) && c->bytes > 0
@@ -351,19 +355,30 @@ static struct model_answer run_branch(struct model *m, struct commit *c) {
     return answer;
 }
 
-static struct model_answer run(struct model *m, const struct history_request *r, uint32_t parts,
-                               bool *missing) {
+static uint32_t uploads_of(const struct history_request *r) { // with its steps
+    return r->upload != 0 ? max_u32(r->count, 1) : 0;
+}
+
+static uint16_t read_all_steps(struct model *m, struct commit *c, const struct history_request *r) {
+    for (uint32_t i = 0; i < uploads_of(r); i++) {
+        for (uint32_t part = 0; part < model_find_upload(m, r->upload + i)->total; part++) {
+            uint16_t status = read_steps(c, model_find_part(m, r->upload + i, part)->bytes);
+            if (status != WIRE_OK) return status;
+        }
+    }
+    return read_steps(c, model_text(m, r->value));
+}
+
+static struct model_answer run(struct model *m, const struct history_request *r, bool *missing) {
     struct commit *c = malloc(sizeof *c);
     if (c == NULL) abort();
-    c->count = c->result_bytes = 0;
+    c->count = c->step_bytes = c->result_bytes = 0;
+    c->most = r->count != 0 ? WIRE_LONG_STEPS_MAX : WIRE_STEPS_MAX;
     c->has_results = r->mode == WIRE_COMMIT_RESULTS;
     c->in_ranges[0] = c->in_ranges[1] = 0;
     c->keys = c->bytes = 0;
-    struct model_answer answer = refuse(WIRE_OK, 0);
-    for (uint32_t part = 0; part <= parts && answer.status == WIRE_OK; part++)
-        if (!read_steps(c, part < parts ? model_find_part(m, r->upload, part)->bytes
-                                        : model_text(m, r->value)))
-            answer = refuse(WIRE_BAD_REQUEST, c->count);
+    uint16_t status = read_all_steps(m, c, r);
+    struct model_answer answer = refuse(status, c->count);
     for (uint32_t i = 0; i < c->count && answer.status == WIRE_OK; i++)
         answer = refuse(check_name(m, c, i, missing), i);
     if (answer.status == WIRE_OK) answer = run_branch(m, c);
@@ -372,14 +387,18 @@ static struct model_answer run(struct model *m, const struct history_request *r,
 }
 
 struct model_answer model_commit(struct model *m, const struct history_request *r) {
-    const struct model_upload *steps =
-        r->upload != 0 ? model_claim_upload(m, r->upload, WIRE_UPLOAD_STEPS) : NULL;
+    uint32_t claimed = 0, budget = MODEL_FREED_AT_ONCE;
+    for (; claimed < uploads_of(r); claimed++) {
+        const struct model_upload *steps =
+            model_claim_upload(m, r->upload + claimed, WIRE_UPLOAD_STEPS);
+        if (steps == NULL) return refuse(WIRE_NOT_FOUND, 0);
+        if (steps->kind != WIRE_UPLOAD_STEPS) break;
+    }
     bool missing = false;
-    if (r->upload != 0 && steps == NULL) return refuse(WIRE_NOT_FOUND, 0);
-    if (steps != NULL && steps->kind != WIRE_UPLOAD_STEPS) return refuse(WIRE_BAD_REQUEST, 0);
-    struct model_answer answer = run(m, r, steps != NULL ? steps->total : 0, &missing);
-    if (steps != NULL && !missing)
-        model_free_upload(m, model_find_upload(m, r->upload), &(uint32_t){MODEL_FREED_AT_ONCE});
+    struct model_answer answer =
+        claimed == uploads_of(r) ? run(m, r, &missing) : refuse(WIRE_BAD_REQUEST, 0);
+    for (uint32_t i = 0; i < claimed && !missing; i++)
+        model_free_upload(m, model_find_upload(m, r->upload + i), &budget);
     return answer;
 }
 

@@ -190,7 +190,8 @@ bool actions_plan(struct machine *m, const struct commit *commit, struct machine
     struct commit_step *steps = m->commit->steps;
     struct key_room room = key_room(m);
     uint32_t deleted = 0;
-    discount_upload(m, commit->upload, &room);
+    for (uint32_t i = 0; i < commit->upload_count; i++)
+        discount_upload(m, commit->uploads[i], &room);
     for (uint32_t i = commit->guards; commit->has_uploads && i < commit->count; i++)
         discount_upload(m, steps[i].upload, &room);
     for (uint32_t i = commit->first + 1; i < commit->end; i++) // the first one is needed at once
@@ -204,12 +205,8 @@ bool actions_plan(struct machine *m, const struct commit *commit, struct machine
             reply->status = WIRE_TOO_LARGE;
         if (reply->status != WIRE_OK) return false;
     }
-    if (commit->has_results) {
-        reply->blocking = commit->count;
-        reply->detail = outcome_reserve(m, commit, &room);
-    } else if (m->cluster.room_kib != 0) {
-        reply->detail = growth_check_branch(m, &room, 0);
-    }
+    if (commit->has_results) return outcome_reserve(m, commit, &room, reply);
+    if (m->cluster.room_kib != 0) reply->detail = growth_check_branch(m, &room, 0);
     if (reply->detail != 0) reply->status = WIRE_FULL;
     return reply->detail == 0;
 }

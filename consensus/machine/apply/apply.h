@@ -39,14 +39,15 @@ command_fn txn_run;
 command_fn commit_run;
 struct commit { // while it runs. Its steps are in m->commit
     uint32_t stamp;
-    uint32_t count, guards, elses; // steps
-    uint32_t first, end;           // the steps of the branch that runs
-    uint32_t failed;               // as in wire_outcome
-    uint32_t upload;               // slot of the steps' upload; 0: none
-    uint32_t mask;                 // of the table of names
-    uint32_t result_bytes;         // so far
-    bool has_results;              // WIRE_COMMIT_RESULTS
-    bool has_uploads;              // for values or operands
+    uint32_t count, guards, elses;                         // steps
+    uint32_t first, end;                                   // the steps of the branch that runs
+    uint32_t failed;                                       // as in wire_outcome
+    uint32_t count_max, bytes;                             // of its steps
+    uint32_t uploads[WIRE_STEP_UPLOADS_MAX], upload_count; // slots of those with its steps
+    uint32_t mask;                                         // of the table of names
+    uint32_t result_bytes;                                 // so far
+    bool has_results;                                      // WIRE_COMMIT_RESULTS
+    bool has_uploads;                                      // for values or operands
 };
 static inline const uint8_t *step_name(const struct wire_step *step) {
     return (const uint8_t *)(step + 1);
@@ -74,8 +75,9 @@ uint16_t step_denial(struct machine *m, const struct commit *commit, const struc
 struct tree_span step_span(const struct machine *m, const struct wire_step *range);
 
 // outcome.c, for a commit with results
-// `room` is what the planned branch leaves. Returns 0, or what is full.
-uint16_t outcome_reserve(struct machine *m, const struct commit *commit, struct key_room *room);
+// `room` is what the planned branch leaves. False: the reply has the refusal.
+bool outcome_reserve(struct machine *m, const struct commit *commit, struct key_room *room,
+                     struct machine_reply *reply);
 // Adds the result of an action that has just run, and has changed so many keys.
 void outcome_add(struct machine *m, struct commit *commit, const struct commit_step *action,
                  uint32_t changed);

@@ -15,10 +15,15 @@ static bool add_steps(struct machine *m, struct commit *commit, const uint8_t *a
     bool in_order =
         length == 0 || commit->count == 0 ||
         wire_step_list((const void *)at) >= wire_step_list(steps[commit->count - 1].step);
+    if ((commit->bytes += length) > WIRE_STEPS_BYTES_MAX) {
+        reply->blocking = commit->count;
+        reply->status = WIRE_TOO_LARGE;
+        return false;
+    }
     for (const uint8_t *end = at + length; at < end;) {
         const struct wire_step *step = (const void *)at;
         reply->blocking = commit->count;
-        if (commit->count == WIRE_STEPS_MAX || !in_order) {
+        if (commit->count == commit->count_max || !in_order) {
             reply->status = WIRE_BAD_REQUEST;
             return false;
         }
@@ -50,15 +55,19 @@ static bool claim_operands(struct machine *m, const struct commit *commit,
     return reply->status == WIRE_OK;
 }
 
-static bool add_uploaded_steps(struct machine *m, struct commit *commit, uint64_t id,
-                               struct machine_reply *reply) {
-    uint8_t *at = m->commit->uploaded;
-    commit->upload = upload_claim(m, id, WIRE_UPLOAD_STEPS, reply);
-    if (commit->upload == 0) return false;
-    for (uint32_t part = 0; part < key_at(m, commit->upload)->upload.present; part++) {
-        uint32_t length = upload_copy_part(m, commit->upload, part, at);
-        if (!add_steps(m, commit, at, length, reply)) return false;
-        at += length;
+static bool add_uploaded_steps(struct machine *m, struct commit *commit,
+                               const struct wire_request *request, struct machine_reply *reply) {
+    for (uint32_t i = 0; i < max_u32(request->count, 1); i++) {
+        commit->uploads[i] = upload_claim(m, request->upload + i, WIRE_UPLOAD_STEPS, reply);
+        if (commit->uploads[i] == 0) return false;
+        commit->upload_count++;
+    }
+    for (uint32_t i = 0; i < commit->upload_count; i++) {
+        for (uint32_t part = 0; part < key_at(m, commit->uploads[i])->upload.present; part++) {
+            uint8_t *at = m->commit->uploaded + commit->bytes;
+            uint32_t length = upload_copy_part(m, commit->uploads[i], part, at);
+            if (!add_steps(m, commit, at, length, reply)) return false;
+        }
     }
     return true;
 }
@@ -150,9 +159,10 @@ void commit_run(struct machine *m, const struct wire_request *request,
                 struct machine_reply *reply) {
     struct commit commit = {.stamp = request->head.flags,
                             .failed = WIRE_NONE_FAILED,
+                            .count_max = request->count != 0 ? WIRE_LONG_STEPS_MAX : WIRE_STEPS_MAX,
                             .has_results = request->mode == WIRE_COMMIT_RESULTS};
     decision_update_quotas(m);
-    if ((request->upload == 0 || add_uploaded_steps(m, &commit, request->upload, reply)) &&
+    if ((request->upload == 0 || add_uploaded_steps(m, &commit, request, reply)) &&
         add_steps(m, &commit, wire_request_value(request), request->value_length, reply) &&
         (!commit.has_uploads || claim_operands(m, &commit, reply)) &&
         actions_prepare(m, &commit, reply) && choose_branch(m, &commit, reply) &&
@@ -165,5 +175,6 @@ void commit_run(struct machine *m, const struct wire_request *request,
     // The client sends what is missing, and then the commit again.
     bool incomplete = reply->status == WIRE_NOT_FOUND && reply->detail == WIRE_DETAIL_UPLOAD;
     uint32_t budget = UPLOAD_FREED_AT_ONCE;
-    if (commit.upload != 0 && !incomplete) upload_free(m, commit.upload, &budget);
+    for (uint32_t i = 0; i < commit.upload_count && !incomplete; i++)
+        upload_free(m, commit.uploads[i], &budget);
 }

@@ -129,7 +129,8 @@ void growth_open_session(struct machine *m, const struct wire_request *request,
         execute_with_full_tables(m, request, reply, session_open);
 }
 
-// A long commit that deletes needs its steps too. This is enough for the most steps with the longest names.
+// A long commit that deletes needs its steps too. This is enough for WIRE_STEPS_MAX steps
+// with the longest names.
 #define FEW_STEP_PIECES (WIRE_STEPS_MAX / 3 * (WIRE_VALUE_MAX / PIECE_BYTES + 1))
 
 void growth_upload(struct machine *m, const struct wire_request *request,

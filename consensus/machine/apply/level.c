@@ -14,6 +14,7 @@ static uint32_t level_of_commit(const struct wire_request *request) {
     bool commits = request->op == WIRE_OP_COMMIT;
     if (request->mode == (commits ? WIRE_COMMIT_RESULTS : WIRE_UPLOAD_OPERAND))
         return FEATURE_COMMIT_RESULTS;
+    if (commits && request->count != 0) return FEATURE_LONG_COMMITS;
     if (!commits && request->mode != WIRE_UPLOAD_STEPS) return FEATURE_COMMITS;
     return wire_steps_level(wire_request_value(request), request->value_length);
 }

@@ -87,17 +87,18 @@ static uint32_t barrier_read(const struct machine *m, uint64_t time_ns,
     struct key_room room = key_room(m);
     bool full = room.keys == 0 || room.pieces + m->retired.pieces < text_pieces(WIRE_VALUE_MAX) ||
                 growth_has_stopped(m);
-    *(struct wire_barrier *)out =
-        (struct wire_barrier){.changed = changes.changed,
-                              .access = changes.access,
-                              .touched = changes.touched,
-                              .birth = m->cluster.birth,
-                              .term = m->term,
-                              .time_ns = time_ns,
-                              .state_bytes = needed_bytes(m),
-                              .flags = (full ? WIRE_BARRIER_FULL : 0) |
-                                       (time_ns < m->closed_until_ns ? WIRE_BARRIER_CLOSED : 0) |
-                                       (machine_has(m, FEATURE_PUT_ANEW) ? WIRE_BARRIER_ANEW : 0)};
+    *(struct wire_barrier *)out = (struct wire_barrier){
+        .changed = changes.changed,
+        .access = changes.access,
+        .touched = changes.touched,
+        .birth = m->cluster.birth,
+        .term = m->term,
+        .time_ns = time_ns,
+        .state_bytes = needed_bytes(m),
+        .flags = (full ? WIRE_BARRIER_FULL : 0) |
+                 (time_ns < m->closed_until_ns ? WIRE_BARRIER_CLOSED : 0) |
+                 (machine_has(m, FEATURE_PUT_ANEW) ? WIRE_BARRIER_ANEW : 0),
+        .level = m->cluster.level >= WIRE_BARRIER_LEVEL_MIN ? m->cluster.level : 0};
     return sizeof(struct wire_barrier);
 }
 

@@ -18,15 +18,27 @@ static uint32_t plan_get(const struct machine *m, const struct commit *commit, u
     return slot != 0 ? PADDED(head + key_at(m, slot)->value_length) : 0;
 }
 
-uint16_t outcome_reserve(struct machine *m, const struct commit *commit, struct key_room *room) {
-    uint32_t bytes = (commit->end - commit->first) * (uint32_t)sizeof(struct wire_result);
-    for (uint32_t i = commit->first; i < commit->end; i++)
-        if (m->commit->steps[i].step->kind == WIRE_ACTION_GET) bytes += plan_get(m, commit, i);
+// Returns 0, or what is full.
+static uint16_t reserve(struct machine *m, const struct commit *commit, uint32_t bytes,
+                        struct key_room *room) {
     if (bytes <= WIRE_RESULTS_INLINE_MAX)
         return growth_check_branch(m, room, sizeof(struct wire_outcome) + bytes);
     // If they turn out to be short, the room of the upload is enough for the reply.
     uint16_t full = upload_reserve_results(m, commit->stamp, bytes, room);
     return full != 0 ? full : growth_check_branch(m, room, sizeof(struct wire_outcome));
+}
+
+bool outcome_reserve(struct machine *m, const struct commit *commit, struct key_room *room,
+                     struct machine_reply *reply) {
+    uint32_t bytes = (commit->end - commit->first) * (uint32_t)sizeof(struct wire_result);
+    for (uint32_t i = commit->first; i < commit->end; i++)
+        if (m->commit->steps[i].step->kind == WIRE_ACTION_GET) bytes += plan_get(m, commit, i);
+    reply->blocking = commit->count;
+    if (bytes > WIRE_RESULTS_MAX)
+        reply->status = WIRE_TOO_LARGE;
+    else if ((reply->detail = reserve(m, commit, bytes, room)) != 0)
+        reply->status = WIRE_FULL;
+    return reply->status == WIRE_OK;
 }
 
 static struct wire_result read_key(struct machine *m, const struct wire_step *get, uint8_t *value) {

@@ -204,8 +204,8 @@ static bool has_key_quotas(const struct machine *m) {
     return m->owner != 0 && (quotas[WIRE_QUOTA_KEYS] | quotas[WIRE_QUOTA_BYTES]) != 0;
 }
 
-static bool exceeds(const struct machine *m, enum wire_quota quota, int32_t more,
-                    int32_t of_uploads) {
+static bool exceeds(const struct machine *m, enum wire_quota quota, int64_t more,
+                    int64_t of_uploads) {
     const struct owner *own = &m->owners[m->owner];
     return owner_exceeds(m, m->owner, quota, more) &&
            owner_shared_use(own, quota) - (uint64_t)of_uploads + (uint64_t)more >

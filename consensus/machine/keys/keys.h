@@ -34,8 +34,8 @@ struct key_room { // what the next changes of an entry can still use
     uint32_t pieces;
     uint32_t records;              // of uploads, that it will add
     uint32_t bound;                // keys that this entry has bound to any lease so far
-    int32_t more_keys, more_bytes; // that its owner has so far
-    int32_t uploads, uploaded; // keys and bytes that its owner's uploads will no longer count for
+    int64_t more_keys, more_bytes; // that its owner has so far
+    int64_t uploads, uploaded; // keys and bytes that its owner's uploads will no longer count for
 };
 uint16_t key_check_change(const struct machine *m, struct key_change *change); // the status
 uint16_t key_check_found(const struct machine *m,

@@ -165,6 +165,21 @@ static uint16_t check_private_quotas(const struct machine *m, uint32_t stamp, ui
     return 0;
 }
 
+// What the earlier uploads of a long commit count for, if `id` continues one.
+static uint64_t use_of_earlier_steps(const struct machine *m, uint64_t id, enum wire_quota quota) {
+    uint64_t use = 0;
+    for (uint32_t i = 1; i < WIRE_STEP_UPLOADS_MAX && machine_has(m, FEATURE_LONG_COMMITS); i++) {
+        uint32_t slot = upload_find(m, id - i, UPLOAD_HEAD);
+        const struct key *head = slot != 0 ? key_at(m, slot) : NULL;
+        if (head == NULL || head->owner != m->owner || upload_is_private(head) ||
+            head->upload.kind != WIRE_UPLOAD_STEPS ||
+            wire_large_parts(head->length) != WIRE_STEPS_MAX)
+            break;
+        use += quota == WIRE_QUOTA_KEYS ? 1 : (uint64_t)key_bytes(head);
+    }
+    return use;
+}
+
 // The steps of one commit come on top, so that an identity with small quotas can still send them.
 static uint16_t check_quotas(const struct machine *m, const struct wire_request *request) {
     const struct owner *own = &m->owners[m->owner];
@@ -174,6 +189,8 @@ static uint16_t check_quotas(const struct machine *m, const struct wire_request 
         uint64_t most = own->quotas[quota], after = owner_shared_use(own, quota);
         if (request->mode == WIRE_UPLOAD_VALUE)
             after += quota == WIRE_QUOTA_KEYS ? 1 : request->total;
+        else if (most != 0)
+            after -= use_of_earlier_steps(m, request->upload, quota);
         if (most != 0 && after > most && after - most > most) return WIRE_TABLE_QUOTA + quota;
     }
     return 0;

@@ -19,8 +19,13 @@ static size_t room_for_parts(const struct machine_limits *limits, uint32_t most)
     return (size_t)min_u32(most, upload_records_max(limits->pieces)) * WIRE_VALUE_MAX;
 }
 
+// A commit copies a part before it notices that there are too many.
+static size_t room_for_steps(const struct machine_limits *limits) {
+    return room_for_parts(limits, WIRE_STEPS_BYTES_MAX / WIRE_VALUE_MAX + 1);
+}
+
 static size_t commit_bytes(const struct machine_limits *limits) {
-    return carve_bytes(sizeof(struct commit_space) + room_for_parts(limits, WIRE_STEPS_MAX) +
+    return carve_bytes(sizeof(struct commit_space) + room_for_steps(limits) +
                        room_for_parts(limits, wire_large_parts(WIRE_RESULTS_MAX)));
 }
 
@@ -82,7 +87,7 @@ struct machine *machine_create(void *memory, const struct machine_limits *limits
     wheel_create(&m->key_wheel, all_keys(limits), &at);
     index_create_for_some(&m->uploads, upload_records_max(limits->pieces), all_keys(limits), &at);
     m->commit = carve(&at, commit_bytes(limits));
-    m->commit->results = m->commit->uploaded + room_for_parts(limits, WIRE_STEPS_MAX);
+    m->commit->results = m->commit->uploaded + room_for_steps(limits);
     m->recall_sums = carve(&at, ((size_t)limits->leases + 1) * sizeof(uint32_t));
     assert(at == (uint8_t *)memory + machine_bytes(limits));
     return m;

@@ -138,10 +138,10 @@ struct commit_space {
     uint64_t denied; // number of the last entry with a denied step
     char denied_name[WIRE_NAME_MAX];
     uint8_t denied_length;
-    struct commit_step steps[WIRE_STEPS_MAX];
-    uint16_t names[2 * WIRE_STEPS_MAX]; // a hash table of actions: the index + 1
-    uint8_t *results;                   // has room for all that the tables could store
-    _Alignas(8) uint8_t uploaded[];     // the parts of the steps, one after the other
+    struct commit_step steps[WIRE_LONG_STEPS_MAX];
+    uint16_t names[2 * WIRE_LONG_STEPS_MAX]; // a hash table of actions: the index + 1
+    uint8_t *results;                        // has room for all that the tables could store
+    _Alignas(8) uint8_t uploaded[];          // the parts of the steps, one after the other
 };
 
 struct retired_values { // only keys/retired.c changes it

@@ -2,7 +2,8 @@
 names = ['session', 'lease', 'lease_room', 'expiry', 'lock', 'share', 'election', 'taken', 'queue', 'key',
   'decide', 'txn', 'snapshot', 'restore', 'history', 'parts', 'growth', 'entry', 'level', 'rebuild',
   'together', 'note', 'access', 'revocation', 'validate', 'random', 'wheel', 'tree', 'journal', 'index', 'quota', 'waits',
-  'backup_permission', 'commit', 'commit_access', 'upload', 'branch', 'retired', 'fence', 'mask']
+  'backup_permission', 'commit', 'commit_access', 'upload', 'branch', 'retired', 'fence', 'mask',
+  'long_commit']
 sources = ['harness.c', 'streams.c', 'steps.c', 'steps_random.c', 'life_judge.c']
 foreach name : names
   sources += 'test_' + name + '.c'

@@ -29,8 +29,8 @@ uint32_t step_append(uint8_t list[WIRE_VALUE_MAX], uint32_t length, struct step 
 
 struct machine_reply commit_in_mode(struct lab *lab, struct client *client, enum wire_commit mode,
                                     const struct step *steps, uint32_t count) {
-    static uint8_t lists[WIRE_STEPS_MAX + 1][WIRE_VALUE_MAX];
-    uint32_t lengths[WIRE_STEPS_MAX + 1] = {0}, last = 0;
+    static uint8_t lists[WIRE_LONG_STEPS_MAX + 1][WIRE_VALUE_MAX];
+    uint32_t lengths[WIRE_LONG_STEPS_MAX + 1] = {0}, last = 0;
     for (uint32_t i = 0; i < count; i++) {
         uint32_t longer = step_append(lists[last], lengths[last], steps[i]);
         if (longer == lengths[last]) longer = step_append(lists[++last], 0, steps[i]);
@@ -38,14 +38,19 @@ struct machine_reply commit_in_mode(struct lab *lab, struct client *client, enum
     }
     uint64_t id = last > 0 ? lab->index + 1 : 0;
     for (uint32_t part = 0; part < last; part++) {
+        uint32_t upload = part / WIRE_STEPS_MAX;
         struct machine_reply reply = client_do(
             lab, client,
-            (struct ask){WIRE_OP_UPLOAD, WIRE_UPLOAD_STEPS, (uint16_t)part, .token = id,
-                         .amount = last, .value = lists[part], .value_length = lengths[part]});
+            (struct ask){WIRE_OP_UPLOAD, WIRE_UPLOAD_STEPS, part % WIRE_STEPS_MAX,
+                         .token = id + upload,
+                         .amount = min_u32(last - upload * WIRE_STEPS_MAX, WIRE_STEPS_MAX),
+                         .value = lists[part], .value_length = lengths[part]});
         if (reply.status != WIRE_OK) return reply;
     }
+    bool is_long = count > WIRE_STEPS_MAX && machine_has(lab->machine, FEATURE_LONG_COMMITS);
+    uint16_t uploads = is_long ? (uint16_t)((last + WIRE_STEPS_MAX - 1) / WIRE_STEPS_MAX) : 0;
     return client_do(lab, client,
-                     (struct ask){WIRE_OP_COMMIT, mode, .token = id, .value = lists[last],
+                     (struct ask){WIRE_OP_COMMIT, mode, uploads, .token = id, .value = lists[last],
                                   .value_length = lengths[last]});
 }
 

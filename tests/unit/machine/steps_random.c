@@ -171,13 +171,21 @@ static void queue_commit(struct drawn_commits *d) {
         lengths[last] = longer;
     }
     uint64_t id = last > 0 ? some_upload(d) : 0;
+    // A long commit, with an upload for each part.
+    bool is_long = last > 0 && last <= WIRE_STEP_UPLOADS_MAX &&
+                   d->model->level >= FEATURE_LONG_COMMITS && one_in(d, 3);
+    if (is_long) d->uploads += last - 1;
     for (uint32_t part = 0; part < last; part++)
-        queue_part(d, (struct ask){WIRE_OP_UPLOAD, WIRE_UPLOAD_STEPS, (uint16_t)part, .token = id,
-                                   .amount = last, .value = lists[part],
-                                   .value_length = lengths[part]});
-    d->asks[d->count] = (struct ask){
-        WIRE_OP_COMMIT, results && !one_in(d, 50), .token = id, .value_length = lengths[last],
-        .value = memcpy(d->values[d->count], lists[last], lengths[last])};
+        queue_part(d, (struct ask){WIRE_OP_UPLOAD, WIRE_UPLOAD_STEPS, is_long ? 0 : (uint16_t)part,
+                                   .token = is_long ? id + part : id, .amount = is_long ? 1 : last,
+                                   .value = lists[part], .value_length = lengths[part]});
+    d->asks[d->count] =
+        (struct ask){WIRE_OP_COMMIT,
+                     results && !one_in(d, 50),
+                     is_long ? (uint16_t)last : 0,
+                     .token = id,
+                     .value_length = lengths[last],
+                     .value = memcpy(d->values[d->count], lists[last], lengths[last])};
     d->count++;
 }
 

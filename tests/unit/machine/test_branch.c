@@ -203,7 +203,7 @@ static void the_longest_results_stay_as_they_were_until_they_are_dropped(void **
     struct machine_reply reply =
         commit_in_mode(lab, &client, WIRE_COMMIT_RESULTS, steps, WIRE_STEPS_MAX);
     struct wire_outcome outcome = take(reply);
-    assert_true(outcome.length == WIRE_RESULTS_MAX && lab->journal.last == events);
+    assert_true(outcome.length > WIRE_STEPS_MAX * WIRE_VALUE_MAX && lab->journal.last == events);
     OK(del(lab, &client, "a"));
     lab = lab_restarted(lab);
     (void)pieces_after(WIRE_UPLOAD_IDLE_MS - 1);

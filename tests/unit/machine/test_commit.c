@@ -123,6 +123,11 @@ static void all_actions_have_one_revision_or_none_happens(void **state) {
 }
 
 static void a_commit_has_at_most_1024_steps(void **state) {
+    lab_close(lab);
+    lab = lab_open(&limits);
+    lab_raise_to(lab, FEATURE_LONG_COMMITS - 1, 0);
+    client = client_open(lab);
+    assert_int_equal(barrier().level, 0);
     static struct step steps[WIRE_STEPS_MAX + 1];
     static char names[WIRE_STEPS_MAX + 1][8];
     for (uint32_t i = 0; i <= WIRE_STEPS_MAX; i++) {

@@ -311,6 +311,15 @@ static void a_large_value_counts_with_its_whole_length(void **state) {
     assert_used(&bob, 1, 4);
 }
 
+static void the_steps_of_a_long_commit_come_on_top_of_the_quotas(void **state) {
+    uint8_t list[WIRE_VALUE_MAX];
+    struct ask part = {WIRE_OP_UPLOAD, WIRE_UPLOAD_STEPS, .amount = WIRE_STEPS_MAX, .value = list,
+                       .value_length = step_append(list, 0, (struct step){PUT, "b/x"})};
+    for (part.token = 1; part.token <= WIRE_STEP_UPLOADS_MAX; part.token++)
+        OK(client_do(lab, &bob, part));
+    assert_answer(client_do(lab, &bob, part), WIRE_FULL, WIRE_TABLE_QUOTA + WIRE_QUOTA_BYTES, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 SUITE(machine_commit_access) {
     const struct CMUnitTest tests[] = {
@@ -327,6 +336,7 @@ SUITE(machine_commit_access) {
         TEST(a_full_quota_allows_to_compare_and_replace_a_value),
         TEST(private_uploads_leave_the_quota_to_a_note),
         TEST(a_large_value_counts_with_its_whole_length),
+        TEST(the_steps_of_a_long_commit_come_on_top_of_the_quotas),
     };
     return cmocka_run_group_tests_name("machine_commit_access", tests, NULL, NULL);
 }
