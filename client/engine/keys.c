@@ -73,7 +73,7 @@ static uint16_t add_prefix(struct key_task *task, struct conclave_step step, uin
 
 static uint16_t copy_steps(struct engine *engine, struct key_task *task,
                            const struct engine_transaction *given) {
-    if (!given->steps || given->count == 0 || given->count > CONCLAVE_STEPS_MAX)
+    if (!given->steps || given->count == 0 || given->count > CONCLAVE_LONG_STEPS_MAX)
         return WIRE_BAD_REQUEST;
     uint32_t count = 0;
     for (uint32_t i = 0; i < given->count; i++) {

@@ -88,8 +88,8 @@ static uint16_t start_commit(struct engine_writes *writes, const struct conclave
 
 uint16_t writes_start_commit(struct engine_writes *writes, const struct conclave_step *steps,
                              uint32_t count, engine_done_fn done, void *context) {
-    if (!fence_is_needed(writes->locks) || count > WIRE_STEPS_MAX)
-        return start_commit(writes, steps, count, done, context);
+    if (count > WIRE_STEPS_MAX) return WIRE_BAD_REQUEST; // only a transaction asks for the level
+    if (!fence_is_needed(writes->locks)) return start_commit(writes, steps, count, done, context);
     struct fenced_write *write = begin_write(writes, done, context);
     if (!write) return ENGINE_LIMIT;
     for (uint32_t i = 0; i < count; i++) {

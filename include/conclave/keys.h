@@ -210,7 +210,8 @@ enum conclave_status conclave_keys_watch(conclave_t *handle,
 //     if (conclave_transact(c, steps, 6, &result) == CONCLAVE_OK && result->succeeded) ...
 //     conclave_free(result);
 
-#define CONCLAVE_STEPS_MAX      1024
+#define CONCLAVE_STEPS_MAX      1024  // that every cluster takes
+#define CONCLAVE_LONG_STEPS_MAX 8192  // from feature level 13 on
 #define CONCLAVE_RANGE_KEYS_MAX 65536 // that a transaction's ranges test, and as many deleted
 #define CONCLAVE_NO_STEP        UINT32_MAX
 #define CONCLAVE_NAMED(literal) .name = "" literal, .name_length = sizeof(literal) - 1
@@ -298,7 +299,8 @@ struct conclave_txn_result {
     uint32_t value_length;
 };
 
-// Runs 1 to CONCLAVE_STEPS_MAX steps.
+// Runs 1 to CONCLAVE_LONG_STEPS_MAX steps. They may take 3 MiB, not counting large values, and
+// their results 1.5 MiB. Up to CONCLAVE_STEPS_MAX steps always fit.
 //
 // CONCLAVE_OK: one list of actions was executed, perhaps an empty one. result.succeeded is true for
 // the first. Otherwise result.step is the index of a condition that does not hold. result.results
@@ -307,13 +309,14 @@ struct conclave_txn_result {
 //
 // With these statuses nothing was changed, and result.step is the index of the refused step, or
 // CONCLAVE_NO_STEP: CONCLAVE_CONFLICT and _NOT_FOUND (`how`, CONCLAVE_STEP_KEEP_VALUE), _MISMATCH
-// (add), _NO_LEASE, _LEASE_EXPIRED, _FULL, _TOO_LARGE (ranges), _BAD_REQUEST (a name twice), _BUSY.
-// The blocking call returns such results too.
+// (add), _NO_LEASE, _LEASE_EXPIRED, _FULL, _TOO_LARGE (ranges, bytes), _BAD_REQUEST (a name twice),
+// _BUSY. The blocking call returns such results too.
 //
 // Two cases give less. In the first, a transaction without get, add and else runs although the
 // cluster has no room for its results. In the second, the cluster is being upgraded and lacks
 // feature level 13. Versions and numbers of deleted keys can then be 0, also after a single put,
 // and the delete of a missing key can be CONCLAVE_OK. In the second case, also
+//   - more than CONCLAVE_STEPS_MAX steps are refused,
 //   - every fence can accept a shared lock,
 //   - result.step can be CONCLAVE_NO_STEP although a condition does not hold,
 //   - get, add and else need a short transaction: at most 32 steps and about 1,000 bytes, without

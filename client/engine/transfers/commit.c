@@ -1,7 +1,8 @@
 // Commits. One that fits into a request is only that request. Any other one is a transfer:
 //
 //   1. the parts of each value that does not fit into its step
-//   2. the steps in *packs* of one part each, apart from the last pack
+//   2. the steps in *packs* of one part each, apart from the last pack. A long commit can
+//      need several uploads for them
 //   3. the commit, with the last pack. It does not wait for the answers to the parts
 //   4. after a refusal: drops the uploads, so that they don't take the cluster's space for a minute
 //
@@ -48,10 +49,16 @@ static bool find_value(struct commit *commit) {
     return commit->step < steps->count;
 }
 
+// Their ids follow those of the values.
+static uint32_t count_step_uploads(const struct commit *commit) {
+    return (commit->packs + WIRE_STEPS_MAX - 1) / WIRE_STEPS_MAX;
+}
+
 static bool has_upload_to_drop(struct commit *commit) {
     // After a guard has failed, the cluster has freed the steps.
-    bool has_steps = commit->packs > 0 && commit->transfer.result.status != WIRE_CONFLICT;
-    return find_value(commit) || (commit->step == commit->steps.count && has_steps);
+    uint32_t uploads =
+        commit->transfer.result.status != WIRE_CONFLICT ? count_step_uploads(commit) : 0;
+    return find_value(commit) || commit->step < commit->steps.count + uploads;
 }
 
 // ---------------------------------------------------------------- requests
@@ -79,12 +86,13 @@ static struct engine_call upload_value_part(struct commit *commit) {
 }
 
 static struct engine_call upload_pack(struct commit *commit, void *room) {
+    uint32_t upload = commit->pack / WIRE_STEPS_MAX, part = commit->pack++ % WIRE_STEPS_MAX;
     return (struct engine_call){
         .op = WIRE_OP_UPLOAD,
         .mode = WIRE_UPLOAD_STEPS,
-        .upload = commit->steps.first_upload + commit->steps.count,
-        .count = (uint16_t)commit->pack++,
-        .total = commit->packs,
+        .upload = commit->steps.first_upload + commit->steps.count + upload,
+        .count = (uint16_t)part,
+        .total = min_u32(commit->packs - upload * WIRE_STEPS_MAX, WIRE_STEPS_MAX),
         .value = room,
         .value_length = steps_pack(&commit->steps, &commit->pack_step, room),
     };
@@ -98,6 +106,7 @@ static struct engine_call try_commit(struct commit *commit, void *room) {
     return (struct engine_call){
         .op = WIRE_OP_COMMIT,
         .mode = commit->mode,
+        .count = commit->steps.count > WIRE_STEPS_MAX ? (uint16_t)count_step_uploads(commit) : 0,
         .upload = commit->packs ? commit->steps.first_upload + commit->steps.count : 0,
         .value = room,
         .value_length = steps_pack(&commit->steps, &first, room),

@@ -53,7 +53,9 @@ struct plan_shape plan_shape_of(const struct conclave_step *steps, uint32_t coun
         shape.else_changes_keys |= list == WIRE_ELSES && step->kind != CONCLAVE_DO_GET;
     }
     shape.fits_txn &= txn_bytes <= WIRE_VALUE_MAX;
-    shape.fits_plain &= plan_plain_count(&shape) <= WIRE_STEPS_MAX;
+    shape.is_long = count > WIRE_STEPS_MAX;
+    shape.fits_plain &=
+        plan_plain_count(&shape) <= (shape.is_long ? WIRE_LONG_STEPS_MAX : WIRE_STEPS_MAX);
     return shape;
 }
 
@@ -64,6 +66,8 @@ static bool txn_tells_all(const struct plan_shape *shape) {
 }
 
 enum plan_form plan_choose(const struct plan_shape *shape, enum plan_level level) {
+    if (shape->is_long && level != PLAN_LEVEL_NEW)
+        return level == PLAN_LEVEL_UNKNOWN ? PLAN_ASK : PLAN_NONE;
     if (shape->needs_no_results && shape->fits_plain && !shape->has_exclusive) return PLAN_PLAIN;
     if (level == PLAN_LEVEL_UNKNOWN && (shape->has_exclusive || !txn_tells_all(shape)))
         return PLAN_ASK;

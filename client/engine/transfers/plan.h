@@ -6,7 +6,7 @@
 
 #include "common/types.h"
 
-enum plan_level { // does the cluster have FEATURE_COMMIT_RESULTS?
+enum plan_level { // does the cluster have FEATURE_COMMIT_RESULTS and FEATURE_LONG_COMMITS?
     PLAN_LEVEL_UNKNOWN = 0,
     PLAN_LEVEL_OLD,
     PLAN_LEVEL_NEW,
@@ -25,6 +25,7 @@ struct plan_shape {
     uint32_t ifs_of_puts; // puts with `how`
     uint32_t ends_bytes;  // for plan_write_plain()
     bool fits_txn, fits_plain;
+    bool is_long; // it needs FEATURE_LONG_COMMITS
     bool has_exclusive, has_gets, has_puts;
     bool else_changes_keys;
     bool lacks_room;       // the caller sets it if the cluster has no room for the results

@@ -26,6 +26,7 @@ SAME(STEP_KEEP_LEASE, STEP_KEEP_LEASE);
 SAME(STEP_ANEW, STEP_ANEW);
 SAME(LARGE_MAX, LARGE_MAX);
 SAME(STEPS_MAX, STEPS_MAX);
+SAME(LONG_STEPS_MAX, LONG_STEPS_MAX);
 SAME(RANGE_KEYS_MAX, RANGE_KEYS_MAX);
 SAME(TAG_MAX, FORM_TAG);
 
@@ -40,7 +41,7 @@ uint16_t step_check(const struct conclave_step *step) {
 }
 
 uint16_t steps_check_order(const struct conclave_step *steps, uint32_t count) {
-    if (count == 0 || count > WIRE_STEPS_MAX) return WIRE_BAD_REQUEST;
+    if (count == 0 || count > WIRE_LONG_STEPS_MAX) return WIRE_BAD_REQUEST;
     for (uint32_t i = 0; i < count; i++) {
         uint16_t status = step_check(&steps[i]);
         if (status != WIRE_OK) return status;
@@ -53,8 +54,10 @@ uint16_t steps_check(const struct conclave_step *steps, uint32_t count) {
     const struct steps all = {.list = steps, .count = count, .first_upload = 1};
     _Alignas(8) uint8_t pack[WIRE_VALUE_MAX];
     uint16_t status = steps_check_order(steps, count);
-    for (uint32_t next = 0; status == WIRE_OK && next < count;) {
-        if (!wire_steps_fit(pack, steps_pack(&all, &next, pack))) status = WIRE_BAD_REQUEST;
+    for (uint32_t next = 0, bytes = 0; status == WIRE_OK && next < count;) {
+        uint16_t length = steps_pack(&all, &next, pack);
+        if ((bytes += length) > WIRE_STEPS_BYTES_MAX) status = WIRE_TOO_LARGE;
+        if (!wire_steps_fit(pack, length)) status = WIRE_BAD_REQUEST;
     }
     return status;
 }

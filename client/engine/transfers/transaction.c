@@ -13,13 +13,18 @@ static const char too_old[] =
     "The cluster is too old for this write: upgrade all nodes to the release of this client. "
     "'conclave status' must show feature level 10 for large values, TTLs, ranges and long "
     "transactions, 11 for a put that begins anew, and 13 to combine these with get, add or else.";
+static const char too_old_for_length[] =
+    "The cluster is too old for a transaction of more than 1,024 steps: split it, or upgrade all "
+    "nodes to the release of this client. 'conclave status' must show feature level 13.";
+static const char long_results[] =
+    "The results of the transaction would take more than 1.5 MiB: get fewer keys at once.";
 static const char twice[] = "A list of actions can change each key only once.";
 
 // ---------------------------------------------------------------- preparing
 
 uint16_t transaction_reserve(struct key_task *task, uint32_t count, bool is_single) {
     struct task_transaction *txn = &task->transaction;
-    if (count > WIRE_STEPS_MAX) return WIRE_TOO_LARGE;
+    if (count > WIRE_LONG_STEPS_MAX) return WIRE_TOO_LARGE;
     task->changes_keys = true;
     *txn = (struct task_transaction){.ended = CONCLAVE_NO_STEP, .is_single = is_single};
     txn->steps = scratch_take(&task->scratch, count * sizeof *txn->steps);
@@ -90,7 +95,8 @@ static void go_on(struct key_task *task, uint16_t started) {
 // ---------------------------------------------------------------- answers
 
 static bool needed_new_level(const struct task_transaction *txn) {
-    return txn->level == PLAN_LEVEL_NEW && (txn->form == PLAN_RESULTS || txn->shape.has_exclusive);
+    return txn->level == PLAN_LEVEL_NEW &&
+           (txn->form == PLAN_RESULTS || txn->shape.has_exclusive || txn->shape.is_long);
 }
 
 // It was refused before the log. If the cluster had the new level, it was restored, or the nodes
@@ -150,6 +156,8 @@ static void on_answer(void *context, const struct engine_result *answer) {
     } else {
         task->result.step = step != CONCLAVE_NO_STEP ? txn->notes[step].origin : step;
         if (answer->status == WIRE_BAD_REQUEST) task->result.reason = twice;
+        if (answer->status == WIRE_TOO_LARGE && step == CONCLAVE_NO_STEP && txn->shape.has_gets)
+            task->result.reason = long_results;
         transaction_end(task, answer->status);
     }
 }
@@ -220,7 +228,7 @@ uint16_t transaction_start(struct key_task *task) {
     if (txn->form == PLAN_ASK) return ask_for_level(task);
     if (txn->form == PLAN_NONE) {
         task_note(task, ENGINE_COUNT_TRANSACTIONS_TOO_NEW);
-        task->result.reason = too_old;
+        task->result.reason = txn->shape.is_long ? too_old_for_length : too_old;
         return task_finish_later(task, WIRE_BAD_REQUEST);
     }
     if (txn->level == PLAN_LEVEL_OLD &&
