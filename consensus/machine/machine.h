@@ -10,7 +10,8 @@
 //     to do distributed locking").
 //   - Each command of a session is executed exactly once (thesis section 6.3).
 //   - Time is the cluster time of the entry (raft.h). A lease is dead for every entry whose time
-//     has reached its deadline, even if EXPIRE_LEASES has not removed it yet.
+//     has reached its deadline, even if EXPIRE_LEASES has not removed it yet. A patient
+//     lease lives until then.
 //
 // The caller provides all memory when it creates the machine. If a table is full, the reply is
 // WIRE_FULL with the table in `detail`.
@@ -33,6 +34,10 @@
 // If the table of sessions is full, a new session replaces one that has been idle for at least this
 // time. Clients do not retry for that long.
 #define MACHINE_SESSION_IDLE_NS (60 * SECOND_NS)
+
+// While there are leases, a leader writes an entry at least this often. So a long gap between two
+// entries shows an outage.
+#define MACHINE_TICK_NS (250 * MS_NS)
 
 // While the disks are full, sessions may take the state this far beyond its limit (growth.c).
 #define MACHINE_SPARE_BYTES (2u << 20)

@@ -71,6 +71,12 @@ enum wire_mode { // how a lock is held
     WIRE_MODES
 };
 
+enum wire_lease_flag { // bits in the `mode` of LEASE_GRANT
+    // The lease outlasts outages, and lives until an entry ends it: see docs/semantics.md. It is
+    // for the clients of other protocols. LEASE_KEEPALIVE can add this flag.
+    WIRE_LEASE_PATIENT = 1,
+};
+
 enum wire_wish {          // bits: what the holder of a lock asks for
     WIRE_WISH_LISTEN = 1, // it gets WIRE_WANTED when another client wants the lock
     WIRE_WISH_KEEP = 2,   // only with LISTEN: it may not be using the lock, so tries wait a moment

@@ -4,6 +4,7 @@
 //     brancher begin KEY     takes this large key with a commit, and leaves all that such commits
 //                            can leave: a retired value, stored results, an outcome, and new steps.
 //                            Prints the id of the results
+//     brancher patient       grants a patient lease of an hour
 //     brancher finish KEY ID reads the results and the value, and runs the steps: KEY becomes 42
 #include <inttypes.h>
 #include <stdio.h>
@@ -45,6 +46,8 @@ static void be_refused(void) {
         {.op = WIRE_OP_COMMIT},
         {.op = WIRE_OP_COMMIT, .mode = WIRE_COMMIT_RESULTS},
         {.op = WIRE_OP_COMMIT, .upload = 1, .count = 2},
+        {.op = WIRE_OP_LEASE_GRANT, .mode = WIRE_LEASE_PATIENT, .ttl_ms = 1000},
+        {.op = WIRE_OP_LEASE_KEEPALIVE, .mode = WIRE_LEASE_PATIENT, .lease = 1},
         {.op = WIRE_OP_TXN, .value = &txn, .value_length = sizeof txn},
         {.op = WIRE_OP_READ_RESULTS, .upload = 1},
         {.op = WIRE_OP_UPLOAD,
@@ -90,7 +93,11 @@ int main(int argc, char **argv) {
                                        .timeout_ms = 30000};
     if (argc < 2 || argc > 4 || conclave_open(&options, &c, NULL) != CONCLAVE_OK) return 2;
     key = argc > 2 ? argv[2] : "a";
-    if (argc == 2) be_refused();
+    if (strcmp(argv[1], "refused") == 0) be_refused();
+    if (strcmp(argv[1], "patient") == 0)
+        expect(WIRE_OK, (struct engine_call){.op = WIRE_OP_LEASE_GRANT,
+                                             .mode = WIRE_LEASE_PATIENT,
+                                             .ttl_ms = 3600000});
     if (argc == 3) begin();
     if (argc == 4) finish(strtoull(argv[3], NULL, 10));
     (void)fflush(stdout);

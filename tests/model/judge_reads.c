@@ -22,6 +22,7 @@ static bool wrong(const struct judge *j, const struct history_operation *o, cons
 
 // Is the lease over for this read? If the time is not known, the client may have been told so.
 static bool is_over(const struct judge *j, const struct model_lease *lease, bool told) {
+    if (lease->patient) return false;
     return j->read_ns != 0 ? lease->deadline_ns <= j->read_ns
                            : told || !model_lives(j->model, lease);
 }
@@ -40,7 +41,8 @@ static bool judge_ttl(const struct judge *j, const struct history_operation *o) 
     bool expired = o->status == WIRE_LEASE_EXPIRED;
     if (is_over(j, lease, expired)) return expired || wrong(j, o, "the lease has expired", 0, 0);
     bool exact = j->read_ns != 0;
-    uint64_t left_ms = (lease->deadline_ns - (exact ? j->read_ns : j->model->time_ns)) / 1000000;
+    uint64_t now_ns = exact ? j->read_ns : j->model->time_ns;
+    uint64_t left_ms = (max_u64(lease->deadline_ns, now_ns) - now_ns) / 1000000;
     return (o->status == WIRE_OK && o->granted_ms == lease->ttl_ms && o->remaining_ms <= left_ms &&
             (!exact || o->remaining_ms + left_ms / 1000 + 1 >= left_ms)) ||
            wrong(j, o, "TTL, time left", lease->ttl_ms, left_ms);

@@ -92,7 +92,7 @@ struct model_lease *model_lease(struct model *m, uint64_t id) {
 }
 
 bool model_lives(const struct model *m, const struct model_lease *lease) {
-    return lease != NULL && lease->deadline_ns > m->time_ns;
+    return lease != NULL && (lease->deadline_ns > m->time_ns || lease->patient);
 }
 
 uint16_t model_lease_status(struct model *m, uint64_t id) {
@@ -103,6 +103,20 @@ uint16_t model_lease_status(struct model *m, uint64_t id) {
 // The server adds 1/1000 to the TTL, because clocks may run at slightly different rates.
 static void extend(const struct model *m, struct model_lease *lease) {
     lease->deadline_ns = m->time_ns + m->history->grace_ns + lease->ttl_ms * (MS + MS / 1000);
+    lease->run_out_ns = lease->deadline_ns;
+}
+
+// An outage is a gap of a second, or with Raft a new leader. Its first 250 ms count for the leases.
+static void note_outage(struct model *m, const struct history_entry *e) {
+    uint64_t gap_ms = (e->time_ns - m->time_ns) / MS;
+    if (gap_ms < 1000 && (e->asked.op != 0 || m->history->grace_ns != 0)) return;
+    for (struct model_lease *lease = m->leases; lease < m->leases + m->lease_count; lease++) {
+        if (!lease->patient) continue;
+        if (gap_ms > 250) lease->run_out_ns += (gap_ms - 250) * MS;
+        uint64_t again_ns = min_u64(lease->ttl_ms, 300000) * MS;
+        lease->deadline_ns = max_u64(lease->run_out_ns, e->time_ns + again_ns);
+        lease->deadline_ns = min_u64(lease->deadline_ns, lease->run_out_ns + again_ns);
+    }
 }
 
 // Everything under the lease ends with it.
@@ -120,7 +134,10 @@ static struct model_answer grant_lease(struct model *m, const struct history_req
     if (m->lease_count >= m->limits.leases || m->beyond) return full(WIRE_TABLE_LEASE);
     struct model_lease *lease = &m->leases[m->lease_count++];
     uint64_t ttl_ms = r->ttl_ms > WIRE_TTL_MS_MAX ? (r->ttl_ms + 999) / 1000 * 1000 : r->ttl_ms;
-    *lease = (struct model_lease){.id = m->index, .ttl_ms = ttl_ms, .delay_ms = r->delay_ms};
+    *lease = (struct model_lease){.id = m->index,
+                                  .ttl_ms = ttl_ms,
+                                  .delay_ms = r->delay_ms,
+                                  .patient = r->mode & WIRE_LEASE_PATIENT};
     extend(m, lease);
     return (struct model_answer){.new_lease = m->index, .ttl_ms = ttl_ms};
 }
@@ -131,6 +148,7 @@ static struct model_answer renew_lease(struct model *m, const struct history_req
     struct model_lease *lease = model_lease(m, r->lease);
     extend(m, lease);
     lease->renewals++;
+    lease->patient |= r->mode & WIRE_LEASE_PATIENT;
     uint64_t recalled = r->wishes != 0 ? model_recall_sum(m, r->lease) : 0;
     return (struct model_answer){.taken = recalled << 32 | lease->taken,
                                  .released = lease->released,
@@ -156,8 +174,9 @@ static struct model_answer expire_leases(struct model *m, const struct history_r
     for (uint32_t i = 0; i < r->list.count; i++) {
         const struct history_part *part = &m->history->parts[r->list.first + i];
         struct model_lease *lease = model_lease(m, part->a);
-        if (lease == NULL || part->b != m->term || part->c != lease->renewals) continue;
-        if (!model_lives(m, lease)) end_lease(m, lease, WIRE_LEASE_EXPIRED, 0);
+        if (lease == NULL || part->b != m->term) continue;
+        if (!lease->patient && part->c != lease->renewals) continue;
+        if (lease->deadline_ns <= m->time_ns) end_lease(m, lease, WIRE_LEASE_EXPIRED, 0);
     }
     return (struct model_answer){0};
 }
@@ -341,6 +360,7 @@ static struct model_answer execute_once(struct model *m, const struct history_re
 }
 
 struct model_answer model_apply(struct model *m, const struct history_entry *e) {
+    note_outage(m, e);
     m->index++;
     m->term = e->term;
     m->time_ns = e->time_ns;

@@ -129,6 +129,28 @@ void play_lock_delay(struct scenario *s) {
     scenario_settle(s);
 }
 
+void play_patient_lease(struct scenario *s) {
+    scenario_three(s);
+    struct caller *patient = caller_join(s, 0), *native = caller_join(s, 600);
+    const struct ask grant = {WIRE_OP_LEASE_GRANT, WIRE_LEASE_PATIENT, .amount = 600};
+    const struct ask renewal = {WIRE_OP_LEASE_KEEPALIVE};
+    patient->lease = caller_call(patient, &grant)->token;
+    uint64_t token = caller_acquire(patient, "l");
+    scenario_run(s, 200);
+    for (uint16_t id = 2; id <= 3; id++) scenario_crash(s, id, ALL_LANDS);
+    scenario_run(s, 1500);
+    for (uint16_t id = 2; id <= 3; id++) scenario_restart(s, id);
+    scenario_elect(s, 1);
+    scenario_run(s, 450);
+    GIVEN(s, caller_call(native, &renewal)->status == WIRE_NO_LEASE);
+    MUST(s,
+         caller_call(patient, &renewal)->status == WIRE_OK && caller_holder(native, "l") == token,
+         "an outage has ended a patient lease");
+    scenario_run(s, 650);
+    MUST(s, caller_holder(native, "l") == 0, "a patient lease outlives its TTL without an outage");
+    scenario_settle(s);
+}
+
 void play_preempted_leader(struct scenario *s) {
     scenario_three(s);
     struct caller *a = caller_join(s, 60000), *b = caller_join(s, 60000);

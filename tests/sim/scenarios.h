@@ -199,6 +199,7 @@ void play_lock_delay(struct scenario *s);
 void play_preempted_leader(struct scenario *s);
 void play_taken_unheard(struct scenario *s);
 void play_read_ahead_of_the_log(struct scenario *s);
+void play_patient_lease(struct scenario *s);
 void play_ephemeral_key(struct scenario *s);
 void play_retried_transaction(struct scenario *s);
 void play_watch_over_reconnect(struct scenario *s);
@@ -213,6 +214,7 @@ void play_limits_of_long_ago(struct scenario *s);
     {"preempted-leader", "a preempted leader can no longer change its value", play_preempted_leader}, \
     {"taken-unheard", "a client learns with its next renewal that a grant was taken from it", play_taken_unheard}, \
     {"read-ahead-of-the-log", "a read does not report a revision whose changes it lacks", play_read_ahead_of_the_log}, \
+    {"patient-lease", "a patient lease outlasts an outage", play_patient_lease}, \
     {"ephemeral-key", "a key is deleted with its lease, and can be written again under a new one", play_ephemeral_key}, \
     {"retried-transaction", "a repeated transaction counts once, and gets the same answer", play_retried_transaction}, \
     {"watch-over-reconnect", "a watch that moves to another node reports each event once and in order", play_watch_over_reconnect}, \

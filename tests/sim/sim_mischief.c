@@ -37,6 +37,7 @@ static void raise_ghost(struct client *client) {
     client->ghost.ttl_ms = 10 + sim_draw(client->sim, 150);
     client->ghost.asked_ns = client->sim->now_ns;
     struct engine_call call = {.op = WIRE_OP_LEASE_GRANT, .amount = client->ghost.ttl_ms};
+    if (client->ghost.ttl_ms % 2 == 0) call.mode = WIRE_LEASE_PATIENT;
     client->ghost.asked =
         engine_start(client->engine, client_clock(client), &call, on_ghost, client) == WIRE_OK;
 }

@@ -38,6 +38,7 @@ level=$(status_field 1 level)
 expect 0 conclave snapshot save "$backup"
 
 say "the released command saves what only the new level has"
+expect 0 brancher patient
 conclave put taken "$(seq -s, 1000)" > /dev/null
 results=$(brancher begin taken)
 expect 0 old_conclave snapshot save "$backup"
@@ -46,6 +47,8 @@ expect 0 old_conclave snapshot save "$backup"
 restore new
 expect 0 brancher finish taken "$results"
 [ "$(conclave get taken) $(conclave get early)" = '42 1' ] || die "the restored cluster has other keys"
+[ "$(conclave lease list -w json | jq '.leases | length')" = 1 ] || die "the patient lease is lost"
+expect 0 old_conclave snapshot save "$backup.later" # the new leader has noted an outage
 if [ "$2" = bft ]; then cluster_test_end && exit; fi
 
 say "a node of the released commit refuses the new snapshot"

@@ -30,7 +30,7 @@ static uint32_t read_leases(const struct machine *m, uint64_t time_ns,
     uint64_t last = min_u64(pool->high, (uint64_t)slot + LEASE_SLOTS_AT_ONCE);
     for (; slot <= last && count < WIRE_VALUE_MAX / sizeof *out; slot++) {
         const struct lease *lease = lease_at(m, slot);
-        if (pool_is_live(pool, slot) && lease->owner == owner && lease_alive(lease, time_ns))
+        if (pool_is_live(pool, slot) && lease->owner == owner && lease_alive(m, lease, time_ns))
             out[count++] = lease->id;
     }
     if (slot <= pool->high) reply->next_page = m->term << 32 | slot;

@@ -26,6 +26,9 @@ uint32_t machine_level_of(const struct wire_request *request) {
     if (of_txn != FEATURE_ORIGINAL) return of_txn;
     if (request->op == WIRE_OP_ACCESS_CHANGE && request->mode == WIRE_ACCESS_ROLE)
         return principal_role_level(wire_request_value(request), request->value_length);
+    if ((request->op == WIRE_OP_LEASE_GRANT || request->op == WIRE_OP_LEASE_KEEPALIVE) &&
+        request->mode != 0)
+        return FEATURE_PATIENT_LEASES;
     if (request->op == WIRE_OP_LEASE_GRANT && request->ttl_ms > WIRE_TTL_MS_MAX)
         return FEATURE_COMMITS;
     if (request->op == WIRE_OP_LEASE_KEEPALIVE && request->wishes != 0) return FEATURE_KEPT_LOCKS;

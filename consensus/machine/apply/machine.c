@@ -186,6 +186,7 @@ void machine_apply(struct machine *m, uint64_t index, uint64_t term, uint64_t ti
     m->head.applied = index;
     m->number = index + m->cluster.first_number;
     reply->number = m->number;
+    outage_note_entry(m, type == RAFT_ENTRY_NOOP, time_ns);
     m->head.time_ns = time_ns;
     m->term = term;
     bool stamped = type == RAFT_ENTRY_COMMAND && ((const struct wire_head *)data)->flags != 0;

@@ -19,8 +19,9 @@ static void disown_leases(struct machine *m) {
         index_remove(&m->leases, index_hash_id(&m->leases, lease->id), slot);
         lease->id = ++id;
         index_add(&m->leases, index_hash_id(&m->leases, lease->id), slot);
-        if (lease_alive(lease, m->head.time_ns))
+        if (lease_alive(m, lease, m->head.time_ns))
             lease->deadline_ns = lease_deadline(m->head.time_ns, lease_ttl_ms(lease));
+        if (lease_is_patient(m, lease)) lease_mark_patient(m, lease);
     }
 }
 

@@ -39,9 +39,9 @@ struct session {
 static_assert(sizeof(struct session) == 48 + 48 * WIRE_SESSION_WINDOW, "no padding");
 
 struct lease {
-    uint64_t id; // number of the entry that granted it
-    uint64_t deadline_ns;
-    uint64_t renewals : 48;
+    uint64_t id;            // number of the entry that granted it
+    uint64_t deadline_ns;   // of a patient lease: before any outage, see lease_end_ns()
+    uint64_t renewals : 48; // their number, or see LEASE_PATIENT
     uint64_t released : 16; // how many of its grants another session has released. Wraps around
     uint32_t ttl;           // see lease_ttl_ms()
     uint32_t claims;        // list of its claims, newest first
@@ -57,6 +57,10 @@ struct lease {
 };
 static_assert(WIRE_DELAY_MS_MAX <= UINT16_MAX, "a lock-delay fits its field");
 static_assert(sizeof(struct lease) == 56, "no padding");
+
+// From FEATURE_PATIENT_LEASES on, this bit of `renewals` marks a patient lease. The lower bits are
+// then machine_outages.paused_ms at its last renewal.
+#define LEASE_PATIENT (1ull << 47)
 
 static inline uint64_t lease_ttl_ms(const struct lease *lease) {
     return lease->ttl_in_seconds ? lease->ttl * 1000ull : lease->ttl;
@@ -254,6 +258,12 @@ struct machine_newest {
     uint64_t key, internal_key, access;
 };
 static_assert(sizeof(struct machine_newest) == 24, "no padding");
+
+// The outages while there were leases, from FEATURE_PATIENT_LEASES on. See sessions/outage.c.
+struct machine_outages {
+    uint64_t paused_ms;  // their sum. Cluster time has too few milliseconds to reach LEASE_PATIENT
+    uint64_t resumed_ns; // the end of the last one
+};
 
 enum machine_table { // snapshots contain the tables in this order
     TABLE_PIECE,

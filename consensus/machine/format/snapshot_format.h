@@ -52,6 +52,21 @@ static inline uint32_t snapshot_level_of(const struct machine_cluster *stored) {
     return max_u32(stored->level, stored->seen[0].reserved);
 }
 
+// The outages are in the same field of the next four entries, which that command keeps too.
+static inline void snapshot_store_outages(struct machine_cluster *stored,
+                                          struct machine_outages outages) {
+    stored->seen[1].reserved = (uint32_t)outages.paused_ms;
+    stored->seen[2].reserved = (uint32_t)(outages.paused_ms >> 32);
+    stored->seen[3].reserved = (uint32_t)outages.resumed_ns;
+    stored->seen[4].reserved = (uint32_t)(outages.resumed_ns >> 32);
+}
+static inline struct machine_outages snapshot_outages_of(const struct machine_cluster *stored) {
+    const struct wire_seen *seen = stored->seen;
+    return (struct machine_outages){
+        .paused_ms = (uint64_t)seen[2].reserved << 32 | seen[1].reserved,
+        .resumed_ns = (uint64_t)seen[4].reserved << 32 | seen[3].reserved};
+}
+
 // A snapshot contains this much of the journal's newest events, so that clients can continue their
 // watches after a node has restarted. It is not more, because each snapshot writes it to disk.
 // Clients that are further behind continue at a node that did not restart.

@@ -39,7 +39,7 @@ uint32_t claim_find_on_lock(const struct machine *m, uint64_t id, uint32_t lock)
 
 bool claim_alive(const struct machine *m, uint32_t slot, uint64_t time_ns) {
     uint32_t lease = claim_at(m, slot)->lease;
-    return lease != 0 && lease_alive(lease_at(m, lease), time_ns);
+    return lease != 0 && lease_alive(m, lease_at(m, lease), time_ns);
 }
 
 uint16_t claim_wait_status(const struct machine *m, uint32_t slot) {

@@ -8,6 +8,8 @@
 // After its deadline, a lease is dead for every command. But other clients get its locks only when
 // EXPIRE_LEASES is applied. The leader proposes that entry with its term and the number of renewals
 // that it has seen. So a delayed proposal can't end a lease that has been renewed since.
+//
+// A patient lease lives until that entry, and outages delay it: see outage.c.
 #include "machine/access/access.h"
 #include "machine/keys/keys.h"
 #include "machine/locks/locks.h"
@@ -53,6 +55,7 @@ void lease_grant(struct machine *m, const struct wire_request *request,
         .delay_ms = (uint16_t)request->delay_ms,
         .owner = m->owner,
     };
+    if (request->mode & WIRE_LEASE_PATIENT) lease_mark_patient(m, lease);
     if (request->value_length > 0) set_note(m, lease, request);
     lease_index(m, slot);
     reply->new_lease = lease->id;
@@ -61,7 +64,10 @@ void lease_grant(struct machine *m, const struct wire_request *request,
 
 static void lease_renew(const struct machine *m, struct lease *lease) {
     lease->deadline_ns = deadline_from_now(m, lease_ttl_ms(lease));
-    lease->renewals++;
+    if (lease_is_patient(m, lease))
+        lease_mark_patient(m, lease);
+    else
+        lease->renewals++;
 }
 
 void lease_keepalive(struct machine *m, const struct wire_request *request,
@@ -71,6 +77,7 @@ void lease_keepalive(struct machine *m, const struct wire_request *request,
     if (reply->status != WIRE_OK) return;
     struct lease *lease = lease_edit(m, slot);
     lease_renew(m, lease);
+    if (request->mode & WIRE_LEASE_PATIENT) lease_mark_patient(m, lease);
     reply->ttl_ms = lease_ttl_ms(lease);
     reply->taken = lease->taken;
     if (request->wishes != 0) reply->taken |= (uint64_t)m->recall_sums[slot] << 32;
@@ -123,7 +130,8 @@ void lease_expire(struct machine *m, const struct wire_request *request,
         uint32_t slot = lease_find(m, expiry.lease);
         if (slot == 0 || expiry.term != m->term) continue;
         const struct lease *lease = lease_at(m, slot);
-        if (lease->renewals != expiry.renewals || lease_alive(lease, m->head.time_ns)) continue;
+        if (lease->renewals != expiry.renewals && !lease_is_patient(m, lease)) continue;
+        if (lease_end_ns(m, lease) > m->head.time_ns) continue;
         lease_end(m, slot, WIRE_LEASE_EXPIRED, 0);
     }
 }
@@ -134,8 +142,9 @@ uint32_t machine_due_leases(struct machine *m, uint64_t time_ns, struct wire_exp
     while (count < max && (slot = wheel_pop(&m->lease_wheel, time_ns, &budget)) != 0) {
         if (!pool_is_live(&m->pools[TABLE_LEASE], slot)) continue;
         const struct lease *lease = lease_at(m, slot);
-        if (lease_alive(lease, time_ns)) { // it has been renewed
-            wheel_put(&m->lease_wheel, slot, lease->deadline_ns);
+        uint64_t end_ns = lease_end_ns(m, lease);
+        if (end_ns > time_ns) { // it has been renewed, or there was an outage
+            wheel_put(&m->lease_wheel, slot, end_ns);
             continue;
         }
         out[count++] = (struct wire_expiry){.lease = lease->id, .renewals = lease->renewals};

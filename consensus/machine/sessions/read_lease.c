@@ -5,6 +5,10 @@
 // One LEASE_LIST looks at no more than this many slots: about 10 us if most of them are empty.
 #define LEASES_LOOKED_AT 16384u
 
+static uint64_t remaining_ms(const struct machine *m, const struct lease *lease, uint64_t time_ns) {
+    return (max_u64(lease_end_ns(m, lease), time_ns) - time_ns) / MS_NS;
+}
+
 uint32_t lease_read_ttl(const struct machine *m, uint64_t time_ns,
                         const struct wire_request *request, struct machine_reply *reply,
                         void *out) {
@@ -13,7 +17,7 @@ uint32_t lease_read_ttl(const struct machine *m, uint64_t time_ns,
     if (reply->status != WIRE_OK) return 0;
     const struct lease *lease = lease_at(m, slot);
     reply->granted_ms = lease_ttl_ms(lease);
-    reply->remaining_ms = (lease->deadline_ns - time_ns) / MS_NS;
+    reply->remaining_ms = remaining_ms(m, lease, time_ns);
     return 0;
 }
 
@@ -30,10 +34,9 @@ uint32_t lease_list(const struct machine *m, uint64_t time_ns, const struct wire
         }
         if (!pool_is_live(pool, slot)) continue;
         const struct lease *lease = lease_at(m, slot);
-        uint64_t left_ns = lease_alive(lease, time_ns) ? lease->deadline_ns - time_ns : 0;
         out[listed++] =
             (struct wire_lease){.lease = lease->id,
-                                .remaining_ms = left_ns / MS_NS,
+                                .remaining_ms = remaining_ms(m, lease, time_ns),
                                 .ttl_ms = (uint32_t)min_u64(lease_ttl_ms(lease), UINT32_MAX),
                                 .delay_ms = lease->delay_ms,
                                 .claims = lease->claim_count,

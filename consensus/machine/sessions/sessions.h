@@ -1,7 +1,8 @@
 // What ties a client to the cluster: its sessions, which execute each command once, and its leases.
 //
-// This part changes the tables of sessions and leases, their indexes and the wheel of leases. It calls
-// locks/ and keys/ to end what a lease holds, and to answer retries. It uses access/ for quotas.
+// This part changes the tables of sessions and leases, their indexes, the wheel of leases and
+// m->outages. It calls locks/ and keys/ to end what a lease holds, and to answer retries. It uses
+// access/ for quotas.
 #ifndef CONCLAVE_MACHINE_SESSIONS_H
 #define CONCLAVE_MACHINE_SESSIONS_H
 
@@ -35,6 +36,22 @@ command_fn lease_expire;
 // `status` and `session` are those of lock_end_all_of_lease().
 void lease_end(struct machine *m, uint32_t slot, uint16_t status, uint64_t session);
 void lease_index(struct machine *m, uint32_t slot);
+
+// outage.c
+#define OUTAGE_GAP_NS SECOND_NS // four ticks
+void outage_note(struct machine *m, uint64_t time_ns);
+// Call this before the time of the entry becomes m->head.time_ns. With Raft, a NOOP begins a term.
+// In the Byzantine mode, reads are NOOPs too, and the primary changes in turns.
+static inline void outage_note_entry(struct machine *m, bool is_noop, uint64_t time_ns) {
+    if (time_ns - m->head.time_ns >= OUTAGE_GAP_NS || (is_noop && !machine_is_uniform(m)))
+        outage_note(m, time_ns);
+}
+// For a lease that has just got its deadline. Only later outages will delay its end.
+static inline void lease_mark_patient(const struct machine *m, struct lease *lease) {
+    lease->renewals = LEASE_PATIENT | (m->outages.paused_ms & (LEASE_PATIENT - 1));
+}
+// The time from which EXPIRE_LEASES can end the lease.
+uint64_t lease_end_ns(const struct machine *m, const struct lease *lease);
 
 // read_lease.c
 query_fn lease_read_ttl;

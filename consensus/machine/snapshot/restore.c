@@ -46,15 +46,23 @@ static bool level_is_valid(const struct machine_cluster *cluster) {
            (cluster->room_kib == 0 || cluster->level >= FEATURE_STATE_LIMIT) && cluster->birth != 0;
 }
 
+static bool outages_are_valid(const struct machine *m) {
+    uint64_t latest_ns = machine_has(m, FEATURE_PATIENT_LEASES) ? m->in.header.head.time_ns : 0;
+    return m->outages.resumed_ns <= latest_ns &&
+           m->outages.paused_ms <= m->outages.resumed_ns / MS_NS;
+}
+
 static bool take_cluster(struct machine *m, const struct machine_cluster *cluster) {
     m->in.expected = m->in.header.format == SNAPSHOT_PACKED ? SNAPSHOT_LINK : 0;
     m->cluster = *cluster;
     m->cluster.level = snapshot_level_of(cluster);
     m->cluster.seen[0].reserved = 0;
+    m->outages = snapshot_outages_of(cluster);
+    snapshot_store_outages(&m->cluster, (struct machine_outages){0});
     m->in.too_new = m->cluster.level > FEATURE_LEVEL_NEWEST;
     m->number = m->restored_number = m->in.header.head.applied + cluster->first_number;
     limits_maximize_shared(m); // until all decisions are here and their room is known
-    return level_is_valid(&m->cluster);
+    return level_is_valid(&m->cluster) && outages_are_valid(m);
 }
 
 // No part may be missing between two others. If needed parts are missing before the first one,

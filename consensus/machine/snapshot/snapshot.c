@@ -23,6 +23,7 @@ struct machine_part machine_snapshot_begin(struct machine *m, const struct machi
     out->header.format = format_of(m->cluster.level);
     out->cluster = m->cluster;
     if (m->cluster.level > SNAPSHOT_MASK_LEVEL) out->cluster.seen[0].reserved = m->cluster.level;
+    snapshot_store_outages(&out->cluster, m->outages);
     out->members = m->members;
     out->newest = m->newest;
     out->closed_until_ns = m->closed_until_ns;

@@ -43,6 +43,7 @@ void machine_clear(struct machine *m) {
     m->cluster = (struct machine_cluster){0};
     m->members = (struct wire_members){0};
     m->newest = (struct machine_newest){0};
+    m->outages = (struct machine_outages){0};
     m->number = m->closed_until_ns = m->former_nodes = 0;
     m->fault = MACHINE_FAULT_NONE;
     m->hashes[0] = 0;
@@ -125,7 +126,7 @@ uint64_t machine_closed_until(const struct machine *m) {
 uint16_t lease_check(const struct machine *m, uint64_t id, uint64_t time_ns, uint32_t *slot) {
     *slot = lease_find(m, id);
     if (*slot == 0) return WIRE_NO_LEASE;
-    return lease_alive(lease_at(m, *slot), time_ns) ? WIRE_OK : WIRE_LEASE_EXPIRED;
+    return lease_alive(m, lease_at(m, *slot), time_ns) ? WIRE_OK : WIRE_LEASE_EXPIRED;
 }
 
 void machine_set_uniform(struct machine *m, bool uniform) {

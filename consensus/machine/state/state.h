@@ -200,6 +200,7 @@ struct machine {
     bool unstored;               // another part has begun since then
     struct wire_members members; // version 0: there are none
     uint8_t label[MACHINE_LABEL_BYTES];
+    struct machine_outages outages; // replicated
     struct retired_values retired;
     struct snapshot_out out;
     struct snapshot_in in;
@@ -286,8 +287,14 @@ static inline uint64_t restored_deadline_max(const struct machine *m, uint64_t t
 static inline bool machine_is_uniform(const struct machine *m) {
     return m->grace_ns != 0;
 }
-static inline bool lease_alive(const struct lease *lease, uint64_t time_ns) {
-    return lease->deadline_ns > time_ns;
+// Below the level, only a backup that release 0.6.0 has restored can have the mark.
+static inline bool lease_is_patient(const struct machine *m, const struct lease *lease) {
+    return lease->renewals & LEASE_PATIENT && m->cluster.level >= FEATURE_PATIENT_LEASES;
+}
+// A patient lease lives until an entry ends it. Otherwise an outage could revive a dead one.
+static inline bool lease_alive(const struct machine *m, const struct lease *lease,
+                               uint64_t time_ns) {
+    return lease->deadline_ns > time_ns || lease_is_patient(m, lease);
 }
 // Finds a lease that is alive. WIRE_OK with *slot, WIRE_NO_LEASE or WIRE_LEASE_EXPIRED.
 uint16_t lease_check(const struct machine *m, uint64_t id, uint64_t time_ns, uint32_t *slot);

@@ -55,7 +55,7 @@ uint64_t service_wake_ns(const struct service *service);
 
 // ---- The round of the Byzantine mode has these instead, beside service_take_frame() and service_search_waits()
 
-#define SERVICE_BFT_TICK_NS (250 * MS_NS)
+#define SERVICE_BFT_TICK_NS MACHINE_TICK_NS
 void service_bft_upkeep(struct service *service); // before order_step()
 uint32_t service_bft_apply(struct service *service);
 uint32_t service_bft_send_proofs(struct service *service);

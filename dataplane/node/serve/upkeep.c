@@ -84,8 +84,7 @@ static void raise_limits(struct service *service) {
 
 // ---------------------------------------------------------------- ticks
 
-#define TICK_NS      (250 * MS_NS) // while leases or keys can expire
-#define TICK_IDLE_NS SECOND_NS     // otherwise. Two reveal an old disk
+#define TICK_IDLE_NS SECOND_NS // while no lease or key can expire. Two reveal an old disk
 // Other entries carry time forward too, but not the rest of a tick. So a tick follows them after this
 // time.
 #define TICK_AFTER_ENTRY_NS (250 * MS_NS)
@@ -100,7 +99,8 @@ static uint64_t tick_due(const struct service *service) {
     if (upkeep->ticked_ns > last_ns &&
         upkeep->ticked_ns <= raft_time(service->raft, service->core->now_ns))
         last_ns = upkeep->ticked_ns;
-    uint64_t due_ns = last_ns + (machine_has_deadlines(service->machine) ? TICK_NS : TICK_IDLE_NS);
+    uint64_t due_ns =
+        last_ns + (machine_has_deadlines(service->machine) ? MACHINE_TICK_NS : TICK_IDLE_NS);
     if (machine_applied(service->machine) <= upkeep->ticked_index) return due_ns;
     uint64_t first = upkeep->ticked_index + 1;
     if (first < raft_first(service->raft))

@@ -95,11 +95,17 @@ static uint64_t some_lease(struct life *l, const struct actor *actor) {
     return actor->leases[draw(l, actor->lease_count)];
 }
 
+static uint8_t some_patience(struct life *l, uint64_t rarity) {
+    return l->model->level >= FEATURE_PATIENT_LEASES && one_in(l, rarity) ? WIRE_LEASE_PATIENT : 0;
+}
+
 static void grant_some(struct life *l, struct actor *actor) {
     static const uint64_t ttls[] = {10, 400, 3000, 20000, 60000, 300000};
     uint64_t ttl_ms = ttls[draw(l, 6)] + draw(l, 500);
+    uint8_t mode = some_patience(l, 4);
     struct machine_reply reply = send_new(l, actor,
                                           (struct ask){.op = WIRE_OP_LEASE_GRANT,
+                                                       .mode = mode,
                                                        .amount = ttl_ms,
                                                        .token = one_in(l, 4) ? draw(l, 3000) : 0});
     if (reply.status != WIRE_OK || reply.duplicate) return; // an overtaken number's old answer
@@ -115,6 +121,7 @@ static void renew_some(struct life *l, struct actor *actor) {
     if (one_in(l, 2) || actor->lease_count == 0)
         ask = (struct ask){
             .op = WIRE_OP_LEASE_KEEPALIVE, .lease = some_lease(l, actor), .token = l->keeps};
+    if (ask.op == WIRE_OP_LEASE_KEEPALIVE) ask.mode = some_patience(l, 20);
     send_new(l, actor, ask);
 }
 
@@ -365,7 +372,10 @@ static void take_due(struct life *l, uint64_t number, uint64_t until_ns) {
 static bool was_due(const struct life *l, uint64_t number, uint64_t until_ns) {
     const struct given *given = &l->given[number];
     if (until_ns > l->lab->time_ns) return false;
-    assert_int_equal(given->until_ns, until_ns); // else it was left out
+    // A patient lease can get another deadline while it waits for the leader's retry.
+    const struct model_lease *lease = model_lease(l->model, number);
+    if (lease == NULL || !lease->patient)
+        assert_int_equal(given->until_ns, until_ns); // else it was left out
     assert_true(l->lab->time_ns - given->at_ns <= MACHINE_RETRY_NS + RETRY_SLACK_NS);
     return true;
 }

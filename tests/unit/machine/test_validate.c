@@ -84,7 +84,7 @@ enum { MODE = 1, COUNT = 2, NAME = 4, VALUE = 8, LEASE = 16, TOKEN = 32, AMOUNT 
 static uint32_t may_use(uint16_t op) {
     switch (op) {
     case WIRE_OP_LEASE_GRANT:
-        return TOKEN | VALUE;
+        return MODE | TOKEN | VALUE;
     case WIRE_OP_PLACES:
         return MODE | NAME | TOKEN;
     case WIRE_OP_LEASE_LIST:
@@ -96,7 +96,7 @@ static uint32_t may_use(uint16_t op) {
     case WIRE_OP_ACQUIRE_ALL:
         return AMOUNT;
     case WIRE_OP_LEASE_KEEPALIVE:
-        return VALUE | TOKEN;
+        return MODE | VALUE | TOKEN;
     case WIRE_OP_CONVERT_UP:
         return AMOUNT;
     case WIRE_OP_PROCLAIM:
@@ -404,7 +404,7 @@ static void bounds_of_fields(void **state) {
         uint8_t modes;
         uint64_t token_max, amount_max;
     } bounds[] = {
-        {WIRE_OP_LEASE_GRANT, 1, WIRE_DELAY_MS_MAX, WIRE_LONG_TTL_MS_MAX},
+        {WIRE_OP_LEASE_GRANT, 2, WIRE_DELAY_MS_MAX, WIRE_LONG_TTL_MS_MAX},
         {WIRE_OP_RELEASE, 2, UINT64_MAX, 0},
         {WIRE_OP_CANCEL, 2, UINT64_MAX, 0},
         {WIRE_OP_FORCE_RELEASE, 2, UINT64_MAX, 0},

@@ -1,0 +1,29 @@
+// Outages, and what they add to patient leases (WIRE_LEASE_PATIENT).
+//
+// An outage is a long gap between two entries, or the first entry of a leader: after all nodes have
+// restarted, cluster time shows no gap. An outage changes two numbers and no lease, so it takes
+// constant time. A lease learns of it when the wheel reaches its old deadline.
+#include "machine/sessions/sessions.h"
+
+// The most time that a client gets to come back. Leases of hours are often never renewed.
+#define COMEBACK_MS_MAX 300000u
+
+// A leader may have served for one tick of the gap. If that time did not count either, frequent
+// elections would stop the time of patient leases altogether.
+void outage_note(struct machine *m, uint64_t time_ns) {
+    uint64_t gap_ns = time_ns - m->head.time_ns;
+    if (!machine_has(m, FEATURE_PATIENT_LEASES) || m->pools[TABLE_LEASE].used == 0) return;
+    m->outages.paused_ms += (gap_ns - min_u64(gap_ns, MACHINE_TICK_NS)) / MS_NS;
+    m->outages.resumed_ns = time_ns;
+}
+
+// The TTL starts again after the last outage, but not later than it would have run out. So no
+// number of outages adds more than one TTL to their own length.
+uint64_t lease_end_ns(const struct machine *m, const struct lease *lease) {
+    if (!lease_is_patient(m, lease)) return lease->deadline_ns;
+    // The mark can be higher in a backup that release 0.6.0 has restored.
+    uint64_t marked_ms = min_u64(lease->renewals & (LEASE_PATIENT - 1), m->outages.paused_ms);
+    uint64_t run_out_ns = lease->deadline_ns + (m->outages.paused_ms - marked_ms) * MS_NS;
+    uint64_t comeback_ns = min_u64(lease_ttl_ms(lease), COMEBACK_MS_MAX) * MS_NS;
+    return max_u64(run_out_ns, min_u64(m->outages.resumed_ns, run_out_ns) + comeback_ns);
+}

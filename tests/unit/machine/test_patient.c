@@ -1,0 +1,204 @@
+// Patient leases, and what outages do to them. The random test compares them with the model.
+#include "machine/sessions/sessions.h"
+#include "steps.h"
+#include "suite.h"
+
+#define OK(reply) assert_int_equal((reply).status, WIRE_OK)
+#define TTL_MS    8000u
+
+static const struct machine_limits limits = {
+    .sessions = 4, .leases = 8, .locks = 4, .claims = 8, .keys = 8, .pieces = 64};
+
+static struct lab *lab;
+static struct client client;
+
+static int set_up(void **state) {
+    lab = lab_open(&limits);
+    lab_raise(lab, 0);
+    client = client_open(lab);
+    return 0;
+}
+
+static int tear_down(void **state) {
+    lab_close(lab);
+    return 0;
+}
+
+static uint64_t grant_patient(uint64_t ttl_ms) {
+    struct machine_reply reply = client_do(
+        lab, &client, (struct ask){WIRE_OP_LEASE_GRANT, WIRE_LEASE_PATIENT, .amount = ttl_ms});
+    OK(reply);
+    return reply.new_lease;
+}
+
+static void expire_due(void) {
+    struct wire_expiry due[8];
+    uint32_t count = due_leases(lab, due, 8);
+    if (count > 0) expire_leases(lab, due, count);
+}
+
+// As a leader does, in whole ticks.
+static void serve_for(uint64_t ms) {
+    for (uint64_t passed_ns = 0; passed_ns < ms * MS; passed_ns += MACHINE_TICK_NS) {
+        lab_later(lab, MACHINE_TICK_NS);
+        tick(lab);
+        expire_due();
+    }
+}
+
+static void elect_after(uint64_t ms) {
+    lab_later(lab, ms * MS);
+    lab->term++;
+    lab_noop(lab, NULL);
+    expire_due();
+}
+
+static bool lives(uint64_t lease) {
+    return ttl_of(lab, lease).status == WIRE_OK;
+}
+
+static void assert_ends_after(uint64_t lease, uint64_t ms) {
+    serve_for(ms - 250);
+    assert_true(lives(lease));
+    serve_for(500);
+    assert_int_equal(ttl_of(lab, lease).status, WIRE_NO_LEASE);
+}
+
+static void it_needs_its_level(void **state) {
+    union command command;
+    for (uint16_t op = WIRE_OP_LEASE_GRANT; op <= WIRE_OP_LEASE_KEEPALIVE; op++) {
+        command_build(&command, &(struct ask){op, WIRE_LEASE_PATIENT});
+        assert_int_equal(machine_level_of(&command.request), FEATURE_PATIENT_LEASES);
+    }
+}
+
+static void without_an_outage_it_lasts_its_ttl(void **state) {
+    uint64_t lease = grant_patient(TTL_MS);
+    elect_after(60000);
+    OK(keepalive(lab, &client, lease));
+    assert_ends_after(lease, TTL_MS);
+}
+
+static void after_an_outage_its_client_has_a_whole_ttl(void **state) {
+    uint64_t lease = grant_patient(TTL_MS), native = grant(lab, &client, TTL_MS);
+    serve_for(TTL_MS - 500);
+    elect_after(3600000);
+    assert_false(lives(native));
+    assert_int_equal(ttl_of(lab, lease).remaining_ms, TTL_MS);
+    assert_ends_after(lease, TTL_MS);
+}
+
+// Cluster time does not show how long the nodes were down.
+static void a_restart_of_all_nodes_is_an_outage(void **state) {
+    uint64_t lease = grant_patient(TTL_MS);
+    serve_for(TTL_MS - 500);
+    elect_after(1);
+    assert_ends_after(lease, TTL_MS);
+}
+
+// The leader proposes the expiry before it has applied an entry after its pause.
+static void a_pause_of_the_leader_is_an_outage(void **state) {
+    uint64_t lease = grant_patient(TTL_MS);
+    lab_later(lab, 60 * SECOND);
+    uint64_t before = lab->index;
+    expire_due();
+    assert_int_equal(lab->index, before + 1);
+    assert_ends_after(lease, TTL_MS);
+}
+
+static void elections_do_not_keep_it_for_ever(void **state) {
+    uint64_t lease = grant_patient(TTL_MS), began_ns = lab->time_ns;
+    while (lives(lease) && lab->time_ns < began_ns + 60 * SECOND) elect_after(200);
+    assert_in_range((lab->time_ns - began_ns) / MS, 2 * TTL_MS, 2 * TTL_MS + 250);
+}
+
+static void a_long_lease_only_gains_the_outage(void **state) {
+    uint64_t lease = grant_patient(400000);
+    serve_for(50000);
+    elect_after(20250);
+    assert_int_equal(ttl_of(lab, lease).remaining_ms, 400400 - 50250);
+    serve_for(100000);
+    elect_after(1);
+    assert_int_equal(ttl_of(lab, lease).remaining_ms, 300000);
+}
+
+static void it_lives_until_its_expiry_is_in_the_log(void **state) {
+    uint64_t lease = grant_patient(100);
+    struct wire_expiry due;
+    lab_later(lab, 200 * MS);
+    assert_int_equal(due_leases(lab, &due, 1), 1);
+    assert_answer(ttl_of(lab, lease), WIRE_OK, 0, 0);
+    OK(keepalive(lab, &client, lease));
+    expire_leases(lab, &due, 1);
+    assert_true(lives(lease));
+}
+
+static void a_renewal_can_make_a_lease_patient(void **state) {
+    uint64_t lease = grant(lab, &client, TTL_MS);
+    OK(client_do(lab, &client,
+                 (struct ask){WIRE_OP_LEASE_KEEPALIVE, WIRE_LEASE_PATIENT, .lease = lease}));
+    OK(client_do(
+        lab, &client,
+        (struct ask){WIRE_OP_KEEPALIVE_MANY, .value = &lease, .value_length = sizeof lease}));
+    elect_after(60000);
+    assert_true(lives(lease));
+}
+
+static void reads_of_the_byzantine_mode_are_no_outages(void **state) {
+    machine_set_uniform(lab->machine, true);
+    uint64_t lease = grant_patient(TTL_MS);
+    serve_for(4000);
+    elect_after(1);
+    assert_true(ttl_of(lab, lease).remaining_ms < 4100);
+    elect_after(60000);
+    assert_ends_after(lease, TTL_MS);
+}
+
+static void it_outlasts_a_snapshot_and_a_restore(void **state) {
+    uint64_t lease = grant_patient(TTL_MS);
+    elect_after(1ull << 33); // both numbers need their upper halves
+    serve_for(2000);
+    uint64_t digest = machine_digest(lab->machine);
+    lab = lab_restarted(lab);
+    assert_int_equal(machine_digest(lab->machine), digest);
+    assert_int_equal(ttl_of(lab, lease).remaining_ms, TTL_MS - 2000);
+    machine_rebuild_cluster(lab->machine, &(struct machine_rebuild){.birth = 7, .skip = 1000});
+    uint64_t renamed = machine_number(lab->machine);
+    assert_int_equal(ttl_of(lab, renamed).remaining_ms, TTL_NS(TTL_MS) / MS);
+    lab = lab_restarted(lab);
+    elect_after(60000);
+    assert_ends_after(renamed, TTL_MS);
+}
+
+// That release keeps the mark in the lease, and clears the outages.
+static void after_a_restore_by_the_last_release_it_is_ordinary(void **state) {
+    uint64_t lease = grant_patient(TTL_MS);
+    elect_after(60000);
+    OK(keepalive(lab, &client, lease));
+    lab->machine->cluster.level = FEATURE_PATIENT_LEASES - 1;
+    lab->machine->outages = (struct machine_outages){0};
+    lab_later(lab, TTL_NS(TTL_MS));
+    assert_int_equal(keepalive(lab, &client, lease).status, WIRE_LEASE_EXPIRED);
+    lab_raise(lab, 0);
+    expire_due();
+    assert_false(lives(lease));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+SUITE(machine_patient) {
+    const struct CMUnitTest tests[] = {
+        TEST(it_needs_its_level),
+        TEST(without_an_outage_it_lasts_its_ttl),
+        TEST(after_an_outage_its_client_has_a_whole_ttl),
+        TEST(a_restart_of_all_nodes_is_an_outage),
+        TEST(a_pause_of_the_leader_is_an_outage),
+        TEST(elections_do_not_keep_it_for_ever),
+        TEST(a_long_lease_only_gains_the_outage),
+        TEST(it_lives_until_its_expiry_is_in_the_log),
+        TEST(a_renewal_can_make_a_lease_patient),
+        TEST(reads_of_the_byzantine_mode_are_no_outages),
+        TEST(it_outlasts_a_snapshot_and_a_restore),
+        TEST(after_a_restore_by_the_last_release_it_is_ordinary),
+    };
+    return cmocka_run_group_tests_name("machine_patient", tests, NULL, NULL);
+}
