@@ -70,6 +70,20 @@ static inline uint32_t wire_retired_ms(uint32_t length) { // 5 s, and 1 s for ea
 // same name, unless the name begins with this byte: every identity may read such a key, and may create it
 // if it binds it to a lease of its own.
 #define WIRE_INTERNAL_SHARED 0u
+// (13) An identity may also delete a shared key that is bound to one of its leases, and put it
+// again under such a lease. Only `write` for the empty prefix changes the keys of others.
+//
+// (13) If the second byte of the name is one of these, the key has a *scope*: the third byte is a
+// length, and a prefix of that length follows. Only those who have `read` for that whole prefix may
+// change the key. So gateways can trust it, although their identities may only read. An identity
+// without `lock` and `write` can change no other shared keys.
+enum wire_shared {
+    WIRE_SHARED_OWN = 1,    // under its own lease, as above
+    WIRE_SHARED_COMMON = 2, // without a lease. Each of them may replace and delete it
+};
+// The quotas of an identity without `lock` and `write`, unless it has others.
+#define WIRE_READER_LEASES 256u
+#define WIRE_READER_KEYS   16384u
 
 // ---------------------------------------------------------------- uploads
 

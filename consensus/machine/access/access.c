@@ -163,9 +163,10 @@ bool access_may_name(const struct machine *m, uint32_t stamp, uint32_t owner) {
 }
 
 // Only claims and keys can be bound to a lease.
-static uint16_t check_grant(const struct machine *m, uint32_t stamp) {
-    bool allowed = !machine_has(m, FEATURE_LEASE_RIGHTS) ||
-                   access_has_any(m, stamp, WIRE_MAY_LOCK | WIRE_MAY_WRITE);
+static uint16_t check_grant(const struct machine *m, uint32_t stamp, uint8_t flags) {
+    uint32_t enough =
+        WIRE_MAY_LOCK | WIRE_MAY_WRITE | (flags & WIRE_LEASE_FOR_SHARED ? WIRE_MAY_READ : 0);
+    bool allowed = !machine_has(m, FEATURE_LEASE_RIGHTS) || access_has_any(m, stamp, enough);
     return allowed ? 0 : WIRE_MAY_LOCK;
 }
 
@@ -252,16 +253,8 @@ static uint16_t missing_for_range(const struct machine *m, uint32_t stamp, uint1
     return 0;
 }
 
-// A lease that does not exist counts too, because the commit then fails with NO_LEASE.
-static bool binds_to_own_lease(const struct machine *m, uint32_t stamp,
-                               const struct wire_step *step) {
-    if (step->kind != WIRE_ACTION_PUT || step->number == 0) return false;
-    uint32_t slot = lease_find(m, step->number);
-    return slot == 0 || lease_at(m, slot)->owner == wire_stamp_owner(stamp);
-}
-
 uint16_t access_check_step(const struct machine *m, uint32_t stamp, const struct wire_step *step,
-                           bool exists) {
+                           const struct key *key) {
     if (!is_limited(stamp)) return 0;
     struct prefix name = {(const uint8_t *)(step + 1), step->name_length};
     uint16_t needed = wire_step_only_reads(step) ? WIRE_MAY_READ : WIRE_MAY_WRITE;
@@ -271,17 +264,22 @@ uint16_t access_check_step(const struct machine *m, uint32_t stamp, const struct
         return missing_for_range(m, stamp, needed, name,
                                  (struct prefix){name.bytes + name.length, step->value_length});
     if (is_shared(space, name) &&
-        (needed == WIRE_MAY_READ || (!exists && binds_to_own_lease(m, stamp, step))))
+        (needed == WIRE_MAY_READ || shared_may_change(m, stamp, step, key)))
         return 0;
     uint16_t denial = missing(m, stamp, needed, space, name);
     return denial == 0 && step->kind == WIRE_ACTION_PUT ? check_lease(m, stamp, step->number)
                                                         : denial;
 }
 
-static bool steps_only_read(const struct wire_request *request) {
+static bool steps_need_no_write(const struct wire_request *request) {
+    static_assert(FEATURE_SHARED_KEYS == FEATURE_COMMIT_RESULTS,
+                  "both kinds of steps share a level");
     const uint8_t *at = wire_request_value(request), *end = at + request->value_length;
-    for (; at < end; at += wire_step_length((const void *)at))
-        if (!wire_step_only_reads((const void *)at)) return false;
+    for (; at < end; at += wire_step_length((const void *)at)) {
+        const struct wire_step *step = (const void *)at;
+        struct prefix name = {at + sizeof *step, step->name_length};
+        if (!wire_step_only_reads(step) && !is_shared(wire_step_space(step), name)) return false;
+    }
     return true;
 }
 
@@ -294,7 +292,8 @@ static uint16_t check_upload(const struct machine *m, uint32_t stamp,
     if (request->mode == WIRE_UPLOAD_OPERAND)
         return missing(m, stamp, WIRE_MAY_READ, WIRE_SPACE_KEY, name);
     if (request->mode == WIRE_UPLOAD_DROP || access_has_any(m, stamp, WIRE_MAY_WRITE)) return 0;
-    if (!machine_has(m, FEATURE_COMMIT_RESULTS) || !steps_only_read(request)) return WIRE_MAY_WRITE;
+    if (!machine_has(m, FEATURE_COMMIT_RESULTS) || !steps_need_no_write(request))
+        return WIRE_MAY_WRITE;
     return access_has_any(m, stamp, WIRE_MAY_READ | WIRE_MAY_LOCK) ? 0 : WIRE_MAY_READ;
 }
 
@@ -309,7 +308,7 @@ static uint16_t check_names(const struct machine *m, uint32_t stamp,
     uint16_t denial = WIRE_MAY_ADMIN;
     switch ((enum wire_names)operation->names) {
     case WIRE_CLUSTER:
-        if (request->op == WIRE_OP_LEASE_GRANT) return check_grant(m, stamp);
+        if (request->op == WIRE_OP_LEASE_GRANT) return check_grant(m, stamp, request->mode);
         return needs == 0 ? 0 : missing_for_cluster(m, stamp, needs);
     case WIRE_MEMBER_TABLE:
         return missing_for_cluster(m, stamp,

@@ -70,14 +70,22 @@ bool revocation_restore(struct machine *m, uint32_t slot); // like principal_res
 // read_access.c
 query_fn access_read;
 
+// shared.c
+// For a step that changes a shared key. The arguments are those of access_check_step().
+bool shared_may_change(const struct machine *m, uint32_t stamp, const struct wire_step *step,
+                       const struct key *key);
+// Would so many more keys or leases be too many for the entry's identity, because it may only read?
+bool shared_exceeds(const struct machine *m, uint32_t stamp, enum wire_quota quota, uint32_t more);
+
 // access.c
 // The feature level that a role with these checked rules needs.
 uint32_t principal_role_level(const uint8_t *rules, uint32_t length);
 
 query_fn access_read_rights;
-// 0 if a valid stamp may take this step of a commit, else the detail of WIRE_DENIED. `exists`: its key does.
+// 0 if a valid stamp may take this step of a commit, else the detail of WIRE_DENIED.
+// `key` is the one that the step would replace or delete, or NULL.
 uint16_t access_check_step(const struct machine *m, uint32_t stamp, const struct wire_step *step,
-                           bool exists);
+                           const struct key *key);
 
 // 0 if the stamp is still valid, else WIRE_DENIED_IDENTITY.
 static inline uint16_t access_check_stamp(const struct machine *m, uint32_t stamp) {

@@ -13,8 +13,8 @@ struct tree_span step_span(const struct machine *m, const struct wire_step *rang
 }
 
 uint16_t step_denial(struct machine *m, const struct commit *commit, const struct wire_step *step,
-                     bool exists) {
-    uint16_t denial = commit->stamp != 0 ? access_check_step(m, commit->stamp, step, exists) : 0;
+                     const struct key *key) {
+    uint16_t denial = commit->stamp != 0 ? access_check_step(m, commit->stamp, step, key) : 0;
     if (denial == 0) return 0;
     m->commit->denied = m->number;
     m->commit->denied_length = step->name_length;
@@ -144,6 +144,18 @@ static bool deletes_nothing(const struct key_change *change) {
     return change->slot == 0 && change->op == WIRE_OP_DELETE;
 }
 
+// The rules for shared keys depend on the key that is there. `key` may be NULL.
+static uint16_t check_internal(struct machine *m, const struct commit *commit,
+                               const struct wire_step *step, const struct key *key,
+                               struct key_room *room, uint16_t *detail) {
+    if (key != NULL && (*detail = step_denial(m, commit, step, key)) != 0) return WIRE_DENIED;
+    bool gains = step->kind != WIRE_ACTION_DELETE && (key == NULL || key->owner != m->owner);
+    if (!gains || !shared_exceeds(m, commit->stamp, WIRE_QUOTA_KEYS, ++room->internal))
+        return WIRE_OK;
+    *detail = WIRE_TABLE_QUOTA + WIRE_QUOTA_KEYS;
+    return WIRE_FULL;
+}
+
 // Returns the status, and sets *detail.
 static uint16_t plan_change(struct machine *m, const struct commit *commit,
                             struct commit_step *action, struct key_room *room, uint16_t *detail) {
@@ -168,11 +180,12 @@ static uint16_t plan_change(struct machine *m, const struct commit *commit,
     if (deletes_nothing(change)) return WIRE_OK;
     if (slot != 0) pool_prefetch(&m->pools[TABLE_PIECE], key_at(m, slot)->value);
     if (slot == 0 && step->flags & WIRE_STEP_KEEP_VALUE) return WIRE_NOT_FOUND;
-    if (slot != 0 && step->flags & WIRE_STEP_INTERNAL &&
-        (*detail = step_denial(m, commit, step, true)) != 0)
-        return WIRE_DENIED;
+    uint16_t status = WIRE_OK;
+    if (step->flags & WIRE_STEP_INTERNAL)
+        status = check_internal(m, commit, step, slot != 0 ? key_at(m, slot) : NULL, room, detail);
+    if (status != WIRE_OK) return status;
     if (step->number != 0 && !keeps_lease(m, action)) change->lease = step->number;
-    uint16_t status = key_check_found(m, change);
+    status = key_check_found(m, change);
     if (status != WIRE_OK) return status;
     if (step->kind == WIRE_ACTION_PUT) complete_put(m, action, room);
     *detail = key_reserve(m, change, room);

@@ -71,7 +71,7 @@ const struct key_change *actions_change_before(const struct machine *m, const st
                                                uint32_t index);
 // Like access_check_step(), and remembers the name for the audit log.
 uint16_t step_denial(struct machine *m, const struct commit *commit, const struct wire_step *step,
-                     bool exists);
+                     const struct key *key);
 struct tree_span step_span(const struct machine *m, const struct wire_step *range);
 
 // outcome.c, for a commit with results

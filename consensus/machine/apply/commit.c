@@ -27,7 +27,7 @@ static bool add_steps(struct machine *m, struct commit *commit, const uint8_t *a
             reply->status = WIRE_BAD_REQUEST;
             return false;
         }
-        if (commit->stamp != 0 && (reply->detail = step_denial(m, commit, step, false)) != 0) {
+        if (commit->stamp != 0 && (reply->detail = step_denial(m, commit, step, NULL)) != 0) {
             reply->status = WIRE_DENIED;
             return false;
         }

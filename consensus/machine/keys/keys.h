@@ -32,6 +32,7 @@ void key_begin_anew(struct machine *m, uint32_t slot); // a put must follow in t
 struct key_room { // what the next changes of an entry can still use
     uint32_t keys;
     uint32_t pieces;
+    uint32_t internal;             // keys of that space that its owner has gained so far
     uint32_t records;              // of uploads, that it will add
     uint32_t bound;                // keys that this entry has bound to any lease so far
     int64_t more_keys, more_bytes; // that its owner has so far

@@ -37,7 +37,8 @@ __attribute__((noinline)) static void set_note(struct machine *m, struct lease *
 
 void lease_grant(struct machine *m, const struct wire_request *request,
                  struct machine_reply *reply) {
-    bool exceeds = owner_exceeds(m, m->owner, WIRE_QUOTA_LEASES, 1);
+    bool exceeds = owner_exceeds(m, m->owner, WIRE_QUOTA_LEASES, 1) ||
+                   shared_exceeds(m, request->head.flags, WIRE_QUOTA_LEASES, 1);
     uint32_t slot = exceeds ? 0 : pool_take(&m->pools[TABLE_LEASE]);
     if (slot == 0) {
         reply->status = WIRE_FULL;

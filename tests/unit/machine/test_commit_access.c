@@ -112,6 +112,99 @@ static void a_shared_key_can_only_be_created_with_an_own_lease(void **state) {
     assert_int_equal(COMMIT(lab, &bob, {WIRE_ACTION_DELETE, SHARED}).status, WIRE_DENIED);
 }
 
+#define NAMED(s)            .name = s, .name_length = sizeof s - 1, .flags = WIRE_STEP_INTERNAL
+#define DELETE              WIRE_ACTION_DELETE
+#define DENIED(client, ...) assert_int_equal(COMMIT(lab, client, {__VA_ARGS__}).status, WIRE_DENIED)
+
+static void only_its_identity_changes_a_shared_key(void **state) {
+    uint64_t own = grant(lab, &alice, 1000), next = grant(lab, &alice, 1000),
+             other = grant(lab, &bob, 1000);
+    OK(COMMIT(lab, &alice, {PUT, SHARED, .number = own}));
+    OK(COMMIT(lab, &alice, {PUT, SHARED, .value = "again", .number = next}));
+    DENIED(&alice, PUT, SHARED); // it would outlive her leases
+    DENIED(&alice, PUT, SHARED, .amount = 1000);
+    DENIED(&alice, PUT, SHARED, .number = other);
+    DENIED(&bob, PUT, SHARED, .number = other);
+    DENIED(&bob, PUT, SHARED, .number = next);
+    DENIED(&bob, DELETE, SHARED);
+    OK(COMMIT(lab, &alice, {DELETE, SHARED}));
+    OK(COMMIT(lab, &alice, {DELETE, SHARED}));
+    OK(COMMIT(lab, &admin, {PUT, SHARED}));
+    DENIED(&alice, PUT, SHARED, .number = own);
+    DENIED(&alice, DELETE, SHARED);
+}
+
+static void older_nodes_let_nobody_change_a_shared_key(void **state) {
+    lab->machine->cluster.level = FEATURE_SHARED_KEYS - 1;
+    uint64_t own = grant(lab, &alice, 1000);
+    OK(COMMIT(lab, &alice, {PUT, SHARED, .number = own}));
+    DENIED(&alice, PUT, SHARED, .number = own);
+    DENIED(&alice, DELETE, SHARED);
+    DENIED(&alice, PUT, NAMED("\0\2\2a/time"));
+}
+
+static struct machine_reply grant_for_shared(struct client *client) {
+    return client_do(lab, client,
+                     (struct ask){WIRE_OP_LEASE_GRANT, WIRE_LEASE_FOR_SHARED, .amount = 1000});
+}
+
+static void a_scope_needs_read_for_its_whole_prefix(void **state) {
+    struct client reader = add_identity("reader", "\1\2a/", 0, 0);
+    assert_int_equal(
+        client_do(lab, &reader, (struct ask){WIRE_OP_LEASE_GRANT, .amount = 1000}).status,
+        WIRE_DENIED);
+    uint64_t own = grant_for_shared(&reader).new_lease, other = grant(lab, &bob, 1000);
+    for (uint32_t i = 0; i < 2; i++)
+        OK(COMMIT(lab, &reader, {PUT, NAMED("\0\1\2a/gateway"), .number = own}));
+    DENIED(&reader, PUT, NAMED("\0\1\2a/other"));
+    DENIED(&reader, PUT, NAMED("\0\1\1a/gateway"), .number = own);
+    DENIED(&reader, PUT, NAMED("\0\1\3a/"), .number = own);
+    DENIED(&reader, PUT, NAMED("\0\1"), .number = own);
+    DENIED(&reader, PUT, SHARED, .number = own);
+    DENIED(&reader, PUT, "a/x", .number = own);
+    DENIED(&bob, PUT, NAMED("\0\1\2a/bob"), .number = other); // he may read only a part of it
+    DENIED(&alice, DELETE, NAMED("\0\1\2a/gateway"));
+
+    OK(COMMIT(lab, &alice, {PUT, NAMED("\0\2\2a/time")}));
+    OK(COMMIT(lab, &reader, {PUT, NAMED("\0\2\2a/time"), .value = "7"}));
+    DENIED(&reader, PUT, NAMED("\0\2\2a/time"), .number = own);
+    DENIED(&bob, PUT, NAMED("\0\2\2a/time"));
+    DENIED(&bob, DELETE, NAMED("\0\2\2a/time"));
+    OK(COMMIT(lab, &alice, {DELETE, NAMED("\0\2\2a/time")}));
+}
+
+// Puts 64 common keys, whose steps need an upload.
+static struct machine_reply put_common(struct client *client, uint32_t first) {
+    struct step steps[64];
+    char names[64][12] = {0};
+    for (uint32_t i = 0; i < 64; i++) {
+        snprintf(names[i] + 1, sizeof names[i] - 1, "\2\2a/%05u", (first + i) % 100000);
+        steps[i] = (struct step){PUT, names[i], .name_length = 10, .flags = WIRE_STEP_INTERNAL};
+    }
+    return commit_steps(lab, client, steps, 64);
+}
+
+static void a_reader_cannot_fill_the_tables_with_shared_keys(void **state) {
+    lab_close(lab);
+    lab = lab_open(
+        &(struct machine_limits){8, 2 * WIRE_READER_LEASES, 4, 8, 2 * WIRE_READER_KEYS, 4096});
+    lab_raise(lab, 0);
+    lab->silent = true;
+    admin = client_open_as(lab, WIRE_OWNER_ADMINISTRATOR);
+    struct client reader = add_identity("reader", "\1\2a/", 0, 0);
+    for (uint32_t i = 0; i < WIRE_READER_LEASES; i++) OK(grant_for_shared(&reader));
+    assert_answer(grant_for_shared(&reader), WIRE_FULL, WIRE_TABLE_QUOTA + WIRE_QUOTA_LEASES, 0);
+    for (uint32_t i = 0; i < WIRE_READER_KEYS; i += 64) OK(put_common(&reader, i));
+    OK(put_common(&reader, 0));
+    assert_answer(put_common(&reader, WIRE_READER_KEYS), WIRE_FULL,
+                  WIRE_TABLE_QUOTA + WIRE_QUOTA_KEYS, 0);
+    OK(put_common(&admin, WIRE_READER_KEYS));
+    assert_int_equal(put_common(&reader, WIRE_READER_KEYS).status,
+                     WIRE_FULL); // they would be its own
+    reader = add_identity("reader", "\1\2a/", WIRE_READER_KEYS + 64, 0);
+    OK(put_common(&reader, WIRE_READER_KEYS));
+}
+
 static void a_scan_leaves_out_what_may_not_be_read(void **state) {
     _Alignas(8) uint8_t page[WIRE_ANSWER_MAX];
     struct told_key told[4];
@@ -326,6 +419,10 @@ SUITE(machine_commit_access) {
         TEST(guards_need_read_and_actions_write),
         TEST(rules_must_cover_a_whole_range),
         TEST(a_shared_key_can_only_be_created_with_an_own_lease),
+        TEST(only_its_identity_changes_a_shared_key),
+        TEST(older_nodes_let_nobody_change_a_shared_key),
+        TEST(a_scope_needs_read_for_its_whole_prefix),
+        TEST(a_reader_cannot_fill_the_tables_with_shared_keys),
         TEST(a_scan_leaves_out_what_may_not_be_read),
         TEST(everybody_can_read_their_rights),
         TEST(an_upload_belongs_to_its_identity),

@@ -404,7 +404,7 @@ static void bounds_of_fields(void **state) {
         uint8_t modes;
         uint64_t token_max, amount_max;
     } bounds[] = {
-        {WIRE_OP_LEASE_GRANT, 2, WIRE_DELAY_MS_MAX, WIRE_LONG_TTL_MS_MAX},
+        {WIRE_OP_LEASE_GRANT, 4, WIRE_DELAY_MS_MAX, WIRE_LONG_TTL_MS_MAX},
         {WIRE_OP_RELEASE, 2, UINT64_MAX, 0},
         {WIRE_OP_CANCEL, 2, UINT64_MAX, 0},
         {WIRE_OP_FORCE_RELEASE, 2, UINT64_MAX, 0},
