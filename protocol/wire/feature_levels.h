@@ -59,6 +59,7 @@ enum feature {
     FEATURE_LONG_COMMITS = 13,    // a commit can have WIRE_LONG_STEPS_MAX steps
     FEATURE_PATIENT_LEASES = 13,  // WIRE_LEASE_PATIENT
     FEATURE_SHARED_KEYS = 13,     // shared keys can be changed, and can have a scope
+    FEATURE_VALUE_RESERVE = 13,   // new large values leave room to replace the others
 };
 
 #define FEATURE_LEVEL_NEWEST 13u // the highest level that this release supports

@@ -24,7 +24,7 @@ struct wire_barrier { // the answer to BARRIER
     uint32_t level; // the cluster's feature level. 0 below WIRE_BARRIER_LEVEL_MIN
 };
 static_assert(sizeof(struct wire_barrier) == 64, "no padding");
-#define WIRE_BARRIER_FULL   1u // flags: there is no room for more keys or values
+#define WIRE_BARRIER_FULL   1u // flags: no room for another key, or value of a size in use
 #define WIRE_BARRIER_CLOSED 2u // flags: no lock is granted yet, after a restore with a lock-delay
 #define WIRE_BARRIER_ANEW   4u // flags: the cluster has FEATURE_PUT_ANEW
 // In the Byzantine mode, nodes of two releases must give the same answer.

@@ -148,6 +148,23 @@ static bool plan(struct machine *m, const struct commit *commit, struct machine_
     return true;
 }
 
+// Only a put that makes its value no longer may have used the reserve for its upload.
+static bool spares_reserve(const struct machine *m, const struct commit *commit,
+                           struct machine_reply *reply) {
+    if (reserve_is_intact(m)) return true;
+    for (uint32_t i = commit->first; i < commit->end; i++) {
+        const struct commit_step *put = &m->commit->steps[i];
+        uint32_t before =
+            put->upload != 0 && put->change.slot != 0 ? key_at(m, put->change.slot)->length : 0;
+        if (put->upload == 0 || put->change.large_length <= before) continue;
+        reply->status = WIRE_FULL;
+        reply->detail = WIRE_TABLE_PIECE;
+        reply->blocking = i;
+        return false;
+    }
+    return true;
+}
+
 // The operands, and the values of the other branch.
 static void end_unused_uploads(struct machine *m, const struct commit *commit) {
     for (uint32_t i = 0; i < commit->count; i++)
@@ -166,7 +183,7 @@ void commit_run(struct machine *m, const struct wire_request *request,
         add_steps(m, &commit, wire_request_value(request), request->value_length, reply) &&
         (!commit.has_uploads || claim_operands(m, &commit, reply)) &&
         actions_prepare(m, &commit, reply) && choose_branch(m, &commit, reply) &&
-        plan(m, &commit, reply)) {
+        plan(m, &commit, reply) && (!commit.has_uploads || spares_reserve(m, &commit, reply))) {
         reply->total = actions_execute(m, &commit);
         reply->revision = m->newest.key;
         if (commit.has_uploads) end_unused_uploads(m, &commit);

@@ -84,9 +84,7 @@ static uint32_t barrier_read(const struct machine *m, uint64_t time_ns,
                              const struct wire_request *request, struct machine_reply *reply,
                              void *out) {
     struct machine_changes changes = machine_changes(m);
-    struct key_room room = key_room(m);
-    bool full = room.keys == 0 || room.pieces + m->retired.pieces < text_pieces(WIRE_VALUE_MAX) ||
-                growth_has_stopped(m);
+    bool full = reserve_tables_are_full(m) || growth_has_stopped(m);
     *(struct wire_barrier *)out = (struct wire_barrier){
         .changed = changes.changed,
         .access = changes.access,

@@ -129,6 +129,11 @@ void retired_unindex(struct machine *m, uint32_t slot);
 void retired_promise(struct machine *m, const struct key *key); // a GET has named its large value
 bool retired_free_first(struct machine *m);                     // completely. False: there is none
 
+// reserve.c
+bool reserve_is_intact(const struct machine *m); // with the uploads that are stored now
+// Would another key be refused, or another value of the largest size that a key has?
+bool reserve_tables_are_full(const struct machine *m);
+
 // decide.c
 // A time as in key.forgotten_s. It is never 0, which means "not forgotten".
 static inline uint32_t decision_seconds(uint64_t time_ns) {

@@ -93,6 +93,8 @@ static void enter_stage(struct machine *m, uint32_t slot, enum upload_stage stag
     struct key *head = key_edit(m, slot);
     owner_charge_key(m, head, -1);
     upload_charge_private(m, head, -1);
+    if (head->upload.stage == UPLOAD_BOUND) m->large_values[wire_large_parts(head->length)]--;
+    if (stage == UPLOAD_BOUND) m->large_values[wire_large_parts(head->length)]++;
     head->owner = 0;
     head->form = 0;
     head->upload.stage = stage;

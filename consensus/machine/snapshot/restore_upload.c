@@ -58,6 +58,7 @@ bool restore_admit_upload(struct machine *m, uint32_t slot) {
     upload_index(m, slot);
     if (name.part != UPLOAD_HEAD) return true;
     upload_charge_private(m, record, 1);
+    if (record->upload.stage == UPLOAD_BOUND) m->large_values[wire_large_parts(record->length)]++;
     return !upload_is_retired(record) || retired_index(m, slot);
 }
 

@@ -17,6 +17,7 @@ void machine_clear(struct machine *m) {
     if (m->pools[TABLE_CLAIM].high > 0) index_clear(&m->claims);
     if (m->pools[TABLE_KEY].high > 0) index_clear(&m->keys);
     if (m->upload_records > 0) index_clear(&m->uploads);
+    if (m->upload_records > 0) memset(m->large_values, 0, sizeof m->large_values);
     if (m->pools[TABLE_PRINCIPAL].high > 0) index_clear(&m->principals);
     if (m->pools[TABLE_REVOCATION].high > 0) index_clear(&m->revocations);
     memset(m->owners, 0,

@@ -150,6 +150,8 @@ struct retired_values { // only keys/retired.c changes it
     uint32_t slots[WIRE_RETIRED_MAX]; // of their heads, ordered by deadline and id
 };
 
+#define LARGE_PARTS_MAX (WIRE_LARGE_MAX / WIRE_VALUE_MAX)
+
 struct machine {
     struct machine_limits capacity; // limits of this node, for which it has memory
     struct machine_head head;
@@ -202,6 +204,7 @@ struct machine {
     uint8_t label[MACHINE_LABEL_BYTES];
     struct machine_outages outages; // replicated
     struct retired_values retired;
+    uint32_t large_values[LARGE_PARTS_MAX + 1]; // how many keys have one with so many parts
     struct snapshot_out out;
     struct snapshot_in in;
 };

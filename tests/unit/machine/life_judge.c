@@ -76,6 +76,9 @@ static void judge_full(const struct life *l, const struct record *record, uint32
     uint32_t most = (record->length + 59) / 60 + 2; // pieces that the request can need
     if (parts > 0) most += parts + (WIRE_VALUE_MAX + 59) / 60;
     if (reply->op == WIRE_OP_COMMIT) most += 8 * ((WIRE_VALUE_MAX + WIRE_NAME_MAX) / 60 + 2);
+    if (reply->op == WIRE_OP_COMMIT && reply->detail == WIRE_TABLE_PIECE &&
+        !reserve_is_intact(l->lab->machine))
+        return;
     if (reply->detail == WIRE_TABLE_PIECE || reply->detail == WIRE_TABLE_DISK)
         assert_int_equal(l->lab->machine->retired.count, 0);
     uint32_t records = reply->op == WIRE_OP_UPLOAD ? 2 : reply->op == WIRE_OP_COMMIT ? 16 : 0;

@@ -84,7 +84,7 @@ static void writes_get_their_room_and_the_first_to_end_gives_way(void **state) {
     lab = lab_restarted(lab);
     (void)put_large(lab, &client, "c", 60000);
     assert_true(has_large(lab, "a", late) && !has_large(lab, "b", early));
-    (void)put_large(lab, &client, "d", 110000);
+    (void)put_large(lab, &client, "d", 100000);
     assert_false(has_large(lab, "a", late));
 }
 

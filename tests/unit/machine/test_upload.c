@@ -179,6 +179,70 @@ static void a_long_commit_can_empty_full_tables(void **state) {
     assert_answer(delete_many(), WIRE_OK, 0, 1);
 }
 
+static bool is_full(void) {
+    struct wire_barrier barrier;
+    OK(lab_query(lab, &(struct ask){WIRE_OP_BARRIER}, &barrier, &(uint32_t){0}));
+    return barrier.flags & WIRE_BARRIER_FULL;
+}
+
+// As a client does it. False: the tables are full.
+static bool try_put(uint32_t key, uint32_t length) {
+    const struct wire_large large = {lab->index + 1, length};
+    char name[12];
+    snprintf(name, sizeof name, "%u", key);
+    for (uint32_t part = 0; part < wire_large_parts(length); part++)
+        (void)send_part(lab, &client, name, large, part);
+    bool done = COMMIT(lab, &client, {PUT, name, .large = large}).status == WIRE_OK;
+    if (done) return true;
+    OK(drop(large));
+    (void)pieces_after(100 * MS);
+    return false;
+}
+
+static uint32_t fill_with(uint32_t level, uint32_t length) {
+    uint32_t count = 0;
+    lab_close(lab);
+    lab = lab_open(&(struct machine_limits){4, 8, 4, 8, 2000, 30000});
+    lab_raise_to(lab, level, 0);
+    lab->silent = true;
+    client = client_open(lab);
+    for (uint32_t early = 0; try_put(count, length); count++) {
+        early += is_full();
+        assert_true(early <= 2); // the flag is at most one value early
+    }
+    return count;
+}
+
+// Values of just over one part use up the records of uploads first.
+static void a_full_cluster_says_so_and_replaces_large_values(void **state) {
+    static const uint32_t lengths[] = {WIRE_VALUE_MAX + 1, 20000};
+    for (size_t i = 0; i < sizeof lengths / sizeof *lengths; i++) {
+        uint32_t count = fill_with(FEATURE_LEVEL_NEWEST, lengths[i]);
+        lab = lab_restarted(lab);
+        assert_true(is_full());
+        for (uint32_t key = 0; key < 10; key++) assert_true(try_put(key, lengths[i]));
+        assert_true(is_full() && !try_put(count, lengths[i]) && !try_put(0, lengths[i] + 1));
+        OK(COMMIT(lab, &client, {WIRE_ACTION_DELETE, "0"}, {WIRE_ACTION_DELETE, "1"}));
+        assert_true(!is_full() && try_put(count, lengths[i]));
+    }
+}
+
+static void only_values_in_use_make_a_cluster_full(void **state) {
+    (void)put_large(lab, &client, "small", 2000);
+    (void)put_large(lab, &client, "large", 600000);
+    (void)put_large(lab, &client, "other", 500000);
+    assert_true(is_full());
+    OK(del(lab, &client, "large"));
+    (void)put_large(lab, &client, "third", 500000);
+    assert_false(is_full());
+}
+
+static void older_nodes_keep_no_reserve(void **state) {
+    uint32_t with_reserve = fill_with(FEATURE_LEVEL_NEWEST, 20000);
+    assert_true(fill_with(FEATURE_VALUE_RESERVE - 1, 20000) > with_reserve);
+    assert_false(is_full());
+}
+
 static void full_disks_stop_values_but_not_deletions(void **state) {
     (void)put_large(lab, &client, "7", 2000);
     lab_apply(lab, &(struct ask){WIRE_OP_LIMIT_STATE, .amount = 1});
@@ -254,6 +318,9 @@ SUITE(machine_upload) {
         TEST(an_unused_upload_ends_and_says_so),
         TEST(old_reads_never_get_a_part_of_a_value),
         TEST(a_long_commit_can_empty_full_tables),
+        TEST(a_full_cluster_says_so_and_replaces_large_values),
+        TEST(only_values_in_use_make_a_cluster_full),
+        TEST(older_nodes_keep_no_reserve),
         TEST(full_disks_stop_values_but_not_deletions),
         TEST(a_wrong_bit_is_refused_or_harmless),
     };
