@@ -17,6 +17,7 @@
 #define ENGINE_LEASES_MAX     4096u
 #define ENGINE_LOCKS_MAX      65536u
 #define ENGINE_WATCHES_MAX    4096u
+#define ENGINE_SPARE_CALLS    32u // see engine_call.spare
 
 // Status codes beside enum wire_status_code. conclave.h repeats the numbers.
 #define ENGINE_TIMEOUT 64u
@@ -127,6 +128,7 @@ struct engine_call {
     uint16_t count;
     uint16_t value_length; // at most WIRE_VALUE_MAX
     bool urgent;           // takes precedence when the session's window is full
+    bool spare;            // takes one of ENGINE_SPARE_CALLS places, and not one of `operations`
     bool value_stays;      // only inside the engine: don't copy the value, it outlives the request
     uint32_t endpoint;     // the node to ask, for WIRE_OP_STATUS, _COUNTERS, _TRACES and _WATCH
     const char *name;

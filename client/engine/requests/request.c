@@ -95,6 +95,7 @@ void request_cancel(struct engine_requests *requests, struct engine_request *req
     request->state = REQUEST_FREE;
     if (request->block) requests_free_block(requests, request->block);
     if (request->owned) requests->owned--;
+    if (request->spare) requests->spare_calls--;
     list_append(&requests->free_requests, &request->queue);
 }
 
@@ -239,10 +240,25 @@ uint16_t request_finish_later(struct engine_requests *requests, const struct eng
     return WIRE_OK;
 }
 
+static struct engine_request *create_spare(struct engine_requests *requests,
+                                           const struct engine_call *call, engine_done_fn done,
+                                           void *context) {
+    if (requests->spare_calls == ENGINE_SPARE_CALLS) {
+        requests_count(requests, ENGINE_COUNT_LIMIT);
+        return NULL;
+    }
+    struct engine_request *request = request_create(requests, call, false, done, context);
+    request->spare = true;
+    requests->spare_calls++;
+    return request;
+}
+
 uint16_t request_start(struct engine_requests *requests, const struct engine_call *call,
                        engine_done_fn done, void *context) {
     if (!call_is_possible(requests, call)) return WIRE_BAD_REQUEST;
-    struct engine_request *request = request_create(requests, call, true, done, context);
+    struct engine_request *request = call->spare
+                                         ? create_spare(requests, call, done, context)
+                                         : request_create(requests, call, true, done, context);
     if (!request) return ENGINE_LIMIT;
     // The cluster checks the same, but here the caller learns of a mistake at once.
     if (wire_request_fits(&request->wire, request->value)) return WIRE_OK;

@@ -15,9 +15,10 @@ static void place_agreement(struct engine_requests *requests, struct layout *lay
 size_t requests_place(struct engine_requests *requests, struct layout *layout,
                       struct requests_room room) {
     const struct engine_options *options = &requests->options;
-    uint32_t sessions = 1 + options->more_sessions, blocks = options->operations + room.blocks;
+    uint32_t calls = options->operations + ENGINE_SPARE_CALLS;
+    uint32_t sessions = 1 + options->more_sessions, blocks = calls + room.blocks;
     // Three more ask for the leader, the members and the cluster's id.
-    uint32_t count = requests->request_count = options->operations + sessions + room.requests + 3;
+    uint32_t count = requests->request_count = calls + sessions + room.requests + 3;
     requests->sessions = layout_array(layout, sessions, sizeof *requests->sessions);
     requests->slots = layout_array(layout, count, sizeof *requests->slots);
     requests->open_requests = layout_hash_table(layout, count + WIRE_SESSION_WINDOW);

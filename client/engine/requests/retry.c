@@ -11,7 +11,7 @@
 //                separate queues, because the leader has separate limits for them.
 //
 // A new leader gets all requests at once. Those of the first session are never held back, because
-// the renewals of leases need its window.
+// the renewals of leases need its window. Neither are spare calls, which are few.
 #include "private.h"
 
 #define PROBES_MAX 16u
@@ -23,7 +23,7 @@
 // May this request be repeated by its own timer? It becomes a probe if necessary and possible.
 static bool take_turn(struct engine_requests *requests, struct engine_request *request) {
     if (request->endpoint != ROUTE_MAX || request->session == requests->sessions) return true;
-    if (request == requests->sessions->opening) return true;
+    if (request == requests->sessions->opening || request->spare) return true;
     if (!request->probe.list && requests->retry.probes.count < PROBES_MAX)
         list_append(&requests->retry.probes, &request->probe);
     return request->probe.list != NULL;

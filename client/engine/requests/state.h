@@ -110,6 +110,7 @@ struct engine_request {
     uint8_t state; // enum request_state
     bool urgent;
     bool owned;       // belongs to the caller: counts towards engine_options.operations
+    bool spare;       // see engine_call.spare
     bool awaiting;    // nothing has come back since it was last sent
     bool window_full; // has waited for the session's window, and was counted
     bool tests_train;
@@ -248,6 +249,7 @@ struct engine_requests {
 
     uint32_t request_count;
     uint32_t owned;        // requests and claims of the caller
+    uint32_t spare_calls;  // that are open
     uint32_t open_changes; // OPEN requests in sessions
     struct engine_request *slots;
     struct list free_requests;
