@@ -25,6 +25,8 @@ gateway_be_patient keys/gateway-1/gateway.ini
 gateway_start keys/gateway-1/gateway.ini
 gateway_serves localhost shop || die "the gateway does not serve"
 [ "$(redis-cli --tls --cacert shop/ca.crt PING 2>&1)" != PONG ] || die "it serves a client without a certificate"
+[ "$(curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:2381/livez)" = 200 ] || die "it has no status port"
+! grep -E 'warning.*\.(pem|crt)' gateway0.log || die "the gateway objects to its files"
 
 headline "renewed files work without a restart"
 expect 0 conclave credentials renew keys/gateway-1 shop --authority keys/authority

@@ -6,7 +6,7 @@ export no_proxy='*'
 needs_gateways() { # BUILD
     local program
     [ -x "$1/gateway/program/conclave-gateway" ] || skip "this build has no gateway"
-    for program in etcdctl redis-cli openssl; do command -v $program > /dev/null || skip "$program is not installed"; done
+    for program in etcdctl redis-cli openssl curl; do command -v $program > /dev/null || skip "$program is not installed"; done
     needs_root "the usual ports of etcd and Redis"
 }
 gateways_clean() {

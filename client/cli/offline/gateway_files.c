@@ -12,8 +12,9 @@
 #include "names.h"
 #include "offline.h"
 
-#define ETCD_PORT  "2379"
-#define REDIS_PORT "6379"
+#define ETCD_PORT   "2379"
+#define REDIS_PORT  "6379"
+#define STATUS_PORT "2381"
 
 // ---------------------------------------------------------------- the order
 
@@ -121,6 +122,7 @@ static char *config_text(const struct gateway_order *order, const struct authori
                       listen, host);
     if (order->protocols != GATEWAY_ETCD)
         (void)fprintf(out, "\n[redis]\nlisten = %s:" REDIS_PORT "\n", listen);
+    (void)fprintf(out, "\n[status]\nlisten = %s:" STATUS_PORT "\n", local ? host : "127.0.0.1");
     (void)fprintf(out, "\n[tls]\ncertificate = listener.pem\nkey = listener.pem\n%s",
                   order->pre_shared ? "" : "client_authority = clients.crt\n");
     if (fclose(out) != 0) output_no_memory();
