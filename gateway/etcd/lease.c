@@ -18,6 +18,10 @@ uint64_t lease_find_usable(const struct mirror *mirror, int64_t id) {
     return key != NULL && key->lease == names_read_number(version_value(key)) ? key->lease : 0;
 }
 
+uint8_t lease_flags(const struct link *link) {
+    return link->keyspace->barrier.level >= FEATURE_PATIENT_LEASES ? WIRE_LEASE_PATIENT : 0;
+}
+
 // ---------------------------------------------------------------- granting
 
 struct grant {
@@ -80,6 +84,7 @@ void lease_grant_id(struct link *link, int64_t id, int64_t ttl_s, lease_granted_
                        .done = done,
                        .context = context};
     const struct engine_call call = {.op = WIRE_OP_LEASE_GRANT,
+                                     .mode = lease_flags(link),
                                      .ttl_ms = (uint64_t)grant->ttl_s * 1000};
     uint16_t status = link_call(link, &call, take_lease, grant);
     if (status != WIRE_OK) finish_grant(&grant->job, status);
@@ -121,12 +126,7 @@ static void attempt(void *context, uint16_t status) {
     struct sending *sending = context;
     const struct mirror *mirror = sending->link->keyspace->mirror;
     const struct version *key = lease_find_key(mirror, sending->id);
-    bool renews = sending->op == WIRE_OP_LEASE_KEEPALIVE;
-    const struct engine_call call = {.op = sending->op,
-                                     .urgent = renews,
-                                     .lease = renews        ? lease_find_usable(mirror, sending->id)
-                                              : key != NULL ? key->lease
-                                                            : 0};
+    const struct engine_call call = {.op = sending->op, .lease = key != NULL ? key->lease : 0};
     if (status == WIRE_OK)
         status =
             call.lease != 0 ? link_call(sending->link, &call, take_answer, sending) : WIRE_NO_LEASE;

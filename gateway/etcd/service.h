@@ -32,6 +32,7 @@ struct etcd {
     struct rpc_service service;
     uint64_t member_id;
     struct counts counts;
+    struct renewals *renewals;         // see renewals.h
     GQueue lasting, unfinished, ended; // see lasting.c
     struct event *tick, *sweep;
     struct users *users;

@@ -6,6 +6,7 @@
 //   truth.c      the keys at every revision, from a state machine of its own that applies the committed log
 //   host.c       a gateway's machine
 //   users.c      clients that read and write, and the rules for their answers
+//   renewing.c   a script for leases, which runs before the lives
 //   watching.c   clients that watch, and move to the other gateway when theirs crashes
 #ifndef CONCLAVE_SIM_GATEWAYS_H
 #define CONCLAVE_SIM_GATEWAYS_H
@@ -121,6 +122,9 @@ bool host_serves(const struct host *host);
 // users.c
 struct bytes users_draw_name(struct world *world, uint8_t room[NAME_BYTES]);
 void user_step(struct user *user);
+
+// renewing.c
+void renewing_play(struct world *world);
 
 // watching.c
 void watching_step(struct watching *watching);

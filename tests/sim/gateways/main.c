@@ -87,6 +87,15 @@ static void create(struct world *world, uint64_t seed) {
     for (uint32_t i = 0; i < WATCHINGS; i++) world->watchings[i].world = world;
 }
 
+static void end_world(struct world *world) {
+    for (uint32_t i = 0; i < HOSTS; i++) {
+        host_crash(&world->hosts[i]);
+        g_byte_array_unref(world->hosts[i].file);
+    }
+    truth_end(world);
+    scenario_end(world->scenario);
+}
+
 static void live(struct world *world) {
     static const enum sim_fault of_datagrams[] = {SIM_LOSS, SIM_DUPLICATE, SIM_DELAY};
     uint32_t *rates = world->sim->faults.rate;
@@ -109,14 +118,11 @@ static void live(struct world *world) {
     for (uint32_t i = 0; i < HOSTS; i++) {
         struct mirror *mirror = world->hosts[i].keyspace.mirror;
         truth_compare(world, mirror, mirror_state(mirror)->revision);
-        host_crash(&world->hosts[i]);
-        g_byte_array_unref(world->hosts[i].file);
     }
-    truth_end(world);
-    scenario_end(world->scenario);
 }
 
-static void run(uint64_t seed, bool verbose, uint64_t tallies[TALLIES]) {
+static void run(void (*play)(struct world *world), uint64_t seed, bool verbose,
+                uint64_t tallies[TALLIES]) {
     g_autofree struct world *world = g_new0(struct world, 1);
     g_autofree struct scenario *scenario = world->scenario = g_new0(struct scenario, 1);
     g_autofree struct sim *sim = world->sim = scenario->sim = g_new0(struct sim, 1);
@@ -129,7 +135,8 @@ static void run(uint64_t seed, bool verbose, uint64_t tallies[TALLIES]) {
         exit(1);
     }
     create(world, seed);
-    live(world);
+    play(world);
+    end_world(world);
 }
 
 int main(int argc, char **argv) {
@@ -142,7 +149,8 @@ int main(int argc, char **argv) {
     }
     uint64_t first = strtoull(argv[1], NULL, 10), lives = strtoull(argv[2], NULL, 10);
     uint64_t tallies[TALLIES] = {0};
-    for (uint64_t seed = first; seed < first + lives; seed++) run(seed, argc > 3, tallies);
+    run(renewing_play, first, argc > 3, (uint64_t[TALLIES]){0});
+    for (uint64_t seed = first; seed < first + lives; seed++) run(live, seed, argc > 3, tallies);
     bool reached = metrics[COUNT_COMMIT_CONFLICTS] > 0;
     for (uint32_t i = 0; i < TALLIES; i++) {
         printf("%8" PRIu64 " %s\n", tallies[i], names[i]);

@@ -1,0 +1,290 @@
+// See renewals.h. These are its requests:
+//
+//   SCAN             finds the cluster's lease for the id, if the mirror has none or a dead one
+//   LEASE_KEEPALIVE  renews that lease for the first time. It tells the TTL, and makes it patient
+//   KEEPALIVE_MANY   renews it later, together with others. Its answer has no TTLs
+#include "renewals.h"
+
+#include "common/metrics.h"
+#include "lease.h"
+#include "mirror/names.h"
+
+#define BATCH_LEASES (WIRE_VALUE_MAX / sizeof(uint64_t))
+#define BATCHES_MAX  4u // open requests of a link. Renewals gather while they wait for one
+#define SINGLES_MAX  (ENGINE_SPARE_CALLS - BATCHES_MAX)
+#define TTLS_NS      (120 * SECOND_NS) // a TTL is forgotten after one or two such times without use
+
+struct renewals {
+    struct keyspace *keyspace;
+    uint32_t holds;
+    GHashTable *lanes;           // by link
+    GHashTable *ttls, *old_ttls; // in seconds, by the cluster's lease
+    uint64_t ttls_ns;            // when `ttls` was begun ...
+    uint64_t birth, level;       // ... and for which cluster
+};
+
+struct way { // renewals with a request each, or those that share one
+    GQueue waiting;
+    uint32_t open; // requests
+};
+
+struct lane { // the renewals of one link. It exists while there are any
+    struct renewals *renewals;
+    struct link *link;
+    struct way singles, batches;
+    bool is_held; // a function further up in the stack will continue its work
+};
+
+struct renewal {
+    struct lane *lane;
+    int64_t id, ttl_s;
+    uint64_t lease; // 0: it must be looked up
+    uint64_t deadline_ns;
+    bool looked_up;
+    renewal_done_fn *done;
+    void *context;
+};
+
+struct batch {
+    struct lane *lane;
+    uint32_t count;
+    struct renewal *renewals[BATCH_LEASES];
+};
+
+// ---------------------------------------------------------------- TTLs
+
+static void age_ttls(struct renewals *renewals) {
+    g_hash_table_unref(renewals->old_ttls);
+    renewals->old_ttls = renewals->ttls;
+    renewals->ttls = g_hash_table_new(NULL, NULL);
+}
+
+// Another cluster can use the same numbers. At a new level, each lease must be made patient.
+static void forget_old_ttls(struct renewals *renewals, uint64_t now_ns) {
+    const struct wire_barrier *barrier = &renewals->keyspace->barrier;
+    bool outdated = barrier->birth != renewals->birth || barrier->level != renewals->level;
+    if (!outdated && now_ns < renewals->ttls_ns + TTLS_NS) return;
+    age_ttls(renewals);
+    if (outdated) age_ttls(renewals);
+    renewals->ttls_ns = now_ns;
+    renewals->birth = barrier->birth;
+    renewals->level = barrier->level;
+}
+
+static int64_t find_ttl(const struct renewals *renewals, uint64_t lease) { // 0: it is not known
+    void *ttl = g_hash_table_lookup(renewals->ttls, GSIZE_TO_POINTER(lease));
+    if (ttl == NULL) ttl = g_hash_table_lookup(renewals->old_ttls, GSIZE_TO_POINTER(lease));
+    return (int64_t)GPOINTER_TO_SIZE(ttl);
+}
+
+// ---------------------------------------------------------------- one renewal
+
+static void finish(struct renewal *renewal, uint16_t status) {
+    enum etcd_error error = etcd_error_of(status);
+    if (error == ETCD_OK)
+        g_hash_table_insert(renewal->lane->renewals->ttls, GSIZE_TO_POINTER(renewal->lease),
+                            GSIZE_TO_POINTER(renewal->ttl_s));
+    metrics[error == ETCD_OK ? COUNT_RENEWALS : COUNT_RENEWALS_FAILED]++;
+    renewal->done(renewal->context, error, renewal->id, error == ETCD_OK ? renewal->ttl_s : 0);
+    g_free(renewal);
+}
+
+static void enqueue(struct renewal *renewal, uint64_t lease) {
+    struct lane *lane = renewal->lane;
+    renewal->lease = lease;
+    renewal->ttl_s = find_ttl(lane->renewals, lease);
+    g_queue_push_tail(renewal->ttl_s != 0 ? &lane->batches.waiting : &lane->singles.waiting,
+                      renewal);
+}
+
+// The mirror may be out of date, and the id may belong to another lease by now.
+static void take_status(struct renewal *renewal, uint16_t status) {
+    if (etcd_error_of(status) == ETCD_LEASE_NOT_FOUND && !renewal->looked_up)
+        enqueue(renewal, 0);
+    else
+        finish(renewal, status);
+}
+
+static struct stored_name name_of(const struct renewal *renewal) {
+    return names_of_lease(mirror_prefix(renewal->lane->renewals->keyspace->mirror), renewal->id);
+}
+
+// The scan has the first key from this name on. As in lease_find_usable(), 0 means none.
+static uint64_t scanned_lease(const struct renewal *renewal, const struct engine_result *scan) {
+    const struct stored_name name = name_of(renewal);
+    struct wire_key key;
+    if (scan->value_length < sizeof key) return 0;
+    memcpy(&key, scan->value, sizeof key);
+    struct bytes rest = bytes_after((struct bytes){scan->value, scan->value_length}, sizeof key);
+    if (rest.length < (size_t)key.name_length + key.value_length ||
+        !bytes_equal(bytes_head(rest, key.name_length), stored_bytes(&name)))
+        return 0;
+    struct bytes value = bytes_head(bytes_after(rest, key.name_length), key.value_length);
+    return key.lease == names_read_number(value) ? key.lease : 0;
+}
+
+// ---------------------------------------------------------------- answers
+
+static void continue_lane(struct lane *lane);
+
+static void take_scan(struct renewal *renewal, const struct engine_result *result) {
+    uint64_t lease = result->status == WIRE_OK ? scanned_lease(renewal, result) : 0;
+    renewal->looked_up = true;
+    if (lease != 0)
+        enqueue(renewal, lease);
+    else
+        finish(renewal, result->status == WIRE_OK ? WIRE_NO_LEASE : result->status);
+}
+
+static void take_single(void *context, const struct engine_result *result) {
+    struct renewal *renewal = context;
+    struct lane *lane = renewal->lane;
+    bool was_held = lane->is_held;
+    lane->is_held = true;
+    lane->singles.open--;
+    if (renewal->lease == 0) {
+        take_scan(renewal, result);
+    } else {
+        renewal->ttl_s = (int64_t)(result->ttl_ms / 1000);
+        take_status(renewal, result->status);
+    }
+    lane->is_held = was_held;
+    continue_lane(lane);
+}
+
+// One lease of another identity is enough to deny the whole request.
+static void take_batch(void *context, const struct engine_result *result) {
+    g_autofree struct batch *batch = context;
+    struct lane *lane = batch->lane;
+    bool was_held = lane->is_held;
+    lane->is_held = true;
+    lane->batches.open--;
+    for (uint32_t i = 0; i < batch->count; i++) {
+        bool renewed = (i < 64 ? result->renewed : result->renewed_more) >> i % 64 & 1;
+        if (result->status == WIRE_DENIED)
+            g_queue_push_tail(&lane->singles.waiting, batch->renewals[i]);
+        else
+            take_status(batch->renewals[i],
+                        result->status == WIRE_OK && !renewed ? WIRE_NO_LEASE : result->status);
+    }
+    lane->is_held = was_held;
+    continue_lane(lane);
+}
+
+// ---------------------------------------------------------------- requests
+
+static void send_call(struct lane *lane, struct engine_call call, engine_done_fn done,
+                      void *context) {
+    call.urgent = call.spare = true;
+    metrics[call.op == WIRE_OP_SCAN ? COUNT_RENEWAL_LOOKUPS : COUNT_RENEWAL_REQUESTS]++;
+    uint16_t status = link_call(lane->link, &call, done, context);
+    assert(status != ENGINE_LIMIT && "only this lane uses the spare calls");
+    if (status != WIRE_OK) done(context, &(struct engine_result){.status = status});
+}
+
+// NULL: none is waiting. During an outage, the queue must not grow for ever.
+static struct renewal *take_next(struct lane *lane, struct way *way) {
+    struct renewal *next;
+    while ((next = g_queue_pop_head(&way->waiting)) != NULL &&
+           next->deadline_ns <= link_now_ns(lane->link))
+        finish(next, ENGINE_TIMEOUT);
+    return next;
+}
+
+static void send_single(struct lane *lane) {
+    struct renewal *renewal = take_next(lane, &lane->singles);
+    if (renewal == NULL) return;
+    const struct stored_name name = name_of(renewal);
+    const struct engine_call scan = {.op = WIRE_OP_SCAN,
+                                     .mode = WIRE_SCAN_INTERNAL,
+                                     .count = 1,
+                                     .name = (const char *)name.data,
+                                     .name_length = name.length};
+    const struct engine_call renew = {
+        .op = WIRE_OP_LEASE_KEEPALIVE, .mode = lease_flags(lane->link), .lease = renewal->lease};
+    lane->singles.open++;
+    send_call(lane, renewal->lease == 0 ? scan : renew, take_single, renewal);
+}
+
+static void send_batch(struct lane *lane) {
+    struct renewal *next = take_next(lane, &lane->batches);
+    if (next == NULL) return;
+    uint64_t leases[BATCH_LEASES];
+    struct batch *batch = g_new(struct batch, 1);
+    batch->lane = lane;
+    batch->count = 0;
+    do {
+        leases[batch->count] = next->lease;
+        batch->renewals[batch->count++] = next;
+    } while (batch->count < BATCH_LEASES && (next = take_next(lane, &lane->batches)) != NULL);
+    const struct engine_call call = {.op = WIRE_OP_KEEPALIVE_MANY,
+                                     .value = leases,
+                                     .value_length = (uint16_t)(batch->count * sizeof *leases)};
+    lane->batches.open++;
+    send_call(lane, call, take_batch, batch);
+}
+
+static bool can_send(const struct way *way, uint32_t most) {
+    return way->waiting.length > 0 && way->open < most;
+}
+
+// It may free the lane.
+static void continue_lane(struct lane *lane) {
+    if (lane->is_held) return;
+    lane->is_held = true;
+    for (;;) {
+        if (can_send(&lane->batches, BATCHES_MAX))
+            send_batch(lane);
+        else if (can_send(&lane->singles, SINGLES_MAX))
+            send_single(lane);
+        else
+            break;
+    }
+    lane->is_held = false;
+    if (lane->singles.open + lane->batches.open == 0)
+        g_hash_table_remove(lane->renewals->lanes, lane->link);
+}
+
+void renewals_start(struct renewals *renewals, struct link *link, int64_t id, renewal_done_fn *done,
+                    void *context) {
+    const struct keyspace *keyspace = renewals->keyspace;
+    uint64_t now_ns = link_now_ns(link);
+    struct lane *lane = g_hash_table_lookup(renewals->lanes, link);
+    if (lane == NULL) {
+        lane = g_new(struct lane, 1);
+        *lane = (struct lane){renewals, link};
+        g_hash_table_insert(renewals->lanes, link, lane);
+    }
+    struct renewal *renewal = g_new(struct renewal, 1);
+    *renewal = (struct renewal){lane, id, .deadline_ns = now_ns + keyspace->timeout_ns,
+                                .done = done, .context = context};
+    forget_old_ttls(renewals, now_ns);
+    enqueue(renewal,
+            mirror_state(keyspace->mirror)->open ? lease_find_usable(keyspace->mirror, id) : 0);
+    continue_lane(lane);
+}
+
+// ---------------------------------------------------------------- the object
+
+struct renewals *renewals_hold(struct etcd *etcd) {
+    if (etcd->renewals == NULL) {
+        etcd->renewals = g_new(struct renewals, 1);
+        *etcd->renewals =
+            (struct renewals){.keyspace = etcd->keyspace,
+                              .lanes = g_hash_table_new_full(NULL, NULL, NULL, g_free),
+                              .ttls = g_hash_table_new(NULL, NULL),
+                              .old_ttls = g_hash_table_new(NULL, NULL)};
+    }
+    etcd->renewals->holds++;
+    return etcd->renewals;
+}
+
+void renewals_let_go(struct etcd *etcd) {
+    struct renewals *renewals = etcd->renewals;
+    if (--renewals->holds > 0) return;
+    assert(g_hash_table_size(renewals->lanes) == 0);
+    g_hash_table_unref(renewals->lanes);
+    g_hash_table_unref(renewals->ttls);
+    g_hash_table_unref(renewals->old_ttls);
+    g_clear_pointer(&etcd->renewals, g_free);
+}
