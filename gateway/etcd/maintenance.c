@@ -107,7 +107,7 @@ void health_check(struct rpc_call *call, const ProtobufCMessage *request) {
     const struct etcd *etcd = rpc_context(call);
     bool whole_server = ((const Etcd__HealthCheckRequest *)request)->service[0] == 0;
     Etcd__HealthCheckResponse response = ETCD__HEALTH_CHECK_RESPONSE__INIT;
-    response.status = mirror_state(etcd->mirror)->open
+    response.status = pages_is_ready(etcd)
                           ? ETCD__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVING
                           : ETCD__HEALTH_CHECK_RESPONSE__SERVING_STATUS__NOT_SERVING;
     etcd_answer(call, whole_server ? ETCD_OK : ETCD_UNKNOWN_SERVICE, &response.base);

@@ -18,7 +18,8 @@ test('serve_program', serve_python, args: ['-m', 'unittest', 'test_program'], en
   depends: [conclave_gateway, conclave_cli], suite: 'unit', timeout: 180)
 test('serve_status', find_program('../own_network.sh'), args: [serve_python.full_path(), '-m', 'unittest', 'test_status'],
   env: serve_environment, depends: [conclave_gateway, conclave_cli], suite: 'cluster', timeout: 300, priority: 5)
-foreach name, suites : {'Dev': ['cluster'], 'Gateway': ['cluster'], 'Burst': ['cluster'], 'Crowd': ['cluster', 'full']}
+foreach name, suites : {'Dev': ['cluster'], 'Gateway': ['cluster'], 'Burst': ['cluster', 'full'], 'Outage': ['cluster', 'full'],
+    'Crowd': ['cluster', 'full']}
   test('serve_' + name.to_lower(), find_program('../own_network.sh'),
     args: [serve_python.full_path(), '-m', 'unittest', 'test_running.' + name], env: serve_environment,
     depends: [conclave_gateway, conclave_cli], suite: suites, timeout: 300, priority: 5)

@@ -147,6 +147,16 @@ class Gateway(WithGateway):
         self.assertEqual(self.gateway.returncode, 0)
 
 
+class Outage(WithGateway):
+    def test_the_health_of_grpc_follows_the_leader(self):
+        def status():
+            return self.client.call("/grpc.health.v1.Health/Check", framed(b"")).messages()
+
+        eventually(lambda: status() == [field(1, 1)])
+        self.dev.kill()
+        eventually(lambda: status() == [field(1, 2)])
+
+
 class Burst(WithGateway):
     SETTINGS = "[cluster]\ntimeout = 60s\n"
 
