@@ -149,16 +149,13 @@ void cluster_flush(struct cluster *cluster) {
 static bool open_parts(struct cluster *cluster, char error[256]) {
     const struct cluster_options *options = cluster->options;
     struct conclave_options own = cluster_handle_options(cluster);
-    struct image_content content = {0};
     conclave_t *handle;
     if (options->directory != NULL) {
-        cluster->file =
-            mirror_file_open(options->directory, cluster->keyspace.mirror, &content, error);
+        cluster->file = mirror_file_open(options->directory, cluster->keyspace.mirror, error);
         if (cluster->file == NULL) return false;
     }
     if (conclave_open(&own, &handle, error) != CONCLAVE_OK) return false;
     cluster->keyspace.own = cluster_adopt(cluster, handle, "");
-    cluster->follower = follower_create(&cluster->keyspace, content, tell, cluster);
     return true;
 }
 
@@ -187,14 +184,22 @@ struct cluster *cluster_open(struct event_base *loop, const struct cluster_optio
         cluster_free(cluster);
         return NULL;
     }
+    return cluster;
+}
+
+void cluster_start(struct cluster *cluster, void (*meanwhile)(void *context)) {
+    const struct image_pause pause = {meanwhile, cluster->options->context};
+    struct image_content content = {0};
+    g_assert(cluster->follower == NULL);
+    if (cluster->file != NULL) content = mirror_file_read(cluster->file, &pause);
+    cluster->follower = follower_create(&cluster->keyspace, content, tell, cluster);
     (void)event_add(cluster->tick, &(struct timeval){.tv_usec = FOLLOWER_TICK_NS / US_NS});
     follower_tick(cluster->follower);
-    return cluster;
 }
 
 void cluster_close(struct cluster *cluster) {
     (void)event_del(cluster->tick);
-    follower_stop(cluster->follower);
+    if (cluster->follower != NULL) follower_stop(cluster->follower);
     handles_close(cluster);
     g_clear_pointer(&cluster->file, mirror_file_close);
 }

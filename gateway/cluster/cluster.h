@@ -27,9 +27,12 @@ struct cluster_options { // must outlive the cluster
 
 struct cluster;
 
-// Begins to load the mirror, and logs its progress. NULL: `error` says what to do.
+// NULL: `error` says what to do.
 struct cluster *cluster_open(struct event_base *loop, const struct cluster_options *options,
                              char error[256]);
+// Reads the mirror's file, and begins to follow the cluster. The file can take seconds, so it calls
+// `meanwhile` about once a millisecond. That may run the event loop, but not cluster_flush().
+void cluster_start(struct cluster *cluster, void (*meanwhile)(void *context));
 // Sends the requests of this turn of the loop. Call it before the loop sleeps. It may run callbacks.
 void cluster_flush(struct cluster *cluster);
 enum cluster_credentials {

@@ -38,7 +38,7 @@ struct mirror_file {
 
 // ---------------------------------------------------------------- reading
 
-static struct image_content read_file(const struct mirror_file *file) {
+struct image_content mirror_file_read(struct mirror_file *file, const struct image_pause *pause) {
     struct image_content content = {0};
     struct stat facts;
     int fd = openat(file->directory, NAME, O_RDONLY | O_CLOEXEC);
@@ -47,7 +47,7 @@ static struct image_content read_file(const struct mirror_file *file) {
                       ? mmap(NULL, (size_t)facts.st_size, PROT_READ, MAP_PRIVATE, fd, 0)
                       : MAP_FAILED;
     if (image != MAP_FAILED) {
-        content = image_read(file->mirror, (struct bytes){image, (size_t)facts.st_size});
+        content = image_read(file->mirror, (struct bytes){image, (size_t)facts.st_size}, pause);
         (void)munmap(image, (size_t)facts.st_size);
     }
     if (fd >= 0) (void)close(fd);
@@ -60,7 +60,7 @@ static struct image_content read_file(const struct mirror_file *file) {
 }
 
 struct mirror_file *mirror_file_open(const char *directory, struct mirror *mirror,
-                                     struct image_content *content, char error[256]) {
+                                     char error[256]) {
     int fd = g_mkdir_with_parents(directory, 0700) == 0
                  ? open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
                  : -1;
@@ -73,7 +73,6 @@ struct mirror_file *mirror_file_open(const char *directory, struct mirror *mirro
     }
     struct mirror_file *file = g_new(struct mirror_file, 1);
     *file = (struct mirror_file){directory, fd, mirror, .buffer = g_byte_array_new()};
-    *content = read_file(file);
     return file;
 }
 

@@ -9,9 +9,10 @@
 
 struct mirror_file;
 
-// Locks the directory, and fills the empty mirror from the file if there is one. NULL: `error` says what to do.
-struct mirror_file *mirror_file_open(const char *directory, struct mirror *mirror,
-                                     struct image_content *content, char error[256]);
+// Locks the directory. NULL: `error` says what to do.
+struct mirror_file *mirror_file_open(const char *directory, struct mirror *mirror, char error[256]);
+// Fills the empty mirror from the file, if there is one.
+struct image_content mirror_file_read(struct mirror_file *file, const struct image_pause *pause);
 // Writes a part of what the file lacks. True: it lacks more.
 bool mirror_file_work(struct mirror_file *file, struct origin origin, uint64_t now_ns);
 void mirror_file_close(struct mirror_file *file);

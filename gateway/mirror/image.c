@@ -189,12 +189,24 @@ static bool read_item(struct bytes *image, uint64_t *sum, struct item *item) {
            item->version.name_length <= item->rest.length;
 }
 
+#define PAUSE_WORK  MIB
+#define RECORD_WORK 1024u // besides its bytes
+
+static void note_work(const struct image_pause *pause, const struct item *item, size_t *work) {
+    *work += RECORD_WORK + item->rest.length;
+    if (pause == NULL || *work < PAUSE_WORK) return;
+    *work = 0;
+    pause->run(pause->context);
+}
+
 // The length of the records up to the last mark that has only sound ones before it.
-static size_t usable_length(struct bytes records, uint64_t sum) {
-    size_t usable = 0;
+static size_t usable_length(struct bytes records, uint64_t sum, const struct image_pause *pause) {
+    size_t usable = 0, work = 0;
     struct item item;
-    for (struct bytes left = records; read_item(&left, &sum, &item) && item.kind != HEAD;)
+    for (struct bytes left = records; read_item(&left, &sum, &item) && item.kind != HEAD;) {
         if (item.kind == MARK) usable = records.length - left.length;
+        note_work(pause, &item, &work);
+    }
     return usable;
 }
 
@@ -211,15 +223,18 @@ static void store_item(struct mirror *mirror, const struct item *item) {
     mirror_store(mirror, &record, item->kind == EVENT);
 }
 
-struct image_content image_read(struct mirror *mirror, struct bytes image) {
+struct image_content image_read(struct mirror *mirror, struct bytes image,
+                                const struct image_pause *pause) {
     struct item first, item;
+    size_t work = 0;
     uint64_t sum = 0;
     if (!read_item(&image, &sum, &first) || first.kind != HEAD || first.head.format != FORMAT ||
         first.head.origin.birth == 0 || !bytes_equal(first.rest, mirror->prefix))
         return (struct image_content){0};
-    image.length = usable_length(image, sum);
+    image.length = usable_length(image, sum, pause);
     if (image.length == 0) return (struct image_content){0};
     while (read_item(&image, NULL, &item)) {
+        note_work(pause, &item, &work);
         if (item.kind != MARK) {
             store_item(mirror, &item);
             continue;

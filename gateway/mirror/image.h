@@ -27,7 +27,12 @@ struct image_content {
     struct origin origin;    // birth 0: the image is of no use, and the mirror is empty
     uint64_t horizon, floor; // for mirror_open()
 };
-// Fills an empty mirror.
-struct image_content image_read(struct mirror *mirror, struct bytes image);
+struct image_pause { // about once a millisecond. It must not change the mirror
+    void (*run)(void *context);
+    void *context;
+};
+// Fills an empty mirror. `pause` may be NULL.
+struct image_content image_read(struct mirror *mirror, struct bytes image,
+                                const struct image_pause *pause);
 
 #endif

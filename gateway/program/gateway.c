@@ -20,7 +20,7 @@
 
 #define ROUNDS_MAX  4     // of flushing, before the loop looks at the sockets again
 #define ROUNDS_NS   MS_NS // after this time, no further round begins
-#define SPARE_FILES 256u  // for handles of the cluster, the mirror's file and those of TLS
+#define SPARE_FILES 256u  // for handles of the cluster, files, and the status port
 
 static_assert(CONFIGURATION_INSTANCES_MAX == LAYOUT_INSTANCES &&
                   CONFIGURATION_PREFIX_MAX == LAYOUT_PREFIX_MAX,
@@ -44,6 +44,7 @@ struct gateway {
     struct redis *redis; // NULL: it has no listener
     GString *etcd_urls, *redis_urls, *status_urls;
     char *default_name; // several gateways on a host are different members
+    bool is_reading_file;
     enum { LOADING, LOADED, SERVING, STOPPING, OVER } stage;
     enum exit_status status;
 };
@@ -97,7 +98,10 @@ static const struct etcd_fault *find_fault(void *context) {
     static const struct etcd_fault refused = {
         "CREDENTIALS REFUSED",
         "conclave: the cluster refuses [security] credentials. The gateway's log says why"};
+    static const struct etcd_fault reading = {"LOADING",
+                                              "conclave: the gateway is reading its file. Wait"};
     struct gateway *gateway = context;
+    if (gateway->is_reading_file) return &reading;
     enum cluster_credentials credentials = cluster_credentials(gateway->cluster);
     if (credentials == CREDENTIALS_EXPIRED) return &expired;
     if (credentials == CREDENTIALS_REFUSED) return &refused;
@@ -294,7 +298,16 @@ static bool flush(struct gateway *gateway) {
     return true;
 }
 
+static void serve_pages(void *context) {
+    struct gateway *gateway = context;
+    event_base_loop(gateway->loop, EVLOOP_ONCE | EVLOOP_NONBLOCK);
+    server_flush(gateway->server);
+}
+
 static void run_loop(struct gateway *gateway) {
+    gateway->is_reading_file = true;
+    cluster_start(gateway->cluster, serve_pages);
+    gateway->is_reading_file = false;
     for (;;) {
         bool is_busy = flush(gateway);
         if (gateway->stage == LOADED) begin_serving(gateway);

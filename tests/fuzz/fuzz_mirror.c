@@ -25,7 +25,7 @@ static void read_image(const uint8_t *data, size_t size) {
     g_autofree uint8_t *image = g_memdup2(data, size);
     correct_sums(image, size);
     struct mirror *mirror = mirror_create((struct bytes){0}, 300);
-    struct image_content content = image_read(mirror, (struct bytes){image, size});
+    struct image_content content = image_read(mirror, (struct bytes){image, size}, NULL);
     struct cursor cursor = mirror_cursor(mirror, (struct range){0}, false);
     MUST(content.origin.birth != 0 || cursor_next_key(&cursor) == NULL);
     mirror_open(mirror, content.horizon, content.floor);

@@ -16,8 +16,11 @@ foreach name : ['grpc', 'json', 'large', 'limits', 'tls']
 endforeach
 test('serve_program', serve_python, args: ['-m', 'unittest', 'test_program'], env: serve_environment,
   depends: [conclave_gateway, conclave_cli], suite: 'unit', timeout: 180)
-test('serve_status', find_program('../own_network.sh'), args: [serve_python.full_path(), '-m', 'unittest', 'test_status'],
-  env: serve_environment, depends: [conclave_gateway, conclave_cli], suite: 'cluster', timeout: 300, priority: 5)
+foreach name, suite : {'Starting': 'unit', 'Loading': 'cluster'}
+  test('serve_' + name.to_lower(), find_program('../own_network.sh'),
+    args: [serve_python.full_path(), '-m', 'unittest', 'test_status.' + name], env: serve_environment,
+    depends: [conclave_gateway, conclave_cli], suite: suite, timeout: 300, priority: 5)
+endforeach
 foreach name, suites : {'Dev': ['cluster'], 'Gateway': ['cluster'], 'Burst': ['cluster', 'full'], 'Outage': ['cluster', 'full'],
     'Crowd': ['cluster', 'full']}
   test('serve_' + name.to_lower(), find_program('../own_network.sh'),

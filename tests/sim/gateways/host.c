@@ -49,7 +49,7 @@ void host_begin(struct host *host) {
     host->link = (struct link){&host->keyspace, host->engine, false, "", wake};
     host->etcd = (struct etcd){.keyspace = &host->keyspace, .mirror = mirror};
     struct image_content content =
-        image_read(mirror, (struct bytes){host->file->data, host->file->len});
+        image_read(mirror, (struct bytes){host->file->data, host->file->len}, NULL);
     world->tallies[TALLY_FROM_FILE] += content.origin.birth != 0;
     host->follower = follower_create(&host->keyspace, content, tell, host);
 }

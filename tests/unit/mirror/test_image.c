@@ -22,7 +22,7 @@ static GByteArray *write_image(void) {
 // Returns the revision that it has. 0: it is of no use.
 static uint64_t read_image(const uint8_t *bytes, size_t length, const char *prefix) {
     struct mirror *mirror = mirror_create(TEXT(prefix), MIB);
-    struct image_content content = image_read(mirror, (struct bytes){bytes, length});
+    struct image_content content = image_read(mirror, (struct bytes){bytes, length}, NULL);
     uint64_t newest = content.origin.birth != 0 ? mirror_state(mirror)->complete : 0;
     assert_true(newest == 0 || (content.origin.birth == 77 && content.origin.rights == 5));
     for (uint64_t revision = 2; revision <= newest; revision++)
@@ -62,7 +62,8 @@ static void a_loaded_lease_that_is_newer_than_all_keys_is_in_each_later_image(vo
         assert_true(image_write(writer, image, MIB));
         image_end(writer);
         mirror_reset(mirror, false);
-        struct image_content content = image_read(mirror, (struct bytes){image->data, image->len});
+        struct image_content content =
+            image_read(mirror, (struct bytes){image->data, image->len}, NULL);
         mirror_open(mirror, content.horizon, content.floor);
         assert_non_null(mirror_get_internal(mirror, stored_bytes(&lease)));
     }
