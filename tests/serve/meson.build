@@ -27,3 +27,4 @@ foreach name, suites : {'Dev': ['cluster'], 'Gateway': ['cluster'], 'Burst': ['c
     args: [serve_python.full_path(), '-m', 'unittest', 'test_running.' + name], env: serve_environment,
     depends: [conclave_gateway, conclave_cli], suite: suites, timeout: 300, priority: 5)
 endforeach
+test('serve_newer_openssl', find_program('newer_openssl.sh'), suite: ['cluster', 'full'], timeout: 1800, priority: 60)
