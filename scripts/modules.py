@@ -118,8 +118,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/mirror": ("image.h mirror.h names.h watchers.h", "protocol/wire client/engine gateway/common"),
     "gateway/commit": ("job.h link.h plan.h", f"{PUBLIC} protocol/wire client/engine gateway/common gateway/mirror"),
     "gateway/follow": ("follower.h", "gateway/common gateway/mirror gateway/commit"),
-    "gateway/cluster": ("cluster.h handles.h", "protocol/wire client/library gateway/common gateway/mirror gateway/commit "
-                                               "gateway/follow"),
+    "gateway/cluster": ("cluster.h handles.h", f"{PUBLIC} protocol/wire client/library gateway/common gateway/mirror "
+                                               "gateway/commit gateway/follow"),
     "gateway/users": ("password.h users.h", f"{PUBLIC} security client/library gateway/common gateway/cluster"),
     "gateway/etcd": ("etcd.h", f"{PUBLIC} protocol/wire dataplane/salvage gateway/common gateway/serve gateway/mirror "
                                "gateway/commit gateway/cluster gateway/users"),

@@ -40,8 +40,8 @@ static const struct rpc_method methods[] = {
     METHOD("/etcdserverpb.Watch/Watch", "watch", STREAM, watch_request, watch_take),
 
     METHOD("/etcdserverpb.Lease/LeaseGrant", "lease/grant", UNARY, lease_grant_request, lease_grant_call),
-    METHOD("/etcdserverpb.Lease/LeaseKeepAlive", "lease/keepalive", STREAM, lease_request, keepalive_take,
-           .flags = WORKS_WHILE_LOADING, .is_urgent = true),
+    METHOD("/etcdserverpb.Lease/LeaseKeepAlive", "lease/keepalive", STREAM, lease_request,
+           keepalive_take, .flags = WORKS_WHILE_LOADING, .is_urgent = true),
     LEASE_METHOD("/etcdserverpb.Lease/LeaseRevoke", "lease/revoke", lease_request, lease_revoke_call),
     LEASE_METHOD("/etcdserverpb.Lease/LeaseTimeToLive", "lease/timetolive", lease_time_to_live_request, lease_read_call),
     LEASE_METHOD("/etcdserverpb.Lease/LeaseLeases", "lease/leases", empty, lease_list_call),

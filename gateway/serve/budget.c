@@ -1,9 +1,9 @@
 // Limits the memory that requests and responses hold while they wait.
 //
 // Output slows its source down first: a call is congested if it has much output, or if its
-// connection has. Beyond that, response.c decides. Large messages lose their room earlier than small
-// ones, so that locks and leases keep working. If all memory for output is taken, slow readers lose
-// their connections.
+// connection has. Beyond that, response.c decides. Large messages lose their room earlier than
+// small ones, so that locks and leases keep working. If all memory for output is taken, slow
+// readers lose their connections.
 //
 // What one response has beyond the usual size is bulk. Bulk counts only against other bulk, so a
 // large list does not stop the calls beside it.
