@@ -25,7 +25,7 @@ void service_propose(struct service *service, uint64_t endpoint,
     } else if (ready && service_hold(service, endpoint, request)) {
         return;
     } else if (ready && request->head.flags != 0 &&
-               wire_operation(request->op)->urgency == WIRE_RENEWAL) {
+               (request->op == WIRE_OP_LEASE_KEEPALIVE || request->op == WIRE_OP_KEEPALIVE_MANY)) {
         service_add_proposal(service, endpoint,
                              request); // others have filled the queue, but not the log
     } else {
