@@ -74,7 +74,7 @@ static enum conclave_status start_transaction(conclave_t *handle,
                                               conclave_done_fn done, void *context) {
     struct handle_target target;
     struct engine_task task;
-    if (!transaction->steps || transaction->count > CONCLAVE_STEPS_MAX ||
+    if (!transaction->steps || transaction->count > CONCLAVE_LONG_STEPS_MAX ||
         !has_own_grants(handle, transaction->steps, transaction->count))
         return CONCLAVE_BAD_REQUEST;
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
@@ -210,8 +210,8 @@ static const char *explain_write(const conclave_t *handle, uint8_t kind, const v
 
 static const char *explain_steps(const conclave_t *handle, const struct conclave_step *steps,
                                  size_t count) {
-    if (!steps || count == 0 || count > CONCLAVE_STEPS_MAX)
-        return "A transaction must have 1 to 1,024 steps.";
+    if (!steps || count == 0 || count > CONCLAVE_LONG_STEPS_MAX)
+        return "A transaction must have 1 to 8,192 steps.";
     if (!has_own_grants(handle, steps, count)) return foreign_grant;
     return "The steps must be conditions, then actions, then actions with CONCLAVE_STEP_ELSE. Each "
            "needs the fields of its kind, and all others must be 0.";

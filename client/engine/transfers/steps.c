@@ -54,16 +54,23 @@ uint16_t steps_check(const struct conclave_step *steps, uint32_t count) {
     const struct steps all = {.list = steps, .count = count, .first_upload = 1};
     _Alignas(8) uint8_t pack[WIRE_VALUE_MAX];
     uint16_t status = steps_check_order(steps, count);
-    for (uint32_t next = 0, bytes = 0; status == WIRE_OK && next < count;) {
-        uint16_t length = steps_pack(&all, &next, pack);
-        if ((bytes += length) > WIRE_STEPS_BYTES_MAX) status = WIRE_TOO_LARGE;
-        if (!wire_steps_fit(pack, length)) status = WIRE_BAD_REQUEST;
+    for (uint32_t next = 0; status == WIRE_OK && next < count;) {
+        if (!wire_steps_fit(pack, steps_pack(&all, &next, pack))) status = WIRE_BAD_REQUEST;
     }
     return status;
 }
 
 bool step_needs_upload(const struct conclave_step *step) {
     return sizeof(struct wire_step) + step->name_length + step->value_length > WIRE_VALUE_MAX;
+}
+
+uint32_t steps_bytes(const struct conclave_step *steps, uint32_t count) {
+    size_t bytes = 0;
+    for (const struct conclave_step *step = steps; step < steps + count; step++) {
+        size_t value = step_needs_upload(step) ? sizeof(struct wire_large) : step->value_length;
+        bytes += PADDED(sizeof(struct wire_step) + step->name_length + value);
+    }
+    return (uint32_t)bytes;
 }
 
 // Returns its bytes. 0: there is no room.

@@ -16,6 +16,8 @@ static const char too_old[] =
 static const char too_old_for_length[] =
     "The cluster is too old for a transaction of more than 1,024 steps: split it, or upgrade all "
     "nodes to the release of this client. 'conclave status' must show feature level 13.";
+static const char long_steps[] =
+    "The names and small values of the transaction take more than 3 MiB: split it.";
 static const char long_results[] =
     "The results of the transaction would take more than 1.5 MiB: get fewer keys at once.";
 static const char twice[] = "A list of actions can change each key only once.";
@@ -222,6 +224,10 @@ uint16_t transaction_start(struct key_task *task) {
         task->result.step = txn->notes[repeated].origin;
         task->result.reason = twice;
         return task_finish_later(task, WIRE_BAD_REQUEST);
+    }
+    if (txn->shape.is_long && steps_bytes(txn->steps, txn->count) > WIRE_STEPS_BYTES_MAX) {
+        task->result.reason = long_steps;
+        return task_finish_later(task, WIRE_TOO_LARGE);
     }
     txn->level = known_level(task->transfers);
     txn->form = plan_choose(&txn->shape, txn->level);

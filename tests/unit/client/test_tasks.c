@@ -269,6 +269,52 @@ static void a_cluster_without_commits_runs_all_that_is_short(void **state) {
     assert_non_null(strstr(told.result.reason, "upgrade"));
 }
 
+// Guards for missing keys with the longest names, and a put: their steps need three uploads.
+static struct conclave_step *long_steps(void) {
+    static struct conclave_step steps[CONCLAVE_LONG_STEPS_MAX + 1];
+    close_harness(NULL);
+    open_with(1, NEW, 150000);
+    for (uint32_t i = 0; i < CONCLAVE_LONG_STEPS_MAX - 1; i++)
+        steps[i] = (struct conclave_step){CONCLAVE_IF_VERSION, .name = value,
+                                          .name_length = CONCLAVE_NAME_MAX};
+    steps[CONCLAVE_LONG_STEPS_MAX - 1] = steps[CONCLAVE_LONG_STEPS_MAX] =
+        (struct conclave_step)PUT("k", LARGE);
+    return steps;
+}
+
+static void a_long_transaction_runs_once_and_names_its_step(void **state) {
+    struct conclave_step *steps = long_steps();
+    h->loss = h->duplication = h->reorder = 1;
+    assert_int_equal(transact(steps, CONCLAVE_LONG_STEPS_MAX), WIRE_OK);
+    assert_true(told.result.succeeded && told.last.version == 1);
+    steps[CONCLAVE_LONG_STEPS_MAX - 1].how = CONCLAVE_PUT_CREATE;
+    steps[8000].version = 1;
+    assert_int_equal(transact(steps, CONCLAVE_LONG_STEPS_MAX), WIRE_OK);
+    assert_true(!told.result.succeeded && told.result.step == 8000);
+    steps[8000].version = 0;
+    steps[CONCLAVE_LONG_STEPS_MAX - 1].lease = 1;
+    assert_int_equal(transact(steps, CONCLAVE_LONG_STEPS_MAX), WIRE_NO_LEASE);
+    assert_int_equal(told.result.step, CONCLAVE_LONG_STEPS_MAX - 1);
+    assert_int_equal(counted(ENGINE_COUNT_UPLOADS_DROPPED), 1 + 3);
+}
+
+static void too_long_a_transaction_is_not_sent(void **state) {
+    struct conclave_step *steps = long_steps();
+    world.level = OLD;
+    const struct engine_transaction plain = {steps, CONCLAVE_STEPS_MAX + 1,
+                                             .needs_no_results = true};
+    assert_int_equal(await(engine_transact(h->engine, h->now_ns, &plain, new_task())),
+                     WIRE_BAD_REQUEST);
+    assert_non_null(strstr(told.result.reason, "more than 1,024 steps"));
+    assert_int_equal(engine_commit(h->engine, h->now_ns, steps, CONCLAVE_STEPS_MAX + 1, NULL, NULL),
+                     WIRE_BAD_REQUEST);
+    assert_int_equal(start(steps, CONCLAVE_LONG_STEPS_MAX + 1, false), WIRE_BAD_REQUEST);
+    for (uint32_t i = 0; i < 4000; i++) steps[i] = (struct conclave_step)PUT("k", 900);
+    assert_int_equal(transact(steps, 4000), WIRE_TOO_LARGE);
+    assert_non_null(strstr(told.result.reason, "3 MiB"));
+    assert_int_equal(h->fake.by_op[WIRE_OP_UPLOAD] + world.refused_changes, 0);
+}
+
 static void upgrade(void) {
     world.level = NEW;
 }
@@ -288,6 +334,28 @@ static void a_refusal_for_a_level_that_has_fallen_repeats_nothing(void **state) 
     assert_int_equal(status, WIRE_UNKNOWN);
     world.level = OLD;
     assert_int_equal(write_one(STEPS(PUT("k", 1, .ttl_ms = 60000))), WIRE_OK);
+}
+
+static void spare_calls_pass_the_operations_of_the_caller(void **state) {
+    static struct outcome renewals[ENGINE_SPARE_CALLS];
+    const uint64_t leases[WIRE_VALUE_MAX / sizeof(uint64_t)] = {harness_must_grant(h)};
+    const struct engine_call put = {WIRE_OP_PUT, .name = "k", .name_length = 1, .value = value,
+                                    .value_length = 900};
+    const struct engine_call renewal = {WIRE_OP_KEEPALIVE_MANY, .urgent = true, .spare = true,
+                                        .value = leases, .value_length = sizeof leases};
+    while (engine_start(h->engine, h->now_ns, &put, NULL, NULL) == WIRE_OK) continue;
+    for (uint32_t round = 0; round < 2; round++) {
+        for (uint32_t i = 0; i < ENGINE_SPARE_CALLS; i++) {
+            renewals[i] = (struct outcome){.harness = h};
+            assert_int_equal(
+                engine_start(h->engine, h->now_ns, &renewal, outcome_done, &renewals[i]), WIRE_OK);
+        }
+        assert_int_equal(engine_start(h->engine, h->now_ns, &renewal, NULL, NULL), ENGINE_LIMIT);
+        for (uint32_t i = 0; i < ENGINE_SPARE_CALLS; i++) {
+            assert_true(harness_until(h, &renewals[i].told, SECOND));
+            assert_int_equal(renewals[i].result.renewed, 1);
+        }
+    }
 }
 
 // ---------------------------------------------------------------- emulation
@@ -600,7 +668,10 @@ SUITE(client_tasks) {
         TEST(bad_transactions_are_not_started),
         TEST(an_old_cluster_is_asked_now_and_then_and_gets_no_new_change),
         TEST(a_cluster_without_commits_runs_all_that_is_short),
+        TEST(a_long_transaction_runs_once_and_names_its_step),
+        TEST(too_long_a_transaction_is_not_sent),
         TEST(a_refusal_for_a_level_that_has_fallen_repeats_nothing),
+        TEST(spare_calls_pass_the_operations_of_the_caller),
         TEST(a_key_that_changes_after_its_test_is_tested_again),
         TEST(all_requests_of_a_task_share_one_timeout),
         TEST(a_bad_network_changes_no_result_at_any_level),
