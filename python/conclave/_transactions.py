@@ -23,7 +23,7 @@ def _checked(actions: Iterable[Action]) -> list[Action]:
 
 def _explain(error: Error, steps: list[Step], thens: int, elses: int) -> None:
     """thens, elses: where these lists begin."""
-    if error.status == "too_large":
+    if error.status == "too_large" and not error._answer.reason:
         limits = "The ranges have more than 65,536 keys, or the compared values more than 32 MiB"
         error.args = (f"{limits}, so nothing was changed: use smaller ones.",)
     elif thens <= (at := error._answer.step) < len(steps):
@@ -34,8 +34,8 @@ def _explain(error: Error, steps: list[Step], thens: int, elses: int) -> None:
 async def _run(
     link: Link, conditions: list[Step], success: list[Action], failure: list[Action], flags: int = 0
 ) -> Answer:
-    if not 0 < (count := len(conditions) + len(success) + len(failure)) <= _native.STEPS_MAX:
-        raise invalid(f"A transaction has 1 to {_native.STEPS_MAX} conditions and actions, not {count}.")
+    if not 0 < (count := len(conditions) + len(success) + len(failure)) <= _native.LONG_STEPS_MAX:
+        raise invalid(f"A transaction has 1 to {_native.LONG_STEPS_MAX} conditions and actions, not {count}.")
     began = await link.connect()
     steps = conditions + [_steps.action(link, action, 0) for action in success]
     steps += [_steps.action(link, action, _native.ELSE) for action in failure]

@@ -92,7 +92,10 @@ class Commits(unittest.TestCase):
         self.assertEqual([(key.tag, key.ttl > 3000) for key in c.scan("{all}/", "{all}0")], [(3, True)])
         outcome = c.transaction([txn.version(name) == 1, *compare], success, failure)
         self.assertEqual((outcome.failed, outcome.results[1].sum, c.key_remaining(name)), (1, -2, None))
-        self.assertRaisesRegex(conclave.InvalidArgument, "1024", c.transaction, [], [txn.get(name)] * 1025)
+        self.assertRaisesRegex(conclave.InvalidArgument, "8192", c.transaction, [], [txn.get(name)] * 8193)
+        self.assertEqual(len(c.transaction([], [txn.get("{all}/none")] * 8192).results), 8192)
+        with self.assertRaisesRegex(conclave.InvalidArgument, "3 MiB"):
+            c.transaction([], [txn.put(f"{{all}}/{n}", "x" * 900) for n in range(4000)])
         with self.assertRaisesRegex(conclave.NotFound, "none' at position 1 of `failure`"):
             c.transaction(compare, success, [txn.get(name), txn.touch("{all}/none")])
 

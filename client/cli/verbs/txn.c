@@ -152,6 +152,10 @@ static void print_txn_result(const struct txn_text *txn, const struct conclave_r
 static int report_failure(struct cli *cli, const struct txn_text *txn, enum conclave_status status,
                           const struct conclave_result *result) {
     char what[64] = "The transaction";
+    if (status == CONCLAVE_TOO_LARGE && result && result->reason) {
+        output_error("too_large", "Nothing was changed. %s", result->reason);
+        return (int)exit_status_of(status);
+    }
     if (result && result->step != CONCLAVE_NO_STEP && status != CONCLAVE_BAD_REQUEST) {
         int action = (int)result->step - txn->condition_count;
         if (action >= txn->then_count) action -= txn->then_count;
@@ -203,7 +207,6 @@ static int run_txn(struct cli *cli, struct args *args) {
     int ends = cli_read(cli, args, NULL, &words);
     if (ends >= 0) return ends;
     struct tokens tokens = {0};
-    struct txn_text txn;
     char *input = NULL;
     const char *text = words.count == 1 ? words.word[0] : NULL;
     size_t length = text ? strlen(text) : 0;
@@ -217,8 +220,11 @@ static int run_txn(struct cli *cli, struct args *args) {
     } else {
         good = take_words(&tokens, &words);
     }
-    good = good && read_txn(&txn, &tokens, text);
-    int exit_status = good ? run_text(cli, &txn) : EXIT_USAGE;
+    struct txn_text *txn = malloc(sizeof *txn);
+    if (!txn) output_no_memory();
+    good = good && read_txn(txn, &tokens, text);
+    int exit_status = good ? run_text(cli, txn) : EXIT_USAGE;
+    free(txn);
     tokens_free(&tokens);
     free(input);
     return exit_status;
@@ -248,7 +254,7 @@ const struct verb verb_txn = {
         "spaces, and < and > for your shell. Either all actions of a branch are executed, or "
         "none.\n"
         "\n"
-        "A transaction can have 1024 conditions and actions, and each value 1.5 MiB.",
+        "A transaction can have 8192 conditions and actions, and each value 1.5 MiB.",
     .example = "  $ conclave txn if version config/mode = 3 then put config/mode green\n"
                "  put config/mode status=ok version=4 revision=1885657522765967\n"
                "  $ conclave txn 'if lock deploy = 1885657522765966 then put deployed v2'\n",

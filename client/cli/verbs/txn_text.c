@@ -196,11 +196,11 @@ static bool read_part(struct reader *reader, bool (*read)(struct reader *, struc
     const struct token *word = reader->at;
     struct conclave_step step;
     if (!read(reader, &step)) return false;
-    if (reader->parts == CONCLAVE_STEPS_MAX)
+    if (reader->parts == CONCLAVE_LONG_STEPS_MAX)
         return fail(reader, word,
                     "The transaction is too long from here on: it can have at most %d conditions "
                     "and actions.",
-                    CONCLAVE_STEPS_MAX);
+                    CONCLAVE_LONG_STEPS_MAX);
     if (count == &text->else_count) step.flags = CONCLAVE_STEP_ELSE;
     text->words[reader->parts] = word;
     text->steps[reader->parts++] = step;

@@ -27,8 +27,8 @@ size_t txn_shared_length(const struct conclave_step *step);
 
 struct txn_text {
     // Conditions, then the actions of both branches. Their texts belong to the tokens.
-    struct conclave_step steps[CONCLAVE_STEPS_MAX];
-    const struct token *words[CONCLAVE_STEPS_MAX]; // that each of them begins with
+    struct conclave_step steps[CONCLAVE_LONG_STEPS_MAX];
+    const struct token *words[CONCLAVE_LONG_STEPS_MAX]; // that each of them begins with
     int condition_count, then_count, else_count;
     char trouble[200];         // if reading failed: the reason ...
     const struct token *where; // ... and the word; NULL: at the end
