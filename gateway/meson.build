@@ -44,7 +44,7 @@ gateway_core_includes = [inc_gateway, inc_public, inc_wire, inc_engine]
 gateway_core_dep = declare_dependency(include_directories: gateway_core_includes, dependencies: gateway_common_dep,
   link_with: static_library('gateway_core',
     'mirror/catalog.c', 'mirror/history.c', 'mirror/image.c', 'mirror/mirror.c', 'mirror/names.c', 'mirror/waits.c',
-    'mirror/watchers.c',
+    'mirror/watchers.c', 'mirror/work.c',
     'commit/backlog.c', 'commit/job.c', 'commit/link.c', 'commit/plan.c', 'commit/rights.c',
     'follow/follower.c', 'follow/large.c', 'follow/scan.c', 'follow/stream.c',
     include_directories: gateway_core_includes, dependencies: glib))

@@ -4,12 +4,14 @@
 #include "backlog.h"
 #include "common/metrics.h"
 #include "common/tables.h"
+#include "mirror/work.h"
 
 #define SMALL_BYTES      (2 * KIB) // of a commit that never waits for others
 #define UPLOAD_BYTES_MAX MIB       // or one commit. The nodes' default history has room for that
 
 static void attempt(struct job *job);
 static void await_attempt(struct job *job, uint64_t position);
+static void attempt_later(struct job *job, uint64_t position);
 
 static struct mirror *mirror_of(const struct job *job) {
     return job->link->keyspace->mirror;
@@ -90,7 +92,7 @@ static void pass_room(struct keyspace *keyspace, uint64_t bytes) {
     for (struct job *next;
          (next = g_queue_peek_head(&keyspace->uploaders)) != NULL && has_room(keyspace, next);) {
         keyspace->upload_bytes += next->upload_bytes;
-        await_attempt(g_queue_pop_head(&keyspace->uploaders), 0);
+        attempt_later(g_queue_pop_head(&keyspace->uploaders), 0);
     }
 }
 
@@ -127,6 +129,12 @@ static void attempt_after_wait(void *context, uint16_t status) {
 static void await_attempt(struct job *job, uint64_t position) {
     job->wait = (struct link_wait){.done = attempt_after_wait, .context = job};
     link_await(job->link, &job->wait, position, 0);
+}
+
+// For a job that another one wakes. If it fails at once, it wakes the next, and so on.
+static void attempt_later(struct job *job, uint64_t position) {
+    job->wait = (struct link_wait){.done = attempt_after_wait, .context = job};
+    link_await_later(job->link, &job->wait, position);
 }
 
 static void sync_and_attempt(struct job *job) {
@@ -219,7 +227,9 @@ static void attempt(struct job *job) {
     job->oldest = 0;
     job->plan.mirror = mirror_of(job);
     plan_clear(&job->plan);
+    uint64_t began_ns = link_now_ns(job->link);
     job->make_plan(job);
+    mirror_charge(mirror_of(job), link_now_ns(job->link) - began_ns);
     if (job->plan.actions > 0)
         commit(job);
     else if (job->synced || job->serializable)

@@ -7,15 +7,27 @@
 
 #define RIGHTS_NS (30 * SECOND_NS) // for which they are current
 #define LEADER_NS (3 * SECOND_NS)  // longer than an election, so that one does not end streams
+#define STALL_NS  (500 * MS_NS)    // of a longer time between two ticks, only this much counts
 
 void keyspace_set_birth(struct keyspace *keyspace, uint64_t birth) {
     if (keyspace->birth != birth) keyspace->acknowledged = 0;
     keyspace->birth = birth;
 }
 
+static uint64_t silence_ns(const struct keyspace *keyspace, uint64_t now_ns) {
+    return keyspace->silent_ns + min_u64(now_ns - keyspace->awake_ns, STALL_NS);
+}
+
+void keyspace_tick(struct keyspace *keyspace) {
+    uint64_t now_ns = keyspace->now_ns(keyspace->context);
+    metrics[COUNT_STALLS] += keyspace->awake_ns != 0 && now_ns - keyspace->awake_ns > STALL_NS;
+    keyspace->silent_ns = silence_ns(keyspace, now_ns);
+    keyspace->awake_ns = now_ns;
+}
+
 bool keyspace_has_leader(const struct keyspace *keyspace) {
     return keyspace->barrier.birth != 0 &&
-           keyspace->now_ns(keyspace->context) < keyspace->barrier_ns + LEADER_NS;
+           silence_ns(keyspace, keyspace->now_ns(keyspace->context)) < LEADER_NS;
 }
 
 uint64_t keyspace_time_ns(const struct keyspace *keyspace) {
@@ -70,7 +82,14 @@ static void end_reading_rights(struct link *link, uint16_t status) {
     link->reads_rights = false;
     rights_clear(&link->reading);
     if (status != WIRE_OK) link->rights_ns = 0;
-    end_all(&link->lack_rights, status);
+    GQueue all = take_all(&link->lack_rights);
+    for (GList *node; (node = g_queue_pop_head_link(&all)) != NULL;) {
+        struct link_wait *wait = node->data;
+        if (status != WIRE_OK || wait->only_rights)
+            wait->done(wait->context, status);
+        else
+            link_await(link, wait, 0, 0); // so that they don't all run in one slice
+    }
 }
 
 static void take_rights(void *context, const struct engine_result *result);
@@ -119,13 +138,18 @@ static void take_rights(void *context, const struct engine_result *result) {
         end_reading_rights(link, WIRE_BUSY);
 }
 
-void link_await_rights(struct link *link, struct link_wait *wait) {
+static void await_rights(struct link *link, struct link_wait *wait, bool only_rights) {
+    wait->only_rights = only_rights;
     if (link_rights_are_current(link)) {
         wait->done(wait->context, WIRE_OK);
         return;
     }
     enqueue(&link->lack_rights, link, wait);
     if (!link->reads_rights) ask_for_rights(link);
+}
+
+void link_await_rights(struct link *link, struct link_wait *wait) {
+    await_rights(link, wait, true);
 }
 
 // Rules have at most WIRE_NAME_MAX bytes. Longer bounds can only be covered by the same rules as their first bytes.
@@ -146,14 +170,14 @@ bool link_may(const struct link *link, uint8_t permission, struct range range) {
 static void after_mirror(void *context, uint16_t status) {
     struct link_wait *wait = context;
     if (status == WIRE_OK)
-        link_await_rights(wait->link, wait);
+        await_rights(wait->link, wait, false);
     else
         wait->done(wait->context, status);
 }
 
-void link_await(struct link *link, struct link_wait *wait, uint64_t position, uint64_t changed) {
-    struct mirror *mirror = link->keyspace->mirror;
-    bool waits = position > mirror_state(mirror)->complete;
+static void prepare(struct link *link, struct link_wait *wait, uint64_t position,
+                    uint64_t changed) {
+    bool waits = position > mirror_state(link->keyspace->mirror)->complete;
     wait->link = link;
     wait->mirror = (struct mirror_wait){
         .position = position,
@@ -161,7 +185,16 @@ void link_await(struct link *link, struct link_wait *wait, uint64_t position, ui
         .deadline_ns = waits ? link_now_ns(link) + link->keyspace->timeout_ns : 0,
         .done = after_mirror,
         .context = wait};
-    mirror_await(mirror, &wait->mirror);
+}
+
+void link_await(struct link *link, struct link_wait *wait, uint64_t position, uint64_t changed) {
+    prepare(link, wait, position, changed);
+    mirror_await(link->keyspace->mirror, &wait->mirror);
+}
+
+void link_await_later(struct link *link, struct link_wait *wait, uint64_t position) {
+    prepare(link, wait, position, 0);
+    mirror_await_later(link->keyspace->mirror, &wait->mirror);
 }
 
 // ---------------------------------------------------------------- barriers
@@ -182,7 +215,9 @@ static void take_barrier(void *context, const struct engine_result *result) {
         keyspace->barrier = barrier;
         keyspace->barrier_index = result->index;
     }
-    keyspace->barrier_ns = link_now_ns(link);
+    keyspace_tick(keyspace);
+    keyspace->barrier_ns = keyspace->awake_ns;
+    keyspace->silent_ns = 0;
     GQueue all = take_all(&link->sent);
     for (GList *node; (node = g_queue_pop_head_link(&all)) != NULL;) {
         struct link_wait *wait = node->data;

@@ -18,18 +18,21 @@ struct keyspace { // what all links of a gateway share
     void *context;
 
     // Only commit/ changes these.
-    uint64_t birth;              // of the cluster that the mirror is from
-    struct wire_barrier barrier; // the newest answer
-    uint64_t barrier_index;      // the number of the last entry at that time
-    uint64_t barrier_ns;         // when it came
-    uint64_t acknowledged;       // the newest revision of this gateway's commits
-    GHashTable *turns;           // see job.c
-    uint64_t upload_bytes;       // of large commits that the mirror does not have yet
-    GQueue uploaders;            // jobs that wait until that is less
+    uint64_t birth;               // of the cluster that the mirror is from
+    struct wire_barrier barrier;  // the newest answer
+    uint64_t barrier_index;       // the number of the last entry at that time
+    uint64_t barrier_ns;          // when it came
+    uint64_t silent_ns, awake_ns; // how long the gateway has listened in vain, up to that time
+    uint64_t acknowledged;        // the newest revision of this gateway's commits
+    GHashTable *turns;            // see job.c
+    uint64_t upload_bytes;        // of large commits that the mirror does not have yet
+    GQueue uploaders;             // jobs that wait until that is less
 };
 
 void keyspace_set_birth(struct keyspace *keyspace, uint64_t birth);
-bool keyspace_has_leader(const struct keyspace *keyspace); // has it answered a barrier lately?
+void keyspace_tick(struct keyspace *keyspace); // several times a second
+// Has a leader answered a barrier lately? The time in which the gateway stood still does not count.
+bool keyspace_has_leader(const struct keyspace *keyspace);
 uint64_t keyspace_time_ns(
     const struct keyspace *keyspace); // cluster time, estimated from the newest barrier
 
@@ -68,7 +71,7 @@ struct link_wait { // the caller's memory, until `done`. That may be called at o
     void (*done)(void *context, uint16_t status); // WIRE_OK, or why not
     void *context;
     struct link *link;
-    bool only_barrier;
+    bool only_barrier, only_rights;
     struct mirror_wait mirror;
     GList node;
 };
@@ -77,6 +80,8 @@ void link_sync(struct link *link, struct link_wait *wait);
 // Waits until the mirror has all events up to `position`, and the link's rights are current. `changed` is as in
 // struct mirror_wait. A link whose credentials are not valid any more gets WIRE_DENIED or WIRE_UNAUTHENTICATED.
 void link_await(struct link *link, struct link_wait *wait, uint64_t position, uint64_t changed);
+// The same, but `done` is not called at once: see mirror_await_later().
+void link_await_later(struct link *link, struct link_wait *wait, uint64_t position);
 // Waits only for a barrier, whose answer is then in the keyspace. The mirror need not be open.
 void link_await_barrier(struct link *link, struct link_wait *wait);
 // Waits only for current rights. The mirror need not be open.

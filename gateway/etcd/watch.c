@@ -161,7 +161,7 @@ static void compacted(struct watcher *watcher) {
 // not begin later.
 static bool is_up_to_date(gpointer id, gpointer value, gpointer unused) {
     const struct watch *watch = value;
-    return watch->watcher.state == WATCHER_CURRENT &&
+    return watcher_has_all(&watch->watcher) &&
            watch->start <= (int64_t)mirror_state(mirror_of(watch->stream))->revision + 1;
 }
 

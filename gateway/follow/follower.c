@@ -2,6 +2,7 @@
 #include "follower.h"
 
 #include "common/metrics.h"
+#include "mirror/work.h"
 #include "scan.h"
 #include "stream.h"
 
@@ -253,9 +254,10 @@ struct follower *follower_create(struct keyspace *keyspace, struct image_content
 }
 
 void follower_tick(struct follower *follower) {
-    const struct keyspace *keyspace = follower->keyspace;
+    struct keyspace *keyspace = follower->keyspace;
     uint64_t now_ns = link_now_ns(keyspace->own);
     if (follower->phase == STOPPED) return;
+    keyspace_tick(keyspace);
     if (now_ns >= follower->retry_ns) follower->retry_ns = 0;
     if (follower->phase == ASKS || (follower->phase == SETTLES && follower->target.birth == 0) ||
         now_ns >= keyspace->barrier_ns + HEARTBEAT_NS ||
@@ -270,7 +272,7 @@ struct origin follower_origin(const struct follower *follower) {
 
 void follower_stop(struct follower *follower) {
     enter(follower, STOPPED);
-    mirror_end_late_waits(mirror_of(follower), UINT64_MAX);
+    mirror_stop(mirror_of(follower));
 }
 
 void follower_free(struct follower *follower) {

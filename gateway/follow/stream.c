@@ -3,8 +3,10 @@
 
 #include "common/metrics.h"
 #include "large.h"
+#include "mirror/work.h"
 
 #define QUEUE_BYTES_MAX (1024 * MIB) // beyond this, the stream ends with ENGINE_LIMIT
+#define ITEM_UNITS      8u           // of applying an event
 
 struct item { // of the queue
     bool is_event;
@@ -16,6 +18,7 @@ struct item { // of the queue
 static_assert(sizeof(struct wire_happened) >= sizeof(struct engine_progress), "no gap follows");
 
 struct stream { // a counted box of GLib: a read of a value, and a hook, can outlast stream_close()
+    struct chore chore; // first. It drains a long queue
     struct link *link;
     const struct stream_hooks *hooks; // NULL: it is closed
     void *context;
@@ -23,7 +26,7 @@ struct stream { // a counted box of GLib: a read of a value, and a hook, can out
     GHashTable *uploads;
     GQueue queue;
     uint64_t queued_bytes; // of events, since the queue was last empty
-    bool held, fetching;
+    bool held, fetching, has_chore;
     uint8_t *fetched; // the value of the queue's first event
 };
 
@@ -104,10 +107,12 @@ static void fetch(struct stream *stream, const struct wire_happened *event) {
         stream->hooks->ended(stream->context, status);
 }
 
-static void drain(struct stream *stream) {
-    (void)g_rc_box_acquire(stream);
-    while (stream->hooks != NULL && !stream->held && !stream->fetching &&
-           stream->queue.length > 0) {
+static bool can_drain(const struct stream *stream) {
+    return stream->hooks != NULL && !stream->held && !stream->fetching && stream->queue.length > 0;
+}
+
+static void drain_some(struct stream *stream, struct slice *slice) {
+    for (; can_drain(stream) && !slice_is_over(slice); slice_spend(slice, ITEM_UNITS)) {
         struct item *item = g_queue_peek_head(&stream->queue);
         if (!item->is_event) {
             stream->hooks->progress(stream->context, &item->progress);
@@ -117,7 +122,27 @@ static void drain(struct stream *stream) {
         }
         g_free(g_queue_pop_head(&stream->queue));
     }
+}
+
+static bool drain_slice(struct chore *chore, struct slice *slice) {
+    struct stream *stream = (struct stream *)chore;
+    drain_some(stream, slice);
+    if (can_drain(stream)) return true;
+    stream->has_chore = false;
     let_go(stream);
+    return false;
+}
+
+// Each new event takes two from the queue, so the queue gets shorter however busy the chores are.
+static void drain(struct stream *stream) {
+    (void)g_rc_box_acquire(stream);
+    drain_some(stream, &(struct slice){2 * ITEM_UNITS});
+    if (stream->has_chore || !can_drain(stream)) {
+        let_go(stream);
+        return;
+    }
+    stream->has_chore = true;
+    chore_start(stream->link->keyspace->mirror, &stream->chore);
 }
 
 static void take_fetched(void *context, const struct engine_result *result) {
@@ -178,7 +203,8 @@ static void on_end(void *context, uint16_t status, uint64_t revision) {
 struct stream *stream_open(struct link *link, uint64_t from, bool held,
                            const struct stream_hooks *hooks, void *context) {
     struct stream *stream = g_rc_box_new(struct stream);
-    *stream = (struct stream){link, hooks, context, .uploads = uploads_create(), .held = held};
+    *stream = (struct stream){{drain_slice}, link, hooks, context, .uploads = uploads_create(),
+                              .held = held};
     struct bytes prefix = mirror_prefix(link->keyspace->mirror);
     const struct engine_watch_options options = {.space = WIRE_SPACE_KEY,
                                                  .prefix = true,

@@ -28,14 +28,16 @@ static void free_leaf(struct leaf *leaf) {
     g_free(leaf);
 }
 
-void catalog_clear(struct catalog *set, GDestroyNotify free_name) {
-    for (struct leaf *leaf = set->last, *previous; leaf != NULL; leaf = previous) {
+bool catalog_free_some(struct catalog *set, GDestroyNotify free_name, size_t count) {
+    g_clear_pointer(&set->leaves, g_tree_unref);
+    for (size_t freed = 0; set->last != NULL && freed < count;) {
+        struct leaf *leaf = set->last;
         for (uint32_t i = 0; i < leaf->count; i++) free_name(leaf->entries[i].name);
-        previous = leaf->previous;
+        freed += leaf->count;
+        set->last = leaf->previous;
         free_leaf(leaf);
     }
-    g_tree_unref(set->leaves);
-    *set = (struct catalog){0};
+    return set->last == NULL;
 }
 
 // ---------------------------------------------------------------- searching

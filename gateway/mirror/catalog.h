@@ -21,8 +21,9 @@ struct catalog_place { // valid until the set changes
 };
 
 void catalog_init(struct catalog *set);
-void catalog_clear(struct catalog *set,
-                   GDestroyNotify free_name); // it then needs catalog_init() again
+// Frees the set, or at least `count` names of it. True: it is gone, and needs catalog_init() again.
+// After false, this is the only function that may be called.
+bool catalog_free_some(struct catalog *set, GDestroyNotify free_name, size_t count);
 
 void *catalog_find(const struct catalog *set, struct bytes name); // NULL: it is not there
 void catalog_add(struct catalog *set, struct bytes *name);        // one that is not there

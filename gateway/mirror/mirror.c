@@ -20,6 +20,7 @@ struct mirror *mirror_create(struct bytes prefix, uint64_t history_bytes) {
     };
     catalog_init(&mirror->keys);
     catalog_init(&mirror->internal);
+    mirror_set_slice(mirror, SLICE_UNITS);
     return mirror;
 }
 
@@ -36,6 +37,26 @@ static void free_key(gpointer value) {
     g_free(key);
 }
 
+struct old_keys { // of an earlier generation
+    struct chore chore;
+    struct catalog keys;
+};
+
+static bool free_old_keys(struct chore *chore, struct slice *slice) {
+    struct old_keys *old = (struct old_keys *)chore;
+    bool is_gone = catalog_free_some(&old->keys, free_key, (size_t)slice->left);
+    slice->left = 0;
+    if (is_gone) g_free(old);
+    return !is_gone;
+}
+
+static void empty_catalog(struct mirror *mirror, struct catalog *keys) {
+    struct old_keys *old = g_new(struct old_keys, 1);
+    *old = (struct old_keys){{free_old_keys}, *keys};
+    catalog_init(keys);
+    chore_start(mirror, &old->chore);
+}
+
 void mirror_reset(struct mirror *mirror, bool other_cluster) {
     watchers_detach(mirror, other_cluster);
     if (mirror->listener != NULL) mirror->listener->missed(mirror->listener->context);
@@ -45,18 +66,17 @@ void mirror_reset(struct mirror *mirror, bool other_cluster) {
     g_hash_table_remove_all(mirror->long_names);
     g_hash_table_remove_all(mirror->lease_keys);
     g_tree_remove_all(mirror->bound);
-    catalog_clear(&mirror->keys, free_key);
-    catalog_clear(&mirror->internal, free_key);
-    catalog_init(&mirror->keys);
-    catalog_init(&mirror->internal);
+    empty_catalog(mirror, &mirror->keys);
+    empty_catalog(mirror, &mirror->internal);
     metrics[GAUGE_MIRROR_KEYS] = 0;
     waits_wake(mirror);
 }
 
 void mirror_free(struct mirror *mirror) {
+    mirror_stop(mirror);
     mirror_reset(mirror, false);
-    catalog_clear(&mirror->keys, free_key);
-    catalog_clear(&mirror->internal, free_key);
+    (void)catalog_free_some(&mirror->keys, free_key, SIZE_MAX);
+    (void)catalog_free_some(&mirror->internal, free_key, SIZE_MAX);
     g_tree_unref(mirror->bound);
     g_hash_table_unref(mirror->long_names);
     g_hash_table_unref(mirror->lease_keys);
@@ -302,11 +322,6 @@ void mirror_open(struct mirror *mirror, uint64_t horizon, uint64_t floor) {
     mirror->state.horizon = max_u64(mirror->state.horizon, horizon);
     mirror->state.floor = max_u64(mirror->state.floor, floor);
     mirror->state.open = true;
-}
-
-bool mirror_work(struct mirror *mirror) {
-    bool behind = mirror->state.open && watchers_catch_up(mirror);
-    return history_trim(mirror) || behind;
 }
 
 // ---------------------------------------------------------------- reading

@@ -8,6 +8,7 @@
 //   history.c   old versions, and pins    watchers.h  those who follow the history
 //   names.h     how the cluster stores long names, lease ids and the compaction
 //   catalog.h   finds keys by their names
+//   work.h      long work, in slices
 //   image.h     the mirror as a stream of bytes, for its file
 #ifndef CONCLAVE_GATEWAY_MIRROR_H
 #define CONCLAVE_GATEWAY_MIRROR_H
@@ -78,7 +79,7 @@ void mirror_advance(struct mirror *mirror, uint64_t complete, uint64_t changed, 
 void mirror_open(struct mirror *mirror, uint64_t horizon, uint64_t floor);
 void mirror_compact(struct mirror *mirror,
                     uint64_t revision); // the stored compaction does this too
-// Serves watchers that are behind, and forgets old versions. True: there is more to do at once.
+// Does a slice of all that was put off, and forgets old versions. True: there is more to do.
 bool mirror_work(struct mirror *mirror);
 
 // ---------------------------------------------------------------- reading
@@ -127,12 +128,16 @@ struct mirror_wait {   // the caller's memory
     uint64_t position; // wait until `complete` has reached this
     uint64_t changed;  // a newest change that is not after `position`, or 0
     uint64_t deadline_ns;
-    void (*done)(void *context, uint16_t status); // WIRE_OK, WIRE_COMPACTED or ENGINE_TIMEOUT
+    void (*done)(void *context, uint16_t status); // WIRE_OK, WIRE_COMPACTED, or the engine's
     void *context;
     GList link;
 };
-// Calls `done` at once if the mirror is there already, or is not open.
+// Calls `done` when the mirror is there, or is not open. That may be at once. If many waits are
+// over at the same time, mirror_work() calls the later ones.
 void mirror_await(struct mirror *mirror, struct mirror_wait *wait);
+// The same, but not at once, unless the mirror has stopped. So `done` can start the next wait of a
+// long series without recursion.
+void mirror_await_later(struct mirror *mirror, struct mirror_wait *wait);
 void mirror_end_late_waits(struct mirror *mirror, uint64_t now_ns);
 
 struct mirror_listener { // the caller's memory. Its functions must not change the mirror

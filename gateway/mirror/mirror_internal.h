@@ -6,6 +6,7 @@
 #include "common/tables.h"
 #include "mirror.h"
 #include "names.h"
+#include "work.h"
 
 // The events in the order in which they happened. A position counts all events that were ever added.
 struct history {
@@ -21,8 +22,19 @@ struct history {
 struct watchers {
     GHashTable *names, *prefixes;        // struct bucket
     uint32_t lengths[WIRE_NAME_MAX + 1]; // number of buckets for prefixes of each length
-    GQueue due, behind;
+    GQueue due, behind;                  // those that are due hold events, the oldest first
+    struct mirror_pin pin;               // for these events
+    struct slice slice;                  // for delivering them
     struct watcher *served; // during its hook. NULL afterwards if the hook has removed it
+};
+
+struct work {
+    uint32_t units;      // of a slice
+    GQueue due;          // waits that are over
+    struct slice waits;  // for their callbacks
+    GQueue light, heavy; // chores
+    bool was_heavy;      // the last slice of the chores
+    bool runs_waits, has_stopped;
 };
 
 struct mirror {
@@ -36,7 +48,12 @@ struct mirror {
     struct watchers watchers;
     const struct mirror_listener *listener;
     GQueue waits; // sorted by position
+    struct work work;
 };
+
+static inline struct slice work_slice(const struct mirror *mirror) {
+    return (struct slice){mirror->work.units};
+}
 
 // mirror.c
 // Like mirror_load() and mirror_apply(), for a record that has its whole name, without the prefix.
@@ -58,11 +75,13 @@ bool history_trim(struct mirror *mirror); // true: there is more to forget
 void history_clear(struct history *history);
 
 // waits.c
-void waits_wake(struct mirror *mirror);
+void waits_wake(struct mirror *mirror); // after the state has changed
+void waits_run(struct mirror *mirror);  // those that are due, while the slice lasts
 
 // watchers.c
 void watchers_show(struct mirror *mirror, uint64_t from, uint64_t to); // positions of new events
-bool watchers_catch_up(struct mirror *mirror);                   // true: some are still behind
+void watchers_work(struct mirror *mirror);
+bool watchers_have_work(const struct watchers *watchers);
 void watchers_detach(struct mirror *mirror, bool other_cluster); // before a reset
 
 #endif

@@ -2,32 +2,62 @@
 #include "engine.h"
 #include "mirror_internal.h"
 
-static void end_wait(struct mirror *mirror, struct mirror_wait *wait) {
-    struct mirror_state *state = &mirror->state;
-    // The newest change may be of a key that the mirror does not have.
-    if (state->open) state->revision = max_u64(state->revision, wait->changed);
-    wait->done(wait->context, state->open ? WIRE_OK : WIRE_COMPACTED);
-}
+#define WAIT_UNITS 32u // of a callback that answers a small request
 
 static bool is_over(const struct mirror *mirror, const struct mirror_wait *wait) {
     return !mirror->state.open || wait->position <= mirror->state.complete;
 }
 
-void mirror_await(struct mirror *mirror, struct mirror_wait *wait) {
-    if (is_over(mirror, wait)) {
-        end_wait(mirror, wait);
+// Only a mirror that has stopped ends a wait that is not over.
+static void end_wait(struct mirror *mirror, struct mirror_wait *wait) {
+    struct mirror_state *state = &mirror->state;
+    uint16_t status = !state->open            ? WIRE_COMPACTED
+                      : is_over(mirror, wait) ? WIRE_OK
+                                              : ENGINE_CLOSED;
+    // The newest change may be of a key that the mirror does not have.
+    if (status == WIRE_OK) state->revision = max_u64(state->revision, wait->changed);
+    slice_spend(&mirror->work.waits, WAIT_UNITS);
+    wait->done(wait->context, status);
+}
+
+// After a reset, no wait may be left for the next generation.
+static bool may_run(const struct mirror *mirror) {
+    return !slice_is_over(&mirror->work.waits) || !mirror->state.open || mirror->work.has_stopped;
+}
+
+void waits_run(struct mirror *mirror) {
+    struct work *work = &mirror->work;
+    if (work->runs_waits) return;
+    work->runs_waits = true;
+    while (work->due.length > 0 && may_run(mirror))
+        end_wait(mirror, g_queue_pop_head_link(&work->due)->data);
+    work->runs_waits = false;
+}
+
+void mirror_await_later(struct mirror *mirror, struct mirror_wait *wait) {
+    wait->link = (GList){.data = wait};
+    if (is_over(mirror, wait) || mirror->work.has_stopped) {
+        g_queue_push_tail_link(&mirror->work.due, &wait->link);
+        if (mirror->work.has_stopped) waits_run(mirror);
         return;
     }
     GList *before = mirror->waits.tail;
     while (before != NULL && ((struct mirror_wait *)before->data)->position > wait->position)
         before = before->prev;
-    wait->link = (GList){.data = wait};
     g_queue_insert_after_link(&mirror->waits, before, &wait->link);
+}
+
+void mirror_await(struct mirror *mirror, struct mirror_wait *wait) {
+    if (is_over(mirror, wait) && mirror->work.due.length == 0 && may_run(mirror))
+        end_wait(mirror, wait);
+    else
+        mirror_await_later(mirror, wait);
 }
 
 void waits_wake(struct mirror *mirror) {
     while (mirror->waits.head != NULL && is_over(mirror, mirror->waits.head->data))
-        end_wait(mirror, g_queue_pop_head_link(&mirror->waits)->data);
+        g_queue_push_tail_link(&mirror->work.due, g_queue_pop_head_link(&mirror->waits));
+    waits_run(mirror);
 }
 
 void mirror_end_late_waits(struct mirror *mirror, uint64_t now_ns) {

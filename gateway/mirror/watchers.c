@@ -6,10 +6,10 @@
 // A batch ends with the revision that reaches one of these.
 #define BATCH_EVENTS 1000u
 #define BATCH_BYTES  (512 * KIB)
-// Events that a watcher that is behind looks at in its turn, and that all look at in one call.
-#define TURN_EVENTS 4096u
-#define CALL_EVENTS (4 * TURN_EVENTS)
-#define TURN_COST   64u // of a turn itself, in events
+#define TURN_EVENTS  4096u // that a watcher that is behind looks at in its turn
+#define HELD_EVENTS  256u  // a watcher that still waits for so many falls behind
+#define TURN_UNITS   8u    // of a turn or a batch itself
+#define EVENT_UNITS  2u    // of delivering an event, without its bytes
 // Pairs of watchers and new events that one call compares. Beyond that, the watchers read the history in turns.
 #define SHOWN_PAIRS_MAX 500000u
 
@@ -100,6 +100,21 @@ void watcher_resume(struct mirror *mirror, struct watcher *watcher) {
     if (watcher->state == WATCHER_PAUSED) set_state(mirror, watcher, WATCHER_BEHIND);
 }
 
+static const struct version *first_held(const struct watcher *watcher) {
+    g_assert(watcher->events->len > 0);
+    return watcher->events->pdata[0];
+}
+
+// If it was up to date, it continues at the first event that it holds, or else at `next`.
+static void leave_behind(struct mirror *mirror, struct watcher *watcher, uint64_t next) {
+    if (watcher->events->len > 0)
+        watcher->next = first_held(watcher)->modified;
+    else if (watcher->state == WATCHER_CURRENT)
+        watcher->next = max_u64(watcher->next, next);
+    g_free(g_ptr_array_steal(watcher->events, NULL));
+    set_state(mirror, watcher, WATCHER_BEHIND);
+}
+
 static void leave_table_behind(struct mirror *mirror, GHashTable *table, uint64_t next,
                                bool other_cluster) {
     GHashTableIter each;
@@ -107,15 +122,12 @@ static void leave_table_behind(struct mirror *mirror, GHashTable *table, uint64_
     for (gpointer bucket; g_hash_table_iter_next(&each, NULL, &bucket);) {
         for (GList *link = ((struct bucket *)bucket)->watchers.head; link; link = link->next) {
             struct watcher *watcher = link->data;
-            if (watcher->state == WATCHER_CURRENT) watcher->next = max_u64(watcher->next, next);
+            leave_behind(mirror, watcher, next);
             if (other_cluster) watcher->next = 0; // below every floor
-            g_free(g_ptr_array_steal(watcher->events, NULL));
-            set_state(mirror, watcher, WATCHER_BEHIND);
         }
     }
 }
 
-// Those that were up to date continue at the revision `next`.
 static void leave_all_behind(struct mirror *mirror, uint64_t next, bool other_cluster) {
     leave_table_behind(mirror, mirror->watchers.names, next, other_cluster);
     leave_table_behind(mirror, mirror->watchers.prefixes, next, other_cluster);
@@ -127,7 +139,7 @@ void watchers_detach(struct mirror *mirror, bool other_cluster) {
 
 // ---------------------------------------------------------------- delivering
 
-static size_t batch_length(const struct version *const *events, size_t count) {
+static size_t batch_length(const struct version *const *events, size_t count, struct slice *slice) {
     size_t length = 0, bytes = 0;
     for (; length < count; length++) {
         const struct version *event = events[length];
@@ -137,16 +149,17 @@ static size_t batch_length(const struct version *const *events, size_t count) {
         bytes += event->key->name.length + event->length;
         if (event->older != NULL) bytes += event->older->length;
     }
+    slice_spend(slice, TURN_UNITS + length * EVENT_UNITS + bytes / UNIT_BYTES);
     return length;
 }
 
 // Passes on watcher->events. False: the watcher is paused or removed.
-static bool deliver(struct mirror *mirror, struct watcher *watcher) {
+static bool deliver(struct mirror *mirror, struct watcher *watcher, struct slice *slice) {
     const struct version *const *events = (const struct version *const *)watcher->events->pdata;
     bool taken = true;
     for (size_t left = watcher->events->len, count; left > 0 && taken;
          left -= count, events += count) {
-        count = batch_length(events, left);
+        count = batch_length(events, left, slice);
         mirror->watchers.served = watcher;
         taken = watcher->hooks->deliver(watcher, events, count);
         if (mirror->watchers.served != watcher) return false;
@@ -165,52 +178,67 @@ static bool concerns(const struct watcher *watcher, const struct version *event)
            range_contains(watcher->range, event->key->name);
 }
 
-// Returns the number of its watchers.
-static guint show_to_bucket(struct watchers *watchers, GHashTable *table, struct bytes name,
-                            struct version *event) {
+// Returns the number of its watchers. `first` is the revision of the oldest new event.
+static guint show_to_bucket(struct mirror *mirror, GHashTable *table, struct bytes name,
+                            struct version *event, uint64_t first) {
     const struct bucket *bucket = g_hash_table_lookup(table, &name);
     for (GList *link = bucket != NULL ? bucket->watchers.head : NULL; link; link = link->next) {
         struct watcher *watcher = link->data;
         if (watcher->state != WATCHER_CURRENT || !concerns(watcher, event)) continue;
-        if (watcher->events->len == 0) set_queue(watcher, &watchers->due);
+        if (watcher->events->len == 0) set_queue(watcher, &mirror->watchers.due);
         g_ptr_array_add(watcher->events, event);
+        if (watcher->events->len > HELD_EVENTS && first_held(watcher)->modified < first)
+            leave_behind(mirror, watcher, first);
     }
     return bucket != NULL ? bucket->watchers.length : 0;
+}
+
+static void deliver_due(struct mirror *mirror) {
+    struct watchers *watchers = &mirror->watchers;
+    struct watcher *watcher;
+    while ((watcher = g_queue_peek_head(&watchers->due)) != NULL &&
+           !slice_is_over(&watchers->slice)) {
+        set_queue(watcher, NULL);
+        (void)deliver(mirror, watcher, &watchers->slice);
+    }
+    if (watcher != NULL)
+        mirror_pin(mirror, &watchers->pin, first_held(watcher)->modified - 1);
+    else
+        mirror_unpin(mirror, &watchers->pin);
 }
 
 void watchers_show(struct mirror *mirror, uint64_t from, uint64_t to) {
     struct watchers *watchers = &mirror->watchers;
     bool names = g_hash_table_size(watchers->names) > 0,
          prefixes = g_hash_table_size(watchers->prefixes) > 0;
+    uint64_t first = from < to ? history_at(&mirror->history, from)->modified : 0;
     for (uint64_t at = from, pairs = 0; at < to; at++) {
         if (pairs > SHOWN_PAIRS_MAX) {
-            leave_all_behind(mirror, history_at(&mirror->history, from)->modified, false);
-            return;
+            leave_all_behind(mirror, first, false);
+            break;
         }
         struct version *event = history_at(&mirror->history, at);
         struct bytes name = event->key->name;
-        if (names) pairs += show_to_bucket(watchers, watchers->names, name, event);
+        if (names) pairs += show_to_bucket(mirror, watchers->names, name, event, first);
         for (size_t i = 0; prefixes && i <= min_u64(name.length, WIRE_NAME_MAX); i++)
             if (watchers->lengths[i] > 0)
-                pairs += show_to_bucket(watchers, watchers->prefixes, bytes_head(name, i), event);
+                pairs +=
+                    show_to_bucket(mirror, watchers->prefixes, bytes_head(name, i), event, first);
     }
-    for (struct watcher *watcher; (watcher = g_queue_peek_head(&watchers->due)) != NULL;) {
-        set_queue(watcher, NULL);
-        (void)deliver(mirror, watcher);
-    }
+    deliver_due(mirror);
 }
 
-// Returns the number of events that it has looked at.
-static uint64_t take_turn(struct mirror *mirror, struct watcher *watcher) {
+static void take_turn(struct mirror *mirror, struct watcher *watcher, struct slice *slice) {
     const struct history *history = &mirror->history;
+    slice_spend(slice, TURN_UNITS);
     if (watcher->next < mirror->state.floor) {
         metrics[COUNT_WATCHERS_COMPACTED]++;
         watcher->hooks->compacted(watcher);
-        return 0;
+        return;
     }
     if (lacks_nothing(mirror, watcher)) {
         set_state(mirror, watcher, WATCHER_CURRENT);
-        return 0;
+        return;
     }
     uint64_t from = history_find(history, watcher->next), at = from, revision = 0;
     for (; at < history->visible; at++) {
@@ -219,16 +247,21 @@ static uint64_t take_turn(struct mirror *mirror, struct watcher *watcher) {
         revision = event->modified;
         if (concerns(watcher, event)) g_ptr_array_add(watcher->events, event);
     }
-    if (deliver(mirror, watcher)) {
-        if (at < history->visible) watcher->next = revision + 1;
-        set_state(mirror, watcher, at < history->visible ? WATCHER_BEHIND : WATCHER_CURRENT);
-    }
-    return at - from;
+    slice_spend(slice, (at - from) / 2);
+    if (!deliver(mirror, watcher, slice)) return;
+    if (at < history->visible) watcher->next = revision + 1;
+    set_state(mirror, watcher, at < history->visible ? WATCHER_BEHIND : WATCHER_CURRENT);
 }
 
-bool watchers_catch_up(struct mirror *mirror) {
+bool watchers_have_work(const struct watchers *watchers) {
+    return watchers->due.length + watchers->behind.length > 0;
+}
+
+// Each kind has its own slice, so neither can starve the other.
+void watchers_work(struct mirror *mirror) {
     GQueue *behind = &mirror->watchers.behind;
-    for (uint64_t work = 0; work < CALL_EVENTS && behind->length > 0;)
-        work += TURN_COST + take_turn(mirror, g_queue_peek_head(behind));
-    return behind->length > 0;
+    mirror->watchers.slice = work_slice(mirror);
+    deliver_due(mirror);
+    for (struct slice slice = work_slice(mirror); behind->length > 0 && !slice_is_over(&slice);)
+        take_turn(mirror, g_queue_peek_head(behind), &slice);
 }

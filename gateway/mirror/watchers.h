@@ -3,6 +3,7 @@
 // A watcher that is up to date is found by its name, or by the prefix that all names of its range share. So an
 // event costs nothing for most other watchers. One that is behind is only a revision, and reads the history in
 // slices. A slow reader therefore takes no memory, and ends when the history no longer reaches back to it.
+// If many watchers have new events, the later ones get them in later slices.
 #ifndef CONCLAVE_GATEWAY_WATCHERS_H
 #define CONCLAVE_GATEWAY_WATCHERS_H
 
@@ -31,7 +32,12 @@ struct watcher { // the caller's memory, as are the bytes of its range
     GQueue *queue;
 };
 
-// Neither calls a hook.
+// Has it got all its events up to the mirror's revision?
+static inline bool watcher_has_all(const struct watcher *watcher) {
+    return watcher->state == WATCHER_CURRENT && watcher->events->len == 0;
+}
+
+// None of these calls a hook.
 void watcher_add(struct mirror *mirror, struct watcher *watcher);
 void watcher_remove(struct mirror *mirror, struct watcher *watcher);
 void watcher_resume(struct mirror *mirror, struct watcher *watcher); // it need not be paused

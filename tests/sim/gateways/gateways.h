@@ -13,6 +13,7 @@
 
 #include "follow/follower.h"
 #include "mirror/watchers.h"
+#include "mirror/work.h"
 #include "scenario.h"
 #include "txn.h"
 

@@ -45,6 +45,7 @@ void host_begin(struct host *host) {
     sim_net_forget(world->sim->net, host->endpoint);
     host->engine = create_engine(world);
     struct mirror *mirror = mirror_create(world->prefix, DRAW(world, 2) ? 20 * KIB : 64 * MIB);
+    mirror_set_slice(mirror, DRAW(world, 2) ? 8 + (uint32_t)DRAW(world, 100) : SLICE_UNITS);
     host->keyspace = (struct keyspace){mirror, &host->link, TIMEOUT_NS, now_ns, world};
     host->link = (struct link){&host->keyspace, host->engine, false, "", wake};
     host->etcd = (struct etcd){.keyspace = &host->keyspace, .mirror = mirror};

@@ -102,7 +102,7 @@ void watching_step(struct watching *watching) {
 }
 
 void watching_check_complete(struct watching *watching) {
-    if (watching->host == NULL || watching->watcher.state != WATCHER_CURRENT) return;
+    if (watching->host == NULL || !watcher_has_all(&watching->watcher)) return;
     const struct mirror_state *state = mirror_state(watching->host->keyspace.mirror);
     if (state->open) pass_to(watching, state->revision, 0);
 }

@@ -11,6 +11,7 @@
 
 #include "mirror/mirror.h"
 #include "mirror/names.h"
+#include "mirror/work.h"
 #include "suite.h"
 
 #define TEXT(text) bytes_of_text(text)

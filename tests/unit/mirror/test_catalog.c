@@ -48,7 +48,7 @@ static void it_agrees_with_a_tree(void **state) {
         assert_true((size_t)g_tree_nnodes(set.leaves) <= 1 + set.count / 12);
     }
     assert_true(set.count > 2000);
-    catalog_clear(&set, g_free);
+    while (!catalog_free_some(&set, g_free, 100)) continue;
 }
 
 SUITE(mirror_catalog) {

@@ -124,6 +124,47 @@ static void a_watcher_survives_a_new_load_only_without_a_gap(void **state) {
     }
 }
 
+static size_t count_served(const struct reader *readers, size_t count) {
+    size_t served = 0;
+    for (size_t i = 0; i < count; i++) served += readers[i].events > 0;
+    return served;
+}
+
+// Those that have to wait were up to date, so a compaction must not end them.
+static void many_watchers_get_a_large_value_in_slices(void **state) {
+    struct mirror *mirror = open_mirror(64 * MIB);
+    g_autofree char *value = g_strnfill(100000, 'v');
+    struct reader readers[100];
+    for (size_t i = 0; i < G_N_ELEMENTS(readers); i++) watch(mirror, &readers[i], "k", "l", 2);
+    change(mirror, 2, "k", value);
+    assert_in_range(count_served(readers, G_N_ELEMENTS(readers)), 1, 20);
+    assert_false(watcher_has_all(&readers[99].watcher));
+    change(mirror, 3, "k", NULL);
+    compact(mirror, 4, 4);
+    assert_true(mirror_work(mirror) && has(mirror, 2, "k", value));
+    work(mirror);
+    for (size_t i = 0; i < G_N_ELEMENTS(readers); i++) {
+        assert_true(readers[i].events == 2 && watcher_has_all(&readers[i].watcher));
+        watcher_remove(mirror, &readers[i].watcher);
+    }
+    mirror_free(mirror);
+}
+
+static void a_watcher_that_waits_for_its_slice_holds_few_events(void **state) {
+    struct mirror *mirror = open_mirror(64 * MIB);
+    struct reader reader;
+    mirror_set_slice(mirror, 8);
+    watch(mirror, &reader, "k", "l", 2);
+    for (uint64_t revision = 2; revision < 2002; revision++) {
+        change(mirror, revision, "k", "v");
+        assert_in_range(reader.watcher.events->len, 0, 256);
+    }
+    work(mirror);
+    assert_int_equal(reader.events, 2000);
+    watcher_remove(mirror, &reader.watcher);
+    mirror_free(mirror);
+}
+
 SUITE(mirror_watchers) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(long_histories_come_in_batches_of_whole_revisions),
@@ -131,6 +172,8 @@ SUITE(mirror_watchers) {
         cmocka_unit_test(a_hook_can_remove_watchers_that_are_due),
         cmocka_unit_test(a_watcher_survives_a_new_load_only_without_a_gap),
         cmocka_unit_test(many_watchers_get_a_large_revision_in_turns),
+        cmocka_unit_test(many_watchers_get_a_large_value_in_slices),
+        cmocka_unit_test(a_watcher_that_waits_for_its_slice_holds_few_events),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,116 @@
+// See work.h.
+#include "engine.h"
+#include "mirror_internal.h"
+
+#define FIRST_PART 8u // of a slice, which a new chore gets at once
+
+void mirror_set_slice(struct mirror *mirror, uint32_t units) {
+    g_assert(units >= FIRST_PART);
+    mirror->work.units = units;
+    mirror->work.waits = mirror->watchers.slice = work_slice(mirror);
+}
+
+void mirror_charge(struct mirror *mirror, uint64_t ns) {
+    slice_spend(&mirror->work.waits, ns / UNIT_NS);
+}
+
+uint16_t mirror_check(const struct mirror *mirror, uint64_t generation) {
+    if (mirror->work.has_stopped) return ENGINE_CLOSED;
+    return mirror->state.generation == generation ? WIRE_OK : WIRE_COMPACTED;
+}
+
+// ---------------------------------------------------------------- chores
+
+static void put_off(struct work *work, struct chore *chore) {
+    metrics[COUNT_WORK_PAUSES]++;
+    chore->link = (GList){.data = chore};
+    g_queue_push_tail_link(chore->is_heavy ? &work->heavy : &work->light, &chore->link);
+}
+
+static void run_light(struct mirror *mirror) {
+    struct work *work = &mirror->work;
+    for (struct slice slice = work_slice(mirror); work->light.length > 0 && !slice_is_over(&slice);
+         slice_spend(&slice, 1)) {
+        struct chore *chore = g_queue_pop_head_link(&work->light)->data;
+        if (chore->run(chore, &slice)) put_off(work, chore);
+    }
+}
+
+static void run_heavy(struct mirror *mirror) {
+    struct slice slice = work_slice(mirror);
+    struct chore *chore = g_queue_pop_head_link(&mirror->work.heavy)->data;
+    if (!chore->run(chore, &slice)) return;
+    metrics[COUNT_WORK_PAUSES]++;
+    g_queue_push_head_link(&mirror->work.heavy, &chore->link);
+}
+
+static bool has_chores(const struct work *work) {
+    return work->light.length + work->heavy.length > 0;
+}
+
+static void run_chores(struct mirror *mirror) {
+    struct work *work = &mirror->work;
+    work->was_heavy = work->heavy.length > 0 && (work->light.length == 0 || !work->was_heavy);
+    if (work->was_heavy)
+        run_heavy(mirror);
+    else
+        run_light(mirror);
+}
+
+void chore_start(struct mirror *mirror, struct chore *chore) {
+    struct work *work = &mirror->work;
+    const int64_t first = work->units / FIRST_PART;
+    struct slice slice = {first};
+    bool goes_on = chore->run(chore, &slice);
+    slice_spend(&work->waits, (uint64_t)(first - slice.left));
+    for (; goes_on && work->has_stopped; goes_on = chore->run(chore, &slice))
+        slice = work_slice(mirror);
+    if (goes_on) put_off(work, chore);
+}
+
+// The slices that are left at the end serve what happens before the next call.
+bool mirror_work(struct mirror *mirror) {
+    struct work *work = &mirror->work;
+    if (mirror->state.open) watchers_work(mirror);
+    work->waits = work_slice(mirror);
+    waits_run(mirror);
+    run_chores(mirror);
+    bool more = history_trim(mirror);
+    work->waits = mirror->watchers.slice = work_slice(mirror);
+    metrics[GAUGE_LONG_WORK] = work->light.length + work->heavy.length;
+    return more || has_chores(work) || work->due.length > 0 ||
+           (mirror->state.open && watchers_have_work(&mirror->watchers));
+}
+
+void mirror_stop(struct mirror *mirror) {
+    mirror->work.has_stopped = true;
+    mirror_end_late_waits(mirror, UINT64_MAX);
+    waits_run(mirror);
+    while (has_chores(&mirror->work)) run_chores(mirror);
+}
+
+// ---------------------------------------------------------------- walks
+
+struct walk walk_begin(const struct mirror *mirror, struct range range) {
+    return (struct walk){mirror, mirror_cursor(mirror, range, false)};
+}
+
+const struct key *walk_next(struct walk *walk, struct slice *slice) {
+    if (walk->has_ended) return NULL;
+    if (walk->next != NULL) {
+        walk->cursor.place = catalog_seek(&walk->mirror->keys, *walk->next);
+        walk_clear(walk);
+    }
+    const struct key *key = cursor_next_key(&walk->cursor);
+    walk->has_ended = key == NULL;
+    if (key != NULL && slice_is_over(slice)) {
+        walk->next = bytes_copy(key->name);
+        return NULL;
+    }
+    slice_spend(slice, 1);
+    return key;
+}
+
+void walk_clear(struct walk *walk) {
+    g_clear_pointer(&walk->next, g_free);
+}

@@ -1,0 +1,62 @@
+// Long work on the mirror comes in slices, so that the event loop serves others between them.
+//
+// Work is counted, not timed. A unit is about what it costs to visit a key, and a slice takes
+// about a millisecond. Each mirror_work() gives one slice to the waits that are over, one to the
+// watchers, and one to the chores.
+#ifndef CONCLAVE_GATEWAY_WORK_H
+#define CONCLAVE_GATEWAY_WORK_H
+
+#include "mirror.h"
+
+#define SLICE_UNITS 8192u
+#define UNIT_BYTES  128u // that can be copied or compared
+#define UNIT_NS     128u
+
+struct slice {
+    int64_t left; // units
+};
+
+static inline void slice_spend(struct slice *slice, uint64_t units) {
+    slice->left -= (int64_t)units;
+}
+
+static inline bool slice_is_over(const struct slice *slice) {
+    return slice->left <= 0;
+}
+
+void mirror_set_slice(struct mirror *mirror, uint32_t units); // for tests. At least 8
+// For the callback of a wait that has worked for so long. Further ones may then have to wait.
+void mirror_charge(struct mirror *mirror, uint64_t ns);
+// Ends all waits and chores. From now on nothing is put off, so mirror_work() is not needed.
+void mirror_stop(struct mirror *mirror);
+// WIRE_OK while work on this generation can go on. Otherwise WIRE_COMPACTED after a reset, which
+// has freed its versions, or ENGINE_CLOSED after mirror_stop().
+uint16_t mirror_check(const struct mirror *mirror, uint64_t generation);
+
+// ---------------------------------------------------------------- chores
+
+// The mirror changes between slices. So a chore pins its revision, and calls mirror_check().
+struct chore { // the caller's memory
+    // Works until the slice is over. False: the chore has ended, and may have freed itself.
+    bool (*run)(struct chore *chore, struct slice *slice);
+    // It gathers much memory. Such chores run one after the other, and the others take turns.
+    bool is_heavy;
+    GList link;
+};
+// A short slice runs at once, so a small chore never waits for others.
+void chore_start(struct mirror *mirror, struct chore *chore);
+
+// ---------------------------------------------------------------- walks
+
+struct walk { // a cursor that lasts for several slices. The caller keeps the bytes of its range
+    const struct mirror *mirror;
+    struct cursor cursor;
+    struct bytes *next; // the name at which it has paused, or NULL
+    bool has_ended;
+};
+struct walk walk_begin(const struct mirror *mirror, struct range range);
+// NULL: the range has ended, or the slice is over. The mirror may change only after a NULL.
+const struct key *walk_next(struct walk *walk, struct slice *slice);
+void walk_clear(struct walk *walk); // also for one that is all zeros
+
+#endif
