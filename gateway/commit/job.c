@@ -204,9 +204,9 @@ static void commit(struct job *job) {
     struct link *link = job->link;
     uint64_t now_ns = link_now_ns(link);
     if (job->deadline_ns == 0) job->deadline_ns = now_ns + link->keyspace->timeout_ns;
-    uint16_t status = now_ns >= job->deadline_ns                  ? ENGINE_TIMEOUT
-                      : job->plan.steps->len > CONCLAVE_STEPS_MAX ? WIRE_TOO_LARGE
-                                                                  : WIRE_OK;
+    uint16_t status = now_ns >= job->deadline_ns                   ? ENGINE_TIMEOUT
+                      : !plan_fits(&job->plan, CONCLAVE_STEPS_MAX) ? WIRE_TOO_LARGE
+                                                                   : WIRE_OK;
     if (status == WIRE_OK && !take_turn_and_room(job)) return;
     if (status == WIRE_OK) status = send_plan(job, now_ns);
     metrics[status == WIRE_OK ? COUNT_COMMITS : COUNT_COMMITS_REFUSED]++;
@@ -230,9 +230,11 @@ static void attempt(struct job *job) {
     uint64_t began_ns = link_now_ns(job->link);
     job->make_plan(job);
     mirror_charge(mirror_of(job), link_now_ns(job->link) - began_ns);
-    if (job->plan.actions > 0)
+    plan_close(&job->plan);
+    // A plan that is too large is a refusal, which needs a barrier.
+    if (job->plan.actions > 0 && (job->synced || plan_fits(&job->plan, CONCLAVE_STEPS_MAX)))
         commit(job);
-    else if (job->synced || job->serializable)
+    else if (job->plan.actions == 0 && (job->synced || job->serializable))
         finish(job, WIRE_OK);
     else
         sync_and_attempt(job);

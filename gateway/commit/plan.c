@@ -9,11 +9,26 @@
 
 void plan_clear(struct plan *plan) {
     if (plan->steps != NULL) g_array_unref(plan->steps);
+    if (plan->late_guards != NULL) g_array_unref(plan->late_guards);
+    range_set_clear(&plan->deleted);
     if (plan->memory != NULL) g_ptr_array_unref(plan->memory);
     *plan = (struct plan){.mirror = plan->mirror};
 }
 
+void plan_close(struct plan *plan) {
+    GArray *late = g_steal_pointer(&plan->late_guards);
+    if (late == NULL) return;
+    g_array_insert_vals(plan->steps, plan->guards - late->len, late->data, late->len);
+    g_array_unref(late);
+}
+
+bool plan_fits(const struct plan *plan, uint32_t steps_max) {
+    return plan->guards + plan->actions <= steps_max &&
+           plan->guarded_keys <= CONCLAVE_RANGE_KEYS_MAX;
+}
+
 uint64_t plan_bytes(const struct plan *plan) {
+    g_assert(plan->late_guards == NULL);
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < plan->guards + plan->actions; i++) {
         const struct conclave_step *step = &g_array_index(plan->steps, struct conclave_step, i);
@@ -38,18 +53,15 @@ static void add_step(struct plan *plan, struct conclave_step step, struct bytes 
     step.name_length = name.length;
     step.value = value.data;
     step.value_length = value.length;
-    if (plan->steps == NULL) plan->steps = g_array_sized_new(FALSE, FALSE, sizeof step, 2);
-    if (step.kind < CONCLAVE_DO_PUT) {
-        g_array_insert_val(plan->steps, plan->guards, step);
-        plan->guards++;
-    } else {
-        g_array_append_val(plan->steps, step);
-        plan->actions++;
-    }
+    bool is_guard = step.kind < CONCLAVE_DO_PUT;
+    GArray **list = is_guard && plan->actions > 0 ? &plan->late_guards : &plan->steps;
+    if (*list == NULL) *list = g_array_sized_new(FALSE, FALSE, sizeof step, 2);
+    g_array_append_val(*list, step);
+    ++*(is_guard ? &plan->guards : &plan->actions);
 }
 
-static uint64_t newest(const struct plan *plan) {
-    return mirror_state(plan->mirror)->revision;
+static uint64_t revision_of(const struct plan *plan) {
+    return plan->revision != 0 ? plan->revision : mirror_state(plan->mirror)->revision;
 }
 
 // ---------------------------------------------------------------- names
@@ -65,21 +77,23 @@ static bool has_long_bound(const struct mirror *mirror, struct range range) {
            NAMES_LONG_HEAD;
 }
 
-// The smallest range without a long bound that contains this one. `end` needs NAMES_LONG_HEAD bytes.
-static struct range widen(const struct mirror *mirror, struct range range, uint8_t *end) {
-    size_t most = NAMES_LONG_HEAD - mirror_prefix(mirror).length;
-    range.from = bytes_head(range.from, most);
+// The smallest range without a long bound that contains this one.
+struct range plan_widen(struct plan *plan, struct range range) {
+    uint8_t end[NAMES_LONG_HEAD];
+    size_t most = NAMES_LONG_HEAD - mirror_prefix(plan->mirror).length;
     if (range.to.length > most) range.to = range_of_prefix(bytes_head(range.to, most), end).to;
-    return range;
+    return (struct range){copy(plan, bytes_head(range.from, most)), copy(plan, range.to)};
 }
 
-static void add_range(struct plan *plan, struct conclave_step step, struct range range) {
-    struct bytes prefix = mirror_prefix(plan->mirror);
+// Returns the stored range.
+static struct range add_range(struct plan *plan, struct conclave_step step, struct range range) {
     uint8_t end[NAMES_PREFIX_MAX];
-    struct bytes from = store_name(plan, range.from);
-    add_step(plan, step, from,
-             range.to.length > 0 ? store_name(plan, range.to)
-                                 : copy(plan, range_of_prefix(prefix, end).to));
+    struct range stored = {store_name(plan, range.from)};
+    stored.to = range.to.length > 0
+                    ? store_name(plan, range.to)
+                    : copy(plan, range_of_prefix(mirror_prefix(plan->mirror), end).to);
+    add_step(plan, step, stored.from, stored.to);
+    return stored;
 }
 
 // ---------------------------------------------------------------- guards
@@ -97,7 +111,7 @@ void plan_guard(struct plan *plan, struct bytes name, const struct version *vers
 }
 
 const struct version *plan_read(struct plan *plan, struct bytes name) {
-    const struct version *version = mirror_get(plan->mirror, name, newest(plan));
+    const struct version *version = mirror_get(plan->mirror, name, revision_of(plan));
     plan_guard(plan, name, version);
     return version;
 }
@@ -108,18 +122,27 @@ const struct version *plan_read_internal(struct plan *plan, struct bytes name) {
     return version;
 }
 
+void plan_guard_counted(struct plan *plan, struct range widened, uint64_t keys) {
+    g_assert(!has_long_bound(plan->mirror, widened));
+    const struct conclave_step step = {
+        .kind = CONCLAVE_IF_RANGE, .revision = revision_of(plan), .count = keys};
+    plan->guarded_keys += keys;
+    (void)add_range(plan, step, widened);
+}
+
 void plan_guard_range(struct plan *plan, struct range range) {
     if (range_is_empty(range)) return;
     if (range_is_one_name(range)) {
         (void)plan_read(plan, range.from);
         return;
     }
-    uint8_t end[NAMES_LONG_HEAD];
-    range = widen(plan->mirror, range, end);
-    struct conclave_step step = {.kind = CONCLAVE_IF_RANGE, .revision = newest(plan)};
+    range = plan_widen(plan, range);
     struct cursor cursor = mirror_cursor(plan->mirror, range, false);
-    while (cursor_next(&cursor, step.revision) != NULL) step.count++;
-    add_range(plan, step, range);
+    uint64_t keys = 0;
+    while (plan->guarded_keys + keys <= CONCLAVE_RANGE_KEYS_MAX &&
+           cursor_next(&cursor, revision_of(plan)) != NULL)
+        keys++;
+    plan_guard_counted(plan, range, keys);
 }
 
 // ---------------------------------------------------------------- actions
@@ -148,19 +171,13 @@ void plan_put_as(struct plan *plan, struct bytes name, struct bytes value,
     add_step(plan, step, same ? name : store_name(plan, name), value);
 }
 
-static bool deletes(const struct conclave_step *step, struct bytes stored) {
-    const struct range range = {{step->name, step->name_length}, {step->value, step->value_length}};
-    return step->kind == CONCLAVE_DO_DELETE_RANGE
-               ? range_contains(range, stored)
-               : step->kind == CONCLAVE_DO_DELETE && bytes_equal(stored, range.from);
-}
-
 // Deletions may overlap. The cluster accepts each name only once, and the event belongs to the first deletion.
 static void delete_name(struct plan *plan, struct bytes name) {
-    if (plan->actions > CONCLAVE_STEPS_MAX) return; // the plan will be refused
-    struct bytes stored = store_name(plan, name);
-    for (uint32_t i = plan->guards; i < plan->guards + plan->actions; i++)
-        if (deletes(&g_array_index(plan->steps, struct conclave_step, i), stored)) return;
+    uint8_t end[WIRE_NAME_MAX + 1];
+    struct bytes stored = store_name(plan, name), zero = {(const uint8_t *)"", 1};
+    if (range_set_contains(&plan->deleted, stored)) return;
+    range_set_add(&plan->deleted,
+                  (struct range){stored, names_join(stored, zero, end, sizeof end)});
     add_step(plan, (struct conclave_step){.kind = CONCLAVE_DO_DELETE}, stored, (struct bytes){0});
 }
 
@@ -169,11 +186,14 @@ void plan_delete(struct plan *plan, struct range range) {
     if (range_is_one_name(range)) {
         delete_name(plan, range.from);
     } else if (!has_long_bound(plan->mirror, range)) {
-        add_range(plan, (struct conclave_step){.kind = CONCLAVE_DO_DELETE_RANGE}, range);
+        const struct conclave_step step = {.kind = CONCLAVE_DO_DELETE_RANGE};
+        range_set_add(&plan->deleted, add_range(plan, step, range));
     } else {
         plan_guard_range(plan, range);
         struct cursor cursor = mirror_cursor(plan->mirror, range, false);
-        for (const struct version *version; (version = cursor_next(&cursor, newest(plan))) != NULL;)
+        for (const struct version *version;
+             plan_fits(plan, CONCLAVE_STEPS_MAX) &&
+             (version = cursor_next(&cursor, revision_of(plan))) != NULL;)
             delete_name(plan, version->key->name);
     }
 }

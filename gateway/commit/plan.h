@@ -1,21 +1,30 @@
 // A plan is what one request wants from the cluster: actions, and guards for all that their choice depended on.
 //
-// Its functions take names of the mirror, and store them as mirror/names.h says. They read the mirror's newest
-// revision. The plan points to the names and values that it is given.
+// Its functions take names of the mirror, and store them as mirror/names.h says. The plan points
+// to the names and values that it is given.
 #ifndef CONCLAVE_GATEWAY_PLAN_H
 #define CONCLAVE_GATEWAY_PLAN_H
 
 #include "conclave/keys.h"
 #include "mirror/mirror.h"
+#include "range_set.h"
 
 struct plan {
     const struct mirror *mirror;
-    GArray *steps; // struct conclave_step. NULL: there is none
+    uint64_t revision; // at which it reads the mirror. 0: the newest
+    GArray *steps;     // struct conclave_step, complete after plan_close(). NULL: there is none
     uint32_t guards, actions;
-    GPtrArray *memory; // names and values that the plan has made
+    uint64_t guarded_keys; // in its ranges. Counting stops when there are too many
+
+    // Only plan.c uses these.
+    GArray *late_guards;      // that came after an action
+    struct range_set deleted; // stored names
+    GPtrArray *memory;        // names and values that the plan has made
 };
 
-uint64_t plan_bytes(const struct plan *plan); // of its names and values
+void plan_close(struct plan *plan); // puts all guards before the actions. Actions may follow
+bool plan_fits(const struct plan *plan, uint32_t steps_max); // into one commit
+uint64_t plan_bytes(const struct plan *plan); // of its names and values, after plan_close()
 void plan_clear(struct plan *plan);           // keeps only `mirror`
 
 // Reads a key, and guards it.
@@ -24,6 +33,10 @@ const struct version *plan_read_internal(struct plan *plan, struct bytes name);
 void plan_guard(struct plan *plan, struct bytes name,
                 const struct version *version); // that was read. NULL: none
 void plan_guard_range(struct plan *plan, struct range range);
+// The same in two steps, for a caller that counts the keys in slices. The cluster guards a wider
+// range if a bound is long, so that is the one to count. Its bytes belong to the plan.
+struct range plan_widen(struct plan *plan, struct range range);
+void plan_guard_counted(struct plan *plan, struct range widened, uint64_t keys);
 
 // `flags` are those of struct conclave_step. An internal key's name and value are copied.
 void plan_put(struct plan *plan, struct bytes name, struct bytes value, uint64_t lease,

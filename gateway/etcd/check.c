@@ -1,6 +1,7 @@
 // See check.h.
 #include "check.h"
 
+#include "commit/range_set.h"
 #include "common/tables.h"
 #include "view.h"
 
@@ -83,6 +84,12 @@ static bool deletes_a_put(const GArray *deletions, GTree *puts) {
     return false;
 }
 
+static bool puts_a_deleted_key(GTree *puts, const struct range_set *deleted) {
+    for (GTreeNode *node = g_tree_node_first(puts); node; node = g_tree_node_next(node))
+        if (range_set_contains(deleted, *(const struct bytes *)g_tree_node_key(node))) return true;
+    return false;
+}
+
 // Moves `more` into `all`. False: both put the same key.
 static bool join(struct writes *all, struct writes more) {
     gint expected = g_tree_nnodes(all->puts) + g_tree_nnodes(more.puts);
@@ -120,13 +127,17 @@ static bool gather_op(struct view *view, const Etcd__RequestOp *op, struct write
 // False: two operations may write the same key, and one of them is a put.
 static bool gather_list(struct view *view, Etcd__RequestOp *const *ops, size_t count,
                         struct writes *all) {
+    struct range_set deleted = {0};
     bool distinct = true;
     for (size_t i = 0; i < count && distinct; i++) {
         struct writes own = writes_create();
         distinct = gather_op(view, ops[i], &own) && !deletes_a_put(own.deletions, all->puts) &&
-                   (g_tree_nnodes(own.puts) == 0 || !deletes_a_put(all->deletions, own.puts));
+                   !puts_a_deleted_key(own.puts, &deleted);
+        for (guint k = 0; k < own.deletions->len; k++)
+            range_set_add(&deleted, g_array_index(own.deletions, struct range, k));
         distinct &= join(all, own);
     }
+    range_set_clear(&deleted);
     return distinct;
 }
 
