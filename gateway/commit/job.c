@@ -4,7 +4,6 @@
 #include "backlog.h"
 #include "common/metrics.h"
 #include "common/tables.h"
-#include "mirror/work.h"
 
 #define SMALL_BYTES      (2 * KIB) // of a commit that never waits for others
 #define UPLOAD_BYTES_MAX MIB       // or one commit. The nodes' default history has room for that
@@ -213,23 +212,11 @@ static void commit(struct job *job) {
     if (status != WIRE_OK)
         finish(job, status);
     else if (job->wants_view)
-        mirror_pin(mirror_of(job), &job->pin, job->oldest != 0 ? job->oldest : job->before);
+        mirror_pin(mirror_of(job), &job->pin, job_oldest(job));
 }
 
-static void attempt(struct job *job) {
-    const struct mirror_state *state = mirror_state(mirror_of(job));
-    if (!state->open || (job->generation != 0 && job->generation != state->generation)) {
-        finish(job, WIRE_COMPACTED);
-        return;
-    }
-    job->generation = state->generation;
-    job->before = job->after = state->revision;
-    job->oldest = 0;
-    job->plan.mirror = mirror_of(job);
-    plan_clear(&job->plan);
-    uint64_t began_ns = link_now_ns(job->link);
-    job->make_plan(job);
-    mirror_charge(mirror_of(job), link_now_ns(job->link) - began_ns);
+static void use_plan(struct job *job) {
+    mirror_unpin(mirror_of(job), &job->pin);
     plan_close(&job->plan);
     // A plan that is too large is a refusal, which needs a barrier.
     if (job->plan.actions > 0 && (job->synced || plan_fits(&job->plan, CONCLAVE_STEPS_MAX)))
@@ -238,6 +225,45 @@ static void attempt(struct job *job) {
         finish(job, WIRE_OK);
     else
         sync_and_attempt(job);
+}
+
+static bool plan_slice(struct chore *chore, struct slice *slice) {
+    struct job *job = (struct job *)((char *)chore - offsetof(struct job, chore));
+    uint16_t status = mirror_check(mirror_of(job), job->generation);
+    if (status == WIRE_OK && !job->continue_plan(job, slice)) {
+        mirror_pin(mirror_of(job), &job->pin, job_oldest(job));
+        return true;
+    }
+    if (status == WIRE_OK)
+        use_plan(job);
+    else
+        finish(job, status);
+    return false;
+}
+
+static void attempt(struct job *job) {
+    struct mirror *mirror = mirror_of(job);
+    const struct mirror_state *state = mirror_state(mirror);
+    if (job->generation == 0) job->generation = state->generation;
+    uint16_t status = state->open ? mirror_check(mirror, job->generation) : WIRE_COMPACTED;
+    if (status != WIRE_OK) {
+        finish(job, status);
+        return;
+    }
+    job->plan.mirror = mirror;
+    plan_clear(&job->plan);
+    job->plan.revision = job->before = job->after = state->revision;
+    job->oldest = 0;
+    if (job->continue_plan != NULL) {
+        job->make_plan(job);
+        job->chore = (struct chore){plan_slice};
+        chore_start(mirror, &job->chore);
+        return;
+    }
+    uint64_t began_ns = link_now_ns(job->link);
+    job->make_plan(job);
+    mirror_charge(mirror, link_now_ns(job->link) - began_ns);
+    use_plan(job);
 }
 
 void job_run(struct job *job) {

@@ -12,6 +12,7 @@
 #define CONCLAVE_GATEWAY_JOB_H
 
 #include "link.h"
+#include "mirror/work.h"
 #include "plan.h"
 
 struct job { // the caller's memory until `done`. Start with zeros
@@ -21,6 +22,9 @@ struct job { // the caller's memory until `done`. Start with zeros
     // WIRE_OK, also if the last plan had no actions. Otherwise the cluster's or the engine's status, or WIRE_COMPACTED
     // if the mirror was reset. After a failure with `committed`, or with WIRE_UNKNOWN, the plan may have run.
     void (*done)(struct job *job, uint16_t status);
+    // May be NULL. Otherwise make_plan() only begins, and this is called in slices until it returns
+    // true. The revisions `before` and `oldest` stay pinned meanwhile.
+    bool (*continue_plan)(struct job *job, struct slice *slice);
 
     bool serializable; // a read needs no barrier, and only waits for this gateway's own commits
     bool wants_view;   // after a commit, `done` reads the mirror
@@ -31,18 +35,27 @@ struct job { // the caller's memory until `done`. Start with zeros
     uint64_t before, after;
     uint64_t changed_keys;
     bool committed;
+    uint64_t generation; // of the mirror
+    // The mirror has all that was committed before the job began. A plan may ask for another
+    // barrier by clearing this.
+    bool synced;
 
     // Only job.c uses these.
-    bool synced;       // the mirror has all that was committed before the job began
     bool lease_failed; // once
     bool contended;
     struct bytes *turn;
     struct key_task *task; // memory for its transaction
     uint64_t upload_bytes; // its part of keyspace->upload_bytes, or what it waits for
-    uint64_t deadline_ns, generation;
+    uint64_t deadline_ns;
+    struct chore chore;
     struct mirror_pin pin;
     struct link_wait wait;
 };
+
+// The oldest revision that the job reads.
+static inline uint64_t job_oldest(const struct job *job) {
+    return job->oldest != 0 ? min_u64(job->oldest, job->before) : job->before;
+}
 
 void job_run(struct job *job); // it may call `done` at once
 
