@@ -13,12 +13,21 @@ bool kv_accept(struct rpc_call *call, Etcd__RequestOp op) {
 }
 
 // All members of the union are pointers to messages.
-void kv_reply(void *call, enum etcd_error error, const Etcd__ResponseOp *response) {
-    etcd_answer(call, error, response != NULL ? &response->response_range->base : NULL);
+static bool send_slice(void *call, const Etcd__ResponseOp *response) {
+    return rpc_send_slice(call, &response->response_range->base);
+}
+
+static void finish(void *call, enum etcd_error error, const Etcd__ResponseOp *response) {
+    etcd_finish(call, error);
+}
+
+static bool is_abandoned(void *call) {
+    return rpc_is_abandoned(call);
 }
 
 static void run(struct rpc_call *call, Etcd__RequestOp op) {
-    if (kv_accept(call, op)) txn_start(rpc_context(call), rpc_user(call), op, kv_reply, call);
+    const struct txn_hooks hooks = {finish, send_slice, is_abandoned};
+    if (kv_accept(call, op)) txn_start_large(rpc_context(call), rpc_user(call), op, hooks, call);
 }
 
 void kv_range(struct rpc_call *call, const ProtobufCMessage *request) {

@@ -6,6 +6,5 @@
 
 // Checks the form and size of the call's request. False: it has finished the call with an error.
 bool kv_accept(struct rpc_call *call, Etcd__RequestOp op);
-txn_done_fn kv_reply; // its context is the call
 
 #endif

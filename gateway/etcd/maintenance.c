@@ -1,6 +1,7 @@
 // The service Maintenance, and gRPC's health check.
 #include <zlib.h>
 
+#include "mirror/work.h"
 #include "view.h"
 
 static bool is_full(const struct etcd *etcd) {
@@ -59,18 +60,43 @@ void maintenance_downgrade(struct rpc_call *call, const ProtobufCMessage *reques
 
 // ---------------------------------------------------------------- hashes
 
+struct hashing {
+    struct chore chore; // first
+    struct rpc_call *call;
+    uint64_t generation;
+    struct mirror_pin pin;
+    struct walk walk;
+    Etcd__ResponseHeader header;
+    Etcd__HashKVResponse response;
+};
+
+static uint32_t add_to_hash(uLong sum, const struct version *version) {
+    const uint64_t numbers[] = {version->key->name.length, version->length, version->created,
+                                version->modified, version->number};
+    sum = crc32_z(sum, (const Bytef *)numbers, sizeof numbers);
+    sum = crc32_z(sum, version->key->name.data, version->key->name.length);
+    return (uint32_t)crc32_z(sum, version->value, version->length);
+}
+
 // Old versions are left out, because gateways can have histories of different lengths.
-static uint32_t hash_keys(const struct mirror *mirror, uint64_t revision) {
-    uLong sum = crc32_z(0, NULL, 0);
-    struct cursor cursor = mirror_cursor(mirror, (struct range){0}, false);
-    for (const struct version *each; (each = cursor_next(&cursor, revision)) != NULL;) {
-        const uint64_t numbers[] = {each->key->name.length, each->length, each->created,
-                                    each->modified, each->number};
-        sum = crc32_z(sum, (const Bytef *)numbers, sizeof numbers);
-        sum = crc32_z(sum, each->key->name.data, each->key->name.length);
-        sum = crc32_z(sum, each->value, each->length);
+static bool hash_keys(struct chore *chore, struct slice *slice) {
+    struct hashing *hashing = (struct hashing *)chore;
+    struct mirror *mirror = ((struct etcd *)rpc_context(hashing->call))->mirror;
+    enum etcd_error error = rpc_is_abandoned(hashing->call)
+                                ? ETCD_CANCELED
+                                : etcd_error_of(mirror_check(mirror, hashing->generation));
+    for (const struct key *key; error == ETCD_OK && (key = walk_next(&hashing->walk, slice));) {
+        const struct version *version = key_version(key, hashing->pin.revision);
+        if (version == NULL) continue;
+        hashing->response.hash = add_to_hash(hashing->response.hash, version);
+        slice_spend(slice, 1 + (key->name.length + version->length) / UNIT_BYTES);
     }
-    return (uint32_t)sum;
+    if (error == ETCD_OK && !hashing->walk.has_ended) return true;
+    etcd_answer(hashing->call, error, &hashing->response.base);
+    mirror_unpin(mirror, &hashing->pin);
+    walk_clear(&hashing->walk);
+    g_free(hashing);
+    return false;
 }
 
 // `request` is NULL for Hash, whose response has only the first two fields.
@@ -81,16 +107,24 @@ static void reply_with_hash(struct rpc_call *call, const ProtobufCMessage *reque
     enum etcd_error error = link_may(rpc_user(call), WIRE_MAY_READ, (struct range){0})
                                 ? view_check_revision(etcd->mirror, asked)
                                 : ETCD_PERMISSION_DENIED;
-    uint64_t revision = asked > 0 ? (uint64_t)asked : state->revision;
-    Etcd__ResponseHeader header = etcd_header(etcd, state->revision);
-    Etcd__HashKVResponse response = ETCD__HASH_KVRESPONSE__INIT;
-    response.header = &header;
-    if (error == ETCD_OK) response.hash = hash_keys(etcd->mirror, revision);
-    if (request != NULL) {
-        response.compact_revision = state->compacted != 0 ? (int64_t)state->compacted : -1;
-        response.hash_revision = (int64_t)revision;
+    if (error != ETCD_OK) {
+        etcd_finish(call, error);
+        return;
     }
-    etcd_answer(call, error, &response.base);
+    struct hashing *hashing = g_new0(struct hashing, 1);
+    hashing->chore.run = hash_keys;
+    hashing->call = call;
+    hashing->generation = state->generation;
+    hashing->walk = walk_begin(etcd->mirror, (struct range){0});
+    hashing->header = etcd_header(etcd, state->revision);
+    mirror_pin(etcd->mirror, &hashing->pin, asked > 0 ? (uint64_t)asked : state->revision);
+    etcd__hash_kvresponse__init(&hashing->response);
+    hashing->response.header = &hashing->header;
+    if (request != NULL) {
+        hashing->response.compact_revision = state->compacted != 0 ? (int64_t)state->compacted : -1;
+        hashing->response.hash_revision = (int64_t)hashing->pin.revision;
+    }
+    chore_start(etcd->mirror, &hashing->chore);
 }
 
 void maintenance_hash(struct rpc_call *call, const ProtobufCMessage *request) {

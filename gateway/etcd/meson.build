@@ -7,6 +7,7 @@ etcd_messages_dep = declare_dependency(sources: [etcd_messages[1], etcd_messages
 # What needs no calls and no event loop. The simulator runs it too.
 gateway_txn_dep = declare_dependency(dependencies: [gateway_core_dep, etcd_messages_dep],
   link_with: static_library('gateway_txn', 'check.c', 'counts.c', 'errors.c', 'header.c', 'lease.c', 'renewals.c', 'txn.c', 'view.c',
+    'planner.c', 'reading.c',
     dependencies: [gateway_core_dep, etcd_messages_dep]))
 gateway_etcd_dep = declare_dependency(dependencies: [gateway_users_dep, gateway_txn_dep],
   link_with: static_library('gateway_etcd',

@@ -3,7 +3,7 @@
 #include "common/tables.h"
 #include "kv.h"
 #include "lasting.h"
-#include "view.h"
+#include "reading.h"
 
 #define CHUNK_KEYS  1000u
 #define CHUNK_BYTES (256 * KIB)
@@ -91,8 +91,8 @@ void kv_range_stream(struct rpc_call *call, const ProtobufCMessage *message) {
     static const struct lasting_hooks hooks = {.resume = send_chunks, .clear = clear};
     const Etcd__RangeRequest *request = (const void *)message;
     if (!kv_accept(call, txn_op_of_range(request))) return;
-    if (view_is_sorted(request) || view_is_filtered(request)) {
-        etcd_finish(call, view_is_sorted(request) ? ETCD_STREAM_SORTED : ETCD_STREAM_FILTERED);
+    if (reading_is_sorted(request) || reading_is_filtered(request)) {
+        etcd_finish(call, reading_is_sorted(request) ? ETCD_STREAM_SORTED : ETCD_STREAM_FILTERED);
         return;
     }
     struct range_stream *stream = lasting_begin(call, &hooks, sizeof *stream);

@@ -5,6 +5,7 @@
 //   txn.h           runs all of these             lease.h      leases; keepalive.c renews them
 //   check.h         is a request valid, allowed?  lock.c       Lock and Campaign
 //   view.h          what a request sees           election.c   the other methods of elections
+//   planner.h       chooses branches and actions  reading.h    reads one range
 //   login.c         who a call is from            auth.c       users and roles
 #ifndef CONCLAVE_GATEWAY_ETCD_SERVICE_H
 #define CONCLAVE_GATEWAY_ETCD_SERVICE_H
