@@ -1,4 +1,5 @@
 // Unlock, and the methods of elections that do not wait for their turn.
+#include "common/metrics.h"
 #include "kv.h"
 #include "lasting.h"
 #include "mirror/watchers.h"
@@ -68,17 +69,16 @@ void election_resign(struct rpc_call *call, const ProtobufCMessage *request) {
 
 // ---------------------------------------------------------------- the leader
 
-static const struct version *find_leader(const struct mirror *mirror, struct range queue,
-                                         uint64_t revision) {
-    const struct version *first = NULL;
-    struct cursor cursor = mirror_cursor(mirror, queue, false);
-    for (const struct version *each; (each = cursor_next(&cursor, revision)) != NULL;)
-        if (first == NULL || each->created < first->created) first = each;
-    return first;
+// The key that a search has found, with its value. NULL: there is none.
+static const struct version *found_at(const struct mirror *mirror, const Etcd__ResponseOp *response,
+                                      uint64_t revision) {
+    const Etcd__KeyValue *key = small_txn_key(response);
+    return key != NULL ? mirror_get(mirror, etcd_bytes(key->key), revision) : NULL;
 }
 
 static void send_leader(struct rpc_call *call, const struct version *leader, uint64_t revision) {
     Etcd__ResponseHeader header = etcd_header(rpc_context(call), revision);
+    g_assert(leader != NULL);
     Etcd__KeyValue key = view_key_value(leader);
     Etcd__LeaderResponse response = ETCD__LEADER_RESPONSE__INIT;
     response.header = &header;
@@ -86,30 +86,44 @@ static void send_leader(struct rpc_call *call, const struct version *leader, uin
     rpc_send(call, &response.base);
 }
 
-static void reply_with_leader(struct rpc_call *call, const ProtobufCMessage *request) {
-    const struct mirror *mirror = ((const struct etcd *)rpc_context(call))->mirror;
-    uint64_t revision = mirror_state(mirror)->revision;
-    struct view view = {0};
-    struct range queue = queue_range(&view, ((const Etcd__LeaderRequest *)request)->name);
-    bool allowed = link_may(rpc_user(call), WIRE_MAY_READ, queue);
-    const struct version *leader = allowed ? find_leader(mirror, queue, revision) : NULL;
-    view_clear(&view);
-    if (leader != NULL) send_leader(call, leader, revision);
-    etcd_finish(call, leader != NULL ? ETCD_OK
-                      : allowed      ? ETCD_ELECTION_WITHOUT_LEADER
-                                     : ETCD_PERMISSION_DENIED);
+struct question {
+    struct rpc_call *call;
+    struct view view;
+    struct small_txn search;
+};
+
+static void take_answer(void *context, enum etcd_error error, const Etcd__ResponseOp *response) {
+    g_autofree struct question *question = context;
+    const struct etcd *etcd = rpc_context(question->call);
+    if (error == ETCD_OK && small_txn_key(response) == NULL) error = ETCD_ELECTION_WITHOUT_LEADER;
+    if (error == ETCD_OK) {
+        uint64_t revision = small_txn_revision(response);
+        send_leader(question->call, found_at(etcd->mirror, response, revision), revision);
+    }
+    etcd_finish(question->call, error);
+    view_clear(&question->view);
 }
 
 void election_leader(struct rpc_call *call, const ProtobufCMessage *request) {
-    etcd_sync(call, request, reply_with_leader);
+    struct question *question = g_new0(struct question, 1);
+    question->call = call;
+    struct range queue = queue_range(&question->view, ((const Etcd__LeaderRequest *)request)->name);
+    txn_start(rpc_context(call), rpc_user(call), small_txn_find_first(&question->search, queue),
+              take_answer, question);
 }
 
 // ---------------------------------------------------------------- observing
 
+// The mirror may be far behind. So a new leader is announced only after a linearizable read has
+// found it. Its values then come from a watcher of its key.
 struct observer {
     struct lasting lasting;
-    struct view view;
-    struct watcher watcher;
+    struct view view, watched; // the memory of `queue`, and that of the watcher's range
+    struct range queue;
+    struct small_txn search;
+    struct watcher watcher; // of the leader's key, or else of the queue
+    bool watching, looking, has_begun;
+    uint64_t since;             // the revision that may have brought a new leader, or 0
     uint64_t created, modified; // of the leader that was last sent. 0: there is none
 };
 
@@ -117,62 +131,98 @@ static struct observer *observer_of(struct watcher *watcher) {
     return (struct observer *)((char *)watcher - offsetof(struct observer, watcher));
 }
 
-static void observe(struct observer *observer, uint64_t revision) {
-    struct lasting *lasting = &observer->lasting;
-    if (!link_may(lasting->link, WIRE_MAY_READ, observer->watcher.range)) {
-        lasting_end(lasting, ETCD_PERMISSION_DENIED);
-        return;
-    }
-    const struct version *leader =
-        find_leader(lasting->etcd->mirror, observer->watcher.range, revision);
+static void stop(struct lasting *lasting) {
+    struct observer *observer = (struct observer *)lasting;
+    if (observer->watching) watcher_remove(lasting->etcd->mirror, &observer->watcher);
+    observer->watching = false;
+    view_clear(&observer->watched);
+}
+
+static void announce(struct observer *observer, const struct version *leader, uint64_t revision) {
     if (leader != NULL &&
         (leader->created != observer->created || leader->modified != observer->modified))
-        send_leader(lasting->call, leader, revision);
+        send_leader(observer->lasting.call, leader, revision);
     observer->created = leader != NULL ? leader->created : 0;
     observer->modified = leader != NULL ? leader->modified : 0;
 }
 
-// While there is a leader, only a change of its own key matters.
+static txn_done_fn take_look;
+
+static void look(struct observer *observer) {
+    struct lasting *lasting = &observer->lasting;
+    stop(lasting);
+    observer->looking = true;
+    lasting_hold(lasting);
+    txn_start(lasting->etcd, lasting->link,
+              small_txn_find_first(&observer->search, observer->queue), take_look, observer);
+}
+
 static bool deliver(struct watcher *watcher, const struct version *const *events, size_t count) {
     struct observer *observer = observer_of(watcher);
     if (!lasting_can_send(&observer->lasting)) return false;
-    for (size_t i = 0; i < count && !observer->lasting.over; i++) {
-        const struct version *before = version_before(events[i]);
-        if (observer->created == 0 || (before != NULL && before->created == observer->created))
-            observe(observer, events[i]->modified);
+    bool may_read = link_may(observer->lasting.link, WIRE_MAY_READ, observer->queue);
+    for (size_t i = 0; i < count; i++) {
+        if (!may_read || events[i]->number == 0 || events[i]->created != observer->created) {
+            observer->since = events[i]->modified;
+            look(observer);
+            break;
+        }
+        announce(observer, events[i], events[i]->modified);
     }
     return true;
 }
 
 static void compacted(struct watcher *watcher) {
-    lasting_end(&observer_of(watcher)->lasting, ETCD_COMPACTED);
+    observer_of(watcher)->since = 0;
+    look(observer_of(watcher));
+}
+
+// A new leader may have proclaimed during the look. Its earlier values are sent too.
+static void follow(struct observer *observer, const Etcd__ResponseOp *response) {
+    static const struct watcher_hooks hooks = {deliver, compacted};
+    struct mirror *mirror = observer->lasting.etcd->mirror;
+    const Etcd__KeyValue *key = small_txn_key(response);
+    uint64_t revision = small_txn_revision(response);
+    if (key != NULL && observer->since != 0 && observer->since >= mirror_state(mirror)->horizon)
+        revision = min_u64(revision, max_u64(observer->since, (uint64_t)key->create_revision));
+    announce(observer, found_at(mirror, response, revision), revision);
+    struct range range = key != NULL
+                             ? view_range(&observer->watched, key->key, (ProtobufCBinaryData){0})
+                             : observer->queue;
+    observer->watcher = (struct watcher){&hooks, range, revision + 1};
+    observer->watching = observer->has_begun = true;
+    watcher_add(mirror, &observer->watcher);
+}
+
+static void take_look(void *context, enum etcd_error error, const Etcd__ResponseOp *response) {
+    struct observer *observer = context;
+    observer->looking = false;
+    if (!lasting_let_go(&observer->lasting)) return;
+    if (error == ETCD_OK)
+        follow(observer, response);
+    else if (observer->has_begun && small_txn_may_pass(error))
+        metrics[COUNT_LOOKS_REPEATED]++; // by the next tick
+    else
+        lasting_end(&observer->lasting, error);
 }
 
 static void resume(struct lasting *lasting) {
-    watcher_resume(lasting->etcd->mirror, &((struct observer *)lasting)->watcher);
+    struct observer *observer = (struct observer *)lasting;
+    if (observer->watching) watcher_resume(lasting->etcd->mirror, &observer->watcher);
 }
 
-static void stop(struct lasting *lasting) {
-    watcher_remove(lasting->etcd->mirror, &((struct observer *)lasting)->watcher);
+static void tick(struct lasting *lasting) {
+    struct observer *observer = (struct observer *)lasting;
+    if (!observer->watching && !observer->looking) look(observer);
 }
 
 static void clear(struct lasting *lasting) {
     view_clear(&((struct observer *)lasting)->view);
 }
 
-static void begin_observing(struct rpc_call *call, const ProtobufCMessage *request) {
-    static const struct lasting_hooks hooks = {resume, .stop = stop, .clear = clear};
-    static const struct watcher_hooks watcher_hooks = {deliver, compacted};
-    struct observer *observer = lasting_begin(call, &hooks, sizeof *observer);
-    struct mirror *mirror = observer->lasting.etcd->mirror;
-    uint64_t revision = mirror_state(mirror)->revision;
-    observer->watcher = (struct watcher){
-        &watcher_hooks, queue_range(&observer->view, ((const Etcd__LeaderRequest *)request)->name),
-        revision + 1};
-    watcher_add(mirror, &observer->watcher);
-    observe(observer, revision);
-}
-
 void election_observe(struct rpc_call *call, const ProtobufCMessage *request) {
-    etcd_sync(call, request, begin_observing);
+    static const struct lasting_hooks hooks = {resume, tick, .stop = stop, .clear = clear};
+    struct observer *observer = lasting_begin(call, &hooks, sizeof *observer);
+    observer->queue = queue_range(&observer->view, ((const Etcd__LeaderRequest *)request)->name);
+    look(observer);
 }

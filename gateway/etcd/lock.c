@@ -1,10 +1,12 @@
 // Lock and Campaign. A client writes its key, and then watches only the key that was created just before.
+// The mirror may be far behind, so it only says when to look. Each look is a linearizable read.
 //
 // A client that gives up must not block others until its lease ends, so its key is deleted. But it may call again with
 // the same lease, before or after that. So each call writes the key anew, and deletes only what it has written itself.
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "common/metrics.h"
 #include "lasting.h"
 #include "lease.h"
 #include "mirror/watchers.h"
@@ -13,6 +15,9 @@
 #define DEFAULT_TTL_S 60   // of the lease for a client that has none
 #define DELETIONS_MAX 600u // one in each tick
 #define HEX_BYTES     18   // of a lease id, with its sign and a zero
+// A look that has taken so long is repeated: the gateway may have stood still after its barrier.
+#define FRESH_NS    (500 * MS_NS)
+#define REPEATS_MAX 2u
 
 struct claim {
     struct lasting lasting;
@@ -23,9 +28,11 @@ struct claim {
     uint32_t deletions;               // attempts
     struct view view, ahead; // the memory of `queue` and `key`, and that of the watcher's range
     struct range queue;
-    struct small_txn txn;
+    struct small_txn txn, search;
+    uint64_t look_ns; // when the last look began
+    uint32_t repeats;
     struct watcher watcher;
-    bool watching;
+    bool watching, looking;
     bool is_pending; // the key is certainly not that of a holder who has been told so
 };
 
@@ -33,6 +40,11 @@ static void stop_watching(struct claim *claim) {
     if (claim->watching) watcher_remove(claim->lasting.etcd->mirror, &claim->watcher);
     claim->watching = false;
     view_clear(&claim->ahead);
+}
+
+static void start_txn(struct claim *claim, Etcd__RequestOp op, txn_done_fn *done) {
+    lasting_hold(&claim->lasting);
+    txn_start(claim->lasting.etcd, claim->lasting.link, op, done, claim);
 }
 
 static void grant(struct claim *claim, uint64_t revision) {
@@ -69,60 +81,65 @@ static void take_compaction(struct watcher *watcher) {
     look(&claim_of(watcher)->lasting);
 }
 
-static const struct version *find_ahead(const struct claim *claim, uint64_t revision) {
-    const struct version *ahead = NULL;
-    struct cursor cursor = mirror_cursor(claim->lasting.etcd->mirror, claim->queue, false);
-    for (const struct version *each; (each = cursor_next(&cursor, revision)) != NULL;)
-        if ((int64_t)each->created < claim->created &&
-            (ahead == NULL || each->created > ahead->created))
-            ahead = each;
-    return ahead;
-}
-
 static bool has_lost_key(const struct claim *claim) {
     const struct mirror *mirror = claim->lasting.etcd->mirror;
     const struct version *own = mirror_get(mirror, claim->key, mirror_state(mirror)->revision);
     return own == NULL || (int64_t)own->created != claim->created;
 }
 
-static void look(struct lasting *lasting) {
+static void watch_ahead(struct claim *claim, const Etcd__KeyValue *ahead, uint64_t revision) {
     static const struct watcher_hooks hooks = {take_events, take_compaction};
-    struct claim *claim = (struct claim *)lasting;
-    const struct mirror_state *state = mirror_state(lasting->etcd->mirror);
-    stop_watching(claim);
-    if (claim->created == 0 || !state->open || !lasting_has_rights(lasting)) return;
-    const struct version *ahead = find_ahead(claim, state->revision);
-    if (!link_may(lasting->link, WIRE_MAY_READ, claim->queue)) {
-        lasting_end(lasting, ETCD_PERMISSION_DENIED);
-    } else if (has_lost_key(claim)) {
-        lasting_end(lasting, ETCD_SESSION_EXPIRED);
-    } else if (ahead == NULL) {
-        grant(claim, state->revision);
+    struct range range = view_range(&claim->ahead, ahead->key, (ProtobufCBinaryData){0});
+    claim->watcher = (struct watcher){&hooks, range, revision + 1};
+    claim->watching = claim->is_pending = true;
+    claim->repeats = 0;
+    watcher_add(claim->lasting.etcd->mirror, &claim->watcher);
+}
+
+// While the cluster does not answer, the client keeps its place, and the next tick looks again.
+static void take_look(void *context, enum etcd_error error, const Etcd__ResponseOp *response) {
+    struct claim *claim = context;
+    struct lasting *lasting = &claim->lasting;
+    claim->looking = false;
+    if (!lasting_let_go(lasting)) return;
+    if (small_txn_may_pass(error)) {
+        metrics[COUNT_LOOKS_REPEATED]++;
+    } else if (error != ETCD_OK || !response->response_txn->succeeded) {
+        lasting_end(lasting, error != ETCD_OK ? error : ETCD_SESSION_EXPIRED);
+    } else if (small_txn_key(response) != NULL) {
+        watch_ahead(claim, small_txn_key(response), small_txn_revision(response));
+    } else if (link_now_ns(lasting->link) > claim->look_ns + FRESH_NS &&
+               claim->repeats++ < REPEATS_MAX) {
+        metrics[COUNT_LOOKS_REPEATED]++;
+        look(lasting);
     } else {
-        struct range range =
-            view_range(&claim->ahead, etcd_data(ahead->key->name), (ProtobufCBinaryData){0});
-        claim->watcher = (struct watcher){&hooks, range, state->revision + 1};
-        claim->watching = claim->is_pending = true;
-        watcher_add(lasting->etcd->mirror, &claim->watcher);
+        grant(claim, small_txn_revision(response));
     }
+}
+
+static void look(struct lasting *lasting) {
+    struct claim *claim = (struct claim *)lasting;
+    stop_watching(claim);
+    if (claim->created == 0 || claim->looking || !mirror_state(lasting->etcd->mirror)->open) return;
+    claim->looking = true;
+    claim->look_ns = link_now_ns(lasting->link);
+    start_txn(claim, small_txn_find_ahead(&claim->search, claim->queue, claim->key, claim->created),
+              take_look);
 }
 
 static void tick(struct lasting *lasting) {
     const struct claim *claim = (struct claim *)lasting;
-    if (!claim->watching || has_lost_key(claim)) look(lasting);
+    if (!claim->watching || has_lost_key(claim) ||
+        !link_may(lasting->link, WIRE_MAY_READ, claim->queue))
+        look(lasting);
 }
 
 // ---------------------------------------------------------------- the key
 
-static void start_txn(struct claim *claim, Etcd__RequestOp op, txn_done_fn *done) {
-    lasting_hold(&claim->lasting);
-    txn_start(claim->lasting.etcd, claim->lasting.link, op, done, claim);
-}
-
 static void take_deleted(void *context, enum etcd_error error, const Etcd__ResponseOp *response) {
     struct claim *claim = context;
-    bool passes = error == ETCD_TOO_MANY_REQUESTS || error == ETCD_LOADING || error == ETCD_TIMEOUT;
-    if (passes && ++claim->deletions < DELETIONS_MAX) lasting_stop_again(&claim->lasting);
+    if (small_txn_may_pass(error) && ++claim->deletions < DELETIONS_MAX)
+        lasting_stop_again(&claim->lasting);
     (void)lasting_let_go(&claim->lasting);
 }
 
@@ -176,7 +193,7 @@ static void clear(struct lasting *lasting) {
 
 static void begin(struct rpc_call *call, ProtobufCBinaryData name, int64_t lease,
                   const ProtobufCBinaryData *value) {
-    static const struct lasting_hooks hooks = {look, tick, .stop = stop, .clear = clear};
+    static const struct lasting_hooks hooks = {.tick = tick, .stop = stop, .clear = clear};
     struct claim *claim = lasting_begin(call, &hooks, sizeof *claim);
     claim->campaigns = value != NULL;
     claim->name = name;

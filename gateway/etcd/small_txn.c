@@ -49,8 +49,38 @@ void small_txn_if_modified(struct small_txn *txn, int64_t modified) {
     txn->compare.mod_revision = modified;
 }
 
+Etcd__RequestOp small_txn_find_first(struct small_txn *txn, struct range queue) {
+    Etcd__RequestOp op = complete(txn, queue.from, 0);
+    txn->read.range_end = etcd_data(queue.to);
+    txn->read.sort_target = ETCD__RANGE_REQUEST__SORT_TARGET__CREATE;
+    txn->read.sort_order = ETCD__RANGE_REQUEST__SORT_ORDER__ASCEND;
+    txn->read.limit = 1;
+    txn->read.keys_only = true;
+    txn->txn.success = txn->txn.failure;
+    txn->txn.n_success = 1;
+    txn->txn.n_compare = txn->txn.n_failure = 0;
+    return op;
+}
+
+Etcd__RequestOp small_txn_find_ahead(struct small_txn *txn, struct range queue, struct bytes key,
+                                     int64_t created) {
+    g_assert(created > 1); // or the filter would be none
+    Etcd__RequestOp op = small_txn_find_first(txn, queue);
+    txn->read.sort_order = ETCD__RANGE_REQUEST__SORT_ORDER__DESCEND;
+    txn->read.max_create_revision = created - 1;
+    txn->compare.key = etcd_data(key);
+    txn->compare.create_revision = created;
+    txn->txn.n_compare = 1;
+    return op;
+}
+
+bool small_txn_may_pass(enum etcd_error error) {
+    return error == ETCD_TOO_MANY_REQUESTS || error == ETCD_LOADING || error == ETCD_TIMEOUT;
+}
+
 const Etcd__KeyValue *small_txn_key(const Etcd__ResponseOp *response) {
     const Etcd__TxnResponse *txn = response->response_txn;
+    if (txn->n_responses == 0) return NULL;
     const Etcd__RangeResponse *read = txn->responses[txn->n_responses - 1]->response_range;
     return read->n_kvs > 0 ? read->kvs[0] : NULL;
 }

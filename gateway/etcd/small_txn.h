@@ -22,8 +22,18 @@ Etcd__RequestOp small_txn_delete(struct small_txn *txn, struct bytes key, int64_
 // These two change the condition of the last one: to none, or to the revision of the key's last change.
 void small_txn_always(struct small_txn *txn);
 void small_txn_if_modified(struct small_txn *txn, int64_t modified);
-// The key as the transaction has left it. NULL: it is missing.
+// These only read, behind a barrier. They find the name and the revisions of the first key of a
+// queue, and of the last one before a key. The second fails unless that key has this `created`.
+Etcd__RequestOp small_txn_find_first(struct small_txn *txn, struct range queue);
+Etcd__RequestOp small_txn_find_ahead(struct small_txn *txn, struct range queue, struct bytes key,
+                                     int64_t created);
+// The key as the transaction has left it, or the one that it has found. NULL: there is none.
 const Etcd__KeyValue *small_txn_key(const Etcd__ResponseOp *response);
+static inline uint64_t small_txn_revision(const Etcd__ResponseOp *response) {
+    return (uint64_t)response->response_txn->header->revision;
+}
+// Can the same request succeed later?
+bool small_txn_may_pass(enum etcd_error error);
 
 struct range queue_range(struct view *view, ProtobufCBinaryData name); // all keys of a lock
 

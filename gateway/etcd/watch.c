@@ -20,6 +20,10 @@ struct watch_stream {
     int64_t next_id;
     struct watch *unchecked; // it is created as soon as the rights are current
     bool owes_progress, has_paused;
+    // What the gateway had acknowledged when progress was asked for, and when notifications were
+    // due. The mirror can be behind that, and a client must not see the revision go back.
+    uint64_t asked_revision, due_revision;
+    struct link_wait wait;    // for `asked_revision`
     uint64_t checked_watches; // for requests for progress since the last tick
     uint64_t notify_ns;       // when watches next get their notifications
     uint64_t checked_ns;      // link->rights_ns when the permissions were last checked
@@ -174,11 +178,45 @@ static void send_progress(struct watch_stream *stream, int64_t id) {
     send_response(stream, &response, id, mirror_state(mirror_of(stream))->revision);
 }
 
+// A restore takes back what was acknowledged.
+static bool has_reached(const struct watch_stream *stream, uint64_t revision) {
+    return mirror_state(mirror_of(stream))->revision >=
+           min_u64(revision, stream->lasting.etcd->keyspace->acknowledged);
+}
+
 static void try_progress(struct watch_stream *stream) {
-    if (!stream->owes_progress || g_hash_table_find(stream->watches, is_behind, NULL) != NULL)
+    if (!stream->owes_progress || !has_reached(stream, stream->asked_revision) ||
+        g_hash_table_find(stream->watches, is_behind, NULL) != NULL)
         return;
     stream->owes_progress = false;
     if (g_hash_table_size(stream->watches) > 0) send_progress(stream, NO_WATCH);
+}
+
+static void try_progress_now(struct watch_stream *stream) {
+    if (stream->checked_watches < CHECKED_WATCHES_MAX) try_progress(stream);
+    stream->checked_watches += g_hash_table_size(stream->watches);
+}
+
+static void take_acknowledged(void *context, uint16_t status) {
+    struct watch_stream *stream = context;
+    if (!lasting_let_go(&stream->lasting)) return;
+    rpc_pause(stream->lasting.call, false);
+    try_progress_now(stream);
+}
+
+// The stream's further requests wait meanwhile, or they could put the answer off for ever.
+static void ask_for_progress(struct watch_stream *stream) {
+    struct lasting *lasting = &stream->lasting;
+    stream->owes_progress = true;
+    stream->asked_revision = lasting->etcd->keyspace->acknowledged;
+    if (has_reached(stream, stream->asked_revision)) {
+        try_progress_now(stream);
+        return;
+    }
+    rpc_pause(lasting->call, true);
+    lasting_hold(lasting);
+    stream->wait = (struct link_wait){.done = take_acknowledged, .context = stream};
+    link_await(lasting->link, &stream->wait, stream->asked_revision, stream->asked_revision);
 }
 
 static void notify(gpointer id, gpointer value, gpointer unused) {
@@ -201,6 +239,9 @@ static void tick(struct lasting *lasting) {
     if (rpc_is_congested(lasting->call)) return;
     try_progress(stream);
     if (now_ns < stream->notify_ns) return;
+    if (stream->due_revision == 0) stream->due_revision = lasting->etcd->keyspace->acknowledged;
+    if (!has_reached(stream, stream->due_revision)) return;
+    stream->due_revision = 0;
     g_hash_table_foreach(stream->watches, notify, NULL);
     stream->notify_ns = now_ns + lasting->etcd->options->progress_ms * MS_NS;
 }
@@ -327,8 +368,6 @@ void watch_take(struct rpc_call *call, const ProtobufCMessage *message) {
             g_hash_table_lookup(stream->watches, &request->cancel_request->watch_id);
         if (watch != NULL) cancel(watch, 0, "");
     } else if (request->request_union_case == ETCD__WATCH_REQUEST__REQUEST_UNION_PROGRESS_REQUEST) {
-        stream->owes_progress = true;
-        if (stream->checked_watches < CHECKED_WATCHES_MAX) try_progress(stream);
-        stream->checked_watches += g_hash_table_size(stream->watches);
+        ask_for_progress(stream);
     }
 }

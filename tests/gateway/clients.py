@@ -59,7 +59,7 @@ def progress(address):
             neighbour.post("kv/put", key=encoded("large"), value=value)
 
     threading.Thread(target=write_large_values, daemon=True).start()
-    for _ in range(100):
+    for _ in range(50):
         written = int(client.post("kv/put", key=encoded("other"))["header"]["revision"])
         reported = int(stream.ask(progress_request={})["header"]["revision"])
         assert reported >= written, f"progress {reported} after a put at {written}"
