@@ -199,13 +199,17 @@ static uint16_t send_plan(struct job *job, uint64_t now_ns) {
                             &(struct engine_task){job->task, take_result, job});
 }
 
+static bool fits(const struct job *job) {
+    return plan_fits(&job->plan, wire_barrier_steps_max(&job->link->keyspace->barrier));
+}
+
 static void commit(struct job *job) {
     struct link *link = job->link;
     uint64_t now_ns = link_now_ns(link);
     if (job->deadline_ns == 0) job->deadline_ns = now_ns + link->keyspace->timeout_ns;
-    uint16_t status = now_ns >= job->deadline_ns                   ? ENGINE_TIMEOUT
-                      : !plan_fits(&job->plan, CONCLAVE_STEPS_MAX) ? WIRE_TOO_LARGE
-                                                                   : WIRE_OK;
+    uint16_t status = now_ns >= job->deadline_ns ? ENGINE_TIMEOUT
+                      : !fits(job)               ? WIRE_TOO_LARGE
+                                                 : WIRE_OK;
     if (status == WIRE_OK && !take_turn_and_room(job)) return;
     if (status == WIRE_OK) status = send_plan(job, now_ns);
     metrics[status == WIRE_OK ? COUNT_COMMITS : COUNT_COMMITS_REFUSED]++;
@@ -219,7 +223,7 @@ static void use_plan(struct job *job) {
     mirror_unpin(mirror_of(job), &job->pin);
     plan_close(&job->plan);
     // A plan that is too large is a refusal, which needs a barrier.
-    if (job->plan.actions > 0 && (job->synced || plan_fits(&job->plan, CONCLAVE_STEPS_MAX)))
+    if (job->plan.actions > 0 && (job->synced || fits(job)))
         commit(job);
     else if (job->plan.actions == 0 && (job->synced || job->serializable))
         finish(job, WIRE_OK);

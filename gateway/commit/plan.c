@@ -5,6 +5,7 @@
 
 // Keys in a part of a deletion that is cut. Others can be added before it runs, so this is well below the limit.
 #define RANGE_PART (CONCLAVE_RANGE_KEYS_MAX / 2)
+// Keys of a range with a long bound. So many steps also work with older nodes, and with full disks.
 #define NAMES_PART (CONCLAVE_STEPS_MAX - 1)
 
 void plan_clear(struct plan *plan) {
@@ -23,7 +24,7 @@ void plan_close(struct plan *plan) {
 }
 
 bool plan_fits(const struct plan *plan, uint32_t steps_max) {
-    return plan->guards + plan->actions <= steps_max &&
+    return !plan->lacks_names && plan->guards + plan->actions <= steps_max &&
            plan->guarded_keys <= CONCLAVE_RANGE_KEYS_MAX;
 }
 
@@ -181,6 +182,17 @@ static void delete_name(struct plan *plan, struct bytes name) {
     add_step(plan, (struct conclave_step){.kind = CONCLAVE_DO_DELETE}, stored, (struct bytes){0});
 }
 
+static void delete_by_names(struct plan *plan, struct range range) {
+    plan_guard_range(plan, range);
+    struct cursor cursor = mirror_cursor(plan->mirror, range, false);
+    const struct version *version = cursor_next(&cursor, revision_of(plan));
+    for (uint32_t count = 0; version != NULL && count < NAMES_PART; count++) {
+        delete_name(plan, version->key->name);
+        version = cursor_next(&cursor, revision_of(plan));
+    }
+    plan->lacks_names |= version != NULL;
+}
+
 void plan_delete(struct plan *plan, struct range range) {
     if (range_is_empty(range)) return;
     if (range_is_one_name(range)) {
@@ -189,12 +201,7 @@ void plan_delete(struct plan *plan, struct range range) {
         const struct conclave_step step = {.kind = CONCLAVE_DO_DELETE_RANGE};
         range_set_add(&plan->deleted, add_range(plan, step, range));
     } else {
-        plan_guard_range(plan, range);
-        struct cursor cursor = mirror_cursor(plan->mirror, range, false);
-        for (const struct version *version;
-             plan_fits(plan, CONCLAVE_STEPS_MAX) &&
-             (version = cursor_next(&cursor, revision_of(plan))) != NULL;)
-            delete_name(plan, version->key->name);
+        delete_by_names(plan, range);
     }
 }
 

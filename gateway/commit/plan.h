@@ -17,6 +17,7 @@ struct plan {
     uint64_t guarded_keys; // in its ranges. Counting stops when there are too many
 
     // Only plan.c uses these.
+    bool lacks_names;         // of a range that has too many for one commit
     GArray *late_guards;      // that came after an action
     struct range_set deleted; // stored names
     GPtrArray *memory;        // names and values that the plan has made

@@ -48,4 +48,14 @@ for case in short:70000 "$long:2500"; do
     equal "$(count "$prefix")" 0 "keys after the deletion"
     equal "$(etcd 1 get "${prefix}0" --print-value-only)" stays "the key after the range"
 done
+
+headline "a transaction can have 8,192 steps"
+write_many() { # TRANSACTIONS of 32 comparisons and 32 puts
+    jq -cn "{success: [range($1) as \$t | [range(32) | \"many/\(\$t)/\(.)\" | {key: @base64}] |
+        {request_txn: {compare: ., success: map({request_put: .})}}]}" | post 2 kv/txn @-
+}
+printf '[etcd]\ntxn_operations = 200\n' > "$CLUSTER_DIR/long.ini"
+gateway_start 2 --config "$CLUSTER_DIR/long.ini"
+ends_with 0 "Split it" write_many 129 || die "it is not refused: $(cat "$CLUSTER_DIR/said")"
+equal "$(write_many 128 | jq .succeeded) $(count many)" "true 4096" "the transaction"
 clients_end

@@ -64,11 +64,28 @@ static void counting_stops_where_the_cluster_would_refuse(void **state) {
     mirror_free(mirror);
 }
 
+static void a_range_with_a_long_bound_is_deleted_whole_or_refused(void **state) {
+    struct mirror *mirror = open_mirror(64 * MIB);
+    g_autofree char *bound = g_strnfill(230, 'k');
+    for (uint32_t keys = 1; keys <= CONCLAVE_STEPS_MAX; keys++) {
+        g_autofree char *name = g_strdup_printf("%s%u", bound, keys);
+        change(mirror, 1 + keys, name, "");
+        if (keys < CONCLAVE_STEPS_MAX - 1) continue;
+        struct plan plan = {mirror};
+        plan_delete(&plan, (struct range){TEXT(bound)});
+        assert_int_equal(plan.actions, CONCLAVE_STEPS_MAX - 1);
+        assert_int_equal(plan_fits(&plan, CONCLAVE_LONG_STEPS_MAX), plan.actions == keys);
+        plan_clear(&plan);
+    }
+    mirror_free(mirror);
+}
+
 SUITE(mirror_plans) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_set_has_exactly_the_names_of_its_ranges),
         cmocka_unit_test(guards_come_first_and_no_name_is_deleted_twice),
         cmocka_unit_test(counting_stops_where_the_cluster_would_refuse),
+        cmocka_unit_test(a_range_with_a_long_bound_is_deleted_whole_or_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
