@@ -2,7 +2,8 @@
 # tests.
 # shellcheck shell=bash
 #
-# With port udp, the nodes use loopback. With port dpdk, they run in a network namespace of their own, and poll
+# With port udp, the nodes use loopback, or the address CLUSTER_HOST.
+# With port dpdk, they run in a network namespace of their own, and poll
 # virtual network devices (veth) through net_af_packet or net_af_xdp. Clients use ordinary sockets there.
 # CLUSTER_LINKS says how the nodes are connected:
 #   bridge   each node has one veth to a switch
@@ -34,7 +35,7 @@ cluster_init() {
     ENDPOINTS=""
     for i in $(seq "$CLUSTER_NODES"); do
         local at
-        if [ "$CLUSTER_PORT" = dpdk ]; then at="10.77.0.$i:7100"; else at="127.0.0.1:$((base + i * CLUSTER_GROUPS))"; fi
+        if [ "$CLUSTER_PORT" = dpdk ]; then at="10.77.0.$i:7100"; else at="${CLUSTER_HOST:-127.0.0.1}:$((base + i * CLUSTER_GROUPS))"; fi
         nodes="$nodes${nodes:+, }$i@$at"
         ENDPOINTS="$ENDPOINTS${ENDPOINTS:+,}$at"
     done
