@@ -1,3 +1,26 @@
-# The trial of all doors.
+# The trial of all doors (docs/doors.md).
 doors_env = {'PYTHONDONTWRITEBYTECODE': '1'}
 test('doors_checker', find_program('test_checker.py'), env: doors_env, suite: 'trial')
+test('doors_verdict', find_program('test_trial.py'), env: doors_env, suite: 'trial')
+if not gateway
+  subdir_done()
+endif
+door_native = executable('door_native', 'clients/native.c', dependencies: client_dep)
+wrong_clock = shared_module('wrong_clock', 'wrong_clock.c', override_options: ['b_sanitize=none'])
+# Python cannot load a sanitized library. Such a build takes part through --gateways or --nodes.
+if sanitized
+  subdir_done()
+endif
+doors_trial = find_program('trial.py')
+doors_programs = [conclaved, conclave_cli, conclave_gateway, python_native, door_native, wrong_clock]
+# This seed pauses a gateway beside the busy writer, and lets the leader survive the outage.
+doors_short = ['--seed', '268', '--history', '4', '--faults',
+  'outage,cut_gateway,pause_gateway,lose_file,kill_node,busy_writer,large_reads,stuck_reader,certificates']
+# For each test: about its seconds, its further suites, and its options.
+foreach name, how : {'doors': [40, [], ['--doors', 'built_in', doors_short]],
+    'doors_each_fault': [80, ['full'], ['--doors', 'built_in']],
+    'doors_clients': [100, ['clients', 'installed_clients'], []],
+    'doors_originals': [120, ['clients', 'installed_clients'], ['--originals', '--history', '16']]}
+  test(name, doors_trial, args: [meson.project_build_root(), how[2]], env: doors_env, depends: doors_programs,
+    suite: ['trial'] + how[1], timeout: cluster_timeout, priority: how[0])
+endforeach

@@ -1,0 +1,43 @@
+"""All doors. docs/doors.md says how to add one.
+
+In a command or a path, {build} is the build, {clients} the folder of that name, and {cache} that of
+tests/clients/install."""
+from typing import NamedTuple
+
+PYTHON = "/usr/bin/python3 {clients}/"
+JAVA = (
+    "java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dorg.slf4j.simpleLogger.defaultLogLevel=warn"
+    " --class-path {cache}/doors/java:{cache}/redisson/* RedissonLocks"
+)
+
+
+class Door(NamedTuple):
+    command: str  # of one client
+    goal: str = "acquired"  # the event that is progress
+    installed: str = ""  # a file that exists if tests/clients/install has installed its client
+    renews: bool = False  # see the event `started` in checker.py
+    with_originals: bool = True
+
+
+DOORS = {
+    "c": Door("{build}/tests/doors/door_native", with_originals=False),
+    "c_kept": Door("{build}/tests/doors/door_native kept", with_originals=False),
+    "python": Door(PYTHON + "native.py", with_originals=False),
+    "etcd_lock": Door(PYTHON + "etcd_lock.py"),
+    "etcd_lease": Door(PYTHON + "etcd_lease.py", goal="promised", renews=True),
+    "etcd_watch": Door(PYTHON + "etcd_watch.py", goal="saw"),
+    "etcd_health": Door(PYTHON + "health.py etcd", goal="healthy"),
+    "redis_set_nx": Door(PYTHON + "redis_locks.py set_nx"),
+    "redis_time": Door(PYTHON + "redis_locks.py by_time"),
+    "redis_subscribers": Door(PYTHON + "redis_locks.py by_subscribers"),
+    "redis_health": Door(PYTHON + "health.py redis", goal="healthy", with_originals=False),  # one Redis needs nobody
+    "clientv3_mutex": Door("{cache}/doors/clientv3 mutex", installed="{cache}/doors/clientv3"),
+    "clientv3_election": Door("{cache}/doors/clientv3 election", installed="{cache}/doors/clientv3"),
+    "redisson_lock": Door(JAVA + " lock", installed="{cache}/doors/java/RedissonLocks.class"),
+    "redisson_read_write": Door(JAVA + " read_write", installed="{cache}/doors/java/RedissonLocks.class"),
+    "symfony": Door("{cache}/php/bin/php {clients}/symfony.php {cache}/symfony", installed="{cache}/symfony/packages"),
+    "portalocker": Door(
+        "{cache}/portalocker/bin/python {clients}/portalocker_lock.py", installed="{cache}/portalocker/requirements.txt"
+    ),
+}
+BUILT_IN = [name for name, door in DOORS.items() if not door.installed]
