@@ -1,30 +1,58 @@
 // FLUSHDB and FLUSHALL. The main database has the keys of native clients and of etcd's too, so an operator must
 // allow these commands.
+//
+// They first count the keys, in slices. If one commit cannot delete them all, a second pass deletes
+// them slice by slice. The last commit always deletes the whole ranges.
+#include "common/tables.h"
 #include "run.h"
 
-// It stops beyond what one commit can delete.
-static uint32_t count_keys(const struct mirror *mirror, struct range range) {
-    struct cursor cursor = mirror_cursor(mirror, range, false);
-    uint32_t count = 0;
-    while (count <= CONCLAVE_RANGE_KEYS_MAX &&
-           cursor_next(&cursor, mirror_state(mirror)->revision) != NULL)
-        count++;
-    return count;
+// The part of a range from `from` on, which may be NULL.
+static struct range rest_of(struct range range, const struct bytes *from) {
+    if (from != NULL && bytes_compare(range.from, *from) < 0) range.from = *from;
+    return range;
 }
 
-// False: one commit can delete them all.
-static bool delete_first_part(struct store *store, const struct ranges *ranges) {
-    const struct mirror *mirror = store->link->keyspace->mirror;
-    const struct range *first = NULL;
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < ranges->count; i++) {
-        count += count_keys(mirror, ranges->items[i]);
-        if (first == NULL && count > 0) first = &ranges->items[i];
+// Returns the name at which the work has run out, or NULL. Deleted keys take work too.
+static const struct bytes *count_keys(const struct mirror *mirror, struct range range,
+                                      uint32_t *work, uint64_t *count) {
+    if (range_is_empty(range)) return NULL;
+    struct cursor cursor = mirror_cursor(mirror, range, false);
+    for (const struct key *key; (key = cursor_next_key(&cursor)) != NULL; --*work) {
+        if (*work == 0) return &key->name;
+        *count += key_version(key, mirror_state(mirror)->revision) != NULL;
     }
-    if (count <= CONCLAVE_RANGE_KEYS_MAX) return false;
-    const struct bytes *end = plan_deletion_end(mirror, *first);
-    store_delete_range(store, (struct range){first->from, end != NULL ? *end : first->to});
-    return true;
+    return NULL;
+}
+
+// These two return false if only the last commit is left.
+static bool count_slice(struct run *run, const struct ranges *ranges) {
+    const struct mirror *mirror = run->store->link->keyspace->mirror;
+    const struct bytes *end = NULL;
+    uint64_t count = run->progress->count;
+    uint32_t work = STORE_SLICE_KEYS;
+    for (uint32_t i = 0; end == NULL && i < ranges->count; i++)
+        end = count_keys(mirror, rest_of(ranges->items[i], run->progress->next), &work, &count);
+    if (count > CONCLAVE_RANGE_KEYS_MAX)
+        run->slice = (struct progress){.is_deleting = true};
+    else if (end != NULL)
+        run->slice = (struct progress){bytes_copy(*end), count};
+    return count > CONCLAVE_RANGE_KEYS_MAX || end != NULL;
+}
+
+static bool delete_slice(struct run *run, const struct ranges *ranges) {
+    const struct mirror *mirror = run->store->link->keyspace->mirror;
+    for (uint32_t i = 0; i < ranges->count; i++) {
+        struct range part = rest_of(ranges->items[i], run->progress->next);
+        const struct bytes *end =
+            count_keys(mirror, part, &(uint32_t){STORE_SLICE_KEYS}, &(uint64_t){0});
+        if (end == NULL) continue;
+        part.to = *end;
+        if ((end = plan_deletion_end(mirror, part)) != NULL) part.to = *end;
+        store_delete_range(run->store, part);
+        run->slice = (struct progress){bytes_copy(part.to), .is_deleting = true};
+        return true;
+    }
+    return false;
 }
 
 static void flush(struct run *run, struct place place) {
@@ -38,7 +66,8 @@ static void flush(struct run *run, struct place place) {
             run->reply,
             "ERR this would delete the keys and locks of all clients, not only of those of Redis. "
             "To allow it, set [redis] flush = on in the gateway");
-    } else if (!run->is_nested && delete_first_part(run->store, &ranges)) {
+    } else if (!run->is_nested &&
+               (run->progress->is_deleting ? delete_slice : count_slice)(run, &ranges)) {
         run->outcome = RUN_UNFINISHED;
     } else {
         for (uint32_t i = 0; i < ranges.count; i++) store_delete_range(run->store, ranges.items[i]);

@@ -36,8 +36,7 @@ bool store_range_is_deleted(const struct store *store, struct bytes name) {
 struct visit {
     const struct store *store;
     bool may_read_all;
-    store_visitor *visitor;
-    void *context;
+    struct store_walk *walk;
 };
 
 static bool may_read(const struct visit *visit, struct bytes name) {
@@ -50,14 +49,15 @@ static bool may_read(const struct visit *visit, struct bytes name) {
 
 static bool visit_slot(const struct visit *visit, const struct slot *slot) {
     return !slot->now.exists || !may_read(visit, *slot->name) ||
-           visit->visitor(visit->context, *slot->name, slot->now.type);
+           visit->walk->visit(visit->walk->context, *slot->name, slot->now.type);
 }
 
-static bool visit_version(const struct visit *visit, const struct version *version) {
-    struct bytes name = version->key->name;
-    return store_range_is_deleted(visit->store, name) || !may_read(visit, name) ||
-           visit->visitor(visit->context, name,
-                          type_of(version_value(version), store_is_collection(version)));
+static bool visit_key(const struct visit *visit, const struct key *key) {
+    const struct version *version = key_version(key, visit->walk->revision);
+    return version == NULL || store_range_is_deleted(visit->store, key->name) ||
+           !may_read(visit, key->name) ||
+           visit->walk->visit(visit->walk->context, key->name,
+                              type_of(version_value(version), store_is_collection(version)));
 }
 
 static gint compare_slots(gconstpointer a, gconstpointer b) {
@@ -76,28 +76,24 @@ static GPtrArray *sorted_changes(const struct store *store, struct range range) 
     return slots;
 }
 
-bool store_visit(struct store *store, struct range range, store_visitor *visitor, void *context) {
+bool store_visit(struct store *store, struct range range, struct store_walk *walk) {
     if (range_is_empty(range)) return true;
-    const struct mirror *mirror = store->link->keyspace->mirror;
-    const struct visit visit = {store, link_may(store->link, WIRE_MAY_READ, range), visitor,
-                                context};
-    uint64_t revision = mirror_state(mirror)->revision;
+    const struct visit visit = {store, link_may(store->link, WIRE_MAY_READ, range), walk};
     g_autoptr(GPtrArray) changes = sorted_changes(store, range);
-    struct cursor cursor = mirror_cursor(mirror, range, false);
-    const struct version *version = cursor_next(&cursor, revision);
-    for (guint i = 0; (i < changes->len || version != NULL) && store_may_go_on(store);) {
+    struct cursor cursor = mirror_cursor(store->link->keyspace->mirror, range, false);
+    const struct key *key = cursor_next_key(&cursor);
+    for (guint i = 0; (i < changes->len || key != NULL) && store_may_go_on(store);) {
         const struct slot *slot = i < changes->len ? changes->pdata[i] : NULL;
-        int order = slot == NULL      ? 1
-                    : version == NULL ? -1
-                                      : bytes_compare(*slot->name, version->key->name);
-        if (!(order <= 0 ? visit_slot(&visit, slot) : visit_version(&visit, version))) {
-            add_range(store,
-                      (struct range){range.from, order <= 0 ? *slot->name : version->key->name},
-                      false);
+        int order = slot == NULL ? 1 : key == NULL ? -1 : bytes_compare(*slot->name, key->name);
+        struct bytes name = order <= 0 ? *slot->name : key->name;
+        if (walk->work <= 0 || !(order <= 0 ? visit_slot(&visit, slot) : visit_key(&visit, key))) {
+            add_range(store, (struct range){range.from, name}, false);
+            walk->next = name;
             return false;
         }
+        walk->work -= (int64_t)(1 + name.length * walk->name_work / 256);
         if (order <= 0) i++;
-        if (order >= 0) version = cursor_next(&cursor, revision);
+        if (order >= 0) key = cursor_next_key(&cursor);
     }
     add_range(store, range, false);
     return true;

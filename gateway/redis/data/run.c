@@ -74,6 +74,12 @@ struct span span_of(int64_t first, int64_t last, size_t length) {
     return (struct span){(size_t)first, (size_t)MIN(last, end - 1) + 1};
 }
 
+void progress_clear(struct progress *progress) {
+    g_free(progress->next);
+    reply_clear(&progress->keys);
+    *progress = (struct progress){0};
+}
+
 // ---------------------------------------------------------------- errors
 
 void run_refuse_syntax(struct run *run) {
@@ -123,10 +129,9 @@ void run_refuse_failure(struct run *run, enum store_failure failure) {
             {COUNT_REDIS_INVALID,
              "ERR a key gets its token when the script that creates it has ended. Call "
              "CONCLAVE.TOKEN afterwards, or in a transaction with the script"},
-        [STORE_OUT_OF_TIME] =
-            {COUNT_REDIS_SCRIPTS_STOPPED,
-             "BUSY the script or transaction was stopped after [redis] script_time, and has "
-             "changed nothing. Give it less to do"},
+        [STORE_OUT_OF_TIME] = {COUNT_REDIS_SCRIPTS_STOPPED,
+                               "BUSY the command, script or transaction was stopped after [redis] "
+                               "script_time, and has changed nothing. Give it less to do"},
         [STORE_OUT_OF_MEMORY] = {COUNT_REDIS_SCRIPTS_STOPPED,
                                  "OOM the script was stopped at [redis] script_memory, and has "
                                  "changed nothing. Give it less to do"},

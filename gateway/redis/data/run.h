@@ -23,7 +23,16 @@ struct shared { // by all connections
 enum run_outcome {
     RUN_DONE,
     RUN_BLOCKED, // it has not replied. Run it again when one of its first `waited_keys` has changed
-    RUN_UNFINISHED, // it has not replied. Run it again after this commit, or after its login
+    RUN_UNFINISHED, // it has not replied. Run it again after this batch, or after its login
+};
+
+// A command that looks at many keys runs in slices, so that other work can go on in between.
+struct progress {       // starts zeroed
+    struct bytes *next; // the name at which the next slice begins. NULL: the first one
+    uint64_t count;     // of the keys so far
+    uint64_t revision;  // which the mirror must keep for the next slice. 0: none
+    bool is_deleting;
+    struct reply keys; // all that the earlier slices have found, or those of one slice
 };
 
 struct run {
@@ -37,11 +46,13 @@ struct run {
     struct store *store; // NULL unless it, or what it is part of, has keys
     bool is_nested;      // in a transaction or a script, where the outcome must be RUN_DONE
     bool is_in_script;
-    bool has_waited; // an earlier run has blocked
+    bool has_waited;                 // an earlier run has blocked
+    const struct progress *progress; // of its earlier slices. Not for a nested one
 
     enum run_outcome outcome;
     uint32_t waited_keys;
-    uint64_t wait_ms; // 0: no limit
+    uint64_t wait_ms;      // 0: no limit
+    struct progress slice; // of RUN_UNFINISHED. The caller clears it
 };
 
 enum command_flag {
@@ -104,6 +115,8 @@ bool run_read_count(struct run *run, uint32_t at, int64_t *number); // not negat
 bool run_check_pattern(struct run *run, struct bytes pattern);
 bool run_add_integers(struct run *run, int64_t *sum, int64_t more);
 bool run_add_floats(struct run *run, long double *sum, long double more);
+
+void progress_clear(struct progress *progress);
 
 void run_refuse_syntax(struct run *run);
 void run_refuse_arity(struct run *run);

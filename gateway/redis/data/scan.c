@@ -1,7 +1,8 @@
 // KEYS, DBSIZE, SCAN, and the scans of collections.
 //
 // Keys are visited in the order of their names. A cursor must be a number, so the gateway remembers for the newest
-// ones at which name they continue.
+// ones at which name they continue. KEYS and DBSIZE run in slices, which all read the revision of
+// the first one.
 #include <errno.h>
 #include <stdlib.h>
 
@@ -12,6 +13,7 @@
 #define CURSOR_BYTES_MAX (16 * MIB) // of all
 #define CURSOR_COST      64u        // besides its name
 #define COUNT_DEFAULT    10
+#define SEARCH_WORK      8u // trying a byte of a pattern takes that much longer than copying one
 
 struct cursors {
     GPtrArray *names; // struct bytes
@@ -57,10 +59,9 @@ static const struct bytes *find_cursor(const struct cursors *cursors, uint64_t n
 struct scan {
     struct run *run;
     struct bytes pattern;
-    uint32_t type_at;  // the argument that names a type, or 0
-    int64_t left;      // how many more keys it looks at
-    struct bytes from; // the name at which it begins, and afterwards that at which it has stopped
-    GArray *keys;      // struct bytes. NULL: it only counts
+    uint32_t type_at;   // the argument that names a type, or 0
+    int64_t left;       // how many more keys it looks at
+    struct reply *keys; // NULL: it only counts
     size_t found;
 };
 
@@ -71,52 +72,67 @@ static struct scan whole_scan(struct run *run) {
 static bool visit(void *context, struct bytes name, enum value_type type) {
     struct scan *scan = context;
     struct bytes key;
-    if (scan->left-- == 0) {
-        scan->from = name;
-        return false;
-    }
+    if (scan->left-- == 0) return false;
     if (!layout_key(*scan->run->place, name, &key) || !pattern_matches(scan->pattern, key))
         return true;
     if (scan->type_at != 0 && !run_has_word(scan->run, scan->type_at, type_names[type]))
         return true;
-    if (scan->keys != NULL) g_array_append_val(scan->keys, key);
+    if (scan->keys != NULL) reply_string(scan->keys, key);
     scan->found++;
     return true;
 }
 
-// False: keys are left.
-static bool visit_keys(struct scan *scan) {
+static struct store_walk slice_of(struct scan *scan) {
+    const struct mirror *mirror = scan->run->store->link->keyspace->mirror;
+    return (struct store_walk){visit, scan, mirror_state(mirror)->revision, STORE_SLICE_KEYS,
+                               1 + SEARCH_WORK * pattern_search_bytes(scan->pattern)};
+}
+
+// It begins at `from`, unless that is NULL. False: keys are left.
+static bool visit_keys(const struct scan *scan, struct store_walk *walk, const struct bytes *from) {
     struct ranges ranges;
     layout_ranges(*scan->run->place, pattern_prefix(scan->pattern), &ranges);
     for (struct range *range = ranges.items; range < ranges.items + ranges.count; range++) {
-        if (bytes_compare(range->from, scan->from) < 0) range->from = scan->from;
-        if (!store_visit(scan->run->store, *range, visit, scan)) return false;
+        if (from != NULL && bytes_compare(range->from, *from) < 0) range->from = *from;
+        if (!store_visit(scan->run->store, *range, walk)) return false;
     }
     return true;
 }
 
-static void reply_strings(struct reply *reply, const GArray *strings) {
-    reply_array(reply, strings->len);
-    for (guint i = 0; i < strings->len; i++)
-        reply_string(reply, g_array_index(strings, struct bytes, i));
-}
-
-static GArray *new_strings(void) {
-    return g_array_new(false, false, sizeof(struct bytes));
+// In a script or a transaction it is one slice, which the watchdog limits.
+static void reply_all(struct run *run, struct bytes pattern, bool with_names) {
+    const struct progress none = {0}, *done = run->is_nested ? &none : run->progress;
+    struct progress slice = {0};
+    struct scan scan = {run, pattern, .left = INT64_MAX, with_names ? &slice.keys : NULL,
+                        done->count};
+    struct store_walk walk = slice_of(&scan);
+    if (done->revision != 0) walk.revision = done->revision;
+    if (run->is_nested) walk.work = INT64_MAX;
+    bool is_over = visit_keys(&scan, &walk, done->next);
+    if (reply_length(&done->keys) + reply_length(&slice.keys) > REPLY_BYTES_MAX) {
+        store_fail(run->store, STORE_REPLY_TOO_LONG);
+    } else if (!is_over) {
+        run->slice =
+            (struct progress){bytes_copy(walk.next), scan.found, walk.revision, .keys = slice.keys};
+        run->outcome = RUN_UNFINISHED;
+        return;
+    } else {
+        if (with_names)
+            reply_array(run->reply, scan.found);
+        else
+            reply_integer(run->reply, (int64_t)scan.found);
+        reply_append(run->reply, &done->keys);
+        reply_append(run->reply, &slice.keys);
+    }
+    progress_clear(&slice);
 }
 
 void scan_all(struct run *run) {
-    g_autoptr(GArray) keys = new_strings();
-    struct scan scan = {run, run->args[1], .left = INT64_MAX, .keys = keys};
-    if (!run_check_pattern(run, scan.pattern)) return;
-    (void)visit_keys(&scan);
-    reply_strings(run->reply, keys);
+    if (run_check_pattern(run, run->args[1])) reply_all(run, run->args[1], true);
 }
 
 void scan_count(struct run *run) {
-    struct scan scan = whole_scan(run);
-    (void)visit_keys(&scan);
-    reply_integer(run->reply, (int64_t)scan.found);
+    reply_all(run, bytes_of_text("*"), false);
 }
 
 // ---------------------------------------------------------------- cursors
@@ -153,35 +169,38 @@ static bool read_options(struct run *run, uint32_t first, bool takes_type, struc
     return run_check_pattern(run, scan->pattern);
 }
 
-static void reply_page(struct reply *reply, uint64_t cursor, const GArray *strings) {
+// It clears the strings.
+static void reply_page(struct reply *reply, uint64_t cursor, struct reply *strings, size_t count) {
     reply_array(reply, 2);
     reply_string(reply, number_write_integer((int64_t)cursor, (char[NUMBER_BYTES]){0}));
-    reply_strings(reply, strings);
+    reply_array(reply, count);
+    reply_append(reply, strings);
+    reply_clear(strings);
 }
 
 void scan_some(struct run *run) {
-    g_autoptr(GArray) keys = new_strings();
+    struct reply keys = {0};
     struct scan scan = whole_scan(run);
     int64_t cursor;
     if (!read_cursor(run, 1, &cursor) || !read_options(run, 2, true, &scan)) return;
-    const struct bytes *from =
-        cursor != 0 ? find_cursor(run->shared->cursors, (uint64_t)cursor) : &scan.from;
-    if (from == NULL) {
+    const struct bytes *from = find_cursor(run->shared->cursors, (uint64_t)cursor);
+    if (cursor != 0 && from == NULL) {
         reply_error(
             run->reply,
             "ERR invalid cursor: it is too old, or from another gateway. Begin again with 0");
         return;
     }
-    scan.from = *from;
-    scan.keys = keys;
-    bool is_over = visit_keys(&scan);
-    reply_page(run->reply, is_over ? 0 : add_cursor(run->shared->cursors, scan.from), keys);
+    scan.keys = &keys;
+    struct store_walk walk = slice_of(&scan);
+    bool is_over = visit_keys(&scan, &walk, from);
+    reply_page(run->reply, is_over ? 0 : add_cursor(run->shared->cursors, walk.next), &keys,
+               scan.found);
 }
 
 // It comes as one page, like a small collection of Redis.
 static void scan_collection(struct run *run, enum value_type type) {
     SCOPED_COLLECTION(collection);
-    g_autoptr(GArray) strings = new_strings();
+    struct reply strings = {0};
     struct scan scan = whole_scan(run);
     int64_t cursor;
     if (!read_cursor(run, 2, &cursor) || !collection_open(&collection, run, run->args[1], type) ||
@@ -190,10 +209,11 @@ static void scan_collection(struct run *run, enum value_type type) {
     for (size_t i = 0; i < collection_length(&collection) && store_may_go_on(run->store); i++) {
         const struct item *item = items_at(collection.items, i);
         if (!pattern_matches(scan.pattern, item->name)) continue;
-        g_array_append_val(strings, item->name);
-        if (type != TYPE_SET) g_array_append_val(strings, item->value);
+        reply_string(&strings, item->name);
+        if (type != TYPE_SET) reply_string(&strings, item->value);
+        scan.found += type != TYPE_SET ? 2 : 1;
     }
-    reply_page(run->reply, 0, strings);
+    reply_page(run->reply, 0, &strings, scan.found);
 }
 
 void scan_hash(struct run *run) {

@@ -138,10 +138,19 @@ void store_sweep(struct store *store);
 
 // ---------------------------------------------------------------- ranges (listing.c)
 
-// Visits the names of the keys in their order, until `visit` returns false. It leaves out what may not be read.
-typedef bool store_visitor(void *context, struct bytes name, enum value_type type);
-bool store_visit(struct store *store, struct range range, store_visitor *visit,
-                 void *context); // false: it was stopped
+#define STORE_SLICE_KEYS 8192 // which take about a millisecond
+
+struct store_walk {
+    bool (*visit)(void *context, struct bytes name, enum value_type type); // false: stop before it
+    void *context;
+    uint64_t revision; // of the mirror
+    int64_t work;      // that is left. Each key takes 1, even a deleted one
+    size_t name_work;  // and this much for each 256 bytes of its name
+    struct bytes next; // the name before which it has stopped
+};
+// Visits the keys in the order of their names, apart from those that may not be read. False: it
+// has stopped.
+bool store_visit(struct store *store, struct range range, struct store_walk *walk);
 void store_delete_range(struct store *store, struct range range);
 bool store_range_is_deleted(const struct store *store, struct bytes name);
 

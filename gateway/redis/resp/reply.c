@@ -43,6 +43,10 @@ static void add(struct reply *reply, struct bytes bytes) {
     if (!reply_is_too_long(reply)) buffer_add(&reply->buffer, bytes);
 }
 
+void reply_append(struct reply *reply, const struct reply *more) {
+    add(reply, buffer_bytes(&more->buffer));
+}
+
 static void end_line(struct reply *reply) {
     add(reply, bytes_of_text("\r\n"));
 }

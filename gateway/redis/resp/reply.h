@@ -25,7 +25,8 @@ static inline bool reply_is_too_long(const struct reply *reply) {
 }
 
 void reply_cut(struct reply *reply, size_t length);
-void reply_clear(struct reply *reply); // keeps the version
+void reply_clear(struct reply *reply);                            // keeps the version
+void reply_append(struct reply *reply, const struct reply *more); // without reply_revision()
 // Appends all of it to `out`, and clears it.
 void reply_move(struct reply *reply, struct buffer *out, uint64_t revision);
 

@@ -33,6 +33,7 @@ struct member {
     enum run_outcome outcome; // of the last
     uint32_t waited_keys;
     uint64_t wait_ms;
+    struct progress slice;
 };
 
 struct batch {
@@ -53,6 +54,12 @@ static struct member *member_at(const struct batch *batch, guint index) {
 
 static bool is_reading(const struct batch *batch) {
     return batch->lane != NULL && batch->lane->is_reading;
+}
+
+// Forgets what its requests have produced.
+static void clear_member(struct member *member) {
+    reply_clear(&member->reply);
+    progress_clear(&member->slice);
 }
 
 // ---------------------------------------------------------------- claims
@@ -143,6 +150,7 @@ static bool run_request(struct batch *batch, struct planning *planning, struct m
     size_t length = reply_length(run.reply);
     run.place = &place;
     run.store = store;
+    run.progress = member->count == 0 ? slices_progress(member->session) : &(struct progress){0};
     execute(&run, request, batch->redis->options->script_ms);
     enum store_failure failure = store->failure;
     bool stays = may_stay(batch, planning, request);
@@ -152,7 +160,9 @@ static bool run_request(struct batch *batch, struct planning *planning, struct m
         member->outcome = run.outcome;
         member->waited_keys = run.waited_keys;
         member->wait_ms = run.wait_ms;
+        member->slice = run.slice;
     } else {
+        progress_clear(&run.slice);
         store_undo(store);
         transaction_rewind(member->session);
         reply_cut(run.reply, length);
@@ -180,7 +190,7 @@ static bool is_full(const struct batch *batch, struct planning *planning) {
 static void run_member(struct batch *batch, struct planning *planning, struct member *member) {
     uint32_t most = member->count;
     GList *link = member->session->requests.head;
-    reply_clear(&member->reply);
+    clear_member(member);
     *member =
         (struct member){member->session, .reply = member->reply, .place = member->session->place};
     planning->queue = &batch->redis->ready;
@@ -195,7 +205,7 @@ static void run_member(struct batch *batch, struct planning *planning, struct me
 }
 
 static void dismiss(struct member *member, GQueue *queue) {
-    reply_clear(&member->reply);
+    clear_member(member);
     session_resume(member->session);
     if (!member->session->is_over) session_wait_in(member->session, queue);
 }
@@ -203,7 +213,7 @@ static void dismiss(struct member *member, GQueue *queue) {
 // A slow script with conflicts goes to the end of the queue, and in the end gives up.
 static void yield_to_slow_scripts(struct batch *batch) {
     struct member *member = member_at(batch, 0);
-    reply_clear(&member->reply);
+    clear_member(member);
     transaction_rewind(member->session);
     if (++session_head(member->session)->slow_turns == SLOW_TURNS_MAX) {
         session_refuse(&member->reply, ENGINE_TIMEOUT);
@@ -252,6 +262,7 @@ static void answer(const struct batch *batch, struct member *member) {
         session_finish_head(session);
     session_send(session, &member->reply, batch->job.after);
     session_resume(session);
+    if (member->outcome == RUN_UNFINISHED) slices_add(session, &member->slice);
     if (member->outcome != RUN_BLOCKED) return;
     struct request *request = session_head(session);
     if (request->deadline_ns == 0)
@@ -270,7 +281,7 @@ static bool depends_on_content(uint16_t status) {
 static void fail(const struct batch *batch, struct member *member, uint16_t status) {
     struct session *session = member->session;
     GList *link = session->requests.head;
-    reply_clear(&member->reply);
+    clear_member(member);
     transaction_rewind(session);
     if (status == WIRE_UNKNOWN || status == ENGINE_CLOSED) {
         metrics[COUNT_REDIS_UNKNOWN]++;

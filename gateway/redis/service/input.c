@@ -26,7 +26,8 @@ void input_account(struct session *session) {
                                   transaction->queued_bytes + transaction->watched_bytes +
                                   session->subscriber.bytes,
                               buffer_length(&session->connection->output) +
-                                  session->subscriber.inbox_bytes});
+                                  session->subscriber.inbox_bytes +
+                                  reply_length(&session->slices.progress.keys)});
 }
 
 // ---------------------------------------------------------------- reading
@@ -133,7 +134,7 @@ static void open_session(struct connection *connection) {
 static void written(struct connection *connection) {
     struct session *session = connection->session;
     input_account(session);
-    if (session->is_stalled && connection->held.output == 0) {
+    if (session->is_stalled && buffer_length(&connection->output) == 0) {
         session->is_stalled = false;
         session_poke(session);
     }

@@ -82,6 +82,12 @@ struct subscriber {
     struct link_wait wait;
 };
 
+struct slices { // of a session's first request
+    struct progress progress;
+    struct mirror_pin pin; // of progress.revision
+    uint64_t generation;   // of the mirror
+};
+
 struct session {
     struct redis *redis;
     struct connection *connection; // NULL: it is closed. What has arrived completely still runs
@@ -103,6 +109,7 @@ struct session {
     bool is_over;    // it runs no further requests
     struct link_wait wait;
     struct blocking *blocking; // NULL: it is not blocked
+    struct slices slices;
     struct {
         bool has_answer;
         char *error;
@@ -176,6 +183,13 @@ void blocking_begin(struct session *session, uint32_t keys, uint64_t revision);
 bool blocking_has_missed(const struct session *session, const struct request *request,
                          uint32_t keys);
 void blocking_end(struct session *session); // it need not be blocked
+
+// ---------------------------------------------------------------- slices.c
+
+// Where the session's first request goes on. After a reset of the mirror it begins again.
+const struct progress *slices_progress(struct session *session);
+void slices_add(struct session *session, struct progress *slice); // clears the slice
+void slices_end(struct session *session);                         // it need not have any
 
 // ---------------------------------------------------------------- transaction.c
 

@@ -82,6 +82,7 @@ static struct request *take_head(struct session *session) {
 
 void session_finish_head(struct session *session) {
     struct request *request = take_head(session);
+    slices_end(session);
     if (request->command != NULL && request->command->run == transaction_run &&
         session->transaction.is_open)
         transaction_clear(&session->transaction);
@@ -258,6 +259,7 @@ static void wind_up(struct session *session) {
     session->request_bytes = 0;
     session->is_over = session->has_read_all = true;
     transaction_clear(&session->transaction);
+    slices_end(session);
     channels_leave_all(session);
     input_account(session);
     if (session->connection != NULL) {
