@@ -11,6 +11,6 @@ gateway_redis_dep = declare_dependency(dependencies: redis_uses,
     'script/values.c',
     'service/about.c', 'service/batch.c', 'service/blocking.c', 'service/channels.c', 'service/delivery.c',
     'service/greeting.c', 'service/input.c', 'service/lanes.c', 'service/login.c', 'service/redis.c',
-    'service/session.c', 'service/slices.c', 'service/transaction.c',
+    'service/session.c', 'service/slices.c', 'service/tracking.c', 'service/transaction.c',
     c_args: '-DCONCLAVE_VERSION_TEXT="' + meson.project_version() + '"',
     dependencies: redis_uses))

@@ -25,6 +25,7 @@ MESSAGES = templates(grammar.MESSAGES)
 SUBSCRIPTIONS = templates(grammar.SUBSCRIPTIONS)
 TRANSACTIONS = templates(grammar.TRANSACTIONS)
 FLUSHES = templates(grammar.FLUSHES)
+TRACKING = templates(grammar.TRACKING)
 OTHERS = templates(grammar.CONNECTIONS, grammar.SERVER, grammar.SCRIPT_CACHE)
 # No rule can judge a reply that a script has turned into text, so these commands have only one right reply.
 EXACT = templates(
@@ -40,7 +41,7 @@ READ_ALL = {
     b"zset": ["ZRANGE", 0, -1, "WITHSCORES"],
 }
 # Redis lacks these, or a rule avoids them.
-NOT_COMPARED = {"conclave.token", "client|setinfo", "client|caching"}
+NOT_COMPARED = {"conclave.token", "client|setinfo"}
 
 
 class Round:
@@ -54,6 +55,7 @@ class Round:
         self.begin()
         steps = {self.data: 40, self.pipeline: 3, self.transaction: 4, self.script: 18, self.message: 7}
         steps |= {self.subscription: 2, self.blocking: 4, self.other: 8, self.scan: 0.5, self.flush: 0.2}
+        steps |= {self.tracking: 1}
         end = self.pair.tally.commands + ROUND_COMMANDS
         while self.pair.tally.commands < end:
             client = self.words.pick([client for client in self.pair.clients if not client.waits_in])
@@ -176,6 +178,9 @@ class Round:
     def scan(self, client):
         if client.queue is None and not client.is_subscribed:
             self.pair.scan(client, "COUNT", self.random.randint(1, 4), "MATCH", self.words.pick(["*", "*", "?", "l*"]))
+
+    def tracking(self, _):
+        self.pair.track([self.words.command(TRACKING) for _ in range(6)], b"TRACKED")
 
     def flush(self, client):
         if self.words.chance(0.3):

@@ -194,6 +194,18 @@ class Pair:
             if int(client.redis("SREM", command[1], *chosen).value) != len(chosen):
                 raise Difference(f"the set did not have what the gateway has popped: {gateway}")
 
+    def track(self, commands, key):
+        """Sends the commands on a new connection. Then a change of the key must bring the same invalidations."""
+        client = Client("tracker", self.observer.ports)
+        for command in [as_command("HELLO", 3), *commands]:
+            self.send(client, command)
+        self.send(self.observer, as_command("INCR", key))
+        if expected := self.received(client):
+            self.tally.events["invalidations"] += 1
+            self.compare(client, MESSAGES, expected)
+        self.send(client, as_command("PING"))
+        client.close()
+
     def scan(self, client, *options):
         """Each server follows its own cursors to the end."""
         found = []

@@ -173,9 +173,10 @@ def stars_match_the_empty_name(words, sender):
     return b"**" in words
 
 
-@avoids("SUBSCRIBE", "PSUBSCRIBE", "UNSUBSCRIBE", "PUNSUBSCRIBE", "AUTH", "HELLO", "SCRIPT")
+@avoids("SUBSCRIBE", "PSUBSCRIBE", "UNSUBSCRIBE", "PUNSUBSCRIBE", "AUTH", "HELLO", "SCRIPT", "CLIENT")
 def not_after_multi(words, sender):
-    return sender.is_queued and (words[0] != b"SCRIPT" or words[1:2] == (b"FLUSH",))
+    is_group = words[0] in (b"SCRIPT", b"CLIENT")
+    return sender.is_queued and (not is_group or words[1:2] in [(b"FLUSH",), (b"CACHING",), (b"KILL",)])
 
 
 # The server
@@ -211,11 +212,6 @@ def description_of_the_server(words, redis, gateway):
 @avoids("CLIENT")
 def client_setinfo_of_redis_7_2(words, sender):
     return words[1:2] == (b"SETINFO",)
-
-
-@accepts("CLIENT")
-def client_tracking_is_refused(words, redis, gateway):
-    return words[1:2] == (b"TRACKING",) and words[2:] != (b"OFF",) and gateway.is_error
 
 
 # Scripts. differential.py asks these rules with the script's text, also before SCRIPT LOAD and EVALSHA.

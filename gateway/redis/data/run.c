@@ -23,6 +23,7 @@ struct slot *run_find(struct run *run, struct bytes key) {
 struct slot *run_read(struct run *run, struct bytes key) {
     struct slot *slot = run_find(run, key);
     store_read(run->store, slot);
+    if (run->command->flags & COMMAND_READS) store_show(slot, run->place->database);
     return slot;
 }
 

@@ -89,6 +89,7 @@ struct slot *store_find(struct store *store, struct bytes *name) {
         g_free(name);
     if (slot->is_touched) return slot;
     slot->is_touched = true;
+    slot->shown.was = false;
     slot->before = slot->now;
     if (slot->before.memory != NULL) (void)g_rc_box_acquire(slot->before.memory);
     (void)items_acquire(slot->before.items);
@@ -125,6 +126,13 @@ void store_read(struct store *store, struct slot *slot) {
     if (now->is_guarded) return;
     now->is_guarded = true;
     store->totals.guards++;
+}
+
+void store_show(struct slot *slot, uint8_t database) {
+    if (!slot->shown.was) slot->shown.first = slot->now.writes;
+    slot->shown.was = true;
+    slot->shown.database = database;
+    slot->shown.last = slot->now.writes;
 }
 
 struct items *store_items(struct store *store, struct slot *slot) {
@@ -166,6 +174,7 @@ bool store_has_tokens(const struct store *store) {
 
 static void begin_change(struct store *store, struct slot *slot) {
     store_require(store, WIRE_MAY_WRITE, *slot->name);
+    slot->now.writes++;
     if (content_is_changed(&slot->now)) return;
     store->totals.actions++;
     store->totals.bytes += slot->name->length;
@@ -180,6 +189,7 @@ static void drop_value(struct store *store, struct slot *slot, size_t new_length
     items_release(g_steal_pointer(&now->items));
     now->value = (struct bytes){NULL, new_length};
     now->has_new_value = true;
+    now->value_writes++;
 }
 
 // False: the command has failed.

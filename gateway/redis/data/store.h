@@ -46,6 +46,7 @@ struct content {          // of a key
     bool is_guarded, was_deleted;
     bool has_new_value, has_new_ttl; // a deletion sets both
     uint32_t flips;                  // how often the key was created or deleted
+    uint32_t writes, value_writes;   // how often it was changed, and how often its value was
     struct bytes value;              // after store_put_items(), only the length is known
     uint64_t ttl_ms;                 // the new one. 0: none
     void *memory;                    // of a new value: a counted box of GLib
@@ -62,6 +63,11 @@ struct slot {
     struct content now;
     struct content before; // the current command, if that has touched it
     bool is_touched;
+    struct { // what the current command has shown of it to its client, who may cache that
+        bool was;
+        uint8_t database;
+        uint32_t first, last; // now.writes at those times
+    } shown;
 };
 
 struct store_totals {
@@ -114,6 +120,7 @@ bool store_may_go_on(struct store *store);
 struct slot *store_find(struct store *store, struct bytes *name);
 bool store_is_collection(const struct version *version);
 void store_read(struct store *store, struct slot *slot);
+void store_show(struct slot *slot, uint8_t database);
 // After store_read(), for a collection. It is decoded only once. NULL: it is malformed, or the
 // command has failed.
 struct items *store_items(struct store *store, struct slot *slot);

@@ -34,6 +34,7 @@ struct member {
     uint32_t waited_keys;
     uint64_t wait_ms;
     struct progress slice;
+    GArray *accesses; // for tracking.c, or NULL
 };
 
 struct batch {
@@ -60,6 +61,7 @@ static bool is_reading(const struct batch *batch) {
 static void clear_member(struct member *member) {
     reply_clear(&member->reply);
     progress_clear(&member->slice);
+    g_clear_pointer(&member->accesses, g_array_unref);
 }
 
 // ---------------------------------------------------------------- claims
@@ -155,6 +157,7 @@ static bool run_request(struct batch *batch, struct planning *planning, struct m
     enum store_failure failure = store->failure;
     bool stays = may_stay(batch, planning, request);
     if (stays && failure == STORE_GOOD) {
+        tracking_note(member->session, store, member->count == 0, &member->accesses);
         store_keep(store);
         member->place = place;
         member->outcome = run.outcome;
@@ -263,6 +266,8 @@ static void answer(const struct batch *batch, struct member *member) {
     session_send(session, &member->reply, batch->job.after);
     session_resume(session);
     if (member->outcome == RUN_UNFINISHED) slices_add(session, &member->slice);
+    tracking_take(session, member->accesses, batch->job.before, batch->job.after);
+    clear_member(member);
     if (member->outcome != RUN_BLOCKED) return;
     struct request *request = session_head(session);
     if (request->deadline_ns == 0)

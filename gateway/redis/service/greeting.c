@@ -73,27 +73,6 @@ void greeting_info(struct run *run) {
     reply_verbatim(run->reply, bytes_of_text("txt"), bytes_of_text(line));
 }
 
-// ---------------------------------------------------------------- caching in clients
-
-// With OPTIN nothing is tracked until CLIENT CACHING. Some libraries ask for that on every connection.
-void greeting_track(struct run *run) {
-    if (run->count == 3
-            ? run_has_word(run, 2, "off")
-            : run->count == 4 && run_has_word(run, 2, "on") && run_has_word(run, 3, "optin"))
-        reply_ok(run->reply);
-    else
-        reply_error(
-            run->reply,
-            "ERR this gateway of Conclave sends no invalidations. Turn off the client's cache");
-}
-
-// Clients do not look at this reply, and would keep the next one for ever.
-void greeting_cache(struct run *run) {
-    reply_error(run->reply,
-                "ERR this gateway of Conclave sends no invalidations. Turn off the client's cache");
-    session_head(run->session)->is_last = true;
-}
-
 // ---------------------------------------------------------------- HELLO and AUTH
 
 // `at`: the password's argument, or 0 for the certificate. False: it has replied with an error, or waits.
@@ -184,6 +163,7 @@ void greeting_reset(struct run *run) {
     struct session *session = run->session;
     transaction_clear(&session->transaction);
     channels_leave_all(session);
+    tracking_end(session);
     login_reset(session);
     g_clear_pointer(&session->labels[LABEL_NAME], g_free);
     session->version = 2;

@@ -45,6 +45,8 @@ struct redis {
     struct lanes lanes;
     GHashTable *claims; // see batch.c
     struct channels channels;
+    GQueue tracked; // the keys of all sessions, the oldest first
+    size_t tracked_bytes;
 };
 
 struct request {
@@ -65,12 +67,25 @@ struct request {
 
 enum label { LABEL_NAME, LABEL_LIBRARY, LABEL_LIBRARY_VERSION, LABELS };
 
+struct tracking_mode {
+    bool is_on, is_opt_in, is_opt_out;
+    bool skips_own;     // NOLOOP
+    bool has_exception; // CLIENT CACHING, for the next command or transaction
+};
+
+struct tracking {
+    struct tracking_mode mode;
+    GHashTable *keys; // NULL, or by their names
+    GQueue changed;   // those that have changed while the session was busy
+};
+
 struct transaction {
     bool is_open, is_spoiled;
     GQueue requests;
     GHashTable *watched; // NULL, or see transaction.c
     size_t queued_bytes, watched_bytes;
-    char *labels[LABELS]; // those of the session at MULTI
+    char *labels[LABELS];               // those of the session at MULTI
+    struct tracking_mode tracking_mode; // likewise
 };
 
 struct subscriber {
@@ -116,6 +131,7 @@ struct session {
     } login;
     struct transaction transaction;
     struct subscriber subscriber;
+    struct tracking tracking;
 };
 
 // ---------------------------------------------------------------- input.c
@@ -190,6 +206,18 @@ void blocking_end(struct session *session); // it need not be blocked
 const struct progress *slices_progress(struct session *session);
 void slices_add(struct session *session, struct progress *slice); // clears the slice
 void slices_end(struct session *session);                         // it need not have any
+
+// ---------------------------------------------------------------- tracking.c
+
+// Adds what the store's current request has done to *accesses, which it may create. They point
+// into the store. `is_first`: among the session's requests.
+void tracking_note(const struct session *session, const struct store *store, bool is_first,
+                   GArray **accesses);
+// After the replies of a batch, with the revisions of its job. `accesses` may be NULL.
+void tracking_take(struct session *session, const GArray *accesses, uint64_t before,
+                   uint64_t after);
+void tracking_flush(struct session *session); // it is not busy any more
+void tracking_end(struct session *session);
 
 // ---------------------------------------------------------------- transaction.c
 

@@ -86,6 +86,9 @@ void session_finish_head(struct session *session) {
     if (request->command != NULL && request->command->run == transaction_run &&
         session->transaction.is_open)
         transaction_clear(&session->transaction);
+    if (!session->transaction.is_open &&
+        (request->command == NULL || request->command->run != tracking_make_exception))
+        session->tracking.mode.has_exception = false;
     if (request->is_last) session_end(session);
     request_free(request);
 }
@@ -261,6 +264,7 @@ static void wind_up(struct session *session) {
     transaction_clear(&session->transaction);
     slices_end(session);
     channels_leave_all(session);
+    tracking_end(session);
     input_account(session);
     if (session->connection != NULL) {
         session->connection->is_ending = true;
@@ -274,6 +278,7 @@ static void wind_up(struct session *session) {
 void session_advance(struct session *session) {
     uint64_t end_ns = node_clock_ns() + TURN_NS;
     blocking_end(session);
+    tracking_flush(session);
     input_resume(session);
     session_wait_in(session, NULL);
     while (!session->is_over && session->requests.length > 0) {

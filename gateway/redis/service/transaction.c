@@ -30,7 +30,9 @@ void transaction_clear(struct transaction *transaction) {
 }
 
 void transaction_rewind(struct session *session) {
-    if (session->transaction.is_open) copy_labels(session->labels, session->transaction.labels);
+    if (!session->transaction.is_open) return;
+    copy_labels(session->labels, session->transaction.labels);
+    session->tracking.mode = session->transaction.tracking_mode;
 }
 
 bool transaction_is_ready(const struct transaction *transaction) {
@@ -47,6 +49,7 @@ void transaction_begin(struct run *run) {
         reply_ok(run->reply);
     transaction->is_open = true;
     copy_labels(transaction->labels, run->session->labels);
+    transaction->tracking_mode = run->session->tracking.mode;
 }
 
 void transaction_add(struct session *session, struct request *request, struct reply *reply) {
