@@ -86,6 +86,8 @@ choose_cli bob
 BACKGROUND+=($!)
 eventually "the waiter" ends_with 0 blocked_clients:1 redis_as bob info
 prints '' redis_as alice pubsub channels 'team-b/*'
+prints 0 redis_as alice client kill user bob
+! redis_as alice client list | grep user=bob || die "a user sees the connections of another"
 expect 0 redis_as bob publish team-b/news hidden
 expect 0 redis_as writer del team-a/second
 expect 0 redis_as alice publish team-a/news first

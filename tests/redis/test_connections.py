@@ -46,6 +46,22 @@ class Connections(RedisTest):
         self.assert_closed(self.client)
         self.assertEqual(self.gateway.connect()("EXISTS", "key"), 0)
 
+    def test_a_silent_subscriber_can_be_found_and_ended(self):
+        holder, elsewhere, stranger = self.gateway.connect(), self.gateway.connect(1), self.other.connect()
+        for client in holder, elsewhere:
+            client.pipeline(["CLIENT", "SETNAME", "holder"], ["SUBSCRIBE", "lock"])
+        (line,) = self.client("CLIENT", "LIST", "TYPE", "pubsub").splitlines()
+        fields = dict(pair.split("=") for pair in line.split())
+        expected = {"name": "holder", "flags": "P", "sub": "1", "addr": "%s:%d" % holder.socket.getsockname()}
+        self.assertEqual({name: fields[name] for name in expected}, expected)
+        self.assertRegex(self.client("CLIENT", "LIST", "ID", fields["id"], 1), r"^id=.* name=holder .*\n$")
+        self.assertEqual(stranger("CLIENT", "KILL", "ID", fields["id"], "SKIPME", "no"), 0)
+        self.assertEqual(self.client("CLIENT", "KILL", "TYPE", "pubsub"), 1)
+        self.assert_closed(holder)
+        self.assertEqual(elsewhere("PING"), ["pong", ""])
+        self.assertEqual(self.client("CLIENT", "KILL", "%s:%d" % self.client.socket.getsockname()), "OK")
+        self.assert_closed(self.client)
+
     def test_clients_that_leave_at_any_point_leave_nothing_behind(self):
         gateway, choice = self.another_gateway(), random.Random(1)
         lines = "MULTI,EXEC,WATCH a,INCR a,BLPOP l 0,RPUSH l 1,SUBSCRIBE c,PSUBSCRIBE *,PUBLISH c m,HELLO 3,RESET,GET a"

@@ -204,6 +204,7 @@ def description_of_the_server(words, redis, gateway):
         (b"HELP",),
         (b"ID",),
         (b"INFO",),
+        (b"LIST",),
         (b"GET",),
     ]
     return describes and both("$=*%:", redis, gateway)

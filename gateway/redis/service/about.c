@@ -46,7 +46,7 @@ void about_server(struct run *run) {
     add_section(text, run, "Stats",
                 "total_connections_received:%" PRIu64 "\r\ntotal_commands_processed:%" PRIu64
                 "\r\nevicted_keys:0\r\n",
-                redis->last_id, metrics[COUNT_REDIS_COMMANDS]);
+                redis->last_id - redis->first_id, metrics[COUNT_REDIS_COMMANDS]);
     add_section(text, run, "Replication",
                 "role:master\r\nconnected_slaves:0\r\nconclave_has_leader:%d\r\n",
                 keyspace_has_leader(redis->keyspace));

@@ -22,13 +22,14 @@ static struct place place_of_channels(const struct session *session) {
     return (struct place){session->place.prefix, session->place.instance};
 }
 
-static uint32_t count_of_kind(const struct session *session, enum topic_kind kind) {
+uint32_t channels_count_kind(const struct session *session, enum topic_kind kind) {
     GHashTable *subscriptions = session->subscriber.subscriptions[kind];
     return subscriptions != NULL ? g_hash_table_size(subscriptions) : 0;
 }
 
 uint32_t channels_count(const struct session *session) {
-    return count_of_kind(session, TOPIC_CHANNEL) + count_of_kind(session, TOPIC_PATTERN);
+    return channels_count_kind(session, TOPIC_CHANNEL) +
+           channels_count_kind(session, TOPIC_PATTERN);
 }
 
 // ---------------------------------------------------------------- subscribing
@@ -109,7 +110,7 @@ static void leave(struct session *session, enum topic_kind kind,
     struct subscriber *subscriber = &session->subscriber;
     struct topic *topic = subscription->topic;
     g_hash_table_remove(subscriber->subscriptions[kind], topic->name);
-    if (count_of_kind(session, kind) == 0)
+    if (channels_count_kind(session, kind) == 0)
         g_clear_pointer(&subscriber->subscriptions[kind], g_hash_table_unref);
     subscriber->bytes -= SUBSCRIPTION_COST + topic->name->length;
     metrics[GAUGE_REDIS_SUBSCRIPTIONS]--;
@@ -125,7 +126,7 @@ static void leave(struct session *session, enum topic_kind kind,
 
 // `run` confirms each, unless it is NULL.
 static void leave_all_of_kind(struct session *session, enum topic_kind kind, struct run *run) {
-    if (count_of_kind(session, kind) == 0) return;
+    if (channels_count_kind(session, kind) == 0) return;
     g_autoptr(GList) all = g_hash_table_get_values(session->subscriber.subscriptions[kind]);
     for (GList *link = all; link != NULL; link = link->next) {
         struct subscription *subscription = link->data;
@@ -142,7 +143,7 @@ void channels_leave_all(struct session *session) {
 
 static void unsubscribe(struct run *run, enum topic_kind kind) {
     struct session *session = run->session;
-    if (run->count == 1 && count_of_kind(session, kind) == 0)
+    if (run->count == 1 && channels_count_kind(session, kind) == 0)
         confirm(run, NULL, channels_count(session));
     if (run->count == 1) leave_all_of_kind(session, kind, run);
     for (uint32_t i = 1; i < run->count; i++) {
@@ -165,7 +166,7 @@ void channels_unsubscribe_patterns(struct run *run) {
 
 struct subscription *channels_find(const struct session *session, enum topic_kind kind,
                                    const struct bytes *name) {
-    return count_of_kind(session, kind) > 0
+    return channels_count_kind(session, kind) > 0
                ? g_hash_table_lookup(session->subscriber.subscriptions[kind], name)
                : NULL;
 }

@@ -1,6 +1,4 @@
 // The commands with which clients set up their connection.
-#include <inttypes.h>
-
 #include "service.h"
 
 #define LABEL_BYTES_MAX KIB
@@ -56,21 +54,6 @@ void greeting_set_info(struct run *run) {
 
 void greeting_id(struct run *run) {
     reply_integer(run->reply, (int64_t)run->session->id);
-}
-
-static const char *text_or(const char *text, const char *otherwise) {
-    return text != NULL && text[0] != 0 ? text : otherwise;
-}
-
-void greeting_info(struct run *run) {
-    const struct session *session = run->session;
-    g_autofree char *line =
-        g_strdup_printf("id=%" PRIu64 " name=%s db=%u user=%s resp=%u lib-name=%s lib-ver=%s\n",
-                        session->id, text_or(session->labels[LABEL_NAME], ""), run->place->database,
-                        text_or(session->link->identity, "default"), session->version,
-                        text_or(session->labels[LABEL_LIBRARY], ""),
-                        text_or(session->labels[LABEL_LIBRARY_VERSION], ""));
-    reply_verbatim(run->reply, bytes_of_text("txt"), bytes_of_text(line));
 }
 
 // ---------------------------------------------------------------- HELLO and AUTH

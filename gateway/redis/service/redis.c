@@ -14,6 +14,8 @@ struct redis *redis_create(struct event_base *loop, const struct redis_options *
         options, loop,
         .shared = {cursors_create(), scripts, options->script_bytes, options->allows_flush},
         .started_ns = node_clock_ns(), .claims = table_of_bytes(NULL)};
+    // Behind a balancer, CLIENT KILL with an id from another gateway must not end a stranger.
+    redis->first_id = redis->last_id = (uint64_t)g_random_int_range(1, 1 << 20) << 32;
     for (uint8_t i = 0; i < LAYOUT_INSTANCES; i++)
         redis->instances[i] = (struct instance){redis, i};
     lanes_open(redis);

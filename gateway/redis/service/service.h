@@ -41,7 +41,7 @@ struct redis {
     struct shared shared;
     struct instance instances[LAYOUT_INSTANCES];
     GQueue sessions, ready;
-    uint64_t last_id, last_ticket, started_ns;
+    uint64_t first_id, last_id, last_ticket, started_ns;
     struct lanes lanes;
     GHashTable *claims; // see batch.c
     struct channels channels;
@@ -66,6 +66,7 @@ struct request {
 };
 
 enum label { LABEL_NAME, LABEL_LIBRARY, LABEL_LIBRARY_VERSION, LABELS };
+enum address { ADDRESS_PEER, ADDRESS_OWN, ADDRESSES };
 
 struct tracking_mode {
     bool is_on, is_opt_in, is_opt_out;
@@ -109,8 +110,10 @@ struct session {
     uint64_t id;
     struct place place;
     uint8_t version;
-    struct link *link;    // NULL: it has not logged in
-    char *labels[LABELS]; // NULL: it has none
+    struct link *link;          // NULL: it has not logged in
+    char *labels[LABELS];       // NULL: it has none
+    char *addresses[ADDRESSES]; // NULL until clients.c needs them
+    uint64_t opened_ns, active_ns;
 
     struct reader reader;
     GQueue requests;
@@ -247,6 +250,7 @@ struct subscription {
 void channels_open(struct redis *redis);
 void channels_close(struct redis *redis);
 uint32_t channels_count(const struct session *session); // of its subscriptions
+uint32_t channels_count_kind(const struct session *session, enum topic_kind kind);
 void channels_leave_all(struct session *session);
 struct subscription *channels_find(const struct session *session, enum topic_kind kind,
                                    const struct bytes *name);

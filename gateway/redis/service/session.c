@@ -14,6 +14,7 @@ struct session *session_create(const struct instance *instance, struct connectio
                                 .version = 2,
                                 .in_queue = {session},
                                 .in_all = {session}};
+    session->opened_ns = session->active_ns = node_clock_ns();
     g_queue_push_tail_link(&redis->sessions, &session->in_all);
     metrics[GAUGE_REDIS_CONNECTIONS] = redis->sessions.length;
     login_reset(session);
@@ -25,6 +26,7 @@ static void free_session(struct session *session) {
     metrics[GAUGE_REDIS_CONNECTIONS] = session->redis->sessions.length;
     login_end(session);
     for (enum label label = 0; label < LABELS; label++) g_free(session->labels[label]);
+    for (enum address which = 0; which < ADDRESSES; which++) g_free(session->addresses[which]);
     g_free(session);
 }
 
@@ -80,14 +82,21 @@ static struct request *take_head(struct session *session) {
     return request;
 }
 
+// Also if it is rejected.
+static bool is_named(const struct request *request, const char *name) {
+    const struct command *named =
+        request->arguments != NULL ? command_named(request->arguments->items[0]) : NULL;
+    return named != NULL && strcmp(named->name, name) == 0;
+}
+
 void session_finish_head(struct session *session) {
     struct request *request = take_head(session);
     slices_end(session);
     if (request->command != NULL && request->command->run == transaction_run &&
         session->transaction.is_open)
         transaction_clear(&session->transaction);
-    if (!session->transaction.is_open &&
-        (request->command == NULL || request->command->run != tracking_make_exception))
+    if (session->tracking.mode.has_exception && !session->transaction.is_open &&
+        !is_named(request, "client"))
         session->tracking.mode.has_exception = false;
     if (request->is_last) session_end(session);
     request_free(request);
@@ -209,9 +218,7 @@ static char *find_obstacle(const struct session *session, const struct request *
 // A rejected command spoils its transaction, and a rejected EXEC ends it.
 static void reject(struct session *session, const struct request *request, struct reply *reply,
                    const char *error) {
-    const struct command *named =
-        request->arguments != NULL ? command_named(request->arguments->items[0]) : NULL;
-    if (named != NULL && named->run == transaction_run) {
+    if (is_named(request, "exec")) {
         reply_error(reply, "EXECABORT Transaction discarded because of: %s",
                     error + (g_str_has_prefix(error, "ERR ") ? strlen("ERR ") : 0));
         transaction_clear(&session->transaction);
@@ -276,7 +283,8 @@ static void wind_up(struct session *session) {
 }
 
 void session_advance(struct session *session) {
-    uint64_t end_ns = node_clock_ns() + TURN_NS;
+    session->active_ns = node_clock_ns();
+    uint64_t end_ns = session->active_ns + TURN_NS;
     blocking_end(session);
     tracking_flush(session);
     input_resume(session);

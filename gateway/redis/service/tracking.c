@@ -111,7 +111,7 @@ static struct tracked *add(struct session *session, const struct access *access,
 
 static bool tracks_reads(const struct tracking_mode *mode, bool is_first) {
     bool has_exception = is_first && mode->has_exception;
-    return mode->is_opt_in ? has_exception : !has_exception;
+    return mode->is_opt_in ? has_exception : !(mode->is_opt_out && has_exception);
 }
 
 void tracking_note(const struct session *session, const struct store *store, bool is_first,
@@ -214,7 +214,8 @@ static const char *read_mode(const struct run *run, struct tracking_mode *mode) 
 }
 
 void tracking_choose(struct run *run) {
-    struct tracking_mode mode = {.is_on = run_has_word(run, 2, "on")};
+    struct tracking_mode mode = {.is_on = run_has_word(run, 2, "on"),
+                                 .has_exception = run->session->tracking.mode.has_exception};
     const char *problem = read_mode(run, &mode);
     if (problem != NULL) {
         reply_error(run->reply, "ERR %s", problem);
