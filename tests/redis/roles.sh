@@ -52,6 +52,7 @@ prints 'OK\nmine\nRESET\nNOAUTH Authentication required.' lines_as - "auth $(pas
 headline "other keys"
 for command in 'get team-b/secret' 'exists team-b/missing' 'mget team-a/lock team-b/secret' 'set team-b/secret x' \
     'set team-b/secret x nx' 'del team-b/missing' 'rename team-a/lock team-b/new' 'mset team-a/new 1 team-b/secret 2' \
+    'zunionstore team-a/new 1 team-b/secret' 'sdiffstore team-b/new team-a/missing' \
     'blpop team-b/list 0' 'watch team-b/secret' 'conclave.token team-b/secret' 'publish team-b/news x' flushall flushdb; do
     says NOPERM lines_as alice "$command"
 done

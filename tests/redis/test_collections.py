@@ -73,6 +73,15 @@ class Collections(RedisTest):
         self.assertEqual(self.client.pipeline(["MULTI"], *commands, ["EXEC"])[-1], expected)
         self.assertEqual(self.other.connect().pipeline(*commands[-2:]), expected[-2:])
 
+    def test_samples_reach_all_members(self):
+        self.client("SADD", "set", *"abcde")
+        for count in 1, 2, -2:
+            samples = self.client.pipeline(*[("SRANDMEMBER", "set", count)] * 300)
+            self.assertEqual({member for sample in samples for member in sample}, set("abcde"))
+            self.assertEqual(any(len(set(sample)) < len(sample) for sample in samples), count < 0)
+        self.client("HSET", "hash", "field", "x" * 2**20)
+        self.assert_error(self.client("HRANDFIELD", "hash", -(2**40), "WITHVALUES"), "64 MiB")
+
     def test_the_stored_form(self):
         self.client.pipeline(
             ["ZADD", "zset", 2.5, "b", -3, "c", 2.5, "a", 1e17, "d"],

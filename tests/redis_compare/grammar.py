@@ -30,13 +30,13 @@ HASHES = """
 HSET hash {member value}; HSET hash member (integer|float); HMSET hash {member value}; HSETNX hash member value
 HGET hash member; HMGET hash {member}; HGETALL hash; HDEL hash {member}; HEXISTS hash member; HLEN hash
 HSTRLEN hash member; HKEYS hash; HVALS hash; HINCRBY hash member integer; HINCRBYFLOAT hash member float
-HSCAN hash cursor [scan_options]
+HSCAN hash cursor [scan_options]; HRANDFIELD hash [sample [WITHVALUES]]
 """
 LISTS = """
 LPUSH list {member}; RPUSH list {member}; RPUSH list {value}; LPUSHX list {member}; RPUSHX list {member}
 LPOP list [count]; RPOP list [count]; LMOVE list list side side; RPOPLPUSH list list; LLEN list; LINDEX list index
 LRANGE list index index; LRANGE list 0 -1; LSET list index value; LINSERT list (BEFORE|AFTER) member member
-LREM list index member; LTRIM list index index
+LREM list index member; LTRIM list index index; LPOS list member [{RANK index|COUNT count|MAXLEN count}]
 """
 BLOCKING = """
 BLPOP {list} timeout; BRPOP {list} timeout; BLMOVE list list side side timeout; BRPOPLPUSH list list timeout
@@ -44,6 +44,8 @@ BLPOP {list} timeout; BRPOP {list} timeout; BLMOVE list list side side timeout; 
 SETS = """
 SADD set {member}; SADD set {integer}; SREM set {member}; SPOP set [count]; SCARD set; SMEMBERS set
 SISMEMBER set member; SMISMEMBER set {member}; SSCAN set cursor [scan_options]
+SMOVE set set member; (SUNION|SINTER|SDIFF) {set}; (SUNIONSTORE|SINTERSTORE|SDIFFSTORE) set {set}
+SINTERCARD (1 set|2 set set|integer {set}) [LIMIT count]; SRANDMEMBER set [sample]
 """
 SORTED_SETS = """
 ZADD zset {float member}; ZADD zset [NX|XX] [GT|LT] [CH] {float member}; ZADD zset {NX|XX|GT|LT|CH|INCR} float member
@@ -55,6 +57,9 @@ ZREVRANGE zset index index [WITHSCORES|WITHSCORES|REV|BYSCORE|LIMIT index index]
 ZRANGEBYSCORE zset bound bound [WITHSCORES] [LIMIT index index]; ZRANGEBYSCORE zset bound bound {REV|BYSCORE|WITHSCORES}
 ZREVRANGEBYSCORE zset bound bound [LIMIT index index] [WITHSCORES]; ZREMRANGEBYRANK zset index index
 ZREMRANGEBYSCORE zset bound bound; ZPOPMIN zset [count]; ZPOPMAX zset [count]; ZSCAN zset cursor [scan_options]
+(ZUNION|ZINTER|ZDIFF) sources [WITHSCORES]; (ZUNIONSTORE|ZINTERSTORE|ZDIFFSTORE) zset sources
+ZINTERCARD sources [LIMIT count]; ZRANDMEMBER zset [sample [WITHSCORES]]
+(ZUNIONSTORE zset|ZINTERSTORE zset|ZUNION|ZINTER) 2 zset (zset|set) [WEIGHTS float float] [AGGREGATE (SUM|MIN|MAX)]
 """
 FLUSHES = "FLUSHDB [SYNC|ASYNC]; FLUSHALL [SYNC|ASYNC]"
 TRANSACTIONS = "MULTI; EXEC; DISCARD; WATCH {key}; WATCH {key}; UNWATCH"
@@ -221,6 +226,9 @@ class Words:
     def scan_options(self):
         return self.expand(parse("{MATCH pattern|MATCH pattern|COUNT 1000|COUNT integer|TYPE type}"))
 
+    def sources(self):
+        return self.expand(parse("(1 zset|2 zset zset|3 zset set zset|integer {zset}) [WEIGHTS {small}|AGGREGATE MAX]"))
+
     # Numbers
 
     def small(self):
@@ -234,6 +242,10 @@ class Words:
 
     def count(self):
         return self.integer() if self.chance(0.4) else self.pick([b"0", b"1", b"2", b"1000"])
+
+    def sample(self):
+        """Redis would send a large negative number of members for ever."""
+        return self.pick([self.small(), self.small(), b"1000", b"x", b"-9223372036854775808", b"9223372036854775807"])
 
     def float(self):
         if self.chance(0.2):

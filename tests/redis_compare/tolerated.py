@@ -52,7 +52,7 @@ def without_negative_zero(reply):
 # Keys and collections
 
 
-@accepts("KEYS", "HKEYS", "HVALS", "HGETALL", "SMEMBERS", "SPOP", "PUBSUB")
+@accepts("KEYS", "HKEYS", "HVALS", "HGETALL", "SMEMBERS", "SPOP", "SUNION", "SINTER", "SDIFF", "PUBSUB")
 def order_of_elements(words, redis, gateway):
     width = 2 if words[0] == b"HGETALL" else 1
     is_ordered = words[0] == b"PUBSUB" and words[1:2] != (b"CHANNELS",)
@@ -87,6 +87,17 @@ def choice_of_spop(words, redis, gateway):
 @avoids("SPOP")
 def choice_of_spop_before_other_commands(words, sender):
     return (sender.is_queued or sender.is_scripted) and (len(words) == 2 or re.fullmatch(rb"[1-9]", words[-1]))
+
+
+@accepts("SRANDMEMBER", "HRANDFIELD", "ZRANDMEMBER")
+def choice_of_samples(words, redis, gateway):
+    """If Redis has returned fewer than were asked for, both must have returned all."""
+    if not both("$*", redis, gateway) or [item.kind for item in redis.items] != [item.kind for item in gateway.items]:
+        return False
+    width = 2 if len(words) == 4 and redis.items and not redis.items[0].items else 1
+    if len(words) == 2 or int(words[2]) * width <= len(redis.items):
+        return True
+    return unordered(without_negative_zero(redis), width) == unordered(without_negative_zero(gateway), width)
 
 
 @avoids("EXEC")

@@ -3,10 +3,14 @@
 
 bool collection_open(struct collection *collection, struct run *run, struct bytes key,
                      enum value_type type) {
-    struct slot *slot = run_read_as(run, key, type);
-    if (slot == NULL) return false;
-    struct items *items =
-        slot->now.exists ? items_acquire(store_items(run->store, slot)) : items_create(type);
+    return collection_open_slot(collection, run, run_read(run, key), type);
+}
+
+bool collection_open_slot(struct collection *collection, struct run *run, struct slot *slot,
+                          enum value_type type) {
+    struct items *items = !slot->now.exists        ? items_create(type)
+                          : slot->now.type == type ? items_acquire(store_items(run->store, slot))
+                                                   : NULL;
     if (items == NULL) {
         run_refuse_type(run);
         return false;
@@ -32,6 +36,23 @@ void collection_write(struct collection *collection) {
 
 void collection_remove_span(struct collection *collection, struct span span) {
     for (size_t at = span.to; at > span.from; at--) (void)items_remove(collection->items, at - 1);
+}
+
+size_t collection_random_position(const struct items *items) {
+    return (size_t)g_random_int_range(0, (gint32)items_length(items));
+}
+
+// ---------------------------------------------------------------- replies
+
+void collection_reply_head(struct reply *reply, size_t count, bool with_values) {
+    reply_array(reply, with_values && reply->version == 2 ? 2 * count : count);
+}
+
+void collection_reply_item(struct reply *reply, struct items *items, size_t at, bool with_value) {
+    const struct item *item = items_at(items, at);
+    if (with_value && reply->version == 3) reply_array(reply, 2);
+    reply_string(reply, item->name);
+    if (with_value) (items->type == TYPE_HASH ? reply_string : reply_double)(reply, item->value);
 }
 
 // ---------------------------------------------------------------- shared commands

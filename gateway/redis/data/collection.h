@@ -19,6 +19,8 @@ void collection_clear(struct collection *collection);
 // A missing key is empty. False: it has replied that the key has another type.
 bool collection_open(struct collection *collection, struct run *run, struct bytes key,
                      enum value_type type);
+bool collection_open_slot(struct collection *collection, struct run *run, struct slot *slot,
+                          enum value_type type); // likewise, for one that was read
 // Writes it if it has changed. An empty one is deleted.
 void collection_save(struct collection *collection);
 void collection_write(struct collection *collection); // likewise, in any case
@@ -28,6 +30,11 @@ static inline size_t collection_length(const struct collection *collection) {
 }
 
 void collection_remove_span(struct collection *collection, struct span span);
+size_t collection_random_position(const struct items *items); // they must not be empty
+
+// An array of items. With their values or scores, these are pairs in RESP 3.
+void collection_reply_head(struct reply *reply, size_t count, bool with_values);
+void collection_reply_item(struct reply *reply, struct items *items, size_t at, bool with_value);
 
 // Commands that several types share. The key is the first argument.
 void collection_reply_length(struct run *run, enum value_type type);

@@ -18,6 +18,7 @@
 #define NO_LOGIN   COMMAND_NO_LOGIN
 #define SUBSCRIBED COMMAND_SUBSCRIBED
 #define GROUP      COMMAND_GROUP
+#define COUNTED    COMMAND_COUNTED
 #define ONE_KEY    1, 1, 1
 #define TWO_KEYS   1, 2, 1
 #define ALL_KEYS   1, -1, 1

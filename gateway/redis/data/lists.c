@@ -48,6 +48,60 @@ void list_range(struct run *run) {
         reply_string(run->reply, items_at(list.items, i)->name);
 }
 
+struct search {
+    int64_t rank;
+    int64_t count; // -1: the reply is no array. 0: all
+    int64_t most;  // elements that it looks at. 0: all
+};
+
+// False: it has replied with an error.
+static bool read_search(struct run *run, struct search *search) {
+    bool is_good = true;
+    for (uint32_t at = 3; is_good && at < run->count; at += 2) {
+        bool has_value = at + 1 < run->count;
+        if (has_value && run_has_word(run, at, "rank")) {
+            is_good = run_read_integer(run, at + 1, &search->rank);
+        } else if (has_value && run_has_word(run, at, "count")) {
+            is_good = run_read_amount(run, at + 1, "COUNT", &search->count);
+        } else if (has_value && run_has_word(run, at, "maxlen")) {
+            is_good = run_read_amount(run, at + 1, "MAXLEN", &search->most);
+        } else {
+            run_refuse_syntax(run);
+            return false;
+        }
+        if (!is_good || search->rank != 0) continue;
+        reply_error(run->reply,
+                    "ERR RANK can't be zero: use 1 to start from the first match, 2 from the "
+                    "second ... or use negative to start from the end of the list");
+        return false;
+    }
+    return is_good;
+}
+
+void list_find(struct run *run) {
+    SCOPED_COLLECTION(list);
+    struct search search = {.rank = 1, .count = -1};
+    struct reply positions = {0};
+    if (!read_search(run, &search) || !open_list(&list, run)) return;
+    size_t length = collection_length(&list), found = 0;
+    size_t wanted = search.count == 0 ? length : (size_t)ABS(search.count);
+    uint64_t skipped = (search.rank < 0 ? -(uint64_t)search.rank : (uint64_t)search.rank) - 1;
+    size_t end = search.most == 0 ? length : min_u64((uint64_t)search.most, length);
+    for (size_t i = 0, matches = 0; i < end && found < wanted; i++) {
+        size_t at = search.rank < 0 ? length - 1 - i : i;
+        if (!bytes_equal(items_at(list.items, at)->name, run->args[2]) || matches++ < skipped)
+            continue;
+        reply_integer(&positions, (int64_t)at);
+        found++;
+    }
+    if (search.count >= 0)
+        reply_array(run->reply, found);
+    else if (found == 0)
+        reply_null(run->reply);
+    reply_append(run->reply, &positions);
+    reply_clear(&positions);
+}
+
 // ---------------------------------------------------------------- adding
 
 static void push(struct run *run, bool is_left, bool creates) {

@@ -20,11 +20,18 @@ struct slot *run_find(struct run *run, struct bytes key) {
     return slot;
 }
 
-struct slot *run_read(struct run *run, struct bytes key) {
-    struct slot *slot = run_find(run, key);
+static struct slot *read_slot(struct run *run, struct slot *slot) {
     store_read(run->store, slot);
     if (run->command->flags & COMMAND_READS) store_show(slot, run->place->database);
     return slot;
+}
+
+struct slot *run_read(struct run *run, struct bytes key) {
+    return read_slot(run, run_find(run, key));
+}
+
+struct slot *run_read_source(struct run *run, struct bytes key) {
+    return read_slot(run, store_find(run->store, layout_name(*run->place, key)));
 }
 
 struct slot *run_read_as(struct run *run, struct bytes key, enum value_type type) {
@@ -49,6 +56,12 @@ bool run_read_integer(struct run *run, uint32_t at, int64_t *number) {
 bool run_read_count(struct run *run, uint32_t at, int64_t *number) {
     return require(run, number_read_integer(run->args[at], number) && *number >= 0,
                    "value is out of range, must be positive");
+}
+
+bool run_read_amount(struct run *run, uint32_t at, const char *option, int64_t *number) {
+    bool is_good = number_read_integer(run->args[at], number) && *number >= 0;
+    if (!is_good) reply_error(run->reply, "ERR %s can't be negative", option);
+    return is_good;
 }
 
 bool run_check_pattern(struct run *run, struct bytes pattern) {

@@ -67,6 +67,7 @@ enum command_flag {
     COMMAND_SUBSCRIBED = 1 << 8, // it works on a connection with RESP 2 that has subscriptions
     COMMAND_GROUP = 1 << 9,      // it has subcommands, named like "client|id"
     COMMAND_TIMED = 1 << 10,     // the watchdog limits it. It needs a store
+    COMMAND_COUNTED = 1 << 11,   // after `last_key` comes a number of further keys, which it reads
     COMMAND_KEYS = COMMAND_READS | COMMAND_WRITES | COMMAND_MAY_WRITE,
 };
 
@@ -106,12 +107,14 @@ bool run_has_word(const struct run *run, uint32_t at,
                   const char *word); // in any case. False beyond the last argument
 struct slot *run_find(struct run *run, struct bytes key); // only to overwrite it
 struct slot *run_read(struct run *run, struct bytes key);
+struct slot *run_read_source(struct run *run, struct bytes key); // which it never writes
 
 // After false or NULL, these have replied with an error.
 struct slot *run_read_as(struct run *run, struct bytes key,
                          enum value_type type); // it may be missing
 bool run_read_integer(struct run *run, uint32_t at, int64_t *number);
 bool run_read_count(struct run *run, uint32_t at, int64_t *number); // not negative
+bool run_read_amount(struct run *run, uint32_t at, const char *option, int64_t *number); // likewise
 bool run_check_pattern(struct run *run, struct bytes pattern);
 bool run_add_integers(struct run *run, int64_t *sum, int64_t more);
 bool run_add_floats(struct run *run, long double *sum, long double more);

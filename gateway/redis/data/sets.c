@@ -43,6 +43,22 @@ void set_remove(struct run *run) {
     collection_remove_names(run, TYPE_SET);
 }
 
+void set_move(struct run *run) {
+    SCOPED_COLLECTION(source);
+    SCOPED_COLLECTION(target);
+    struct bytes member = run->args[3];
+    if (!open_set(&source, run) ||
+        (collection_length(&source) > 0 && !collection_open(&target, run, run->args[2], TYPE_SET)))
+        return;
+    bool has_it = items_find(source.items, member) != NULL;
+    reply_integer(run->reply, has_it);
+    if (!has_it || source.slot == target.slot) return;
+    (void)items_remove_name(source.items, member);
+    if (items_find(target.items, member) == NULL) items_add(target.items, member);
+    collection_save(&source);
+    collection_save(&target);
+}
+
 void set_pop(struct run *run) {
     SCOPED_COLLECTION(set);
     int64_t count = 1;
@@ -57,7 +73,7 @@ void set_pop(struct run *run) {
     else if (taken == 0)
         reply_null(run->reply);
     for (; taken > 0; taken--) {
-        size_t at = (size_t)g_random_int_range(0, (gint32)collection_length(&set));
+        size_t at = collection_random_position(set.items);
         reply_string(run->reply, items_remove(set.items, at)->name);
     }
     collection_save(&set);

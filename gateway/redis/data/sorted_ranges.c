@@ -60,18 +60,13 @@ static struct span limit(struct span span, struct query query) {
     return (struct span){from, from + count};
 }
 
-static void reply_members(const struct collection *set, struct span span, struct query query,
-                          bool in_pairs) {
-    struct reply *reply = set->run->reply;
+static void reply_members(const struct collection *set, struct span span, struct query query) {
     size_t count = span.to - span.from;
-    reply_array(reply, query.with_scores && !in_pairs ? 2 * count : count);
-    for (size_t i = 0; i < count; i++) {
-        const struct item *item =
-            items_at(set->items, query.is_reverse ? span.to - 1 - i : span.from + i);
-        if (query.with_scores && in_pairs) reply_array(reply, 2);
-        reply_string(reply, item->name);
-        if (query.with_scores) reply_double(reply, item->value);
-    }
+    collection_reply_head(set->run->reply, count, query.with_scores);
+    for (size_t i = 0; i < count; i++)
+        collection_reply_item(set->run->reply, set->items,
+                              query.is_reverse ? span.to - 1 - i : span.from + i,
+                              query.with_scores);
 }
 
 // Only ZRANGE, which is `is_general`, takes the words REV and BYSCORE.
@@ -106,8 +101,7 @@ static void reply_range(struct run *run, bool is_general, struct query query) {
     struct span span;
     if (read_query(run, is_general, &query) &&
         (query.is_by_score ? open_by_score : open_by_rank)(&set, run, query.is_reverse, &span))
-        reply_members(&set, query.is_by_score ? limit(span, query) : span, query,
-                      run->reply->version == 3);
+        reply_members(&set, query.is_by_score ? limit(span, query) : span, query);
 }
 
 void sorted_range(struct run *run) {
@@ -152,6 +146,12 @@ void sorted_remove_by_score(struct run *run) {
     remove_range(run, true);
 }
 
+static void reply_pair(struct reply *reply, const struct item *item) {
+    reply_array(reply, 2);
+    reply_string(reply, item->name);
+    reply_double(reply, item->value);
+}
+
 static void pop(struct run *run, bool is_highest) {
     SCOPED_COLLECTION(set);
     struct query query = {.is_reverse = is_highest, .with_scores = true, .count = 1};
@@ -163,7 +163,10 @@ static void pop(struct run *run, bool is_highest) {
         !collection_open(&set, run, run->args[1], TYPE_SORTED_SET))
         return;
     struct span span = limit((struct span){0, collection_length(&set)}, query);
-    reply_members(&set, span, query, run->count == 3 && run->reply->version == 3);
+    if (run->count == 2 && span.to > span.from) // the pair alone, also in RESP 3
+        reply_pair(run->reply, items_at(set.items, span.from));
+    else
+        reply_members(&set, span, query);
     collection_remove_span(&set, span);
     collection_save(&set);
 }
