@@ -163,6 +163,52 @@ class Keys(RedisTest):
             return redis.call('incrby', 'count', count)"""
         self.assertEqual(self.client("EVAL", script, 0), 1500)
 
+    def test_conditions_of_newer_servers(self):
+        digest = "9555e8555c62dcfd"  # XXH3 of "hello"
+        for line, expected in (
+            ("SET k hello IFEQ hello", None),
+            (f"SET k hello IFDEQ {digest}", None),
+            ("SET k first IFNE first", "OK"),
+            ("SET k x IFNE first GET", "first"),
+            ("SET k hello ifeq first PX 600000 GET", "first"),
+            ("DIGEST k", digest),
+            (f"SET k x IFDNE {digest}", None),
+            (f"SET k hello IFDEQ {digest.upper()} KEEPTTL", "OK"),
+            ("PERSIST k", 1),
+            ("SET k x IFDEQ 12", "ERR must be exactly 16 hexadecimal characters"),
+            ("SET k x IFEQ hello NX", "ERR syntax error"),
+            ("SET k x IFEQ hello IFNE x", "ERR syntax error"),
+            ("SET k x IFEQ", "ERR syntax error"),
+            ("DELEX k IFEQ other", 0),
+            ("DELEX k IFNE hello", 0),
+            ("DELEX k IF hello", "ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE"),
+            ("DELEX k IFEQ", "ERR wrong number of arguments for 'delex' command"),
+            ("DELIFEQ k other", 0),
+            (f"DELEX k IFDEQ {digest}", 1),
+            ("DELEX k IFNE hello", 0),
+            ("DIGEST k", None),
+            ("SET k me", "OK"),
+            ("DELIFEQ k me", 1),
+            ("DELIFEQ k me", 0),
+            ("SADD k me", 1),
+            ("DELEX k IFEQ me", "ERR Key should be of string type if conditions are specified"),
+            ("SET k x IFNE me", "WRONGTYPE Operation against a key holding the wrong kind of value"),
+            ("DELIFEQ k me", "WRONGTYPE Operation against a key holding the wrong kind of value"),
+            ("DELEX k", 1),
+        ):
+            self.assertEqual(self.client(*line.split()), expected, line)
+
+    def test_a_condition_holds_until_its_commit(self):
+        def work(client, _):
+            done = 0
+            while done < 20:
+                old = client("GET", "n")
+                done += client("SET", "n", int(old) + 1, "IFEQ", old) == "OK"
+
+        self.client("SET", "n", 0)
+        self.in_parallel(work, 4)
+        self.assertEqual(self.client("GET", "n"), "80")
+
     def test_a_ttl_ends(self):
         self.client("SET", "lock", 1, "PX", 20)
         eventually(lambda: self.other.connect()("SET", "lock", 2, "NX") == "OK")

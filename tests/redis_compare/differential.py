@@ -41,7 +41,7 @@ READ_ALL = {
     b"zset": ["ZRANGE", 0, -1, "WITHSCORES"],
 }
 # Redis lacks these, or a rule avoids them.
-NOT_COMPARED = {"conclave.token", "client|setinfo"}
+NOT_COMPARED = {"conclave.token", "client|setinfo", "digest", "delex", "delifeq"}
 
 
 class Round:

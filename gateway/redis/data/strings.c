@@ -1,5 +1,5 @@
 // The commands for strings. A string is a plain value, which native clients read and write too.
-#include "run.h"
+#include "conditions.h"
 
 static void reply_value(struct run *run, const struct slot *slot) {
     if (slot->now.type == TYPE_STRING)
@@ -56,6 +56,7 @@ struct options {
     bool has_other_ttl; // KEEPTTL of SET, or PERSIST of GETEX
     uint32_t ttl_at;    // the argument. 0: there is none
     enum ttl_form ttl_form;
+    struct condition condition;
 };
 
 static bool read_ttl_option(const struct run *run, uint32_t at, struct options *options) {
@@ -72,8 +73,18 @@ static bool read_ttl_option(const struct run *run, uint32_t at, struct options *
     return false;
 }
 
+// A condition can be repeated, but not combined with another.
+static bool add_condition(struct condition *old, struct condition condition, uint32_t *at) {
+    bool fits = old->at == 0 || (old->is_negated == condition.is_negated &&
+                                 old->is_of_digest == condition.is_of_digest);
+    *old = condition;
+    *at = condition.at;
+    return fits;
+}
+
 // False: it has replied with an error.
 static bool read_options(struct run *run, bool is_set, struct options *options) {
+    struct condition condition;
     bool is_good = true;
     for (uint32_t at = is_set ? 3 : 2; is_good && at < run->count; at++) {
         if (is_set && run_has_word(run, at, "nx"))
@@ -84,10 +95,12 @@ static bool read_options(struct run *run, bool is_set, struct options *options) 
             options->gets = true;
         else if (run_has_word(run, at, is_set ? "keepttl" : "persist"))
             options->has_other_ttl = true;
-        else
+        else if (!(is_set && condition_read(run, at, &condition)))
             is_good = read_ttl_option(run, at++, options);
+        else
+            is_good = add_condition(&options->condition, condition, &at);
     }
-    is_good &= !(options->if_new && options->if_present) &&
+    is_good &= options->if_new + options->if_present + (options->condition.at != 0) <= 1 &&
                !(options->has_other_ttl && options->ttl_at != 0);
     if (!is_good) run_refuse_syntax(run);
     return is_good;
@@ -97,10 +110,14 @@ static bool read_options(struct run *run, bool is_set, struct options *options) 
 static void set(struct run *run, struct bytes value, struct options options) {
     uint64_t ttl_ms = 0;
     if (options.ttl_at != 0 && !expiry_read(run, options.ttl_at, options.ttl_form, &ttl_ms)) return;
-    struct slot *slot = options.gets ? get(run) : run_find(run, run->args[1]);
-    if (slot == NULL) return;
+    bool compares = options.condition.at != 0, holds = true;
+    struct slot *slot = options.gets || compares ? run_read_as(run, run->args[1], TYPE_STRING)
+                                                 : run_find(run, run->args[1]);
+    if (slot == NULL || (compares && !condition_check(run, options.condition, slot, &holds)))
+        return;
+    if (options.gets) reply_value(run, slot);
     if (options.if_new || options.if_present) store_read(run->store, slot);
-    if (slot->now.exists ? options.if_new : options.if_present) {
+    if (!holds || (slot->now.exists ? options.if_new : options.if_present)) {
         if (!options.gets) reply_null(run->reply);
         return;
     }
