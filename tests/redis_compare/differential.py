@@ -7,6 +7,7 @@ from pathlib import Path
 from random import Random
 
 import grammar
+import libraries
 import lua
 import tolerated
 from grammar import templates
@@ -55,7 +56,7 @@ class Round:
         self.begin()
         steps = {self.data: 40, self.pipeline: 3, self.transaction: 4, self.script: 18, self.message: 7}
         steps |= {self.subscription: 2, self.blocking: 4, self.other: 8, self.scan: 0.5, self.flush: 0.2}
-        steps |= {self.tracking: 1}
+        steps |= {self.tracking: 1, self.library: 10}
         end = self.pair.tally.commands + ROUND_COMMANDS
         while self.pair.tally.commands < end:
             client = self.words.pick([client for client in self.pair.clients if not client.waits_in])
@@ -158,6 +159,9 @@ class Round:
             return
         self.send(client, as_command("SCRIPT", *words.pick([("LOAD", script), ("EXISTS", lua.digest(script))])))
         self.send(client, as_command("EVALSHA" + suffix, lua.digest(script), *arguments))
+
+    def library(self, client):
+        self.send(client, as_command("EVAL", *libraries.call(self.words)))
 
     def message(self, client):
         self.send(client, self.words.command(MESSAGES))

@@ -5,6 +5,7 @@
 //
 //   sandbox.c   the libraries that scripts see       calls.c    the table `redis`
 //   results.c   what a script returns, as a reply    values.c   what a command replies, as a value
+//   libraries.h cjson, cmsgpack, struct and bit
 #ifndef CONCLAVE_GATEWAY_REDIS_INTERPRETER_H
 #define CONCLAVE_GATEWAY_REDIS_INTERPRETER_H
 

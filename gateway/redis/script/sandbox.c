@@ -5,7 +5,7 @@
 #include <lualib.h>
 #include <math.h>
 
-#include "interpreter.h"
+#include "libraries.h"
 #include "redis/data/watchdog.h"
 
 #define PATTERN_ITEMS_MAX 1000 // the matcher recurses for each, without a limit of its own
@@ -17,6 +17,14 @@ static const char *const plain_globals[] = {
     "select",   "tonumber", "tostring", "type",         "unpack", "xpcall"};
 static const char *const libraries[] = {LUA_COLIBNAME, LUA_MATHLIBNAME, LUA_STRLIBNAME,
                                         LUA_TABLIBNAME};
+static const struct {
+    const char *name;
+    void (*push)(lua_State *lua);
+} own_libraries[] = {{"redis", calls_push_library},
+                     {"bit", bits_push_library},
+                     {"cjson", json_push_library},
+                     {"cmsgpack", msgpack_push_library},
+                     {"struct", structs_push_library}};
 
 // ---------------------------------------------------------------- guards around Lua's functions
 
@@ -146,8 +154,10 @@ static void push_globals(lua_State *lua) {
         lua_getglobal(lua, libraries[i]);
         add_library(lua, libraries[i]);
     }
-    calls_push_library(lua);
-    add_library(lua, "redis");
+    for (size_t i = 0; i < G_N_ELEMENTS(own_libraries); i++) {
+        own_libraries[i].push(lua);
+        add_library(lua, own_libraries[i].name);
+    }
     lua_pushvalue(lua, -1);
     add_library(lua, "_G");
     read_through(lua);
