@@ -1,5 +1,16 @@
 # Redis' protocol. redis.h lists the folders.
-redis_uses = [gateway_core_dep, gateway_serve_dep, gateway_users_dep, gateway_libraries['lua5.1'], cc.find_library('m')]
+lua = gateway_libraries['lua5.1']
+lua_interning = []
+# script/interning.c replaces a function of Lua, which is possible only in its static library.
+lua_archive = cc.find_library('lua5.1', static: true, required: false)
+if lua_archive.found()
+  lua = declare_dependency(dependencies: [lua.partial_dependency(compile_args: true, includes: true), lua_archive],
+    link_args: ['-Wl,--wrap=luaS_newlstr', '-Wl,--undefined=__wrap_luaS_newlstr'])
+  lua_interning = 'script/interning.c'
+else
+  warning('liblua5.1.a is missing, so scripts with thousands of long, similar strings are slow.')
+endif
+redis_uses = [gateway_core_dep, gateway_serve_dep, gateway_users_dep, lua, cc.find_library('m')]
 gateway_redis_dep = declare_dependency(dependencies: redis_uses,
   link_with: static_library('gateway_redis',
     'resp/numbers.c', 'resp/reader.c', 'resp/reply.c',
@@ -13,5 +24,6 @@ gateway_redis_dep = declare_dependency(dependencies: redis_uses,
     'service/about.c', 'service/batch.c', 'service/blocking.c', 'service/channels.c', 'service/clients.c',
     'service/delivery.c', 'service/greeting.c', 'service/input.c', 'service/lanes.c', 'service/login.c',
     'service/redis.c', 'service/session.c', 'service/slices.c', 'service/tracking.c', 'service/transaction.c',
+    lua_interning,
     c_args: '-DCONCLAVE_VERSION_TEXT="' + meson.project_version() + '"',
     dependencies: redis_uses))

@@ -151,6 +151,21 @@ class Sandbox(RedisTest):
             pass
         self.assertEqual(line, b"-ERR reached lua stack limit\r\n")
 
+    # With Lua's own hash, this takes 800 million comparisons.
+    def test_long_strings_that_differ_in_few_bytes(self):
+        names = [f"{number:05}".ljust(162, "x") for number in range(40000)]
+        self.assertEqual(self.client("EVAL", "return #ARGV", 0, *names), len(names))
+
+    def test_long_strings_that_the_collector_is_about_to_free(self):
+        script = """local kept, tail = {}, ('x'):rep(40)
+            for i = 1, 100000 do
+              local name = i % 1009 .. tail
+              if kept[i % 97] and kept[i % 97] ~= (i - 97) % 1009 .. tail then return i end
+              kept[i % 97] = name
+              local garbage = -i .. tail
+            end"""
+        self.assertIsNone(self.client("EVAL", script, 0))
+
     def test_text_cannot_become_a_second_reply(self):
         for script in "return {ok = ARGV[1]}", "return {err = ARGV[1]}", "error(ARGV[1])", "return _G[ARGV[1]]":
             self.assertIn("a  :1", self.client("EVAL", script, 0, "a\r\n:1"))
