@@ -61,6 +61,12 @@ says NOPERM timeout 10 "${CLI[@]}" subscribe team-b/news
 says 'NOPERM.* read "~redis/0/1/team-a/lock"' redis_as alice -n 1 get team-a/lock
 says NOPERM redis_as alice eval "redis.call('set', 'team-a/new', 1) return redis.pcall('get', 'team-b/secret')" 0
 says NOPERM lines_as alice multi 'set team-a/new 1' 'get team-b/secret' exec
+may() { redis_as alice eval "return tostring(redis.acl_check_cmd(unpack(ARGV)))" 0 "$@"; }
+prints true may zunionstore team-a/new 1 team-a/lock weights 2
+for command in 'get team-b/secret' 'mset team-a/new 1 team-b/new 2' 'zunion 2 team-a/lock team-b/secret' 'publish team-b/news x'; do
+    # shellcheck disable=SC2086 # several words
+    prints false may $command
+done
 prints 'team-a/large\nteam-a/lock' redis_as alice keys '*'
 prints 2 redis_as alice dbsize
 prints hidden redis_as bob get team-b/secret

@@ -115,6 +115,8 @@ class Sandbox(RedisTest):
         for script in (
             "leak = 1",
             "_G.leak = 1",
+            "KEYS = nil",
+            "cjson.encode = nil",
             "redis.call = nil",
             "string.rep = nil",
             "rawset(_G, 'leak', 1)",
@@ -125,7 +127,7 @@ class Sandbox(RedisTest):
             "getmetatable(redis).__index.call = nil",
         ):
             self.assert_error(self.client("EVAL", script, 0), "^ERR")
-        self.client("EVAL", "KEYS = nil ARGV[1] = 'left' redis.setresp(3) redis.call('select', 3)", 0)
+        self.client("EVAL", "KEYS[1] = 'left' ARGV[1] = 'left' redis.setresp(3) redis.call('select', 3)", 0)
         self.assertEqual(
             self.client("EVAL", "return {#KEYS, #ARGV, type(redis.call('get', 'k'))}", 0), [0, 0, "boolean"]
         )
@@ -170,3 +172,75 @@ class Sandbox(RedisTest):
         for script in "return {ok = ARGV[1]}", "return {err = ARGV[1]}", "error(ARGV[1])", "return _G[ARGV[1]]":
             self.assertIn("a  :1", self.client("EVAL", script, 0, "a\r\n:1"))
         self.assertEqual(self.client("PING"), "PONG")
+
+
+class Advisories(RedisTest):
+    """The published faults of Lua 5.1, and of the libraries that Redis adds to it."""
+
+    settings = "flush = on\nscript_time = 5s"
+
+    def run_script(self, script, *args):
+        return self.client("EVAL", script, 0, *args)
+
+    def test_cve_2014_5461_many_parameters_before_varargs(self):
+        names = ", ".join(f"p{number}" for number in range(190))
+        script = f"""local function f({names}, ...) return p189 == nil end
+            for _ = 1, 200 do assert(coroutine.wrap(function() return (f()) end)()) end return 1"""
+        self.assertEqual(self.run_script(script), 1)
+
+    def test_cve_2025_49844_the_collector_runs_during_the_parser(self):
+        for length in range(1, 40):  # each time with another state of the collector
+            garbage = self.run_script(f"for i = 1, {length * 300} do local s = i .. '' end return 1")
+            functions = "".join(f"f = function() return '{length}-{number}' end " for number in range(200))
+            self.assertEqual(garbage, 1)
+            self.assert_error(self.run_script(f"local f {functions}\n!"), r"\): user_script:2: unexpected symbol")
+
+    def test_cve_2025_46817_unpack_with_extreme_indexes(self):
+        for first, last in ("0", "2^31 - 1"), ("-2^31", "2^31 - 1"), ("-2^31", "0"), ("-2", "2^31 - 2"):
+            self.assert_error(self.run_script(f"return unpack({{1}}, {first}, {last})"), "too many results")
+        self.assertEqual(self.run_script("return select('#', unpack({}, 2^31 - 1, 2^31 - 1))"), 1)
+
+    def test_cve_2025_46818_metatables_that_all_scripts_share(self):
+        for value in "nil", "true", "1", "''", "type", "coroutine.create(function() end)", "cjson.null", "redis", "_G":
+            self.assert_error(self.run_script(f"getmetatable({value}).__index = {{}}"), "attempt to index")
+            self.assert_error(self.run_script(f"setmetatable({value}, {{}})"), "table expected")
+        for name in "getfenv", "setfenv", "newproxy":
+            self.assert_error(self.run_script(f"return {name}"), "nonexistent global")
+
+    def test_cve_2025_46819_long_brackets(self):
+        level = "=" * 1000000
+        self.assertEqual(self.run_script(f"return [{level}[text]{level}]"), "text")
+        self.assert_error(self.run_script(f"return [{level}[text]{level[1:]}]"), "unfinished long string")
+
+    def test_bytecode(self):
+        for beginning in "", "#!lua\n":
+            bytecode = self.run_script("return string.dump(function() return 1 end)")
+            self.assert_error(self.run_script(beginning + bytecode), "Error compiling")
+
+    def test_cve_2024_31449_digits_of_tohex(self):
+        self.assertEqual(self.run_script("return bit.tohex(65535, -2147483648)"), "0000FFFF")
+
+    def test_cve_2018_11219_and_2020_14147_sizes_of_struct(self):
+        for script, error in (
+            ("struct.unpack('bc0', '\\255')", "too short"),
+            ("struct.unpack('f', 'abcd', -1)", "too short"),
+            ("struct.unpack('b', 'abcd', 0)", "offset must be"),
+            ("struct.unpack(('b'):rep(9000), ('x'):rep(9000))", "too many results"),
+            ("struct.pack('>I2147483648', 10)", "overflow"),
+            ("struct.pack('I33', 10)", "larger than limit"),
+        ):
+            self.assert_error(self.run_script(script), error)
+
+    def test_cve_2018_11218_and_2022_24834_sizes_of_cmsgpack_and_cjson(self):
+        self.assertEqual(self.run_script("return #cmsgpack.pack(('x'):rep(7000):byte(1, -1))"), 7000)
+        for script, error in (
+            ("cmsgpack.unpack(('\\1'):rep(9000))", "too many return values"),
+            ("cmsgpack.unpack(('\\145'):rep(100000))", "Too many nested"),
+            ("cmsgpack.unpack('\\219\\255\\255\\255\\255')", "Missing bytes"),
+            ("cjson.decode(('['):rep(100000))", "too many nested"),
+        ):
+            self.assert_error(self.run_script(script), error)
+        client = self.another_gateway("script_time = 5s\nscript_memory = 16MiB").connect()
+        for encode in "cjson.encode", "cmsgpack.pack":
+            script = f"local t = ('x'):rep(9999) for _ = 1, 15 do t = {{t, t}} end pcall({encode}, t)"
+            self.assert_error(client("EVAL", script, 0), "^OOM")

@@ -50,6 +50,8 @@ math.max(1, 2); tostring(1e15); tostring(0.1); tonumber('0x10'); tonumber('z', 3
 coroutine.wrap(function() coroutine.yield(1) end)(); rawequal(KEYS, KEYS); next({}); unpack({1, 2}); _VERSION
 redis.call('get', 'a'); redis.pcall('incr', 'h'); redis.call('ping'); redis.call('lrange', 'l', 0, -1)
 redis.call('zscore', 'z', 'a'); redis.call('hmget', 'h', 'a', 'nothing'); redis.call('type', 'a')
+_G.KEYS; _G.ARGV[1]; type(gcinfo()); redis.acl_check_cmd('set', 'a', 1); redis.acl_check_cmd('nothing')
+redis.acl_check_cmd(); redis.acl_check_cmd('zunion', 1, 'z')
 """
 STATEMENTS = r"""
 redis.setresp(3); redis.setresp(3); redis.setresp(2); redis.setresp(4); redis.setresp(); redis.setresp('3')
@@ -62,7 +64,7 @@ redis.set_repl(redis.REPL_ALL); redis.set_repl(); redis.set_repl(9)
 error('bad'); error('bad', 0); error({err = 'MY own error'}); error(redis.error_reply('bad')); error(12); assert(false)
 assert(nil, 'bad'); pcall(error, 'bad'); local x = nil + 1; local x = {} .. 'a'; local x = ('a').b.c; string.rep()
 global = 1; local x = missing; redis.call = nil; string.rep = nil; KEYS[1] = 'b'
-setmetatable(_G, {}); rawset(_G, 'a', 1)
+setmetatable(_G, {}); rawset(_G, 'a', 1); KEYS = {}; ARGV = nil; _G.KEYS = 1; error({err = 1}); error({err = 1.5})
 if; return return; local x = 'open; for i = 1, 100 do redis.call('exists', 'a') end
 """
 FIRST_LINES = [

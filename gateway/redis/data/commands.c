@@ -19,6 +19,7 @@
 #define SUBSCRIBED COMMAND_SUBSCRIBED
 #define GROUP      COMMAND_GROUP
 #define COUNTED    COMMAND_COUNTED
+#define SOURCES    COMMAND_SOURCES
 #define ONE_KEY    1, 1, 1
 #define TWO_KEYS   1, 2, 1
 #define ALL_KEYS   1, -1, 1
@@ -77,6 +78,31 @@ char *command_explain(const struct bytes *args, uint32_t count) {
         g_string_append_printf(shown, "'%.*s' ", TEXT_OF(args[i], SHOWN_BYTES - shown->len));
     return g_strdup_printf("unknown command '%.*s', with args beginning with: %s",
                            TEXT_OF(args[0], SHOWN_BYTES), shown->str);
+}
+
+static bool may_use(const struct run *run, struct place place, struct bytes key, bool writes) {
+    g_autofree struct bytes *name = layout_name(place, key);
+    return store_may(run->store->link, writes ? WIRE_MAY_WRITE : WIRE_MAY_READ, *name);
+}
+
+bool command_is_permitted(const struct run *outer, const struct command *command,
+                          const struct bytes *args, uint32_t count) {
+    const struct place place = *outer->place;
+    int64_t last = command->last_key < 0 ? (int64_t)count + command->last_key : command->last_key;
+    bool may = true, writes = command->flags & COMMAND_WRITES;
+    if (strcmp(command->name, "publish") == 0 && count > 1)
+        return may_use(outer, (struct place){place.prefix, place.instance}, args[1], true);
+    for (int64_t at = command->first_key; may && at > 0 && at <= last && at < count;
+         at += command->key_step)
+        may = may_use(outer, place, args[at],
+                      writes && (at == 1 || !(command->flags & COMMAND_SOURCES)));
+    int64_t more;
+    if (!(command->flags & COMMAND_COUNTED) || last + 1 >= count ||
+        !number_read_integer(args[last + 1], &more))
+        return may;
+    for (int64_t at = last + 2; may && at < count && at - last - 2 < more; at++)
+        may = may_use(outer, place, args[at], false);
+    return may;
 }
 
 void command_run_inside(const struct run *outer, const struct command *command,

@@ -68,6 +68,7 @@ enum command_flag {
     COMMAND_GROUP = 1 << 9,      // it has subcommands, named like "client|id"
     COMMAND_TIMED = 1 << 10,     // the watchdog limits it. It needs a store
     COMMAND_COUNTED = 1 << 11,   // after `last_key` comes a number of further keys, which it reads
+    COMMAND_SOURCES = 1 << 12,   // it only reads its keys after the first
     COMMAND_KEYS = COMMAND_READS | COMMAND_WRITES | COMMAND_MAY_WRITE,
 };
 
@@ -94,6 +95,9 @@ const struct command *command_find(const struct bytes *args, uint32_t count);
 bool command_accepts(const struct command *command, uint32_t count);
 // The error for a request that one of the last two has refused, without its code. Free it with g_free().
 char *command_explain(const struct bytes *args, uint32_t count);
+// May the user of `outer` use the keys or the channel of this command?
+bool command_is_permitted(const struct run *outer, const struct command *command,
+                          const struct bytes *args, uint32_t count);
 // Runs a command as a part of `outer`.
 void command_run_inside(const struct run *outer, const struct command *command,
                         const struct bytes *args, uint32_t count);

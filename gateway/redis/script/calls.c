@@ -40,20 +40,27 @@ static bool fits_a_request(const struct bytes *args, uint32_t count) {
     return bytes <= READER_REQUEST_BYTES;
 }
 
+// Returns what is wrong with the result of take_arguments(), or NULL.
+static const char *check_arguments(const struct bytes *args, uint32_t count) {
+    return count == 0     ? "Please specify at least one argument for this redis lib call"
+           : args == NULL ? "Lua redis lib command arguments must be strings or integers"
+           : !fits_a_request(args, count) ? "the request has more than 8 MiB. Split it"
+                                          : NULL;
+}
+
 // It runs while the watchdog is held.
 static void run_command(struct execution *execution, const struct bytes *args, uint32_t count) {
-    const struct command *command = args != NULL && count > 0 ? command_find(args, count) : NULL;
-    const char *refusal =
-        count == 0        ? "Please specify at least one argument for this redis lib call"
-        : args == NULL    ? "Lua redis lib command arguments must be strings or integers"
-        : command == NULL ? "Unknown Redis command called from script"
-        : !command_accepts(command, count)
-            ? "Wrong number of args calling Redis command from script"
-        : !fits_a_request(args, count)       ? "the request has more than 8 MiB. Split it"
-        : command->flags & COMMAND_NO_SCRIPT ? "This Redis command is not allowed from script"
-        : execution->is_read_only && (command->flags & COMMAND_WRITES)
-            ? "Write commands are not allowed from read-only scripts."
-            : NULL;
+    const char *problem = check_arguments(args, count);
+    const struct command *command = problem == NULL ? command_find(args, count) : NULL;
+    const char *refusal = problem != NULL   ? problem
+                          : command == NULL ? "Unknown Redis command called from script"
+                          : !command_accepts(command, count)
+                              ? "Wrong number of args calling Redis command from script"
+                          : command->flags & COMMAND_NO_SCRIPT
+                              ? "This Redis command is not allowed from script"
+                          : execution->is_read_only && (command->flags & COMMAND_WRITES)
+                              ? "Write commands are not allowed from read-only scripts."
+                              : NULL;
     struct run outer = *execution->run;
     outer.reply = &execution->inner;
     outer.place = &execution->place;
@@ -81,6 +88,23 @@ static int call(lua_State *lua) {
     return buffer_bytes(&interpreter_of(lua)->execution->inner.buffer).data[0] == '-'
                ? lua_error(lua)
                : 1;
+}
+
+static int check_permission(lua_State *lua) {
+    struct execution *execution = interpreter_of(lua)->execution;
+    uint32_t count = (uint32_t)lua_gettop(lua);
+    const struct bytes *args = take_arguments(lua, (int)count);
+    const char *problem = check_arguments(args, count);
+    const struct command *command;
+    struct run outer = *execution->run;
+    bool may;
+    if (problem != NULL) return raise_error(lua, problem);
+    outer.place = &execution->place;
+    WATCHDOG_HELD(command = command_find(args, count));
+    if (command == NULL) return raise_error(lua, "Invalid command passed to redis.acl_check_cmd()");
+    WATCHDOG_HELD(may = command_is_permitted(&outer, command, args, count));
+    lua_pushboolean(lua, may);
+    return 1;
 }
 
 static int set_version(lua_State *lua) {
@@ -144,6 +168,7 @@ static int say_yes(lua_State *lua) {
 void calls_push_library(lua_State *lua) {
     static const luaL_Reg functions[] = {{"call", call},
                                          {"pcall", call_protected},
+                                         {"acl_check_cmd", check_permission},
                                          {"setresp", set_version},
                                          {"status_reply", make_status},
                                          {"error_reply", make_error},

@@ -63,7 +63,7 @@ static int describe_error(lua_State *lua) {
                         lua_isstring(lua, 1)    ? lua_tostring(lua, 1)
                         : lua_isboolean(lua, 1) ? (lua_toboolean(lua, 1) ? "true" : "false")
                                                 : luaL_typename(lua, 1));
-    else if (!push_field(lua, "err", LUA_TSTRING))
+    else if (!push_field(lua, "err", LUA_TSTRING) && !push_field(lua, "err", LUA_TNUMBER))
         lua_pushliteral(lua, "ERR unknown error");
     for (int level = 1; !has_frame && lua_getstack(lua, level, &frame); level++)
         has_frame = lua_getinfo(lua, "Sl", &frame) && frame.currentline >= 0;
@@ -99,13 +99,15 @@ static bool push_function(lua_State *lua, const struct execution *execution) {
 
 static void set_arguments(lua_State *lua, const char *name, const struct bytes *args,
                           uint32_t count) {
+    lua_getfield(lua, LUA_REGISTRYINDEX, SANDBOX_GLOBALS);
     lua_pushstring(lua, name);
     lua_createtable(lua, (int)count, 0);
     for (uint32_t i = 0; i < count; i++) {
         push_bytes(lua, args[i]);
         lua_rawseti(lua, -2, (int)i + 1);
     }
-    lua_rawset(lua, LUA_GLOBALSINDEX);
+    lua_rawset(lua, -3);
+    lua_pop(lua, 1);
 }
 
 static int execute(lua_State *lua) {

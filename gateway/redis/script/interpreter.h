@@ -14,7 +14,8 @@
 
 #include "redis/data/run.h"
 
-#define SHA_BYTES 41u // as text
+#define SHA_BYTES       41u       // as text
+#define SANDBOX_GLOBALS "globals" // in the registry: the table that scripts can only read
 
 struct interpreter { // starts zeroed
     lua_State *lua;  // NULL until a script needs it

@@ -1,7 +1,7 @@
 // The globals of scripts. Only what is listed here exists, and no script can change it for the next one.
 //
 // Lua 5.1 has no read-only tables. So each library is a userdata that reads from a hidden table, and the table of
-// globals, which no script can get hold of, has only KEYS and ARGV itself.
+// globals, which no script can get hold of, is empty and reads from one too.
 #include <lualib.h>
 #include <math.h>
 
@@ -12,9 +12,9 @@
 
 // Not among them: what loads code, reaches environments, prints, or controls the collector.
 static const char *const plain_globals[] = {
-    "_VERSION", "assert",   "error",    "getmetatable", "ipairs", "next",
-    "pairs",    "pcall",    "rawequal", "rawget",       "rawset", "setmetatable",
-    "select",   "tonumber", "tostring", "type",         "unpack", "xpcall"};
+    "_VERSION", "assert",   "error",    "gcinfo", "getmetatable", "ipairs",       "next",
+    "pairs",    "pcall",    "rawequal", "rawget", "rawset",       "setmetatable", "select",
+    "tonumber", "tostring", "type",     "unpack", "xpcall"};
 static const char *const libraries[] = {LUA_COLIBNAME, LUA_MATHLIBNAME, LUA_STRLIBNAME,
                                         LUA_TABLIBNAME};
 static const struct {
@@ -160,6 +160,8 @@ static void push_globals(lua_State *lua) {
     }
     lua_pushvalue(lua, -1);
     add_library(lua, "_G");
+    lua_pushvalue(lua, -1);
+    lua_setfield(lua, LUA_REGISTRYINDEX, SANDBOX_GLOBALS);
     read_through(lua);
 }
 
