@@ -47,6 +47,17 @@ static void run_one(struct run run, const struct arguments *arguments) {
     reply_clear(run.reply);
 }
 
+// After all changes and all undoing, its items are still what its value says.
+static void check_collection(struct slot *slot) {
+    if (slot->now.items == NULL) return;
+    struct bytes value = store_value(slot);
+    g_autofree uint8_t *again = g_malloc(slot->now.items->bytes);
+    struct items *decoded = items_decode(slot->now.type, value, NULL);
+    items_encode(slot->now.items, again);
+    MUST(decoded != NULL && bytes_equal(value, (struct bytes){again, slot->now.items->bytes}));
+    items_release(decoded);
+}
+
 static struct mirror *mirror_with(struct bytes collection) {
     struct mirror *mirror = mirror_create((struct bytes){0}, MIB);
     mirror_load(mirror, &(struct record){bytes_of_text("c"), collection, 1, 1, 1,
@@ -84,6 +95,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         run_one(run, reading.arguments);
     store_plan(&store, &plan);
     MUST(plan.guards + plan.actions <= CONCLAVE_STEPS_MAX);
+    for (guint i = 0; i < store.slots->len; i++) check_collection(store.slots->pdata[i]);
     plan_clear(&plan);
     store_clear(&store);
     reader_clear(&reader);

@@ -2,7 +2,7 @@
 redis_programs = [conclaved, conclave_cli, conclave_gateway]
 redis_environment = {'PYTHONPATH': meson.current_source_dir(), 'PYTHONDONTWRITEBYTECODE': '1',
   'GATEWAY': conclave_gateway.full_path(), 'CONCLAVE': conclave_cli.full_path()}
-foreach name : ['keys', 'waiting', 'scripts', 'connections', 'collections', 'listing', 'tracking']
+foreach name : ['keys', 'waiting', 'scripts', 'connections', 'collections', 'listing', 'tracking', 'limits']
   test('redis_' + name, find_program('../own_network.sh'), args: [serve_python.full_path(), '-m', 'unittest', 'test_' + name],
     env: redis_environment, depends: redis_programs, suite: 'cluster', timeout: 300, priority: 5)
 endforeach

@@ -227,13 +227,13 @@ class Keys(RedisTest):
         largest = "x" * (1572864 - 65536)
         self.assertEqual(self.client("SET", "k" * 65536, largest), "OK")
         self.assertEqual(self.other.connect()("GET", "k" * 65536), largest)
-        many = [word for number in range(1025) for word in (f"key{number}", 1)]
+        many = [word for number in range(8193) for word in (f"key{number}", 1)]
         refused = [
             (("SET", "k" * 65537, 1), "64 KiB"),
             (("APPEND", "k" * 65536, "x"), "1.5 MiB"),
             (("RPUSH", "list", largest, "x" * 65536), "1.5 MiB"),
             (("PUBLISH", "channel", largest), "512 KiB"),
-            (("MSET", *many), "1024"),
+            (("MSET", *many), "8192"),
             (("SET", "key", largest * 6), "8 MiB"),
             (("MGET", *["k" * 65536] * 50), "64 MiB"),
         ]

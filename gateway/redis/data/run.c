@@ -133,9 +133,10 @@ void run_refuse_failure(struct run *run, enum store_failure failure) {
         [STORE_VALUE_TOO_LARGE] = {COUNT_REDIS_OVERSIZED,
                                    "ERR a string or a whole collection can have 1.5 MiB, and a "
                                    "message 512 KiB. Keep large data elsewhere"},
-        [STORE_TOO_MANY_CHANGES] = {COUNT_REDIS_OVERSIZED,
-                                    "ERR a command, script or transaction that writes can have "
-                                    "1024 reads and writes of keys together, and 8 MiB. Split it"},
+        [STORE_TOO_MANY_CHANGES] =
+            {COUNT_REDIS_OVERSIZED,
+             "ERR a command, script or transaction that writes can have 8 MiB, and 8192 reads and "
+             "writes of keys together (1024 below feature level 13). Split it"},
         [STORE_LOCK_DELAY] = {COUNT_REDIS_UNAVAILABLE,
                               "TRYAGAIN the cluster has been restored with a lock-delay. Until "
                               "that ends, no new value can have a condition or a TTL"},

@@ -46,6 +46,7 @@ void store_clear(struct store *store) {
     g_ptr_array_unref(store->messages);
     g_ptr_array_unref(store->ranges);
     g_ptr_array_unref(store->garbage);
+    g_clear_pointer(&store->joining.neighbours, g_array_unref);
     *store = (struct store){0};
 }
 
@@ -176,7 +177,8 @@ static void begin_change(struct store *store, struct slot *slot) {
     store_require(store, WIRE_MAY_WRITE, *slot->name);
     slot->now.writes++;
     if (content_is_changed(&slot->now)) return;
-    store->totals.actions++;
+    if (++store->totals.actions > CONCLAVE_RANGE_KEYS_MAX + CONCLAVE_LONG_STEPS_MAX)
+        store_fail(store, STORE_TOO_MANY_CHANGES);
     store->totals.bytes += slot->name->length;
 }
 
@@ -241,7 +243,8 @@ void store_publish(struct store *store, struct bytes channel, struct bytes text)
     store_require(store, WIRE_MAY_WRITE, channel);
     if (channel.length > MESSAGE_CHANNEL_BYTES) store_fail(store, STORE_NAME_TOO_LONG);
     if (channel.length + text.length > MESSAGE_BYTES_MAX) store_fail(store, STORE_VALUE_TOO_LARGE);
-    if (store->totals.actions > CONCLAVE_STEPS_MAX) store_fail(store, STORE_TOO_MANY_CHANGES);
+    if (store->messages->len >= store_steps_max(store) || store->totals.bytes > STORE_CHANGE_BYTES)
+        store_fail(store, STORE_TOO_MANY_CHANGES);
     if (store->failure != STORE_GOOD) return;
     GBytes *packed = message_pack((struct message){channel, text});
     g_ptr_array_add(store->messages, packed);
@@ -265,17 +268,28 @@ static bool may_take_lock(const struct store *store) {
     return false;
 }
 
-void store_check(struct store *store) {
+// A command that needs joined steps gets a commit of its own.
+static bool fits_a_commit(struct store *store) {
     const struct store_totals *totals = &store->totals;
-    if (totals->actions == 0) return;
+    return totals->bytes <= STORE_CHANGE_BYTES &&
+           (totals->guards + totals->actions <= store_steps_max(store) ||
+            (store_was_unused(store) && store_join(store)));
+}
+
+void store_check(struct store *store) {
+    if (store->totals.actions == 0) return;
     if ((store->link->keyspace->barrier.flags & WIRE_BARRIER_CLOSED) && may_take_lock(store))
         store_fail(store, STORE_LOCK_DELAY);
-    if (totals->guards + totals->actions > CONCLAVE_STEPS_MAX || totals->bytes > STORE_CHANGE_BYTES)
+    if (store->failure == STORE_GOOD && !fits_a_commit(store))
         store_fail(store, STORE_TOO_MANY_CHANGES);
     for (guint i = 0; i < store->ranges->len; i++) {
         const struct store_range *range = store->ranges->pdata[i];
         require_range(store, range->is_deleted ? WIRE_MAY_WRITE : WIRE_MAY_READ, range->range);
     }
+}
+
+bool store_was_unused(const struct store *store) {
+    return store->totals_before.guards + store->totals_before.actions == 0;
 }
 
 bool store_can_share(const struct store *store) {
@@ -311,41 +325,7 @@ void store_undo(struct store *store) {
     g_ptr_array_set_size(store->touched, 0);
     g_ptr_array_set_size(store->messages, (gint)store->messages_before);
     g_ptr_array_set_size(store->ranges, (gint)store->ranges_before);
+    if (store_was_unused(store)) g_clear_pointer(&store->joining.neighbours, g_array_unref);
     store->totals = store->totals_before;
     store->failure = STORE_GOOD;
-}
-
-// ---------------------------------------------------------------- the plan
-
-static void plan_write(const struct store *store, struct slot *slot, struct plan *plan) {
-    const struct content *now = &slot->now;
-    if (!now->exists || !content_is_changed(now)) return;
-    const struct conclave_step step = {
-        .flags = (now->has_new_value ? 0 : CONCLAVE_STEP_KEEP_VALUE) |
-                 (now->has_new_ttl ? 0 : CONCLAVE_STEP_KEEP_LEASE) |
-                 (now->was_deleted && store_has_tokens(store) ? CONCLAVE_STEP_ANEW : 0),
-        .tag = now->has_new_value && now->type != TYPE_STRING ? NAMES_TAG_COLLECTION : 0,
-        .ttl_ms = now->ttl_ms};
-    plan_put_as(plan, *slot->name, now->has_new_value ? store_value(slot) : (struct bytes){0},
-                step);
-}
-
-// Deletions come first, so that the writes can use their room in a full cluster or quota.
-void store_plan(struct store *store, struct plan *plan) {
-    if (store->totals.actions == 0) return;
-    for (guint i = 0; i < store->slots->len; i++) {
-        const struct slot *slot = store->slots->pdata[i];
-        if (slot->now.is_guarded) plan_guard(plan, *slot->name, slot->base);
-        if (!slot->now.exists && content_is_changed(&slot->now))
-            plan_delete(plan, range_of_name(*slot->name));
-    }
-    for (guint i = 0; i < store->slots->len; i++) plan_write(store, store->slots->pdata[i], plan);
-    for (guint i = 0; i < store->ranges->len; i++) {
-        const struct store_range *range = store->ranges->pdata[i];
-        (range->is_deleted ? plan_delete : plan_guard_range)(plan, range->range);
-    }
-    for (guint i = 0, parts = 0; i < store->messages->len; i++) {
-        message_plan(plan, store->messages->pdata[i], parts);
-        parts += message_parts(store->messages->pdata[i]);
-    }
 }

@@ -75,7 +75,12 @@ struct store_totals {
     size_t bytes;
 };
 
-struct store { // only store.c and listing.c change it, apart from `failure`
+struct joining {        // see steps.c
+    GArray *neighbours; // NULL: the steps fit without it
+    unsigned closeness; // from which neighbours are joined
+};
+
+struct store { // only store.c, listing.c and steps.c change it, apart from `failure`
     struct link *link;
     enum store_failure failure;
     struct denial denial; // of STORE_DENIED
@@ -89,6 +94,7 @@ struct store { // only store.c and listing.c change it, apart from `failure`
     GPtrArray *garbage;     // replaced values
     struct store_totals totals_before;
     guint messages_before, ranges_before;
+    struct joining joining;
 };
 
 struct store_range {
@@ -99,7 +105,6 @@ struct store_range {
 void store_init(struct store *store, struct link *link);
 void store_clear(struct store *store);
 void store_fail(struct store *store, enum store_failure failure); // the first one counts
-void store_plan(struct store *store, struct plan *plan);          // it points into the store
 
 // ---------------------------------------------------------------- for the caller of a command
 
@@ -108,6 +113,7 @@ void store_check(struct store *store);
 // False: the command needs a commit of its own. A key that is deleted and created again must get a new fencing token,
 // and others must be able to watch a key that exists only briefly.
 bool store_can_share(const struct store *store);
+bool store_was_unused(const struct store *store); // before the current command
 void store_keep(struct store *store);
 void store_undo(struct store *store);
 
@@ -142,6 +148,12 @@ void store_set_ttl(struct store *store, struct slot *slot, uint64_t ttl_ms); // 
 void store_delete(struct store *store, struct slot *slot);
 void store_publish(struct store *store, struct bytes channel, struct bytes text);
 void store_sweep(struct store *store);
+
+// ---------------------------------------------------------------- the commit (steps.c)
+
+uint32_t store_steps_max(const struct store *store); // that the cluster accepts at present
+bool store_join(struct store *store); // for store_check(). False: the steps are still too many
+void store_plan(struct store *store, struct plan *plan); // it points into the store
 
 // ---------------------------------------------------------------- ranges (listing.c)
 

@@ -123,8 +123,7 @@ static bool may_stay(struct batch *batch, struct planning *planning, struct requ
         planning->queue = &rival->waiting;
         return false;
     }
-    bool is_first = store->totals_before.guards + store->totals_before.actions == 0;
-    return is_first || (store->failure == STORE_GOOD && store_can_share(store));
+    return store_was_unused(store) || (store->failure == STORE_GOOD && store_can_share(store));
 }
 
 static void execute(struct run *run, const struct request *request, uint32_t script_ms) {

@@ -1,0 +1,216 @@
+// Makes the steps of a commit from a store. See store.h.
+//
+// Each key that was read takes a guard, and each change an action. If that is more than a commit
+// can have, neighbours in the order of names are *joined*: one guard for their range replaces
+// theirs, and one deletion of a range replaces several. Such a guard also fails if another key of
+// the range changes. So only as much is joined as is necessary, and the closest neighbours first.
+#include <assert.h>
+
+#include "common/metrics.h"
+#include "message.h"
+#include "store.h"
+
+#define STRANGERS_MAX 8u   // other keys between two that are joined
+#define SKIPPED_MAX   256u // likewise, with deleted ones
+#define ADJACENT      256u // more than a shared prefix can count
+#define NEVER_JOINED  (2 * ADJACENT)
+
+struct neighbour { // a key that was read, and the gap before it
+    struct slot *slot;
+    uint16_t closeness; // 0: the gap cannot be joined
+    uint8_t strangers;
+    bool may_delete; // all of the gap
+};
+
+static const struct mirror *mirror_of(const struct store *store) {
+    return store->link->keyspace->mirror;
+}
+
+static bool is_deletion(const struct slot *slot) {
+    return !slot->now.exists && content_is_changed(&slot->now);
+}
+
+static struct range range_between(const struct slot *first, const struct slot *last) {
+    return (struct range){*first->name, range_of_name(*last->name).to};
+}
+
+// ---------------------------------------------------------------- gaps
+
+// The cluster knows only the beginning of a long name, so that cannot be a bound.
+static bool can_be_bound(const struct store *store, const struct slot *slot) {
+    return mirror_prefix(mirror_of(store)).length + slot->name->length < NAMES_LONG_HEAD;
+}
+
+// More than STRANGERS_MAX: too many.
+static unsigned count_strangers(const struct mirror *mirror, struct range gap) {
+    struct cursor cursor = mirror_cursor(mirror, gap, false);
+    unsigned count = 0, skipped = 0;
+    for (const struct key *key;
+         count <= STRANGERS_MAX && (key = cursor_next_key(&cursor)) != NULL;) {
+        if (++skipped > SKIPPED_MAX) return STRANGERS_MAX + 1;
+        count += key_version(key, mirror_state(mirror)->revision) != NULL;
+    }
+    return count;
+}
+
+// The longer the prefix that two names share, the less likely is a new key between them.
+static void measure_gap(const struct store *store, const struct slot *before,
+                        struct neighbour *neighbour) {
+    const struct slot *slot = neighbour->slot;
+    struct range both = range_between(before, slot);
+    if (!can_be_bound(store, before) || !can_be_bound(store, slot) ||
+        !link_may(store->link, WIRE_MAY_READ, both))
+        return;
+    unsigned strangers = count_strangers(
+        mirror_of(store), (struct range){range_of_name(*before->name).to, *slot->name});
+    if (strangers > STRANGERS_MAX) return;
+    unsigned shared = 0;
+    while (shared < before->name->length && before->name->data[shared] == slot->name->data[shared])
+        shared++;
+    neighbour->closeness = (uint16_t)(1 + shared + (strangers == 0 ? ADJACENT : 0));
+    neighbour->strangers = (uint8_t)strangers;
+    neighbour->may_delete = strangers == 0 && !before->now.exists && !slot->now.exists &&
+                            link_may(store->link, WIRE_MAY_WRITE, both);
+}
+
+static gint compare_names(gconstpointer a, gconstpointer b) {
+    return bytes_compare(*((const struct neighbour *)a)->slot->name,
+                         *((const struct neighbour *)b)->slot->name);
+}
+
+static GArray *find_neighbours(const struct store *store) {
+    GArray *all = g_array_sized_new(false, false, sizeof(struct neighbour), store->totals.guards);
+    for (guint i = 0; i < store->slots->len; i++) {
+        const struct neighbour neighbour = {store->slots->pdata[i]};
+        if (neighbour.slot->now.is_guarded) g_array_append_val(all, neighbour);
+    }
+    g_array_sort(all, compare_names);
+    for (guint i = 1; i < all->len; i++)
+        measure_gap(store, g_array_index(all, struct neighbour, i - 1).slot,
+                    &g_array_index(all, struct neighbour, i));
+    return all;
+}
+
+// ---------------------------------------------------------------- joining
+
+struct series { // of neighbours that one step covers
+    guint end;  // the first one after it
+    const struct slot *first, *last;
+    uint32_t keys;      // that exist in its range
+    uint32_t deletions; // among its slots
+};
+
+static struct series series_at(const struct joining *joining, guint at, bool is_for_deleting) {
+    const struct neighbour *all = (const void *)joining->neighbours->data;
+    struct series series = {at, all[at].slot};
+    do {
+        const struct neighbour *neighbour = &all[series.end++];
+        series.keys +=
+            (neighbour->slot->base != NULL) + (series.last != NULL ? neighbour->strangers : 0u);
+        series.deletions += is_deletion(neighbour->slot);
+        series.last = neighbour->slot;
+    } while (series.end < joining->neighbours->len &&
+             all[series.end].closeness >= joining->closeness &&
+             (!is_for_deleting || all[series.end].may_delete));
+    return series;
+}
+
+struct cost {
+    uint32_t steps, keys_in_ranges;
+};
+
+static struct cost cost_of(const struct store *store, const struct joining *joining) {
+    struct cost cost = {store->totals.guards + store->totals.actions};
+    struct series series;
+    for (guint at = 0; at < joining->neighbours->len; at = series.end) {
+        series = series_at(joining, at, false);
+        cost.steps -= series.end - at - 1;
+        if (series.first != series.last) cost.keys_in_ranges += series.keys;
+    }
+    for (guint at = 0; at < joining->neighbours->len; at = series.end) {
+        series = series_at(joining, at, true);
+        if (series.deletions > 0) cost.steps -= series.deletions - 1;
+    }
+    return cost;
+}
+
+uint32_t store_steps_max(const struct store *store) {
+    return wire_barrier_steps_max(&store->link->keyspace->barrier);
+}
+
+bool store_join(struct store *store) {
+    struct joining *joining = &store->joining;
+    unsigned fits = 1, is_too_high = NEVER_JOINED;
+    if (store->totals.guards > CONCLAVE_RANGE_KEYS_MAX) return false;
+    assert(joining->neighbours == NULL);
+    joining->neighbours = find_neighbours(store);
+    while (fits + 1 < is_too_high) {
+        joining->closeness = (fits + is_too_high) / 2;
+        *(cost_of(store, joining).steps <= store_steps_max(store) ? &fits : &is_too_high) =
+            joining->closeness;
+    }
+    joining->closeness = fits;
+    struct cost cost = cost_of(store, joining);
+    return cost.steps <= store_steps_max(store) && cost.keys_in_ranges <= CONCLAVE_RANGE_KEYS_MAX;
+}
+
+// ---------------------------------------------------------------- the plan
+
+static void plan_guards(const struct store *store, struct plan *plan) {
+    const struct joining *joining = &store->joining;
+    struct series series;
+    for (guint at = 0; joining->neighbours != NULL && at < joining->neighbours->len;
+         at = series.end) {
+        series = series_at(joining, at, false);
+        plan_guard_range(plan, range_between(series.first, series.last));
+    }
+    for (guint i = 0; joining->neighbours == NULL && i < store->slots->len; i++) {
+        const struct slot *slot = store->slots->pdata[i];
+        if (slot->now.is_guarded) plan_guard(plan, *slot->name, slot->base);
+    }
+}
+
+static void plan_deletions(const struct store *store, struct plan *plan) {
+    const struct joining *joining = &store->joining;
+    struct series series;
+    for (guint at = 0; joining->neighbours != NULL && at < joining->neighbours->len;
+         at = series.end) {
+        series = series_at(joining, at, true);
+        if (series.deletions > 0) plan_delete(plan, range_between(series.first, series.last));
+    }
+    for (guint i = 0; i < store->slots->len; i++) {
+        const struct slot *slot = store->slots->pdata[i];
+        if (is_deletion(slot) && (joining->neighbours == NULL || !slot->now.is_guarded))
+            plan_delete(plan, range_of_name(*slot->name));
+    }
+}
+
+static void plan_write(const struct store *store, struct slot *slot, struct plan *plan) {
+    const struct content *now = &slot->now;
+    if (!now->exists || !content_is_changed(now)) return;
+    const struct conclave_step step = {
+        .flags = (now->has_new_value ? 0 : CONCLAVE_STEP_KEEP_VALUE) |
+                 (now->has_new_ttl ? 0 : CONCLAVE_STEP_KEEP_LEASE) |
+                 (now->was_deleted && store_has_tokens(store) ? CONCLAVE_STEP_ANEW : 0),
+        .tag = now->has_new_value && now->type != TYPE_STRING ? NAMES_TAG_COLLECTION : 0,
+        .ttl_ms = now->ttl_ms};
+    plan_put_as(plan, *slot->name, now->has_new_value ? store_value(slot) : (struct bytes){0},
+                step);
+}
+
+// Deletions come first, so that the writes can use their room in a full cluster or quota.
+void store_plan(struct store *store, struct plan *plan) {
+    if (store->totals.actions == 0) return;
+    metrics[COUNT_REDIS_JOINED] += store->joining.neighbours != NULL;
+    plan_guards(store, plan);
+    plan_deletions(store, plan);
+    for (guint i = 0; i < store->slots->len; i++) plan_write(store, store->slots->pdata[i], plan);
+    for (guint i = 0; i < store->ranges->len; i++) {
+        const struct store_range *range = store->ranges->pdata[i];
+        (range->is_deleted ? plan_delete : plan_guard_range)(plan, range->range);
+    }
+    for (guint i = 0, parts = 0; i < store->messages->len; i++) {
+        message_plan(plan, store->messages->pdata[i], parts);
+        parts += message_parts(store->messages->pdata[i]);
+    }
+}
