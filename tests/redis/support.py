@@ -113,6 +113,7 @@ class Gateway:
         self.process.terminate()
         log = self.process.communicate(timeout=PATIENCE_S)[1]
         assert self.process.returncode == 0, log
+        return log
 
 
 def has_own_network():

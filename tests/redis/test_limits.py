@@ -1,7 +1,7 @@
 """What was granted can be renewed and released, also with thousands of keys."""
 import time
 
-from support import RedisTest
+from support import Gateway, RedisTest
 
 RENEW = "local n = 0 for _, key in ipairs(KEYS) do n = n + redis.call('pexpire', key, 900000) end return n"
 # A reader leaves a read lock, which then lasts as long as the longest of the others.
@@ -70,3 +70,17 @@ class Limits(RedisTest):
         self.create(sum(groups, []))
         replies = self.client.pipeline(["INCR", "n"], *[("DEL", *keys) for keys in groups], ["INCR", "n"])
         self.assertEqual(replies, [1, *sizes, 2])
+
+    def test_what_a_library_may_hide_is_counted_and_logged_once(self):
+        gateway = Gateway(self.folder.name, self.settings)
+        client, script = gateway.connect(), "redis.pcall(ARGV[1]) redis.pcall('other')"
+        with gateway.counting("redis_oversized", "redis_scripts_lacking") as counts:
+            for _ in range(3):
+                self.assert_error(client("SET", "k" * 70000, 1), "64 KiB")
+                self.assertIsNone(client("EVAL", script, 0, "XADD\nERROR: forged"))
+            client.pipeline(*[("EVAL", script, 0, number) for number in range(100)])
+        log = gateway.stop()
+        self.assertEqual(counts, [3, 103])
+        self.assertEqual(log.count("refused SET of the Redis user default: ERR a key can have"), 1)
+        self.assertEqual(log.count('has called "XADD\\nERROR: forged"'), 1)
+        self.assertLess(log.count("has called"), 50)

@@ -5,6 +5,7 @@
 
 #include "common/metrics.h"
 #include "pattern.h"
+#include "warnings.h"
 
 bool run_has_word(const struct run *run, uint32_t at, const char *word) {
     return at < run->count && run->args[at].length == strlen(word) &&
@@ -161,5 +162,7 @@ void run_refuse_failure(struct run *run, enum store_failure failure) {
         return;
     }
     metrics[refusals[failure].counter]++;
+    if (run->store != NULL)
+        warn_about_refusal(run->store->link, run->command->name, refusals[failure].text);
     reply_error(run->reply, "%s", refusals[failure].text);
 }

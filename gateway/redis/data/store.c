@@ -309,6 +309,7 @@ void store_keep(struct store *store) {
         release_content(&slot->before);
     }
     g_ptr_array_set_size(store->touched, 0);
+    g_clear_pointer(&store->unknown, g_free);
     store->totals_before = store->totals;
     store->messages_before = store->messages->len;
     store->ranges_before = store->ranges->len;
@@ -323,6 +324,7 @@ void store_undo(struct store *store) {
         slot->is_touched = false;
     }
     g_ptr_array_set_size(store->touched, 0);
+    g_clear_pointer(&store->unknown, g_free);
     g_ptr_array_set_size(store->messages, (gint)store->messages_before);
     g_ptr_array_set_size(store->ranges, (gint)store->ranges_before);
     if (store_was_unused(store)) g_clear_pointer(&store->joining.neighbours, g_array_unref);

@@ -80,10 +80,12 @@ struct joining {        // see steps.c
     unsigned closeness; // from which neighbours are joined
 };
 
-struct store { // only store.c, listing.c and steps.c change it, apart from `failure`
+// Only store.c, listing.c and steps.c change it, apart from `failure` and `unknown`.
+struct store {
     struct link *link;
     enum store_failure failure;
-    struct denial denial; // of STORE_DENIED
+    struct denial denial;  // of STORE_DENIED
+    struct bytes *unknown; // the first unknown command that the current one has called, or NULL
     struct store_totals totals;
     GHashTable *by_name;
     GPtrArray *slots;

@@ -1,4 +1,5 @@
 // The table `redis` of scripts.
+#include "common/tables.h"
 #include "interpreter.h"
 #include "redis/data/watchdog.h"
 #include "redis/resp/reader.h"
@@ -66,6 +67,8 @@ static void run_command(struct execution *execution, const struct bytes *args, u
     outer.place = &execution->place;
     outer.is_in_script = true;
     reply_cut(outer.reply, 0);
+    if (problem == NULL && command == NULL && outer.store->unknown == NULL)
+        outer.store->unknown = bytes_copy(bytes_head(args[0], KIB));
     if (refusal != NULL)
         reply_error(outer.reply, "ERR %s", refusal);
     else

@@ -9,6 +9,7 @@
 // for speed: the guards make it correct.
 #include "clocks.h"
 #include "commit/job.h"
+#include "redis/data/warnings.h"
 #include "redis/data/watchdog.h"
 #include "service.h"
 
@@ -35,6 +36,7 @@ struct member {
     uint64_t wait_ms;
     struct progress slice;
     GArray *accesses; // for tracking.c, or NULL
+    GSList *unknown;  // the names of commands that its scripts have called in vain
 };
 
 struct batch {
@@ -62,6 +64,7 @@ static void clear_member(struct member *member) {
     reply_clear(&member->reply);
     progress_clear(&member->slice);
     g_clear_pointer(&member->accesses, g_array_unref);
+    g_clear_slist(&member->unknown, g_free);
 }
 
 // ---------------------------------------------------------------- claims
@@ -157,6 +160,8 @@ static bool run_request(struct batch *batch, struct planning *planning, struct m
     bool stays = may_stay(batch, planning, request);
     if (stays && failure == STORE_GOOD) {
         tracking_note(member->session, store, member->count == 0, &member->accesses);
+        if (store->unknown != NULL)
+            member->unknown = g_slist_prepend(member->unknown, g_steal_pointer(&store->unknown));
         store_keep(store);
         member->place = place;
         member->outcome = run.outcome;
@@ -168,8 +173,8 @@ static bool run_request(struct batch *batch, struct planning *planning, struct m
         store_undo(store);
         transaction_rewind(member->session);
         reply_cut(run.reply, length);
-        if (stays) run_refuse_failure(&run, failure);
         // A refusal has no guards, so it needs a barrier. A write behind it would prevent that.
+        if (stays && batch->job.synced) run_refuse_failure(&run, failure);
         planning->is_full = stays && !batch->job.synced;
     }
     planning->reply_bytes += reply_length(run.reply) - length;
@@ -219,6 +224,8 @@ static void yield_to_slow_scripts(struct batch *batch) {
     transaction_rewind(member->session);
     if (++session_head(member->session)->slow_turns == SLOW_TURNS_MAX) {
         session_refuse(&member->reply, ENGINE_TIMEOUT);
+        warn_about_refusal(batch->job.link, session_head(member->session)->command->name,
+                           "it is slow, and others have changed its keys during each run");
         session_finish_head(member->session);
         session_send(member->session, &member->reply, 0);
     }
@@ -265,6 +272,10 @@ static void answer(const struct batch *batch, struct member *member) {
     session_send(session, &member->reply, batch->job.after);
     session_resume(session);
     if (member->outcome == RUN_UNFINISHED) slices_add(session, &member->slice);
+    for (GSList *link = member->unknown; link != NULL; link = link->next) {
+        metrics[COUNT_REDIS_SCRIPTS_LACKING]++;
+        warn_about_unknown_command(batch->job.link, *(const struct bytes *)link->data);
+    }
     tracking_take(session, member->accesses, batch->job.before, batch->job.after);
     clear_member(member);
     if (member->outcome != RUN_BLOCKED) return;
@@ -296,6 +307,9 @@ static void fail(const struct batch *batch, struct member *member, uint16_t stat
     } else {
         for (uint32_t i = 0; i < member->count; i++) {
             session_refuse(&member->reply, status);
+            if (status == WIRE_TOO_LARGE)
+                warn_about_refusal(batch->job.link, session_head(session)->command->name,
+                                   "it concerns more keys than one commit can have");
             session_finish_head(session);
         }
         session_send(session, &member->reply, 0);

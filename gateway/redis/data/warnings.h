@@ -1,0 +1,12 @@
+// Warnings about what clients have asked for. Lock libraries often hide an error from their users,
+// so the operator must be able to find it in the log.
+#ifndef CONCLAVE_GATEWAY_REDIS_WARNINGS_H
+#define CONCLAVE_GATEWAY_REDIS_WARNINGS_H
+
+#include "commit/link.h"
+
+// Logs the same line at most once a minute, and at most 16 different ones. `link` may be NULL.
+void warn_about_refusal(const struct link *link, const char *command, const char *error);
+void warn_about_unknown_command(const struct link *link, struct bytes name); // in a script
+
+#endif
