@@ -73,6 +73,13 @@ class Collections(RedisTest):
         self.assertEqual(self.client.pipeline(["MULTI"], *commands, ["EXEC"])[-1], expected)
         self.assertEqual(self.other.connect().pipeline(*commands[-2:]), expected[-2:])
 
+    def test_a_whole_part_in_the_middle_can_go(self):
+        self.client("ZADD", "zset", *[word for number in range(2000) for word in (number, number)])
+        replies = self.client.pipeline(
+            ["MULTI"], ["ZREMRANGEBYRANK", "zset", 1, 1998], ["ZRANGE", "zset", 0, -1], ["EXEC"]
+        )
+        self.assertEqual(replies[-1], [1998, ["0", "1999"]])
+
     def test_samples_reach_all_members(self):
         self.client("SADD", "set", *"abcde")
         for count in 1, 2, -2:
