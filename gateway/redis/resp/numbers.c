@@ -50,12 +50,12 @@ bool number_read_long_double(struct bytes text, long double *number) {
 
 // Every reply has a number, and printf() would take longer than the rest of it.
 struct bytes number_write_integer(int64_t number, char room[NUMBER_BYTES]) {
-    char *end = room + NUMBER_BYTES, *first = end;
+    size_t first = NUMBER_BYTES;
     uint64_t left = number < 0 ? -(uint64_t)number : (uint64_t)number;
-    do *--first = (char)('0' + left % 10);
+    do room[--first] = (char)('0' + left % 10);
     while ((left /= 10) != 0);
-    if (number < 0) *--first = '-';
-    return (struct bytes){(const uint8_t *)first, (size_t)(end - first)};
+    if (number < 0) room[--first] = '-';
+    return (struct bytes){(const uint8_t *)&room[first], NUMBER_BYTES - first};
 }
 
 struct bytes number_write_double(double number, char room[NUMBER_BYTES]) {
