@@ -59,7 +59,10 @@ static void empty_catalog(struct mirror *mirror, struct catalog *keys) {
 
 void mirror_reset(struct mirror *mirror, bool other_cluster) {
     watchers_detach(mirror, other_cluster);
-    if (mirror->listener != NULL) mirror->listener->missed(mirror->listener->context);
+    for (const GSList *each = mirror->listeners; each != NULL; each = each->next) {
+        const struct mirror_listener *listener = each->data;
+        listener->missed(listener->context);
+    }
     mirror->state =
         (struct mirror_state){.revision = 1, .generation = mirror->state.generation + 1};
     history_clear(&mirror->history);
@@ -77,6 +80,7 @@ void mirror_free(struct mirror *mirror) {
     mirror_reset(mirror, false);
     (void)catalog_free_some(&mirror->keys, free_key, SIZE_MAX);
     (void)catalog_free_some(&mirror->internal, free_key, SIZE_MAX);
+    g_slist_free(mirror->listeners);
     g_tree_unref(mirror->bound);
     g_hash_table_unref(mirror->long_names);
     g_hash_table_unref(mirror->lease_keys);
@@ -287,7 +291,21 @@ bool mirror_apply_kept(struct mirror *mirror, const struct record *record) {
 // ---------------------------------------------------------------- revisions
 
 void mirror_listen(struct mirror *mirror, const struct mirror_listener *listener) {
-    mirror->listener = listener;
+    if (listener != NULL)
+        mirror->listeners = g_slist_append(mirror->listeners, (void *)(uintptr_t)listener);
+    else
+        g_clear_slist(&mirror->listeners, NULL);
+}
+
+void mirror_unlisten(struct mirror *mirror, const struct mirror_listener *listener) {
+    mirror->listeners = g_slist_remove(mirror->listeners, listener);
+}
+
+static void tell_listeners(const struct mirror *mirror, const struct version *event) {
+    for (const GSList *each = mirror->listeners; each != NULL; each = each->next) {
+        const struct mirror_listener *listener = each->data;
+        listener->hear(listener->context, event);
+    }
 }
 
 void mirror_advance(struct mirror *mirror, uint64_t complete, uint64_t changed, uint64_t access) {
@@ -302,8 +320,8 @@ void mirror_advance(struct mirror *mirror, uint64_t complete, uint64_t changed, 
         if (event->modified > state->complete) break;
         if (!event->key->internal)
             state->revision = max_u64(state->revision, event->modified);
-        else if (state->open && mirror->listener != NULL)
-            mirror->listener->hear(mirror->listener->context, event);
+        else if (state->open)
+            tell_listeners(mirror, event);
     }
     metrics[GAUGE_MIRROR_REVISION] = state->revision;
     if (!state->open) return;

@@ -140,13 +140,15 @@ void mirror_await(struct mirror *mirror, struct mirror_wait *wait);
 void mirror_await_later(struct mirror *mirror, struct mirror_wait *wait);
 void mirror_end_late_waits(struct mirror *mirror, uint64_t now_ns);
 
-struct mirror_listener { // the caller's memory. Its functions must not change the mirror
+struct mirror_listener { // the caller's memory. Its functions must not change keys
     void (*hear)(void *context,
                  const struct version *event); // of an internal key, while the mirror is open
     void (*missed)(void *context);             // the mirror is reset, so it may miss some
     void *context;
 };
-void mirror_listen(struct mirror *mirror, const struct mirror_listener *listener); // one, or NULL
+// Adds a listener. NULL removes them all.
+void mirror_listen(struct mirror *mirror, const struct mirror_listener *listener);
+void mirror_unlisten(struct mirror *mirror, const struct mirror_listener *listener);
 
 struct mirror_pin { // the caller's memory
     uint64_t revision;

@@ -46,7 +46,7 @@ struct mirror {
     GTree *bound;                  // newest versions that have a lease, by lease and name
     struct history history;
     struct watchers watchers;
-    const struct mirror_listener *listener;
+    GSList *listeners;
     GQueue waits; // sorted by position
     struct work work;
 };

@@ -5,6 +5,8 @@
 
 #define DIGEST_BYTES (WIRE_NAME_MAX - NAMES_LONG_HEAD)
 #define LENGTH_BYTES 4u
+#define MARK_BYTES   2u  // of a turn
+#define ID_DIGITS    16u // of a bid
 
 static void append(struct stored_name *name, struct bytes more) {
     g_assert(name->length + more.length <= sizeof name->data);
@@ -102,4 +104,51 @@ uint64_t names_read_number(struct bytes value) {
     uint64_t number = 0;
     if (value.length >= sizeof number) memcpy(&number, value.data, sizeof number);
     return number;
+}
+
+struct stored_name names_of_turn(struct bytes stored, bool is_prefix) {
+    struct stored_name name;
+    name.length = 0;
+    append(&name, bytes_head(stored, WIRE_NAME_MAX - MARK_BYTES - ID_DIGITS));
+    append(&name, bytes_of_text(is_prefix ? "\377T" : "\377t"));
+    return name;
+}
+
+bool names_read_turn(struct bytes turn, struct bytes *stem) {
+    g_assert(turn.length >= MARK_BYTES);
+    *stem = bytes_head(turn, turn.length - MARK_BYTES);
+    return turn.data[turn.length - 1] == 'T';
+}
+
+struct stored_name names_of_bid(struct bytes turn, uint64_t gateway) {
+    struct stored_name name = {0};
+    append(&name, turn);
+    for (uint32_t i = ID_DIGITS; i-- > 0;)
+        append(&name,
+               (struct bytes){(const uint8_t *)&"0123456789abcdef"[gateway >> 4 * i & 15], 1});
+    return name;
+}
+
+bool names_read_bid(struct bytes prefix, struct bytes name, struct bytes *turn, uint64_t *gateway) {
+    if (name.length < prefix.length + MARK_BYTES + ID_DIGITS || !bytes_begin_with(name, prefix))
+        return false;
+    *turn = bytes_head(name, name.length - ID_DIGITS);
+    const uint8_t *mark = turn->data + turn->length - MARK_BYTES;
+    if (mark[0] != 0xff || (mark[1] != 't' && mark[1] != 'T')) return false;
+    *gateway = 0;
+    for (size_t i = turn->length; i < name.length; i++) {
+        int digit = g_ascii_xdigit_value((char)name.data[i]);
+        if (digit < 0) return false;
+        *gateway = *gateway << 4 | (uint64_t)digit;
+    }
+    return true;
+}
+
+struct bytes names_shared_prefix(struct range range) {
+    uint8_t end[WIRE_NAME_MAX];
+    struct bytes prefix = bytes_head(range.from, sizeof end);
+    if (bytes_equal(range_of_prefix(prefix, end).to, range.to)) return prefix;
+    size_t length = 0, most = bytes_head(prefix, range.to.length).length;
+    while (length < most && prefix.data[length] == range.to.data[length]) length++;
+    return bytes_head(prefix, length);
 }

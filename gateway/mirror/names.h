@@ -9,6 +9,11 @@
 //
 // The internal key prefix, 0xff, "compacted" has the revision of the last compaction, in 8 bytes.
 //
+// The name of a *turn* (commit/turns.h) is the first 237 bytes of a stored name, 0xff and 't'. With
+// 'T' instead, it is for all names with that prefix. A gateway's *bid* is an internal key: the
+// turn's name, and the gateway's id in 16 hexadecimal digits. So it needs the same permissions as
+// the key. Its value is its place in the queue in 8 bytes. That is a revision, and 0 means its own.
+//
 // Numbers in names have their highest byte first, and those in values their lowest.
 #ifndef CONCLAVE_GATEWAY_NAMES_H
 #define CONCLAVE_GATEWAY_NAMES_H
@@ -52,5 +57,14 @@ bool names_read_lease(struct bytes prefix, struct bytes name,
 struct stored_name names_of_compaction(struct bytes prefix);
 uint64_t
 names_read_number(struct bytes value); // at the beginning of a value. 0 if that is too short
+
+struct stored_name names_of_turn(struct bytes stored, bool is_prefix);
+bool names_read_turn(struct bytes turn, struct bytes *stem); // true: it is for a prefix
+struct stored_name names_of_bid(struct bytes turn, uint64_t gateway);
+// False: it is no bid for a name with this prefix.
+bool names_read_bid(struct bytes prefix, struct bytes name, struct bytes *turn, uint64_t *gateway);
+
+// A prefix of all names of the range, with at most WIRE_NAME_MAX bytes.
+struct bytes names_shared_prefix(struct range range);
 
 #endif

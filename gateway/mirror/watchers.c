@@ -21,19 +21,9 @@ struct bucket {
 
 // ---------------------------------------------------------------- buckets
 
-// A prefix of all names of the range.
-static struct bytes shared_prefix(struct range range) {
-    uint8_t end[WIRE_NAME_MAX];
-    struct bytes prefix = bytes_head(range.from, sizeof end);
-    if (bytes_equal(range_of_prefix(prefix, end).to, range.to)) return prefix;
-    size_t length = 0, most = bytes_head(prefix, range.to.length).length;
-    while (length < most && prefix.data[length] == range.to.data[length]) length++;
-    return bytes_head(prefix, length);
-}
-
 static void join_bucket(struct watchers *watchers, struct watcher *watcher) {
     bool is_prefix = !range_is_one_name(watcher->range);
-    struct bytes name = is_prefix ? shared_prefix(watcher->range) : watcher->range.from;
+    struct bytes name = is_prefix ? names_shared_prefix(watcher->range) : watcher->range.from;
     GHashTable *table = is_prefix ? watchers->prefixes : watchers->names;
     struct bucket *bucket = g_hash_table_lookup(table, &name);
     if (bucket == NULL) {
