@@ -116,7 +116,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/common": ("bytes.h metrics.h metrics.def tables.h", ""),
     "gateway/serve": ("buffer.h connection.h rpc.h server.h", "protocol/names security gateway/common"),
     "gateway/mirror": ("image.h mirror.h names.h watchers.h work.h", "protocol/wire client/engine gateway/common"),
-    "gateway/commit": ("job.h link.h plan.h range_set.h", f"{PUBLIC} protocol/wire client/engine gateway/common gateway/mirror"),
+    "gateway/commit": ("job.h link.h plan.h range_set.h turns.h", f"{PUBLIC} protocol/wire client/engine gateway/common gateway/mirror"),
     "gateway/follow": ("follower.h", "gateway/common gateway/mirror gateway/commit"),
     "gateway/cluster": ("cluster.h handles.h", f"{PUBLIC} protocol/wire client/library gateway/common gateway/mirror "
                                                "gateway/commit gateway/follow"),

@@ -1,67 +1,17 @@
-// See job.h. keyspace->turns has a queue for each name that a contended job guards at present.
+// See job.h.
 #include "job.h"
 
 #include "backlog.h"
 #include "common/metrics.h"
-#include "common/tables.h"
 
 #define SMALL_BYTES      (2 * KIB) // of a commit that never waits for others
 #define UPLOAD_BYTES_MAX MIB       // or one commit. The nodes' default history has room for that
 
 static void attempt(struct job *job);
-static void await_attempt(struct job *job, uint64_t position);
 static void attempt_later(struct job *job, uint64_t position);
 
 static struct mirror *mirror_of(const struct job *job) {
     return job->link->keyspace->mirror;
-}
-
-// ---------------------------------------------------------------- turns
-
-static struct bytes guarded_name(const struct job *job, uint32_t guard) {
-    const struct conclave_step *step = &g_array_index(job->plan.steps, struct conclave_step, guard);
-    return (struct bytes){step->name, step->name_length};
-}
-
-static GQueue *find_queue(const struct keyspace *keyspace, const struct bytes *name) {
-    return keyspace->turns != NULL ? g_hash_table_lookup(keyspace->turns, name) : NULL;
-}
-
-// False: another job has the turn, and this one is attempted again afterwards.
-static bool take_turn(struct job *job) {
-    struct keyspace *keyspace = job->link->keyspace;
-    if (job->turn != NULL || job->plan.guards == 0) return true;
-    for (uint32_t i = 0; i < job->plan.guards; i++) {
-        struct bytes name = guarded_name(job, i);
-        GQueue *queue = find_queue(keyspace, &name);
-        if (queue == NULL) continue;
-        metrics[COUNT_COMMITS_QUEUED] += !job->contended;
-        job->contended = true;
-        g_queue_push_tail(queue, job);
-        return false;
-    }
-    if (!job->contended) return true;
-    if (keyspace->turns == NULL) keyspace->turns = table_of_bytes(NULL);
-    job->turn = bytes_copy(guarded_name(job, 0));
-    g_hash_table_insert(keyspace->turns, job->turn, g_queue_new());
-    return true;
-}
-
-// Attempts the jobs that have waited, until one of them has the turn. The others go on waiting, behind that one.
-static void pass_turn(struct keyspace *keyspace, struct bytes *turn) {
-    g_autofree struct bytes *name = turn;
-    GQueue *waiting = find_queue(keyspace, name), *next;
-    g_hash_table_remove(keyspace->turns, name);
-    if (g_hash_table_size(keyspace->turns) == 0)
-        g_clear_pointer(&keyspace->turns, g_hash_table_unref);
-    while ((next = find_queue(keyspace, name)) == NULL && waiting->length > 0)
-        await_attempt(g_queue_pop_head(waiting), 0);
-    if (next != NULL) {
-        while (next->length > 0) g_queue_push_tail(waiting, g_queue_pop_head(next));
-        *next = *waiting;
-        g_queue_init(waiting);
-    }
-    g_queue_free(waiting);
 }
 
 // ---------------------------------------------------------------- room for large commits
@@ -95,27 +45,45 @@ static void pass_room(struct keyspace *keyspace, uint64_t bytes) {
     }
 }
 
-// False: it waits. The job that has the turn may need the room, so one that waits for its turn has none.
-static bool take_turn_and_room(struct job *job) {
-    if (take_turn(job)) return take_room(job);
+// The job that has the turn may need the room, so one that waits for its turn has none.
+static void give_up_room(struct job *job) {
     uint64_t bytes = job->upload_bytes;
     job->upload_bytes = 0;
     if (bytes != 0) pass_room(job->link->keyspace, bytes);
-    return false;
+}
+
+// ---------------------------------------------------------------- turns
+
+static void wake(struct contender *contender) {
+    struct job *job = (struct job *)((char *)contender - offsetof(struct job, contender));
+    job->has_waited = true;
+    attempt_later(job, job->conflict);
+}
+
+// False: it waits.
+static bool take_turn_and_room(struct job *job) {
+    if (!turns_take(&job->contender, &job->plan)) {
+        give_up_room(job);
+        return false;
+    }
+    if (!take_room(job)) return false;
+    uint32_t actions = job->plan.actions;
+    if (!job->failed_to_hand_over) turns_hand_over(&job->contender, &job->plan);
+    job->hands_over = job->plan.actions > actions;
+    return true;
 }
 
 // ---------------------------------------------------------------- steps
 
 static void finish(struct job *job, uint16_t status) {
     struct keyspace *keyspace = job->link->keyspace;
-    struct bytes *turn = job->turn;
     uint64_t upload_bytes = job->upload_bytes;
     mirror_unpin(mirror_of(job), &job->pin); // nothing is forgotten during `done`
     plan_clear(&job->plan);
     g_clear_pointer(&job->task, g_free);
+    turns_release(&job->contender);
     job->done(job, status);
     if (upload_bytes != 0) pass_room(keyspace, upload_bytes);
-    if (turn != NULL) pass_turn(keyspace, turn);
 }
 
 static void attempt_after_wait(void *context, uint16_t status) {
@@ -137,6 +105,7 @@ static void attempt_later(struct job *job, uint64_t position) {
 }
 
 static void sync_and_attempt(struct job *job) {
+    turns_release(&job->contender); // it is probably only a read now
     job->synced = true;
     job->wait = (struct link_wait){.done = attempt_after_wait, .context = job};
     link_sync(job->link, &job->wait);
@@ -160,12 +129,28 @@ static void take_success(struct job *job, const struct conclave_result *result) 
     if (mirror_state(keyspace->mirror)->generation == job->generation)
         keyspace->acknowledged = max_u64(keyspace->acknowledged, job->after);
     // The next in turn must see this change.
-    if (!job->wants_view && job->turn == NULL && job->upload_bytes == 0) {
+    if (!job->wants_view && !turns_are_held(&job->contender) && job->upload_bytes == 0) {
         finish(job, WIRE_OK);
         return;
     }
     job->wait = (struct link_wait){.done = finish_with_view, .context = job};
     link_await(job->link, &job->wait, result->revision, result->revision);
+}
+
+static void take_conflict(struct job *job, const struct conclave_result *result) {
+    metrics[COUNT_COMMIT_CONFLICTS]++;
+    job->synced = true; // the refusal is as good as a barrier
+    job->conflict = result->revision;
+    if (result->step < job->plan.guards &&
+        turns_lose(&job->contender,
+                   &g_array_index(job->plan.steps, struct conclave_step, result->step)))
+        give_up_room(job);
+    else
+        await_attempt(job, job->conflict);
+}
+
+static bool may_be_due_to_bid(uint16_t status) {
+    return status == WIRE_FULL || status == WIRE_DENIED || status == WIRE_TOO_LARGE;
 }
 
 static void take_result(void *context, struct conclave_result *result, uint16_t detail) {
@@ -175,9 +160,11 @@ static void take_result(void *context, struct conclave_result *result, uint16_t 
     if (status == WIRE_OK && result->succeeded) {
         take_success(job, result);
     } else if (status == WIRE_OK) {
-        metrics[COUNT_COMMIT_CONFLICTS]++;
-        job->contended = job->synced = true; // the refusal is as good as a barrier
-        await_attempt(job, result->revision);
+        take_conflict(job, result);
+    } else if (job->hands_over && may_be_due_to_bid(status)) {
+        metrics[COUNT_BIDS_FAILED]++;
+        job->failed_to_hand_over = true;
+        await_attempt(job, 0);
     } else if (no_lease && !job->lease_failed) { // its id may belong to a new lease by now
         metrics[COUNT_COMMIT_CONFLICTS]++;
         job->lease_failed = true;
@@ -207,6 +194,7 @@ static void commit(struct job *job) {
     struct link *link = job->link;
     uint64_t now_ns = link_now_ns(link);
     if (job->deadline_ns == 0) job->deadline_ns = now_ns + link->keyspace->timeout_ns;
+    job->contender.deadline_ns = job->deadline_ns;
     uint16_t status = now_ns >= job->deadline_ns ? ENGINE_TIMEOUT
                       : !fits(job)               ? WIRE_TOO_LARGE
                                                  : WIRE_OK;
@@ -220,6 +208,7 @@ static void commit(struct job *job) {
 }
 
 static void use_plan(struct job *job) {
+    job->has_waited = false;
     mirror_unpin(mirror_of(job), &job->pin);
     plan_close(&job->plan);
     // A plan that is too large is a refusal, which needs a barrier.
@@ -271,5 +260,6 @@ static void attempt(struct job *job) {
 }
 
 void job_run(struct job *job) {
+    job->contender = (struct contender){job->link, .wake = wake};
     await_attempt(job, job->serializable ? job->link->keyspace->acknowledged : 0);
 }

@@ -5,15 +5,17 @@
 // 3. Otherwise the plan is committed. If a guard fails, it is planned again when the mirror has the change.
 // 4. What the client only wants to see, it reads from the mirror at `before` and `after`.
 //
-// A plan is never sent again after it may have run. Jobs whose guards fail on the same key take turns, so that a
-// busy key costs one commit for each of them. Large commits wait until the mirror has the earlier ones, or they would
-// push events out of the nodes' history faster than mirrors read them.
+// A plan is never sent again after it may have run. Jobs whose guards fail on the same key take
+// turns (turns.h), so that a busy key costs one commit for each of them. Large commits wait until
+// the mirror has the earlier ones, or they would push events out of the nodes' history faster than
+// mirrors read them.
 #ifndef CONCLAVE_GATEWAY_JOB_H
 #define CONCLAVE_GATEWAY_JOB_H
 
 #include "link.h"
 #include "mirror/work.h"
 #include "plan.h"
+#include "turns.h"
 
 struct job { // the caller's memory until `done`. Start with zeros
     struct link *link;
@@ -39,11 +41,13 @@ struct job { // the caller's memory until `done`. Start with zeros
     // The mirror has all that was committed before the job began. A plan may ask for another
     // barrier by clearing this.
     bool synced;
+    bool has_waited; // during make_plan(): this is the first plan after a wait for a turn
 
     // Only job.c uses these.
-    bool lease_failed; // once
-    bool contended;
-    struct bytes *turn;
+    bool lease_failed;                    // once
+    bool hands_over, failed_to_hand_over; // with steps that turns_hand_over() has added
+    struct contender contender;
+    uint64_t conflict;     // the next plan needs the mirror at this position
     struct key_task *task; // memory for its transaction
     uint64_t upload_bytes; // its part of keyspace->upload_bytes, or what it waits for
     uint64_t deadline_ns;

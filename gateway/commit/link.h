@@ -24,7 +24,8 @@ struct keyspace { // what all links of a gateway share
     uint64_t barrier_ns;          // when it came
     uint64_t silent_ns, awake_ns; // how long the gateway has listened in vain, up to that time
     uint64_t acknowledged;        // the newest revision of this gateway's commits
-    GHashTable *turns;            // see job.c
+    struct turns *turns;          // see turns.h. The follower makes them. NULL: there are none
+    uint64_t id;                  // of this run of the gateway. turns_create() draws it if it is 0
     uint64_t upload_bytes;        // of large commits that the mirror does not have yet
     GQueue uploaders;             // jobs that wait until that is less
 };

@@ -205,6 +205,11 @@ void plan_delete(struct plan *plan, struct range range) {
     }
 }
 
+void plan_delete_internal(struct plan *plan, struct bytes name) {
+    const struct conclave_step step = {.kind = CONCLAVE_DO_DELETE, .flags = CONCLAVE_STEP_INTERNAL};
+    add_step(plan, step, copy(plan, name), (struct bytes){0});
+}
+
 // A cut is moved back to a short bound if that leaves keys before it, since long bounds are slow.
 const struct bytes *plan_deletion_end(const struct mirror *mirror, struct range range) {
     bool by_names = has_long_bound(mirror, range);

@@ -46,6 +46,7 @@ void plan_put(struct plan *plan, struct bytes name, struct bytes value, uint64_t
 void plan_put_as(struct plan *plan, struct bytes name, struct bytes value,
                  struct conclave_step step);
 void plan_delete(struct plan *plan, struct range range);
+void plan_delete_internal(struct plan *plan, struct bytes name); // it copies the name
 // Where to cut a range so that one plan can delete its first part. NULL: that is not necessary.
 const struct bytes *plan_deletion_end(const struct mirror *mirror, struct range range);
 

@@ -1,6 +1,7 @@
 // See follower.h.
 #include "follower.h"
 
+#include "commit/turns.h"
 #include "common/metrics.h"
 #include "mirror/work.h"
 #include "scan.h"
@@ -250,6 +251,7 @@ struct follower *follower_create(struct keyspace *keyspace, struct image_content
     *follower = (struct follower){
         keyspace, tell, context, ASKS, content.origin.birth != 0 ? CONTINUE : REPLAY, content};
     keyspace_set_birth(keyspace, content.origin.birth);
+    keyspace->turns = turns_create(keyspace);
     return follower;
 }
 
@@ -258,6 +260,7 @@ void follower_tick(struct follower *follower) {
     uint64_t now_ns = link_now_ns(keyspace->own);
     if (follower->phase == STOPPED) return;
     keyspace_tick(keyspace);
+    turns_tick(keyspace->turns);
     if (now_ns >= follower->retry_ns) follower->retry_ns = 0;
     if (follower->phase == ASKS || (follower->phase == SETTLES && follower->target.birth == 0) ||
         now_ns >= keyspace->barrier_ns + HEARTBEAT_NS ||
@@ -272,9 +275,11 @@ struct origin follower_origin(const struct follower *follower) {
 
 void follower_stop(struct follower *follower) {
     enter(follower, STOPPED);
+    turns_stop(follower->keyspace->turns);
     mirror_stop(mirror_of(follower));
 }
 
 void follower_free(struct follower *follower) {
+    g_clear_pointer(&follower->keyspace->turns, turns_free);
     g_free(follower);
 }

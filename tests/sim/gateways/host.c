@@ -47,6 +47,7 @@ void host_begin(struct host *host) {
     struct mirror *mirror = mirror_create(world->prefix, DRAW(world, 2) ? 20 * KIB : 64 * MIB);
     mirror_set_slice(mirror, DRAW(world, 2) ? 8 + (uint32_t)DRAW(world, 100) : SLICE_UNITS);
     host->keyspace = (struct keyspace){mirror, &host->link, TIMEOUT_NS, now_ns, world};
+    host->keyspace.id = 1 + DRAW(world, UINT64_MAX - 1);
     host->link = (struct link){&host->keyspace, host->engine, false, "", wake};
     host->etcd = (struct etcd){.keyspace = &host->keyspace, .mirror = mirror};
     struct image_content content =
