@@ -7,6 +7,7 @@
 //   host.c       a gateway's machine
 //   users.c      clients that read and write, and the rules for their answers
 //   renewing.c   a script for leases, which runs before the lives
+//   contest.c    scripts for busy keys, with a third gateway that can be far away
 //   watching.c   clients that watch, and move to the other gateway when theirs crashes
 #ifndef CONCLAVE_SIM_GATEWAYS_H
 #define CONCLAVE_SIM_GATEWAYS_H
@@ -18,6 +19,7 @@
 #include "txn.h"
 
 #define HOSTS      2u
+#define HOSTS_MAX  3u // in a contest
 #define USERS      8u
 #define WATCHINGS  4u
 #define MORE_KEYS  400u
@@ -91,7 +93,7 @@ struct world {
     GPtrArray *states; // struct state, one for each change
     GPtrArray *facts;
     GHashTable *newest_facts; // by stored name
-    struct host hosts[HOSTS];
+    struct host hosts[HOSTS_MAX];
     struct user users[USERS];
     struct watching watchings[WATCHINGS];
     uint64_t newest_seen; // by any client
@@ -123,6 +125,9 @@ bool host_serves(const struct host *host);
 // users.c
 struct bytes users_draw_name(struct world *world, uint8_t room[NAME_BYTES]);
 void user_step(struct user *user);
+
+// contest.c
+void contest_play(struct world *world);
 
 // renewing.c
 void renewing_play(struct world *world);

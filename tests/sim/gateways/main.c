@@ -80,7 +80,7 @@ static void create(struct world *world, uint64_t seed) {
     world->sim->random = seed * 0xd1342543de82ef95ull + 1;
     world->prefix = bytes_of_text(seed % 2 ? "" : "{etcd}/");
     truth_begin(world);
-    for (uint32_t i = 0; i < HOSTS; i++)
+    for (uint32_t i = 0; i < HOSTS_MAX; i++)
         world->hosts[i] = (struct host){world, wire_endpoint_pack(0x0a000301u + i, 999),
                                         .file = g_byte_array_new()};
     for (uint32_t i = 0; i < USERS; i++) world->users[i].world = world;
@@ -88,8 +88,8 @@ static void create(struct world *world, uint64_t seed) {
 }
 
 static void end_world(struct world *world) {
-    for (uint32_t i = 0; i < HOSTS; i++) {
-        host_crash(&world->hosts[i]);
+    for (uint32_t i = 0; i < HOSTS_MAX; i++) {
+        if (world->hosts[i].engine != NULL) host_crash(&world->hosts[i]);
         g_byte_array_unref(world->hosts[i].file);
     }
     truth_end(world);
@@ -150,6 +150,8 @@ int main(int argc, char **argv) {
     uint64_t first = strtoull(argv[1], NULL, 10), lives = strtoull(argv[2], NULL, 10);
     uint64_t tallies[TALLIES] = {0};
     run(renewing_play, first, argc > 3, (uint64_t[TALLIES]){0});
+    run(contest_play, first, argc > 3, (uint64_t[TALLIES]){0});
+    metrics[COUNT_COMMIT_CONFLICTS] = 0;
     for (uint64_t seed = first; seed < first + lives; seed++) run(live, seed, argc > 3, tallies);
     bool reached = metrics[COUNT_COMMIT_CONFLICTS] > 0;
     for (uint32_t i = 0; i < TALLIES; i++) {
