@@ -1,8 +1,9 @@
 // A batch is one job (commit/job.h) for the first requests of several sessions. They run one after the other on one
 // store, and run again whenever the job needs a new plan. Their replies are sent when the job is done.
 //
-// A request that does not fit leaves the batch with those behind it, and its session goes back to its lane. No request
-// joins later, because the job's barrier may be older than it.
+// A request that does not fit leaves the batch with those behind it, and its session goes back to its lane. Requests
+// join later only after a wait for a turn. The job's barrier is older than they are, so it no
+// longer counts.
 //
 // A batch *claims* the keys that it writes, until the mirror has its commit. A request that reads such a key waits for
 // that, since its guard would fail. So the commands for a busy key gather, and share the next commit. Claims are only
@@ -233,8 +234,26 @@ static void yield_to_slow_scripts(struct batch *batch) {
     g_array_set_size(batch->members, 0);
 }
 
+static void add_member(struct batch *batch, struct session *session);
+
+// A gateway gets only some of the turns on a busy key, so each must serve all who wait.
+static void take_in_waiting(struct batch *batch) {
+    batch->plans = MIN(batch->plans, 1);
+    if (batch->lane == NULL || session_head(member_at(batch, 0)->session)->is_alone) return;
+    for (GList *link = batch->waiting.head, *next;
+         link != NULL && batch->members->len < MEMBERS_MAX && batch->requests < REQUESTS_MAX;
+         link = next) {
+        struct session *session = link->data;
+        next = link->next;
+        if (session->link != batch->job.link || session_head(session)->is_alone) continue;
+        add_member(batch, session);
+        batch->job.synced = false;
+    }
+}
+
 static void make_plan(struct job *job) {
     struct batch *batch = (struct batch *)job;
+    if (job->has_waited) take_in_waiting(batch);
     // What changes nothing would run again behind the barrier, and so would a script that is stopped.
     if ((is_reading(batch) || batch->lane == NULL) && !job->synced) return;
     if (batch->lane == NULL && batch->plans == SLOW_PLANS_MAX) {
