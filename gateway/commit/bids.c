@@ -23,7 +23,8 @@ static struct link *own_link(const struct bids *bids) {
 }
 
 static uint64_t now_ns(const struct bids *bids) {
-    return link_now_ns(own_link(bids));
+    const struct keyspace *keyspace = bids->bidder->keyspace;
+    return keyspace->now_ns(keyspace->context);
 }
 
 static uint64_t ttl_ns(const struct bids *bids) {

@@ -25,7 +25,7 @@
 #define NAMES_LONG_HEAD  223u // bytes of a long name that the stored name begins with
 #define NAMES_TAG_LONG   1u
 #define NAMES_TAG_COLLECTION                                                                       \
-    2u // see redis/data/collection.h. With a long name, the tag is the sum of both
+    2u // see redis/data/items.h. With a long name, the tag is the sum of both
 
 struct stored_name {
     uint8_t data[WIRE_NAME_MAX];
