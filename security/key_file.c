@@ -152,7 +152,10 @@ uint64_t key_file_end_s(const struct key_file *file, X509 *certificate) {
 
 // ---------------------------------------------------------------- files
 
-static bool read_file(struct key_file *file, const char *path, bool for_use, char error[256]) {
+enum purpose { FOR_USE, FOR_INSPECTION, FOR_KEY_ALONE };
+
+static bool read_file(struct key_file *file, const char *path, enum purpose purpose,
+                      char error[256]) {
     *file = (struct key_file){0};
     if (!openssl_load(error)) return false;
     char *text = malloc(KEY_TEXT_BYTES);
@@ -160,9 +163,9 @@ static bool read_file(struct key_file *file, const char *path, bool for_use, cha
         snprintf(error, 256, "not enough memory to read a key file");
         return false;
     }
-    ssize_t length = (for_use ? key_text_read : key_text_inspect)(path, text, error);
+    ssize_t length = (purpose == FOR_USE ? key_text_read : key_text_inspect)(path, text, error);
     const char *wrong = length >= 0 ? take_blocks(file, text, (size_t)length) : NULL;
-    if (wrong == NULL) wrong = find_own(file);
+    if (wrong == NULL && purpose != FOR_KEY_ALONE) wrong = find_own(file);
     openssl.ERR_clear_error();
     explicit_bzero(text, length >= 0 ? (size_t)length : KEY_TEXT_BYTES);
     free(text);
@@ -173,11 +176,15 @@ static bool read_file(struct key_file *file, const char *path, bool for_use, cha
 }
 
 bool key_file_read(struct key_file *file, const char *path, char error[256]) {
-    return read_file(file, path, true, error);
+    return read_file(file, path, FOR_USE, error);
 }
 
 bool key_file_inspect(struct key_file *file, const char *path, char error[256]) {
-    return read_file(file, path, false, error);
+    return read_file(file, path, FOR_INSPECTION, error);
+}
+
+bool key_file_inspect_key(struct key_file *file, const char *path, char error[256]) {
+    return read_file(file, path, FOR_KEY_ALONE, error);
 }
 
 bool key_file_of_pre_shared(struct key_file *file, const uint8_t *bytes, uint32_t length) {

@@ -48,6 +48,8 @@ struct key_file {
 bool key_file_read(struct key_file *file, const char *path, char error[256]);
 // The same for a file that is only described. Anybody may have access to it.
 bool key_file_inspect(struct key_file *file, const char *path, char error[256]);
+// The same for a private key whose certificate is in another file. `own` stays NULL.
+bool key_file_inspect_key(struct key_file *file, const char *path, char error[256]);
 // Makes a file of the decoded block of a pre-shared key. False: it is damaged.
 bool key_file_of_pre_shared(struct key_file *file, const uint8_t *bytes, uint32_t length);
 int key_file_find(const struct key_file *file, const X509 *certificate); // in `others`, or -1

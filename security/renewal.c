@@ -46,7 +46,14 @@ struct edit {
     const char *path;
     char key_path[PATH_MAX]; // "": the key is in the same file
     struct key_file file;    // with a key_path, it has `own`, and `key` only after a renewal
+    struct key_file beside;  // what was at key_path before the renewal
 };
+
+static bool is_replaceable(const char *path, char error[256]) {
+    struct stat status;
+    snprintf(error, 256, "%.150s is not a regular file, so it cannot be replaced", path);
+    return stat(path, &status) != 0 || S_ISREG(status.st_mode);
+}
 
 static void find_key_beside(struct edit *edit) {
     size_t length = strlen(edit->path);
@@ -62,27 +69,52 @@ static void find_key_beside(struct edit *edit) {
 }
 
 static bool edit_begin(struct edit *edit, const char *path, char error[256]) {
-    struct stat status;
     *edit = (struct edit){path};
-    snprintf(error, 256, "%.150s is not a regular file, so it cannot be replaced", path);
-    if ((stat(path, &status) == 0 && !S_ISREG(status.st_mode)) ||
-        !key_file_inspect(&edit->file, path, error))
-        return false;
+    if (!is_replaceable(path, error) || !key_file_inspect(&edit->file, path, error)) return false;
     find_key_beside(edit);
     return true;
 }
 
-// The key comes first. If the certificate then stays the old one, the next try renews both.
+static void edit_end(struct edit *edit) {
+    key_file_close(&edit->file);
+    key_file_close(&edit->beside);
+}
+
+// If the certificate cannot be replaced, its old key comes back.
 static bool edit_save(const struct edit *edit, char error[256]) {
     if (edit->key_path[0] == 0 || edit->file.key == NULL)
         return key_file_replace(edit->path, &edit->file, error);
+    if (!key_file_replace(edit->key_path, &(struct key_file){.key = edit->file.key}, error))
+        return false;
     struct key_file rest = edit->file;
     rest.key = NULL;
-    bool saved =
-        key_file_replace(edit->key_path, &(struct key_file){.key = edit->file.key}, error) &&
-        key_file_replace(edit->path, &rest, error);
+    bool saved = key_file_replace(edit->path, &rest, error);
+    if (!saved) (void)key_file_replace(edit->key_path, &edit->beside, (char[256]){0});
     explicit_bzero(&rest, sizeof rest);
     return saved;
+}
+
+// X509_check_private_key() compares only the public half, which anybody can copy into a key file.
+static bool is_key_of(const X509 *certificate, EVP_PKEY *key) {
+    EVP_PKEY_CTX *context = key != NULL ? openssl.EVP_PKEY_CTX_new(key, NULL) : NULL;
+    bool fits = context != NULL && openssl.X509_check_private_key(certificate, key) == 1 &&
+                openssl.EVP_PKEY_pairwise_check(context) == 1;
+    openssl.EVP_PKEY_CTX_free(context);
+    openssl.ERR_clear_error();
+    return fits;
+}
+
+// Certificates are public. Else a client could hand in that of another one, and get a key for it.
+static bool check_key(struct edit *edit, char error[256]) {
+    const bool is_apart = edit->key_path[0] != 0;
+    if (is_apart && !(is_replaceable(edit->key_path, error) &&
+                      key_file_inspect_key(&edit->beside, edit->key_path, error)))
+        return false;
+    snprintf(error, 256,
+             "%.130s does not have the private key of its certificate, so it was left alone. Make "
+             "new credentials instead",
+             is_apart ? edit->key_path : edit->path);
+    return is_key_of(edit->file.own, is_apart ? edit->beside.key : edit->file.key);
 }
 
 // Only the signature counts. Else a file that somebody has made up could get a real certificate.
@@ -115,6 +147,7 @@ static bool refuse_authority(const struct edit *edit, char error[256]) {
 
 static bool renew(struct edit *edit, const struct key_file *issuer, uint64_t valid_s,
                   char error[256]) {
+    if (!check_key(edit, error)) return false;
     X509 *model = edit->file.own;
     const uint32_t early_s = is_of_listener(model) ? ISSUE_EARLY_S : 0;
     const uint64_t start_s = certificate_start_s(model), end_s = certificate_end_s(model);
@@ -148,7 +181,7 @@ enum renewal_result renewal_renew(const char *authority, const char *path, uint6
     enum renewal_result result = edit_begin(&edit, path, error)
                                      ? renew_file(&edit, &issuer, valid_s, error)
                                      : RENEWAL_FAILED;
-    key_file_close(&edit.file);
+    edit_end(&edit);
     key_file_close(&issuer);
     return result;
 }
@@ -199,7 +232,7 @@ static bool change_begin(struct change *change, const struct rotation *rotation,
 static void change_end(struct change *change) {
     key_file_close(&change->old_file);
     key_file_close(&change->new);
-    key_file_close(&change->edit.file);
+    edit_end(&change->edit);
 }
 
 // The file gets the new key, and trusts the old certificate.

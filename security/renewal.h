@@ -2,7 +2,8 @@
 //
 // A renewed certificate has a new key of the same kind, the same names and usage, and the same
 // length of life. The other blocks of key_file.h stay, and text between them is lost. If NAME.crt
-// begins with a certificate and has no key, that key is NAME.key beside it.
+// begins with a certificate and has no key, that key is NAME.key beside it. Only a certificate
+// that comes with its private key is renewed.
 #ifndef CONCLAVE_SECURITY_RENEWAL_H
 #define CONCLAVE_SECURITY_RENEWAL_H
 

@@ -1,4 +1,5 @@
 // Renewed certificates, and the steps to a new authority.
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -187,6 +188,49 @@ static void a_renewal_changes_only_key_and_dates(void **state) {
     key_file_close(&after);
 }
 
+// Makes NAME.key and NAME.crt, and returns the key in DER.
+static uint8_t *certify_apart(const char *name, long *length) {
+    const struct authority_order order = {name, 0, DAY_S, .key = AUTHORITY_P256};
+    char key[256], certificate[256], *kind, *header;
+    uint8_t *bytes;
+    snprintf(key, sizeof key, "%.200s.key", parties_file(name));
+    snprintf(certificate, sizeof certificate, "%.200s.crt", parties_file(name));
+    assert_true(authority_certify_apart(paths.authority, &order, key, certificate, error));
+    int fd = open(key, O_RDONLY);
+    BIO *bio = openssl.BIO_new_fd(fd, BIO_CLOSE);
+    assert_true(openssl.PEM_read_bio(bio, &kind, &header, &bytes, length));
+    openssl.BIO_free(bio);
+    openssl.CRYPTO_free(kind, __FILE__, __LINE__);
+    openssl.CRYPTO_free(header, __FILE__, __LINE__);
+    return bytes;
+}
+
+static enum renewal_result renew_with_key(const uint8_t *bytes, long length) {
+    BIO *bio = openssl.BIO_new_fd(open(parties_file("shop.key"), O_WRONLY | O_TRUNC), BIO_CLOSE);
+    assert_true(openssl.PEM_write_bio(bio, "PRIVATE KEY", "", bytes, length));
+    openssl.BIO_free(bio);
+    return renewal_renew(paths.authority, parties_file("shop.crt"), 0, error);
+}
+
+static void a_renewal_needs_the_private_key(void **state) {
+    const long point = 64; // the public half, with which the key ends
+    long length;
+    begin(AUTHORITY_ED25519, AUTHORITY_KEYS);
+    uint8_t *right = certify_apart("shop", &length), *wrong = certify_apart("other", &length);
+    assert_int_equal(renew_with_key(wrong, length), RENEWAL_FAILED);
+    assert_non_null(strstr(error, "shop.key does not have the private key"));
+    assert_int_equal(rotation_apply(&rotation, ROTATION_CLIENTS, parties_file("shop.crt"), error),
+                     RENEWAL_FAILED);
+    memcpy(wrong + length - point, right + length - point, point);
+    assert_int_equal(renew_with_key(wrong, length), RENEWAL_FAILED);
+    assert_non_null(strstr(error, "shop.key does not have the private key"));
+    assert_int_equal(renew_with_key(right, length), RENEWAL_CHANGED);
+    assert_int_equal(rotation_apply(&rotation, ROTATION_CLIENTS, parties_file("shop.crt"), error),
+                     RENEWAL_CHANGED);
+    openssl.CRYPTO_free(right, __FILE__, __LINE__);
+    openssl.CRYPTO_free(wrong, __FILE__, __LINE__);
+}
+
 static void hosts_are_names_or_addresses(void **state) {
     static const char *const good[] = {"a",        "A-1.example", "*.example", "my_host",
                                        "10.0.0.1", "::1",         "[fd00::1]", "1e"};
@@ -242,6 +286,7 @@ SUITE(security_renewal) {
         cmocka_unit_test(a_copy_of_the_authority_gets_no_new_key),
         cmocka_unit_test(an_expired_file_is_not_passed_on),
         cmocka_unit_test(a_renewal_changes_only_key_and_dates),
+        cmocka_unit_test(a_renewal_needs_the_private_key),
         cmocka_unit_test(hosts_are_names_or_addresses),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
