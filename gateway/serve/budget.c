@@ -21,6 +21,11 @@ size_t budget_share(const struct connection *connection) {
     return connection->server->options->buffer_bytes / 4;
 }
 
+// A client cannot be behind with a response that does not exist yet.
+static size_t readable(struct held held) {
+    return held.output - held.reserved;
+}
+
 static void note_progress(struct connection *connection) {
     connection->behind_since_ns = clock_read_ns(CLOCK_MONOTONIC_COARSE);
     connection->taken_bytes = 0;
@@ -28,7 +33,7 @@ static void note_progress(struct connection *connection) {
 
 void budget_note_taken(struct connection *connection, size_t bytes) {
     connection->taken_bytes += bytes;
-    if (connection->taken_bytes >= connection->held.output / PROGRESS_PARTS)
+    if (connection->taken_bytes >= readable(connection->held) / PROGRESS_PARTS)
         note_progress(connection);
 }
 
@@ -40,11 +45,11 @@ static size_t amount(struct held held, enum direction direction, size_t own) {
 
 void budget_hold(struct connection *connection, struct held now) {
     struct held *total = &connection->server->held;
-    if (now.output > 0 && connection->held.output == 0) note_progress(connection);
+    if (readable(now) > 0 && readable(connection->held) == 0) note_progress(connection);
     metrics[GAUGE_REQUEST_BYTES] = total->input += now.input - connection->held.input;
     metrics[GAUGE_RESPONSE_BYTES] = total->output += now.output - connection->held.output;
     total->bulk += now.bulk - connection->held.bulk;
-    g_assert(now.bulk <= now.output && total->bulk <= total->output);
+    g_assert(now.bulk <= now.output && now.reserved <= now.output && total->bulk <= total->output);
     connection->held = now;
 }
 
@@ -52,7 +57,8 @@ static void set_held(struct rpc_call *call, struct held now) {
     struct held all = call->connection->held;
     budget_hold(call->connection, (struct held){all.input + now.input - call->held.input,
                                                 all.output + now.output - call->held.output,
-                                                all.bulk + now.bulk - call->held.bulk});
+                                                all.bulk + now.bulk - call->held.bulk,
+                                                all.reserved + now.reserved - call->held.reserved});
     call->held = now;
 }
 
@@ -72,7 +78,8 @@ static void update_crowding(struct connection *connection) {
 void budget_update(struct rpc_call *call) {
     size_t output = call_output_bytes(call), counted = MAX(output, call->reserved_bytes);
     set_held(call, (struct held){sizeof *call + call->input.room + call->arena.block_bytes, counted,
-                                 counted - MIN(counted, USUAL_BYTES)});
+                                 counted - MIN(counted, USUAL_BYTES),
+                                 call->reserved_bytes > 0 ? counted : 0});
     if (output >= FULL_BYTES && !call->is_full) {
         metrics[COUNT_CONGESTIONS]++;
         call->is_full = true;
@@ -83,11 +90,9 @@ void budget_update(struct rpc_call *call) {
     update_crowding(call->connection);
 }
 
-// The client is not behind with a response that does not exist yet.
 void budget_reserve(struct rpc_call *call, size_t bytes) {
     call->reserved_bytes = bytes;
     budget_update(call);
-    if (call->held.output == call->connection->held.output) note_progress(call->connection);
 }
 
 void budget_return(struct rpc_call *call) {
@@ -113,7 +118,7 @@ static struct connection *find_slow_reader(const struct server *server, enum dir
         if (other->stage == CONNECTION_BROKEN)
             *leaving += held;
         else if (held > (worst != NULL ? amount(worst->held, direction, own) : 0) &&
-                 other->held.output > 0 && now_ns - other->behind_since_ns > CATCH_UP_NS)
+                 readable(other->held) > 0 && now_ns - other->behind_since_ns > CATCH_UP_NS)
             worst = other;
     }
     return worst;
@@ -131,7 +136,7 @@ static bool make_room(struct server *server, enum direction direction, size_t ow
         server_warn(server,
                     "disconnected a client that had not read %llu KiB, because [limits] buffers is "
                     "full",
-                    worst->held.output / KIB);
+                    readable(worst->held) / KIB);
         connection_break(worst);
     }
 }

@@ -20,7 +20,8 @@ struct route {
 
 struct held { // bytes that calls hold
     size_t input, output;
-    size_t bulk; // the part of the output by which single responses exceed the usual size
+    size_t bulk;     // the part of the output by which single responses exceed the usual size
+    size_t reserved; // the part of the output that is for responses which are not complete yet
 };
 
 // An answered call holds its input too, until the client has read the answer.

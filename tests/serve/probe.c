@@ -54,12 +54,17 @@ struct list {
     struct rpc_call *call;
     Probe__Thing response, inner;
     Probe__Leaf leaf, **leaves;
-    int32_t slices_left; // until it fails. 0: it does not
+    int32_t slices_left; // until it fails. 0: it does not. -1: it stalls
     bool is_whole;
 };
 
+static void queue_list(void *list) {
+    g_queue_push_tail(&lists, list);
+}
+
 // The request, but with an `inner` that has `number` leaves of `hash` bytes. It is sent in slices,
-// and fails after `small` of them. With `flag`, it is sent in one piece.
+// and fails after `small` of them. With -1, it stalls after the first one until its client has
+// gone. With `flag`, it is sent in one piece.
 static void list(struct rpc_call *call, const ProtobufCMessage *request) {
     static uint8_t zeros[1 << 20];
     struct list *list = g_new(struct list, 1);
@@ -79,17 +84,21 @@ static void list(struct rpc_call *call, const ProtobufCMessage *request) {
     list->response.flag = false;
     list->leaf.number = 7;
     list->is_whole = thing(request)->flag;
-    g_queue_push_tail(&lists, list);
+    queue_list(list);
 }
 
 bool probe_work(void) {
+    static const struct rpc_hooks stalled = {.gone = queue_list};
     struct list *list = g_queue_pop_head(&lists);
     if (list == NULL) return false;
     bool fails = list->slices_left > 0 && --list->slices_left == 0;
     if (list->is_whole) {
         rpc_send(list->call, &list->response.base);
     } else if (!fails && !rpc_send_slice(list->call, &list->response.base)) {
-        g_queue_push_tail(&lists, list);
+        if (list->slices_left == -1)
+            rpc_set_state(list->call, &stalled, list);
+        else
+            queue_list(list);
         return true;
     }
     rpc_finish(list->call, fails ? RPC_ABORTED : RPC_OK, NULL);

@@ -1,11 +1,12 @@
 """Large responses: their slices, their room, and the calls beside them."""
 import json
+import time
 
 from support import ServerTest, probe
 from wire import eventually, field, framed
 
 MIB = 2**20
-WRITES, IN_ONE_PIECE = field(4, 1), field(7, 1)
+WRITES, STALLS, IN_ONE_PIECE = field(4, 1), field(5, -1), field(7, 1)
 
 
 def listing(count, size):
@@ -92,6 +93,18 @@ class Large(ServerTest):
             stream = client.finish(number)
             self.assertEqual((stream.status(), len(stream.messages())), ((0, ""), 1))
         self.assertEqual(server.metric("reads_postponed_total"), 3)
+
+    def test_a_client_is_not_slow_while_its_response_is_built(self):
+        server = self.serve()
+        patient, other = server.http2(), server.http2()
+        stalled = patient.start(probe("List"), framed(listing(70, 1000000) + STALLS))
+        eventually(lambda: server.metric("response_bytes") > 70000000)
+        time.sleep(1.1)  # longer than a reader may be behind
+        read = other.start(probe("List"), framed(listing(3, 1000000)))
+        eventually(lambda: server.metric("reads_postponed_total") + server.metric("slow_readers_total") > 0)
+        self.assertEqual(server.metric("slow_readers_total"), 0)
+        patient.cancel(stalled)
+        self.assertEqual(other.finish(read).status(), (0, ""))
 
     def test_unread_responses_of_writes_have_a_bound(self):
         server = self.serve()
