@@ -10,7 +10,7 @@ struct reader {
     char *error;
     unsigned depth;
     struct bytes text;
-    enum { UNSEEN, ABSENT, PRESENT } exponents;
+    enum { UNSEEN, ABSENT, PRESENT } short_forms;
 };
 
 G_GNUC_PRINTF(2, 3) static bool refuse(struct reader *reader, const char *format, ...) {
@@ -126,24 +126,37 @@ static bool read_value(struct reader *reader, json_t *json, const ProtobufCField
 
 // ---------------------------------------------------------------- rounded revisions
 
-// jansson does not keep the text of a number, so this asks whether any number has an exponent.
-static bool has_exponents(struct reader *reader) {
+// `mark` is the letter e of a number that begins at `start` or later. A number is exact if it has
+// all its digits, or if its exponent has no sign: printf writes one, and Java never rounds.
+static bool is_short_form(const char *start, const char *mark) {
+    const char *decimals = mark;
+    while (decimals > start && g_ascii_isdigit(decimals[-1])) decimals--;
+    uint64_t count = decimals > start && decimals[-1] == '.' ? (uint64_t)(mark - decimals) : 0;
+    return mark[1] == '+' && count < g_ascii_strtoull(mark + 2, NULL, 10);
+}
+
+// jansson does not keep the text of a number, so this looks at all numbers of the object.
+static bool has_short_forms(struct reader *reader) {
+    const char *text = (const char *)reader->text.data;
     bool in_string = false;
-    for (size_t i = 1; reader->exponents == UNSEEN && i < reader->text.length; i++) {
-        const uint8_t *at = reader->text.data + i;
+    for (size_t i = 1; reader->short_forms == UNSEEN && i < reader->text.length; i++) {
+        const char *at = text + i;
         if (*at == '\\') i++;
         if (*at == '"') in_string = !in_string;
-        if (!in_string && g_ascii_tolower(*at) == 'e' && g_ascii_isdigit(at[-1]))
-            reader->exponents = PRESENT;
+        if (!in_string && g_ascii_tolower(*at) == 'e' && g_ascii_isdigit(at[-1]) &&
+            is_short_form(text, at))
+            reader->short_forms = PRESENT;
     }
-    if (reader->exponents == UNSEEN) reader->exponents = ABSENT;
-    return reader->exponents == PRESENT;
+    if (reader->short_forms == UNSEEN) reader->short_forms = ABSENT;
+    return reader->short_forms == PRESENT;
 }
 
 // printf's %g writes numbers below a million in full.
 static bool may_be_rounded(struct reader *reader, const json_t *json, int64_t number) {
     if (number < 1000000 || number % 10 != 0 || json_is_integer(json)) return false;
-    return json_is_string(json) ? strpbrk(text_of(json), "eE") != NULL : has_exponents(reader);
+    if (!json_is_string(json)) return has_short_forms(reader);
+    const char *text = text_of(json), *mark = strpbrk(text, "eE");
+    return mark != NULL && is_short_form(text, mark);
 }
 
 // Revisions have 16 digits, and Lua's cjson writes 14: 1.7985312000002e+15. A watch that begins too

@@ -59,6 +59,12 @@ class Json(ServerTest):
         status, answer = self.server.post("/v3/echo", '{"create_revision":1.7985312000002e+15}')
         self.assertEqual((status, "exponent form" in answer["message"]), (400, True))
 
+    def test_exact_revisions_may_have_an_exponent(self):
+        for name in "start_revision", "create_revision":
+            for text in "1.7985312000002E15", "1.798531200000200e+15", '"1.798531200000200e+15"':
+                answer = self.server.post("/v3/echo", '{"%s":%s}' % (name, text))
+                self.assertEqual(answer, (200, {name: "1798531200000200"}), text)
+
     def test_errors(self):
         for code, status in (3, 400), (5, 404), (7, 403), (9, 400), (13, 500), (14, 503), (16, 401):
             expected = {"error": "why", "code": code, "message": "why"}
