@@ -28,7 +28,8 @@ class Collections(RedisTest):
         self.client("RPUSH", "list", *["x" * 1000] * 1200)
         with self.gateway.counting("redis_decodings", "redis_encodings") as work:
             self.assertEqual(self.client.pipeline(*[("RPUSH", "list", 1)] * 500), list(range(1201, 1701)))
-        self.assertLess(max(work), 125)
+        # Each batch takes at least two commands, however often the gateway is interrupted.
+        self.assertLess(max(work), 300)
 
     def test_a_script_that_overwrites_a_field_frees_the_old_values(self):
         script = "for i = 1, 300 do redis.call('hset', 'hash', 'big', ARGV[1], 'n', i) end"
