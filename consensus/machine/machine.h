@@ -206,6 +206,9 @@ uint64_t machine_quota(const struct machine *machine, uint32_t stamp,
                        enum wire_quota quota); // 0: none
 // 0: the request is allowed. Otherwise the `detail` of WIRE_DENIED.
 uint16_t machine_denial(const struct machine *machine, const struct wire_request *request);
+// For a checked request with its stamp: does it change a key that the stamp may change only if it
+// is a gateway's (commit.h)? The state does not say who is one, so the node must refuse it.
+bool machine_needs_gateway(const struct machine *machine, const struct wire_request *request);
 bool machine_may_read(const struct machine *machine, uint32_t stamp, uint8_t space,
                       const void *name, uint32_t length);
 // Would a WIRE_OP_WATCH with this stamp, mode and name be allowed?

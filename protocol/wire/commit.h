@@ -75,8 +75,9 @@ static inline uint32_t wire_retired_ms(uint32_t length) { // 5 s, and 1 s for ea
 //
 // (13) If the second byte of the name is one of these, the key has a *scope*: the third byte is a
 // length, and a prefix of that length follows. Only those who have `read` for that whole prefix may
-// change the key. So gateways can trust it, although their identities may only read. An identity
-// without `lock` and `write` can change no other shared keys.
+// change the key, and only if they also have `write` for it or are gateways ([security] gateways).
+// So gateways can trust it, although their identities may only read. An identity without `lock` and
+// `write` can change no other shared keys.
 enum wire_shared {
     WIRE_SHARED_OWN = 1,    // under its own lease, as above
     WIRE_SHARED_COMMON = 2, // without a lease. Each of them may replace and delete it

@@ -271,6 +271,27 @@ uint16_t access_check_step(const struct machine *m, uint32_t stamp, const struct
                                                         : denial;
 }
 
+// A stamp that is not valid yet may be when the request is applied.
+static bool step_needs_gateway(const struct machine *m, uint32_t stamp,
+                               const struct wire_step *step) {
+    struct prefix scope;
+    return step->flags & WIRE_STEP_INTERNAL && !wire_step_only_reads(step) &&
+           shared_find_scope(step, &scope) &&
+           (access_check_stamp(m, stamp) != 0 ||
+            missing(m, stamp, WIRE_MAY_WRITE, WIRE_SPACE_KEY, scope) != 0);
+}
+
+bool machine_needs_gateway(const struct machine *m, const struct wire_request *request) {
+    bool has_steps = request->op == WIRE_OP_COMMIT ||
+                     (request->op == WIRE_OP_UPLOAD && request->mode == WIRE_UPLOAD_STEPS);
+    uint32_t stamp = request->head.flags;
+    if (!has_steps || !is_limited(stamp)) return false;
+    const uint8_t *at = wire_request_value(request), *end = at + request->value_length;
+    for (; at < end; at += wire_step_length((const void *)at))
+        if (step_needs_gateway(m, stamp, (const void *)at)) return true;
+    return false;
+}
+
 static bool steps_need_no_write(const struct wire_request *request) {
     static_assert(FEATURE_SHARED_KEYS == FEATURE_COMMIT_RESULTS,
                   "both kinds of steps share a level");

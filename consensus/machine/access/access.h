@@ -70,7 +70,14 @@ bool revocation_restore(struct machine *m, uint32_t slot); // like principal_res
 // read_access.c
 query_fn access_read;
 
+struct prefix {
+    const uint8_t *bytes;
+    uint32_t length;
+};
+
 // shared.c
+// For a step with an internal key. False: it has no scope, or a malformed one.
+bool shared_find_scope(const struct wire_step *step, struct prefix *scope);
 // For a step that changes a shared key. The arguments are those of access_check_step().
 bool shared_may_change(const struct machine *m, uint32_t stamp, const struct wire_step *step,
                        const struct key *key);
@@ -111,10 +118,6 @@ static inline void access_deny(struct machine_reply *reply, uint16_t detail) {
 }
 // The parts of a prefix that a stamp may read: sorted, and none within another. Returns their number.
 #define ACCESS_PREFIXES_MAX (WIRE_ROLES_MAX * WIRE_RULES_MAX + 1) // with the shared internal keys
-struct prefix {
-    const uint8_t *bytes;
-    uint32_t length;
-};
 uint32_t access_readable(const struct machine *m, uint32_t stamp, uint8_t space,
                          struct prefix prefix, struct prefix parts[ACCESS_PREFIXES_MAX]);
 // The identity that owns the lease. Returns the length; 0: there is none, or the stamp may not know it.

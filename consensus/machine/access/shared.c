@@ -19,10 +19,20 @@ static bool binds_to_own_lease(const struct machine *m, uint32_t stamp,
     return slot == 0 || owns_lease(m, stamp, slot);
 }
 
-static bool may_read_scope(const struct machine *m, uint32_t stamp, const uint8_t *name,
-                           uint32_t length) {
-    return length >= SCOPE_AT && name[SCOPE_AT - 1] <= length - SCOPE_AT &&
-           machine_may_read(m, stamp, WIRE_SPACE_KEY, name + SCOPE_AT, name[SCOPE_AT - 1]);
+bool shared_find_scope(const struct wire_step *step, struct prefix *scope) {
+    const uint8_t *name = (const uint8_t *)(step + 1);
+    uint32_t length = step->name_length;
+    if (length < SCOPE_AT || name[0] != WIRE_INTERNAL_SHARED ||
+        (name[1] != WIRE_SHARED_OWN && name[1] != WIRE_SHARED_COMMON))
+        return false;
+    *scope = (struct prefix){name + SCOPE_AT, name[SCOPE_AT - 1]};
+    return scope->length <= length - SCOPE_AT;
+}
+
+static bool may_read_scope(const struct machine *m, uint32_t stamp, const struct wire_step *step) {
+    struct prefix scope;
+    return shared_find_scope(step, &scope) &&
+           machine_may_read(m, stamp, WIRE_SPACE_KEY, scope.bytes, scope.length);
 }
 
 bool shared_may_change(const struct machine *m, uint32_t stamp, const struct wire_step *step,
@@ -32,8 +42,7 @@ bool shared_may_change(const struct machine *m, uint32_t stamp, const struct wir
     const uint8_t *name = (const uint8_t *)(step + 1);
     uint8_t kind = step->name_length > 1 ? name[1] : 0;
     bool has_scope = kind == WIRE_SHARED_OWN || kind == WIRE_SHARED_COMMON;
-    if (has_scope ? !may_read_scope(m, stamp, name, step->name_length) : only_reads(m, stamp))
-        return false;
+    if (has_scope ? !may_read_scope(m, stamp, step) : only_reads(m, stamp)) return false;
     if (kind == WIRE_SHARED_COMMON) return step->kind != WIRE_ACTION_ADD && step->number == 0;
     if (key != NULL && !owns_lease(m, stamp, key->lease)) return false;
     return step->kind == WIRE_ACTION_DELETE || binds_to_own_lease(m, stamp, step);

@@ -180,6 +180,27 @@ static bool admit_anybody(struct service *service, uint64_t endpoint,
     return false;
 }
 
+// A follower may have stamped the request, so only the stamp tells who has sent it.
+static bool is_gateway(const struct service *service, uint32_t stamp) {
+    const struct node_security *security = &service->core->options.security;
+    for (uint32_t i = 0; i < security->gateway_count; i++) {
+        const struct identity *one = &security->gateways[i];
+        if (machine_find_identity(service->machine, one->name, one->name_length).stamp == stamp)
+            return true;
+    }
+    return machine_find_identity(service->machine, GATEWAY_IDENTITY, sizeof GATEWAY_IDENTITY - 1)
+               .stamp == stamp;
+}
+
+// What the state machine will not check: operations that it does not run, and who is a gateway.
+static uint16_t find_denial(const struct service *service, const struct wire_request *request) {
+    if (!wire_op_runs_in_machine(request->op)) return machine_denial(service->machine, request);
+    return machine_needs_gateway(service->machine, request) &&
+                   !is_gateway(service, request->head.flags)
+               ? WIRE_MAY_WRITE
+               : 0;
+}
+
 // A client believes a denial only from a quorum. One of its nodes has each committed change of access in its log. Nobody
 // could check a primary's note of early credentials, so these wait for their date.
 static bool admit_to_bft(struct service *service, uint64_t endpoint, struct wire_request *request,
@@ -189,8 +210,7 @@ static bool admit_to_bft(struct service *service, uint64_t endpoint, struct wire
     if (service->core->restoring || (caller->lacks_note && !is_local))
         return ask_to_repeat(service, endpoint, request);
     request->head.flags = has_roles(service) ? caller->stamp : 0;
-    if (denial == 0 && !wire_op_runs_in_machine(request->op))
-        denial = machine_denial(service->machine, request);
+    if (denial == 0) denial = find_denial(service, request);
     if (denial == 0) return true;
     if (!has_roles(service) || replica_recovering(&service->core->replica) ||
         order_access_may_change(service->order))
@@ -217,8 +237,7 @@ bool service_admit_caller(struct service *service, uint64_t endpoint, struct wir
     }
     if (op == WIRE_OP_ACCESS_CHANGE && !service->core->restoring) keep_limit(service, request);
     request->head.flags = has_roles(service) ? caller->stamp : 0;
-    if (denial == 0 && !wire_op_runs_in_machine(op))
-        denial = machine_denial(service->machine, request);
+    if (denial == 0) denial = find_denial(service, request);
     if (denial == 0) return true;
     // A follower that has stamped the request may be behind too.
     if (may_be_behind(service) ||

@@ -173,6 +173,32 @@ static void a_scope_needs_read_for_its_whole_prefix(void **state) {
     OK(COMMIT(lab, &alice, {DELETE, NAMED("\0\2\2a/time")}));
 }
 
+static bool needs_gateway(const struct client *client, uint16_t op, struct step step) {
+    uint8_t list[WIRE_VALUE_MAX];
+    uint32_t length = step_append(list, step_append(list, 0, (struct step){PUT, "a/x"}), step);
+    union command command;
+    command_build(&command, &(struct ask){op, op == WIRE_OP_UPLOAD ? WIRE_UPLOAD_STEPS : 0,
+                                          .value = list, .value_length = length});
+    command.request.head.flags = client->stamp;
+    return machine_needs_gateway(lab->machine, &command.request);
+}
+
+static void a_scope_needs_write_or_a_gateway(void **state) {
+    struct client reader = add_identity("reader", "\1\2a/", 0, 0), unknown = alice;
+    const struct step entry = {PUT, NAMED("\0\1\2a/g")}, time = {DELETE, NAMED("\0\2\2a/t")};
+    unknown.stamp += 1u << WIRE_OWNER_BITS;
+    assert_true(needs_gateway(&reader, WIRE_OP_COMMIT, entry));
+    assert_true(needs_gateway(&reader, WIRE_OP_UPLOAD, entry));
+    assert_true(needs_gateway(&reader, WIRE_OP_COMMIT, time));
+    assert_true(needs_gateway(&bob, WIRE_OP_COMMIT, entry)); // he may write only a part of it
+    assert_true(needs_gateway(&unknown, WIRE_OP_COMMIT, entry));
+    assert_false(needs_gateway(&alice, WIRE_OP_COMMIT, entry));
+    assert_false(needs_gateway(&admin, WIRE_OP_COMMIT, time));
+    assert_false(needs_gateway(&reader, WIRE_OP_COMMIT, (struct step){PUT, SHARED}));
+    assert_false(needs_gateway(&reader, WIRE_OP_COMMIT,
+                               (struct step){WIRE_GUARD_VERSION, NAMED("\0\2\2a/t")}));
+}
+
 // Puts 64 common keys, whose steps need an upload.
 static struct machine_reply put_common(struct client *client, uint32_t first) {
     struct step steps[64];
@@ -422,6 +448,7 @@ SUITE(machine_commit_access) {
         TEST(only_its_identity_changes_a_shared_key),
         TEST(older_nodes_let_nobody_change_a_shared_key),
         TEST(a_scope_needs_read_for_its_whole_prefix),
+        TEST(a_scope_needs_write_or_a_gateway),
         TEST(a_reader_cannot_fill_the_tables_with_shared_keys),
         TEST(a_scan_leaves_out_what_may_not_be_read),
         TEST(everybody_can_read_their_rights),
