@@ -73,6 +73,7 @@ get_option('gateway').require(server, error_message: 'conclave-gateway needs the
 
 subdir('protocol/wire')
 subdir('protocol/names')
+subdir('protocol/register')
 if not meson.is_subproject() and not get_option('python')
   subdir('protocol/dissector')
 endif

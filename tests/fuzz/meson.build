@@ -24,6 +24,7 @@ fuzz_targets = {
     dependencies: names_dep),
   'peer_texts': declare_dependency(sources: '../../bench/load/parse.c', include_directories: inc_load),
   'report': view_dep,
+  'register': register_format_dep,
   'wal': [fakes_dep, storage_dep],
 }
 if gateway
