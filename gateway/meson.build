@@ -49,6 +49,7 @@ gateway_core_dep = declare_dependency(include_directories: gateway_core_includes
     'commit/bids.c', 'commit/turns.c',
     'follow/follower.c', 'follow/large.c', 'follow/scan.c', 'follow/stream.c',
     include_directories: gateway_core_includes, dependencies: glib))
+subdir('register')
 subdir('serve')
 subdir('cluster')
 subdir('users')

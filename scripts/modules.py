@@ -36,6 +36,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "protocol/wire": ("address.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h path.h "
                       "operations.def node_report.h wire.h commit.h feed.h byzantine.h", ""),
     "protocol/names": ("names.h trains.h", "protocol/wire"),
+    "protocol/register": ("register_format.h", "protocol/wire"),
     "security": ("acceptor.h authority.h cleanup.h dialer.h gateway_identity.h handshake.h handshake_queue.h "
                  "keeper.h key_file.h key_text.h notary.h renewal.h summary.h tls.h voters.h", "protocol/wire"),
     "monitor/counters": ("descriptions.h", ""),
@@ -113,17 +114,18 @@ MODULES: dict[str, tuple[str, str]] = {
                                         "client/cli/qualify"),
     "client/cli": ("", "client/cli/base client/cli/verbs client/cli/shell client/cli/tune client/cli/qualify "
                        "client/cli/offline"),
-    "gateway/common": ("bytes.h metrics.h metrics.def tables.h", ""),
+    "gateway/common": ("arrival.h bytes.h metrics.h metrics.def tables.h", ""),
     "gateway/serve": ("buffer.h connection.h rpc.h server.h", "protocol/names security gateway/common"),
     "gateway/mirror": ("image.h mirror.h names.h watchers.h work.h", "protocol/wire client/engine gateway/common"),
     "gateway/commit": ("job.h link.h plan.h range_set.h turns.h", f"{PUBLIC} protocol/wire client/engine gateway/common gateway/mirror"),
     "gateway/follow": ("follower.h", "gateway/common gateway/mirror gateway/commit"),
+    "gateway/register": ("register.h", "protocol/register gateway/common gateway/mirror gateway/commit"),
     "gateway/cluster": ("cluster.h handles.h", f"{PUBLIC} protocol/wire client/library gateway/common gateway/mirror "
                                                "gateway/commit gateway/follow"),
     "gateway/users": ("password.h users.h", f"{PUBLIC} security client/library gateway/common gateway/cluster"),
     "gateway/etcd": ("etcd.h", f"{PUBLIC} protocol/wire dataplane/salvage gateway/common gateway/serve gateway/mirror "
-                               "gateway/commit gateway/cluster gateway/users"),
-    "gateway/redis": ("commands.def redis.h", "gateway/serve gateway/cluster gateway/users"),
+                               "gateway/commit gateway/register gateway/cluster gateway/users"),
+    "gateway/redis": ("commands.def redis.h", "gateway/serve gateway/register gateway/cluster gateway/users"),
     "gateway/redis/resp": ("numbers.h reader.h reply.h", "gateway/common gateway/serve"),
     "gateway/redis/data": ("layout.h message.h pattern.h run.h warnings.h watchdog.h",
                            "gateway/common gateway/mirror gateway/commit gateway/redis gateway/redis/resp"),
@@ -131,7 +133,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/redis/service": ("", "gateway/common gateway/serve gateway/mirror gateway/commit gateway/cluster "
                                   "gateway/redis gateway/redis/resp gateway/redis/data"),
     "gateway/program": ("", f"{PUBLIC} protocol/names dataplane/settings dataplane/daemon gateway/common "
-                            "gateway/serve gateway/cluster gateway/etcd gateway/redis gateway/redis/data"),
+                            "gateway/serve gateway/register gateway/cluster gateway/etcd gateway/redis "
+                            "gateway/redis/data"),
 }
 
 

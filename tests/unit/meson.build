@@ -17,6 +17,7 @@ subdir('qualify')
 subdir('scripts')
 if gateway
   subdir('mirror')
+  subdir('register')
 endif
 if is_variable('conclave_bench')
   subdir('bench')

@@ -1,0 +1,12 @@
+// How a client has reached the gateway. That decides which other addresses are of use to it.
+#ifndef CONCLAVE_GATEWAY_ARRIVAL_H
+#define CONCLAVE_GATEWAY_ARRIVAL_H
+
+#include <stdbool.h>
+
+struct arrival {
+    bool with_tls;
+    bool is_loopback, is_ipv6; // the gateway's end of the connection
+};
+
+#endif

@@ -1,0 +1,3 @@
+gateway_register_dep = declare_dependency(dependencies: [gateway_core_dep, register_format_dep],
+  link_with: static_library('gateway_register', 'day.c', 'offer.c',
+    dependencies: [gateway_core_dep, register_format_dep]))

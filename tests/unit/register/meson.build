@@ -1,0 +1,5 @@
+unit_register = executable('unit_register', 'test_day.c', 'test_format.c', 'test_offer.c',
+  dependencies: [suite_dep, gateway_register_dep])
+foreach name : ['day', 'format', 'offer']
+  test('register_' + name, unit_register, args: 'register_' + name, suite: 'unit')
+endforeach
