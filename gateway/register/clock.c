@@ -1,0 +1,190 @@
+// The service's time of day at this gateway. day.h says when the clock is changed.
+//
+// Each barrier gives a lower bound: the clock at the barrier's cluster time. The gateway keeps the
+// highest, and carries it on with its monotonic clock. So its time never goes back, and goes on
+// through an outage in the same way at all gateways.
+#include "day.h"
+#include "logging.h"
+#include "registrar.h"
+
+#define LATELY_NS (10 * SECOND_NS)
+
+static struct register_name name_of_clock(const struct mirror *mirror) {
+    struct bytes prefix = mirror_prefix(mirror);
+    return register_name_of_clock(prefix.data, prefix.length);
+}
+
+enum finding { CLOCK_UNKNOWN, CLOCK_MISSING, CLOCK_FOUND };
+
+// A barrier from before the clock's last change may have a cluster time that was lost since.
+static enum finding find_clock(const struct keyspace *keyspace, struct register_clock *clock) {
+    if (!mirror_state(keyspace->mirror)->open || keyspace->birth != keyspace->barrier.birth)
+        return CLOCK_UNKNOWN;
+    struct register_name name = name_of_clock(keyspace->mirror);
+    const struct version *version = mirror_get_internal(keyspace->mirror, registrar_name(&name));
+    if (version == NULL) return CLOCK_MISSING;
+    if (version->modified > keyspace->barrier.touched) return CLOCK_UNKNOWN;
+    return register_read_clock(version->value, version->length, clock) ? CLOCK_FOUND
+                                                                       : CLOCK_MISSING;
+}
+
+// ---------------------------------------------------------------- telling the time
+
+static void use_barrier(struct registrar *registrar) {
+    const struct keyspace *keyspace = registrar->keyspace;
+    const struct wire_barrier *barrier = &keyspace->barrier;
+    struct timekeeper *time = &registrar->time;
+    struct register_clock clock;
+    time->barrier_ns = keyspace->barrier_ns;
+    if (find_clock(keyspace, &clock) != CLOCK_FOUND || clock.birth != barrier->birth) return;
+    if (!time->has_time && !day_is_current(&clock, barrier->birth, barrier->term)) return;
+    int64_t day_ns = register_clock_day_ns(&clock, barrier->time_ns);
+    if (time->has_time && clock.epoch <= time->epoch &&
+        day_ns <= day_carry_on(time->day_ns, keyspace->barrier_ns - time->at_ns))
+        return;
+    time->has_time = true;
+    time->epoch = max_u64(time->epoch, clock.epoch);
+    time->day_ns = day_ns;
+    time->at_ns = keyspace->barrier_ns;
+}
+
+int64_t register_day_ns(struct registrar *registrar) {
+    const struct timekeeper *time = &registrar->time;
+    if (time->barrier_ns != registrar->keyspace->barrier_ns) use_barrier(registrar);
+    if (!time->has_time) return registrar->options->wall_ns();
+    return day_carry_on(time->day_ns, registrar_now_ns(registrar) - time->at_ns);
+}
+
+// The gateway can be stopped between two readings of clocks, so it reads one of them twice.
+int64_t clock_skew_ns(struct registrar *registrar) {
+    int64_t before_ns = registrar->options->wall_ns(), day_ns = register_day_ns(registrar);
+    int64_t skew_ns = MAX(before_ns - day_ns, MIN(registrar->options->wall_ns() - day_ns, 0));
+    return registrar->time.has_time ? CLAMP(skew_ns, -REGISTER_TIME_NS_MAX, REGISTER_TIME_NS_MAX)
+                                    : 0;
+}
+
+// ---------------------------------------------------------------- changing the clock
+
+// `sent_ns` is not later than the moment for which the newest barrier has the cluster time.
+static struct day_view view_of(struct registrar *registrar, uint64_t sent_ns) {
+    const struct timekeeper *time = &registrar->time;
+    const struct keyspace *keyspace = registrar->keyspace;
+    int64_t day_ns = time->must_set ? registrar->options->wall_ns() : register_day_ns(registrar);
+    uint64_t now_ns = registrar_now_ns(registrar);
+    // A first time should be accurate. A later one must not be too high.
+    if (!time->has_time || time->must_set) sent_ns += (keyspace->barrier_ns - sent_ns) / 2;
+    const GPtrArray *members = register_roster(registrar);
+    struct day_view view = {keyspace->barrier.birth,
+                            keyspace->barrier.term,
+                            keyspace->barrier.time_ns,
+                            time->epoch,
+                            day_ns - (int64_t)(now_ns - sent_ns),
+                            .has_time = time->has_time,
+                            .was_right = time->right_ns != 0 && now_ns < time->right_ns + LATELY_NS,
+                            .must_set = time->must_set,
+                            .skews_ns = g_new(int64_t, members->len + 1)};
+    for (guint i = 0; i < members->len; i++) {
+        const struct register_member *member = members->pdata[i];
+        if (!member->is_own && member->entry.has_time)
+            view.skews_ns[view.skew_count++] = member->entry.skew_ms * (int64_t)MS_NS;
+    }
+    view.others_have_time = view.skew_count > 0;
+    if (time->has_time) view.skews_ns[view.skew_count++] = clock_skew_ns(registrar);
+    return view;
+}
+
+// False: the clock stays as it is. Otherwise time->step_ns says how far it moves.
+static bool revise(struct registrar *registrar, uint64_t sent_ns, struct register_clock *next) {
+    struct register_clock clock;
+    enum finding finding = find_clock(registrar->keyspace, &clock);
+    if (finding == CLOCK_UNKNOWN) return false;
+    struct day_view view = view_of(registrar, sent_ns);
+    bool changes = day_revise(finding == CLOCK_FOUND ? &clock : NULL, &view, next);
+    registrar->time.step_ns =
+        finding == CLOCK_FOUND ? next->day_ns - register_clock_day_ns(&clock, view.cluster_ns) : 0;
+    g_free(view.skews_ns);
+    return changes;
+}
+
+static struct registrar *registrar_of(struct job *job) {
+    return (void *)((char *)job - offsetof(struct registrar, time.job));
+}
+
+static void plan_clock(struct job *job) {
+    struct registrar *registrar = registrar_of(job);
+    struct register_name name = name_of_clock(job->plan.mirror);
+    struct register_clock next;
+    uint8_t value[REGISTER_VALUE_BYTES];
+    registrar->time.sets = registrar->time.must_set;
+    if (!job->synced || !revise(registrar, registrar->time.began_ns, &next)) return;
+    (void)plan_read_internal(&job->plan, registrar_name(&name));
+    plan_put(&job->plan, registrar_name(&name),
+             (struct bytes){value, register_write_clock(&next, value)}, 0, CONCLAVE_STEP_INTERNAL);
+}
+
+static void finish_review(struct job *job, uint16_t status) {
+    struct registrar *registrar = registrar_of(job);
+    struct timekeeper *time = &registrar->time;
+    time->is_reviewing = false;
+    time->has_failed = status == WIRE_FULL || status == WIRE_DENIED;
+    time->retry_ns = time->has_failed    ? registrar_now_ns(registrar) + PAUSE_NS
+                     : status != WIRE_OK ? registrar_now_ns(registrar) + RETRY_NS
+                                         : 0;
+    metrics[COUNT_REGISTER_FAILURES] += status != WIRE_OK;
+    if (!job->committed) return;
+    registrar->work_ns = 0;
+    if (time->sets) time->must_set = false;
+    if (time->step_ns == 0) return;
+    metrics[COUNT_CLOCK_STEPS]++;
+    log_line(LEVEL_INFO, "moved the gateways' time of day by %+.3f s, %s",
+             (double)time->step_ns / SECOND_NS,
+             time->sets ? "to this machine's" : "which the cluster's time has missed");
+}
+
+void register_set_day(struct registrar *registrar) {
+    if (register_standing(registrar) == REGISTER_APART) {
+        log_line(LEVEL_WARNING, "cannot set the time of day: this gateway is not registered");
+        return;
+    }
+    registrar->time.must_set = true;
+    registrar->work_ns = 0;
+}
+
+// ---------------------------------------------------------------- work
+
+// Without a leader the time is only carried on, and falls behind.
+static void compare_machine(struct registrar *registrar, uint64_t now_ns) {
+    struct timekeeper *time = &registrar->time;
+    int64_t skew_ns = clock_skew_ns(registrar);
+    if (!time->has_time || !keyspace_has_leader(registrar->keyspace)) return;
+    metrics[GAUGE_CLOCK_SKEW] = (uint64_t)ABS(skew_ns) / MS_NS;
+    if (ABS(skew_ns) <= DAY_RIGHT_NS) time->right_ns = now_ns;
+    if (ABS(skew_ns) <= DAY_RIGHT_NS / 2) time->is_wrong = false;
+    if (time->is_wrong || ABS(skew_ns) <= DAY_RIGHT_NS) return;
+    time->is_wrong = true;
+    log_line(LEVEL_WARNING,
+             "this machine's clock is %.1f s %s the gateways' time of day, which their clients "
+             "get. Correct the clock. If it is the right one, send SIGUSR2 to this gateway",
+             (double)ABS(skew_ns) / SECOND_NS, skew_ns > 0 ? "ahead of" : "behind");
+}
+
+// The last barrier may have arrived late. So it only tells whether a new one is worth its price.
+static bool needs_review(struct registrar *registrar) {
+    const struct keyspace *keyspace = registrar->keyspace;
+    struct register_clock clock;
+    if (find_clock(keyspace, &clock) == CLOCK_UNKNOWN) return !registrar->time.has_time;
+    return revise(registrar, keyspace->barrier_ns, &clock);
+}
+
+void clock_work(struct registrar *registrar, uint64_t now_ns) {
+    struct timekeeper *time = &registrar->time;
+    if (!mirror_state(registrar->keyspace->mirror)->open || registrar->listing.leave_ns != 0 ||
+        register_standing(registrar) == REGISTER_APART)
+        return;
+    compare_machine(registrar, now_ns);
+    if (time->is_reviewing || now_ns < time->retry_ns || !needs_review(registrar)) return;
+    time->is_reviewing = true;
+    time->began_ns = now_ns;
+    time->job = (struct job){registrar->keyspace->own, plan_clock, finish_review};
+    job_run(&time->job);
+}

@@ -1,0 +1,266 @@
+// The gateway's lease, and its entry under that lease.
+//
+// The lease is patient, so an outage changes neither the members nor their order. The gateway
+// counts on it only as on a native one: for a TTL from when it first sent the last renewal.
+#include "logging.h"
+#include "registrar.h"
+
+#define RENEWALS   5u               // in one TTL
+#define MARGIN     10u              // the last of so many parts of the TTL does not count
+#define REWRITE_NS (10 * SECOND_NS) // between two entries that differ only a little
+#define LEAVE_NS   (20 * MS_NS)     // for its protocols to end what the lease stands for
+#define GIVE_UP_NS SECOND_NS
+#define DENIED_NS  (60 * SECOND_NS) // until it asks again. Each denial is in the audit log
+
+static bool is_too_old(const struct keyspace *keyspace) {
+    return keyspace->barrier.level < FEATURE_SHARED_KEYS;
+}
+
+static bool may_try(const struct keyspace *keyspace) {
+    return !is_too_old(keyspace) && link_may(keyspace->own, WIRE_MAY_READ, (struct range){0});
+}
+
+enum register_standing register_standing(const struct registrar *registrar) {
+    const struct listing *listing = &registrar->listing;
+    if (listing->is_refused || !may_try(registrar->keyspace)) return REGISTER_APART;
+    if (register_lease(registrar) != 0) return REGISTER_LISTED;
+    return listing->has_no_room ? REGISTER_NO_ROOM : REGISTER_JOINING;
+}
+
+uint64_t register_lease(const struct registrar *registrar) {
+    const struct listing *listing = &registrar->listing;
+    bool is_certain = listing->is_written && listing->leave_ns == 0 &&
+                      registrar_now_ns(registrar) < listing->certain_ns;
+    return is_certain ? listing->lease : 0;
+}
+
+static void note_failure(struct registrar *registrar, uint16_t status) {
+    struct listing *listing = &registrar->listing;
+    bool is_refusal = status == WIRE_FULL || status == WIRE_DENIED || status == WIRE_BAD_REQUEST;
+    metrics[COUNT_REGISTER_FAILURES]++;
+    listing->retry_ns = registrar_now_ns(registrar) + (is_refusal ? PAUSE_NS : RETRY_NS);
+    if (status != WIRE_FULL || listing->is_written || listing->has_no_room) return;
+    listing->has_no_room = true;
+    log_line(LEVEL_WARNING,
+             "the gateway cannot register, because the cluster is full or its identity has reached "
+             "a quota. It serves clients, but the other gateways do not know it. Make room for a "
+             "lease and a few keys");
+}
+
+// ---------------------------------------------------------------- the lease
+
+static void call(struct registrar *registrar, struct engine_call request, engine_done_fn done) {
+    g_assert(!registrar->listing.is_calling);
+    registrar->listing.is_calling = true;
+    request.urgent = true;
+    uint16_t status = link_call(registrar->keyspace->own, &request, done, registrar);
+    if (status != WIRE_OK)
+        done(registrar, &(struct engine_result){.status = status, .lease = request.lease});
+}
+
+static void end_call(struct registrar *registrar) {
+    registrar->listing.is_calling = false;
+    registrar->work_ns = 0;
+}
+
+static void forget_lease(struct registrar *registrar) {
+    struct listing *listing = &registrar->listing;
+    listing->lease = listing->certain_ns = 0;
+    listing->is_written = false;
+    registrar->roster.is_stale = true;
+}
+
+static void extend(struct registrar *registrar, uint64_t sent_ns) {
+    uint64_t ttl_ns = registrar->options->ttl_ns;
+    registrar->listing.certain_ns = sent_ns + ttl_ns - ttl_ns / MARGIN;
+    registrar->listing.renew_ns = sent_ns + ttl_ns / RENEWALS;
+}
+
+static void take_grant(void *context, const struct engine_result *result) {
+    struct registrar *registrar = context;
+    end_call(registrar);
+    if (result->status != WIRE_OK) {
+        note_failure(registrar, result->status);
+        return;
+    }
+    registrar->listing.lease = result->new_lease;
+    extend(registrar, result->first_sent_ns);
+}
+
+static void grant(struct registrar *registrar) {
+    g_autofree char *note = g_strconcat("gateway ", registrar->options->entry.name, NULL);
+    registrar->listing.birth = registrar->keyspace->birth;
+    call(registrar,
+         (struct engine_call){.op = WIRE_OP_LEASE_GRANT,
+                              .mode = WIRE_LEASE_PATIENT | WIRE_LEASE_FOR_SHARED,
+                              .value = note,
+                              .value_length = (uint16_t)strlen(note),
+                              .ttl_ms = registrar->options->ttl_ns / MS_NS},
+         take_grant);
+}
+
+static void take_renewal(void *context, const struct engine_result *result) {
+    struct registrar *registrar = context;
+    struct listing *listing = &registrar->listing;
+    end_call(registrar);
+    if (result->status == WIRE_OK) {
+        extend(registrar, result->first_sent_ns);
+    } else if (result->status == WIRE_NO_LEASE || result->status == WIRE_LEASE_EXPIRED) {
+        metrics[COUNT_REGISTRATIONS_LOST]++;
+        log_line(LEVEL_WARNING, "the gateway's lease has ended, so it registers again. If it was "
+                                "only slow, raise [service] ttl");
+        forget_lease(registrar);
+    } else {
+        metrics[COUNT_REGISTER_FAILURES]++;
+        listing->renew_ns = registrar_now_ns(registrar) + RETRY_NS;
+    }
+}
+
+// An answer to a fresh renewal is worth more than a late one, so it does not wait for long.
+static void renew(struct registrar *registrar) {
+    call(registrar,
+         (struct engine_call){.op = WIRE_OP_LEASE_KEEPALIVE,
+                              .lease = registrar->listing.lease,
+                              .timeout_ns = 2 * registrar->options->ttl_ns / RENEWALS},
+         take_renewal);
+}
+
+// If the request gets lost, the lease runs out.
+void listing_revoke(struct registrar *registrar, uint64_t lease) {
+    const struct engine_call revoke = {.op = WIRE_OP_LEASE_REVOKE, .lease = lease};
+    (void)link_call(registrar->keyspace->own, &revoke, NULL, NULL);
+}
+
+// ---------------------------------------------------------------- the entry
+
+static void plan_entry(struct job *job) {
+    const struct listing *listing = (void *)((char *)job - offsetof(struct listing, job));
+    struct bytes prefix = mirror_prefix(job->plan.mirror);
+    struct register_name name =
+        register_name_of_entry(prefix.data, prefix.length, listing->planned_lease);
+    uint8_t value[REGISTER_VALUE_BYTES];
+    size_t length = register_write_entry(&listing->entry, value);
+    plan_put(&job->plan, registrar_name(&name), (struct bytes){value, length},
+             listing->planned_lease, CONCLAVE_STEP_INTERNAL);
+}
+
+static void note_refusal(struct registrar *registrar) {
+    struct listing *listing = &registrar->listing;
+    if (!listing->is_refused)
+        log_line(LEVEL_WARNING,
+                 "the nodes do not let this identity register, so the gateway works as if it were "
+                 "the only one. With several gateways, add it to the nodes' [security] gateways");
+    listing->is_refused = true;
+    listing->retry_ns = registrar_now_ns(registrar) + DENIED_NS;
+}
+
+static void finish_entry(struct job *job, uint16_t status) {
+    struct registrar *registrar = (void *)((char *)job - offsetof(struct registrar, listing.job));
+    struct listing *listing = &registrar->listing;
+    listing->is_writing = false;
+    listing->written_ns = status == WIRE_OK ? registrar_now_ns(registrar) : 0;
+    registrar->work_ns = 0;
+    if (status != WIRE_OK) {
+        note_failure(registrar, status);
+        if (status == WIRE_DENIED) note_refusal(registrar);
+    } else if (listing->planned_lease == listing->lease) {
+        listing->is_written = true;
+        listing->has_no_room = listing->is_refused = false;
+    }
+}
+
+// False: the entry in the cluster is good enough.
+static bool update_entry(struct registrar *registrar, uint64_t now_ns) {
+    struct listing *listing = &registrar->listing;
+    struct register_entry *entry = &listing->entry;
+    uint64_t horizon = mirror_state(registrar->keyspace->mirror)->horizon;
+    int64_t skew_ms = clock_skew_ns(registrar) / (int64_t)MS_NS;
+    skew_ms = CLAMP(skew_ms, -REGISTER_SKEW_MS_MAX, REGISTER_SKEW_MS_MAX);
+    bool is_urgent = !listing->is_written || listing->written_ns == 0 ||
+                     entry->has_time != registrar->time.has_time ||
+                     ABS(entry->skew_ms - skew_ms) > 1000 ||
+                     entry->certificate_end_s != metrics[GAUGE_TLS_EXPIRY] ||
+                     entry->credentials_end_s != metrics[GAUGE_CREDENTIALS_EXPIRY];
+    bool differs = entry->horizon != horizon || ABS(entry->skew_ms - skew_ms) > 20;
+    if (!is_urgent && !(differs && now_ns >= listing->written_ns + REWRITE_NS)) return false;
+    *entry = registrar->options->entry;
+    entry->horizon = horizon;
+    entry->has_time = registrar->time.has_time;
+    entry->skew_ms = skew_ms;
+    entry->certificate_end_s = metrics[GAUGE_TLS_EXPIRY];
+    entry->credentials_end_s = metrics[GAUGE_CREDENTIALS_EXPIRY];
+    return true;
+}
+
+static void write_entry(struct registrar *registrar) {
+    struct listing *listing = &registrar->listing;
+    listing->is_writing = true;
+    listing->planned_lease = listing->lease;
+    listing->job = (struct job){registrar->keyspace->own, plan_entry, finish_entry};
+    job_run(&listing->job);
+}
+
+// ---------------------------------------------------------------- leaving
+
+static void take_revocation(void *context, const struct engine_result *result) {
+    end_call(context);
+    forget_lease(context);
+}
+
+void register_leave(struct registrar *registrar) {
+    if (registrar->listing.leave_ns == 0)
+        registrar->listing.leave_ns = registrar_now_ns(registrar) + LEAVE_NS;
+    registrar->work_ns = 0;
+}
+
+bool register_has_left(const struct registrar *registrar) {
+    const struct listing *listing = &registrar->listing;
+    return (listing->lease == 0 && !listing->is_calling) ||
+           !keyspace_has_leader(registrar->keyspace) ||
+           registrar_now_ns(registrar) >= listing->leave_ns + GIVE_UP_NS;
+}
+
+static void leave(struct registrar *registrar, uint64_t now_ns) {
+    const struct listing *listing = &registrar->listing;
+    registrar->work_ns = 0;
+    if (now_ns >= listing->leave_ns && listing->lease != 0 && !listing->is_calling)
+        call(registrar, (struct engine_call){.op = WIRE_OP_LEASE_REVOKE, .lease = listing->lease},
+             take_revocation);
+}
+
+// ---------------------------------------------------------------- work
+
+static void tell_apart(struct registrar *registrar) {
+    if (registrar->listing.was_told_apart || is_too_old(registrar->keyspace)) return;
+    registrar->listing.was_told_apart = true;
+    log_line(LEVEL_WARNING,
+             "the gateway may read only a part of its prefix, so it cannot register, and works as "
+             "if it were the only one. With several gateways, set [mirror] prefix to what it may "
+             "read");
+}
+
+// A gateway that loads its keys again cannot serve. So it leaves, and comes back as the youngest.
+void listing_work(struct registrar *registrar, uint64_t now_ns) {
+    struct listing *listing = &registrar->listing;
+    const struct keyspace *keyspace = registrar->keyspace;
+    bool is_open = mirror_state(keyspace->mirror)->open;
+    bool is_apart = !may_try(keyspace);
+    bool is_useless = !is_open || is_apart || (listing->is_refused && now_ns < listing->retry_ns);
+    bool is_same_cluster = listing->birth == keyspace->barrier.birth;
+    if (listing->lease != 0 && !listing->is_calling && (is_useless || !is_same_cluster)) {
+        if (is_same_cluster) listing_revoke(registrar, listing->lease);
+        forget_lease(registrar);
+    }
+    if (listing->leave_ns != 0) {
+        leave(registrar, now_ns);
+        return;
+    }
+    if (is_open && is_apart) tell_apart(registrar);
+    if (is_useless || keyspace->birth != keyspace->barrier.birth) return;
+    if (listing->lease != 0 && !listing->is_calling && now_ns >= listing->renew_ns)
+        renew(registrar);
+    if (now_ns < listing->retry_ns) return;
+    if (listing->lease == 0 && !listing->is_calling) grant(registrar);
+    if (listing->lease != 0 && !listing->is_writing && update_entry(registrar, now_ns))
+        write_entry(registrar);
+}

@@ -1,0 +1,73 @@
+// What the files of the register share.
+#ifndef CONCLAVE_GATEWAY_REGISTRAR_H
+#define CONCLAVE_GATEWAY_REGISTRAR_H
+
+#include "commit/job.h"
+#include "common/metrics.h"
+#include "register.h"
+
+#define RETRY_NS (200 * MS_NS)   // after a request without an answer
+#define PAUSE_NS (5 * SECOND_NS) // after a refusal
+
+struct listing {
+    uint64_t lease, birth; // 0: it has none
+    uint64_t certain_ns;   // until then, the lease lives
+    uint64_t renew_ns, retry_ns;
+    bool is_calling; // a request for the lease is open
+    bool is_written, has_no_room, is_refused;
+    bool was_told_apart;
+    uint64_t leave_ns; // when it begins to revoke the lease. 0: it stays
+
+    struct job job;
+    bool is_writing;
+    uint64_t planned_lease, written_ns;
+    struct register_entry entry; // of the job, or of the last one
+};
+
+struct roster {
+    GPtrArray *members;
+    bool is_stale;
+    bool has_met_others, has_looked_for_predecessor;
+};
+
+struct timekeeper {
+    bool has_time, has_failed, must_set, is_wrong;
+    uint64_t epoch;
+    int64_t day_ns;      // it was at least this late ...
+    uint64_t at_ns;      // ... at this moment
+    uint64_t barrier_ns; // of the keyspace, when that was last used. 0: use it again
+    uint64_t right_ns;   // when the machine's clock last agreed
+
+    struct job job;
+    bool is_reviewing, sets;
+    uint64_t began_ns, retry_ns;
+    int64_t step_ns; // of the job's plan
+};
+
+struct registrar {
+    const struct register_options *options;
+    struct keyspace *keyspace;
+    struct mirror_listener listener;
+    uint64_t work_ns; // when register_work() looks again. 0: at once
+    struct listing listing;
+    struct roster roster;
+    struct timekeeper time;
+};
+
+static inline uint64_t registrar_now_ns(const struct registrar *registrar) {
+    return registrar->keyspace->now_ns(registrar->keyspace->context);
+}
+
+static inline struct bytes registrar_name(const struct register_name *name) {
+    return (struct bytes){name->data, name->length};
+}
+
+void listing_work(struct registrar *registrar, uint64_t now_ns);
+void listing_revoke(struct registrar *registrar, uint64_t lease); // without waiting
+
+void roster_work(struct registrar *registrar);
+
+void clock_work(struct registrar *registrar, uint64_t now_ns);
+int64_t clock_skew_ns(struct registrar *registrar); // by how much the machine's clock is ahead
+
+#endif

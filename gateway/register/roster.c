@@ -1,0 +1,100 @@
+// The entries of all gateways, from the mirror. The nodes let only gateways write them.
+#include "logging.h"
+#include "registrar.h"
+
+static const struct register_member *member_at(const GPtrArray *members, guint index) {
+    return members->pdata[index];
+}
+
+// ---------------------------------------------------------------- reading
+
+// NULL: it does not count.
+static struct register_member *read_member(const struct registrar *registrar,
+                                           const struct version *version) {
+    uint64_t lease = register_lease_in(version->key->name.data, version->key->name.length);
+    g_autofree struct register_member *member = g_new(struct register_member, 1);
+    if (lease == 0 || lease != version->lease || (version->form & WIRE_FORM_EXPIRES) ||
+        !register_read_entry(version->value, version->length, &member->entry))
+        return NULL;
+    member->lease = lease;
+    member->since = version->created;
+    member->is_own = lease == registrar->listing.lease;
+    return g_steal_pointer(&member);
+}
+
+static gint compare_ages(gconstpointer left, gconstpointer right) {
+    const struct register_member *a = *(void *const *)left, *b = *(void *const *)right;
+    return a->since != b->since ? ORDER_OF(a->since, b->since) : ORDER_OF(a->lease, b->lease);
+}
+
+static void read_members(struct registrar *registrar, GPtrArray *members) {
+    const struct mirror *mirror = registrar->keyspace->mirror;
+    struct bytes prefix = mirror_prefix(mirror);
+    struct register_name head = register_name_of_entries(prefix.data, prefix.length);
+    uint8_t end[REGISTER_NAME_BYTES];
+    struct cursor cursor = mirror_cursor(mirror, range_of_prefix(registrar_name(&head), end), true);
+    for (const struct version *version; (version = cursor_next(&cursor, UINT64_MAX)) != NULL;) {
+        struct register_member *member = read_member(registrar, version);
+        if (member != NULL) g_ptr_array_add(members, member);
+    }
+    g_ptr_array_sort(members, compare_ages);
+}
+
+GPtrArray *register_roster(struct registrar *registrar) {
+    struct roster *roster = &registrar->roster;
+    bool is_open = mirror_state(registrar->keyspace->mirror)->open;
+    if (!roster->is_stale || (!is_open && roster->members->len == 0)) return roster->members;
+    g_ptr_array_unref(roster->members);
+    roster->members = g_ptr_array_new_with_free_func(g_free);
+    if (is_open) read_members(registrar, roster->members);
+    roster->is_stale = !is_open;
+    metrics[GAUGE_GATEWAYS] = roster->members->len;
+    return roster->members;
+}
+
+bool register_has_others(struct registrar *registrar, enum register_protocol protocol) {
+    const GPtrArray *members = register_roster(registrar);
+    for (guint i = 0; i < members->len; i++) {
+        const struct register_member *member = member_at(members, i);
+        if (!member->is_own && (member->entry.protocols >> protocol & 1)) return true;
+    }
+    return false;
+}
+
+// ---------------------------------------------------------------- work
+
+// This gateway has its port, so it is dead. Only one look is taken, because two copies of a running
+// virtual machine would otherwise revoke each other's leases for ever.
+static void remove_predecessor(struct registrar *registrar, const GPtrArray *members) {
+    registrar->roster.has_looked_for_predecessor = true;
+    for (guint i = 0; i < members->len; i++) {
+        const struct register_member *member = member_at(members, i);
+        if (!member->is_own && member->entry.listener == registrar->options->entry.listener)
+            listing_revoke(registrar, member->lease);
+    }
+}
+
+static void warn_without_address(const struct register_entry *own,
+                                 enum register_protocol protocol) {
+    if (!(own->protocols >> protocol & 1)) return;
+    for (uint32_t i = 0; i < own->address_count; i++)
+        if (own->addresses[i].protocol == protocol) return;
+    const char *section = protocol == REGISTER_ETCD ? "etcd" : "redis";
+    log_line(LEVEL_WARNING,
+             "the other gateways cannot name this one to their clients: [%s] listen has only "
+             "wildcards, or hosts that [tls] certificate lacks. Set [%s] advertise",
+             section, section);
+}
+
+void roster_work(struct registrar *registrar) {
+    struct roster *roster = &registrar->roster;
+    const GPtrArray *members = register_roster(registrar);
+    if (roster->is_stale || register_standing(registrar) == REGISTER_APART) return;
+    if (!roster->has_looked_for_predecessor) remove_predecessor(registrar, members);
+    for (guint i = 0; i < members->len && !roster->has_met_others; i++) {
+        if (member_at(members, i)->entry.listener == registrar->options->entry.listener) continue;
+        roster->has_met_others = true;
+        warn_without_address(&registrar->options->entry, REGISTER_ETCD);
+        warn_without_address(&registrar->options->entry, REGISTER_REDIS);
+    }
+}
