@@ -6,6 +6,8 @@
 #include "serve/rpc.h"
 #include "users/users.h"
 
+struct registrar;
+
 struct etcd_fault {     // why a gateway cannot serve
     const char *reason; // for /health: capital letters and blanks
     const char *text;   // for /readyz: what has happened, and what to do
@@ -13,9 +15,11 @@ struct etcd_fault {     // why a gateway cannot serve
 
 struct etcd_options { // must outlive the service
     const char *name; // of this gateway, in the list of members
+    const char *urls; // of its listeners
     // The URLs of all gateways, this one first, with commas between them. NULL: the one at which
-    // the client has reached this gateway.
+    // the client has reached this gateway. Unless there are several, the register adds the others.
     const char *advertise;
+    struct registrar *registrar;
     uint32_t progress_ms;  // between the notifications that a watch can ask for
     uint32_t txn_ops;      // most operations in a branch of a transaction
     const char *directory; // for a backup on its way to a client. NULL: that for temporary files
@@ -29,6 +33,7 @@ struct etcd;
 struct etcd *etcd_create(struct event_base *loop, struct cluster *cluster, struct users *users,
                          const struct etcd_options *options);
 const struct rpc_service *etcd_service(const struct etcd *etcd);
+uint64_t members_own_id(const struct etcd_options *options);
 bool pages_is_ready(const struct etcd *etcd); // as /readyz says
 void etcd_stop(struct etcd *etcd);            // ends the calls that wait without a limit
 void etcd_free(struct etcd *etcd);

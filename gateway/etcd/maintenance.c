@@ -22,7 +22,7 @@ void maintenance_status(struct rpc_call *call, const ProtobufCMessage *request) 
     response.version = response.storageversion = version;
     // etcdctl divides by the size.
     response.dbsize = response.dbsizeinuse = (int64_t)max_u64(keyspace->barrier.state_bytes, 1);
-    response.leader = keyspace_has_leader(keyspace) ? etcd->member_id : 0;
+    response.leader = keyspace_has_leader(keyspace) ? members_leader(call) : 0;
     response.raftterm = keyspace->barrier.term;
     response.raftappliedindex = mirror_state(etcd->mirror)->complete;
     response.raftindex = max_u64(keyspace->barrier_index, response.raftappliedindex);

@@ -87,7 +87,7 @@ etcd_handler auth_list_users, auth_get_user, auth_add_user, auth_delete_user, au
 // login.c: admits the call with the link of its token or certificate, or finishes it.
 void login_admit(struct rpc_call *call);
 // members.c
-uint64_t members_own_id(const struct etcd_options *options);
+uint64_t members_leader(const struct rpc_call *call); // the oldest of those that its client knows
 // pages.c
 bool pages_get(void *etcd, const char *path, const char *query, struct rpc_page *page);
 enum etcd_error pages_trouble(const struct etcd *etcd); // why it cannot serve linearizable reads

@@ -46,6 +46,7 @@ static const struct config_key keys[] = {
     RANGE(etcd, "txn_operations", NUMBER, txn_operations, "128", 1, 1024),
 
     TEXT(redis, listen, "off"),
+    TEXT(redis, advertise, ""),
     RANGE(redis, "instances", NUMBER, instances, "1", 1, CONFIGURATION_INSTANCES_MAX),
     TEXT(redis, prefix, ""),
     {"redis", "flush", CONFIG_KIND_CHOICE, FIELD(redis.allows_flush), .fallback = "off",
@@ -53,6 +54,8 @@ static const struct config_key keys[] = {
     RANGE(redis, "script_time", DURATION, script_ns, "100ms", 5 * MS_NS, 5 * SECOND_NS),
     // The least holds the arguments of the largest request.
     RANGE(redis, "script_memory", SIZE, script_bytes, "64MiB", 16 * MIB, GIB),
+
+    RANGE(service, "ttl", DURATION, ttl_ns, "5s", 2 * SECOND_NS, 600 * SECOND_NS),
 
     TEXT(status, listen, "off"),
 

@@ -41,15 +41,21 @@ struct configuration {
         char name[CONFIGURATION_NAME_BYTES];
         uint64_t progress_ns;
         uint32_t txn_operations;
-        struct listen_list listeners; // from `listen`
+        struct listen_list listeners;     // from `listen`
+        struct listen_address advertised; // the first of `advertise`. Port 0: there is none
     } etcd;
     struct {
         char listen[CONFIGURATION_LIST_BYTES], prefix[CONFIGURATION_PREFIX_MAX + 1];
+        char advertise[CONFIGURATION_LIST_BYTES];
         uint32_t instances;
         bool allows_flush;
         uint64_t script_ns, script_bytes;
         struct listen_list listeners; // of the first instance
+        struct listen_address advertised;
     } redis;
+    struct {
+        uint64_t ttl_ns;
+    } service;
     struct {
         char listen[CONFIGURATION_LIST_BYTES];
         struct listen_list listeners;
@@ -92,6 +98,7 @@ void configuration_print(const struct configuration *configuration, FILE *out);
 // Logs what is allowed, but probably less protected than its author thinks.
 void configuration_warn(const struct configuration *configuration);
 bool listen_address_is_loopback(const struct listen_address *listener);
+bool listen_list_has(const struct listen_list *list, bool with_tls);
 
 // Finds values that are wrong together, and splits the lists. For configuration_read().
 void configuration_check(struct config_reader *reader);

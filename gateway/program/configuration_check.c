@@ -154,18 +154,52 @@ static void check_listeners(struct config_reader *reader) {
                "is off, so the gateway would serve nobody; set it, or [redis] listen");
 }
 
-static void check_advertised(struct config_reader *reader) {
+bool listen_list_has(const struct listen_list *list, bool with_tls) {
+    for (uint32_t i = 0; i < list->count; i++)
+        if (list->items[i].with_tls == with_tls) return true;
+    return false;
+}
+
+static bool parse_url(const char *text, struct schemes schemes, struct listen_address *url) {
+    const char *rest = after_scheme(text, schemes, &url->with_tls);
+    return rest != text && host_port_parse(rest, &url->address) == HOST_PORT_GOOD;
+}
+
+static void check_etcd_advertise(struct config_reader *reader) {
     struct configuration *configuration = reader->config;
     g_auto(GStrv) items = split_list(configuration->etcd.advertise);
     for (char **item = items; *item != NULL; item++) {
-        struct host_port address;
-        const char *rest = after_scheme(*item, etcd_schemes, &(bool){0});
-        if (rest == *item || host_port_parse(rest, &address) != HOST_PORT_GOOD)
+        struct listen_address other;
+        if (!parse_url(*item, etcd_schemes,
+                       item == items ? &configuration->etcd.advertised : &other))
             REFUSE(reader, "etcd", "advertise",
                    "\"%.60s\" is not a URL; allowed: http://HOST:PORT or https://HOST:PORT, "
                    "separated by commas",
                    *item);
     }
+}
+
+static void check_redis_advertise(struct config_reader *reader) {
+    struct configuration *configuration = reader->config;
+    const struct listen_list *listeners = &configuration->redis.listeners;
+    struct listen_address *url = &configuration->redis.advertised;
+    const char *text = configuration->redis.advertise;
+    if (text[0] == 0 || listeners->count == 0) return;
+    if (strchr(text, ',') != NULL || !parse_url(text, redis_schemes, url))
+        REFUSE(reader, "redis", "advertise",
+               "\"%.60s\" is not one URL; allowed: redis://HOST:PORT or rediss://HOST:PORT, of "
+               "this gateway only",
+               text);
+    else if (host_port_literal(&url->address) != 0 &&
+             !endpoint_is_unicast(host_port_literal(&url->address)))
+        REFUSE(reader, "redis", "advertise",
+               "is a wildcard or the like; name the address at which clients reach this gateway");
+    else if (!listen_list_has(listeners, url->with_tls))
+        REFUSE(reader, "redis", "advertise", "needs the scheme of [redis] listen, which is %s",
+               url->with_tls ? redis_schemes.plain : redis_schemes.with_tls);
+    else if (url->address.port + configuration->redis.instances - 1 > UINT16_MAX)
+        REFUSE(reader, "redis", "advertise",
+               "leaves too few ports for [redis] instances; use a lower one");
 }
 
 // ---------------------------------------------------------------- the rest
@@ -189,7 +223,8 @@ void configuration_check(struct config_reader *reader) {
     const struct configuration *configuration = reader->config;
     check_endpoints(reader);
     check_listeners(reader);
-    check_advertised(reader);
+    check_etcd_advertise(reader);
+    check_redis_advertise(reader);
     check_tls(reader);
     if (!g_utf8_validate(configuration->etcd.name, -1, NULL))
         REFUSE(reader, "etcd", "name", "is not valid UTF-8, which etcd's clients need");

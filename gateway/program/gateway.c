@@ -11,9 +11,11 @@
 
 #include "base.h"
 #include "clocks.h"
+#include "cluster/handles.h"
 #include "conclave.h"
 #include "etcd/etcd.h"
 #include "logging.h"
+#include "program/own_entry.h"
 #include "redis/data/layout.h"
 #include "redis/redis.h"
 #include "serve/server.h"
@@ -26,7 +28,7 @@ static_assert(CONFIGURATION_INSTANCES_MAX == LAYOUT_INSTANCES &&
                   CONFIGURATION_PREFIX_MAX == LAYOUT_PREFIX_MAX,
               "the same limits");
 
-static const int signal_numbers[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1};
+static const int signal_numbers[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGUSR2};
 
 struct gateway {
     const struct configuration *configuration;
@@ -35,16 +37,19 @@ struct gateway {
     struct server_options server_options;
     struct cluster_options cluster_options;
     struct users_options users_options;
+    struct register_options register_options;
     struct etcd_options etcd_options;
     struct redis_options redis_options;
     struct server *server;
     struct cluster *cluster;
+    struct registrar *registrar;
     struct users *users;
     struct etcd *etcd;
     struct redis *redis; // NULL: it has no listener
     GString *etcd_urls, *redis_urls, *status_urls;
     char *default_name; // several gateways on a host are different members
     bool is_reading_file;
+    uint64_t loaded_ns;
     enum { LOADING, LOADED, SERVING, STOPPING, OVER } stage;
     enum exit_status status;
 };
@@ -54,6 +59,7 @@ struct gateway {
 static void on_ready(void *context) {
     struct gateway *gateway = context;
     if (gateway->stage == LOADING) gateway->stage = LOADED;
+    gateway->loaded_ns = node_clock_ns();
 }
 
 static void on_failed(void *context, const char *text) {
@@ -75,6 +81,7 @@ static void stop(struct gateway *gateway) {
     sd_notify(0, "STOPPING=1");
     server_stop(gateway->server);
     etcd_stop(gateway->etcd);
+    register_leave(gateway->registrar);
     event_add(gateway->grace, &(struct timeval){.tv_sec = grace_s});
 }
 
@@ -84,6 +91,8 @@ static void on_signal(int number, short what, void *context) {
         server_reload(gateway->server);
     else if (number == SIGUSR1)
         server_log_metrics();
+    else if (number == SIGUSR2)
+        register_set_day(gateway->registrar);
     else
         stop(gateway);
 }
@@ -100,8 +109,11 @@ static const struct etcd_fault *find_fault(void *context) {
         "conclave: the cluster refuses [security] credentials. The gateway's log says why"};
     static const struct etcd_fault reading = {"LOADING",
                                               "conclave: the gateway is reading its file. Wait"};
+    static const struct etcd_fault joining = {
+        "LOADING", "conclave: the gateway is joining the other gateways. Wait"};
     struct gateway *gateway = context;
     if (gateway->is_reading_file) return &reading;
+    if (gateway->stage == LOADED) return &joining;
     enum cluster_credentials credentials = cluster_credentials(gateway->cluster);
     if (credentials == CREDENTIALS_EXPIRED) return &expired;
     if (credentials == CREDENTIALS_REFUSED) return &refused;
@@ -142,13 +154,17 @@ static const char *scheme_of(struct listener_kind kind) {
 
 // Adds its URL to the list, with the port that it has got.
 static bool open_listener(struct gateway *gateway, struct host_port address,
-                          struct listener_kind kind, GString *urls,
+                          struct listener_kind kind, uint32_t instance, GString *urls,
                           char error[SERVER_ERROR_BYTES]) {
     if (!server_listen(gateway->server, &address, kind, error)) return false;
     g_autofree char *url = g_uri_join(G_URI_FLAGS_NONE, scheme_of(kind), NULL, address.host,
                                       address.port, "", NULL, NULL);
     g_string_append_printf(urls, "%s%s", urls->len > 0 ? ", " : "", url);
     if (kind.is_for_status) return true;
+    own_entry_add(&gateway->register_options,
+                  kind.protocol != NULL ? REGISTER_REDIS : REGISTER_ETCD, (uint8_t)instance,
+                  &(struct listen_address){address, kind.with_tls},
+                  server_reach(gateway->server, &address));
     if (gateway->default_name == NULL)
         gateway->default_name = g_strdup_printf("%s:%u", g_get_host_name(), address.port);
     if (!kind.with_tls && !listen_address_is_loopback(&(struct listen_address){address}))
@@ -160,7 +176,8 @@ static bool open_http(struct gateway *gateway, const struct listen_list *listene
                       struct listener_kind kind, GString *urls, char error[SERVER_ERROR_BYTES]) {
     for (uint32_t i = 0; i < listeners->count; i++) {
         kind.with_tls = listeners->items[i].with_tls;
-        if (!open_listener(gateway, listeners->items[i].address, kind, urls, error)) return false;
+        if (!open_listener(gateway, listeners->items[i].address, kind, 0, urls, error))
+            return false;
     }
     return true;
 }
@@ -185,7 +202,7 @@ static bool open_redis(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) 
         if (listener.address.port != 0) listener.address.port += (uint16_t)instance;
         if (!open_listener(gateway, listener.address,
                            redis_listener_kind(gateway->redis, instance, listener.with_tls),
-                           gateway->redis_urls, error))
+                           instance, gateway->redis_urls, error))
             return false;
     }
     return true;
@@ -198,6 +215,7 @@ static bool open_server(struct gateway *gateway, char error[SERVER_ERROR_BYTES])
         configuration->limits.connections, SPARE_FILES + configuration->users.limit);
     gateway->server = server_create(gateway->loop, &gateway->server_options, error);
     if (gateway->server == NULL) return false;
+    own_entry_begin(&gateway->register_options, configuration);
     // Without a status port, probes have only etcd's.
     const struct listener_kind etcd = {.opens_early = configuration->status.listeners.count == 0};
     const struct listener_kind status = {.is_for_status = true, .opens_early = true};
@@ -229,6 +247,14 @@ static bool open_cluster(struct gateway *gateway, char error[SERVER_ERROR_BYTES]
     return gateway->cluster != NULL;
 }
 
+static void open_register(struct gateway *gateway) {
+    struct register_entry *entry = &gateway->register_options.entry;
+    g_strlcpy(entry->name, text_or(gateway->configuration->etcd.name, gateway->default_name),
+              sizeof entry->name);
+    gateway->registrar =
+        register_create(cluster_keyspace(gateway->cluster), &gateway->register_options);
+}
+
 static void open_users(struct gateway *gateway) {
     const struct configuration *configuration = gateway->configuration;
     gateway->users_options =
@@ -240,7 +266,9 @@ static void open_users(struct gateway *gateway) {
 static void open_etcd(struct gateway *gateway) {
     const struct configuration *configuration = gateway->configuration;
     gateway->etcd_options =
-        (struct etcd_options){.name = text_or(configuration->etcd.name, gateway->default_name),
+        (struct etcd_options){.name = gateway->register_options.entry.name,
+                              .urls = gateway->etcd_urls->str,
+                              .registrar = gateway->registrar,
                               .advertise = text_or(configuration->etcd.advertise, NULL),
                               .progress_ms = (uint32_t)(configuration->etcd.progress_ns / MS_NS),
                               .txn_ops = configuration->etcd.txn_operations,
@@ -249,6 +277,7 @@ static void open_etcd(struct gateway *gateway) {
                               .context = gateway};
     gateway->etcd =
         etcd_create(gateway->loop, gateway->cluster, gateway->users, &gateway->etcd_options);
+    gateway->register_options.entry.etcd_id = members_own_id(&gateway->etcd_options);
 }
 
 static bool open_parts(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
@@ -258,13 +287,21 @@ static bool open_parts(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) 
     }
     gateway->grace = evtimer_new(gateway->loop, on_grace_over, gateway);
     if (!open_server(gateway, error) || !open_cluster(gateway, error)) return false;
+    open_register(gateway);
     open_users(gateway);
     open_etcd(gateway);
-    if (gateway->redis != NULL) redis_attach(gateway->redis, gateway->cluster, gateway->users);
+    if (gateway->redis != NULL)
+        redis_attach(gateway->redis, gateway->cluster, gateway->users, gateway->registrar);
     if (!server_open(gateway->server, etcd_service(gateway->etcd), error)) return false;
     if (gateway->status_urls->len > 0)
         log_line(LEVEL_INFO, "health and metrics are at %s", gateway->status_urls->str);
     return true;
+}
+
+// It may have to wait for the lease of a dead gateway to end.
+static bool has_joined(struct gateway *gateway) {
+    return register_is_settled(gateway->registrar) ||
+           node_clock_ns() > gateway->loaded_ns + 2 * gateway->configuration->service.ttl_ns;
 }
 
 // `conclave dev` reads these lines.
@@ -289,6 +326,7 @@ static bool flush(struct gateway *gateway) {
     uint64_t end_ns = node_clock_ns() + ROUNDS_NS;
     for (unsigned round = 0; round < ROUNDS_MAX; round++) {
         if (gateway->redis != NULL) redis_flush(gateway->redis);
+        register_work(gateway->registrar);
         cluster_flush(gateway->cluster);
         bool is_busy = server_flush(gateway->server);
         if (gateway->redis != NULL && redis_has_work(gateway->redis)) return true;
@@ -310,8 +348,10 @@ static void run_loop(struct gateway *gateway) {
     gateway->is_reading_file = false;
     for (;;) {
         bool is_busy = flush(gateway);
-        if (gateway->stage == LOADED) begin_serving(gateway);
-        if (gateway->stage == STOPPING && server_has_stopped(gateway->server)) return;
+        if (gateway->stage == LOADED && has_joined(gateway)) begin_serving(gateway);
+        if (gateway->stage == STOPPING && server_has_stopped(gateway->server) &&
+            register_has_left(gateway->registrar))
+            return;
         if (gateway->stage == OVER) return;
         if (event_base_loop(gateway->loop, EVLOOP_ONCE | (is_busy ? EVLOOP_NONBLOCK : 0)) < 0)
             on_failed(gateway, "the event loop has failed. Start the gateway again");
@@ -327,6 +367,7 @@ static void close_parts(struct gateway *gateway) {
         g_clear_pointer(&gateway->redis, redis_free);
         etcd_free(gateway->etcd);
         users_free(gateway->users);
+        register_free(gateway->registrar);
         cluster_free(gateway->cluster);
     }
     g_clear_pointer(&gateway->redis, redis_free);

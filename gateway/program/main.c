@@ -53,6 +53,7 @@ static const char help[] =
     "\n"
     "Signals   TERM, INT  stop cleanly          USR1  write all counters to the log\n"
     "          HUP        read the files of [tls] again\n"
+    "          USR2       set the time of day of all gateways to this machine's\n"
     "Exit      0 stopped by a signal            1 cannot start\n"
     "          2 usage or configuration error   3 gateway failed\n";
 

@@ -6,6 +6,7 @@
 #define CONCLAVE_GATEWAY_REDIS_H
 
 #include "cluster/cluster.h"
+#include "register/register.h"
 #include "serve/server.h"
 #include "users/users.h"
 
@@ -22,8 +23,8 @@ struct redis;
 struct redis *redis_create(struct event_base *loop, const struct redis_options *options);
 // Each instance has its own keys and channels.
 struct listener_kind redis_listener_kind(struct redis *redis, uint32_t instance, bool with_tls);
-void redis_attach(struct redis *redis, struct cluster *cluster,
-                  struct users *users); // before server_start()
+void redis_attach(struct redis *redis, struct cluster *cluster, struct users *users,
+                  struct registrar *registrar); // before server_start()
 // Runs the commands that have arrived. Call it before cluster_flush().
 void redis_flush(struct redis *redis);
 bool redis_has_work(const struct redis *redis); // for redis_flush(), before the loop sleeps

@@ -37,6 +37,10 @@ const char *rpc_own_url(const struct rpc_call *call) {
     return connection_own_url(call->connection);
 }
 
+struct arrival rpc_arrival(const struct rpc_call *call) {
+    return call->connection->arrival;
+}
+
 size_t rpc_request_bytes(const struct rpc_call *call) {
     return call->request_bytes;
 }

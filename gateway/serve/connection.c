@@ -238,6 +238,12 @@ static uint64_t network_of_peer(int fd) {
     return ~network;
 }
 
+static struct arrival arrival_at(const union socket_address *own, bool with_tls) {
+    return (struct arrival){with_tls, endpoint_is_loopback(endpoint_from_socket(own)),
+                            own->any.sa_family == AF_INET6 &&
+                                !IN6_IS_ADDR_V4MAPPED(&own->v6.sin6_addr)};
+}
+
 // The oldest one makes room, so idle connections cannot keep a probe out.
 static void add_observer(struct connection *connection) {
     GQueue *observers = &connection->server->observers;
@@ -253,6 +259,7 @@ void connection_open(struct server *server, int fd, struct listener_kind kind) {
     connection->server = server;
     connection->link.data = connection->dirty_link.data = connection;
     (void)getsockname(fd, &connection->own_address.any, &(socklen_t){sizeof(union socket_address)});
+    connection->arrival = arrival_at(&connection->own_address, kind.with_tls);
     connection->network = network_of_peer(fd);
     event_assign(&connection->readable, server->loop, fd, EV_READ | EV_PERSIST, on_readable,
                  connection);

@@ -44,6 +44,7 @@ struct connection {
     GList link, dirty_link;
     struct event readable, writable, timer;
     union socket_address own_address;
+    struct arrival arrival;
     char *own_url;            // NULL until it is needed
     GByteArray *certificates; // likewise
     uint64_t network;         // of the client

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "serve/connection.h"
+#include "serve/tls.h"
 
 #define BACKLOG         65535 // the kernel lowers it to net.core.somaxconn
 #define ACCEPTS_AT_ONCE 16u   // each may need a millisecond for TLS in the next turn
@@ -167,6 +168,25 @@ bool server_listen(struct server *server, struct host_port *address, struct list
     if (unknown == 0 && problem == 0) return true;
     return explain(address, unknown != 0 ? gai_strerror(unknown) : g_strerror(problem), problem,
                    error);
+}
+
+// A name can stand for a loopback address too, and other machines may then resolve it differently.
+enum reach server_reach(const struct server *server, const struct host_port *address) {
+    enum reach reach = REACH_UNKNOWN;
+    for (unsigned i = 0; i < server->listeners->len; i++) {
+        const struct listener *listener = server->listeners->pdata[i];
+        union socket_address bound = {0};
+        if (listener->address.port != address->port ||
+            strcmp(listener->address.host, address->host) != 0 ||
+            (listener->kind.with_tls && !tls_names_host(server->tls, address->host)) ||
+            getsockname(event_get_fd(&listener->readable), &bound.any,
+                        &(socklen_t){sizeof bound}) != 0)
+            continue;
+        uint64_t endpoint = endpoint_from_socket(&bound);
+        if (endpoint_is_loopback(endpoint)) return REACH_LOOPBACK;
+        if (endpoint_is_unicast(endpoint)) reach = REACH_NETWORK;
+    }
+    return reach;
 }
 
 // The system accepts connections from listen() on, so that comes only when they are served.

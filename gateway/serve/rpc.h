@@ -15,6 +15,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "common/arrival.h"
 #include "common/bytes.h"
 
 enum rpc_code { // gRPC's status codes
@@ -89,6 +90,7 @@ uint64_t rpc_network(const struct rpc_call *call);
 bool rpc_requires_leader(const struct rpc_call *call); // the metadata `hasleader` is "true"
 // "http://HOST:PORT" or "https://...": the address at which the client has reached this listener.
 const char *rpc_own_url(const struct rpc_call *call);
+struct arrival rpc_arrival(const struct rpc_call *call);
 size_t
 rpc_request_bytes(const struct rpc_call *call); // of the last message, in protobuf's encoding
 

@@ -51,6 +51,12 @@ struct server *server_create(struct event_base *loop, const struct server_option
 // Binds all addresses of the host. Port 0 is replaced by a free one.
 bool server_listen(struct server *server, struct host_port *address, struct listener_kind kind,
                    char error[SERVER_ERROR_BYTES]);
+enum reach {       // who can use a listener under the name of its host
+    REACH_UNKNOWN, // it is a wildcard, or the certificate lacks it
+    REACH_LOOPBACK,
+    REACH_NETWORK,
+};
+enum reach server_reach(const struct server *server, const struct host_port *address);
 // These begin to serve pages, and everything. False: another program has taken a port meanwhile.
 bool server_open(struct server *server, const struct rpc_service *service,
                  char error[SERVER_ERROR_BYTES]);

@@ -3,6 +3,7 @@
 
 #include <glib.h>
 #include <openssl/err.h>
+#include <openssl/x509v3.h>
 #include <sys/stat.h>
 
 #include "common/metrics.h"
@@ -151,6 +152,12 @@ static void refresh(struct tls *tls) {
 bool tls_has_expired(struct tls *tls) {
     refresh(tls);
     return tls->end_s < time(NULL);
+}
+
+bool tls_names_host(const struct tls *tls, const char *host) {
+    X509 *certificate = SSL_CTX_get0_certificate(tls->context);
+    return X509_check_ip_asc(certificate, host, 0) == 1 ||
+           X509_check_host(certificate, host, 0, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, NULL) == 1;
 }
 
 SSL *tls_accept(struct tls *tls, int fd, struct tls_use use) {

@@ -19,6 +19,7 @@ struct tls_use {
 // These reload the files first if they have changed.
 SSL *tls_accept(struct tls *tls, int fd, struct tls_use use); // NULL: not enough memory
 bool tls_has_expired(struct tls *tls);
+bool tls_names_host(const struct tls *tls, const char *host); // a name or an address
 void tls_free(struct tls *tls);
 
 // The verified certificates of a connection's client, as rpc_certificates() returns them.

@@ -25,8 +25,8 @@ def encode(*words):
 
 
 class Client:
-    def __init__(self, port):
-        self.socket = socket.create_connection(("127.0.0.1", port), PATIENCE_S)
+    def __init__(self, port, host="127.0.0.1"):
+        self.socket = socket.create_connection((host, port), PATIENCE_S)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.file = self.socket.makefile("rb")
 
@@ -74,7 +74,7 @@ class Gateway:
     def __init__(self, folder, settings):
         with open(f"{folder}/gateway.ini", "w") as file:
             file.write(f"[cluster]\nendpoints = {ENDPOINTS}\ntimeout = 60s\n[etcd]\nlisten = 127.0.0.1:0\n")
-            file.write(f"[redis]\nlisten = 127.0.0.1:0\n{settings}\n")
+            file.write(f"[redis]\nlisten = 127.0.0.1:0\n{settings}\n[service]\nttl = 600s\n")
         self.process, log = start(os.environ["GATEWAY"], "--config", file.name, stderr=subprocess.PIPE), ""
         while "ready for Redis" not in log:
             line = self.process.stderr.readline()

@@ -121,7 +121,9 @@ static char *config_text(const struct gateway_order *order, const struct authori
                       "\n[etcd]\nlisten = %s:" ETCD_PORT "\nadvertise = https://%s:" ETCD_PORT "\n",
                       listen, host);
     if (order->protocols != GATEWAY_ETCD)
-        (void)fprintf(out, "\n[redis]\nlisten = %s:" REDIS_PORT "\n", listen);
+        (void)fprintf(
+            out, "\n[redis]\nlisten = %s:" REDIS_PORT "\nadvertise = rediss://%s:" REDIS_PORT "\n",
+            listen, host);
     (void)fprintf(out, "\n[status]\nlisten = %s:" STATUS_PORT "\n", local ? host : "127.0.0.1");
     (void)fprintf(out, "\n[tls]\ncertificate = listener.pem\nkey = listener.pem\n%s",
                   order->pre_shared ? "" : "client_authority = clients.crt\n");

@@ -27,9 +27,11 @@ struct listener_kind redis_listener_kind(struct redis *redis, uint32_t instance,
     return (struct listener_kind){with_tls, &redis_protocol, &redis->instances[instance]};
 }
 
-void redis_attach(struct redis *redis, struct cluster *cluster, struct users *users) {
+void redis_attach(struct redis *redis, struct cluster *cluster, struct users *users,
+                  struct registrar *registrar) {
     redis->keyspace = cluster_keyspace(cluster);
     redis->users = users;
+    redis->registrar = registrar;
     mirror_listen(redis->keyspace->mirror, &redis->channels.listener);
 }
 
@@ -55,7 +57,8 @@ void redis_free(struct redis *redis) {
     for (GList *link = redis->sessions.head; link != NULL; link = link->next)
         session_end(link->data);
     while (redis_has_work(redis)) redis_flush(redis);
-    if (redis->keyspace != NULL) mirror_listen(redis->keyspace->mirror, NULL);
+    if (redis->keyspace != NULL)
+        mirror_unlisten(redis->keyspace->mirror, &redis->channels.listener);
     channels_close(redis);
     lanes_close(redis);
     g_hash_table_unref(redis->claims);

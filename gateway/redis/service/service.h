@@ -38,6 +38,7 @@ struct redis {
     struct event_base *loop;
     struct keyspace *keyspace;
     struct users *users;
+    struct registrar *registrar;
     struct shared shared;
     struct instance instances[LAYOUT_INSTANCES];
     GQueue sessions, ready;

@@ -1,0 +1,89 @@
+// See own_entry.h.
+#include "program/own_entry.h"
+
+#define XXH_INLINE_ALL
+#include <sys/stat.h>
+#include <xxhash.h>
+
+static int64_t wall_ns(void) {
+    return g_get_real_time() * 1000;
+}
+
+// Containers share a kernel, but not their loopback interfaces. Without /proc, no other gateway
+// counts as being on this machine.
+static uint64_t identify_machine(void) {
+    g_autofree char *boot = NULL;
+    struct stat network;
+    if (!g_file_get_contents("/proc/sys/kernel/random/boot_id", &boot, NULL, NULL) ||
+        stat("/proc/self/ns/net", &network) != 0)
+        return (uint64_t)g_random_int() << 32 | g_random_int();
+    return XXH3_64bits_withSeed(boot, strlen(boot), network.st_ino);
+}
+
+static void add_address(struct register_entry *entry, struct register_address address,
+                        const struct host_port *place) {
+    address.port = place->port;
+    if (g_strlcpy(address.host, place->host, sizeof address.host) >= sizeof address.host) return;
+    struct register_address *last =
+        entry->address_count > 0 ? &entry->addresses[entry->address_count - 1] : NULL;
+    if (last != NULL && last->protocol == address.protocol && last->flags == address.flags &&
+        last->instance + last->instances == address.instance &&
+        last->port + last->instances == address.port && strcmp(last->host, address.host) == 0)
+        last->instances++;
+    else if (entry->address_count < REGISTER_ADDRESSES_MAX)
+        entry->addresses[entry->address_count++] = address;
+}
+
+// A proxy that ends TLS has clients whose kind of security the other gateways cannot see.
+static void advertise(struct register_options *options, struct register_address address,
+                      const struct listen_address *url, const struct listen_list *listeners) {
+    uint64_t literal = host_port_literal(&url->address);
+    if (url->address.port == 0 || (literal != 0 && !endpoint_is_unicast(literal)) ||
+        !listen_list_has(listeners, url->with_tls))
+        return;
+    address.flags = options->security[url->with_tls] | REGISTER_ADVERTISED |
+                    (listen_address_is_loopback(url) ? REGISTER_LOOPBACK : 0);
+    add_address(&options->entry, address, &url->address);
+}
+
+void own_entry_begin(struct register_options *options, const struct configuration *configuration) {
+    const struct listen_list *etcd = &configuration->etcd.listeners,
+                             *redis = &configuration->redis.listeners;
+    const char *prefix = configuration->redis.prefix;
+    uint8_t login = configuration->security.credentials[0] != 0 && !configuration->users.as_gateway
+                        ? REGISTER_NEEDS_LOGIN
+                        : 0;
+    uint8_t certificates = configuration->tls.client_authority[0] == 0 ? 0
+                           : configuration->tls.requires_certificate
+                               ? REGISTER_ASKS_CERTIFICATE | REGISTER_NEEDS_CERTIFICATE
+                               : REGISTER_ASKS_CERTIFICATE;
+    *options = (struct register_options){
+        .entry = {.release = CONCLAVE_VERSION_TEXT,
+                  .protocols = (etcd->count > 0 ? 1u << REGISTER_ETCD : 0) |
+                               (redis->count > 0 ? 1u << REGISTER_REDIS : 0),
+                  .machine = identify_machine(),
+                  .redis_prefix = XXH3_64bits(prefix, strlen(prefix))},
+        .security = {login, login | REGISTER_TLS | certificates},
+        .ttl_ns = configuration->service.ttl_ns,
+        .wall_ns = wall_ns};
+    advertise(options, (struct register_address){REGISTER_ETCD, .instances = 1},
+              &configuration->etcd.advertised, etcd);
+    advertise(options,
+              (struct register_address){REGISTER_REDIS,
+                                        .instances = (uint8_t)configuration->redis.instances},
+              &configuration->redis.advertised, redis);
+}
+
+void own_entry_add(struct register_options *options, enum register_protocol protocol,
+                   uint8_t instance, const struct listen_address *listener, enum reach reach) {
+    struct register_entry *entry = &options->entry;
+    const struct host_port *place = &listener->address;
+    if (entry->listener == 0)
+        entry->listener =
+            XXH3_64bits_withSeed(place->host, strlen(place->host), entry->machine + place->port);
+    if (reach == REACH_UNKNOWN || (reach == REACH_NETWORK && register_advertises(entry, protocol)))
+        return;
+    uint8_t flags =
+        options->security[listener->with_tls] | (reach == REACH_LOOPBACK ? REGISTER_LOOPBACK : 0);
+    add_address(entry, (struct register_address){(uint8_t)protocol, flags, instance, 1}, place);
+}
