@@ -32,6 +32,9 @@ subdir('upgrade')
 subdir('keys')
 subdir('clients')
 subdir('doors')
+if gateway
+  subdir('service')
+endif
 test('manual_names', find_program('manual/names.py'), args: [conclave_cli, conclaved], suite: 'transcript', timeout: 120)
 subdir('python')
 test('pip', find_program('python/pip.sh'), args: meson.project_build_root(), suite: ['install', 'full'],

@@ -1,0 +1,16 @@
+# Several gateways as one service. The classes Faults and Full wait for leases and pauses to end.
+service_environment = redis_environment + {'CONCLAVED': conclaved.full_path(), 'WRONG_CLOCK': wrong_clock.full_path(),
+  'PYTHONPATH': meson.current_source_dir() + ':' + redis_environment['PYTHONPATH']}
+service_classes = {
+  'members': ['Members', 'Faults', 'Full'],
+}
+foreach name, classes : service_classes
+  foreach class : classes
+    test('service_@0@_@1@'.format(name, class.to_lower()), find_program('../own_network.sh'),
+      args: [serve_python.full_path(), '-m', 'unittest', 'test_@0@.@1@'.format(name, class)],
+      env: service_environment, depends: redis_programs + [wrong_clock], timeout: 300,
+      suite: class in ['Faults', 'Full'] ? ['cluster', 'full'] : 'cluster')
+  endforeach
+endforeach
+test('service_groups', find_program('groups.sh'), args: meson.project_build_root(), depends: redis_programs,
+  suite: ['cluster', 'full'], timeout: cluster_timeout)
