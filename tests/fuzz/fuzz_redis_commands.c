@@ -66,10 +66,15 @@ static struct mirror *mirror_with(struct bytes collection) {
     return mirror;
 }
 
+static int64_t wall_ns(void) {
+    return (int64_t)1 << 60;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static struct redis redis; // commands in scripts can ask about the service
     static struct shared shared = {.allows_flush = true};
     static const struct redis_options options;
+    static const struct register_options register_options = {.wall_ns = wall_ns};
     struct bytes rest = {data, size};
     const uint8_t *end = size > 0 ? memchr(data, '\n', size) : NULL;
     struct keyspace keyspace = {
@@ -87,6 +92,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     }
     redis.options = &options;
     redis.keyspace = &keyspace;
+    redis.registrar = register_create(&keyspace, &register_options);
     store_init(&store, &link);
     struct run run = {
         .reply = &(struct reply){2 + size % 2}, .place = &session.place, &shared, &session, &store};
@@ -99,6 +105,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     plan_clear(&plan);
     store_clear(&store);
     reader_clear(&reader);
+    register_free(redis.registrar);
     mirror_free(keyspace.mirror);
     return 0;
 }

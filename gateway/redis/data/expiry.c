@@ -1,15 +1,15 @@
-// The commands for TTLs. The cluster's time is not the time of day, so the gateway's clock turns a time of day into a
-// TTL, and back.
+// The commands for TTLs. The cluster's time is not the time of day, so the gateways' common clock
+// turns a time of day into a TTL, and back.
 #include "run.h"
 
-static int64_t day_ms(void) {
-    return g_get_real_time() / 1000;
+static int64_t day_ms(const struct run *run) {
+    return about_day_us(run) / 1000;
 }
 
 // The result is negative if the time has passed.
 static bool read_ms(struct run *run, uint32_t at, enum ttl_form form, int64_t least, int64_t *ms) {
     bool is_relative = form == TTL_SECONDS || form == TTL_MS;
-    int64_t unit = form == TTL_SECONDS || form == TTL_AT_SECONDS ? 1000 : 1, now_ms = day_ms();
+    int64_t unit = form == TTL_SECONDS || form == TTL_AT_SECONDS ? 1000 : 1, now_ms = day_ms(run);
     if (!run_read_integer(run, at, ms)) return false;
     if (*ms < least || __builtin_mul_overflow(*ms, unit, ms) ||
         (is_relative && *ms > INT64_MAX - now_ms)) {
@@ -123,9 +123,9 @@ void expiry_ms_left(struct run *run) {
 }
 
 void expiry_time_seconds(struct run *run) {
-    reply_end(run, day_ms(), 1000);
+    reply_end(run, day_ms(run), 1000);
 }
 
 void expiry_time_ms(struct run *run) {
-    reply_end(run, day_ms(), 1);
+    reply_end(run, day_ms(run), 1);
 }

@@ -150,6 +150,10 @@ void expiry_set(struct run *run, struct slot *slot, uint64_t ttl_ms); // 0 delet
 struct cursors *cursors_create(void);
 void cursors_free(struct cursors *cursors);
 
+// ---------------------------------------------------------------- service/about.c
+
+int64_t about_day_us(const struct run *run); // the time of day, since 1970
+
 // ---------------------------------------------------------------- script/scripts.c
 
 struct scripts *scripts_create(void); // NULL: the system has refused a timer

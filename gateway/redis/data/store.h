@@ -80,10 +80,11 @@ struct joining {        // see steps.c
     unsigned closeness; // from which neighbours are joined
 };
 
-// Only store.c, listing.c and steps.c change it, apart from `failure` and `unknown`.
+// Only store.c, listing.c and steps.c change it, apart from its first two fields and `unknown`.
 struct store {
-    struct link *link;
+    bool wants_barrier; // a reply depends on something that no guard covers
     enum store_failure failure;
+    struct link *link;
     struct denial denial;  // of STORE_DENIED
     struct bytes *unknown; // the first unknown command that the current one has called, or NULL
     struct store_totals totals;

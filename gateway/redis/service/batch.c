@@ -276,8 +276,10 @@ static void make_plan(struct job *job) {
     }
     g_array_set_size(batch->members, kept);
     job->serializable = kept == 0; // it needs no barrier for nobody
-    store_plan(&batch->store, &job->plan);
-    claim_keys(batch);
+    if (job->synced || !batch->store.wants_barrier) {
+        store_plan(&batch->store, &job->plan);
+        claim_keys(batch);
+    }
     batch->busy_ns += node_clock_ns() - planning.began_ns;
 }
 

@@ -265,6 +265,11 @@ void delivery_hear(void *redis, const struct version *event);
 void delivery_miss(void *redis);
 void delivery_clear(struct subscriber *subscriber);
 
+// ---------------------------------------------------------------- about.c
+
+// Makes a command with a store run behind a barrier, if there are other gateways.
+void about_follow_others(struct run *run);
+
 // ---------------------------------------------------------------- login.c
 
 bool login_has_certificate(const struct session *session);

@@ -1,0 +1,71 @@
+"""All gateways have one time of day."""
+import shutil
+import signal
+import time
+
+from harness import Error, ServiceTest, eventually, time_of
+
+HOUR = 3600
+
+
+class Clocks(ServiceTest):
+    def test_a_wrong_clock_changes_nothing_until_an_operator_says_so(self):
+        right, ahead = self.gateway(1), self.gateway(2, ahead_s=HOUR)
+        clients = [right.connect(), ahead.connect()]
+        times = [time_of(clients[number % 2]) for number in range(50)]
+        times += [float(clients[1]("EVAL", "local t = redis.call('time') return t[1] + 1", 0)), time.time() + 60]
+        self.assertEqual(times, sorted(times))
+        end = int(times[0]) + 600
+        self.assertEqual([client("SET", "lock", 1, "NX", "EXAT", end) for client in clients[::-1]], ["OK", None])
+        self.assertAlmostEqual(clients[1]("EXPIRETIME", "lock"), end, delta=60)
+        self.assertRegex(ahead.log(), r"clock is 3[56]\d\d.\d s ahead")
+
+        ahead.process.send_signal(signal.SIGUSR2)
+        eventually(lambda: time_of(clients[0]) > time.time() + HOUR / 2)
+        right.process.send_signal(signal.SIGUSR2)
+        eventually(lambda: time_of(clients[1]) < time.time() + HOUR / 2)
+
+    def test_the_time_outlives_all_gateways(self):
+        self.gateway(1).stop()
+        self.assertAlmostEqual(time_of(self.gateway(2, ahead_s=HOUR).connect()), time.time(), delta=HOUR / 2)
+
+
+class Faults(ServiceTest):
+    """The machines have wrong clocks, so only the gateways can know how long the cluster was down."""
+
+    durability = "disk"
+
+    def assert_goes_on(self, disturb):
+        self.gateway(1).stop()
+        running = self.gateway(2, ahead_s=-HOUR)
+        before = time_of(running.connect())
+        began = time.monotonic()
+        disturb()
+        passed = time.monotonic() - began
+        self.start_node()
+        eventually(lambda: not isinstance(running.connect()("TIME"), Error) and running.metric("clock_steps_total"))
+        for gateway in running, self.gateway(3, ahead_s=HOUR):
+            self.assertTrue(before + 0.99 * passed < time_of(gateway.connect()) < before + HOUR / 2)
+
+    def test_an_outage_counts(self):
+        def outage():
+            self.kill_node()
+            time.sleep(2)
+
+        self.assert_goes_on(outage)
+
+    def test_a_restore_does_not_set_it_back(self):
+        def restore():
+            self.native("snapshot", "save", f"{self.folder}/backup")
+            time.sleep(2)
+            self.kill_node()
+            shutil.rmtree(f"{self.folder}/data")
+            self.native("snapshot", "restore", f"{self.folder}/backup", "--config", f"{self.folder}/node.ini")
+
+        self.assert_goes_on(restore)
+
+    def test_a_new_gateway_counts_an_outage_that_nobody_has_seen(self):
+        self.gateway(1).stop()
+        self.kill_node()
+        self.start_node()
+        self.assertGreater(time_of(self.gateway(2, ahead_s=HOUR).connect()), time.time() + HOUR / 2)
