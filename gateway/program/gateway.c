@@ -15,6 +15,7 @@
 #include "conclave.h"
 #include "etcd/etcd.h"
 #include "logging.h"
+#include "program/contact.h"
 #include "program/own_entry.h"
 #include "redis/data/layout.h"
 #include "redis/redis.h"
@@ -50,6 +51,7 @@ struct gateway {
     char *default_name; // several gateways on a host are different members
     bool is_reading_file;
     uint64_t loaded_ns;
+    struct contact contact;
     enum { LOADING, LOADED, SERVING, STOPPING, OVER } stage;
     enum exit_status status;
 };
@@ -336,6 +338,18 @@ static bool flush(struct gateway *gateway) {
     return true;
 }
 
+// With nowhere else to go, a client of etcd is better off with the streams that it has.
+static void check_contact(struct gateway *gateway) {
+    const struct configuration *configuration = gateway->configuration;
+    uint64_t before_ns =
+        contact_check(&gateway->contact, keyspace_has_leader(cluster_keyspace(gateway->cluster)),
+                      configuration->service.ttl_ns, node_clock_ns());
+    if (before_ns != 0)
+        server_send_away(gateway->server, before_ns,
+                         register_has_others(gateway->registrar, REGISTER_ETCD) ||
+                             strchr(configuration->etcd.advertise, ',') != NULL);
+}
+
 static void serve_pages(void *context) {
     struct gateway *gateway = context;
     event_base_loop(gateway->loop, EVLOOP_ONCE | EVLOOP_NONBLOCK);
@@ -347,6 +361,7 @@ static void run_loop(struct gateway *gateway) {
     cluster_start(gateway->cluster, serve_pages);
     gateway->is_reading_file = false;
     for (;;) {
+        if (gateway->stage == SERVING) check_contact(gateway);
         bool is_busy = flush(gateway);
         if (gateway->stage == LOADED && has_joined(gateway)) begin_serving(gateway);
         if (gateway->stage == STOPPING && server_has_stopped(gateway->server) &&

@@ -87,9 +87,8 @@ void call_detach(struct rpc_call *call) {
     if (call->stage == CALL_RELEASED) call_free(call);
 }
 
-void call_stop(struct rpc_call *call) {
-    if (call_streams(call))
-        call_answer(call, RPC_UNAVAILABLE, "the gateway is stopping; connect to another one");
+void call_stop(struct rpc_call *call, const char *why) {
+    if (call_streams(call)) call_answer(call, RPC_UNAVAILABLE, why);
 }
 
 void call_free(struct rpc_call *call) {

@@ -131,7 +131,7 @@ void call_detach(struct rpc_call *call); // the protocol is done with it. This m
 
 void call_wake(struct rpc_call *call);
 void call_advance(struct rpc_call *call);
-void call_stop(struct rpc_call *call); // the gateway is stopping
+void call_stop(struct rpc_call *call, const char *why); // the gateway is stopping
 void call_free(struct rpc_call *call);
 void call_announce(struct rpc_call *call); // it has more output, or its answer
 void call_drop_output(struct rpc_call *call);

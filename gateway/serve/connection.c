@@ -4,6 +4,7 @@
 #include <openssl/err.h>
 #include <unistd.h>
 
+#include "clocks.h"
 #include "serve/call.h"
 #include "serve/tls.h"
 
@@ -261,6 +262,7 @@ void connection_open(struct server *server, int fd, struct listener_kind kind) {
     (void)getsockname(fd, &connection->own_address.any, &(socklen_t){sizeof(union socket_address)});
     connection->arrival = arrival_at(&connection->own_address, kind.with_tls);
     connection->network = network_of_peer(fd);
+    connection->opened_ns = node_clock_ns();
     event_assign(&connection->readable, server->loop, fd, EV_READ | EV_PERSIST, on_readable,
                  connection);
     event_assign(&connection->writable, server->loop, fd, EV_WRITE, on_writable, connection);
@@ -302,7 +304,7 @@ struct bytes connection_certificates(struct connection *connection) {
     return (struct bytes){connection->certificates->data, connection->certificates->len};
 }
 
-void connection_stop(struct connection *connection) {
+void connection_stop(struct connection *connection, const char *why) {
     if (connection->stage != CONNECTION_OPEN) return;
     if (connection->protocol == NULL) {
         connection_break(connection);
@@ -310,7 +312,7 @@ void connection_stop(struct connection *connection) {
     }
     connection->protocol->stop(connection);
     for (GList *link = connection->calls.head; link != NULL; link = link->next)
-        call_stop(link->data);
+        call_stop(link->data, why);
     connection_touch(connection);
 }
 

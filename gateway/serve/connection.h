@@ -47,7 +47,8 @@ struct connection {
     struct arrival arrival;
     char *own_url;            // NULL until it is needed
     GByteArray *certificates; // likewise
-    uint64_t network;         // of the client
+    uint64_t opened_ns;
+    uint64_t network; // of the client
 };
 
 struct protocol {
@@ -73,8 +74,8 @@ void connection_flush(struct connection *connection);
 // Starts or stops the time that the client has for a handshake or for the head of a request.
 void connection_set_waiting(struct connection *connection, bool waiting);
 const char *connection_own_url(struct connection *connection);
-struct bytes connection_certificates(struct connection *connection); // as rpc_certificates()
-void connection_stop(struct connection *connection);
+struct bytes connection_certificates(struct connection *connection);  // as rpc_certificates()
+void connection_stop(struct connection *connection, const char *why); // for its streams
 void connection_break(struct connection *connection);
 void connection_free_if_unused(struct connection *connection);
 

@@ -119,7 +119,25 @@ void server_warn(struct server *server, const char *format, ...) {
 void server_stop(struct server *server) {
     listeners_close(server);
     for (GList *link = server->connections.head; link != NULL; link = link->next)
-        connection_stop(link->data);
+        connection_stop(link->data, "the gateway is stopping; connect to another one");
+}
+
+// Clients of the JSON form cannot be told to go elsewhere, and few would resume a stream.
+static bool can_move(const struct connection *connection, bool with_grpc) {
+    const struct protocol *protocol = connection->protocol;
+    return connection->stage == CONNECTION_OPEN && !connection->is_for_status &&
+           !connection->is_stopping && protocol != NULL && protocol != &http1 &&
+           (protocol != &http2 || with_grpc);
+}
+
+void server_send_away(struct server *server, uint64_t opened_before_ns, bool with_grpc) {
+    for (GList *link = server->connections.head; link != NULL; link = link->next) {
+        struct connection *connection = link->data;
+        if (connection->opened_ns > opened_before_ns || !can_move(connection, with_grpc)) continue;
+        metrics[COUNT_CLIENTS_SENT_AWAY]++;
+        connection_stop(connection, "the gateway has lost the cluster; connect to another one");
+        connection->is_stopping = true;
+    }
 }
 
 bool server_has_stopped(const struct server *server) {

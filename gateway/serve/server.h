@@ -69,6 +69,8 @@ bool server_flush(struct server *server);
 void server_reload(struct server *server); // reads the files for TLS again
 void server_log_metrics(void);             // those of metrics.def that are not 0
 
+// Like server_stop(), but only for some connections, and new ones are still accepted.
+void server_send_away(struct server *server, uint64_t opened_before_ns, bool with_grpc);
 // Closes the listeners, ends all streams, and tells clients to go elsewhere. Unary calls go on.
 void server_stop(struct server *server);
 bool server_has_stopped(const struct server *server); // all answers have left

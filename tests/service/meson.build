@@ -4,6 +4,7 @@ service_environment = redis_environment + {'CONCLAVED': conclaved.full_path(), '
 service_classes = {
   'members': ['Members', 'Faults', 'Full'],
   'time': ['Clocks', 'Faults'],
+  'contact': ['Faults'],
 }
 foreach name, classes : service_classes
   foreach class : classes

@@ -1,10 +1,15 @@
 // What the gateway says about itself. It answers as one Redis without replicas would, so that clients look for no others.
+// If it cannot serve, it answers as a replica that has lost its master.
 #include <inttypes.h>
 #include <unistd.h>
 
 #include "clocks.h"
 #include "redis/data/pattern.h"
 #include "service.h"
+
+bool about_can_serve(const struct redis *redis) {
+    return keyspace_has_leader(redis->keyspace) && mirror_state(redis->keyspace->mirror)->open;
+}
 
 // ---------------------------------------------------------------- INFO
 
@@ -48,7 +53,8 @@ void about_server(struct run *run) {
                 "\r\nevicted_keys:0\r\n",
                 redis->last_id - redis->first_id, metrics[COUNT_REDIS_COMMANDS]);
     add_section(text, run, "Replication",
-                "role:master\r\nconnected_slaves:0\r\nconclave_has_leader:%d\r\n",
+                "role:%s\r\nconnected_slaves:0\r\nconclave_has_leader:%d\r\n",
+                about_can_serve(redis) ? "master" : "slave\r\nmaster_link_status:down",
                 keyspace_has_leader(redis->keyspace));
     add_section(text, run, "Cluster", "cluster_enabled:0\r\n");
     reply_verbatim(run->reply, bytes_of_text("txt"),
@@ -58,6 +64,15 @@ void about_server(struct run *run) {
 // ---------------------------------------------------------------- replication and time
 
 void about_role(struct run *run) {
+    if (!about_can_serve(run->session->redis)) {
+        reply_array(run->reply, 5);
+        reply_text(run->reply, "slave");
+        reply_text(run->reply, "?"); // the host and the port of its master
+        reply_integer(run->reply, 0);
+        reply_text(run->reply, "connect");
+        reply_integer(run->reply, -1);
+        return;
+    }
     reply_array(run->reply, 3);
     reply_text(run->reply, "master");
     reply_integer(run->reply, 0);

@@ -159,9 +159,22 @@ void greeting_quit(struct run *run) {
     session_head(run->session)->is_last = true;
 }
 
+// Balancers and pools judge a server by this.
+static void refuse_ping(struct run *run) {
+    if (keyspace_has_leader(run->session->redis->keyspace)) {
+        session_refuse(run->reply, WIRE_COMPACTED);
+        return;
+    }
+    metrics[COUNT_REDIS_UNAVAILABLE]++;
+    reply_error(run->reply, "MASTERDOWN no leader of the cluster answers this gateway. Use "
+                            "another gateway, or try again");
+}
+
 void greeting_ping(struct run *run) {
     if (run->count > 2) {
         run_refuse_arity(run);
+    } else if (!run->is_nested && !about_can_serve(run->session->redis)) {
+        refuse_ping(run);
     } else if (run->session->version == 2 && channels_count(run->session) > 0) {
         reply_array(run->reply, 2);
         reply_text(run->reply, "pong");

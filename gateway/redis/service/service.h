@@ -267,6 +267,7 @@ void delivery_clear(struct subscriber *subscriber);
 
 // ---------------------------------------------------------------- about.c
 
+bool about_can_serve(const struct redis *redis);
 // Makes a command with a store run behind a barrier, if there are other gateways.
 void about_follow_others(struct run *run);
 

@@ -1,0 +1,57 @@
+"""A gateway that has lost the cluster says so, and sends its clients away."""
+import socket
+
+from harness import PATIENCE_S, Error, ServiceTest, eventually, paused
+
+GOAWAY = 7
+
+
+def greet_with_http2(gateway):
+    connection = socket.create_connection((gateway.host, int(gateway.url.rsplit(":")[-1])), PATIENCE_S)
+    connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + b"\0\0\0\4\0\0\0\0\0")
+    return connection.makefile("rb")
+
+
+def types_of_frames(file):
+    while head := file.read(9):
+        file.read(int.from_bytes(head[:3], "big"))
+        yield head[3]
+
+
+def ask(gateway, *words):
+    """A connection is sent away when it is some seconds old."""
+    while True:
+        try:
+            return gateway.connect()(*words)
+        except (EOFError, ConnectionResetError):
+            pass
+
+
+class Faults(ServiceTest):
+    def test_it_sends_clients_away_until_a_leader_answers(self):
+        gateway, _ = self.gateway(1, ttl="5s"), self.gateway(2)
+        idle, subscriber, caching = (gateway.connect() for _ in range(3))
+        subscriber("SUBSCRIBE", "news")
+        caching.pipeline(("HELLO", 3), ("CLIENT", "TRACKING", "ON"), ("GET", "key"))
+        frames = types_of_frames(greet_with_http2(gateway))
+        next(frames)
+        with paused(self.node):
+            for client in idle, subscriber, caching:
+                self.assert_closed(client)
+            self.assertIn(GOAWAY, frames)
+            self.assert_error(ask(gateway, "PING"), "^MASTERDOWN")
+            self.assertEqual(ask(gateway, "ROLE")[0], "slave")
+            self.assertIn("role:slave\r\nmaster_link_status:down", ask(gateway, "INFO"))
+            self.assert_closed(gateway.connect())  # one that has come back
+        eventually(lambda: not isinstance(ask(gateway, "PING"), Error))
+        self.assertEqual(ask(gateway, "ROLE")[0], "master")
+
+    def test_an_outage_within_the_ttl_closes_nothing(self):
+        gateway = self.gateway(1)
+        subscriber = gateway.connect()
+        subscriber("SUBSCRIBE", "news")
+        with paused(self.node):
+            eventually(lambda: gateway.metric("has_leader") == 0)
+        self.assertEqual(gateway.connect()("PUBLISH", "news", "back"), 1)
+        self.assertEqual(subscriber.read(), ["message", "news", "back"])
+        self.assertEqual(gateway.metric("clients_sent_away_total"), 0)
