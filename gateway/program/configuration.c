@@ -47,6 +47,7 @@ static const struct config_key keys[] = {
 
     TEXT(redis, listen, "off"),
     TEXT(redis, advertise, ""),
+    TEXT(redis, master_name, "mymaster"),
     RANGE(redis, "instances", NUMBER, instances, "1", 1, CONFIGURATION_INSTANCES_MAX),
     TEXT(redis, prefix, ""),
     {"redis", "flush", CONFIG_KIND_CHOICE, FIELD(redis.allows_flush), .fallback = "off",

@@ -46,7 +46,7 @@ struct configuration {
     } etcd;
     struct {
         char listen[CONFIGURATION_LIST_BYTES], prefix[CONFIGURATION_PREFIX_MAX + 1];
-        char advertise[CONFIGURATION_LIST_BYTES];
+        char advertise[CONFIGURATION_LIST_BYTES], master_name[CONFIGURATION_NAME_BYTES];
         uint32_t instances;
         bool allows_flush;
         uint64_t script_ns, script_bytes;

@@ -228,4 +228,7 @@ void configuration_check(struct config_reader *reader) {
     check_tls(reader);
     if (!g_utf8_validate(configuration->etcd.name, -1, NULL))
         REFUSE(reader, "etcd", "name", "is not valid UTF-8, which etcd's clients need");
+    const char *master = configuration->redis.master_name;
+    if (master[strspn(master, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-._")] != 0)
+        REFUSE(reader, "redis", "master_name", "may have only letters, digits, '-', '.' and '_'");
 }

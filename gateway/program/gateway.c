@@ -188,9 +188,14 @@ static bool open_redis(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) 
     const struct configuration *configuration = gateway->configuration;
     const struct listen_list *listeners = &configuration->redis.listeners;
     if (listeners->count == 0) return true;
-    gateway->redis_options = (struct redis_options){
-        bytes_of_text(configuration->redis.prefix), configuration->redis.allows_flush,
-        (uint32_t)(configuration->redis.script_ns / MS_NS), configuration->redis.script_bytes};
+    gateway->redis_options =
+        (struct redis_options){bytes_of_text(configuration->redis.prefix),
+                               configuration->redis.allows_flush,
+                               (uint32_t)(configuration->redis.script_ns / MS_NS),
+                               configuration->redis.script_bytes,
+                               configuration->redis.master_name,
+                               configuration->redis.advertised.address,
+                               configuration->redis.advertised.with_tls};
     gateway->redis = redis_create(gateway->loop, &gateway->redis_options);
     if (gateway->redis == NULL) {
         g_snprintf(error, SERVER_ERROR_BYTES,

@@ -15,6 +15,9 @@ struct redis_options {   // must outlive the service
     bool allows_flush;
     uint32_t script_ms;
     uint64_t script_bytes;
+    const char *master_name;     // for Sentinel's clients
+    struct host_port advertised; // of the first instance. Port 0: there is none
+    bool advertises_tls;
 };
 
 struct redis;
@@ -25,7 +28,7 @@ struct redis *redis_create(struct event_base *loop, const struct redis_options *
 struct listener_kind redis_listener_kind(struct redis *redis, uint32_t instance, bool with_tls);
 void redis_attach(struct redis *redis, struct cluster *cluster, struct users *users,
                   struct registrar *registrar); // before server_start()
-// Runs the commands that have arrived. Call it before cluster_flush().
+// Runs the commands that have arrived. Call it before each cluster_flush().
 void redis_flush(struct redis *redis);
 bool redis_has_work(const struct redis *redis); // for redis_flush(), before the loop sleeps
 void redis_free(

@@ -73,7 +73,7 @@ static int64_t wall_ns(void) {
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static struct redis redis; // commands in scripts can ask about the service
     static struct shared shared = {.allows_flush = true};
-    static const struct redis_options options;
+    static const struct redis_options options = {.master_name = "m"};
     static const struct register_options register_options = {.wall_ns = wall_ns};
     struct bytes rest = {data, size};
     const uint8_t *end = size > 0 ? memchr(data, '\n', size) : NULL;

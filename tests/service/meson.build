@@ -5,6 +5,7 @@ service_classes = {
   'members': ['Members', 'Faults', 'Full'],
   'time': ['Clocks', 'Faults'],
   'contact': ['Faults'],
+  'sentinel': ['Questions', 'Faults'],
 }
 foreach name, classes : service_classes
   foreach class : classes

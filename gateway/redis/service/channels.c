@@ -79,8 +79,15 @@ static void subscribe(struct run *run, enum topic_kind kind) {
     }
 }
 
+static bool names_only_sentinel(const struct run *run) {
+    for (uint32_t i = 1; i < run->count; i++)
+        if (!sentinel_owns_channel(run->args[i])) return false;
+    return true;
+}
+
 void channels_subscribe(struct run *run) {
-    if (session_may_read(run, place_of_channels(run->session), MESSAGE_CHANNEL_BYTES))
+    if (names_only_sentinel(run) ||
+        session_may_read(run, place_of_channels(run->session), MESSAGE_CHANNEL_BYTES))
         subscribe(run, TOPIC_CHANNEL);
 }
 
@@ -195,6 +202,11 @@ uint64_t channels_visit(const struct redis *redis, struct bytes name, subscripti
 }
 
 void channels_publish(struct run *run) {
+    if (sentinel_owns_channel(run->args[1])) {
+        metrics[COUNT_REDIS_DENIED]++;
+        reply_error(run->reply, "ERR only Sentinel publishes on this channel. Use another name");
+        return;
+    }
     g_autofree struct bytes *name = layout_name(place_of_channels(run->session), run->args[1]);
     store_publish(run->store, *name, run->args[2]);
     if (run->store->failure == STORE_GOOD)

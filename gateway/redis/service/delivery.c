@@ -24,35 +24,40 @@ void delivery_clear(struct subscriber *subscriber) {
     subscriber->inbox_bytes = 0;
 }
 
-static bool is_listening(const struct session *session) {
+bool delivery_is_listening(const struct session *session) {
     return !session->is_over && session->connection != NULL &&
            session->connection->stage == CONNECTION_OPEN;
 }
 
 static void drop(struct session *session) {
-    if (!is_listening(session)) return;
+    if (!delivery_is_listening(session)) return;
     metrics[COUNT_REDIS_SUBSCRIBERS_DROPPED]++;
     connection_break(session->connection);
 }
 
-static void write_message(struct session *session, const struct topic *topic, enum topic_kind kind,
-                          GBytes *packed) {
-    const struct message message = message_unpack(packed);
-    g_autofree struct bytes *name = layout_copy(&message.channel);
+void delivery_write(struct session *session, const struct topic *topic, enum topic_kind kind,
+                    struct message message) {
     struct reply reply = {session->version};
-    struct bytes channel;
-    if (!store_may(session->link, WIRE_MAY_READ, *name)) {
-        if (kind == TOPIC_CHANNEL) drop(session); // its roles have changed
-        return;
-    }
-    (void)layout_key(topic->place, *name, &channel);
     reply_push(&reply, kind == TOPIC_PATTERN ? 4 : 3);
     reply_text(&reply, kind == TOPIC_PATTERN ? "pmessage" : "message");
     if (kind == TOPIC_PATTERN) reply_string(&reply, topic->text);
-    reply_string(&reply, channel);
+    reply_string(&reply, message.channel);
     reply_string(&reply, message.text);
     metrics[COUNT_REDIS_MESSAGES]++;
     session_send(session, &reply, 0);
+}
+
+// A native client or an older gateway can write a message for one of Sentinel's channels.
+static void write_message(struct session *session, const struct topic *topic, enum topic_kind kind,
+                          GBytes *packed) {
+    struct message message = message_unpack(packed);
+    g_autofree struct bytes *name = layout_copy(&message.channel);
+    (void)layout_key(topic->place, *name, &message.channel);
+    if (sentinel_owns_channel(message.channel)) return;
+    if (store_may(session->link, WIRE_MAY_READ, *name))
+        delivery_write(session, topic, kind, message);
+    else if (kind == TOPIC_CHANNEL)
+        drop(session); // its roles have changed
 }
 
 // ---------------------------------------------------------------- waiting for rights
@@ -69,7 +74,7 @@ static void take_rights(void *context, uint16_t status) {
         return;
     }
     if (status != WIRE_OK && subscriber->inbox.length > 0) drop(session);
-    for (GList *link = subscriber->inbox.head; link != NULL && is_listening(session);
+    for (GList *link = subscriber->inbox.head; link != NULL && delivery_is_listening(session);
          link = link->next) {
         const struct letter *letter = link->data;
         const struct subscription *subscription =
@@ -96,7 +101,7 @@ static void offer(void *context, struct session *session, const struct topic *to
                   enum topic_kind kind) {
     struct subscriber *subscriber = &session->subscriber;
     GBytes *packed = context;
-    if (!is_listening(session)) return;
+    if (!delivery_is_listening(session)) return;
     if (session->connection->held.output > UNREAD_BYTES_MAX ||
         !budget_has_room(session->connection, OUTPUT, g_bytes_get_size(packed))) {
         drop(session);

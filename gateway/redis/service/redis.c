@@ -40,7 +40,7 @@ bool redis_has_work(const struct redis *redis) {
 }
 
 // All sessions join their lanes first, so that batches are large. Each half makes progress, however slow the other is.
-void redis_flush(struct redis *redis) {
+static void run_sessions(struct redis *redis) {
     if (!redis_has_work(redis)) return;
     uint64_t end_ns = node_clock_ns() + SLICE_NS;
     for (guint left = redis->ready.length; left > 0 && redis->ready.length > 0; left--) {
@@ -53,12 +53,18 @@ void redis_flush(struct redis *redis) {
     }
 }
 
+void redis_flush(struct redis *redis) {
+    run_sessions(redis);
+    sentinel_work(redis);
+}
+
 void redis_free(struct redis *redis) {
     for (GList *link = redis->sessions.head; link != NULL; link = link->next)
         session_end(link->data);
-    while (redis_has_work(redis)) redis_flush(redis);
+    while (redis_has_work(redis)) run_sessions(redis);
     if (redis->keyspace != NULL)
         mirror_unlisten(redis->keyspace->mirror, &redis->channels.listener);
+    g_clear_pointer(&redis->roster, g_ptr_array_unref);
     channels_close(redis);
     lanes_close(redis);
     g_hash_table_unref(redis->claims);

@@ -39,6 +39,7 @@ struct redis {
     struct keyspace *keyspace;
     struct users *users;
     struct registrar *registrar;
+    GPtrArray *roster; // of the register, as sentinel.c has last seen it. Or NULL
     struct shared shared;
     struct instance instances[LAYOUT_INSTANCES];
     GQueue sessions, ready;
@@ -263,7 +264,16 @@ uint64_t channels_visit(const struct redis *redis, struct bytes name, subscripti
 
 void delivery_hear(void *redis, const struct version *event);
 void delivery_miss(void *redis);
+bool delivery_is_listening(const struct session *session);
+// The message has the channel as the client knows it. The permission is not checked.
+void delivery_write(struct session *session, const struct topic *topic, enum topic_kind kind,
+                    struct message message);
 void delivery_clear(struct subscriber *subscriber);
+
+// ---------------------------------------------------------------- sentinel.c
+
+bool sentinel_owns_channel(struct bytes channel); // as the client has written it
+void sentinel_work(struct redis *redis);
 
 // ---------------------------------------------------------------- about.c
 
