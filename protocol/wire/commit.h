@@ -82,6 +82,10 @@ enum wire_shared {
     WIRE_SHARED_OWN = 1,    // under its own lease, as above
     WIRE_SHARED_COMMON = 2, // without a lease. Each of them may replace and delete it
 };
+// (13) If the name of any other internal key ends with these bytes, that name is its scope, and it
+// is changed like WIRE_SHARED_OWN. Only those who may read the name see it.
+#define WIRE_INTERNAL_OWN       "\377own"
+#define WIRE_INTERNAL_OWN_BYTES 4u
 // The quotas of an identity without `lock` and `write`, unless it has others.
 #define WIRE_READER_LEASES 256u
 #define WIRE_READER_KEYS   16384u

@@ -267,6 +267,9 @@ uint16_t access_check_step(const struct machine *m, uint32_t stamp, const struct
         (needed == WIRE_MAY_READ || shared_may_change(m, stamp, step, key)))
         return 0;
     uint16_t denial = missing(m, stamp, needed, space, name);
+    if (denial == WIRE_MAY_WRITE && shared_is_hidden(step) &&
+        shared_may_change(m, stamp, step, key))
+        return 0;
     return denial == 0 && step->kind == WIRE_ACTION_PUT ? check_lease(m, stamp, step->number)
                                                         : denial;
 }
@@ -299,7 +302,9 @@ static bool steps_need_no_write(const struct wire_request *request) {
     for (; at < end; at += wire_step_length((const void *)at)) {
         const struct wire_step *step = (const void *)at;
         struct prefix name = {at + sizeof *step, step->name_length};
-        if (!wire_step_only_reads(step) && !is_shared(wire_step_space(step), name)) return false;
+        if (!wire_step_only_reads(step) && !is_shared(wire_step_space(step), name) &&
+            !shared_is_hidden(step))
+            return false;
     }
     return true;
 }

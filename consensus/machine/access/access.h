@@ -76,9 +76,10 @@ struct prefix {
 };
 
 // shared.c
+bool shared_is_hidden(const struct wire_step *step); // its name ends with WIRE_INTERNAL_OWN
 // For a step with an internal key. False: it has no scope, or a malformed one.
 bool shared_find_scope(const struct wire_step *step, struct prefix *scope);
-// For a step that changes a shared key. The arguments are those of access_check_step().
+// For a step that changes a shared or hidden key. The arguments are those of access_check_step().
 bool shared_may_change(const struct machine *m, uint32_t stamp, const struct wire_step *step,
                        const struct key *key);
 // Would so many more keys or leases be too many for the entry's identity, because it may only read?

@@ -19,9 +19,19 @@ static bool binds_to_own_lease(const struct machine *m, uint32_t stamp,
     return slot == 0 || owns_lease(m, stamp, slot);
 }
 
+bool shared_is_hidden(const struct wire_step *step) {
+    const uint8_t *name = (const uint8_t *)(step + 1);
+    return step->flags & WIRE_STEP_INTERNAL && step->name_length >= WIRE_INTERNAL_OWN_BYTES &&
+           name[0] != WIRE_INTERNAL_SHARED &&
+           memcmp(name + step->name_length - WIRE_INTERNAL_OWN_BYTES, WIRE_INTERNAL_OWN,
+                  WIRE_INTERNAL_OWN_BYTES) == 0;
+}
+
 bool shared_find_scope(const struct wire_step *step, struct prefix *scope) {
     const uint8_t *name = (const uint8_t *)(step + 1);
     uint32_t length = step->name_length;
+    *scope = (struct prefix){name, length};
+    if (shared_is_hidden(step)) return true;
     if (length < SCOPE_AT || name[0] != WIRE_INTERNAL_SHARED ||
         (name[1] != WIRE_SHARED_OWN && name[1] != WIRE_SHARED_COMMON))
         return false;
@@ -38,9 +48,9 @@ static bool may_read_scope(const struct machine *m, uint32_t stamp, const struct
 bool shared_may_change(const struct machine *m, uint32_t stamp, const struct wire_step *step,
                        const struct key *key) {
     if (!machine_has(m, FEATURE_SHARED_KEYS))
-        return key == NULL && binds_to_own_lease(m, stamp, step);
+        return !shared_is_hidden(step) && key == NULL && binds_to_own_lease(m, stamp, step);
     const uint8_t *name = (const uint8_t *)(step + 1);
-    uint8_t kind = step->name_length > 1 ? name[1] : 0;
+    uint8_t kind = shared_is_hidden(step) ? WIRE_SHARED_OWN : step->name_length > 1 ? name[1] : 0;
     bool has_scope = kind == WIRE_SHARED_OWN || kind == WIRE_SHARED_COMMON;
     if (has_scope ? !may_read_scope(m, stamp, step) : only_reads(m, stamp)) return false;
     if (kind == WIRE_SHARED_COMMON) return step->kind != WIRE_ACTION_ADD && step->number == 0;

@@ -199,6 +199,25 @@ static void a_scope_needs_write_or_a_gateway(void **state) {
                                (struct step){WIRE_GUARD_VERSION, NAMED("\0\2\2a/t")}));
 }
 
+static void a_hidden_key_needs_read_for_its_name(void **state) {
+    struct client reader = add_identity("reader", "\1\2a/", 0, 0);
+    uint64_t own = grant_for_shared(&reader).new_lease, other = grant(lab, &bob, 1000);
+    for (uint32_t i = 0; i < 2; i++)
+        OK(COMMIT(lab, &reader, {PUT, NAMED("a/x\377own"), .number = own}));
+    assert_true(needs_gateway(&reader, WIRE_OP_COMMIT, (struct step){PUT, NAMED("a/x\377own")}));
+    assert_false(machine_may_read(lab->machine, bob.stamp, WIRE_SPACE_INTERNAL, "a/x\377own", 7));
+    DENIED(&reader, PUT, NAMED("a/y\377own"));
+    DENIED(&reader, PUT, NAMED("b/x\377own"), .number = own);
+    DENIED(&reader, PUT, NAMED("a/x\377owl"), .number = own);
+    DENIED(&reader, PUT, "a/x\377own", .number = own);
+    DENIED(&bob, DELETE, NAMED("a/x\377own"));
+    OK(COMMIT(lab, &bob, {PUT, NAMED("a/b\377own"), .number = other}));
+    DENIED(&reader, DELETE, NAMED("a/b\377own"));
+    OK(COMMIT(lab, &reader, {DELETE, NAMED("a/x\377own")}));
+    lab->machine->cluster.level = FEATURE_SHARED_KEYS - 1;
+    DENIED(&reader, PUT, NAMED("a/x\377own"), .number = own);
+}
+
 // Puts 64 common keys, whose steps need an upload.
 static struct machine_reply put_common(struct client *client, uint32_t first) {
     struct step steps[64];
@@ -449,6 +468,7 @@ SUITE(machine_commit_access) {
         TEST(older_nodes_let_nobody_change_a_shared_key),
         TEST(a_scope_needs_read_for_its_whole_prefix),
         TEST(a_scope_needs_write_or_a_gateway),
+        TEST(a_hidden_key_needs_read_for_its_name),
         TEST(a_reader_cannot_fill_the_tables_with_shared_keys),
         TEST(a_scan_leaves_out_what_may_not_be_read),
         TEST(everybody_can_read_their_rights),
