@@ -305,8 +305,12 @@ static bool open_parts(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) 
     return true;
 }
 
-// It may have to wait for the lease of a dead gateway to end.
+// For the time of day, it may have to wait until the lease of a dead gateway has ended. Commands
+// that count subscribers wait for that by themselves.
 static bool has_joined(struct gateway *gateway) {
+    if (gateway->redis != NULL && !redis_is_settled(gateway->redis) &&
+        node_clock_ns() < gateway->loaded_ns + SECOND_NS)
+        return false;
     return register_is_settled(gateway->registrar) ||
            node_clock_ns() > gateway->loaded_ns + 2 * gateway->configuration->service.ttl_ns;
 }

@@ -6,6 +6,7 @@ service_classes = {
   'time': ['Clocks', 'Faults'],
   'contact': ['Faults'],
   'sentinel': ['Questions', 'Faults'],
+  'subscribers': ['Counts', 'Faults', 'Full'],
 }
 foreach name, classes : service_classes
   foreach class : classes

@@ -1,4 +1,5 @@
 // PUBLISH, and who has subscribed to what at this gateway. data/message.h says how a message travels.
+// census.c and remote.c add the other gateways to the counts.
 #include "common/tables.h"
 #include "redis/data/pattern.h"
 #include "redis/data/watchdog.h"
@@ -10,9 +11,13 @@
 void channels_open(struct redis *redis) {
     redis->channels = (struct channels){{table_of_bytes(NULL), table_of_bytes(NULL)},
                                         {delivery_hear, delivery_miss, redis}};
+    redis->census = census_create(redis);
+    remote_open(&redis->remote);
 }
 
 void channels_close(struct redis *redis) {
+    census_free(redis->census);
+    remote_close(&redis->remote);
     g_hash_table_unref(redis->channels.topics[TOPIC_CHANNEL]);
     g_hash_table_unref(redis->channels.topics[TOPIC_PATTERN]);
     message_reader_clear(&redis->channels.reader);
@@ -44,6 +49,29 @@ static void confirm(struct run *run, const struct bytes *text, uint32_t count) {
     reply_integer(run->reply, count);
 }
 
+// Runs `change` once, and holds its replies until the other gateways can count its result. A
+// subscriber that they cannot count is closed. A count that is too high does no harm.
+static void change_and_confirm(struct run *run, void (*change)(struct run *run), bool adds) {
+    struct subscriber *subscriber = &run->session->subscriber;
+    struct census *census = run->session->redis->census;
+    if (subscriber->held_change == 0) {
+        uint64_t before = census_changes(census);
+        change(run);
+        if (census_changes(census) == before || reply_is_too_long(run->reply)) return;
+        subscriber->held_change = census_changes(census);
+        subscriber->held = *run->reply;
+        *run->reply = (struct reply){run->reply->version};
+    }
+    bool may_confirm =
+        census_may_confirm(census, subscriber->held_change) || (!adds && !census_is_listed(census));
+    if (!may_confirm && census_wait(run)) return;
+    if (!may_confirm && adds) delivery_drop(run->session);
+    g_assert(reply_length(run->reply) == 0);
+    *run->reply = subscriber->held;
+    subscriber->held = (struct reply){0};
+    subscriber->held_change = 0;
+}
+
 static struct topic *find_or_add_topic(struct session *session, enum topic_kind kind,
                                        struct bytes text) {
     GHashTable *topics = session->redis->channels.topics[kind];
@@ -70,6 +98,7 @@ static void join(struct session *session, enum topic_kind kind, struct bytes tex
     g_hash_table_insert(subscriber->subscriptions[kind], topic->name, subscription);
     subscriber->bytes += SUBSCRIPTION_COST + topic->name->length;
     metrics[GAUGE_REDIS_SUBSCRIPTIONS]++;
+    census_note(session->redis->census, kind, topic);
 }
 
 static void subscribe(struct run *run, enum topic_kind kind) {
@@ -85,14 +114,14 @@ static bool names_only_sentinel(const struct run *run) {
     return true;
 }
 
-void channels_subscribe(struct run *run) {
+static void join_channels(struct run *run) {
     if (names_only_sentinel(run) ||
         session_may_read(run, place_of_channels(run->session), MESSAGE_CHANNEL_BYTES))
         subscribe(run, TOPIC_CHANNEL);
 }
 
 // A pattern needs no permission. It gets the messages of those channels that the user may read.
-void channels_subscribe_patterns(struct run *run) {
+static void join_patterns(struct run *run) {
     const struct channels *channels = &run->session->redis->channels;
     size_t search_bytes = channels->search_bytes;
     for (uint32_t i = 1; i < run->count; i++) {
@@ -110,6 +139,14 @@ void channels_subscribe_patterns(struct run *run) {
     subscribe(run, TOPIC_PATTERN);
 }
 
+void channels_subscribe(struct run *run) {
+    change_and_confirm(run, join_channels, true);
+}
+
+void channels_subscribe_patterns(struct run *run) {
+    change_and_confirm(run, join_patterns, true);
+}
+
 // ---------------------------------------------------------------- unsubscribing
 
 static void leave(struct session *session, enum topic_kind kind,
@@ -123,6 +160,7 @@ static void leave(struct session *session, enum topic_kind kind,
     metrics[GAUGE_REDIS_SUBSCRIPTIONS]--;
     g_queue_unlink(&topic->subscriptions, &subscription->link);
     g_free(subscription);
+    census_note(session->redis->census, kind, topic);
     if (topic->subscriptions.length > 0) return;
     g_hash_table_remove(session->redis->channels.topics[kind], topic->name);
     if (kind == TOPIC_PATTERN)
@@ -146,6 +184,8 @@ void channels_leave_all(struct session *session) {
     leave_all_of_kind(session, TOPIC_CHANNEL, NULL);
     leave_all_of_kind(session, TOPIC_PATTERN, NULL);
     delivery_clear(&session->subscriber);
+    reply_clear(&session->subscriber.held);
+    session->subscriber.held_change = 0;
 }
 
 static void unsubscribe(struct run *run, enum topic_kind kind) {
@@ -161,12 +201,20 @@ static void unsubscribe(struct run *run, enum topic_kind kind) {
     }
 }
 
-void channels_unsubscribe(struct run *run) {
+static void leave_channels(struct run *run) {
     unsubscribe(run, TOPIC_CHANNEL);
 }
 
-void channels_unsubscribe_patterns(struct run *run) {
+static void leave_patterns(struct run *run) {
     unsubscribe(run, TOPIC_PATTERN);
+}
+
+void channels_unsubscribe(struct run *run) {
+    change_and_confirm(run, leave_channels, false);
+}
+
+void channels_unsubscribe_patterns(struct run *run) {
+    change_and_confirm(run, leave_patterns, false);
 }
 
 // ---------------------------------------------------------------- publishing
@@ -201,6 +249,13 @@ uint64_t channels_visit(const struct redis *redis, struct bytes name, subscripti
     return count;
 }
 
+static uint64_t count_receivers(const struct run *run, struct bytes name) {
+    struct redis *redis = run->session->redis;
+    return channels_visit(redis, name, NULL, NULL) + remote_subscribers(redis, name) +
+           remote_matches(redis, place_of_channels(run->session), run->args[1]);
+}
+
+// Most scripts that publish release a lock, and ignore the count. They need not wait for a barrier.
 void channels_publish(struct run *run) {
     if (sentinel_owns_channel(run->args[1])) {
         metrics[COUNT_REDIS_DENIED]++;
@@ -209,28 +264,53 @@ void channels_publish(struct run *run) {
     }
     g_autofree struct bytes *name = layout_name(place_of_channels(run->session), run->args[1]);
     store_publish(run->store, *name, run->args[2]);
+    if (!run->is_in_script) about_follow_others(run);
     if (run->store->failure == STORE_GOOD)
-        reply_integer(run->reply, (int64_t)channels_visit(run->session->redis, *name, NULL, NULL));
+        reply_integer(run->reply, (int64_t)count_receivers(run, *name));
     else
         reply_null(run->reply);
 }
 
 // ---------------------------------------------------------------- PUBSUB
 
-// Those of the session's instance whose names its user may read.
-static GPtrArray *visible_topics(const struct session *session, enum topic_kind kind,
-                                 struct bytes pattern) {
-    GPtrArray *topics = g_ptr_array_new();
+// False: it waits, or has replied with an error.
+static bool knows_all_subscribers(struct run *run) {
+    about_follow_others(run);
+    if (census_is_complete(run->session->redis->census)) return true;
+    if (!run->is_nested && census_wait(run)) return false;
+    metrics[COUNT_REDIS_UNAVAILABLE]++;
+    reply_error(run->reply, "TRYAGAIN the gateways cannot count each other's subscribers now. If "
+                            "that lasts, look at their logs");
+    return false;
+}
+
+static void add_if_visible(GArray *texts, const struct session *session, struct bytes pattern,
+                           struct bytes name, struct bytes text) {
+    if (pattern_matches(pattern, text) && store_may(session->link, WIRE_MAY_READ, name))
+        g_array_append_val(texts, text);
+}
+
+// The texts of the topics of the session's instance whose names its user may read.
+static GArray *visible_topics(const struct session *session, enum topic_kind kind,
+                              struct bytes pattern) {
+    GHashTable *own = session->redis->channels.topics[kind];
+    GArray *texts = g_array_new(false, false, sizeof(struct bytes));
     GHashTableIter each;
-    g_hash_table_iter_init(&each, session->redis->channels.topics[kind]);
+    g_hash_table_iter_init(&each, own);
     for (gpointer value; g_hash_table_iter_next(&each, NULL, &value);) {
         const struct topic *topic = value;
-        if (topic->place.instance == session->place.instance &&
-            pattern_matches(pattern, topic->text) &&
-            store_may(session->link, WIRE_MAY_READ, *topic->name))
-            g_ptr_array_add(topics, value);
+        if (topic->place.instance == session->place.instance)
+            add_if_visible(texts, session, pattern, *topic->name, topic->text);
     }
-    return topics;
+    g_hash_table_iter_init(&each, remote_topics(session->redis, kind));
+    for (gpointer value; g_hash_table_iter_next(&each, NULL, &value);) {
+        const struct remote_topic *topic = value;
+        struct bytes text;
+        if (!g_hash_table_contains(own, topic->name) &&
+            remote_text(topic, place_of_channels(session), &text))
+            add_if_visible(texts, session, pattern, *topic->name, text);
+    }
+    return texts;
 }
 
 void channels_list(struct run *run) {
@@ -242,28 +322,31 @@ void channels_list(struct run *run) {
             TEXT_OF(run->args[1], KIB));
         return;
     }
-    if (!run_check_pattern(run, pattern)) return;
-    g_autoptr(GPtrArray) topics = visible_topics(run->session, TOPIC_CHANNEL, pattern);
+    if (!run_check_pattern(run, pattern) || !knows_all_subscribers(run)) return;
+    g_autoptr(GArray) topics = visible_topics(run->session, TOPIC_CHANNEL, pattern);
     reply_array(run->reply, topics->len);
     for (guint i = 0; i < topics->len; i++)
-        reply_string(run->reply, ((const struct topic *)topics->pdata[i])->text);
+        reply_string(run->reply, g_array_index(topics, struct bytes, i));
 }
 
 void channels_count_subscribers(struct run *run) {
     const struct session *session = run->session;
+    if (!knows_all_subscribers(run)) return;
     reply_array(run->reply, 2 * (size_t)(run->count - 2));
     for (uint32_t i = 2; i < run->count; i++) {
         g_autofree struct bytes *name = layout_name(place_of_channels(session), run->args[i]);
         const struct topic *topic =
             g_hash_table_lookup(session->redis->channels.topics[TOPIC_CHANNEL], name);
+        uint64_t count = (topic != NULL ? topic->subscriptions.length : 0) +
+                         remote_subscribers(session->redis, *name);
         reply_string(run->reply, run->args[i]);
-        reply_integer(run->reply, topic != NULL && store_may(session->link, WIRE_MAY_READ, *name)
-                                      ? topic->subscriptions.length
-                                      : 0);
+        reply_integer(run->reply,
+                      store_may(session->link, WIRE_MAY_READ, *name) ? (int64_t)count : 0);
     }
 }
 
 void channels_count_patterns(struct run *run) {
-    g_autoptr(GPtrArray) topics = visible_topics(run->session, TOPIC_PATTERN, bytes_of_text("*"));
+    if (!knows_all_subscribers(run)) return;
+    g_autoptr(GArray) topics = visible_topics(run->session, TOPIC_PATTERN, bytes_of_text("*"));
     reply_integer(run->reply, topics->len);
 }

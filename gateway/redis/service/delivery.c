@@ -29,7 +29,7 @@ bool delivery_is_listening(const struct session *session) {
            session->connection->stage == CONNECTION_OPEN;
 }
 
-static void drop(struct session *session) {
+void delivery_drop(struct session *session) {
     if (!delivery_is_listening(session)) return;
     metrics[COUNT_REDIS_SUBSCRIBERS_DROPPED]++;
     connection_break(session->connection);
@@ -44,7 +44,13 @@ void delivery_write(struct session *session, const struct topic *topic, enum top
     reply_string(&reply, message.channel);
     reply_string(&reply, message.text);
     metrics[COUNT_REDIS_MESSAGES]++;
-    session_send(session, &reply, 0);
+    if (session->subscriber.held_change == 0) {
+        session_send(session, &reply, 0);
+        return;
+    }
+    reply_append(&session->subscriber.held, &reply);
+    reply_clear(&reply);
+    input_account(session);
 }
 
 // A native client or an older gateway can write a message for one of Sentinel's channels.
@@ -57,7 +63,7 @@ static void write_message(struct session *session, const struct topic *topic, en
     if (store_may(session->link, WIRE_MAY_READ, *name))
         delivery_write(session, topic, kind, message);
     else if (kind == TOPIC_CHANNEL)
-        drop(session); // its roles have changed
+        delivery_drop(session); // its roles have changed
 }
 
 // ---------------------------------------------------------------- waiting for rights
@@ -73,7 +79,7 @@ static void take_rights(void *context, uint16_t status) {
         await_rights(session); // another user has logged in meanwhile
         return;
     }
-    if (status != WIRE_OK && subscriber->inbox.length > 0) drop(session);
+    if (status != WIRE_OK && subscriber->inbox.length > 0) delivery_drop(session);
     for (GList *link = subscriber->inbox.head; link != NULL && delivery_is_listening(session);
          link = link->next) {
         const struct letter *letter = link->data;
@@ -104,7 +110,7 @@ static void offer(void *context, struct session *session, const struct topic *to
     if (!delivery_is_listening(session)) return;
     if (session->connection->held.output > UNREAD_BYTES_MAX ||
         !budget_has_room(session->connection, OUTPUT, g_bytes_get_size(packed))) {
-        drop(session);
+        delivery_drop(session);
     } else if (subscriber->inbox.length == 0 && link_rights_are_current(session->link)) {
         write_message(session, topic, kind, packed);
     } else {
@@ -120,12 +126,20 @@ void delivery_hear(void *context, const struct version *event) {
     struct redis *redis = context;
     g_autoptr(GBytes) packed =
         message_read(&redis->channels.reader, mirror_prefix(redis->keyspace->mirror), event);
-    if (packed != NULL) (void)channels_visit(redis, message_unpack(packed).channel, offer, packed);
+    remote_hear(redis, event);
+    if (packed == NULL) return;
+    census_check_lease(redis->census); // the gateway may have stood still
+    (void)channels_visit(redis, message_unpack(packed).channel, offer, packed);
+}
+
+void delivery_drop_all(struct redis *redis) {
+    for (GList *link = redis->sessions.head; link != NULL; link = link->next)
+        if (channels_count(link->data) > 0) delivery_drop(link->data);
 }
 
 void delivery_miss(void *context) {
     struct redis *redis = context;
     message_reader_clear(&redis->channels.reader);
-    for (GList *link = redis->sessions.head; link != NULL; link = link->next)
-        if (channels_count(link->data) > 0) drop(link->data);
+    remote_forget(&redis->remote, redis->remote.own_lease);
+    delivery_drop_all(redis);
 }

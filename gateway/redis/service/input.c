@@ -27,6 +27,7 @@ void input_account(struct session *session) {
                                   session->subscriber.bytes,
                               buffer_length(&session->connection->output) +
                                   session->subscriber.inbox_bytes +
+                                  reply_length(&session->subscriber.held) +
                                   reply_length(&session->slices.progress.keys)});
 }
 

@@ -54,8 +54,14 @@ static void run_sessions(struct redis *redis) {
 }
 
 void redis_flush(struct redis *redis) {
+    census_check_lease(redis->census);
     run_sessions(redis);
+    census_work(redis->census);
     sentinel_work(redis);
+}
+
+bool redis_is_settled(const struct redis *redis) {
+    return census_is_complete(redis->census);
 }
 
 void redis_free(struct redis *redis) {

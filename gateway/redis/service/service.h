@@ -9,6 +9,7 @@
 
 #include "redis/data/message.h"
 #include "redis/data/run.h"
+#include "redis/data/tally.h"
 #include "redis/redis.h"
 #include "redis/resp/reader.h"
 #include "serve/connection.h"
@@ -33,6 +34,12 @@ struct channels {
     size_t search_bytes; // of all patterns
 };
 
+struct remote {
+    GHashTable *topics[2]; // struct remote_topic, for channels and patterns
+    bool is_indexed;
+    uint64_t own_lease;
+};
+
 struct redis {
     const struct redis_options *options;
     struct event_base *loop;
@@ -47,23 +54,26 @@ struct redis {
     struct lanes lanes;
     GHashTable *claims; // see batch.c
     struct channels channels;
+    struct census *census;
+    struct remote remote;
     GQueue tracked; // the keys of all sessions, the oldest first
     size_t tracked_bytes;
 };
 
 struct request {
     GList link;
-    struct arguments *arguments;                   // NULL: it could not be read
-    const struct command *command;                 // NULL: it gets `error`
-    char *error;                                   // without the code ERR
-    bool is_last;                                  // the connection ends after it
-    bool is_synced;                                // its barrier has returned
-    bool is_alone;                                 // it does not share its commit
-    bool is_slow;                                  // its scripts have used up their trial
-    uint8_t slow_turns;                            // that have ended in conflicts
-    uint8_t deferrals;                             // times that it has waited for another batch
-    uint64_t deadline_ns;                          // of a command that has blocked. 0: it has not
-    uint64_t ticket;                               // its place among all commands that have blocked
+    struct arguments *arguments;   // NULL: it could not be read
+    const struct command *command; // NULL: it gets `error`
+    char *error;                   // without the code ERR
+    bool is_last;                  // the connection ends after it
+    bool is_synced;                // its barrier has returned
+    bool is_alone;                 // it does not share its commit
+    bool is_slow;                  // its scripts have used up their trial
+    uint8_t slow_turns;            // that have ended in conflicts
+    uint8_t deferrals;             // times that it has waited for another batch
+    uint64_t deadline_ns;          // of a command that has blocked. 0: it has not
+    uint64_t patience_ns;          // until then it waits for the census. 0: it has not
+    uint64_t ticket;               // its place among all commands that have blocked
     uint64_t blocked_revision, blocked_generation; // of the mirror, when it last blocked
 };
 
@@ -97,6 +107,9 @@ struct subscriber {
     GQueue inbox; // messages that wait for the user's rights
     size_t inbox_bytes;
     bool awaits_rights;
+    // Confirmations wait until the other gateways can count this change, and messages behind them.
+    uint64_t held_change; // 0: nothing is held
+    struct reply held;
     struct link_wait wait;
 };
 
@@ -235,8 +248,6 @@ void transaction_clear(struct transaction *transaction);
 
 // ---------------------------------------------------------------- channels.c and delivery.c
 
-enum topic_kind { TOPIC_CHANNEL, TOPIC_PATTERN };
-
 struct topic {
     struct bytes *name;
     struct place place;
@@ -264,11 +275,45 @@ uint64_t channels_visit(const struct redis *redis, struct bytes name, subscripti
 
 void delivery_hear(void *redis, const struct version *event);
 void delivery_miss(void *redis);
+void delivery_drop(struct session *session);
+void delivery_drop_all(struct redis *redis);
 bool delivery_is_listening(const struct session *session);
 // The message has the channel as the client knows it. The permission is not checked.
 void delivery_write(struct session *session, const struct topic *topic, enum topic_kind kind,
                     struct message message);
 void delivery_clear(struct subscriber *subscriber);
+
+// ---------------------------------------------------------------- census.c and remote.c
+
+struct census *census_create(struct redis *redis);
+void census_free(struct census *census);
+void census_work(struct census *census);
+void census_check_lease(struct census *census); // closes the subscribers if it may have ended
+// After each change of the topic's subscriptions. The changes are numbered from 1.
+void census_note(struct census *census, enum topic_kind kind, const struct topic *topic);
+uint64_t census_changes(const struct census *census);
+bool census_may_confirm(struct census *census, uint64_t change);
+bool census_is_listed(const struct census *census);   // at the last check
+bool census_is_complete(const struct census *census); // are all remote subscribers known?
+// The session's first request runs again soon. False: it has waited for long enough.
+bool census_wait(struct run *run);
+
+struct remote_topic {
+    struct bytes key; // the id
+    struct tally_id id;
+    struct bytes *name;
+    uint64_t count;
+};
+
+void remote_open(struct remote *remote);
+void remote_close(struct remote *remote);
+void remote_forget(struct remote *remote, uint64_t own_lease);
+void remote_hear(struct redis *redis, const struct version *event);
+GHashTable *remote_topics(struct redis *redis, enum topic_kind kind);
+// As a client at this place would write it. False: it belongs to another place.
+bool remote_text(const struct remote_topic *topic, struct place place, struct bytes *text);
+uint64_t remote_subscribers(struct redis *redis, struct bytes name); // of a channel
+uint64_t remote_matches(struct redis *redis, struct place place, struct bytes channel);
 
 // ---------------------------------------------------------------- sentinel.c
 

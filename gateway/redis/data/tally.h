@@ -1,0 +1,47 @@
+// How a gateway tells the others about its subscribers. All gateways and all releases must agree on
+// this.
+//
+// A *tally* says how many subscribers one gateway has for one channel or pattern. It is a series of
+// internal keys under that gateway's lease. Their names begin with the mirror's prefix, so only
+// identities that may read all channels see them. WIRE_INTERNAL_OWN lets gateways write them.
+//
+//   prefix, 0xff, 's', id, lease, part, WIRE_INTERNAL_OWN    a part of a tally
+//   prefix, 0xff, 'S', lease, WIRE_INTERNAL_OWN              the gateway's *mark*
+//
+// The id is 0 for a channel or 1 for a pattern, and the first 16 bytes of the SHA-256 of its name
+// (layout.h). The lease has 8 bytes, and the part's number 1. The value of a part is the count in 4
+// bytes, and the next 640 bytes of the name. Numbers have their lowest byte first.
+//
+// The mark's value is one byte. While that is 1, the tallies have all subscriptions that the
+// gateway has confirmed.
+#ifndef CONCLAVE_GATEWAY_REDIS_TALLY_H
+#define CONCLAVE_GATEWAY_REDIS_TALLY_H
+
+#include "commit/plan.h"
+#include "mirror/names.h"
+
+enum topic_kind { TOPIC_CHANNEL, TOPIC_PATTERN };
+
+struct tally_id {
+    uint8_t kind, digest[16];
+};
+
+struct tally_id tally_id_of(enum topic_kind kind, struct bytes name);
+// A count of 0 deletes the tally.
+void tally_plan(struct plan *plan, uint64_t lease, enum topic_kind kind, struct bytes name,
+                uint32_t count);
+// Guards the mark and writes it. So a commit that arrives after a later one changes nothing.
+void tally_plan_mark(struct plan *plan, uint64_t lease, bool is_complete);
+
+bool tally_is_complete(const struct mirror *mirror, uint64_t lease);
+uint64_t tally_mark_revision(const struct mirror *mirror, uint64_t lease); // 0: it has none
+// What the names of all tallies begin with.
+struct stored_name tally_name_of_all(struct bytes prefix);
+// False: the internal key with this name is no part of a tally.
+bool tally_read_key(struct bytes prefix, struct bytes key, struct tally_id *id, uint64_t *lease);
+// The subscribers at all gateways but one. If *name is NULL, it sets that as layout_copy() does.
+// It returns 0 if no tally has a name that fits the id.
+uint64_t tally_sum(const struct mirror *mirror, struct tally_id id, uint64_t own_lease,
+                   struct bytes **name);
+
+#endif
