@@ -30,6 +30,7 @@ fuzz_targets = {
 if gateway
   fuzz_targets += {'connection': probe_dep, 'gateway_config': gateway_configuration_dep, 'mirror': gateway_core_dep,
     'users': gateway_etcd_dep, 'resp': gateway_redis_dep, 'redis_commands': gateway_redis_dep,
+    'redis_tally': gateway_redis_dep,
     'redis_libraries': gateway_redis_dep}
 endif
 foreach name, dependency : fuzz_targets

@@ -18,3 +18,7 @@ foreach name, classes : service_classes
 endforeach
 test('service_groups', find_program('groups.sh'), args: meson.project_build_root(), depends: redis_programs,
   suite: ['cluster', 'full'], timeout: cluster_timeout)
+test('service_secure', find_program('secure.sh'), args: meson.project_build_root(), depends: redis_programs,
+  suite: 'cluster', timeout: cluster_timeout)
+test('service_releases', find_program('../own_network.sh'), args: [files('releases.sh'), meson.project_build_root()],
+  env: service_environment, depends: redis_programs, suite: ['upgrade', 'full'], timeout: 900)
