@@ -22,7 +22,7 @@ static enum finding find_clock(const struct keyspace *keyspace, struct register_
         return CLOCK_UNKNOWN;
     struct register_name name = name_of_clock(keyspace->mirror);
     const struct version *version = mirror_get_internal(keyspace->mirror, registrar_name(&name));
-    if (version == NULL) return CLOCK_MISSING;
+    if (version == NULL || version->lease != 0) return CLOCK_MISSING;
     if (version->modified > keyspace->barrier.touched) return CLOCK_UNKNOWN;
     return register_read_clock(version->value, version->length, clock) ? CLOCK_FOUND
                                                                        : CLOCK_MISSING;

@@ -66,7 +66,7 @@ static void end_call(struct registrar *registrar) {
 static void forget_lease(struct registrar *registrar) {
     struct listing *listing = &registrar->listing;
     listing->lease = listing->certain_ns = 0;
-    listing->is_written = false;
+    listing->is_created = listing->is_written = false;
     registrar->roster.is_stale = true;
 }
 
@@ -164,7 +164,8 @@ static void finish_entry(struct job *job, uint16_t status) {
         note_failure(registrar, status);
         if (status == WIRE_DENIED) note_refusal(registrar);
     } else if (listing->planned_lease == listing->lease) {
-        listing->is_written = true;
+        listing->is_written = listing->is_created;
+        listing->is_created = true;
         listing->has_no_room = listing->is_refused = false;
     }
 }

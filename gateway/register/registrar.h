@@ -13,8 +13,9 @@ struct listing {
     uint64_t lease, birth; // 0: it has none
     uint64_t certain_ns;   // until then, the lease lives
     uint64_t renew_ns, retry_ns;
-    bool is_calling; // a request for the lease is open
-    bool is_written, has_no_room, is_refused;
+    bool is_calling;             // a request for the lease is open
+    bool is_created, is_written; // its entry has a first version, and a later one
+    bool has_no_room, is_refused;
     bool was_told_apart;
     uint64_t leave_ns; // when it begins to revoke the lease. 0: it stays
 

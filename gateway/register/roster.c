@@ -13,7 +13,8 @@ static struct register_member *read_member(const struct registrar *registrar,
                                            const struct version *version) {
     uint64_t lease = register_lease_in(version->key->name.data, version->key->name.length);
     g_autofree struct register_member *member = g_new(struct register_member, 1);
-    if (lease == 0 || lease != version->lease || (version->form & WIRE_FORM_EXPIRES) ||
+    if (lease == 0 || lease != version->lease || version->number < 2 ||
+        (version->form & WIRE_FORM_EXPIRES) ||
         !register_read_entry(version->value, version->length, &member->entry))
         return NULL;
     member->lease = lease;

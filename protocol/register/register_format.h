@@ -9,6 +9,8 @@
 //
 // The lease has 8 bytes, the highest first. A restore gives each lease another id, so an entry that
 // is bound to another lease than its name says is from before the restore, and does not count.
+// Nodes below feature level 13 let any writer create such keys under a lease, but not change them.
+// So an entry counts only from its second version on, and the clock only without a lease.
 //
 // A value is a list of fields: a type, a length, and that many bytes. A reader skips types that it
 // does not know, and bytes after those that it expects. A missing field is 0 or empty. Numbers have
