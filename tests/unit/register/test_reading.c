@@ -1,0 +1,101 @@
+// What a gateway believes of the keys in its mirror.
+#include "../mirror/filling.h"
+#include "register/register.h"
+
+#define S    ((int64_t)SECOND_NS)
+#define NOON (1800000000 * S)
+
+static struct keyspace keyspace;
+static struct registrar *registrar;
+static uint64_t clock_ns, revision;
+
+static uint64_t now_ns(void *context) {
+    return clock_ns;
+}
+
+static int64_t wall_ns(void) {
+    return 7;
+}
+
+static int set_up(void **state) {
+    static const struct register_options options = {.wall_ns = wall_ns};
+    keyspace = (struct keyspace){open_mirror(MIB), .now_ns = now_ns, .birth = 1};
+    registrar = register_create(&keyspace, &options);
+    clock_ns = revision = 1;
+    return 0;
+}
+
+static int tear_down(void **state) {
+    register_free(registrar);
+    mirror_free(keyspace.mirror);
+    return 0;
+}
+
+static void put(struct register_name name, struct bytes value, uint64_t lease, uint64_t version) {
+    mirror_apply(keyspace.mirror, &(struct record){{name.data, name.length},
+                                                   value,
+                                                   .modified = ++revision,
+                                                   .number = version,
+                                                   .lease = lease,
+                                                   .internal = true});
+    mirror_advance(keyspace.mirror, revision, 0, 0);
+}
+
+static void put_entry(uint64_t named, uint64_t lease, uint64_t version) {
+    put(register_name_of_entry(NULL, 0, named), TEXT("\1\1g"), lease, version);
+}
+
+static void put_clock(struct register_clock clock, uint64_t lease) {
+    uint8_t value[REGISTER_VALUE_BYTES];
+    put(register_name_of_clock(NULL, 0), (struct bytes){value, register_write_clock(&clock, value)},
+        lease, 1);
+}
+
+static void answer_barrier(uint64_t term, int64_t cluster_ns) {
+    keyspace.barrier = (struct wire_barrier){
+        .touched = revision, .birth = 1, .term = term, .time_ns = (uint64_t)cluster_ns};
+    keyspace.barrier_ns = ++clock_ns;
+}
+
+static void planted_and_restored_entries_do_not_count(void **state) {
+    put_entry(9, 9, 1);
+    put_entry(8, 8, 1);
+    put_entry(7, 70, 2);
+    assert_int_equal(register_roster(registrar)->len, 0);
+    put_entry(8, 8, 2);
+    put_entry(9, 9, 2);
+    const GPtrArray *roster = register_roster(registrar);
+    assert_int_equal(roster->len, 2);
+    assert_int_equal(((const struct register_member *)roster->pdata[0])->lease, 9); // the oldest
+}
+
+static void a_planted_clock_does_not_count(void **state) {
+    put_clock((struct register_clock){1, 1, .day_ns = NOON}, 9);
+    answer_barrier(1, 0);
+    assert_int_equal(register_day_ns(registrar), wall_ns());
+}
+
+// The outage has taken 1000 s, and cluster time has missed them. It was 10 s before.
+static void an_outage_counts_once(void **state) {
+    put_clock((struct register_clock){1, 1, .day_ns = NOON}, 0);
+    answer_barrier(1, 10 * S);
+    assert_int_equal(register_day_ns(registrar), NOON + 10 * S);
+    clock_ns += 1000 * SECOND_NS;
+    assert_int_equal(register_day_ns(registrar), NOON + 1009 * S);
+    put_clock((struct register_clock){1, 2, .cluster_ns = 9 * S, .day_ns = NOON + 1009 * S}, 0);
+    assert_int_equal(register_day_ns(registrar), NOON + 1009 * S); // with the old barrier
+    answer_barrier(2, 11 * S);
+    assert_int_equal(register_day_ns(registrar), NOON + 1011 * S);
+    answer_barrier(2, 10 * S); // a late one
+    assert_true(register_day_ns(registrar) >= NOON + 1011 * S);
+}
+
+SUITE(register_reading) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(planted_and_restored_entries_do_not_count, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_planted_clock_does_not_count, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_outage_counts_once, set_up, tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
