@@ -9,7 +9,6 @@
 #define MARGIN     10u              // the last of so many parts of the TTL does not count
 #define REWRITE_NS (10 * SECOND_NS) // between two entries that differ only a little
 #define LEAVE_NS   (20 * MS_NS)     // for its protocols to end what the lease stands for
-#define GIVE_UP_NS SECOND_NS
 #define DENIED_NS  (60 * SECOND_NS) // until it asks again. Each denial is in the audit log
 
 static bool is_too_old(const struct keyspace *keyspace) {
@@ -218,7 +217,7 @@ bool register_has_left(const struct registrar *registrar) {
     const struct listing *listing = &registrar->listing;
     return (listing->lease == 0 && !listing->is_calling) ||
            !keyspace_has_leader(registrar->keyspace) ||
-           registrar_now_ns(registrar) >= listing->leave_ns + GIVE_UP_NS;
+           registrar_now_ns(registrar) >= listing->leave_ns + registrar->options->ttl_ns / RENEWALS;
 }
 
 static void leave(struct registrar *registrar, uint64_t now_ns) {
