@@ -51,3 +51,15 @@ class Listing(RedisTest):
         self.fill(66000)
         self.client.pipeline(["SELECT", 1], ["SET", "key", 1], ["SELECT", 0], ["SET", "~tail", 1])
         self.assertEqual(self.client.pipeline(["FLUSHDB"], ["DBSIZE"], ["SELECT", 1], ["DBSIZE"]), ["OK", 0, "OK", 1])
+
+    def test_a_client_that_does_not_read_keeps_no_history(self):
+        gateway = self.another_gateway("[mirror]\nhistory = 1MiB\n[limits]\nbuffers = 64MiB")
+        stuck, writer = gateway.connect(), gateway.connect()
+        self.addCleanup(stuck.close)
+        self.fill(120, "{:06}" + "k" * 60000)
+        writer("SET", "large", "x" * 1400000)
+        stuck.send(*[("GET", "large")] * 5, ["KEYS", "*"])  # together more than it may leave unread
+        eventually(lambda: gateway.metric("redis_slices_total") > 0)
+        for _ in range(8):
+            writer("SET", "large", "z" * 600000)
+        eventually(lambda: gateway.metric("history_bytes") < 3 * 2**20)

@@ -254,8 +254,10 @@ static bool serve(struct session *session, struct request *request, struct reply
 // ---------------------------------------------------------------- all requests
 
 // Some clients read nothing before they have sent their whole pipeline, so this limit is high.
+// A command that has pinned a revision goes on, or else the mirror could forget nothing meanwhile.
 static bool must_stall(struct session *session) {
     struct connection *connection = session->connection;
+    if (session->slices.progress.revision != 0) return false;
     session->is_stalled = connection != NULL && buffer_length(&connection->output) > 0 &&
                           (connection->held.output > budget_share(connection) / 2 ||
                            !budget_has_room(connection, OUTPUT, 0));
