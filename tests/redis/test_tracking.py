@@ -41,6 +41,16 @@ class Tracking(RedisTest):
         if self.client("GET", "lock") is not None:
             self.assertEqual(self.client.read(), news("lock"))
 
+    def test_a_client_that_begins_to_block_is_told_too(self):
+        self.track()
+        writer = self.gateway.connect()
+        self.client("GET", "key")
+        writer("PING")
+        with self.gateway.paused():  # so both share a batch. A large one ends after the mirror has its change
+            writer.send(["SET", "key", "x" * 5000])
+            self.client.send(["BLPOP", "list", 0])
+        self.assertEqual(self.client.read(), news("key"))
+
     def test_exceptions_hold_for_one_command_or_transaction(self):
         self.track("OPTIN")
         transaction = ["MULTI"], ["PTTL", "c"], ["EXEC"]

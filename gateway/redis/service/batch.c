@@ -300,6 +300,7 @@ static void answer(const struct batch *batch, struct member *member) {
     tracking_take(session, member->accesses, batch->job.before, batch->job.after);
     clear_member(member);
     if (member->outcome != RUN_BLOCKED) return;
+    tracking_flush(session); // the session does not advance while it is blocked
     struct request *request = session_head(session);
     if (request->deadline_ns == 0)
         request->deadline_ns =
