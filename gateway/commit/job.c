@@ -138,7 +138,7 @@ static void take_success(struct job *job, const struct conclave_result *result) 
 }
 
 static void take_conflict(struct job *job, const struct conclave_result *result) {
-    metrics[COUNT_COMMIT_CONFLICTS]++;
+    metrics[COUNT_COMMIT_CONFLICTS] += !job->is_own;
     job->synced = true; // the refusal is as good as a barrier
     job->conflict = result->revision;
     if (result->step < job->plan.guards &&
@@ -166,12 +166,13 @@ static void take_result(void *context, struct conclave_result *result, uint16_t 
         job->failed_to_hand_over = true;
         await_attempt(job, 0);
     } else if (no_lease && !job->lease_failed) { // its id may belong to a new lease by now
-        metrics[COUNT_COMMIT_CONFLICTS]++;
+        metrics[COUNT_COMMIT_CONFLICTS] += !job->is_own;
         job->lease_failed = true;
         sync_and_attempt(job);
     } else {
-        metrics[status == WIRE_UNKNOWN ? COUNT_COMMITS_UNKNOWN : COUNT_COMMITS_REFUSED]++;
-        job->link->was_full |= status == WIRE_FULL;
+        metrics[status == WIRE_UNKNOWN ? COUNT_COMMITS_UNKNOWN : COUNT_COMMITS_REFUSED] +=
+            !job->is_own;
+        job->link->was_full |= status == WIRE_FULL && !job->is_own;
         finish(job, status);
     }
 }
@@ -200,7 +201,7 @@ static void commit(struct job *job) {
                                                  : WIRE_OK;
     if (status == WIRE_OK && !take_turn_and_room(job)) return;
     if (status == WIRE_OK) status = send_plan(job, now_ns);
-    metrics[status == WIRE_OK ? COUNT_COMMITS : COUNT_COMMITS_REFUSED]++;
+    metrics[status == WIRE_OK ? COUNT_COMMITS : COUNT_COMMITS_REFUSED] += !job->is_own;
     if (status != WIRE_OK)
         finish(job, status);
     else if (job->wants_view)

@@ -185,6 +185,6 @@ void clock_work(struct registrar *registrar, uint64_t now_ns) {
     if (time->is_reviewing || now_ns < time->retry_ns || !needs_review(registrar)) return;
     time->is_reviewing = true;
     time->began_ns = now_ns;
-    time->job = (struct job){registrar->keyspace->own, plan_clock, finish_review};
+    time->job = (struct job){registrar->keyspace->own, plan_clock, finish_review, .is_own = true};
     job_run(&time->job);
 }

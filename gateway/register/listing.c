@@ -196,7 +196,7 @@ static void write_entry(struct registrar *registrar) {
     struct listing *listing = &registrar->listing;
     listing->is_writing = true;
     listing->planned_lease = listing->lease;
-    listing->job = (struct job){registrar->keyspace->own, plan_entry, finish_entry};
+    listing->job = (struct job){registrar->keyspace->own, plan_entry, finish_entry, .is_own = true};
     job_run(&listing->job);
 }
 

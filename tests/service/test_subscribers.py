@@ -40,6 +40,7 @@ class Counts(ServiceTest):
             for asker in askers:
                 asker.send(("PUBSUB", "NUMSUB", number))
             self.assertEqual([asker.read()[1] for asker in askers], [2, 2])
+        self.assertEqual(gateways[0].metric("commits_total"), 0)  # that is for the commits of clients
 
     def test_no_message_overtakes_a_confirmation(self):
         subscriber, publisher = self.gateway(1).connect(), self.gateway(2).connect()

@@ -180,7 +180,8 @@ static void begin_commit(struct census *census) {
     census->marks = tells && (census->is_marked || census->changed.length == 0);
     census->is_busy = true;
     census->sent_lease = census->lease;
-    census->job = (struct job){census->redis->keyspace->own, plan_tallies, finish_commit};
+    census->job =
+        (struct job){census->redis->keyspace->own, plan_tallies, finish_commit, .is_own = true};
     job_run(&census->job);
 }
 
