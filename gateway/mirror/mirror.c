@@ -291,10 +291,7 @@ bool mirror_apply_kept(struct mirror *mirror, const struct record *record) {
 // ---------------------------------------------------------------- revisions
 
 void mirror_listen(struct mirror *mirror, const struct mirror_listener *listener) {
-    if (listener != NULL)
-        mirror->listeners = g_slist_append(mirror->listeners, (void *)(uintptr_t)listener);
-    else
-        g_clear_slist(&mirror->listeners, NULL);
+    mirror->listeners = g_slist_append(mirror->listeners, (void *)(uintptr_t)listener);
 }
 
 void mirror_unlisten(struct mirror *mirror, const struct mirror_listener *listener) {

@@ -146,7 +146,6 @@ struct mirror_listener { // the caller's memory. Its functions must not change k
     void (*missed)(void *context);             // the mirror is reset, so it may miss some
     void *context;
 };
-// Adds a listener. NULL removes them all.
 void mirror_listen(struct mirror *mirror, const struct mirror_listener *listener);
 void mirror_unlisten(struct mirror *mirror, const struct mirror_listener *listener);
 
