@@ -13,12 +13,12 @@ foreach name, classes : service_classes
     test('service_@0@_@1@'.format(name, class.to_lower()), find_program('../own_network.sh'),
       args: [serve_python.full_path(), '-m', 'unittest', 'test_@0@.@1@'.format(name, class)],
       env: service_environment, depends: redis_programs + [wrong_clock], timeout: 300,
-      suite: class in ['Faults', 'Full'] ? ['cluster', 'full'] : 'cluster')
+      suite: ['cluster', 'mutants'] + (class in ['Faults', 'Full'] ? ['full'] : []))
   endforeach
 endforeach
 test('service_groups', find_program('groups.sh'), args: meson.project_build_root(), depends: redis_programs,
   suite: ['cluster', 'full'], timeout: cluster_timeout)
 test('service_secure', find_program('secure.sh'), args: meson.project_build_root(), depends: redis_programs,
-  suite: 'cluster', timeout: cluster_timeout)
+  suite: ['cluster', 'mutants'], timeout: cluster_timeout)
 test('service_releases', find_program('../own_network.sh'), args: [files('releases.sh'), meson.project_build_root()],
   env: service_environment, depends: redis_programs, suite: ['upgrade', 'full'], timeout: 900)
