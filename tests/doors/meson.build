@@ -6,7 +6,9 @@ if not gateway
   subdir_done()
 endif
 door_native = executable('door_native', 'clients/native.c', dependencies: client_dep)
-wrong_clock = shared_module('wrong_clock', 'wrong_clock.c', override_options: ['b_sanitize=none'])
+# Programs without a sanitizer load it too.
+wrong_clock = shared_module('wrong_clock', 'wrong_clock.c', override_options: ['b_sanitize=none'],
+  c_args: get_option('fuzz') ? ['-fno-sanitize=fuzzer-no-link', '-Wno-unused-command-line-argument'] : [])
 # Python cannot load a sanitized library. Such a build takes part through --gateways or --nodes.
 if sanitized
   subdir_done()
