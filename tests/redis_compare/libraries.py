@@ -19,9 +19,9 @@ FIELDS = "b B h H i I l L T i2 I3 i8 I16 f d x c c3 Bc0 Lc0 c0 s < > ! !2 !3 i33
 BIT_FUNCTIONS = b"tobit bnot bswap band bor bxor lshift rshift arshift rol ror tohex".split()
 JSON_PIECES = "{ } [ ] : ,".split()
 JSON_PIECES += r""" " \ \u \ud83d \ude00 \u00e9 \u0000 \n \x null nul true - + 0x1F 1e3 .5 01 Inf t""".split()
-PACKED_PIECES = """00 7f 80 81 90 92 a0 a2 c0 c1 c2 c3 c401 ca3fc00000 cb3ff8000000000000 ccff cd0100 ce00010000 e0 ff 61
-    cf0000000100000000 d080 d18000 d280000000 d3ffffffff00000000 d40000 d901 da0001 db00000001 dc0002 dd00000001 de0001
-    df00000001""".split()
+PACKED_PIECES = """00 7f 80 81 90 92 a0 a2 c0 c1 c2 c3 c401 ca3fc00000 cb3ff8000000000000 ccff cd0100 ce00010000 e0 ff
+    61 cf0000000100000000 d080 d18000 d280000000 d3ffffffff00000000 d40000 d901 da0001 db00000001 dc0002 dd00000001
+    de0001 df00000001""".split()
 
 
 def value(words, depth=0):
