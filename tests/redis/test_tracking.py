@@ -56,7 +56,8 @@ class Tracking(RedisTest):
         transaction = ["MULTI"], ["PTTL", "c"], ["EXEC"]
         self.client.pipeline(*[["CLIENT", "CACHING", "YES"], ["GET", "a"], ["GET", "b"]])
         self.client.pipeline(["CLIENT", "CACHING", "YES"], *transaction, ["GET", "d"])
-        self.writer.pipeline(*[("SET", key, 1) for key in "bdac"])
+        self.client.pipeline(["CLIENT", "CACHING", "YES"], ["CLIENT", "NOTHING"], ["GET", "e"])
+        self.writer.pipeline(*[("SET", key, 1) for key in "ebdac"])
         self.assertCountEqual([self.client.read(), self.client.read()], [news("a"), news("c")])
         self.client.pipeline(["CLIENT", "TRACKING", "OFF"], ["CLIENT", "TRACKING", "ON", "OPTOUT"])
         self.client.pipeline(["CLIENT", "CACHING", "NO"], ["GET", "a"])

@@ -89,6 +89,13 @@ static bool is_named(const struct request *request, const char *name) {
     return named != NULL && strcmp(named->name, name) == 0;
 }
 
+// As in Redis, CLIENT CACHING outlasts the subcommands of CLIENT, but not unknown ones.
+static bool keeps_exception(const struct request *request) {
+    const struct arguments *arguments = request->arguments;
+    return is_named(request, "client") && arguments->count > 1 &&
+           command_find(arguments->items, arguments->count) != NULL;
+}
+
 void session_finish_head(struct session *session) {
     struct request *request = take_head(session);
     slices_end(session);
@@ -96,7 +103,7 @@ void session_finish_head(struct session *session) {
         session->transaction.is_open)
         transaction_clear(&session->transaction);
     if (session->tracking.mode.has_exception && !session->transaction.is_open &&
-        !is_named(request, "client"))
+        !keeps_exception(request))
         session->tracking.mode.has_exception = false;
     if (request->is_last) session_end(session);
     request_free(request);
