@@ -1,9 +1,9 @@
 // A batch is one job (commit/job.h) for the first requests of several sessions. They run one after the other on one
 // store, and run again whenever the job needs a new plan. Their replies are sent when the job is done.
 //
-// A request that does not fit leaves the batch with those behind it, and its session goes back to its lane. Requests
-// join later only after a wait for a turn. The job's barrier is older than they are, so it no
-// longer counts.
+// A request that does not fit leaves the batch with those behind it, and its session goes back to
+// its lane. Requests join later only after a wait for a turn. The job's barrier is older than they
+// are, so it no longer counts.
 //
 // A batch *claims* the keys that it writes, until the mirror has its commit. A request that reads such a key waits for
 // that, since its guard would fail. So the commands for a busy key gather, and share the next commit. Claims are only
