@@ -199,6 +199,9 @@ class Pair:
         client = Client("tracker", self.observer.ports)
         for command in [as_command("HELLO", 3), *commands]:
             self.send(client, command)
+            # Redis remembers the keys after OFF until they change, and reports them after a new ON.
+            if b"OFF" in (word.upper() for word in command):
+                self.send(self.observer, as_command("INCR", key))
         self.send(self.observer, as_command("INCR", key))
         if expected := self.received(client):
             self.tally.events["invalidations"] += 1
