@@ -222,6 +222,8 @@ def run_round(options, number, tally):
 def commands_without_success(tally):
     table = (Path(__file__).parent / "../../gateway/redis/commands.def").read_text()
     names = set(re.findall(r'^COMMAND\("(.*?)"', table, re.M)) - NOT_COMPARED - {"script|kill"}
+    # A Redis that has data is no Sentinel. tests/service has those commands.
+    names = {name for name in names if name.partition("|")[0] != "sentinel"}
     return sorted(name for name in names if not tally.succeeded[name.encode()])
 
 
