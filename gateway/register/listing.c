@@ -162,11 +162,18 @@ static void finish_entry(struct job *job, uint16_t status) {
     if (status != WIRE_OK) {
         note_failure(registrar, status);
         if (status == WIRE_DENIED) note_refusal(registrar);
+        if (status == WIRE_NO_LEASE || status == WIRE_LEASE_EXPIRED) listing->renew_ns = 0;
     } else if (listing->planned_lease == listing->lease) {
         listing->is_written = listing->is_created;
         listing->is_created = true;
         listing->has_no_room = listing->is_refused = false;
     }
+}
+
+// An operator can revoke the lease. The other gateways then stop counting this one at once.
+void listing_note_deletion(struct registrar *registrar, uint64_t lease) {
+    struct listing *listing = &registrar->listing;
+    if (lease == listing->lease) listing->is_created = listing->is_written = false;
 }
 
 // False: the entry in the cluster is good enough.

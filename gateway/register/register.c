@@ -10,10 +10,11 @@ static void hear(void *context, const struct version *event) {
     if (name.length > 1 && name.data[0] == WIRE_INTERNAL_SHARED &&
         name.data[1] == WIRE_SHARED_COMMON)
         registrar->time.barrier_ns = 0;
-    if (register_lease_in(name.data, name.length) != 0) {
-        registrar->roster.is_stale = true;
-        registrar->work_ns = 0;
-    }
+    uint64_t lease = register_lease_in(name.data, name.length);
+    if (lease == 0) return;
+    if (event->number == 0) listing_note_deletion(registrar, lease);
+    registrar->roster.is_stale = true;
+    registrar->work_ns = 0;
 }
 
 static void miss(void *context) {

@@ -64,7 +64,8 @@ static inline struct bytes registrar_name(const struct register_name *name) {
 }
 
 void listing_work(struct registrar *registrar, uint64_t now_ns);
-void listing_revoke(struct registrar *registrar, uint64_t lease); // without waiting
+void listing_revoke(struct registrar *registrar, uint64_t lease);        // without waiting
+void listing_note_deletion(struct registrar *registrar, uint64_t lease); // of an entry
 
 void roster_work(struct registrar *registrar);
 

@@ -51,6 +51,15 @@ class Counts(ServiceTest):
         self.assertEqual(subscriber.read(), ["message", "0", "heard"])
         self.assertEqual(count(publisher, channels[-1]), 1)
 
+    def test_a_gateway_whose_lease_is_revoked_closes_its_subscribers(self):
+        one, asker = self.gateway(1), self.gateway(2).connect()
+        holder, next_holder = one.connect(), one.connect()
+        holder("SUBSCRIBE", "lock")
+        self.native("lease", "revoke", str(int(next_holder("SENTINEL", "MYID"), 16)), "--timeout", "60s")
+        self.assert_closed(holder)  # long before its next renewal
+        self.assertEqual(next_holder("SUBSCRIBE", "lock"), ["subscribe", "lock", 1])
+        self.assertEqual(count(asker, "lock"), 1)
+
 
 class Faults(ServiceTest):
     def test_a_subscriber_that_no_longer_counts_hears_nothing(self):
