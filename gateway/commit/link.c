@@ -199,6 +199,14 @@ void link_await_later(struct link *link, struct link_wait *wait, uint64_t positi
 
 // ---------------------------------------------------------------- barriers
 
+// The answers of different links can overtake each other. Time also passes between two entries.
+static bool is_newest(const struct keyspace *keyspace, const struct wire_barrier *barrier,
+                      uint64_t index) {
+    if (barrier->birth != keyspace->barrier.birth) return true;
+    if (index != keyspace->barrier_index) return index > keyspace->barrier_index;
+    return barrier->time_ns >= keyspace->barrier.time_ns;
+}
+
 static void take_barrier(void *context, const struct engine_result *result) {
     struct link *link = context;
     struct keyspace *keyspace = link->keyspace;
@@ -211,7 +219,7 @@ static void take_barrier(void *context, const struct engine_result *result) {
     }
     memcpy(&barrier, result->value, sizeof barrier);
     link->needed_access = barrier.access;
-    if (barrier.birth != keyspace->barrier.birth || result->index >= keyspace->barrier_index) {
+    if (is_newest(keyspace, &barrier, result->index)) {
         keyspace->barrier = barrier;
         keyspace->barrier_index = result->index;
     }

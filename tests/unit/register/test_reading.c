@@ -1,11 +1,13 @@
 // What a gateway believes of the keys in its mirror.
 #include "../mirror/filling.h"
+#include "commit/backlog.h"
 #include "register/register.h"
 
 #define S    ((int64_t)SECOND_NS)
 #define NOON (1800000000 * S)
 
 static struct keyspace keyspace;
+static struct link own = {&keyspace};
 static struct registrar *registrar;
 static uint64_t clock_ns, revision;
 
@@ -17,9 +19,12 @@ static int64_t wall_ns(void) {
     return 7;
 }
 
+static void wake(struct link *link) {}
+
 static int set_up(void **state) {
     static const struct register_options options = {.wall_ns = wall_ns};
-    keyspace = (struct keyspace){open_mirror(MIB), .now_ns = now_ns, .birth = 1};
+    keyspace = (struct keyspace){open_mirror(MIB), &own, .now_ns = now_ns, .birth = 1};
+    own.wake = wake;
     registrar = register_create(&keyspace, &options);
     clock_ns = revision = 1;
     return 0;
@@ -51,10 +56,31 @@ static void put_clock(struct register_clock clock, uint64_t lease) {
         lease, 1);
 }
 
+static struct wire_barrier answer;
+
+// Takes the place of the cluster.
+__typeof__(backlog_call) __wrap_backlog_call;
+uint16_t __wrap_backlog_call(struct link *link, const struct engine_call *call, engine_done_fn done,
+                             void *context) {
+    done(context, &(struct engine_result){
+                      .index = revision, .value = &answer, .value_length = sizeof answer});
+    return WIRE_OK;
+}
+
+static void expect_success(void *context, uint16_t status) {
+    assert_int_equal(status, WIRE_OK);
+}
+
 static void answer_barrier(uint64_t term, int64_t cluster_ns) {
-    keyspace.barrier = (struct wire_barrier){
-        .touched = revision, .birth = 1, .term = term, .time_ns = (uint64_t)cluster_ns};
-    keyspace.barrier_ns = ++clock_ns;
+    struct link_wait wait = {expect_success};
+    answer = (struct wire_barrier){.touched = revision,
+                                   .birth = 1,
+                                   .term = term,
+                                   .time_ns = (uint64_t)cluster_ns,
+                                   .level = FEATURE_SHARED_KEYS};
+    clock_ns++;
+    link_await_barrier(&own, &wait);
+    link_flush(&own);
 }
 
 static void planted_and_restored_entries_do_not_count(void **state) {
@@ -90,12 +116,21 @@ static void an_outage_counts_once(void **state) {
     assert_true(register_day_ns(registrar) >= NOON + 1011 * S);
 }
 
+static void a_late_barrier_does_not_hide_a_newer_one(void **state) {
+    put_clock((struct register_clock){1, 1, .day_ns = NOON}, 0);
+    answer_barrier(1, 20 * S);
+    answer_barrier(1, 10 * S);
+    assert_true(register_day_ns(registrar) >= NOON + 20 * S);
+}
+
 SUITE(register_reading) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(planted_and_restored_entries_do_not_count, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_planted_clock_does_not_count, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_outage_counts_once, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_late_barrier_does_not_hide_a_newer_one, set_up,
+                                        tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
