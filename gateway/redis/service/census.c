@@ -272,8 +272,10 @@ bool census_is_listed(const struct census *census) {
 bool census_is_complete(const struct census *census) {
     const struct redis *redis = census->redis;
     enum register_standing standing = register_standing(redis->registrar);
+    if (standing == REGISTER_APART) return true;
+    if (!mirror_state(redis->keyspace->mirror)->open) return false;
     const GPtrArray *roster = register_roster(redis->registrar);
-    for (guint i = 0; standing != REGISTER_APART && i < roster->len; i++) {
+    for (guint i = 0; i < roster->len; i++) {
         const struct register_member *member = roster->pdata[i];
         if (!member->is_own && (member->entry.protocols >> REGISTER_REDIS & 1) &&
             (standing != REGISTER_LISTED ||

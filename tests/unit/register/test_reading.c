@@ -1,6 +1,7 @@
 // What a gateway believes of the keys in its mirror.
 #include "../mirror/filling.h"
 #include "commit/backlog.h"
+#include "redis/service/service.h"
 #include "register/register.h"
 
 #define S    ((int64_t)SECOND_NS)
@@ -123,6 +124,17 @@ static void a_late_barrier_does_not_hide_a_newer_one(void **state) {
     assert_true(register_day_ns(registrar) >= NOON + 20 * S);
 }
 
+// A count can be behind its barrier when the mirror is reset.
+static void no_count_is_complete_while_the_mirror_loads(void **state) {
+    struct redis redis = {.keyspace = &keyspace, .registrar = registrar};
+    struct census *census = census_create(&redis);
+    answer_barrier(1, 0);
+    assert_true(census_is_complete(census));
+    mirror_reset(keyspace.mirror, false);
+    assert_false(census_is_complete(census));
+    census_free(census);
+}
+
 SUITE(register_reading) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(planted_and_restored_entries_do_not_count, set_up,
@@ -130,6 +142,8 @@ SUITE(register_reading) {
         cmocka_unit_test_setup_teardown(a_planted_clock_does_not_count, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_outage_counts_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_late_barrier_does_not_hide_a_newer_one, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(no_count_is_complete_while_the_mirror_loads, set_up,
                                         tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
