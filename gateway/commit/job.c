@@ -14,6 +14,10 @@ static struct mirror *mirror_of(const struct job *job) {
     return job->link->keyspace->mirror;
 }
 
+static void count(const struct job *job, enum metric metric) {
+    metrics[metric] += !job->is_own;
+}
+
 // ---------------------------------------------------------------- room for large commits
 
 static bool has_room(const struct keyspace *keyspace, const struct job *job) {
@@ -31,7 +35,7 @@ static bool take_room(struct job *job) {
         keyspace->upload_bytes += bytes;
         return true;
     }
-    metrics[COUNT_COMMITS_QUEUED]++;
+    count(job, COUNT_COMMITS_QUEUED);
     g_queue_push_tail(&keyspace->uploaders, job);
     return false;
 }
@@ -138,7 +142,7 @@ static void take_success(struct job *job, const struct conclave_result *result) 
 }
 
 static void take_conflict(struct job *job, const struct conclave_result *result) {
-    metrics[COUNT_COMMIT_CONFLICTS] += !job->is_own;
+    count(job, COUNT_COMMIT_CONFLICTS);
     job->synced = true; // the refusal is as good as a barrier
     job->conflict = result->revision;
     if (result->step < job->plan.guards &&
@@ -166,12 +170,11 @@ static void take_result(void *context, struct conclave_result *result, uint16_t 
         job->failed_to_hand_over = true;
         await_attempt(job, 0);
     } else if (no_lease && !job->lease_failed) { // its id may belong to a new lease by now
-        metrics[COUNT_COMMIT_CONFLICTS] += !job->is_own;
+        count(job, COUNT_COMMIT_CONFLICTS);
         job->lease_failed = true;
         sync_and_attempt(job);
     } else {
-        metrics[status == WIRE_UNKNOWN ? COUNT_COMMITS_UNKNOWN : COUNT_COMMITS_REFUSED] +=
-            !job->is_own;
+        count(job, status == WIRE_UNKNOWN ? COUNT_COMMITS_UNKNOWN : COUNT_COMMITS_REFUSED);
         job->link->was_full |= status == WIRE_FULL && !job->is_own;
         finish(job, status);
     }
@@ -201,7 +204,7 @@ static void commit(struct job *job) {
                                                  : WIRE_OK;
     if (status == WIRE_OK && !take_turn_and_room(job)) return;
     if (status == WIRE_OK) status = send_plan(job, now_ns);
-    metrics[status == WIRE_OK ? COUNT_COMMITS : COUNT_COMMITS_REFUSED] += !job->is_own;
+    count(job, status == WIRE_OK ? COUNT_COMMITS : COUNT_COMMITS_REFUSED);
     if (status != WIRE_OK)
         finish(job, status);
     else if (job->wants_view)
