@@ -6,8 +6,8 @@
 //   2. A count is given behind a barrier, and only if all other gateways' marks say that.
 //   3. The gateway closes its subscribers before its lease can end, and its tallies with it.
 //
-// So a gateway that is alone writes no tallies. One whose tallies have no room takes its mark back:
-// subscriptions still work then, but counts do not.
+// So a gateway writes no tallies until it meets another. One whose tallies have no room takes its
+// mark back: subscriptions still work then, but counts do not.
 #include "clocks.h"
 #include "commit/job.h"
 #include "common/tables.h"
