@@ -42,6 +42,7 @@ GTree *tree_of_bytes(void) {
 }
 
 struct bytes *bytes_copy(struct bytes bytes) {
+    g_assert(bytes.length <= G_MAXSSIZE); // or bytes_after() has gone past the end
     struct bytes *copy = g_malloc(sizeof *copy + bytes.length);
     if (bytes.length > 0) memcpy(copy + 1, bytes.data, bytes.length);
     *copy = (struct bytes){(const uint8_t *)(copy + 1), bytes.length};

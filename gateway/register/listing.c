@@ -82,6 +82,7 @@ static void take_grant(void *context, const struct engine_result *result) {
         note_failure(registrar, result->status);
         return;
     }
+    g_assert(registrar->listing.lease == 0 && !registrar->listing.is_written);
     registrar->listing.lease = result->new_lease;
     extend(registrar, result->first_sent_ns);
 }
@@ -201,6 +202,7 @@ static bool update_entry(struct registrar *registrar, uint64_t now_ns) {
 
 static void write_entry(struct registrar *registrar) {
     struct listing *listing = &registrar->listing;
+    g_assert(listing->lease != 0 && !listing->is_writing);
     listing->is_writing = true;
     listing->planned_lease = listing->lease;
     listing->job = (struct job){registrar->keyspace->own, plan_entry, finish_entry, .is_own = true};

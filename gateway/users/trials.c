@@ -30,7 +30,9 @@ bool trials_add_call(struct trials *trials, uint64_t network) {
 }
 
 void trials_remove_call(struct trials *trials, uint64_t network) {
-    set_calls(trials, network, calls_of(trials, network) - 1);
+    uint32_t count = calls_of(trials, network);
+    g_assert(count > 0 && count <= trials->call_count);
+    set_calls(trials, network, count - 1);
     trials->call_count--;
 }
 
@@ -68,6 +70,7 @@ struct trial *trials_start_next(struct trials *trials, uint64_t now_ns) {
 }
 
 void trials_end(struct trials *trials, struct trial *trial, uint64_t now_ns, bool failed) {
+    g_assert(trial->place == NULL || trial->place->free_ns == UINT64_MAX);
     if (trial->place == NULL)
         g_queue_unlink(&trials->waiting, &trial->node);
     else

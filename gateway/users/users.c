@@ -99,6 +99,7 @@ static uint32_t own_group(const struct users *users) {
 struct link *users_link_to_group(struct users *users, struct link *link, uint32_t group) {
     struct user *user =
         link == users->keyspace->own ? users->own : g_hash_table_lookup(users->by_link, link);
+    g_assert(user != NULL && group < CONCLAVE_GROUPS_MAX);
     if (group == own_group(users)) return link;
     if (user->in_group[group] == NULL) user->in_group[group] = open_link(user, group);
     return user->in_group[group];
@@ -149,6 +150,7 @@ static void end_user(struct user *user) {
 
 static void close_oldest(struct users *users) {
     struct user *user = g_queue_pop_head_link(&users->idle)->data;
+    g_assert(user->is_proved && user->calls == 0);
     g_hash_table_remove(users->by_link, user->link);
     metrics[GAUGE_USERS] = --users->proved;
     end_user(user);
@@ -159,6 +161,7 @@ static void add_call(struct user *user) {
 }
 
 static void remove_call(struct user *user) {
+    g_assert(user != NULL && user->calls > 0);
     if (--user->calls > 0 || !user->is_proved) return;
     user->since_ns = now_ns(user->users);
     g_queue_push_tail_link(&user->users->idle, &user->idle_node);
@@ -196,6 +199,7 @@ static void answer_logins(struct user *user, enum login_result result, const cha
 
 static void end_trial(struct user *user, enum login_result result, const char *reason) {
     struct users *users = user->users;
+    g_assert(!user->is_proved && user->calls == user->logins->len);
     trials_end(&users->trials, &user->trial, now_ns(users), result != LOGIN_ACCEPTED);
     for (guint i = 0; i < user->logins->len; i++)
         trials_remove_call(&users->trials, g_array_index(user->logins, struct login, i).network);

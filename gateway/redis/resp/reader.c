@@ -50,10 +50,12 @@ static struct arguments *make_arguments(const struct reader *reader) {
             (struct bytes){memcpy(next, parts.data + sizeof length, length), length};
         parts = bytes_after(parts, sizeof length + length);
     }
+    g_assert(parts.length == 0);
     return arguments;
 }
 
 static void finish(struct reader *reader, struct reading *reading) {
+    g_assert(reader->strings == 0 && reader->lacking == 0);
     if (reader->is_skipping)
         reading->kind = READ_TOO_LARGE;
     else if (reader->count > 0)

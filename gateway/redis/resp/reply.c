@@ -7,6 +7,7 @@
 
 void reply_cut(struct reply *reply, size_t length) {
     GArray *revisions = reply->revisions;
+    g_assert(reply->buffer.begin == 0 && length <= reply_length(reply));
     while (revisions != NULL && revisions->len > 0 &&
            g_array_index(revisions, size_t, revisions->len - 1) > length)
         g_array_set_size(revisions, revisions->len - 1);
@@ -44,6 +45,7 @@ static void add(struct reply *reply, struct bytes bytes) {
 }
 
 void reply_append(struct reply *reply, const struct reply *more) {
+    g_assert(more->revisions == NULL);
     add(reply, buffer_bytes(&more->buffer));
 }
 

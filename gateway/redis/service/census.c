@@ -128,6 +128,7 @@ static void plan_tallies(struct job *job) {
 }
 
 static void settle(struct census *census, struct own_tally *tally, bool is_committed) {
+    g_assert(tally->is_sent && tally->may_be_stored);
     tally->is_sent = false;
     if (!is_committed) {
         unqueue(census, tally);
@@ -169,6 +170,7 @@ static void finish_commit(struct job *job, uint16_t status) {
 }
 
 static void begin_commit(struct census *census) {
+    g_assert(census->mode != CENSUS_SILENT && !census->is_busy && census->sent->len == 0);
     bool tells = census->mode == CENSUS_TELLING;
     while (tells && census->changed.length > 0 && census->sent->len < TOPICS_MAX) {
         struct own_tally *tally = census->changed.head->data;
@@ -262,6 +264,7 @@ bool census_may_confirm(struct census *census, uint64_t change) {
         enum register_standing standing = register_standing(census->redis->registrar);
         return standing == REGISTER_APART || standing == REGISTER_NO_ROOM;
     }
+    g_assert(census->mode != CENSUS_SILENT || !census->is_marked); // rule 1
     return census->mode == CENSUS_SILENT || has_committed(census, change);
 }
 
