@@ -18,6 +18,7 @@ subdir('scripts')
 if gateway
   subdir('mirror')
   subdir('register')
+  subdir('resp')
 endif
 if is_variable('conclave_bench')
   subdir('bench')

@@ -40,7 +40,8 @@ static void other_texts_are_no_passwords(void **state) {
     g_autofree char *longest = digits_for(name + 1);
     g_autofree char *too_long = digits_for(name);
     g_autofree char *nameless = digits_for("");
-    g_autofree char *marked = g_strconcat("!", longest, NULL);
+    g_autofree char *digits = digits_for("alice");
+    g_autofree char *marked = g_strconcat("!", digits, NULL);
     const char *const wrong[] = {"", "secret", too_long, nameless, marked, longest + 4};
     struct password password;
     assert_true(password_read(longest, &password));
