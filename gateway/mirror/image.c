@@ -7,7 +7,8 @@
 
 #include "mirror_internal.h"
 
-#define FORMAT 0x31726f7272696dull // "mirror1"
+#define FORMAT       0x31726f7272696dull // "mirror1"
+#define BURDEN_BYTES (64 * MIB)          // besides twice the history's memory
 
 enum kind { HEAD = 1, KEY, EVENT, MARK };
 
@@ -69,6 +70,11 @@ struct image_writer *image_begin(struct mirror *mirror, struct origin origin) {
     return writer;
 }
 
+bool image_is_a_burden(const struct image_writer *writer) {
+    const struct history *history = &writer->mirror->history;
+    return history->bytes > 2 * history->bytes_max + BURDEN_BYTES;
+}
+
 void image_end(struct image_writer *writer) {
     mirror_unpin(writer->mirror, &writer->pin);
     g_free(writer->from);
@@ -90,8 +96,16 @@ static void write_record(struct image_writer *writer, GByteArray *out, enum kind
 
 #define BYTES_OF(object) ((struct bytes){(const uint8_t *)&(object), sizeof(object)})
 
+// The feed also brings the internal keys of other prefixes, such as their published messages. A
+// gateway that gets the image may have no right to read those.
+static bool is_foreign(const struct mirror *mirror, const struct key *key) {
+    bool is_shared = key->name.length > 0 && key->name.data[0] == WIRE_INTERNAL_SHARED;
+    return key->internal && !is_shared && !bytes_begin_with(key->name, mirror->prefix);
+}
+
 static void write_version(struct image_writer *writer, GByteArray *out, enum kind kind,
                           const struct version *version) {
+    if (is_foreign(writer->mirror, version->key)) return;
     const struct stored_version stored = {version->created,
                                           version->modified,
                                           version->number,
@@ -176,17 +190,19 @@ static bool read_item(struct bytes *image, uint64_t *sum, struct item *item) {
         frame.length > image->length - sizeof frame)
         return false;
     if (sum != NULL) {
-        *sum = XXH3_64bits_withSeed(image->data + sizeof frame.sum,
-                                    sizeof frame - sizeof frame.sum + frame.length, *sum);
-        if (*sum != frame.sum) return false;
+        size_t summed = sizeof frame - sizeof frame.sum + frame.length;
+        if (XXH3_64bits_withSeed(image->data + sizeof frame.sum, summed, *sum) != frame.sum)
+            return false;
     }
     struct bytes body = {image->data + sizeof frame, frame.length};
     item->kind = frame.kind;
     memcpy(&item->head, body.data, sizes[frame.kind]);
     item->rest = bytes_after(body, sizes[frame.kind]);
+    if ((item->kind == KEY || item->kind == EVENT) && item->version.name_length > item->rest.length)
+        return false;
+    if (sum != NULL) *sum = frame.sum;
     *image = bytes_after(*image, sizeof frame + frame.length);
-    return (item->kind != KEY && item->kind != EVENT) ||
-           item->version.name_length <= item->rest.length;
+    return true;
 }
 
 #define PAUSE_WORK  MIB
@@ -211,6 +227,11 @@ static size_t usable_length(struct bytes records, uint64_t sum, const struct ima
 }
 
 static void store_item(struct mirror *mirror, const struct item *item) {
+    g_assert(item->kind != HEAD);
+    if (item->kind == MARK) {
+        mirror_advance(mirror, item->mark.complete, item->mark.revision, 0);
+        return;
+    }
     const struct stored_version *stored = &item->version;
     const struct record record = {.name = bytes_head(item->rest, stored->name_length),
                                   .value = bytes_after(item->rest, stored->name_length),
@@ -223,24 +244,44 @@ static void store_item(struct mirror *mirror, const struct item *item) {
     mirror_store(mirror, &record, item->kind == EVENT);
 }
 
+static bool take_head(struct image_reader *reader, struct bytes *image) {
+    struct bytes rest = *image;
+    struct item item;
+    uint64_t sum = 0;
+    if (!read_item(&rest, &sum, &item) || item.kind != HEAD || item.head.format != FORMAT ||
+        item.head.origin.birth == 0 || !bytes_equal(item.rest, reader->mirror->prefix))
+        return false;
+    reader->content = (struct image_content){item.head.origin, item.head.horizon, item.head.floor};
+    reader->sum = sum;
+    *image = rest;
+    return true;
+}
+
 struct image_content image_read(struct mirror *mirror, struct bytes image,
                                 const struct image_pause *pause) {
-    struct item first, item;
+    struct image_reader reader = {mirror};
     size_t work = 0;
-    uint64_t sum = 0;
-    if (!read_item(&image, &sum, &first) || first.kind != HEAD || first.head.format != FORMAT ||
-        first.head.origin.birth == 0 || !bytes_equal(first.rest, mirror->prefix))
-        return (struct image_content){0};
-    image.length = usable_length(image, sum, pause);
+    if (!take_head(&reader, &image)) return (struct image_content){0};
+    image.length = usable_length(image, reader.sum, pause);
     if (image.length == 0) return (struct image_content){0};
-    while (read_item(&image, NULL, &item)) {
+    for (struct item item; read_item(&image, NULL, &item);) {
         note_work(pause, &item, &work);
-        if (item.kind != MARK) {
-            store_item(mirror, &item);
-            continue;
-        }
-        mirror_advance(mirror, item.mark.complete, item.mark.revision, 0);
-        while (history_trim(mirror)) continue;
+        store_item(mirror, &item);
+        while (item.kind == MARK && history_trim(mirror)) continue;
     }
-    return (struct image_content){first.head.origin, first.head.horizon, first.head.floor};
+    return reader.content;
+}
+
+bool image_take(struct image_reader *reader, struct bytes *bytes) {
+    if (reader->content.origin.birth == 0 && !take_head(reader, bytes)) return false;
+    for (;;) {
+        struct bytes rest = *bytes;
+        struct item item;
+        uint64_t sum = reader->sum;
+        if (!read_item(&rest, &sum, &item) || item.kind == HEAD) return false;
+        reader->sum = sum;
+        *bytes = rest;
+        store_item(reader->mirror, &item);
+        if (item.kind == MARK) return true;
+    }
 }

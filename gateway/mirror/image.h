@@ -1,4 +1,4 @@
-// The mirror as a stream of bytes, from which a gateway can fill it again after a restart.
+// The mirror as a stream of bytes, from which this gateway or another one can fill its mirror.
 //
 // An image has a head, all keys at an old revision, and then all later events, with marks that say up to where
 // they are complete. It grows as the mirror does. Each record has a checksum that covers the records before it
@@ -21,6 +21,8 @@ struct image_writer;
 struct image_writer *image_begin(struct mirror *mirror, struct origin origin);
 // Appends about `bytes` to `out`. True: the image has all that the mirror has.
 bool image_write(struct image_writer *writer, GByteArray *out, size_t bytes);
+// Is the writer so far behind that the history has outgrown its memory by far?
+bool image_is_a_burden(const struct image_writer *writer);
 void image_end(struct image_writer *writer);
 
 struct image_content {
@@ -34,5 +36,16 @@ struct image_pause { // about once a millisecond. It must not change the mirror
 // Fills an empty mirror. `pause` may be NULL.
 struct image_content image_read(struct mirror *mirror, struct bytes image,
                                 const struct image_pause *pause);
+
+#define IMAGE_RECORD_MAX (8 * MIB) // no sound record is as long
+
+struct image_reader { // for an image that comes in pieces. Start with only `mirror`, which is empty
+    struct mirror *mirror;
+    struct image_content content;
+    uint64_t sum;
+};
+// Stores the sound records at the beginning of *bytes, and removes them there. True: it has reached
+// a mark, so `content` describes the mirror. Until then, the mirror is good only for a reset.
+bool image_take(struct image_reader *reader, struct bytes *bytes);
 
 #endif

@@ -9,7 +9,7 @@
 //   names.h     how the cluster stores long names, lease ids and the compaction
 //   catalog.h   finds keys by their names
 //   work.h      long work, in slices
-//   image.h     the mirror as a stream of bytes, for its file
+//   image.h     the mirror as a stream of bytes, for its file and for other gateways
 #ifndef CONCLAVE_GATEWAY_MIRROR_H
 #define CONCLAVE_GATEWAY_MIRROR_H
 

@@ -30,6 +30,10 @@ static void read_image(const uint8_t *data, size_t size) {
     MUST(content.origin.birth != 0 || cursor_next_key(&cursor) == NULL);
     mirror_open(mirror, content.horizon, content.floor);
     while (mirror_work(mirror)) continue;
+
+    mirror_reset(mirror, false);
+    struct image_reader reader = {mirror};
+    MUST(image_take(&reader, &(struct bytes){image, size}) == (content.origin.birth != 0));
     mirror_free(mirror);
 }
 

@@ -70,10 +70,72 @@ static void a_loaded_lease_that_is_newer_than_all_keys_is_in_each_later_image(vo
     mirror_free(mirror);
 }
 
+// Feeds it byte by byte. Returns the revision of the last mark that it has reached, or 0.
+static uint64_t take_image(const GByteArray *image) {
+    struct image_reader reader = {mirror_create(TEXT(""), MIB)};
+    struct bytes left = {image->data};
+    uint64_t newest = 0;
+    for (size_t at = 0; at < image->len; at++) {
+        left.length++;
+        if (!image_take(&reader, &left)) continue;
+        newest = mirror_state(reader.mirror)->complete;
+        assert_int_equal(reader.content.origin.birth, 77);
+        assert_true(has(reader.mirror, UINT64_MAX, "a", values[newest]) &&
+                    has(reader.mirror, UINT64_MAX, "b", values[newest]));
+    }
+    mirror_free(reader.mirror);
+    return newest;
+}
+
+static void an_image_in_pieces_gives_the_same_as_a_whole_one(void **state) {
+    g_autoptr(GByteArray) image = write_image();
+    assert_int_equal(take_image(image), 6);
+    for (size_t at = 0; at < image->len; at++) {
+        image->data[at] ^= 0x10;
+        assert_int_equal(take_image(image), read_image(image->data, image->len, ""));
+        image->data[at] ^= 0x10;
+    }
+}
+
+static void an_image_has_no_internal_keys_of_other_prefixes(void **state) {
+    const struct bytes names[] = {TEXT("b/\377m"), TEXT("a/\377m"), {(const uint8_t *)"\0l", 2}};
+    struct mirror *mirror = mirror_create(TEXT("a/"), MIB);
+    mirror_open(mirror, 1, 1);
+    for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
+        mirror_apply(mirror, &(struct record){names[i], {0}, 2, 2, 1, .internal = true});
+    mirror_advance(mirror, 2, 1, 0);
+    g_autoptr(GByteArray) image = g_byte_array_new();
+    struct image_writer *writer = image_begin(mirror, (struct origin){77});
+    assert_true(image_write(writer, image, MIB));
+    image_end(writer);
+    mirror_reset(mirror, false);
+    (void)image_read(mirror, (struct bytes){image->data, image->len}, NULL);
+    for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
+        assert_int_equal(mirror_get_internal(mirror, names[i]) != NULL, i > 0);
+    mirror_free(mirror);
+}
+
+static void a_writer_that_stands_still_becomes_a_burden(void **state) {
+    g_autofree char *value = g_strnfill(MIB, 'v');
+    struct mirror *mirror = open_mirror(MIB);
+    struct image_writer *writer = image_begin(mirror, (struct origin){77});
+    uint64_t revision = 2;
+    for (; revision < 100 && !image_is_a_burden(writer); revision++) {
+        change(mirror, revision, "a", value);
+        while (mirror_work(mirror)) continue;
+    }
+    assert_in_range(revision, 60, 80);
+    image_end(writer);
+    mirror_free(mirror);
+}
+
 SUITE(mirror_image) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_image_is_right_up_to_where_it_is_cut_or_damaged),
         cmocka_unit_test(an_image_of_another_prefix_is_not_used),
+        cmocka_unit_test(an_image_in_pieces_gives_the_same_as_a_whole_one),
+        cmocka_unit_test(an_image_has_no_internal_keys_of_other_prefixes),
+        cmocka_unit_test(a_writer_that_stands_still_becomes_a_burden),
         cmocka_unit_test(a_loaded_lease_that_is_newer_than_all_keys_is_in_each_later_image),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
