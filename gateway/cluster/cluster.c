@@ -187,12 +187,17 @@ struct cluster *cluster_open(struct event_base *loop, const struct cluster_optio
     return cluster;
 }
 
-void cluster_start(struct cluster *cluster, void (*meanwhile)(void *context)) {
+struct origin cluster_origin(const struct cluster *cluster) {
+    return follower_origin(cluster->follower);
+}
+
+void cluster_start(struct cluster *cluster, struct follower_source source,
+                   void (*meanwhile)(void *context)) {
     const struct image_pause pause = {meanwhile, cluster->options->context};
     struct image_content content = {0};
     g_assert(cluster->follower == NULL);
     if (cluster->file != NULL) content = mirror_file_read(cluster->file, &pause);
-    cluster->follower = follower_create(&cluster->keyspace, content, tell, cluster);
+    cluster->follower = follower_create(&cluster->keyspace, content, source, tell, cluster);
     (void)event_add(cluster->tick, &(struct timeval){.tv_usec = FOLLOWER_TICK_NS / US_NS});
     follower_tick(cluster->follower);
 }

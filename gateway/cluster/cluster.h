@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "common/bytes.h"
+#include "follow/follower.h"
 
 struct event_base;
 
@@ -32,7 +33,9 @@ struct cluster *cluster_open(struct event_base *loop, const struct cluster_optio
                              char error[256]);
 // Reads the mirror's file, and begins to follow the cluster. The file can take seconds, so it calls
 // `meanwhile` about once a millisecond. That may run the event loop, but not cluster_flush().
-void cluster_start(struct cluster *cluster, void (*meanwhile)(void *context));
+void cluster_start(struct cluster *cluster, struct follower_source source,
+                   void (*meanwhile)(void *context));
+struct origin cluster_origin(const struct cluster *cluster); // of the mirror, while that is open
 // Sends the requests of this turn of the loop. Call it before the loop sleeps. It may run callbacks.
 void cluster_flush(struct cluster *cluster);
 enum cluster_credentials {

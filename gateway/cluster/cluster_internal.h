@@ -2,7 +2,6 @@
 #ifndef CONCLAVE_GATEWAY_CLUSTER_INTERNAL_H
 #define CONCLAVE_GATEWAY_CLUSTER_INTERNAL_H
 
-#include "follow/follower.h"
 #include "handles.h"
 
 #define TELL_NS (5 * SECOND_NS) // between log lines about a load or a failure

@@ -10,10 +10,11 @@
 #define HEARTBEAT_NS (500 * MS_NS) // between barriers while no client causes any
 #define RETRY_NS     (200 * MS_NS)
 
-enum way { CONTINUE, REPLAY, SCAN_FROM_CHANGE, SCAN_FROM_NOW };
+enum way { CONTINUE, REPLAY, BORROW, SCAN_FROM_CHANGE, SCAN_FROM_NOW };
 
 enum phase {
     ASKS, // for a barrier, with which it can begin
+    BORROWS,
     SCANS,
     SETTLES, // waits for a later barrier, and then for the events up to it
     FOLLOWS, // the mirror is open
@@ -27,7 +28,9 @@ struct follower {
     enum phase phase;
     enum way way;
     struct image_content content;
-    bool has_gap; // it cannot continue. The next barrier tells why
+    struct follower_source source;
+    uint64_t loan_term; // of the cluster, when this load last began to borrow. 0: it has not
+    bool has_gap;       // it cannot continue. The next barrier tells why
     struct stream *stream;
     struct scan *scan;
     uint64_t from;              // the first revision of the stream
@@ -46,6 +49,7 @@ static struct mirror *mirror_of(const struct follower *follower) {
 static void ask(struct follower *follower);
 
 static void enter(struct follower *follower, enum phase phase) {
+    if (follower->phase == BORROWS) follower->source.cancel(follower->source.context);
     follower->phase = phase;
     follower->target = (struct wire_barrier){0};
     follower->answer_counts = false;
@@ -66,6 +70,7 @@ static void start_over(struct follower *follower, enum way way, bool other_clust
 static void lose_mirror(struct follower *follower, enum follower_news why) {
     metrics[COUNT_MIRROR_RELOADS]++;
     follower->tell(follower->context, why, WIRE_OK);
+    follower->loan_term = 0;
     start_over(follower, REPLAY, why == FOLLOWER_OTHER_CLUSTER);
 }
 
@@ -123,8 +128,8 @@ static void on_missed(void *context) {
     struct follower *follower = context;
     if (follower->way == CONTINUE) {
         note_gap(follower);
-    } else if (follower->way == REPLAY) {
-        start_over(follower, SCAN_FROM_CHANGE, false);
+    } else if (follower->way < SCAN_FROM_CHANGE) {
+        start_over(follower, follower->way + 1, false);
     } else {
         enter(follower, SETTLES);
         ask(follower);
@@ -138,7 +143,7 @@ static void on_ended(void *context, uint16_t status) {
         note_gap(follower);
     else if (status == WIRE_COMPACTED)
         start_over(follower, MIN(follower->way + 1, SCAN_FROM_NOW), false);
-    else if (follower->way != CONTINUE)
+    else if (follower->way != CONTINUE && follower->way != BORROW)
         start_over(follower, follower->way, false);
     else
         enter(follower, ASKS);
@@ -158,6 +163,7 @@ static void on_scanned(void *context, uint16_t status) {
 static uint64_t first_revision(const struct follower *follower) {
     switch (follower->way) {
     case CONTINUE:
+    case BORROW:
         return mirror_state(mirror_of(follower))->complete + 1;
     case REPLAY:
         return 1;
@@ -169,12 +175,40 @@ static uint64_t first_revision(const struct follower *follower) {
     return follower->keyspace->barrier_index + 1;
 }
 
+// The next barrier shows whether the image was made with the same rights.
+static void on_borrowed(void *context, struct image_content content) {
+    struct follower *follower = context;
+    g_assert(follower->phase == BORROWS);
+    if (content.origin.birth != follower->keyspace->birth) {
+        start_over(follower, BORROW, false);
+        return;
+    }
+    follower->content = content;
+    enter(follower, ASKS);
+    ask(follower);
+}
+
+// A loan needs the cluster, so an election can spoil it. Only then is it tried again.
+static bool try_borrowing(struct follower *follower) {
+    uint64_t term = follower->keyspace->barrier.term;
+    if (follower->source.borrow == NULL || follower->loan_term == term) return false;
+    follower->loan_term = term;
+    enter(follower, BORROWS);
+    follower->source.borrow(follower->source.context, on_borrowed, follower);
+    return true;
+}
+
 static void begin(struct follower *follower, struct origin origin) {
     static const struct stream_hooks hooks = {on_progress, on_missed, on_ended};
     struct keyspace *keyspace = follower->keyspace;
-    bool scans = follower->way >= SCAN_FROM_CHANGE;
-    if (follower->way != CONTINUE) follower->content = (struct image_content){origin, 1, 1};
+    bool is_empty = follower->content.origin.birth == 0;
     keyspace_set_birth(keyspace, origin.birth);
+    if (follower->way == BORROW && is_empty) {
+        if (try_borrowing(follower)) return;
+        follower->way = SCAN_FROM_CHANGE;
+    }
+    bool scans = follower->way >= SCAN_FROM_CHANGE;
+    if (is_empty) follower->content = (struct image_content){origin, 1, 1};
     follower->from = max_u64(first_revision(follower), 1);
     if (scans) mirror_advance(keyspace->mirror, follower->from - 1, 0, 0);
     enter(follower, scans ? SCANS : SETTLES);
@@ -246,10 +280,11 @@ static void ask(struct follower *follower) {
 // ---------------------------------------------------------------- driving
 
 struct follower *follower_create(struct keyspace *keyspace, struct image_content content,
-                                 follower_news_fn tell, void *context) {
+                                 struct follower_source source, follower_news_fn tell,
+                                 void *context) {
     struct follower *follower = g_new(struct follower, 1);
-    *follower = (struct follower){
-        keyspace, tell, context, ASKS, content.origin.birth != 0 ? CONTINUE : REPLAY, content};
+    enum way way = content.origin.birth != 0 ? CONTINUE : REPLAY;
+    *follower = (struct follower){keyspace, tell, context, ASKS, way, content, source};
     keyspace_set_birth(keyspace, content.origin.birth);
     keyspace->turns = turns_create(keyspace);
     return follower;

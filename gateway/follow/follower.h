@@ -3,6 +3,7 @@
 // It tries these ways in their order, and takes the next one if the nodes' history does not go back far enough:
 //   - It continues what the mirror has, from its file or from before an interruption.
 //   - It replays all events since the cluster began. The mirror then has the whole history.
+//   - It borrows the image of another gateway, and continues that.
 //   - It follows the events from the newest change on, and reads all keys meanwhile.
 //   - The same, from now on.
 // The mirror opens when it has reached a barrier that was sent after that.
@@ -25,9 +26,20 @@ typedef void (*follower_news_fn)(void *context, enum follower_news news, uint16_
 
 struct follower;
 
-// `content` is what the mirror has been filled with, or zeros. Nothing happens before the first tick.
+typedef void (*follower_loan_fn)(void *context, struct image_content content);
+struct follower_source { // of the images of other gateways
+    // Fills the empty mirror, and calls `done` once, perhaps at once. With zeros, it has failed,
+    // and the mirror may have anything. It may reset the mirror, but not open it.
+    void (*borrow)(void *context, follower_loan_fn done, void *done_context);
+    void (*cancel)(void *context); // `done` is not called. It need not be borrowing
+    void *context;
+};
+
+// `content` is what the mirror has been filled with, or zeros. `source` may be all zeros. Nothing
+// happens before the first tick.
 struct follower *follower_create(struct keyspace *keyspace, struct image_content content,
-                                 follower_news_fn tell, void *context);
+                                 struct follower_source source, follower_news_fn tell,
+                                 void *context);
 void follower_tick(struct follower *follower); // at least every FOLLOWER_TICK_NS
 struct origin follower_origin(const struct follower *follower);
 void follower_stop(struct follower *follower); // before the engine is closed

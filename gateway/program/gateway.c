@@ -367,7 +367,7 @@ static void serve_pages(void *context) {
 
 static void run_loop(struct gateway *gateway) {
     gateway->is_reading_file = true;
-    cluster_start(gateway->cluster, serve_pages);
+    cluster_start(gateway->cluster, (struct follower_source){0}, serve_pages);
     gateway->is_reading_file = false;
     for (;;) {
         if (gateway->stage == SERVING) check_contact(gateway);

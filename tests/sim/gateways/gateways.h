@@ -5,6 +5,7 @@
 //
 //   truth.c      the keys at every revision, from a state machine of its own that applies the committed log
 //   host.c       a gateway's machine
+//   loans.c      a gateway takes the image of the other one, in pieces
 //   users.c      clients that read and write, and the rules for their answers
 //   renewing.c   a script for leases, which runs before the lives
 //   contest.c    scripts for busy keys, with a third gateway that can be far away
@@ -36,6 +37,16 @@ struct state { // all keys with the gateways' prefix
     GTree *facts; // by name
 };
 
+struct loan {              // that a host takes
+    follower_loan_fn done; // NULL: there is none
+    void *context;
+    struct host *lender;
+    struct image_writer *writer; // NULL: it has not begun, or the lender has crashed
+    uint64_t generation;         // of the lender's mirror
+    struct image_reader reader;
+    GByteArray *unread;
+};
+
 struct host {
     struct world *world;
     uint64_t endpoint;
@@ -47,6 +58,7 @@ struct host {
     struct image_writer *writer;
     uint64_t writer_generation;
     GByteArray *file, *new_file;
+    struct loan loan;
     uint64_t still_ns, tick_ns; // it does nothing until then; its next tick
 };
 
@@ -80,6 +92,7 @@ enum tally {
     TALLY_MOVES, // of watches that went on at another gateway, or after a restart
     TALLY_CRASHES,
     TALLY_FROM_FILE,
+    TALLY_BORROWED,
     TALLY_SCANNED,
     TALLY_COMPARED,
     TALLIES
@@ -121,6 +134,11 @@ void host_begin(struct host *host);
 void host_crash(struct host *host);
 void host_step(struct host *host);
 bool host_serves(const struct host *host);
+
+// loans.c
+struct follower_source loans_source(struct host *host);
+void loans_step(struct host *host);
+void loans_forget_lender(struct host *lender); // before its mirror is freed
 
 // users.c
 struct bytes users_draw_name(struct world *world, uint8_t room[NAME_BYTES]);

@@ -53,7 +53,7 @@ void host_begin(struct host *host) {
     struct image_content content =
         image_read(mirror, (struct bytes){host->file->data, host->file->len}, NULL);
     world->tallies[TALLY_FROM_FILE] += content.origin.birth != 0;
-    host->follower = follower_create(&host->keyspace, content, tell, host);
+    host->follower = follower_create(&host->keyspace, content, loans_source(host), tell, host);
 }
 
 static void end_writing(struct host *host) {
@@ -78,6 +78,7 @@ void host_crash(struct host *host) {
     for (uint32_t i = 0; i < USERS; i++)
         RULE(world, world->users[i].host != host, "a request outlives its gateway");
     end_writing(host);
+    loans_forget_lender(host);
     follower_free(host->follower);
     link_clear(&host->link);
     counts_clear(&host->etcd.counts);
@@ -134,6 +135,7 @@ void host_step(struct host *host) {
         write_file(host);
         compare_some_revision(host);
     }
+    loans_step(host);
     (void)mirror_work(host->keyspace.mirror);
     link_flush(&host->link);
     engine_tick(host->engine, sim->now_ns);

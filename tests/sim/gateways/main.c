@@ -141,8 +141,8 @@ static void run(void (*play)(struct world *world), uint64_t seed, bool verbose,
 
 int main(int argc, char **argv) {
     static const char *const names[TALLIES] = {
-        "writes",          "large values",       "reads",       "events",     "watches that moved",
-        "gateway crashes", "starts from a file", "whole loads", "comparisons"};
+        "writes",          "large values",       "reads", "events",      "watches that moved",
+        "gateway crashes", "starts from a file", "loans", "whole loads", "comparisons"};
     if (argc < 3) {
         fprintf(stderr, "usage: sim_gateways FIRST_SEED LIVES [--verbose]\n");
         return 2;
