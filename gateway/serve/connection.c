@@ -116,11 +116,32 @@ static bool admits_http2(struct connection *connection) {
     return false;
 }
 
+static bool admits_peers(const struct connection *connection) {
+    return connection->server->for_peers != NULL && !connection->is_for_status;
+}
+
+static bool may_become(struct bytes first, const char *text) {
+    return first.length < strlen(text) && bytes_begin_with(bytes_of_text(text), first);
+}
+
+// A peer has shown no certificate, so it gets no other protocol, whatever it sends.
+static bool is_peer(const struct connection *connection, struct bytes first) {
+    if (connection->tls != NULL) return tls_is_peer(connection->tls);
+    return admits_peers(connection) && bytes_begin_with(first, bytes_of_text(SERVER_PEER_NAME));
+}
+
 static bool choose_protocol(struct connection *connection, struct bytes first) {
-    struct bytes preface = bytes_of_text(PREFACE);
-    if (first.length < preface.length && bytes_begin_with(preface, first)) return false;
-    if (bytes_begin_with(first, preface) && !admits_http2(connection)) return false;
-    connection->protocol = bytes_begin_with(first, preface) ? &http2 : &http1;
+    if (may_become(first, PREFACE) || may_become(first, SERVER_PEER_NAME)) return false;
+    if (is_peer(connection, first)) {
+        connection->protocol = connection->server->for_peers;
+        connection->context = connection->server->peers_context;
+    } else if (!bytes_begin_with(first, bytes_of_text(PREFACE))) {
+        connection->protocol = &http1;
+    } else if (admits_http2(connection)) {
+        connection->protocol = &http2;
+    } else {
+        return false;
+    }
     connection->protocol->open(connection);
     return true;
 }
@@ -272,7 +293,8 @@ void connection_open(struct server *server, int fd, struct listener_kind kind) {
     metrics[GAUGE_CONNECTIONS] = ++server->sockets;
     if (kind.is_for_status) add_observer(connection);
     const struct tls_use use = {.asks_nobody = kind.is_for_status,
-                                .prefers_http1 = !server->is_started};
+                                .prefers_http1 = !server->is_started,
+                                .admits_peers = kind.protocol == NULL && admits_peers(connection)};
     if (kind.with_tls && (connection->tls = tls_accept(server->tls, fd, use)) == NULL)
         connection_break(connection);
     connection_set_waiting(connection, true);

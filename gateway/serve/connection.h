@@ -1,5 +1,5 @@
 // A client's socket, with or without TLS. Unless its listener has another protocol, its first bytes choose
-// the version of HTTP.
+// between the versions of HTTP and the protocol of other gateways.
 //
 // A connection is closed only in connection_flush(), so no caller sees it vanish. Its struct stays until the
 // service has finished its last call.

@@ -27,6 +27,11 @@ struct server *server_create(struct event_base *loop, const struct server_option
     return server;
 }
 
+void server_admit_peers(struct server *server, const struct protocol *protocol, void *context) {
+    server->for_peers = protocol;
+    server->peers_context = context;
+}
+
 static void add_path(GHashTable *paths, const char *path, struct route *route) {
     if (path != NULL) g_hash_table_insert(paths, (void *)(uintptr_t)path, route);
 }

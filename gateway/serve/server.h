@@ -45,6 +45,11 @@ struct listener_kind {
 
 struct server;
 
+// Other gateways come to the listeners for HTTP too. They name this in TLS (ALPN), and then need no
+// certificate, but get nothing else. With or without TLS, their first bytes are this name.
+#define SERVER_PEER_NAME "conclave-peer/1"
+void server_admit_peers(struct server *server, const struct protocol *protocol, void *context);
+
 // Makes the process ignore SIGPIPE. NULL: the files for TLS cannot be used.
 struct server *server_create(struct event_base *loop, const struct server_options *options,
                              char error[SERVER_ERROR_BYTES]);

@@ -31,6 +31,8 @@ struct server {
     struct event_base *loop;
     const struct server_options *options;
     const struct rpc_service *service;
+    const struct protocol *for_peers; // NULL: none are admitted
+    void *peers_context;
     struct tls *tls; // NULL: no listener has TLS
     GPtrArray *listeners;
     struct route *routes;                // one for each method of the service

@@ -48,13 +48,35 @@ static struct versions find_versions(const struct tls_options *options) {
     return versions;
 }
 
+enum trait { PREFERS_HTTP1 = 1, ADMITS_PEERS = 2, IS_PEER = 4 }; // in a connection's app data
+
+static unsigned traits_of(const SSL *ssl) {
+    return GPOINTER_TO_UINT(SSL_get_app_data(ssl));
+}
+
+bool tls_is_peer(const SSL *ssl) {
+    return traits_of(ssl) & IS_PEER;
+}
+
+// A client can send a second hello with other names. So the connection stays a peer's for good.
+static void take_for_peer(SSL *ssl) {
+    SSL_set_app_data(ssl, GUINT_TO_POINTER(traits_of(ssl) | IS_PEER));
+    SSL_set_verify(ssl, SSL_VERIFY_NONE, NULL);
+}
+
 static int choose_protocol(SSL *ssl, const uint8_t **chosen, uint8_t *length,
                            const uint8_t *offered, unsigned offered_bytes, void *context) {
-    static const uint8_t orders[2][13] = {"\2h2\10http/1.1", "\10http/1.1\2h2"};
-    const uint8_t *ours = orders[SSL_get_app_data(ssl) != NULL];
+    static const char *const orders[] = {"\2h2\10http/1.1", "\10http/1.1\2h2"};
+    static const char peers[] = "\17" SERVER_PEER_NAME;
+    static_assert(sizeof peers - 2 == 017, "its first byte is the length");
+    if ((traits_of(ssl) & ADMITS_PEERS) &&
+        bytes_equal((struct bytes){offered, offered_bytes}, bytes_of_text(peers)))
+        take_for_peer(ssl);
+    struct bytes ours =
+        bytes_of_text(tls_is_peer(ssl) ? peers : orders[traits_of(ssl) & PREFERS_HTTP1]);
     uint8_t *match;
-    if (SSL_select_next_proto(&match, length, ours, sizeof orders[0] - 1, offered, offered_bytes) !=
-        OPENSSL_NPN_NEGOTIATED)
+    if (SSL_select_next_proto(&match, length, ours.data, (unsigned)ours.length, offered,
+                              offered_bytes) != OPENSSL_NPN_NEGOTIATED)
         return SSL_TLSEXT_ERR_NOACK;
     *chosen = match;
     return SSL_TLSEXT_ERR_OK;
@@ -168,7 +190,9 @@ SSL *tls_accept(struct tls *tls, int fd, struct tls_use use) {
         return NULL;
     }
     if (use.asks_nobody) SSL_set_verify(ssl, SSL_VERIFY_NONE, NULL);
-    if (use.prefers_http1) SSL_set_app_data(ssl, ssl); // only a flag, for choose_protocol()
+    unsigned traits =
+        (use.prefers_http1 ? PREFERS_HTTP1 : 0) | (use.admits_peers ? ADMITS_PEERS : 0);
+    SSL_set_app_data(ssl, GUINT_TO_POINTER(traits));
     SSL_set_accept_state(ssl);
     return ssl;
 }

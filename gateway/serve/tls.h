@@ -15,6 +15,7 @@ void tls_reload(struct tls *tls);
 struct tls_use {
     bool asks_nobody;   // for a certificate
     bool prefers_http1; // if the client offers it
+    bool admits_peers;  // see SERVER_PEER_NAME
 };
 // These reload the files first if they have changed.
 SSL *tls_accept(struct tls *tls, int fd, struct tls_use use); // NULL: not enough memory
@@ -22,6 +23,8 @@ bool tls_has_expired(struct tls *tls);
 bool tls_names_host(const struct tls *tls, const char *host); // a name or an address
 void tls_free(struct tls *tls);
 
+// Has the client said that it is another gateway? Then it was not asked for a certificate.
+bool tls_is_peer(const SSL *ssl);
 // The verified certificates of a connection's client, as rpc_certificates() returns them.
 GByteArray *tls_peer_chain(const SSL *ssl);
 const char *tls_take_error(void); // the reason of OpenSSL's last failure
