@@ -52,6 +52,7 @@ gateway_core_dep = declare_dependency(include_directories: gateway_core_includes
 subdir('register')
 subdir('serve')
 subdir('cluster')
+subdir('loan')
 subdir('users')
 subdir('etcd')
 subdir('redis')

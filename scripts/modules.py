@@ -118,10 +118,12 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/serve": ("buffer.h connection.h rpc.h server.h", "protocol/names security gateway/common"),
     "gateway/mirror": ("image.h mirror.h names.h watchers.h work.h", "protocol/wire client/engine gateway/common"),
     "gateway/commit": ("job.h link.h plan.h range_set.h turns.h", f"{PUBLIC} protocol/wire client/engine gateway/common gateway/mirror"),
-    "gateway/follow": ("follower.h", "gateway/common gateway/mirror gateway/commit"),
+    "gateway/follow": ("follower.h scan.h", "gateway/common gateway/mirror gateway/commit"),
     "gateway/register": ("register.h", "protocol/register gateway/common gateway/mirror gateway/commit"),
     "gateway/cluster": ("cluster.h handles.h", f"{PUBLIC} protocol/wire client/library gateway/common gateway/mirror "
                                                "gateway/commit gateway/follow"),
+    "gateway/loan": ("borrower.h lender.h", "protocol/names protocol/register gateway/common gateway/serve "
+                                            "gateway/commit gateway/follow gateway/register gateway/cluster"),
     "gateway/users": ("password.h users.h", f"{PUBLIC} security client/library gateway/common gateway/cluster"),
     "gateway/etcd": ("etcd.h", f"{PUBLIC} protocol/wire dataplane/salvage gateway/common gateway/serve gateway/mirror "
                                "gateway/commit gateway/register gateway/cluster gateway/users"),
@@ -133,8 +135,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/redis/service": ("", "gateway/common gateway/serve gateway/mirror gateway/commit gateway/cluster "
                                   "gateway/redis gateway/redis/resp gateway/redis/data"),
     "gateway/program": ("", f"{PUBLIC} protocol/names dataplane/settings dataplane/daemon gateway/common "
-                            "gateway/serve gateway/register gateway/cluster gateway/etcd gateway/redis "
-                            "gateway/redis/data"),
+                            "gateway/serve gateway/register gateway/cluster gateway/loan gateway/etcd "
+                            "gateway/redis gateway/redis/data"),
 }
 
 

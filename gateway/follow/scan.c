@@ -180,11 +180,26 @@ static void read_page(struct lane *lane) {
 
 // ---------------------------------------------------------------- the whole scan
 
+static struct scan *create(struct link *link, struct scan **handle,
+                           void (*done)(void *context, uint16_t status), void *context) {
+    struct scan *scan = *handle = g_new(struct scan, 1);
+    *scan = (struct scan){link, handle, done, context, .lanes = 1}; // it lives until leave()
+    return scan;
+}
+
+void scan_begin_internal(struct link *link, struct bytes head, struct scan **handle,
+                         void (*done)(void *context, uint16_t status), void *context) {
+    struct scan *scan = create(link, handle, done, context);
+    uint8_t end[WIRE_NAME_MAX];
+    g_assert(head.length <= sizeof end);
+    begin_lane(scan, WIRE_SCAN_INTERNAL, range_of_prefix(head, end));
+    leave(scan);
+}
+
 void scan_begin(struct link *link, struct scan **handle,
                 void (*done)(void *context, uint16_t status), void *context) {
-    struct scan *scan = *handle = g_new(struct scan, 1);
+    struct scan *scan = create(link, handle, done, context);
     uint8_t end[NAMES_PREFIX_MAX];
-    *scan = (struct scan){link, handle, done, context, .lanes = 1}; // it lives until leave()
     begin_lane(scan, WIRE_SCAN_INTERNAL, (struct range){0});
     begin_lane(scan, 0, range_of_prefix(mirror_prefix(link->keyspace->mirror), end));
     leave(scan);

@@ -57,6 +57,7 @@ static const struct config_key keys[] = {
     RANGE(redis, "script_memory", SIZE, script_bytes, "64MiB", 16 * MIB, GIB),
 
     RANGE(service, "ttl", DURATION, ttl_ns, "5s", 2 * SECOND_NS, 600 * SECOND_NS),
+    RANGE(service, "history_timeout", DURATION, history_ns, "60s", 0, HOUR_NS),
 
     TEXT(status, listen, "off"),
 

@@ -54,7 +54,7 @@ struct configuration {
         struct listen_address advertised;
     } redis;
     struct {
-        uint64_t ttl_ns;
+        uint64_t ttl_ns, history_ns;
     } service;
     struct {
         char listen[CONFIGURATION_LIST_BYTES];

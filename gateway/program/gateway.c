@@ -14,6 +14,8 @@
 #include "cluster/handles.h"
 #include "conclave.h"
 #include "etcd/etcd.h"
+#include "loan/borrower.h"
+#include "loan/lender.h"
 #include "logging.h"
 #include "program/contact.h"
 #include "program/own_entry.h"
@@ -39,11 +41,14 @@ struct gateway {
     struct cluster_options cluster_options;
     struct users_options users_options;
     struct register_options register_options;
+    struct borrower_options borrower_options;
     struct etcd_options etcd_options;
     struct redis_options redis_options;
     struct server *server;
     struct cluster *cluster;
     struct registrar *registrar;
+    struct lender *lender;
+    struct borrower *borrower;
     struct users *users;
     struct etcd *etcd;
     struct redis *redis; // NULL: it has no listener
@@ -262,6 +267,16 @@ static void open_register(struct gateway *gateway) {
         register_create(cluster_keyspace(gateway->cluster), &gateway->register_options);
 }
 
+static void open_loans(struct gateway *gateway) {
+    const struct configuration *configuration = gateway->configuration;
+    gateway->borrower_options = (struct borrower_options){&gateway->register_options.entry,
+                                                          configuration->tls.certificate[0] != 0,
+                                                          configuration->service.history_ns};
+    gateway->borrower = borrower_create(gateway->loop, cluster_keyspace(gateway->cluster),
+                                        &gateway->borrower_options);
+    gateway->lender = lender_create(gateway->server, gateway->cluster, gateway->registrar);
+}
+
 static void open_users(struct gateway *gateway) {
     const struct configuration *configuration = gateway->configuration;
     gateway->users_options =
@@ -295,6 +310,7 @@ static bool open_parts(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) 
     gateway->grace = evtimer_new(gateway->loop, on_grace_over, gateway);
     if (!open_server(gateway, error) || !open_cluster(gateway, error)) return false;
     open_register(gateway);
+    open_loans(gateway);
     open_users(gateway);
     open_etcd(gateway);
     if (gateway->redis != NULL)
@@ -365,9 +381,16 @@ static void serve_pages(void *context) {
     server_flush(gateway->server);
 }
 
+// Only etcd's clients can ask for old revisions.
+static struct follower_source source_of_history(const struct gateway *gateway) {
+    const struct configuration *configuration = gateway->configuration;
+    bool borrows = configuration->etcd.listeners.count > 0 && configuration->service.history_ns > 0;
+    return borrows ? borrower_source(gateway->borrower) : (struct follower_source){0};
+}
+
 static void run_loop(struct gateway *gateway) {
     gateway->is_reading_file = true;
-    cluster_start(gateway->cluster, (struct follower_source){0}, serve_pages);
+    cluster_start(gateway->cluster, source_of_history(gateway), serve_pages);
     gateway->is_reading_file = false;
     for (;;) {
         if (gateway->stage == SERVING) check_contact(gateway);
@@ -391,6 +414,8 @@ static void close_parts(struct gateway *gateway) {
         g_clear_pointer(&gateway->redis, redis_free);
         etcd_free(gateway->etcd);
         users_free(gateway->users);
+        lender_free(gateway->lender);
+        borrower_free(gateway->borrower);
         register_free(gateway->registrar);
         cluster_free(gateway->cluster);
     }

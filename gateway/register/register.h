@@ -58,6 +58,8 @@ struct register_member {
 // The members as the mirror has them, the oldest first. The array never changes. It is valid until
 // the next call of a function here, or while the caller has a reference.
 GPtrArray *register_roster(struct registrar *registrar);
+// The same for any mirror, also one that is not open. None is its own. The caller frees the array.
+GPtrArray *register_read_members(const struct mirror *mirror);
 bool register_has_others(struct registrar *registrar, enum register_protocol protocol);
 
 struct register_client {

@@ -9,8 +9,7 @@ static const struct register_member *member_at(const GPtrArray *members, guint i
 // ---------------------------------------------------------------- reading
 
 // NULL: it does not count.
-static struct register_member *read_member(const struct registrar *registrar,
-                                           const struct version *version) {
+static struct register_member *read_member(const struct version *version) {
     uint64_t lease = register_lease_in(version->key->name.data, version->key->name.length);
     g_autofree struct register_member *member = g_new(struct register_member, 1);
     if (lease == 0 || lease != version->lease || version->number < 2 ||
@@ -19,7 +18,7 @@ static struct register_member *read_member(const struct registrar *registrar,
         return NULL;
     member->lease = lease;
     member->since = version->created;
-    member->is_own = lease == registrar->listing.lease;
+    member->is_own = false;
     return g_steal_pointer(&member);
 }
 
@@ -28,17 +27,18 @@ static gint compare_ages(gconstpointer left, gconstpointer right) {
     return a->since != b->since ? ORDER_OF(a->since, b->since) : ORDER_OF(a->lease, b->lease);
 }
 
-static void read_members(struct registrar *registrar, GPtrArray *members) {
-    const struct mirror *mirror = registrar->keyspace->mirror;
+GPtrArray *register_read_members(const struct mirror *mirror) {
+    GPtrArray *members = g_ptr_array_new_with_free_func(g_free);
     struct bytes prefix = mirror_prefix(mirror);
     struct register_name head = register_name_of_entries(prefix.data, prefix.length);
     uint8_t end[REGISTER_NAME_BYTES];
     struct cursor cursor = mirror_cursor(mirror, range_of_prefix(registrar_name(&head), end), true);
     for (const struct version *version; (version = cursor_next(&cursor, UINT64_MAX)) != NULL;) {
-        struct register_member *member = read_member(registrar, version);
+        struct register_member *member = read_member(version);
         if (member != NULL) g_ptr_array_add(members, member);
     }
     g_ptr_array_sort(members, compare_ages);
+    return members;
 }
 
 GPtrArray *register_roster(struct registrar *registrar) {
@@ -46,8 +46,12 @@ GPtrArray *register_roster(struct registrar *registrar) {
     bool is_open = mirror_state(registrar->keyspace->mirror)->open;
     if (!roster->is_stale || (!is_open && roster->members->len == 0)) return roster->members;
     g_ptr_array_unref(roster->members);
-    roster->members = g_ptr_array_new_with_free_func(g_free);
-    if (is_open) read_members(registrar, roster->members);
+    roster->members =
+        is_open ? register_read_members(registrar->keyspace->mirror) : g_ptr_array_new();
+    for (guint i = 0; i < roster->members->len; i++) {
+        struct register_member *member = roster->members->pdata[i];
+        member->is_own = member->lease == registrar->listing.lease;
+    }
     roster->is_stale = !is_open;
     metrics[GAUGE_GATEWAYS] = roster->members->len;
     return roster->members;

@@ -64,6 +64,14 @@ struct register_name register_name_of_clock(const uint8_t *prefix, size_t length
     return name_of(WIRE_SHARED_COMMON, prefix, length, 't');
 }
 
+struct register_name register_name_of_receipt(const uint8_t *prefix, size_t length,
+                                              const uint8_t id[8]) {
+    struct register_name name = name_of(WIRE_SHARED_COMMON, prefix, length, 'r');
+    memcpy(name.data + name.length, id, NUMBER_BYTES);
+    name.length += NUMBER_BYTES;
+    return name;
+}
+
 uint64_t register_lease_in(const uint8_t *name, size_t length) {
     uint64_t lease = 0;
     if (length < 4 + LEASE_BYTES || name[0] != WIRE_INTERNAL_SHARED || name[1] != WIRE_SHARED_OWN ||

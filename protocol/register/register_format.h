@@ -6,6 +6,7 @@
 //
 //   0, 1, length, prefix, 'g', lease   the *entry* of one gateway, bound to that lease
 //   0, 2, length, prefix, 't'          the *clock*: the service's time of day
+//   0, 2, length, prefix, 'r', id      the *receipt* of a loan, with a TTL (gateway/loan/terms.h)
 //
 // The lease has 8 bytes, the highest first. A restore gives each lease another id, so an entry that
 // is bound to another lease than its name says is from before the restore, and does not count.
@@ -48,6 +49,8 @@ struct register_name {
 struct register_name register_name_of_entries(const uint8_t *prefix, size_t length);
 struct register_name register_name_of_entry(const uint8_t *prefix, size_t length, uint64_t lease);
 struct register_name register_name_of_clock(const uint8_t *prefix, size_t length);
+struct register_name register_name_of_receipt(const uint8_t *prefix, size_t length,
+                                              const uint8_t id[8]);
 // The lease in the name of an entry, of any service. 0: it is no such name.
 uint64_t register_lease_in(const uint8_t *name, size_t length);
 

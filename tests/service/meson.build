@@ -3,6 +3,7 @@ service_environment = redis_environment + {'CONCLAVED': conclaved.full_path(), '
   'PYTHONPATH': meson.current_source_dir() + ':' + redis_environment['PYTHONPATH']}
 service_classes = {
   'members': ['Members', 'Faults', 'Full'],
+  'history': ['Loans', 'Faults'],
   'time': ['Clocks', 'Faults'],
   'contact': ['Faults'],
   'sentinel': ['Questions', 'Faults'],
@@ -19,6 +20,8 @@ endforeach
 test('service_groups', find_program('groups.sh'), args: meson.project_build_root(), depends: redis_programs,
   suite: ['cluster', 'full'], timeout: cluster_timeout)
 test('service_secure', find_program('secure.sh'), args: meson.project_build_root(), depends: redis_programs,
+  suite: ['cluster', 'mutants'], timeout: cluster_timeout)
+test('service_secure_loans', find_program('secure_loans.sh'), args: meson.project_build_root(), depends: redis_programs,
   suite: ['cluster', 'mutants'], timeout: cluster_timeout)
 test('service_releases', find_program('../own_network.sh'), args: [files('releases.sh'), meson.project_build_root()],
   env: service_environment, depends: redis_programs, suite: ['upgrade', 'full'], timeout: 900)

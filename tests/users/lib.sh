@@ -54,7 +54,7 @@ password_of() { grep -v '^-' "$1.key" | tr -d '\n'; } # NAME
 gateway_start() { # NUMBER [LINES OF ITS CONFIGURATION]
     printf '%b\n' "[cluster]\nendpoints = $ENDPOINTS\ntimeout = 60s" "[security]\ncredentials = ${OWN:-gateway.pem}" \
         "[etcd]\nlisten = 127.0.0.1:0" "[tls]\ncertificate = listener.crt\nkey = listener.key" \
-        "client_authority = clients.crt\nclient_certificates = optional" "${2:-}" > "gateway$1.ini"
+        "client_authority = clients.crt\nclient_certificates = ${CLIENT_CERTIFICATES:-optional}" "${2:-}" > "gateway$1.ini"
     : > "gateway$1.log"
     "$BIN/gateway/program/conclave-gateway" --config "gateway$1.ini" 2> "gateway$1.log" &
     GATEWAY_PID[$1]=$!
