@@ -55,7 +55,7 @@ struct gateway {
     GString *etcd_urls, *redis_urls, *status_urls;
     char *default_name; // several gateways on a host are different members
     bool is_reading_file;
-    uint64_t loaded_ns;
+    uint64_t loaded_ns, stopped_ns;
     struct contact contact;
     enum { LOADING, LOADED, SERVING, STOPPING, OVER } stage;
     enum exit_status status;
@@ -88,7 +88,7 @@ static void stop(struct gateway *gateway) {
     sd_notify(0, "STOPPING=1");
     server_stop(gateway->server);
     etcd_stop(gateway->etcd);
-    register_leave(gateway->registrar);
+    gateway->stopped_ns = node_clock_ns();
     event_add(gateway->grace, &(struct timeval){.tv_sec = grace_s});
 }
 
@@ -375,6 +375,14 @@ static void check_contact(struct gateway *gateway) {
                              strchr(configuration->etcd.advertise, ',') != NULL);
 }
 
+// Leaving the register closes all subscribers, so their open commands get some time first.
+static bool go_on_stopping(struct gateway *gateway) {
+    bool has_stopped = server_has_stopped(gateway->server);
+    if (has_stopped || node_clock_ns() > gateway->stopped_ns + SECOND_NS)
+        register_leave(gateway->registrar);
+    return !has_stopped || !register_has_left(gateway->registrar);
+}
+
 static void serve_pages(void *context) {
     struct gateway *gateway = context;
     event_base_loop(gateway->loop, EVLOOP_ONCE | EVLOOP_NONBLOCK);
@@ -396,9 +404,7 @@ static void run_loop(struct gateway *gateway) {
         if (gateway->stage == SERVING) check_contact(gateway);
         bool is_busy = flush(gateway);
         if (gateway->stage == LOADED && has_joined(gateway)) begin_serving(gateway);
-        if (gateway->stage == STOPPING && server_has_stopped(gateway->server) &&
-            register_has_left(gateway->registrar))
-            return;
+        if (gateway->stage == STOPPING && !go_on_stopping(gateway)) return;
         if (gateway->stage == OVER) return;
         if (event_base_loop(gateway->loop, EVLOOP_ONCE | (is_busy ? EVLOOP_NONBLOCK : 0)) < 0)
             on_failed(gateway, "the event loop has failed. Start the gateway again");

@@ -74,6 +74,13 @@ class Faults(ServiceTest):
         self.assertEqual(next_holder("SUBSCRIBE", "lock"), ["subscribe", "lock", 1])
         self.assertEqual(count(asker, "lock"), 1)
 
+    def test_an_open_command_does_not_keep_a_subscriber_beyond_the_lease(self):
+        holder = self.gateway(1, ttl="5s").connect()
+        holder("SUBSCRIBE", "lock")
+        with paused(self.node):
+            holder.send(("SUBSCRIBE", "other"))  # it waits for [cluster] timeout
+            self.assert_closed(holder)
+
     def test_nothing_is_counted_before_an_earlier_gateway_has_told(self):
         one = self.gateway(1)
         holder = one.connect()

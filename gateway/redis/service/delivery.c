@@ -29,8 +29,9 @@ bool delivery_is_listening(const struct session *session) {
            session->connection->stage == CONNECTION_OPEN;
 }
 
+// Also if its session is over. That may still wait for a command, and its client cannot tell.
 void delivery_drop(struct session *session) {
-    if (!delivery_is_listening(session)) return;
+    if (session->connection == NULL || session->connection->stage != CONNECTION_OPEN) return;
     metrics[COUNT_REDIS_SUBSCRIBERS_DROPPED]++;
     connection_break(session->connection);
 }
