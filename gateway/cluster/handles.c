@@ -100,6 +100,7 @@ void handles_close(struct cluster *cluster) {
 void cluster_drop(struct link *link) {
     struct driven *driven = link->owner;
     end_requests(driven);
+    g_assert(link->unsent.length + link->sent.length + link->backlog.length == 0);
     conclave_close(driven->handle);
     event_free(driven->readable);
     event_free(driven->timer);

@@ -122,6 +122,7 @@ static gpointer close_descriptor(gpointer fd) {
 
 // The old name is removed first: ext4 would write the new file to the disk before it lets it replace another one.
 static bool adopt_next(struct mirror_file *file) {
+    g_assert(file->next.writer != NULL);
     int old = openat(file->directory, NAME, O_RDONLY | O_CLOEXEC);
     close_output(&file->present);
     (void)unlinkat(file->directory, NAME, 0);

@@ -89,6 +89,7 @@ static void note_failure(struct follower *follower, uint16_t status) {
 static void try_opening(struct follower *follower) {
     struct mirror *mirror = mirror_of(follower);
     const struct wire_barrier *target = &follower->target;
+    g_assert(follower->phase == SETTLES);
     if (target->birth == 0 || mirror_state(mirror)->complete < target->touched) return;
     mirror_advance(mirror, 0, target->changed, target->access);
     uint64_t revision = mirror_state(mirror)->revision;
@@ -202,6 +203,7 @@ static void begin(struct follower *follower, struct origin origin) {
     static const struct stream_hooks hooks = {on_progress, on_missed, on_ended};
     struct keyspace *keyspace = follower->keyspace;
     bool is_empty = follower->content.origin.birth == 0;
+    g_assert(follower->stream == NULL && follower->scan == NULL);
     keyspace_set_birth(keyspace, origin.birth);
     if (follower->way == BORROW && is_empty) {
         if (try_borrowing(follower)) return;

@@ -35,6 +35,7 @@ static void end_scan(struct scan *scan, uint16_t status) {
 }
 
 static void leave(struct scan *scan) {
+    g_assert(scan->lanes > 0);
     if (scan->lanes == 1) end_scan(scan, WIRE_OK);
     if (--scan->lanes == 0) g_free(scan);
 }

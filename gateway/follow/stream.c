@@ -152,6 +152,7 @@ static void take_fetched(void *context, const struct engine_result *result) {
     if (stream->hooks != NULL && gone) stream->hooks->missed(stream->context);
     if (stream->hooks != NULL && usable) {
         g_autofree struct item *item = g_queue_pop_head(&stream->queue);
+        g_assert(item != NULL && item->is_event);
         size_t length = gone ? 0 : large_of(value_of(&item->event)).length;
         apply(stream, &item->event, (struct bytes){stream->fetched, length});
         g_clear_pointer(&stream->fetched, g_free);

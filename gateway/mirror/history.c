@@ -78,6 +78,7 @@ static void forget_first(struct mirror *mirror) {
     struct history *history = &mirror->history;
     struct mirror_state *state = &mirror->state;
     struct version *event = history_at(history, history->first++);
+    g_assert(event->in_history && history->bytes >= cost(event));
     metrics[GAUGE_HISTORY_BYTES] = history->bytes -= cost(event);
     if (!event->key->internal) {
         state->horizon = max_u64(state->horizon, event->modified);

@@ -335,6 +335,7 @@ static bool has_joined(struct gateway *gateway) {
 static void begin_serving(struct gateway *gateway) {
     const char *etcd = gateway->etcd_urls->str, *redis = gateway->redis_urls->str;
     char error[SERVER_ERROR_BYTES];
+    g_assert(gateway->stage == LOADED);
     if (!server_start(gateway->server, error)) {
         on_failed(gateway, error);
         return;

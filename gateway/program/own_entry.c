@@ -78,6 +78,7 @@ void own_entry_add(struct register_options *options, enum register_protocol prot
                    uint8_t instance, const struct listen_address *listener, enum reach reach) {
     struct register_entry *entry = &options->entry;
     const struct host_port *place = &listener->address;
+    g_assert(place->port != 0 && instance < CONFIGURATION_INSTANCES_MAX);
     if (entry->listener == 0)
         entry->listener =
             XXH3_64bits_withSeed(place->host, strlen(place->host), entry->machine + place->port);
