@@ -8,9 +8,10 @@
 //   4. The lender sees that in its mirror, puts the receipt again, and then sends the image.
 //   5. The borrower deletes the receipt if it has the version 2, and only then reads the image.
 //
-// Only gateways, and writers of the whole prefix, can write a receipt. Its value depends on both
-// nonces, the lender's entry, and the session of TLS. So each side learns from the cluster that the
-// other end of this very connection is one of them now, and no certificate has to be checked.
+// Only gateways, and those who may read and write the whole prefix, can write a receipt. Its value
+// depends on both nonces, the lender's entry, and the session of TLS. So each side learns from the
+// cluster that the other end of this very connection is one of them now, and no certificate has to
+// be checked.
 #ifndef CONCLAVE_GATEWAY_LOAN_TERMS_H
 #define CONCLAVE_GATEWAY_LOAN_TERMS_H
 

@@ -13,17 +13,18 @@ static const struct machine_limits limits = {
 static struct lab *lab;
 static struct client admin, alice, bob;
 
-// Its role has the same name. `rules` is a list of wire_rule.
+// Its role has the same name. `rules` is a list of wire_rule. One byte is a rule for all names.
 static struct client add_identity(const char *name, const char *rules, uint64_t keys,
                                   uint64_t bytes) {
     struct {
         uint64_t quotas[WIRE_QUOTAS];
         uint8_t role[8];
     } value = {{[WIRE_QUOTA_KEYS] = keys, [WIRE_QUOTA_BYTES] = bytes}, {0, (uint8_t)strlen(name)}};
+    uint32_t length = (uint32_t)strlen(rules);
     memcpy(value.role + 2, name, value.role[1]);
     OK(client_do(lab, &admin,
                  (struct ask){WIRE_OP_ACCESS_CHANGE, WIRE_ACCESS_ROLE, .name = name, .value = rules,
-                              .value_length = (uint32_t)strlen(rules)}));
+                              .value_length = length == 1 ? 2 : length}));
     OK(client_do(lab, &admin,
                  (struct ask){WIRE_OP_ACCESS_CHANGE, WIRE_ACCESS_IDENTITY, .name = name,
                               .value = &value,
@@ -171,6 +172,18 @@ static void a_scope_needs_read_for_its_whole_prefix(void **state) {
     DENIED(&bob, PUT, NAMED("\0\2\2a/time"));
     DENIED(&bob, DELETE, NAMED("\0\2\2a/time"));
     OK(COMMIT(lab, &alice, {DELETE, NAMED("\0\2\2a/time")}));
+}
+
+static void write_for_all_names_does_not_replace_read_for_a_scope(void **state) {
+    struct client writer = add_identity("writer", "\2", 0, 0);
+    struct client both = add_identity("both", "\3", 0, 0);
+    DENIED(&writer, PUT, NAMED("\0\2\2a/receipt"));
+    DENIED(&writer, PUT, NAMED("\0\2\0receipt"));
+    DENIED(&writer, PUT, NAMED("\0\1\2a/gateway"), .number = grant(lab, &writer, 1000));
+    OK(COMMIT(lab, &writer, {PUT, SHARED}));
+    OK(COMMIT(lab, &both, {PUT, NAMED("\0\2\2a/receipt")}));
+    lab->machine->cluster.level = FEATURE_SHARED_KEYS - 1;
+    OK(COMMIT(lab, &writer, {PUT, NAMED("\0\2\2a/receipt")}));
 }
 
 static bool needs_gateway(const struct client *client, uint16_t op, struct step step) {
@@ -467,6 +480,7 @@ SUITE(machine_commit_access) {
         TEST(only_its_identity_changes_a_shared_key),
         TEST(older_nodes_let_nobody_change_a_shared_key),
         TEST(a_scope_needs_read_for_its_whole_prefix),
+        TEST(write_for_all_names_does_not_replace_read_for_a_scope),
         TEST(a_scope_needs_write_or_a_gateway),
         TEST(a_hidden_key_needs_read_for_its_name),
         TEST(a_reader_cannot_fill_the_tables_with_shared_keys),
