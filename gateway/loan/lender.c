@@ -79,6 +79,7 @@ static void send_part(struct loan *loan) {
     buffer_add(&connection->output, (struct bytes){part->data, part->len});
     connection_set_waiting(connection, false);
     connection_set_waiting(connection, true);
+    connection_touch(connection); // a short part can be followed by more
     if (!is_last) return;
     metrics[COUNT_LOANS_GIVEN]++;
     end_sending(loan);

@@ -9,6 +9,7 @@
 
 #define FORMAT       0x31726f7272696dull // "mirror1"
 #define BURDEN_BYTES (64 * MIB)          // besides twice the history's memory
+#define SKIP_BYTES   32u                 // what it counts as to leave something out
 
 enum kind { HEAD = 1, KEY, EVENT, MARK };
 
@@ -54,6 +55,7 @@ struct image_writer {
     uint64_t position;  // of the next event
     uint64_t marked;    // `complete` of the last mark
     uint64_t sum;
+    size_t end; // the length of the output at which this call stops
 };
 
 struct image_writer *image_begin(struct mirror *mirror, struct origin origin) {
@@ -103,9 +105,13 @@ static bool is_foreign(const struct mirror *mirror, const struct key *key) {
     return key->internal && !is_shared && !bytes_begin_with(key->name, mirror->prefix);
 }
 
+// `version` may be NULL. To leave it out is work too, so that brings the end nearer.
 static void write_version(struct image_writer *writer, GByteArray *out, enum kind kind,
                           const struct version *version) {
-    if (is_foreign(writer->mirror, version->key)) return;
+    if (version == NULL || is_foreign(writer->mirror, version->key)) {
+        writer->end -= MIN(writer->end, SKIP_BYTES);
+        return;
+    }
     const struct stored_version stored = {version->created,
                                           version->modified,
                                           version->number,
@@ -125,13 +131,13 @@ static const struct version *version_before_events(const struct key *key, uint64
     return version;
 }
 
-static void write_keys(struct image_writer *writer, GByteArray *out, size_t end) {
+static void write_keys(struct image_writer *writer, GByteArray *out) {
     struct cursor cursor = mirror_cursor(writer->mirror, (struct range){*writer->from},
                                          writer->phase == WRITES_INTERNAL);
     const struct key *key;
-    while ((key = cursor_next_key(&cursor)) != NULL && out->len < end) {
+    while ((key = cursor_next_key(&cursor)) != NULL && out->len < writer->end) {
         const struct version *version = version_before_events(key, writer->base);
-        if (version != NULL && version->number != 0) write_version(writer, out, KEY, version);
+        write_version(writer, out, KEY, version != NULL && version->number != 0 ? version : NULL);
     }
     struct bytes *from = bytes_copy(key != NULL ? key->name : (struct bytes){0});
     g_free(writer->from);
@@ -139,10 +145,10 @@ static void write_keys(struct image_writer *writer, GByteArray *out, size_t end)
     if (key == NULL) writer->phase++;
 }
 
-static bool write_events(struct image_writer *writer, GByteArray *out, size_t end) {
+static bool write_events(struct image_writer *writer, GByteArray *out) {
     const struct history *history = &writer->mirror->history;
     const struct mirror_state *state = &writer->mirror->state;
-    for (; writer->position < history->visible && out->len < end; writer->position++)
+    for (; writer->position < history->visible && out->len < writer->end; writer->position++)
         write_version(writer, out, EVENT, history_at(history, writer->position));
     bool all = writer->position == history->visible;
     mirror_pin(writer->mirror, &writer->pin,
@@ -155,14 +161,14 @@ static bool write_events(struct image_writer *writer, GByteArray *out, size_t en
 }
 
 bool image_write(struct image_writer *writer, GByteArray *out, size_t bytes) {
-    size_t end = out->len + bytes;
+    writer->end = out->len + bytes;
     if (writer->phase == WRITES_HEAD) {
         const struct bytes parts[] = {BYTES_OF(writer->head), writer->mirror->prefix};
         write_record(writer, out, HEAD, parts, G_N_ELEMENTS(parts));
         writer->phase++;
     }
-    while (writer->phase != WRITES_EVENTS && out->len < end) write_keys(writer, out, end);
-    return writer->phase == WRITES_EVENTS && write_events(writer, out, end);
+    while (writer->phase != WRITES_EVENTS && out->len < writer->end) write_keys(writer, out);
+    return writer->phase == WRITES_EVENTS && write_events(writer, out);
 }
 
 // ---------------------------------------------------------------- reading

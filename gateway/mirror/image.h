@@ -19,7 +19,8 @@ struct image_writer;
 // The mirror must be open. The writer keeps the history that it has not written yet, until the mirror is reset. It
 // must not be used after that.
 struct image_writer *image_begin(struct mirror *mirror, struct origin origin);
-// Appends about `bytes` to `out`. True: the image has all that the mirror has.
+// Appends about `bytes` to `out`, or fewer if it has passed over much. True: the image has all that
+// the mirror has.
 bool image_write(struct image_writer *writer, GByteArray *out, size_t bytes);
 // Is the writer so far behind that the history has outgrown its memory by far?
 bool image_is_a_burden(const struct image_writer *writer);

@@ -115,6 +115,24 @@ static void an_image_has_no_internal_keys_of_other_prefixes(void **state) {
     mirror_free(mirror);
 }
 
+// The keys are newer than the image's base, and the events belong to another prefix.
+static void what_is_left_out_takes_many_calls_too(void **state) {
+    struct mirror *mirror = mirror_create(TEXT("a/"), MIB);
+    mirror_open(mirror, 1, 1);
+    for (uint32_t i = 0; i < 1000; i++) {
+        g_autofree char *name = g_strdup_printf("b/%u", i);
+        mirror_apply(mirror, &(struct record){bytes_of_text(name), {0}, 2, 2, 1, .internal = true});
+    }
+    mirror_advance(mirror, 2, 1, 0);
+    g_autoptr(GByteArray) image = g_byte_array_new();
+    struct image_writer *writer = image_begin(mirror, (struct origin){77});
+    uint32_t calls = 1;
+    while (!image_write(writer, image, KIB)) calls++;
+    assert_in_range(calls, 50, 100);
+    image_end(writer);
+    mirror_free(mirror);
+}
+
 static void a_writer_that_stands_still_becomes_a_burden(void **state) {
     g_autofree char *value = g_strnfill(MIB, 'v');
     struct mirror *mirror = open_mirror(MIB);
@@ -135,6 +153,7 @@ SUITE(mirror_image) {
         cmocka_unit_test(an_image_of_another_prefix_is_not_used),
         cmocka_unit_test(an_image_in_pieces_gives_the_same_as_a_whole_one),
         cmocka_unit_test(an_image_has_no_internal_keys_of_other_prefixes),
+        cmocka_unit_test(what_is_left_out_takes_many_calls_too),
         cmocka_unit_test(a_writer_that_stands_still_becomes_a_burden),
         cmocka_unit_test(a_loaded_lease_that_is_newer_than_all_keys_is_in_each_later_image),
     };
