@@ -21,7 +21,10 @@ make_user auditor read:
 export CLIENT_CERTIFICATES=required
 start 1
 revision=$(post alice kv/put '{"key": <key>, "value": <old>}' | jq -r .header.revision)
-for key in key $(seq 10); do conclave put "$key" "$(printf %010000d 0)" > /dev/null; done
+for key in key $(seq 10); do
+    conclave put "$key" "$(printf %010000d 0)" > /dev/null
+    post alice kv/range '{"key": <key>}' > /dev/null # or the gateway could fall behind the nodes
+done
 
 headline "a gateway whose identity may only read takes the history"
 start 2

@@ -1,10 +1,11 @@
 """A gateway that lacks old revisions takes them from another one."""
 import json
+import select
 import socket
 import threading
 from base64 import b64decode, b64encode
 
-from harness import PATIENCE_S, WEB, ServiceTest, eventually, paused
+from harness import PATIENCE_S, WEB, Gateway, ServiceTest, eventually, paused
 
 GREETING = b"conclave-peer/1" + bytes(16)
 
@@ -34,6 +35,27 @@ def dial(gateway):
     return socket.create_connection((gateway.host, int(gateway.url.rsplit(":")[-1])), PATIENCE_S)
 
 
+class Relay:
+    """Stands between a borrower and the port 2001. Its buffers are so small that the lender must wait for it."""
+
+    def __init__(self, test, server):
+        self.borrower, self.lender = test.enterContext(server.accept()[0]), test.enterContext(socket.socket())
+        self.lender.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 8192)
+        self.lender.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1000)
+        self.lender.connect(("127.0.0.1", 2001))
+
+    def pass_on(self, count=float("inf")):
+        """Until so many bytes have passed, or one side has closed its connection."""
+        while count > 0:
+            source = select.select([self.borrower, self.lender], [], [], PATIENCE_S)[0][0]
+            data = source.recv(4096)
+            if not data:
+                self.borrower.close()
+                return
+            (self.lender if source is self.borrower else self.borrower).sendall(data)
+            count -= len(data)
+
+
 class HistoryTest(ServiceTest):
     limits = "keys = 4096\nhistory = 64KiB"
 
@@ -48,6 +70,11 @@ class HistoryTest(ServiceTest):
         self.revision = put(gateway, "key", "old")
         put(gateway, "key", "new")
         self.outrun_the_nodes(gateway)
+        return gateway
+
+    def loading_gateway(self, number):
+        gateway = Gateway(self.folder, number)
+        self.addCleanup(gateway.stop)
         return gateway
 
     def has_history(self, gateway):
@@ -82,8 +109,10 @@ class Loans(HistoryTest):
     def test_an_impostor_at_the_port_of_a_dead_gateway_is_not_believed(self):
         self.gateway_with_history().kill()
         server = self.enterContext(socket.create_server(("127.0.0.1", 2001)))
-        threading.Thread(target=lambda: server.accept()[0].sendall(bytes(100)), daemon=True).start()
-        second = self.gateway(2)
+        server.settimeout(PATIENCE_S)
+        second = self.loading_gateway(2)
+        self.enterContext(server.accept()[0]).sendall(bytes(100))
+        eventually(second.is_ready)
         self.assertIn("what answers there is not that gateway", second.log())
         self.assertFalse(self.has_history(second))
 
@@ -137,3 +166,49 @@ class Faults(HistoryTest):
             writer.join()
         self.assertTrue(self.has_history(second))
         eventually(lambda: first.metric("loans_given_total") == 1)
+
+    def half_a_loan(self):
+        first = self.gateway_with_history("[etcd]\nadvertise = http://127.0.0.1:2100")
+        for _ in range(10):
+            self.outrun_the_nodes(first)
+        with socket.create_server(("127.0.0.1", 2100)) as server:
+            server.settimeout(PATIENCE_S)
+            second = self.loading_gateway(2)
+            relay = Relay(self, server)
+        relay.pass_on(50000)
+        self.assertEqual(first.metric("loans_given_total"), 0)
+        return first, second, relay
+
+    def assert_loan_fails(self, gateway, relay):
+        relay.pass_on()
+        eventually(gateway.is_ready)
+        self.assertIn("it has closed the connection", gateway.log())
+        self.assertFalse(self.has_history(gateway))
+
+    def test_half_an_image_from_a_killed_gateway_is_dropped(self):
+        first, second, relay = self.half_a_loan()
+        first.kill()
+        self.assert_loan_fails(second, relay)
+
+    def test_a_lender_that_loses_its_mirror_breaks_off(self):
+        first, second, relay = self.half_a_loan()
+        third = self.gateway(3, "[service]\nhistory_timeout = 0s")
+        with paused(first.process):
+            for _ in range(4):
+                self.outrun_the_nodes(third)
+        eventually(lambda: first.metric("loans_refused_total") == 1)
+        self.assert_loan_fails(second, relay)
+
+    def test_a_lender_that_stops_sends_the_rest(self):
+        first, second, relay = self.half_a_loan()
+        first.process.terminate()
+        relay.pass_on()
+        eventually(second.is_ready)
+        self.assertTrue(self.has_history(second))
+        self.assertEqual(first.process.wait(PATIENCE_S), 0)
+
+    def test_a_borrower_can_stop_in_the_middle(self):
+        first, second, relay = self.half_a_loan()
+        second.stop()
+        relay.lender.close()
+        first.stop()
