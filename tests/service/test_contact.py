@@ -46,12 +46,24 @@ class Faults(ServiceTest):
         eventually(lambda: not isinstance(ask(gateway, "PING"), Error))
         self.assertEqual(ask(gateway, "ROLE")[0], "master")
 
+    def test_hello_fails_if_there_is_another_gateway(self):
+        """Otherwise Lettuce never asks its next Sentinel."""
+        gateway, _ = self.gateway(1), self.gateway(2)
+        eventually(lambda: gateway.connect()("SENTINEL", "SENTINELS", "mymaster"))
+        with paused(self.node):
+            eventually(lambda: gateway.metric("has_leader") == 0)
+            client = gateway.connect()
+            self.assert_error(client("HELLO", 3), "^LOADING")
+            self.assert_closed(client)
+        eventually(lambda: not isinstance(gateway.connect()("HELLO", 3), Error))
+
     def test_an_outage_within_the_ttl_closes_nothing(self):
         gateway = self.gateway(1)
         subscriber = gateway.connect()
         subscriber("SUBSCRIBE", "news")
         with paused(self.node):
             eventually(lambda: gateway.metric("has_leader") == 0)
+            self.assertNotIsInstance(gateway.connect()("HELLO", 3), Error)  # there is no other gateway
         self.assertEqual(gateway.connect()("PUBLISH", "news", "back"), 1)
         self.assertEqual(subscriber.read(), ["message", "news", "back"])
         self.assertEqual(gateway.metric("clients_sent_away_total"), 0)

@@ -119,10 +119,22 @@ static void describe_server(struct reply *reply, const struct session *session) 
     reply_array(reply, 0);
 }
 
+// Lettuce tries its next Sentinel only if the handshake fails. The connection ends, because after
+// an error some clients would go on with RESP 2. redis-py takes LOADING for a failed connection.
+static bool sends_elsewhere(struct run *run) {
+    const struct redis *redis = run->session->redis;
+    if (about_can_serve(redis) || !register_has_others(redis->registrar, REGISTER_REDIS))
+        return false;
+    metrics[COUNT_REDIS_UNAVAILABLE]++;
+    reply_error(run->reply, "LOADING this gateway does not follow the cluster. Use another one");
+    session_head(run->session)->is_last = true;
+    return true;
+}
+
 void greeting_hello(struct run *run) {
     struct session *session = run->session;
     struct hello hello = {session->version};
-    if (!read_hello(run, &hello)) return;
+    if (!read_hello(run, &hello) || sends_elsewhere(run)) return;
     if (hello.password_at != 0
             ? !log_in(run, run->args[hello.password_at - 1], hello.password_at)
             : login_needs_certificate(session) && !log_in(run, (struct bytes){0}, 0))
