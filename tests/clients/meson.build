@@ -21,3 +21,9 @@ foreach name, how : {'patroni': [300, 'patroni'], 'differential': [150, 'differe
   test(name, find_program(how[1] + '.sh'), args: [meson.project_build_root(), how.get(2, [])],
     depends: clients_programs, suite: ['clients', 'installed_clients'], timeout: cluster_timeout, priority: how[0])
 endforeach
+
+foreach library : ['jetcd', 'grpcio', 'clientv3_3.5.0', 'redisson', 'lettuce', 'redis_py', 'go_redis', 'symfony_lock',
+    'symfony_semaphore', 'portalocker', 'rueidislock']
+  test('two_gateways_' + library, find_program('two_gateways/run.sh'), args: [meson.project_build_root(), library],
+    depends: clients_programs, suite: ['clients', 'installed_clients'], timeout: cluster_timeout, priority: 25)
+endforeach
