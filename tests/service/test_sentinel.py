@@ -61,3 +61,4 @@ class Faults(ServiceTest):
         with paused(self.node):
             eventually(lambda: isinstance(client(*MASTER), Error))
             self.assert_error(client("SENTINEL", "MASTERS"), "^LOADING")
+            self.assert_error(client(*MASTER), "^IDONTKNOW")

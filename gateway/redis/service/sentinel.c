@@ -90,13 +90,14 @@ static GArray *find_sentinels(const struct session *session) {
 
 // ---------------------------------------------------------------- questions
 
-// False: it has replied with an error. All clients go on to their next Sentinel after LOADING, but
-// older releases of redis-py do that after no other error.
+// False: it has replied with an error. Predis goes on to its next Sentinel only after IDONTKNOW.
+// Older releases of redis-py, which asks for MASTERS, do that only after LOADING.
 static bool can_answer(struct run *run) {
     bool can = run->session->connection != NULL && about_can_serve(run->session->redis);
     if (can) return true;
     metrics[COUNT_REDIS_UNAVAILABLE]++;
-    reply_error(run->reply, "LOADING this gateway does not follow the cluster. Ask another one");
+    reply_error(run->reply, "%s this gateway does not follow the cluster. Ask another one",
+                run_has_word(run, 1, "masters") ? "LOADING" : "IDONTKNOW");
     return false;
 }
 
