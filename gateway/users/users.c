@@ -179,7 +179,11 @@ static void refuse(struct users *users, const struct login *login, enum login_re
     metrics[result == LOGIN_FULL          ? COUNT_LOGINS_OVER_LIMIT
             : result == LOGIN_UNAVAILABLE ? COUNT_LOGINS_UNAVAILABLE
                                           : COUNT_LOGINS_REFUSED]++;
-    log_rarely(users, login->has_password ? "refused a password" : "refused a certificate", reason);
+    log_rarely(users,
+               result == LOGIN_UNAVAILABLE ? "could not check a client's credentials"
+               : login->has_password       ? "refused a password"
+                                           : "refused a certificate",
+               reason);
     login->done(login->context, result, NULL, reason);
 }
 
@@ -291,14 +295,18 @@ void users_log_in(struct users *users, const struct login *login) {
         {login->has_password ? HANDSHAKE_USER_PRE_SHARED : HANDSHAKE_USER_CERTIFICATES,
          (uint32_t)bytes.length, bytes.data}};
     struct user *user = g_hash_table_lookup(users->by_key, &key);
+    bool is_proved = user != NULL && user->is_proved;
     if (bytes.length > HANDSHAKE_USER_MAX) {
         refuse(users, login, LOGIN_REFUSED,
                "The certificates have more than 8 KiB: use a shorter chain.");
-    } else if (user == NULL || !user->is_proved) {
-        wait_for_trial(users, user, key, login);
-    } else if (link_rights_are_current(user->link)) {
+    } else if (is_proved && link_rights_are_current(user->link)) {
         add_call(user);
         login->done(login->context, LOGIN_ACCEPTED, user->link, NULL);
+    } else if (login->is_impatient && !keyspace_has_leader(users->keyspace)) {
+        refuse(users, login, LOGIN_UNAVAILABLE,
+               "No leader of the cluster answers this gateway: use another one, or try again.");
+    } else if (!is_proved) {
+        wait_for_trial(users, user, key, login);
     } else {
         add_call(user);
         if (g_array_append_vals(user->logins, login, 1)->len == 1) await_rights(user);

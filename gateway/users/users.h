@@ -40,6 +40,7 @@ struct login {
     // Otherwise `reason` says why not, and what to do.
     void (*done)(void *context, enum login_result result, struct link *link, const char *reason);
     void *context;
+    bool is_impatient; // if it needs the cluster and that is lost: LOGIN_UNAVAILABLE at once
 };
 void users_log_in(struct users *users, const struct login *login);
 // With a password as password.h describes it. Unless `name` is NULL, it must be that identity's. False: it is no such

@@ -37,9 +37,11 @@ static void take_answer(struct session *session, struct link *link, char *error)
     session_resume(session);
 }
 
-static char *explain(enum login_result result, const char *reason) {
+// After LOADING, all clients of Sentinel go on to their next one.
+static char *explain(const struct session *session, enum login_result result, const char *reason) {
     if (result == LOGIN_ACCEPTED) return NULL;
-    return g_strconcat(result == LOGIN_UNAVAILABLE                         ? "TRYAGAIN "
+    const char *later = keyspace_has_leader(session->redis->keyspace) ? "TRYAGAIN " : "LOADING ";
+    return g_strconcat(result == LOGIN_UNAVAILABLE                         ? later
                        : result == LOGIN_REFUSED || result == LOGIN_DENIED ? "NOAUTH "
                                                                            : "ERR ",
                        reason, NULL);
@@ -47,15 +49,16 @@ static char *explain(enum login_result result, const char *reason) {
 
 static void take_certificate(void *session, enum login_result result, struct link *link,
                              const char *reason) {
-    take_answer(session, link, explain(result, reason));
+    take_answer(session, link, explain(session, result, reason));
 }
 
 // Whoever guesses passwords must not learn why one is wrong.
 static void take_password(void *session, enum login_result result, struct link *link,
                           const char *reason) {
     take_answer(session, link,
-                result == LOGIN_REFUSED || result == LOGIN_DENIED ? g_strdup(WRONG_PASSWORD)
-                                                                  : explain(result, reason));
+                result == LOGIN_REFUSED || result == LOGIN_DENIED
+                    ? g_strdup(WRONG_PASSWORD)
+                    : explain(session, result, reason));
 }
 
 static bool collect_answer(struct session *session, char **error) {
@@ -68,7 +71,8 @@ static bool collect_answer(struct session *session, char **error) {
 
 static struct login login_of(struct session *session) {
     return (struct login){.network = session->connection != NULL ? session->connection->network : 0,
-                          .context = session};
+                          .context = session,
+                          .is_impatient = true};
 }
 
 bool login_with_certificate(struct session *session, char **error) {

@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# A gateway that has lost a secure cluster says so at once, also to clients that it cannot log in.
+export CLUSTER_NODES=1
+. "$(dirname "$0")/../users/lib.sh"
+
+redis() { timeout 30 redis-cli --tls --cacert listener.crt -p "$port" "$@"; } # half of [cluster] timeout
+redis_as() { redis --cert "$1.pem" --key "$1.pem" "${@:2}"; }                 # NAME ARGUMENT...
+
+command -v redis-cli > /dev/null || skip "redis-cli is not installed"
+users_prepare "$1"
+users_start
+make_user alice read:
+make_user bob read:
+gateway_start 1 '[service]\nttl = 600s\n[redis]\nlisten = 127.0.0.1:0'
+shows gateway1.log 'ready for Redis'
+port=$(sed -n 's/.*ready for Redis.*://p' gateway1.log)
+GATEWAY_URL[1]=$(sed -n "s/.*ready for etcd.* at //p" gateway1.log)
+
+headline "without a leader, clients of Sentinel are sent to their next one"
+kill -STOP "${CLUSTER_PID[1]}"
+eventually "the loss of the leader" metric_is has_leader 0
+says '^LOADING No leader' redis_as alice sentinel get-master-addr-by-name mymaster
+says '^LOADING No leader' redis auth bob "$(password_of bob)"
+shows gateway1.log "could not check a client's credentials"
+
+headline "with a leader, they log in"
+kill -CONT "${CLUSTER_PID[1]}"
+eventually "the leader" metric_is has_leader 1
+prints PONG redis_as alice ping
+prints OK redis auth bob "$(password_of bob)"
+users_end
