@@ -227,6 +227,7 @@ static bool open_server(struct gateway *gateway, char error[SERVER_ERROR_BYTES])
         configuration->limits.connections, SPARE_FILES + configuration->users.limit);
     gateway->server = server_create(gateway->loop, &gateway->server_options, error);
     if (gateway->server == NULL) return false;
+    own_entry_warn(configuration, gateway->server);
     own_entry_begin(&gateway->register_options, configuration);
     // Without a status port, probes have only etcd's.
     const struct listener_kind etcd = {.opens_early = configuration->status.listeners.count == 0};
@@ -480,6 +481,7 @@ bool gateway_check_files(const struct configuration *configuration) {
         fprintf(stderr, "conclave-gateway: [tls]: %s\n", error);
         return false;
     }
+    own_entry_warn(configuration, server);
     server_free(server);
     return check_credentials(configuration->security.credentials);
 }

@@ -5,6 +5,8 @@
 #include <sys/stat.h>
 #include <xxhash.h>
 
+#include "logging.h"
+
 static int64_t wall_ns(void) {
     return g_get_real_time() * 1000;
 }
@@ -34,11 +36,15 @@ static void add_address(struct register_entry *entry, struct register_address ad
         entry->addresses[entry->address_count++] = address;
 }
 
+static bool is_wildcard(const struct host_port *address) {
+    uint64_t literal = host_port_literal(address);
+    return literal != 0 && !endpoint_is_unicast(literal);
+}
+
 // A proxy that ends TLS has clients whose kind of security the other gateways cannot see.
 static void advertise(struct register_options *options, struct register_address address,
                       const struct listen_address *url, const struct listen_list *listeners) {
-    uint64_t literal = host_port_literal(&url->address);
-    if (url->address.port == 0 || (literal != 0 && !endpoint_is_unicast(literal)) ||
+    if (url->address.port == 0 || is_wildcard(&url->address) ||
         !listen_list_has(listeners, url->with_tls))
         return;
     address.flags = options->security[url->with_tls] | REGISTER_ADVERTISED |
@@ -87,4 +93,33 @@ void own_entry_add(struct register_options *options, enum register_protocol prot
     uint8_t flags =
         options->security[listener->with_tls] | (reach == REACH_LOOPBACK ? REGISTER_LOOPBACK : 0);
     add_address(entry, (struct register_address){(uint8_t)protocol, flags, instance, 1}, place);
+}
+
+// A proxy can make up for a wrong scheme or certificate, and release 0.6.0 accepts a wildcard.
+static void warn_of_url(const struct server *server, const char *section,
+                        const struct listen_address *url, const struct listen_list *listeners) {
+    const char *host = url->address.host;
+    if (url->address.port == 0 || listeners->count == 0) return;
+    if (is_wildcard(&url->address))
+        log_line(LEVEL_WARNING,
+                 "[%s] advertise: clients are sent to %s, which is a wildcard or the like. Name "
+                 "the address at which they reach this gateway",
+                 section, host);
+    else if (!url->with_tls && !listen_list_has(listeners, false))
+        log_line(LEVEL_WARNING,
+                 "[%s] advertise: clients are told to use no TLS, but all of [%s] listen has it. "
+                 "Change the scheme",
+                 section, section);
+    else if (url->with_tls && listen_list_has(listeners, true) &&
+             !server_certificate_names(server, host))
+        log_line(LEVEL_WARNING,
+                 "[%s] advertise: clients are sent to %s, which [tls] certificate does not name, "
+                 "so they may refuse it. Correct the address, or make a certificate with "
+                 "`conclave cluster listener`",
+                 section, host);
+}
+
+void own_entry_warn(const struct configuration *configuration, const struct server *server) {
+    warn_of_url(server, "etcd", &configuration->etcd.advertised, &configuration->etcd.listeners);
+    warn_of_url(server, "redis", &configuration->redis.advertised, &configuration->redis.listeners);
 }

@@ -11,5 +11,7 @@ void own_entry_begin(struct register_options *options, const struct configuratio
 // `listener` has the port that it has got.
 void own_entry_add(struct register_options *options, enum register_protocol protocol,
                    uint8_t instance, const struct listen_address *listener, enum reach reach);
+// Logs it if clients probably cannot use the address that the gateway advertises.
+void own_entry_warn(const struct configuration *configuration, const struct server *server);
 
 #endif

@@ -87,8 +87,9 @@ static void warn_without_address(const struct register_entry *own,
     const char *section = protocol == REGISTER_ETCD ? "etcd" : "redis";
     log_line(LEVEL_WARNING,
              "the other gateways cannot name this one to their clients: [%s] listen has only "
-             "wildcards, or hosts that [tls] certificate lacks. Set [%s] advertise",
-             section, section);
+             "wildcards, or hosts that [tls] certificate lacks. Set [%s] advertise to the URL at "
+             "which clients reach it, with the scheme of [%s] listen",
+             section, section, section);
 }
 
 void roster_work(struct registrar *registrar) {

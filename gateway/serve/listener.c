@@ -170,6 +170,10 @@ bool server_listen(struct server *server, struct host_port *address, struct list
                    error);
 }
 
+bool server_certificate_names(const struct server *server, const char *host) {
+    return server->tls != NULL && tls_names_host(server->tls, host);
+}
+
 // A name can stand for a loopback address too, and other machines may then resolve it differently.
 enum reach server_reach(const struct server *server, const struct host_port *address) {
     enum reach reach = REACH_UNKNOWN;
@@ -178,7 +182,7 @@ enum reach server_reach(const struct server *server, const struct host_port *add
         union socket_address bound = {0};
         if (listener->address.port != address->port ||
             strcmp(listener->address.host, address->host) != 0 ||
-            (listener->kind.with_tls && !tls_names_host(server->tls, address->host)) ||
+            (listener->kind.with_tls && !server_certificate_names(server, address->host)) ||
             getsockname(event_get_fd(&listener->readable), &bound.any,
                         &(socklen_t){sizeof bound}) != 0)
             continue;

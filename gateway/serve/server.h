@@ -62,6 +62,7 @@ enum reach {       // who can use a listener under the name of its host
     REACH_NETWORK,
 };
 enum reach server_reach(const struct server *server, const struct host_port *address);
+bool server_certificate_names(const struct server *server, const char *host); // false without one
 // These begin to serve pages, and everything. False: another program has taken a port meanwhile.
 bool server_open(struct server *server, const struct rpc_service *service,
                  char error[SERVER_ERROR_BYTES]);

@@ -114,6 +114,24 @@ class Program(unittest.TestCase):
             self.assertEqual((status, "[etcd] listen: " in said), (0, bool(warning)), said)
             self.assertIn(warning or "", said)
 
+    def test_advertised_addresses_that_clients_cannot_use_get_a_warning(self):
+        make_certificate(self.file.parent, "own")
+        tls = "[tls]\ncertificate = own.pem\nkey = own.pem\n"
+        redis = "[redis]\nlisten = 0.0.0.0:1\n"
+        for text, warning in [
+            ("[etcd]\nadvertise = http://0.0.0.0:1", "sent to 0.0.0.0, which is a wildcard"),
+            ("[etcd]\nadvertise = http://[::]:1", "which is a wildcard"),
+            (tls + "[etcd]\nadvertise = http://localhost:1", "told to use no TLS"),
+            (tls + "[etcd]\nadvertise = https://other:1", "other, which [tls] certificate does not name"),
+            (tls + redis + "advertise = rediss://192.0.2.1:1", "[redis] advertise: clients are sent to 192.0.2.1"),
+            (tls + redis + "advertise = rediss://localhost:1\n[etcd]\nadvertise = https://localhost:2", None),
+            ("[etcd]\nadvertise = https://proxy:1", None),
+            (redis + "[etcd]\nlisten = off\nadvertise = http://0.0.0.0:2", None),
+        ]:
+            status, said = self.check(text)
+            self.assertEqual((status, "] advertise: " in said), (0, bool(warning)), said)
+            self.assertIn(warning or "", said)
+
     def test_a_secure_cluster_is_not_opened_by_mistake(self):
         secure, tls = self.secure_settings()
         for text, listen, status in [
