@@ -88,6 +88,11 @@ static void tell_failure(struct cluster *cluster, uint16_t status) {
                  problem != NULL ? problem : "");
 }
 
+static void update_gauges(struct cluster *cluster) {
+    metrics[GAUGE_MIRROR_OPEN] = mirror_state(cluster->keyspace.mirror)->open;
+    metrics[GAUGE_HAS_LEADER] = keyspace_has_leader(&cluster->keyspace);
+}
+
 static void tell(void *context, enum follower_news news, uint16_t status) {
     static const char *const reasons[] = {
         [FOLLOWER_BEHIND] = "the nodes no longer have the events that it lacks. If that happens "
@@ -96,6 +101,7 @@ static void tell(void *context, enum follower_news news, uint16_t status) {
         [FOLLOWER_OTHER_RIGHTS] = "roles have changed, and may have hidden keys from the gateway"};
     struct cluster *cluster = context;
     if (news == FOLLOWER_OPENED) {
+        update_gauges(cluster);
         tell_opened(cluster);
     } else if (news == FOLLOWER_FAILED) {
         credentials_note_failure(cluster, status);
@@ -135,8 +141,7 @@ static void tick(evutil_socket_t fd, short what, void *context) {
     credentials_tick(cluster);
     tell_progress(cluster);
     write_file(fd, what, cluster);
-    metrics[GAUGE_MIRROR_OPEN] = mirror_state(cluster->keyspace.mirror)->open;
-    metrics[GAUGE_HAS_LEADER] = keyspace_has_leader(&cluster->keyspace);
+    update_gauges(cluster);
 }
 
 void cluster_flush(struct cluster *cluster) {

@@ -5,6 +5,11 @@ from harness import ServiceTest, eventually, paused
 
 
 class Members(ServiceTest):
+    def test_the_metrics_are_right_as_soon_as_it_is_ready(self):
+        for number in 1, 2, 3:
+            gateway = self.gateway(number)
+            self.assertEqual((gateway.metric("has_leader"), gateway.metric("mirror_open")), (1, 1))
+
     def test_all_gateways_are_members_until_they_stop(self):
         one, two = self.gateway(1), self.gateway(2, "[etcd]\nname = two")
         self.assertEqual((one.members(), two.members()), ([one.url, two.url], [two.url, one.url]))
