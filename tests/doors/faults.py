@@ -6,6 +6,7 @@ the time in between, if any.
 """
 import itertools
 import random
+import time
 from typing import NamedTuple
 
 
@@ -106,14 +107,10 @@ def steps(seed, kinds):
         yield Step(fault, chance.randint(1, 3), round(chance.uniform(*FAULTS[fault][1:]), 1), load)
 
 
-def schedule(seed, kinds, seconds):
-    """Steps whose faults last so long together, with a second for each. Without `seconds`, each kind comes once."""
+def schedule(seed, kinds, seconds, clock=time.monotonic):
+    """Gives steps until so much time has passed. Without `seconds`, each kind comes once."""
     if seconds is None:
         count = max(sum(name in kinds for name in table) for table in (FAULTS, LOADS))
-        return list(itertools.islice(steps(seed, kinds), count))
-    chosen = []
-    for step in steps(seed, kinds):
-        if seconds <= 0:
-            return chosen
-        chosen.append(step)
-        seconds -= step.seconds + 1
+        return itertools.islice(steps(seed, kinds), count)
+    end = clock() + seconds
+    return itertools.takewhile(lambda step: clock() < end, steps(seed, kinds))

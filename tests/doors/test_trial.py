@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The schedule of faults, and what makes a trial fail."""
+import itertools
 import unittest
 
 from checker import KINDS, Violation
@@ -10,14 +11,18 @@ from report import Expected, expected_failures, lines_of, summarize
 ALL = [*FAULTS, *LOADS]
 
 
+def steps_in(seed, kinds, seconds):
+    """Each takes 10 s."""
+    return list(schedule(seed, kinds, seconds, itertools.count(0, 10).__next__))
+
+
 class Schedule(unittest.TestCase):
     def test_a_seed_decides(self):
-        self.assertEqual(schedule(1, ALL, 300), schedule(1, ALL[::-1], 300))
-        self.assertNotEqual(schedule(1, ALL, 300), schedule(2, ALL, 300))
+        self.assertEqual(steps_in(1, ALL, 300), steps_in(1, ALL[::-1], 300))
+        self.assertNotEqual(steps_in(1, ALL, 300), steps_in(2, ALL, 300))
 
     def test_a_shorter_trial_is_the_beginning_of_a_longer_one(self):
-        short = schedule(1, ALL, 60)
-        self.assertEqual(short, schedule(1, ALL, 1800)[: len(short)])
+        self.assertEqual(steps_in(1, ALL, 65), steps_in(1, ALL, 1800)[:6])
 
     def test_each_kind_comes(self):
         for kinds in ALL, ["outage", "flood", "compaction"]:

@@ -132,10 +132,9 @@ class Trial:
                 self.history.record(event="started", door=name, client=host, goal=door.goal, renews=door.renews)
                 self.start_client(name, host, door.command)
         if self.await_progress(START_S):
-            steps = schedule(options.seed, options.faults, options.seconds)
-            for number, step in enumerate(steps, 1):
+            for number, step in enumerate(schedule(options.seed, options.faults, options.seconds), 1):
                 what = f"{step.fault} {step.number} for {step.seconds} s, with {step.load}"
-                say(f"{time.monotonic() - begin:6.1f} s  step {number} of {len(steps)}: {what}")
+                say(f"{time.monotonic() - begin:6.1f} s  step {number}: {what}")
                 self.history.record(event="fault", step=number, **step._asdict())
                 self.take_step(step)
             self.await_progress(TIMED_PATIENCE_S if options.timed else PATIENCE_S)
