@@ -234,6 +234,7 @@ static void only_values_in_use_make_a_cluster_full(void **state) {
     assert_true(is_full());
     OK(del(lab, &client, "large"));
     (void)put_large(lab, &client, "third", 500000);
+    (void)put_large(lab, &client, "fourth", 100000); // now the deleted size would not fit again
     assert_false(is_full());
 }
 
