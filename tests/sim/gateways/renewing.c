@@ -83,9 +83,11 @@ static void revoke_id(struct host *host, int64_t id) {
 // Renews the first `leases`, and returns the number of requests for that.
 static uint64_t renew(struct host *host, uint32_t leases, uint32_t copies) {
     uint64_t before = metrics[COUNT_RENEWAL_REQUESTS] + metrics[COUNT_RENEWAL_LOOKUPS];
+    guint waiting = host->link.backlog.length;
     told = (__typeof__(told)){.open = leases * copies};
     for (uint32_t i = 0; i < leases * copies; i++)
         renewals_start(host->etcd.renewals, &host->link, 1 + i % leases, take_answer, host->world);
+    RULE(host->world, host->link.backlog.length <= waiting, "a renewal waits behind other work");
     await_answers(host->world);
     return metrics[COUNT_RENEWAL_REQUESTS] + metrics[COUNT_RENEWAL_LOOKUPS] - before;
 }
@@ -117,6 +119,10 @@ static void play_with_ended_leases(struct world *world, struct host *host, struc
     grant_id(loading, 7);
     (void)renew(host, LEASES, 1);
     RULE(world, told.succeeded == LEASES, "a mirror that is out of date ends a lease");
+    revoke_id(loading, 8);
+    (void)renew(host, LEASES, 1);
+    RULE(world, told.missing == 1, "a mirror that is out of date keeps a lease");
+    grant_id(loading, 8);
 }
 
 static void play_with_a_foreign_lease(struct world *world, struct host *host) {
