@@ -75,6 +75,7 @@ class Large(ServerTest):
         client, call = self.connect_without_windows(server)
         for _ in range(10):
             client.start(probe("Large"), framed(field(6, MIB)))
+        eventually(lambda: server.metric("response_bytes") > 8 * MIB)
         self.assertEqual(call("About", b""), (0, ""))
         client.close()
 
