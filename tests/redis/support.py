@@ -70,6 +70,16 @@ def start(*command, **pipes):
     return subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *command], text=True, **pipes)
 
 
+@contextmanager
+def paused(process):
+    process.send_signal(signal.SIGSTOP)
+    os.waitpid(process.pid, os.WUNTRACED)
+    try:
+        yield
+    finally:
+        process.send_signal(signal.SIGCONT)
+
+
 class Gateway:
     def __init__(self, folder, settings):
         with open(f"{folder}/gateway.ini", "w") as file:
@@ -101,13 +111,8 @@ class Gateway:
         with open(f"/proc/{self.process.pid}/stat") as file:
             return int(file.read().split()[13]) / os.sysconf("SC_CLK_TCK")
 
-    @contextmanager
     def paused(self):
-        self.process.send_signal(signal.SIGSTOP)
-        try:
-            yield
-        finally:
-            self.process.send_signal(signal.SIGCONT)
+        return paused(self.process)
 
     def stop(self):
         self.process.terminate()
@@ -134,7 +139,7 @@ class RedisTest(unittest.TestCase):
         cls.folder = tempfile.TemporaryDirectory()
         cls.addClassCleanup(cls.folder.cleanup)
         options = f"--nodes 1 --durability memory --etcd-port 0 --status-port 0 --data {cls.folder.name}/data"
-        dev = start(os.environ["CONCLAVE"], "dev", *options.split(), stdout=subprocess.PIPE)
+        dev = cls.nodes = start(os.environ["CONCLAVE"], "dev", *options.split(), stdout=subprocess.PIPE)
         cls.addClassCleanup(dev.communicate)
         cls.addClassCleanup(dev.terminate)
         assert any("Ctrl-C" in line for line in dev.stdout)

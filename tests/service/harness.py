@@ -2,13 +2,11 @@
 import json
 import os
 import re
-import signal
 import subprocess
 import tempfile
 import unittest
 import urllib.request
 import warnings
-from contextlib import contextmanager
 
 from support import ENDPOINTS, PATIENCE_S, Client, Error, eventually, has_own_network, start
 
@@ -64,16 +62,6 @@ class Gateway:
         if self.process.returncode is None:
             self.process.terminate()
             assert self.process.wait(PATIENCE_S) == 0, self.log()
-
-
-@contextmanager
-def paused(process):
-    process.send_signal(signal.SIGSTOP)
-    os.waitpid(process.pid, os.WUNTRACED)
-    try:
-        yield
-    finally:
-        process.send_signal(signal.SIGCONT)
 
 
 def time_of(client):

@@ -1,7 +1,8 @@
 """A gateway that has lost the cluster says so, and sends its clients away."""
 import socket
 
-from harness import PATIENCE_S, Error, ServiceTest, eventually, paused
+from harness import PATIENCE_S, Error, ServiceTest, eventually
+from support import paused
 
 GOAWAY = 7
 

@@ -5,7 +5,8 @@ import socket
 import threading
 from base64 import b64decode, b64encode
 
-from harness import PATIENCE_S, WEB, Gateway, ServiceTest, eventually, paused
+from harness import PATIENCE_S, WEB, Gateway, ServiceTest, eventually
+from support import paused
 
 GREETING = b"conclave-peer/1" + bytes(16)
 

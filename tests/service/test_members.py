@@ -1,7 +1,8 @@
 """The gateways know each other, and etcd's clients learn them from the list of members."""
 import shutil
 
-from harness import ServiceTest, eventually, paused
+from harness import ServiceTest, eventually
+from support import paused
 
 
 class Members(ServiceTest):

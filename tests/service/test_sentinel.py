@@ -1,5 +1,6 @@
 """The gateways answer as Sentinels."""
-from harness import Error, ServiceTest, eventually, paused
+from harness import Error, ServiceTest, eventually
+from support import paused
 
 MASTER = "SENTINEL", "get-master-addr-by-name", "mymaster"
 

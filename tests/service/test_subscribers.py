@@ -1,5 +1,6 @@
 """The counts of subscribers are those of all gateways."""
-from harness import Error, ServiceTest, eventually, paused
+from harness import Error, ServiceTest, eventually
+from support import paused
 
 
 def count(client, channel):
@@ -41,6 +42,10 @@ class Counts(ServiceTest):
                 asker.send(("PUBSUB", "NUMSUB", number))
             self.assertEqual([asker.read()[1] for asker in askers], [2, 2])
         self.assertEqual(gateways[0].metric("commits_total"), 0)  # that is for the commits of clients
+
+        many = range(1000, 4000)  # they take several commits
+        subscribers[0]("SUBSCRIBE", *many)
+        self.assertEqual(count(askers[1], many[-1]), 1)
 
     def test_no_message_overtakes_a_confirmation(self):
         subscriber, publisher = self.gateway(1).connect(), self.gateway(2).connect()
