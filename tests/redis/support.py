@@ -139,7 +139,7 @@ class RedisTest(unittest.TestCase):
         cls.folder = tempfile.TemporaryDirectory()
         cls.addClassCleanup(cls.folder.cleanup)
         options = f"--nodes 1 --durability memory --etcd-port 0 --status-port 0 --data {cls.folder.name}/data"
-        dev = cls.nodes = start(os.environ["CONCLAVE"], "dev", *options.split(), stdout=subprocess.PIPE)
+        dev = start(os.environ["CONCLAVE"], "dev", *options.split(), stdout=subprocess.PIPE)
         cls.addClassCleanup(dev.communicate)
         cls.addClassCleanup(dev.terminate)
         assert any("Ctrl-C" in line for line in dev.stdout)

@@ -1,6 +1,4 @@
 """What was granted can be renewed and released, also with thousands of keys."""
-import time
-
 from support import Gateway, RedisTest
 
 RENEW = "local n = 0 for _, key in ipairs(KEYS) do n = n + redis.call('pexpire', key, 900000) end return n"
@@ -49,6 +47,11 @@ class Limits(RedisTest):
         self.assertEqual(replies[-1], [len(deleted), "OK", "OK"])
         self.assertEqual(self.client("KEYS", "*"), sorted([*spared, "key00008-new", keys[9]]))
 
+    def test_keys_between_joined_guards_are_not_deleted(self):
+        keys = self.create([f"key{number:05}" for number in range(10000)])
+        self.assertEqual(self.client("DEL", *keys[::2]), 5000)
+        self.assertEqual(self.client("KEYS", "*"), keys[1::2])
+
     def test_joined_guards_notice_a_change_during_the_script(self):
         script = """local sum = 0
             for i = 0, 8999 do sum = sum + (redis.call('get', ('key%05d'):format(i)) or 0) end
@@ -57,10 +60,11 @@ class Limits(RedisTest):
         for key in "key00000", "key04500", "key08999":
             other("DEL", "sum")
             self.client.send(["EVAL", script, 0])
-            time.sleep(0.005)  # any order must work, but this one is the hardest
-            seen = other.pipeline(["MULTI"], ["GET", "sum"], ["SET", key, 1], ["EXEC"])[-1][0]
+            before = 0  # the changes that have come before the script's commit
+            while before < 1000 and other.pipeline(["MULTI"], ["GET", "sum"], ["INCR", key], ["EXEC"])[-1][0] is None:
+                before += 1
             self.assertIsNone(self.client.read())
-            self.assertEqual(self.client("GET", "sum"), "0" if seen is not None else "1")
+            self.assertEqual(self.client("GET", "sum"), str(before))
             other("DEL", key)
         self.assertGreaterEqual(self.gateway.metric("redis_joined_total"), joined + 3)
 

@@ -155,14 +155,20 @@ class Sandbox(RedisTest):
 
     # With Lua's own hash, this takes 800 million comparisons.
     def test_long_strings_that_differ_in_few_bytes(self):
-        names = [f"{number:05}".ljust(162, "x") for number in range(40000)]
-        self.assertEqual(self.client("EVAL", "return #ARGV", 0, *names), len(names))
+        def cost(names):
+            before = self.gateway.cpu_seconds()
+            self.assertEqual(self.client("EVAL", "return #ARGV", 0, *names), len(names))
+            return self.gateway.cpu_seconds() - before
+
+        numbers = [f"{number:05}" for number in range(40000)]
+        usual = cost([(number * 33)[:162] for number in numbers])
+        self.assertLess(cost([number.ljust(162, "x") for number in numbers]), 10 * usual + 0.5)
 
     def test_long_strings_that_the_collector_is_about_to_free(self):
         script = """local kept, tail = {}, ('x'):rep(40)
             for i = 1, 100000 do
-              local name = i % 1009 .. tail
-              if kept[i % 97] and kept[i % 97] ~= (i - 97) % 1009 .. tail then return i end
+              local name = i % 101 .. tail
+              if kept[i % 97] and kept[i % 97] ~= (i - 97) % 101 .. tail then return i end
               kept[i % 97] = name
               local garbage = -i .. tail
             end"""
