@@ -14,6 +14,7 @@ make_user bob read:
 gateway_start 1 '[service]\nttl = 600s\n[redis]\nlisten = 127.0.0.1:0'
 shows gateway1.log 'ready for Redis'
 port=$(sed -n 's/.*ready for Redis.*://p' gateway1.log)
+# shellcheck disable=SC2034 # for metric()
 GATEWAY_URL[1]=$(sed -n "s/.*ready for etcd.* at //p" gateway1.log)
 
 headline "without a leader, clients of Sentinel are sent to their next one"
