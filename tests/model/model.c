@@ -171,12 +171,20 @@ static struct model_answer revoke_lease(struct model *m, const struct history_re
 }
 
 static struct model_answer expire_leases(struct model *m, const struct history_request *r) {
+    uint64_t dead[WIRE_VALUE_MAX / sizeof(struct wire_expiry)];
+    uint32_t count = 0;
     for (uint32_t i = 0; i < r->list.count; i++) {
         const struct history_part *part = &m->history->parts[r->list.first + i];
         struct model_lease *lease = model_lease(m, part->a);
         if (lease == NULL || part->b != m->term) continue;
         if (!lease->patient && part->c != lease->renewals) continue;
-        if (lease->deadline_ns <= m->time_ns) end_lease(m, lease, WIRE_LEASE_EXPIRED, 0);
+        if (lease->deadline_ns > m->time_ns) continue;
+        lease->patient = false; // so it gets no lock of the others
+        dead[count++] = lease->id;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        struct model_lease *lease = model_lease(m, dead[i]);
+        if (lease != NULL) end_lease(m, lease, WIRE_LEASE_EXPIRED, 0);
     }
     return (struct model_answer){0};
 }

@@ -122,9 +122,13 @@ void lease_revoke(struct machine *m, const struct wire_request *request,
     lease_end(m, slot, WIRE_NO_LEASE, request->session);
 }
 
+// All are dead before the first one ends. Otherwise a patient one could get that one's lock, and
+// pass it on in this entry, and two holders would have the same token.
 void lease_expire(struct machine *m, const struct wire_request *request,
                   struct machine_reply *reply) {
     const struct wire_expiry *expiries = wire_request_value(request);
+    uint32_t dead[WIRE_VALUE_MAX / sizeof *expiries], count = 0;
+    assert(request->value_length <= WIRE_VALUE_MAX);
     for (uint32_t i = 0; i < request->value_length / sizeof *expiries; i++) {
         struct wire_expiry expiry;
         memcpy(&expiry, &expiries[i], sizeof expiry);
@@ -133,8 +137,12 @@ void lease_expire(struct machine *m, const struct wire_request *request,
         const struct lease *lease = lease_at(m, slot);
         if (lease->renewals != expiry.renewals && !lease_is_patient(m, lease)) continue;
         if (lease_end_ns(m, lease) > m->head.time_ns) continue;
-        lease_end(m, slot, WIRE_LEASE_EXPIRED, 0);
+        lease_edit(m, slot)->renewals &= LEASE_PATIENT - 1;
+        dead[count++] = slot;
     }
+    for (uint32_t i = 0; i < count; i++) // the list may name a lease twice
+        if (pool_is_live(&m->pools[TABLE_LEASE], dead[i]))
+            lease_end(m, dead[i], WIRE_LEASE_EXPIRED, 0);
 }
 
 uint32_t machine_due_leases(struct machine *m, uint64_t time_ns, struct wire_expiry *out,

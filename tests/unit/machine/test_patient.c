@@ -184,6 +184,23 @@ static void after_a_restore_by_the_last_release_it_is_ordinary(void **state) {
     assert_false(lives(lease));
 }
 
+// It would have had the same token as the next holder.
+static void it_gets_no_lock_in_the_entry_that_ends_it(void **state) {
+    uint64_t holder = grant_patient(1000), waiter = grant_patient(1000);
+    uint64_t next = grant(lab, &client, 60000);
+    OK(acquire(lab, &client, "x", holder, 0));
+    uint64_t lost = acquire(lab, &client, "x", waiter, WIRE_WAIT_FOREVER).token;
+    uint64_t won = acquire(lab, &client, "x", next, WIRE_WAIT_FOREVER).token;
+    for (uint64_t passed_ns = 0; passed_ns < 2000 * MS; passed_ns += MACHINE_TICK_NS) {
+        lab_later(lab, MACHINE_TICK_NS);
+        tick(lab);
+    }
+    struct wire_expiry due[] = {{holder, lab->term}, {waiter, lab->term}, {holder, lab->term}};
+    expire_leases(lab, due, 3);
+    assert_int_equal(notice_of(lab, lost)->status, WIRE_LEASE_EXPIRED);
+    assert_int_equal(notice_of(lab, won)->status, WIRE_OK);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 SUITE(machine_patient) {
     const struct CMUnitTest tests[] = {
@@ -195,6 +212,7 @@ SUITE(machine_patient) {
         TEST(elections_do_not_keep_it_for_ever),
         TEST(a_long_lease_only_gains_the_outage),
         TEST(it_lives_until_its_expiry_is_in_the_log),
+        TEST(it_gets_no_lock_in_the_entry_that_ends_it),
         TEST(a_renewal_can_make_a_lease_patient),
         TEST(reads_of_the_byzantine_mode_are_no_outages),
         TEST(it_outlasts_a_snapshot_and_a_restore),
