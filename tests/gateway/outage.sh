@@ -27,14 +27,15 @@ eventually "the other gateway" is_healthy "$(gateway_address 2)"
 etcd 2 put key b > /dev/null
 eventually "the other watch to go on" watch_has_seen lasting b
 
-headline "a gateway that has missed events loads again, and its watches end"
+headline "a gateway that has missed events loads again, and its watches go on"
 kill -STOP "${GATEWAY_PID[1]}"
 push_history_out 2
 etcd 2 put key c > /dev/null
 kill -CONT "${GATEWAY_PID[1]}"
 equal "$(etcd 1 get key --print-value-only)" c "the key"
-eventually "the watch to end" watch_is_compacted lasting
+eventually "the watch to go on" watch_has_seen lasting bc
 equal "$(metric 1 mirror_reloads_total)" 1 "loads"
+equal "$(metric 1 loans_taken_total)" 1 "loans"
 
 headline "a full disk costs only the file"
 eventually "a warning" grep -q "cannot be written: No space left" "$CLUSTER_DIR/gateway1.log"

@@ -41,12 +41,14 @@ etcd 2 put old 3 > /dev/null
 gateway_start 1 --data-dir "$CLUSTER_DIR/mirror1"
 watch_start resumed 1 old "$first"
 eventually "old and new events" watch_has_seen resumed 123
+equal "$(metric 1 loans_taken_total)" 0 "loans"
 expect 1 "$BIN/gateway/program/conclave-gateway" --listen 127.0.0.1:0 --data-dir "$CLUSTER_DIR/mirror1"
 grep -q "another gateway has it" "$CLUSTER_DIR/said" || die "no reason: $(cat "$CLUSTER_DIR/said")"
 
-headline "without a file, it has the keys, and their events from the newest change on"
+headline "without a file or a loan, it has the keys, and their events from the newest change on"
 kill_process "${GATEWAY_PID[2]}"
-gateway_start 2
+printf '[service]\nhistory_timeout = 0s\n' > "$CLUSTER_DIR/alone.ini"
+gateway_start 2 --config "$CLUSTER_DIR/alone.ini"
 watch_start too_old 2 old "$first"
 eventually "the watch to end" watch_is_compacted too_old
 watch_start newest 2 old "$(revision_of 2)"
