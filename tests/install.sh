@@ -50,9 +50,13 @@ quietly meson install -C "$work/client" --no-rebuild
 [ ! -e "$work/small/bin/conclaved" ] || die "the server was built"
 if ldd "$work"/small/{bin/conclave,lib/libconclave.so} | grep -E 'rte_|uring|isal|jemalloc'; then die "they need these"; fi
 run_example "$work/small/bin/conclave" lock backup -- sh -c "$token"
+keys_in_backup() { # FILE
+    quietly "$work/small/bin/conclave" snapshot save "$1"
+    "$prefix/bin/conclave" snapshot inspect "$1" | grep -oP ' keys=\K\d+'
+}
+before=$(keys_in_backup "$work/before") # those of the gateway
 quietly "$work/small/bin/conclave" put saved 1
-quietly "$work/small/bin/conclave" snapshot save "$work/backup"
-"$prefix/bin/conclave" snapshot inspect "$work/backup" | grep -q ' keys=1 ' || die "the backup of the small build is of no use"
+[ "$(keys_in_backup "$work/backup")" = $((before + 1)) ] || die "the backup of the small build is of no use"
 flags() { PKG_CONFIG_LIBDIR=$work/small/lib/pkgconfig pkg-config --cflags --libs "$@" conclave; }
 # shellcheck disable=SC2046 # lists of options
 {
