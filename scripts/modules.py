@@ -36,7 +36,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "protocol/wire": ("address.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h path.h "
                       "operations.def node_report.h wire.h commit.h feed.h byzantine.h", ""),
     "protocol/names": ("names.h trains.h", "protocol/wire"),
-    "protocol/register": ("register_format.h", "protocol/wire"),
+    "protocol/register": ("register_format.h register_warnings.h register_warnings.def", "protocol/wire"),
     "security": ("acceptor.h authority.h cleanup.h dialer.h gateway_identity.h handshake.h handshake_queue.h "
                  "keeper.h key_file.h key_text.h notary.h renewal.h summary.h tls.h voters.h", "protocol/wire"),
     "monitor/counters": ("descriptions.h", ""),
@@ -114,7 +114,7 @@ MODULES: dict[str, tuple[str, str]] = {
                                         "client/cli/qualify"),
     "client/cli": ("", "client/cli/base client/cli/verbs client/cli/shell client/cli/tune client/cli/qualify "
                        "client/cli/offline"),
-    "gateway/common": ("arrival.h bytes.h metrics.h metrics.def tables.h", ""),
+    "gateway/common": ("arrival.h bytes.h metrics.h metrics.def own_warnings.h tables.h", "protocol/register"),
     "gateway/serve": ("buffer.h connection.h rpc.h server.h", "protocol/names security gateway/common"),
     "gateway/mirror": ("image.h mirror.h names.h watchers.h work.h", "protocol/wire client/engine gateway/common"),
     "gateway/commit": ("job.h link.h plan.h range_set.h turns.h", f"{PUBLIC} protocol/wire client/engine gateway/common gateway/mirror"),

@@ -91,6 +91,7 @@ static void tell_failure(struct cluster *cluster, uint16_t status) {
 static void update_gauges(struct cluster *cluster) {
     metrics[GAUGE_MIRROR_OPEN] = mirror_state(cluster->keyspace.mirror)->open;
     metrics[GAUGE_HAS_LEADER] = keyspace_has_leader(&cluster->keyspace);
+    metrics[GAUGE_CREDENTIALS_REFUSED] = cluster_credentials(cluster) != CREDENTIALS_GOOD;
 }
 
 static void tell(void *context, enum follower_news news, uint16_t status) {

@@ -44,6 +44,8 @@ enum cluster_credentials {
     CREDENTIALS_REFUSED, // they are missing, revoked, from another authority, or have no identity
 };
 enum cluster_credentials cluster_credentials(const struct cluster *cluster);
+// Could a gateway start with this file? Otherwise `error` says why not.
+bool cluster_can_use_credentials(const char *path, char error[CONCLAVE_ERROR_BYTES]);
 // Ends all open requests, which runs their callbacks. Close the listeners first, and the services afterwards.
 void cluster_close(struct cluster *cluster);
 void cluster_free(struct cluster *cluster);

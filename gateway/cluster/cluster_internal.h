@@ -10,6 +10,7 @@ struct standing {   // of the gateway's credentials
     uint64_t end_s; // since 1970. 0: not known
     uint64_t inode, look_ns;
     struct timespec changed;
+    uint64_t failures; // to use their file, in a row
     bool was_refused; // in the follower's last failure
 };
 

@@ -3,24 +3,49 @@
 #include <sys/stat.h>
 
 #include "cluster_internal.h"
-#include "common/metrics.h"
+#include "common/own_warnings.h"
 #include "door.h"
+#include "logging.h"
+
+// A new handle reads its credentials, but sends nothing. So any address will do.
+bool cluster_can_use_credentials(const char *path, char error[CONCLAVE_ERROR_BYTES]) {
+    const struct conclave_options options = {.endpoints = "127.0.0.1:7100", .credentials = path};
+    conclave_t *handle;
+    bool good = conclave_open(&options, &handle, error) == CONCLAVE_OK;
+    conclave_close(handle);
+    return good;
+}
 
 // A pipe can be read only once, and the handle has done that.
-static void read_end(struct cluster *cluster) {
-    struct standing *standing = &cluster->standing;
-    struct conclave_credentials credentials;
+static bool has_changed(struct standing *standing, const char *path) {
     struct stat file;
-    const char *path = cluster->options->credentials;
-    if (stat(path, &file) != 0 || !S_ISREG(file.st_mode) ||
-        (file.st_ino == standing->inode &&
-         memcmp(&file.st_ctim, &standing->changed, sizeof file.st_ctim) == 0))
-        return;
+    if (stat(path, &file) != 0)
+        file = (struct stat){0};
+    else if (!S_ISREG(file.st_mode))
+        return false;
+    bool same = file.st_ino == standing->inode &&
+                memcmp(&file.st_ctim, &standing->changed, sizeof file.st_ctim) == 0;
     standing->inode = file.st_ino;
     standing->changed = file.st_ctim;
-    if (conclave_credentials_read(path, &credentials, (char[CONCLAVE_ERROR_BYTES]){0}) ==
-        CONCLAVE_OK)
+    return !same;
+}
+
+// A file may be half written, so only the second failure counts.
+static void read_file(struct cluster *cluster) {
+    struct standing *standing = &cluster->standing;
+    struct conclave_credentials credentials;
+    char error[CONCLAVE_ERROR_BYTES];
+    const char *path = cluster->options->credentials;
+    if (!has_changed(standing, path) && standing->failures == 0) return;
+    if (conclave_credentials_read(path, &credentials, error) == CONCLAVE_OK) {
+        metrics[GAUGE_CREDENTIALS_BEGIN] = credentials.valid_from_s;
         metrics[GAUGE_CREDENTIALS_EXPIRY] = standing->end_s = credentials.valid_until_s;
+    }
+    standing->failures = cluster_can_use_credentials(path, error) ? 0 : standing->failures + 1;
+    own_warning_set(WARNING_CREDENTIALS_FILE, standing->failures >= 2);
+    if (standing->failures == 2)
+        log_line(LEVEL_WARNING, "the gateway could not start with its [security] credentials: %s",
+                 error);
 }
 
 static bool is_served(const struct cluster *cluster) {
@@ -33,7 +58,7 @@ void credentials_tick(struct cluster *cluster) {
     if (is_served(cluster)) standing->was_refused = false;
     if (handle_now_ns() < standing->look_ns) return;
     standing->look_ns = handle_now_ns() + SECOND_NS;
-    read_end(cluster);
+    read_file(cluster);
 }
 
 void credentials_note_failure(struct cluster *cluster, uint16_t status) {

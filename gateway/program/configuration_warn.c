@@ -1,6 +1,7 @@
 // Settings that are allowed, but probably less protected than their author thinks.
 #include <glib.h>
 
+#include "common/own_warnings.h"
 #include "logging.h"
 #include "program/configuration.h"
 
@@ -8,9 +9,10 @@ static void warn_if_empty(const struct configuration *configuration, const char 
                           const char *name, const char *consequence) {
     const struct config_key *key = config_find_in(&configuration_table, section, name);
     const char *value = (const char *)configuration + key->offset;
-    if (configuration->lines[key - configuration_table.keys] != 0 && value[0] == 0)
-        log_line(LEVEL_WARNING, "[%s] %s is empty, so %s. Set it, or leave the line out", section,
-                 name, consequence);
+    if (configuration->lines[key - configuration_table.keys] == 0 || value[0] != 0) return;
+    own_warning_set(WARNING_EMPTY_SETTING, true);
+    log_line(LEVEL_WARNING, "[%s] %s is empty, so %s. Set it, or leave the line out", section, name,
+             consequence);
 }
 
 static void warn_of_listener(const struct configuration *configuration, const char *section,
@@ -20,17 +22,20 @@ static void warn_of_listener(const struct configuration *configuration, const ch
         configuration->tls.client_authority[0] != 0 && configuration->tls.requires_certificate;
     bool is_secure = configuration->security.credentials[0] != 0;
     if (is_secure && !configuration->users.as_gateway) return; // each client logs in
-    if (wants_certificates && !listener->with_tls)
+    if (wants_certificates && !listener->with_tls) {
+        own_warning_set(WARNING_LISTENER_WITHOUT_TLS, true);
         log_line(LEVEL_WARNING,
                  "[%s] listen: port %u of %s has no TLS, so it serves all keys without the "
                  "certificate that [tls] requires. For probes and metrics, use [status] listen",
                  section, address->port, address->host);
-    else if (is_secure && !wants_certificates && !listen_address_is_loopback(listener))
+    } else if (is_secure && !wants_certificates && !listen_address_is_loopback(listener)) {
+        own_warning_set(WARNING_LISTENER_OPEN, true);
         log_line(LEVEL_WARNING,
                  "[%s] listen: whoever reaches port %u of %s acts with the gateway's credentials. "
                  "Require certificates with [tls] client_authority, or set [users] identity = "
                  "client",
                  section, address->port, address->host);
+    }
 }
 
 void configuration_warn(const struct configuration *configuration) {

@@ -55,7 +55,7 @@ struct gateway {
     GString *etcd_urls, *redis_urls, *status_urls;
     char *default_name; // several gateways on a host are different members
     bool is_reading_file;
-    uint64_t loaded_ns, stopped_ns;
+    uint64_t loaded_ns, stopped_ns, next_look_ns;
     struct contact contact;
     enum { LOADING, LOADED, SERVING, STOPPING, OVER } stage;
     enum exit_status status;
@@ -377,6 +377,13 @@ static void check_contact(struct gateway *gateway) {
                              strchr(configuration->etcd.advertise, ',') != NULL);
 }
 
+// Without new connections, nothing else would notice that the files of [tls] have changed.
+static void look_at_files(struct gateway *gateway) {
+    if (node_clock_ns() < gateway->next_look_ns) return;
+    gateway->next_look_ns = node_clock_ns() + SECOND_NS;
+    (void)server_certificate_has_expired(gateway->server);
+}
+
 // Leaving the register closes all subscribers, so their open commands get some time first.
 static bool go_on_stopping(struct gateway *gateway) {
     bool has_stopped = server_has_stopped(gateway->server);
@@ -404,6 +411,7 @@ static void run_loop(struct gateway *gateway) {
     gateway->is_reading_file = false;
     for (;;) {
         if (gateway->stage == SERVING) check_contact(gateway);
+        look_at_files(gateway);
         bool is_busy = flush(gateway);
         if (gateway->stage == LOADED && has_joined(gateway)) begin_serving(gateway);
         if (gateway->stage == STOPPING && !go_on_stopping(gateway)) return;
@@ -462,14 +470,10 @@ enum exit_status gateway_run(const struct configuration *configuration) {
 
 // ---------------------------------------------------------------- --check
 
-// A new handle reads its credentials, but sends nothing. So any address will do.
 static bool check_credentials(const char *path) {
-    const struct conclave_options options = {.endpoints = "127.0.0.1:7100", .credentials = path};
     char error[CONCLAVE_ERROR_BYTES];
-    conclave_t *handle;
-    bool good = conclave_open(&options, &handle, error) == CONCLAVE_OK;
+    bool good = cluster_can_use_credentials(path, error);
     if (!good) fprintf(stderr, "conclave-gateway: [security] credentials: %s\n", error);
-    conclave_close(handle);
     return good;
 }
 

@@ -188,7 +188,8 @@ static bool update_entry(struct registrar *registrar, uint64_t now_ns) {
                      entry->has_time != registrar->time.has_time ||
                      ABS(entry->skew_ms - skew_ms) > 1000 ||
                      entry->certificate_end_s != metrics[GAUGE_TLS_EXPIRY] ||
-                     entry->credentials_end_s != metrics[GAUGE_CREDENTIALS_EXPIRY];
+                     entry->credentials_end_s != metrics[GAUGE_CREDENTIALS_EXPIRY] ||
+                     entry->warnings != metrics[GAUGE_WARNINGS];
     bool differs = entry->horizon != horizon || ABS(entry->skew_ms - skew_ms) > 20;
     if (!is_urgent && !(differs && now_ns >= listing->written_ns + REWRITE_NS)) return false;
     *entry = registrar->options->entry;
@@ -197,6 +198,9 @@ static bool update_entry(struct registrar *registrar, uint64_t now_ns) {
     entry->skew_ms = skew_ms;
     entry->certificate_end_s = metrics[GAUGE_TLS_EXPIRY];
     entry->credentials_end_s = metrics[GAUGE_CREDENTIALS_EXPIRY];
+    entry->certificate_begin_s = metrics[GAUGE_TLS_BEGIN];
+    entry->credentials_begin_s = metrics[GAUGE_CREDENTIALS_BEGIN];
+    entry->warnings = metrics[GAUGE_WARNINGS];
     return true;
 }
 

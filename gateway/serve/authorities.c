@@ -5,6 +5,7 @@
 #include <glib.h>
 
 #include "../../security/tls.h"
+#include "common/own_warnings.h"
 #include "key_text.h"
 #include "logging.h"
 
@@ -61,13 +62,15 @@ bool authorities_trust(SSL_CTX *context, const struct tls_options *options) {
 void authorities_warn_of_keys(const struct tls_options *options) {
     g_autofree char *text = g_malloc(KEY_TEXT_BYTES);
     char error[256];
-    if (g_file_test(options->key, G_FILE_TEST_IS_REGULAR) &&
-        key_text_read(options->key, text, error) < 0)
+    if (own_warning_set(WARNING_TLS_KEY_READABLE,
+                        g_file_test(options->key, G_FILE_TEST_IS_REGULAR) &&
+                            key_text_read(options->key, text, error) < 0))
         log_line(LEVEL_WARNING, "[tls] key: %s", error);
     ssize_t length = g_file_test(options->client_authority, G_FILE_TEST_IS_REGULAR)
                          ? key_text_inspect(options->client_authority, text, error)
                          : 0;
-    if (length > 0 && g_strstr_len(text, length, "PRIVATE KEY-----") != NULL)
+    if (own_warning_set(WARNING_AUTHORITY_KEY,
+                        length > 0 && g_strstr_len(text, length, "PRIVATE KEY-----") != NULL))
         log_line(LEVEL_WARNING,
                  "[tls] client_authority: %s contains a private key, but the gateway needs only "
                  "certificates. An authority's key can make any identity, so remove it from this "

@@ -6,7 +6,7 @@
 #include <openssl/x509v3.h>
 #include <sys/stat.h>
 
-#include "common/metrics.h"
+#include "common/own_warnings.h"
 #include "logging.h"
 #include "serve/authorities.h"
 
@@ -121,7 +121,9 @@ static bool read_files(SSL_CTX *context, const struct tls_options *options,
 }
 
 static void note_expiry(struct tls *tls, const X509 *certificate) {
-    struct tm end;
+    struct tm begin, end;
+    if (ASN1_TIME_to_tm(X509_get0_notBefore(certificate), &begin) == 1)
+        metrics[GAUGE_TLS_BEGIN] = (uint64_t)MAX(timegm(&begin), 0);
     if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) != 1) return;
     time_t end_s = tls->end_s = timegm(&end);
     metrics[GAUGE_TLS_EXPIRY] = (uint64_t)MAX(end_s, 0);
@@ -158,7 +160,7 @@ struct tls *tls_open(const struct tls_options *options, char error[SERVER_ERROR_
 
 void tls_reload(struct tls *tls) {
     char error[SERVER_ERROR_BYTES];
-    if (load(tls, error)) {
+    if (!own_warning_set(WARNING_TLS_FILES, !load(tls, error))) {
         log_line(LEVEL_INFO, "read the files of [tls] again");
         return;
     }

@@ -25,11 +25,13 @@ struct numbers { // fields with consecutive types
 };
 
 #define IN_ENTRY(member) offsetof(struct register_entry, member)
-static const size_t entry_offsets[] = {IN_ENTRY(protocols),         IN_ENTRY(machine),
-                                       IN_ENTRY(listener),          IN_ENTRY(etcd_id),
-                                       IN_ENTRY(redis_prefix),      IN_ENTRY(horizon),
-                                       IN_ENTRY(certificate_end_s), IN_ENTRY(credentials_end_s),
-                                       IN_ENTRY(has_time),          IN_ENTRY(skew_ms)};
+static const size_t entry_offsets[] = {IN_ENTRY(protocols),          IN_ENTRY(machine),
+                                       IN_ENTRY(listener),           IN_ENTRY(etcd_id),
+                                       IN_ENTRY(redis_prefix),       IN_ENTRY(horizon),
+                                       IN_ENTRY(certificate_end_s),  IN_ENTRY(credentials_end_s),
+                                       IN_ENTRY(has_time),           IN_ENTRY(skew_ms),
+                                       IN_ENTRY(warnings),           IN_ENTRY(certificate_begin_s),
+                                       IN_ENTRY(credentials_begin_s)};
 static const struct numbers entry_numbers = {FIELD_ADDRESS + 1, COUNT(entry_offsets),
                                              entry_offsets};
 

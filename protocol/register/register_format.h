@@ -20,6 +20,7 @@
 //   entry    1 name        2 release     3 address, once for each   4 protocols   5 machine
 //            6 listener    7 etcd_id     8 redis_prefix   9 horizon   10 certificate_end_s
 //           11 credentials_end_s        12 has_time      13 skew_ms
+//           14 warnings   15 certificate_begin_s         16 credentials_begin_s
 //   address  protocol, flags, instance, instances, port in 2 bytes, the host's length, the host
 //   clock    1 birth   2 term   3 epoch   4 cluster_ns   5 day_ns   6 slew_ns
 //
@@ -86,6 +87,8 @@ struct register_entry {
     uint64_t certificate_end_s, credentials_end_s; // since 1970. 0: it has none
     uint64_t has_time;                             // 1: it follows the clock
     int64_t skew_ms; // then: by how much its machine's time of day is ahead of that
+    uint64_t warnings; // bits of enum register_warning (register_warnings.h)
+    uint64_t certificate_begin_s, credentials_begin_s;
     uint32_t address_count;
     struct register_address addresses[REGISTER_ADDRESSES_MAX]; // the preferred one first
 };

@@ -28,4 +28,15 @@ health_becomes 'CREDENTIALS EXPIRED'
 prints ok web "$STATUS/livez"
 install_credentials gateway.pem
 health_becomes ''
+
+headline "a renewal leaves files that would stop the next start"
+has_warnings() { [ "$(web "$STATUS/metrics" | sed -n 's/^conclave_gateway_warnings //p')" = "$1" ]; } # BITS
+eventually "no warnings" has_warnings 0
+mv listener.key away.key
+echo damaged > own.pem
+eventually "two warnings" has_warnings 3
+shows gateway1.log 'could not start with its .security. credentials'
+mv away.key listener.key
+install_credentials gateway.pem
+eventually "no warnings" has_warnings 0
 users_end

@@ -29,10 +29,12 @@ static void a_reader_skips_what_it_does_not_know(void **state) {
     assert_true(register_read_entry(BYTES("\1\3one"
                                           "\77\2??"
                                           "\11\11\7\0\0\0\0\0\0\0?"
+                                          "\16\10\5\0\0\0\0\0\0\0"
                                           "\3\11\1\200\2\3\353\30\1h?"),
                                     &entry));
     assert_string_equal(entry.name, "one");
     assert_int_equal(entry.horizon, 7);
+    assert_int_equal(entry.warnings, 5);
     assert_int_equal(entry.address_count, 1);
     assert_string_equal(entry.addresses[0].host, "h");
     assert_int_equal(entry.addresses[0].port, 6379);

@@ -1,0 +1,18 @@
+// What this gateway's log has warned of, and is still so. Its entry in the register carries that to
+// `conclave status --check` and the alerts. protocol/register/register_warnings.def has the list.
+#ifndef CONCLAVE_GATEWAY_OWN_WARNINGS_H
+#define CONCLAVE_GATEWAY_OWN_WARNINGS_H
+
+#include <stdbool.h>
+
+#include "../../protocol/register/register_warnings.h"
+#include "metrics.h"
+
+// Returns `applies`.
+static inline bool own_warning_set(enum register_warning warning, bool applies) {
+    metrics[GAUGE_WARNINGS] &= ~((uint64_t)1 << warning);
+    metrics[GAUGE_WARNINGS] |= (uint64_t)applies << warning;
+    return applies;
+}
+
+#endif
