@@ -32,7 +32,8 @@ MODULES: dict[str, tuple[str, str]] = {
                          "access.h admin.h call.h commit.h dpdk.h election.h groups.h holders.h kept.h keys.h "
                          "proof.h recipes.h trace.h "
                          "watch.h", "include"),
-    "base": ("base.h clocks.h conclave_random.h histogram.h logging.h published.h standard_files.h yielding.h", ""),
+    "base": ("base.h clocks.h conclave_random.h duration.h histogram.h logging.h published.h standard_files.h "
+             "yielding.h", ""),
     "protocol/wire": ("address.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h path.h "
                       "operations.def node_report.h wire.h commit.h feed.h byzantine.h", ""),
     "protocol/names": ("names.h trains.h", "protocol/wire"),

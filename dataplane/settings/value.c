@@ -1,9 +1,11 @@
 // Converts values from text and to text. The parser is strict: it refuses "64MB" or "1e6" instead
 // of reading a part of them. Durations and sizes need a unit.
+#include <ctype.h>
 #include <inttypes.h>
 #include <string.h>
 
 #include "base.h"
+#include "duration.h"
 #include "settings.h"
 
 struct unit {
@@ -93,7 +95,7 @@ void config_explain(const struct config_key *key, const char *value, const char 
     config_describe_range(key, range, sizeof range);
     bool comment = strpbrk(value, ";#") != NULL;
     snprintf(why, bytes, "\"%.60s\" %s; allowed: %s%s%s", value, problem, range,
-             key->kind == CONFIG_KIND_DURATION ? ", in us, ms or s"
+             key->kind == CONFIG_KIND_DURATION ? ", in us, ms, s, m, h or d"
              : key->kind == CONFIG_KIND_SIZE   ? ", in KiB, MiB or GiB"
                                                : "",
              comment ? "; a comment needs a blank before it" : "");
@@ -117,7 +119,22 @@ static const char *take_digits(const char *text, uint32_t base, uint64_t *number
     }
 }
 
+// As on the command line, but case does not matter, and a blank may stand before a unit.
+static enum config_parsed parse_duration(const char *value, uint64_t *ns) {
+    char text[CONFIG_LINE_BYTES];
+    size_t length = 0;
+    uint64_t us;
+    for (const char *at = value; *at != 0 && length < sizeof text - 1; at++)
+        if (*at != ' ' || at == value || !isdigit((unsigned char)at[-1]) ||
+            !isalpha((unsigned char)at[1]))
+            text[length++] = (char)tolower((unsigned char)*at);
+    text[length] = 0;
+    if (!duration_parse(text, 1, &us)) return CONFIG_PARSED_NOT;
+    return __builtin_mul_overflow(us, US_NS, ns) ? CONFIG_PARSED_OVERFLOW : CONFIG_PARSED;
+}
+
 enum config_parsed config_parse_number(enum config_kind kind, const char *value, uint64_t *number) {
+    if (kind == CONFIG_KIND_DURATION) return parse_duration(value, number);
     bool hex = kind == CONFIG_KIND_CLUSTER && strncasecmp(value, "0x", 2) == 0;
     bool overflow;
     const char *rest = take_digits(hex ? value + 2 : value, hex ? 16 : 10, number, &overflow);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "conclave.h"
+#include "duration.h"
 #include "output.h"
 
 // ---------------------------------------------------------------- numbers
@@ -71,47 +72,8 @@ bool parse_integer(const char *what, const char *text, int64_t *number) {
 
 // ---------------------------------------------------------------- durations
 
-static const struct {
-    const char *name;
-    uint64_t ms;
-} units[] = {{"d", 86400000}, {"h", 3600000}, {"m", 60000}, {"s", 1000}, {"ms", 1}};
-#define UNITS (sizeof units / sizeof *units)
-
-// Reads one number with its unit at *text, and moves *text behind it. Units must get smaller: *unit
-// is the first one that is allowed.
-static bool take_part(const char **text, size_t *unit, uint64_t *ms) {
-    uint64_t whole, fraction = 0, scale = 1;
-    size_t digits = take_digits(*text, &whole);
-    if (digits == 0) return false;
-    *text += digits;
-    if (**text == '.') {
-        digits = take_digits(*text + 1, &fraction);
-        if (digits == 0 || digits > 9) return false;
-        *text += 1 + digits;
-        while (digits--) scale *= 10;
-    }
-    size_t letters = strcspn(*text, "0123456789");
-    for (; *unit < UNITS; ++*unit) {
-        const char *name = units[*unit].name;
-        if (strlen(name) != letters || memcmp(name, *text, letters) != 0) continue;
-        uint64_t unit_ms = units[(*unit)++].ms, part_ms;
-        bool over = __builtin_mul_overflow(whole, unit_ms, &part_ms);
-        over |= __builtin_add_overflow(part_ms, fraction * unit_ms / scale, &part_ms);
-        over |= __builtin_add_overflow(*ms, part_ms, ms);
-        if (over) *ms = UINT64_MAX / 2; // out of any range
-        *text += letters;
-        return true;
-    }
-    return false;
-}
-
 bool duration_of(const char *text, uint64_t *ms) {
-    size_t unit = 0;
-    bool good;
-    *ms = 0;
-    do good = take_part(&text, &unit, ms);
-    while (good && *text);
-    return good;
+    return duration_parse(text, 1000, ms);
 }
 
 bool parse_duration(const char *what, const char *text, uint64_t min_ms, uint64_t max_ms,
@@ -155,11 +117,14 @@ const char *duration_text(uint64_t ms, char text[DURATION_BYTES]) {
         return text;
     }
     size_t unit = ms < 3600000 ? 2 : ms < 172800000 ? 1 : 0; // days only from two days on
-    uint64_t large = ms / units[unit].ms, small = ms % units[unit].ms / units[unit + 1].ms;
-    int length = snprintf(text, DURATION_BYTES, "%ju%s", (uintmax_t)large, units[unit].name);
+    uint64_t large_ms = duration_units[unit].us / 1000,
+             small_ms = duration_units[unit + 1].us / 1000;
+    uint64_t large = ms / large_ms, small = ms % large_ms / small_ms;
+    int length =
+        snprintf(text, DURATION_BYTES, "%ju%s", (uintmax_t)large, duration_units[unit].name);
     if (small) {
         (void)snprintf(text + length, DURATION_BYTES - (size_t)length, "%ju%s", (uintmax_t)small,
-                       units[unit + 1].name);
+                       duration_units[unit + 1].name);
     }
     return text;
 }

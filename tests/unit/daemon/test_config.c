@@ -307,24 +307,57 @@ static void numbers(void **state) {
                "[topology] port: \"any\" is not a CPU number; allowed: " CPUS);
 }
 
+static void durations_are_those_of_the_command_line(void **state) {
+    static const struct {
+        const char *text;
+        uint64_t us;
+    } good[] = {{"1.5s", 1500000},
+                {"10m", 600000000},
+                {"1H", 3600000000},
+                {"2 s", 2000000},
+                {"1h30m", 5400000000},
+                {"0.25ms", 250},
+                {"1s5us", 1000005},
+                {"0s", 0},
+                {"0.999999999d", 86399999913}};
+    uint64_t ns;
+    for (size_t i = 0; i < sizeof good / sizeof *good; i++) {
+        assert_int_equal(config_parse_number(CONFIG_KIND_DURATION, good[i].text, &ns),
+                         CONFIG_PARSED);
+        assert_int_equal(ns, good[i].us * 1000);
+    }
+    static const char *const bad[] = {"",    "s",   "1 0s", "1m s", "1s1m",
+                                      "1.s", "-1s", "5min", "1e3s"};
+    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
+        assert_int_equal(config_parse_number(CONFIG_KIND_DURATION, bad[i], &ns), CONFIG_PARSED_NOT);
+    assert_int_equal(config_parse_number(CONFIG_KIND_DURATION, "99999999999999999999us", &ns),
+                     CONFIG_PARSED_OVERFLOW);
+}
+
 static void units(void **state) {
     (void)state;
     refuse_key("raft", "election = 150",
-               "[raft] election: \"150\" is not a duration; allowed: 10ms to 60s, in us, ms or s");
-    refuse_key(
-        "raft", "election = 150 msec",
-        "[raft] election: \"150 msec\" is not a duration; allowed: 10ms to 60s, in us, ms or s");
-    refuse_key("raft", "election = 1.5s",
-               "[raft] election: \"1.5s\" is not a duration; allowed: 10ms to 60s, in us, ms or s");
+               "[raft] election: \"150\" is not a duration; allowed: 10ms to 60s, in us, ms, s, m, "
+               "h or d");
+    refuse_key("raft", "election = 150 msec",
+               "[raft] election: \"150 msec\" is not a duration; allowed: 10ms to 60s, in us, ms, "
+               "s, m, h or d");
+    refuse_key("raft", "election = 1,5s",
+               "[raft] election: \"1,5s\" is not a duration; allowed: 10ms to 60s, in us, ms, s, "
+               "m, h or d");
     refuse_key("raft", "election = 9999us",
-               "[raft] election: \"9999us\" is out of range; allowed: 10ms to 60s, in us, ms or s");
-    refuse_key("raft", "election = 61s",
-               "[raft] election: \"61s\" is out of range; allowed: 10ms to 60s, in us, ms or s");
-    refuse_key("raft", "election = 18446744074s", // would overflow in nanoseconds
-               "[raft] election: \"18446744074s\" is out of range; allowed: 10ms to 60s, in us, ms "
-               "or s");
+               "[raft] election: \"9999us\" is out of range; allowed: 10ms to 60s, in us, ms, s, "
+               "m, h or d");
+    refuse_key(
+        "raft", "election = 61s",
+        "[raft] election: \"61s\" is out of range; allowed: 10ms to 60s, in us, ms, s, m, h or d");
+    refuse_key(
+        "raft", "election = 18446744074s", // would overflow in nanoseconds
+        "[raft] election: \"18446744074s\" is out of range; allowed: 10ms to 60s, in us, ms, "
+        "s, m, h or d");
     refuse_key("raft", "heartbeat = 999us",
-               "[raft] heartbeat: \"999us\" is out of range; allowed: 1ms to 20s, in us, ms or s");
+               "[raft] heartbeat: \"999us\" is out of range; allowed: 1ms to 20s, in us, ms, s, m, "
+               "h or d");
     refuse_key(
         "raft", "log_size = 16MB",
         "[raft] log_size: \"16MB\" is not a size; allowed: 64KiB to 1GiB, a power of two, in "
@@ -528,9 +561,9 @@ static void each_group_has_its_own(void **state) {
 // One mistake causes one error: a value that cannot be read is not compared with others.
 static void a_mistake_is_told_once(void **state) {
     (void)state;
-    refuse_key(
-        "raft", "election = never\nheartbeat = 10s",
-        "[raft] election: \"never\" is not a duration; allowed: 10ms to 60s, in us, ms or s");
+    refuse_key("raft", "election = never\nheartbeat = 10s",
+               "[raft] election: \"never\" is not a duration; allowed: 10ms to 60s, in us, ms, s, "
+               "m, h or d");
     refuse_key(
         "raft", "log_entries = 7\nwindow = 65536",
         "[raft] log_entries: \"7\" is out of range; allowed: 1024 to 16777216, a power of two");
@@ -701,6 +734,7 @@ SUITE(config) {
         cmocka_unit_test(required_keys),
         cmocka_unit_test(numbers),
         cmocka_unit_test(units),
+        cmocka_unit_test(durations_are_those_of_the_command_line),
         cmocka_unit_test(words),
         cmocka_unit_test(nodes),
         cmocka_unit_test(names_and_ipv6),
