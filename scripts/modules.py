@@ -85,7 +85,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/status": ("status_port.h", "protocol/names monitor/counters monitor/health monitor/http monitor/view "
                                           "dataplane/node " + node_parts("reports")),
     "dataplane/salvage": ("salvage.h backup_file.h backup_format.h", "protocol/wire consensus/machine storage"),
-    "dataplane/settings": ("settings.h", ""),
+    "dataplane/settings": ("settings.h variables.h", ""),
     "dataplane/daemon": ("addresses.h config.h dev.h groups.h hold_file.h in_use.h log.h placement.h",
                          "protocol/wire protocol/names dataplane/port dataplane/node storage security dataplane/status "
                          "dataplane/settings dataplane/capture"),

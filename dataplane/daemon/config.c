@@ -8,6 +8,7 @@
 
 #include "config_internal.h"
 #include "config_routes.h"
+#include "variables.h"
 #include "wire.h"
 
 void config_defaults(struct config *config) {
@@ -102,6 +103,13 @@ static bool has_data_there(const char *text, char value[CONFIG_LINE_BYTES]) {
     return value[0] != 0 && access(file, F_OK) == 0;
 }
 
+// The pods of a StatefulSet differ only in the number at the end of their names.
+static const char *id_of_name(const char *text, const char *value) {
+    const char *hyphen = strrchr(value, '-');
+    bool is_variable = text[text[0] == '"'] == '$';
+    return is_variable && hyphen != NULL && hyphen != value ? hyphen + 1 : value;
+}
+
 static bool take_value(void *config, const struct config_key *key, const char *text,
                        char why[CONFIG_WHY_BYTES]) {
     static_assert(ROUTES_TEXT_BYTES <= CONFIG_WHY_BYTES, "both write to `why`");
@@ -110,7 +118,9 @@ static bool take_value(void *config, const struct config_key *key, const char *t
     return ((is_path && has_data_there(text, value)) ||
             config_read_value(key, text, is_path, value, why, CONFIG_WHY_BYTES)) &&
            !routes_refuse_value(key, value, why) &&
-           config_set(config, key, value, why, CONFIG_WHY_BYTES);
+           config_set(config, key,
+                      key == config_find("node", "id") ? id_of_name(text, value) : value, why,
+                      CONFIG_WHY_BYTES);
 }
 
 bool config_parse(struct config *config, const char *name, const char *text, size_t bytes,
@@ -138,9 +148,9 @@ bool config_read(struct config *config, const char *path, struct config_errors *
     size_t bytes;
     char *text = config_load(&reader, &bytes);
     if (text != NULL && config_parse(config, path, text, bytes, errors)) {
-        config_resolve_path(&reader, "security", "secret", config->security.secret);
-        config_resolve_path(&reader, "security", "credentials", config->security.credentials);
-        config_resolve_path(&reader, "consensus", "key", config->consensus.key);
+        config_resolve_key_file(&reader, "security", "secret", config->security.secret);
+        config_resolve_key_file(&reader, "security", "credentials", config->security.credentials);
+        config_resolve_key_file(&reader, "consensus", "key", config->consensus.key);
     }
     free(text);
     return errors->count == 0;

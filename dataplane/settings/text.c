@@ -1,12 +1,15 @@
-// Finds out what the text after "key =" means: comments, quotes, and ~ or $NAME in a path.
+// Finds out what the text after "key =" means: comments, quotes, and ~ or $NAME.
 //
 //   ; or # at the beginning or after a blank starts a comment, except in quotes.
-//   'text' is taken literally. In "text" and without quotes, a path is expanded.
+//   'text' is taken literally. In "text" and without quotes, variables are replaced,
+//   except in free text such as a name or a prefix.
 #include <ctype.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-#include "settings.h"
+#include "variables.h"
 
 #define BLANKS " \t"
 
@@ -51,7 +54,7 @@ static size_t read_variable(const char *at, bool first, char name[64]) {
     return (size_t)(end - at) + braces;
 }
 
-static bool expand_path(char value[CONFIG_LINE_BYTES], char *why, size_t bytes) {
+static bool expand(char value[CONFIG_LINE_BYTES], char *why, size_t bytes) {
     char path[CONFIG_LINE_BYTES], name[64];
     size_t used = 0;
     if (value[0] == '~' && value[1] != '/' && value[1] != 0) {
@@ -62,10 +65,10 @@ static bool expand_path(char value[CONFIG_LINE_BYTES], char *why, size_t bytes) 
         size_t length = read_variable(at, at == value, name);
         const char *content = length > 0 ? getenv(name) : NULL;
         if (length > 0 && (content == NULL || content[0] == 0)) {
-            snprintf(
-                why, bytes,
-                "%.*s needs the environment variable %s, which is not set; write the whole path",
-                (int)(length < 64 ? length : 64), at, name);
+            snprintf(why, bytes,
+                     "%.*s needs the environment variable %s, which is not set; set it, or write "
+                     "the value",
+                     (int)(length < 64 ? length : 64), at, name);
             return false;
         }
         if (length == 0) path[used++] = *at++;
@@ -84,11 +87,24 @@ bool config_needs_quotes(const char *value) {
 bool config_read_value(const struct config_key *key, const char *text, bool is_path,
                        char value[CONFIG_LINE_BYTES], char *why, size_t bytes) {
     const char *problem = unquote(text, value);
-    if (problem == NULL && is_path && text[0] != '\'' && !expand_path(value, why, bytes))
-        return false;
+    bool expands = is_path || (key->kind != CONFIG_KIND_TEXT && text[0] != '~');
+    if (problem == NULL && expands && text[0] != '\'' && !expand(value, why, bytes)) return false;
     if (problem == NULL && strchr(value, '\'') != NULL && key->kind == CONFIG_KIND_TEXT &&
         config_needs_quotes(value))
         problem = "has both a ' and other special characters; leave one of them out";
     if (problem != NULL) snprintf(why, bytes, "%.60s %s", text, problem);
     return problem == NULL;
+}
+
+void config_resolve_key_file(struct config_reader *reader, const char *section, const char *key,
+                             char path[CONFIG_PATH_BYTES]) {
+    char value[CONFIG_LINE_BYTES], why[CONFIG_WHY_BYTES] = "too long with the variables' values";
+    bool has_variable = path[0] == '~' || strchr(path, '$') != NULL;
+    snprintf(value, sizeof value, "%s", path);
+    config_resolve_path(reader, section, key, path);
+    if (!has_variable || access(path, F_OK) == 0 || errno != ENOENT) return;
+    if (expand(value, why, sizeof why) && strlen(value) < CONFIG_PATH_BYTES)
+        config_resolve_path(reader, section, key, strcpy(path, value));
+    else
+        config_error(reader, 0, section, key, "%s", why);
 }

@@ -100,7 +100,8 @@ static bool set_value(void *configuration, const struct config_key *key, const c
 static bool take_value(void *configuration, const struct config_key *key, const char *text,
                        char why[CONFIG_WHY_BYTES]) {
     char value[CONFIG_LINE_BYTES];
-    return config_read_value(key, text, is_path(key), value, why, CONFIG_WHY_BYTES) &&
+    bool has_variables = is_path(key) || key->width == CONFIGURATION_LIST_BYTES; // of addresses
+    return config_read_value(key, text, has_variables, value, why, CONFIG_WHY_BYTES) &&
            set_value(configuration, key, value, why);
 }
 

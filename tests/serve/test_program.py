@@ -6,6 +6,7 @@ import subprocess
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 from support import make_certificate
 
@@ -33,6 +34,13 @@ class Program(unittest.TestCase):
         for line in "endpoints = a:1,b:2", "prefix = a", "history = 1GiB", "listen = 127.0.0.1:2379":
             self.assertIn(line + "\n", text)
         self.assertEqual(self.check(text), (0, text))
+
+    def test_addresses_take_variables_but_prefixes_do_not(self):
+        text = "[etcd]\nadvertise = http://${POD}.db:2379\n[mirror]\nprefix = ${POD}"
+        self.assertIn("needs the environment variable POD", self.check(text)[1])
+        with mock.patch.dict(os.environ, POD="gateway-1"):
+            for line in "advertise = http://gateway-1.db:2379", "prefix = '${POD}'":
+                self.assertIn(line + "\n", self.check(text)[1])
 
     def test_mistakes_are_explained(self):
         for text, message in [

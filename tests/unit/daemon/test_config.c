@@ -696,7 +696,7 @@ static void what_cannot_be_guessed_is_named(void **state) {
     unsetenv("HOME");
     must_refuse(CLUSTER "[node]\nid = 1\ndata_dir = ~/d\n",
                 "f:6: [node] data_dir: ~ needs the environment variable HOME, which is not set; "
-                "write the whole path");
+                "set it, or write the value");
     must_refuse(
         CLUSTER "[node]\nid = 1\ndata_dir = ~root/d\n",
         "f:6: [node] data_dir: ~ with the name of a user is not supported; write the whole path");
@@ -705,6 +705,43 @@ static void what_cannot_be_guessed_is_named(void **state) {
                "[port] type: \xe2\x80\x9cudp has typographic quotes; use straight ones, or none");
     refuse_key("port", "type =\xc2\xa0udp",
                "the line contains a non-breaking space; replace it by an ordinary one");
+}
+
+static void one_file_serves_all_pods(void **state) {
+    setenv("POD", "shop-2-db-3", 1);
+    setenv("IP", "10.0.0.3", 1);
+    accept_text(CLUSTER "[node]\nid = ${POD}\ndata_dir = d\nlisten = $IP:7101\n"
+                        "[security]\nsecret = s\nadministrators = $POD\n");
+    assert_true(config.node.id == 3 && config.listen == config.endpoint);
+    assert_string_equal(config.security.administrators, "$POD");
+    assert_false(parse(CLUSTER "[node]\nid = db-3 ; not $POD\ndata_dir = d\n"));
+    static const char *const bad[] = {"db-0", "db-4", "db", "db-", "-1", ""};
+    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
+        setenv("POD", bad[i], 1);
+        assert_false(parse(CLUSTER "[node]\nid = \"$POD\"\ndata_dir = d\n"));
+        assert_int_equal(errors.count, 1);
+    }
+}
+
+// Release 0.6.0 replaced nothing in these names.
+static void a_key_file_with_a_literal_name_comes_first(void **state) {
+    char parent[] = "/tmp/conclave-config.XXXXXX", file[64], literal[64];
+    assert_non_null(mkdtemp(parent));
+    snprintf(file, sizeof file, "%s/node.ini", parent);
+    snprintf(literal, sizeof literal, "%s/$POD", parent);
+    FILE *out = fopen(file, "w");
+    fputs(MINIMUM "[security]\npre_shared = off\ncredentials = $POD\n", out);
+    fclose(out);
+    unsetenv("POD");
+    assert_false(config_read(&config, file, &errors));
+    assert_non_null(strstr(errors.list[0].text, "credentials: $POD needs the environment"));
+    setenv("POD", "/keys/db-1", 1);
+    assert_true(config_read(&config, file, &errors));
+    assert_string_equal(config.security.credentials, "/keys/db-1");
+    assert_int_equal(mknod(literal, S_IFREG | 0600, 0), 0);
+    assert_true(config_read(&config, file, &errors));
+    assert_string_equal(config.security.credentials, literal);
+    assert_int_equal(unlink(file) | unlink(literal) | rmdir(parent), 0);
 }
 
 // The first release took the comment for a part of the name.
@@ -731,6 +768,8 @@ SUITE(config) {
         cmocka_unit_test(files_as_people_write_them),
         cmocka_unit_test(what_cannot_be_guessed_is_named),
         cmocka_unit_test(data_under_an_odd_name_is_still_found),
+        cmocka_unit_test(one_file_serves_all_pods),
+        cmocka_unit_test(a_key_file_with_a_literal_name_comes_first),
         cmocka_unit_test(required_keys),
         cmocka_unit_test(numbers),
         cmocka_unit_test(units),
