@@ -122,7 +122,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/follow": ("follower.h scan.h", "gateway/common gateway/mirror gateway/commit"),
     "gateway/register": ("register.h", "protocol/register gateway/common gateway/mirror gateway/commit"),
     "gateway/cluster": ("cluster.h handles.h", f"{PUBLIC} protocol/wire client/library gateway/common gateway/mirror "
-                                               "gateway/commit gateway/follow"),
+                                               "gateway/commit gateway/follow security"),
     "gateway/loan": ("borrower.h lender.h", "protocol/names protocol/register gateway/common gateway/serve "
                                             "gateway/commit gateway/follow gateway/register gateway/cluster"),
     "gateway/users": ("password.h users.h", f"{PUBLIC} security client/library gateway/common gateway/cluster"),

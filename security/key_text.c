@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdatomic.h>
 #include <stdint.h>
@@ -35,8 +36,15 @@ static bool group_may_read(const char *path) {
             strcasecmp(variable, "group") == 0);
 }
 
-static bool check_access(const char *path, mode_t mode, char error[256]) {
-    if ((mode & (group_may_read(path) ? 037 : 077)) == 0) return true;
+enum secrecy { UNCHECKED, PUBLIC, PRIVATE };
+
+static bool check_access(const char *path, enum secrecy secrecy, mode_t mode, char error[256]) {
+    if (secrecy == PUBLIC && (mode & 022) != 0) {
+        snprintf(error, 256, "other users can change %.150s (mode %03o): run chmod go-w on it",
+                 path, mode & 0777);
+        return false;
+    }
+    if (secrecy != PRIVATE || (mode & (group_may_read(path) ? 037 : 077)) == 0) return true;
     snprintf(error, 256,
              "other users have access to the key file %.100s (mode %03o): run chmod 600 on it. To "
              "let its group read it, use mode 640 and %s",
@@ -66,8 +74,10 @@ static int open_text(const char *path) {
     return stream && !S_ISDIR(status.st_mode) ? fcntl(inherited, F_DUPFD_CLOEXEC, 0) : -1;
 }
 
-static ssize_t read_all(int fd, const char *path, char text[KEY_TEXT_BYTES], char error[256]) {
-    for (size_t length = 0; length < KEY_TEXT_BYTES;) {
+// Appends to the `length` bytes that the text has.
+static ssize_t read_all(int fd, const char *path, char text[KEY_TEXT_BYTES], size_t length,
+                        char error[256]) {
+    while (length < KEY_TEXT_BYTES) {
         ssize_t more = read(fd, text + length, KEY_TEXT_BYTES - length);
         if (more == 0) return (ssize_t)length;
         if (more > 0)
@@ -81,16 +91,81 @@ static ssize_t read_all(int fd, const char *path, char text[KEY_TEXT_BYTES], cha
     return -1;
 }
 
-static ssize_t read_private(const char *path, char text[KEY_TEXT_BYTES], char error[256]) {
+static ssize_t read_file(const char *path, enum secrecy secrecy, char text[KEY_TEXT_BYTES],
+                         size_t before, char error[256]) {
     struct stat status;
     ssize_t length = -1;
     int fd = open_text(path);
     if (fd < 0 || fstat(fd, &status) != 0)
         report_errno(path, error);
-    else if (!S_ISREG(status.st_mode) || check_access(path, status.st_mode, error))
-        length = read_all(fd, path, text, error);
+    else if (!S_ISREG(status.st_mode) || check_access(path, secrecy, status.st_mode, error))
+        length = read_all(fd, path, text, before, error);
     if (fd >= 0) close(fd);
     return length;
+}
+
+// ---------------------------------------------------------------- directories
+
+static const char *const parts[] = {"tls.key", "tls.crt", "ca.crt"};
+#define PARTS      (sizeof parts / sizeof *parts)
+#define PART_BYTES (PATH_MAX + sizeof "/tls.key")
+#define READS_MAX  4u // of a directory that changes meanwhile
+
+// A hash of all that shows a change of the files.
+static uint64_t version_of_parts(const char *directory) {
+    uint64_t hash = 0;
+    for (size_t i = 0; i < PARTS; i++) {
+        char path[PART_BYTES];
+        struct stat file;
+        snprintf(path, sizeof path, "%s/%s", directory, parts[i]);
+        if (stat(path, &file) != 0) file = (struct stat){0};
+        const uint64_t facts[] = {file.st_dev, file.st_ino, (uint64_t)file.st_size,
+                                  (uint64_t)file.st_ctim.tv_sec, (uint64_t)file.st_ctim.tv_nsec};
+        for (size_t k = 0; k < sizeof facts / sizeof *facts; k++)
+            hash = (hash ^ hash >> 32 ^ facts[k]) * 0x9e3779b97f4a7c15u;
+    }
+    return hash;
+}
+
+int key_text_stat(const char *path, struct stat *status) {
+    if (stat(path, status) != 0) return -1;
+    if (S_ISDIR(status->st_mode))
+        *status = (struct stat){.st_mode = S_IFREG, .st_ino = (ino_t)version_of_parts(path)};
+    return 0;
+}
+
+static ssize_t read_parts(const char *directory, enum secrecy of_key, char text[KEY_TEXT_BYTES],
+                          char error[256]) {
+    ssize_t length = 0;
+    for (size_t i = 0; i < PARTS; i++) {
+        char path[PART_BYTES];
+        struct stat file;
+        snprintf(path, sizeof path, "%s/%s", directory, parts[i]);
+        if (stat(path, &file) == 0 ? !S_ISREG(file.st_mode) : errno == ENOENT) {
+            snprintf(error, 256,
+                     "the directory %.130s has no file %s. Name a key file, or a directory with "
+                     "tls.key, tls.crt and ca.crt",
+                     directory, parts[i]);
+            return -1;
+        }
+        enum secrecy secrecy = i == 0 || of_key == UNCHECKED ? of_key : PUBLIC;
+        if ((length = read_file(path, secrecy, text, (size_t)length, error)) < 0) return -1;
+        if (length > 0) text[length++] = '\n'; // a file may end without one
+    }
+    return length;
+}
+
+// Kubernetes replaces all files at once, by a link. The old key must not meet the new certificate.
+static ssize_t read_directory(const char *path, enum secrecy of_key, char text[KEY_TEXT_BYTES],
+                              char error[256]) {
+    for (unsigned i = 0; i < READS_MAX; i++) {
+        uint64_t version = version_of_parts(path);
+        ssize_t length = read_parts(path, of_key, text, error);
+        if (version == version_of_parts(path)) return length;
+        explicit_bzero(text, KEY_TEXT_BYTES);
+    }
+    snprintf(error, 256, "the files in %.150s keep changing: try again", path);
+    return -1;
 }
 
 // ---------------------------------------------------------------- kept texts
@@ -136,7 +211,7 @@ static const struct kept *keep(const char *path, const struct stat *file, char e
     (void)madvise(kept, sizeof *kept, MADV_DONTDUMP);
     // This descriptor stays open, so that no later file gets the inode number of a named pipe.
     int pin = open(path, O_PATH | O_CLOEXEC);
-    kept->length = read_private(path, kept->text, error);
+    kept->length = read_file(path, PRIVATE, kept->text, 0, error);
     if (kept->length == 0)
         snprintf(error, 256,
                  "the key file %.120s is empty. If it is a pipe, another process may have read it: "
@@ -169,7 +244,9 @@ ssize_t key_text_read(const char *path, char text[KEY_TEXT_BYTES], char error[25
     struct stat file;
     const struct kept *kept = find_name(path);
     if (kept == NULL) {
-        if (stat(path, &file) != 0 || S_ISREG(file.st_mode)) return read_private(path, text, error);
+        if (stat(path, &file) != 0 || S_ISREG(file.st_mode))
+            return read_file(path, PRIVATE, text, 0, error);
+        if (S_ISDIR(file.st_mode)) return read_directory(path, PRIVATE, text, error);
         if ((kept = find_or_keep(path, &file, error)) == NULL) return -1;
     }
     memcpy(text, kept->text, (size_t)kept->length);
@@ -177,11 +254,10 @@ ssize_t key_text_read(const char *path, char text[KEY_TEXT_BYTES], char error[25
 }
 
 ssize_t key_text_inspect(const char *path, char text[KEY_TEXT_BYTES], char error[256]) {
-    int fd = open_text(path);
-    if (fd < 0) return report_errno(path, error);
-    ssize_t length = read_all(fd, path, text, error);
-    close(fd);
-    return length;
+    struct stat file;
+    return stat(path, &file) == 0 && S_ISDIR(file.st_mode)
+               ? read_directory(path, UNCHECKED, text, error)
+               : read_file(path, UNCHECKED, text, 0, error);
 }
 
 const char *key_text_kept_name(const char *path) {

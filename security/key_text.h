@@ -1,11 +1,15 @@
 // The text of a key file: who may have access to it, and what happens if it can be read only once.
 //
+// A directory stands for its files tls.key, tls.crt and ca.crt, which are the parts of a secret in
+// Kubernetes. Others may read the last two, but not write them.
+//
 // A process reads a pipe, a terminal or a socket once, and keeps the text until it ends, in pages that are
 // left out of core dumps. Any thread may call these functions, also in the child after fork().
 #ifndef CONCLAVE_SECURITY_KEY_TEXT_H
 #define CONCLAVE_SECURITY_KEY_TEXT_H
 
 #include <stdbool.h>
+#include <sys/stat.h>
 #include <sys/types.h>
 
 #define KEY_TEXT_BYTES (64u << 10)
@@ -17,6 +21,9 @@ void key_text_set_group_access(bool allowed);
 ssize_t key_text_read(const char *path, char text[KEY_TEXT_BYTES], char error[256]);
 // The same for a file that is only described. Anybody may have access to it, and nothing is kept.
 ssize_t key_text_inspect(const char *path, char text[KEY_TEXT_BYTES], char error[256]);
+// Like stat(), for those who wait for a new text. A directory appears as a regular file whose
+// st_ino changes whenever one of its three files does. Links are followed.
+int key_text_stat(const char *path, struct stat *status);
 // A path such as /dev/fd/5 can lead elsewhere later. If the text of `path` is kept, this returns a name
 // that key_text_read() always resolves to that text, and otherwise NULL. The name is valid forever.
 const char *key_text_kept_name(const char *path);

@@ -89,7 +89,7 @@ static void flush(struct sealing *sealing) {
 // A file that is missing for a moment has not changed.
 static bool note_version(struct sealing *sealing) {
     struct stat status;
-    if (stat(sealing->path, &status) != 0 || !S_ISREG(status.st_mode)) return false;
+    if (key_text_stat(sealing->path, &status) != 0 || !S_ISREG(status.st_mode)) return false;
     const struct file_version version = {status.st_dev, status.st_ino, (uint64_t)status.st_size,
                                          status.st_ctim},
                               *old = &sealing->version;

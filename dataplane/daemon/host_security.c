@@ -14,6 +14,7 @@
 #include "audit_text.h"
 #include "base.h"
 #include "handshake_log.h"
+#include "key_text.h"
 #include "keyring_store.h"
 #include "logging.h"
 #include "node.h"
@@ -68,7 +69,7 @@ static struct keeper_time time_now(void) {
 // Follows links, because tools that hand out certificates replace those. A pipe never changes.
 static bool credentials_have_changed(struct host_security *security) {
     struct stat now, *old = &security->credentials;
-    if (stat(security->config->security.credentials, &now) != 0)
+    if (key_text_stat(security->config->security.credentials, &now) != 0)
         now = (struct stat){0};
     else if (!S_ISREG(now.st_mode))
         return false;

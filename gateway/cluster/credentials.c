@@ -5,6 +5,7 @@
 #include "cluster_internal.h"
 #include "common/own_warnings.h"
 #include "door.h"
+#include "key_text.h"
 #include "logging.h"
 
 // A new handle reads its credentials, but sends nothing. So any address will do.
@@ -19,7 +20,7 @@ bool cluster_can_use_credentials(const char *path, char error[CONCLAVE_ERROR_BYT
 // A pipe can be read only once, and the handle has done that.
 static bool has_changed(struct standing *standing, const char *path) {
     struct stat file;
-    if (stat(path, &file) != 0)
+    if (key_text_stat(path, &file) != 0)
         file = (struct stat){0};
     else if (!S_ISREG(file.st_mode))
         return false;

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A node with two groups and its clients get their keys from pipes, and from files that their group may read.
+# A node with two groups and its clients get their keys from pipes, from files that their group may read, and from directories.
 #
 #   tests/cluster/key_files.sh BUILD
 # shellcheck disable=SC2034 # for cluster_init
@@ -32,4 +32,11 @@ headline "a client's file that its group may read"
 chmod 440 "$admin"
 ends_with 2 CONCLAVE_KEY_ACCESS=group conclave get a || die "no advice"
 CONCLAVE_KEY_ACCESS=group expect 0 conclave get a
+
+headline "a client's key, certificate and authority in a directory"
+mkdir "$CLUSTER_DIR/parts" && cd "$CLUSTER_DIR/parts" || exit
+awk '/BEGIN/ { file = /KEY/ ? "tls.key" : seen++ ? "ca.crt" : "tls.crt" } file { print > file }' "$admin"
+chmod 600 tls.key && chmod 644 ./*.crt
+expect 0 conclave get a --credentials .
+ends_with 0 admin conclave credentials show . || die "it does not show the directory"
 cluster_test_end

@@ -27,7 +27,8 @@ static uint64_t look(uint64_t now_s) {
     char error[CONCLAVE_ERROR_BYTES], date[DATE_BYTES];
     struct stat status;
     // A pipe can be read only once.
-    if (stat(file, &status) != 0 || !S_ISREG(status.st_mode)) return now_s + LOOK_S;
+    if (stat(file, &status) != 0 || !(S_ISREG(status.st_mode) || S_ISDIR(status.st_mode)))
+        return now_s + LOOK_S;
     if (conclave_credentials_read(file, &credentials, error) != CONCLAVE_OK) return now_s + LOOK_S;
     uint64_t end_s = credentials.valid_until_s,
              warning_s = clock_warning_s(credentials.valid_from_s, end_s);

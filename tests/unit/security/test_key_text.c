@@ -1,8 +1,9 @@
-// Key files that their group may read, and those that can be read only once.
+// Key files that their group may read, those that can be read only once, and directories.
 #include <fcntl.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -106,11 +107,89 @@ static void the_group_may_read_only_if_that_is_allowed(void **state) {
     assert_true(accepts(0640));
 }
 
+// As a kubelet does it: each file is a link through ..data, which is a link to a or b.
+static void make_secret(char directory[32]) {
+    static const char *const names[] = {"tls.key", "tls.crt", "ca.crt"};
+    char path[32];
+    assert_int_equal(chdir(mkdtemp(strcpy(directory, "/tmp/conclave-secret.XXXXXX"))), 0);
+    assert_int_equal(mkdir("a", 0700) | mkdir("b", 0700) | symlink("a", "..data"), 0);
+    for (int i = 0; i < 6; i++) {
+        snprintf(path, sizeof path, "%c/%s", "ab"[i % 2], names[i / 2]);
+        write_and_close(creat(path, i < 2 ? 0600 : 0644), path);
+        snprintf(path, sizeof path, "..data/%s", names[i / 2]);
+        if (i % 2 == 0) assert_int_equal(symlink(path, names[i / 2]), 0);
+    }
+}
+#define TEXT_A "a/tls.key\na/tls.crt\na/ca.crt\n"
+#define TEXT_B "b/tls.key\nb/tls.crt\nb/ca.crt\n"
+
+static bool swap_to(const char *version) {
+    return symlink(version, "..new") == 0 && rename("..new", "..data") == 0;
+}
+
+static void remove_secret(const char *directory) {
+    char command[64];
+    snprintf(command, sizeof command, "rm -r %s", directory);
+    assert_int_equal(chdir("/") | system(command), 0);
+}
+
+static bool has_changed(struct stat *last) {
+    ino_t before = last->st_ino;
+    assert_true(key_text_stat(".", last) == 0 && S_ISREG(last->st_mode));
+    return last->st_ino != before;
+}
+
+static void a_directory_stands_for_three_files(void **state) {
+    char directory[32], text[KEY_TEXT_BYTES];
+    struct stat last = {0};
+    make_secret(directory);
+    assert_true(has_text(".", TEXT_A) && has_changed(&last) && !has_changed(&last));
+    assert_true(swap_to("b") && has_text(".", TEXT_B) && has_changed(&last));
+    write_and_close(creat("ca.crt", 0), "changed in place");
+    assert_true(has_changed(&last));
+    chmod("ca.crt", 0664);
+    assert_true(key_text_read(".", text, error) < 0 && strstr(error, "can change ./ca.crt"));
+    chmod("tls.key", 0644);
+    assert_true(key_text_read(".", text, error) < 0 && strstr(error, "key file ./tls.key"));
+    assert_true(key_text_inspect(".", text, error) > 0);
+    assert_int_equal(truncate("tls.crt", KEY_TEXT_BYTES - 11), 0); // its line end fills the text
+    assert_true(key_text_inspect(".", text, error) < 0 && strstr(error, "too long"));
+    unlink("tls.crt");
+    assert_true(key_text_inspect(".", text, error) < 0 && strstr(error, "has no file tls.crt"));
+    remove_secret(directory);
+}
+
+static void *swap_once(void *go) {
+    while (!atomic_load((atomic_bool *)go)) continue;
+    return swap_to("b") ? go : NULL;
+}
+
+// It cannot fail by chance. It finds the fault only if a swap falls into a read, as most do.
+static void a_swap_never_mixes_two_versions(void **state) {
+    char directory[32], text[KEY_TEXT_BYTES];
+    make_secret(directory);
+    for (int round = 0; round < 20; round++) {
+        pthread_t thread;
+        atomic_bool go = false;
+        assert_true(swap_to("a"));
+        pthread_create(&thread, NULL, swap_once, &go);
+        do {
+            go = true;
+            assert_int_equal(key_text_read(".", text, error), strlen(TEXT_A));
+            assert_memory_equal(text, text[0] == 'a' ? TEXT_A : TEXT_B, strlen(TEXT_A));
+        } while (text[0] == 'a');
+        pthread_join(thread, NULL);
+    }
+    remove_secret(directory);
+}
+
 SUITE(security_key_text) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_stream_can_be_read_again),
         cmocka_unit_test(threads_and_children_share_a_named_pipe),
         cmocka_unit_test(the_group_may_read_only_if_that_is_allowed),
+        cmocka_unit_test(a_directory_stands_for_three_files),
+        cmocka_unit_test(a_swap_never_mixes_two_versions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
