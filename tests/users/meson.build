@@ -15,3 +15,13 @@ foreach name, how : {'certificates': [8, true, 'roles', 'certificate'], 'passwor
     depends: [conclaved, conclave_cli, conclave_gateway, put_for], suite: how[1] ? 'cluster' : ['cluster', 'full'],
     timeout: cluster_timeout, priority: how[0])
 endforeach
+
+# The table of the promises on security. docs/verification.md says how to add a row or a column.
+promises = [find_program('python3', native: true).full_path(), '-B', files('promises/run.py'), meson.project_build_root()]
+foreach name, options : {'quick': ['--quick', '--doors', '^[a-z]*$'], 'permissions': ['--rows', '^permissions:'],
+    'quotas': ['--rows', '^quotas:'], 'revocation': ['--rows', '^revocation:'], 'audit': ['--rows', '^audit:'],
+    'sharing': ['--rows', '^sharing:']}
+  test('promises_' + name, find_program('../own_network.sh'), args: promises + options,
+    depends: [conclaved, conclave_cli, conclave_gateway], timeout: 600, priority: 10,
+    suite: name == 'quick' ? ['cluster', 'mutants'] : ['cluster', 'mutants', 'full'])
+endforeach

@@ -1,0 +1,398 @@
+"""The columns of the table: the same verbs in each protocol.
+
+To add a protocol, derive a class from Door, give it the verbs that the protocol has, and add it to DOORS.
+A row that needs another verb is left out for that door.
+"""
+import base64
+import http.client
+import json
+import queue
+import re
+import socket
+import ssl
+import subprocess
+import threading
+
+from support import Client, Error
+from world import NOT_FOUND, PATIENCE_S, REFUSED, start
+
+
+class NotOffered(Exception):
+    """The protocol has no such operation."""
+
+
+class Denied(Exception):
+    """Because of roles or credentials. A connection that the server has closed counts too."""
+
+
+class Full(Exception):
+    """Because of a quota."""
+
+
+class Stream:
+    """The values that a watch delivers. `read` is a generator of them, which runs in a thread."""
+
+    def __init__(self, read):
+        self.items = queue.Queue()
+        threading.Thread(target=self.fill, args=[read], daemon=True).start()
+
+    def fill(self, read):
+        try:
+            for value in read:
+                self.items.put(value)
+        except (Denied, Full) as error:
+            self.items.put(error)
+        except Exception as error:  # next() raises it
+            self.items.put(AssertionError(repr(error)))
+        self.items.put(AssertionError("the watch has ended without a reason"))
+
+    def next(self):
+        try:
+            item = self.items.get(timeout=PATIENCE_S)
+        except queue.Empty:
+            raise AssertionError("the watch has neither delivered anything nor ended") from None
+        if isinstance(item, Exception):
+            raise item
+        return item
+
+
+class Door:
+    """A client with the credentials of a user. It keeps its connection, if it has one."""
+
+    uses_password = False
+    uses_gateway = True
+    VERBS = {
+        "get": "KEY: its value, or None",
+        "get_stale": "KEY: the same, without asking the cluster",
+        "list": "PREFIX: the names",
+        "put": "KEY VALUE",
+        "delete": "KEY",
+        "exchange": "KEY VALUE: a put that returns the former value",
+        "put_if": "KEY VALUE OTHER: a put if the key OTHER does not exist",
+        "put_both": "KEY KEY: one transaction",
+        "put_else": "KEY KEY: a transaction that puts the first key, and has the second in the other branch",
+        "notify": "KEY VALUE: what a watch delivers",
+        "watch": "KEY: a Stream, as soon as it is in place. It may have put 'ready' there",
+        "lock": "NAME: takes it, and keeps it",
+        "force": "NAME: takes a lock from its holder",
+        "grant": ": a lease",
+        "put_leased": "KEY LEASE",
+        "renew": "LEASE",
+        "end_lease": "LEASE",
+        "leases": ": those that it may see",
+        "monitor": ": reads counters",
+        "backup": "",
+        "add_role": "NAME",
+    }
+
+    def __init__(self, case, user):
+        self.case, self.user, self.closers = case, user, []
+
+    def __getattr__(self, name):
+        raise NotOffered(name) if name in self.VERBS else AttributeError(name)
+
+    def close(self):
+        for closer in self.closers:
+            closer()
+
+    def notify(self, key, value):
+        self.put(key, value)
+
+    def connect(self, protocol):
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.load_verify_locations("cluster/listeners.crt")
+        if self.user.file and not self.uses_password:
+            context.load_cert_chain(self.user.file)
+        plain = socket.create_connection(("127.0.0.1", self.case.gateway.ports[protocol]), PATIENCE_S)
+        plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        spare = plain.dup()  # to end a read in another thread
+        self.closers.append(lambda: hang_up(spare))
+        return context.wrap_socket(plain, server_hostname="127.0.0.1")
+
+
+def hang_up(connection):
+    with connection:
+        try:
+            connection.shutdown(socket.SHUT_RDWR)
+        except OSError:
+            pass  # the server was faster
+
+
+class Library(Door):
+    """Through the command line, which adds nothing to the library's calls."""
+
+    name, uses_gateway = "library", False
+
+    @staticmethod
+    def check(status, error):
+        if status != 0:
+            is_denial = status == REFUSED or "have expired" in error
+            raise (Full if "quota" in error else Denied if is_denial else AssertionError)(error)
+
+    def run(self, *words, **more):
+        done = self.case.world.run(self.user.file, *words, **more)
+        self.check(done.returncode, done.stderr)
+        return done.stdout.strip()
+
+    def get(self, key):
+        done = self.case.world.run(self.user.file, "get", key)
+        if done.returncode == NOT_FOUND:
+            return None
+        self.check(done.returncode, done.stderr)
+        return done.stdout.strip()
+
+    def list(self, prefix):
+        return self.run("get", "--prefix", "--keys-only", prefix).split()
+
+    def put(self, key, value):
+        self.run("put", key, "-", input=value)
+
+    def delete(self, key):
+        self.run("del", key)
+
+    def exchange(self, key, value):
+        return self.run("txn", "get", key, "put", key, value)
+
+    def put_if(self, key, value, other):
+        self.run("txn", "if", "missing", other, "then", "put", key, value)
+
+    def put_both(self, one, other):
+        self.run("txn", "put", one, "1", "put", other, "1")
+
+    def put_else(self, one, other):
+        self.run("txn", "if", "missing", one, "then", "put", one, "1", "else", "put", other, "1")
+
+    def watch(self, key):
+        def read():
+            for line in process.stdout:
+                if (value := json.loads(line)["value"]) != "ready":
+                    yield value
+            self.check(process.wait(), process.stderr.read())
+
+        self.case.admin("put", key, "ready")
+        command = self.case.world.command(self.user.file, "watch", "--present", "-w", "json", key)
+        process = start(*command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        self.closers += [process.kill, process.wait]
+        if not process.stdout.readline():
+            self.check(process.wait(), process.stderr.read())
+        return Stream(read())
+
+    def lock(self, name):
+        self.run("lock", "--detach", "--try", name)
+
+    def force(self, name):
+        self.run("force-release", "--yes", name)
+
+    def grant(self):
+        return self.run("lease", "grant", "1h")
+
+    def put_leased(self, key, lease):
+        self.run("put", key, "1", "--lease", lease)
+
+    def renew(self, lease):
+        self.run("lease", "keepalive", lease, "--once")
+
+    def end_lease(self, lease):
+        self.run("lease", "revoke", lease)
+
+    def leases(self):
+        return re.findall(r'"lease": ?"?(\d+)', self.run("lease", "list", "-w", "json"))
+
+    def monitor(self):
+        self.run("counters")
+
+    def backup(self):
+        self.run("snapshot", "save", self.case.world.unique("backup"))
+
+    def add_role(self, name):
+        self.run("role", "set", name)
+
+
+def encode(value, field=""):
+    if isinstance(value, dict):
+        return {name: encode(item, name) for name, item in value.items()}
+    if isinstance(value, list):
+        return [encode(item) for item in value]
+    return base64.b64encode(value.encode()).decode() if field in ("key", "value", "range_end") else value
+
+
+def decode(text):
+    return base64.b64decode(text).decode()
+
+
+class Etcd(Door):
+    """In the JSON form. It has the same handlers as gRPC, which roles.sh uses."""
+
+    name, connection = "etcd", None
+
+    @staticmethod
+    def check(response):
+        response = response.get("result", response)
+        error = response.get("error") or response.get("message") or response.get("cancel_reason")
+        if not error:
+            return response
+        is_denial = re.search("permission denied|invalid auth token|user name is empty|expired|credentials", str(error))
+        is_full = re.search("database space exceeded|quota", str(error))
+        raise (Full if is_full else Denied if is_denial else AssertionError)(error)
+
+    def post(self, connection, path, body, headers={}):
+        token = {"Authorization": self.user.password()} if self.user.file and self.uses_password else {}
+        connection.request("POST", "/v3/" + path, json.dumps(encode(body)), {**token, **headers})
+        return connection.getresponse()
+
+    def new_connection(self):
+        connection = http.client.HTTPConnection("127.0.0.1")
+        connection.sock = self.connect("etcd")
+        return connection
+
+    def call(self, path, **body):
+        self.connection = self.connection or self.new_connection()
+        return [self.check(json.loads(line)) for line in self.post(self.connection, path, body).read().splitlines()][0]
+
+    def get(self, key, **more):
+        return next((decode(found["value"]) for found in self.call("kv/range", key=key, **more).get("kvs", [])), None)
+
+    def get_stale(self, key):
+        return self.get(key, serializable=True)
+
+    def list(self, prefix):
+        end = prefix[:-1] + chr(ord(prefix[-1]) + 1) if prefix else "\0"
+        return [decode(found["key"]) for found in self.call("kv/range", key=prefix or "\0", range_end=end)["kvs"]]
+
+    def put(self, key, value):
+        self.call("kv/put", key=key, value=value)
+
+    def delete(self, key):
+        self.call("kv/deleterange", key=key)
+
+    def exchange(self, key, value):
+        return decode(self.call("kv/put", key=key, value=value, prev_kv=True)["prev_kv"]["value"])
+
+    @staticmethod
+    def puts(*keys, value="1"):
+        return [{"request_put": {"key": key, "value": value}} for key in keys]
+
+    def put_if(self, key, value, other):
+        self.call("kv/txn", compare=[{"key": other, "target": "VERSION"}], success=self.puts(key, value=value))
+
+    def put_both(self, one, other):
+        self.call("kv/txn", success=self.puts(one, other))
+
+    def put_else(self, one, other):
+        self.call("kv/txn", success=self.puts(one), failure=self.puts(other))
+
+    def watch(self, key):
+        def read():
+            for line in response:
+                yield from (decode(event["kv"]["value"]) for event in self.check(json.loads(line)).get("events", []))
+
+        response = self.post(self.new_connection(), "watch", {"create_request": {"key": key}})
+        assert self.check(json.loads(response.readline()))["created"]
+        return Stream(read())
+
+    def lock(self, name):
+        self.call("lock/lock", name=encode(name, "key"), lease=self.grant())
+
+    def grant(self):
+        return self.call("lease/grant", TTL=3600)["ID"]
+
+    def put_leased(self, key, lease):
+        self.call("kv/put", key=key, value="1", lease=lease)
+
+    def renew(self, lease):
+        assert self.call("lease/keepalive", ID=lease)["TTL"]
+
+    def end_lease(self, lease):
+        self.call("lease/revoke", ID=lease)
+
+    def leases(self):
+        return [lease["ID"] for lease in self.call("lease/leases").get("leases", [])]
+
+    def backup(self):
+        self.call("maintenance/snapshot")
+
+    def add_role(self, name):
+        self.call("auth/role/add", name=name)
+
+
+class RedisConnection(Client):
+    def __init__(self, door):
+        self.socket = door.connect("Redis")
+        self.file = self.socket.makefile("rb")
+        if door.user.file and door.uses_password:
+            self("AUTH", door.user.password())
+
+    def send(self, *commands):
+        try:
+            super().send(*commands)
+        except (ConnectionError, ssl.SSLError) as error:
+            raise Denied("closed") from error
+
+    def read(self):
+        try:
+            reply = super().read()
+        except (EOFError, ConnectionError, ssl.SSLError) as error:
+            raise Denied("closed") from error
+        if isinstance(reply, Error):
+            is_denial, is_full = re.match("NOPERM|NOAUTH|WRONGPASS", reply), re.search("^OOM|quota", reply)
+            raise (Denied if is_denial else Full if is_full else AssertionError)(reply)
+        return reply
+
+
+class Redis(Door):
+    """Its watch is a subscription."""
+
+    name, connection = "redis", None
+
+    def call(self, *words):
+        self.connection = self.connection or RedisConnection(self)
+        return self.connection(*words)
+
+    def get(self, key):
+        return self.call("GET", key)
+
+    def list(self, prefix):
+        return self.call("KEYS", prefix + "*")
+
+    def put(self, key, value):
+        self.call("SET", key, value)
+
+    def delete(self, key):
+        self.call("DEL", key)
+
+    def exchange(self, key, value):
+        return self.call("SET", key, value, "GET")
+
+    def put_if(self, key, value, other):
+        script = "if redis.call('exists', KEYS[2]) == 0 then redis.call('set', KEYS[1], ARGV[1]) end"
+        self.call("EVAL", script, 2, key, other, value)
+
+    def put_both(self, one, other):
+        for words in ["MULTI"], ["SET", one, 1], ["SET", other, 1], ["EXEC"]:
+            self.call(*words)
+
+    def notify(self, key, value):
+        self.call("PUBLISH", key, value)
+
+    def watch(self, key):
+        def read():
+            while True:
+                yield connection.read()[2]
+
+        connection = RedisConnection(self)
+        connection("SUBSCRIBE", key)
+        return Stream(read())
+
+    def lock(self, name):
+        assert self.call("SET", name, "me", "NX", "PX", 3600000) == "OK"
+
+
+class EtcdWithPassword(Etcd):
+    name, uses_password = "etcd+password", True
+
+
+class RedisWithPassword(Redis):
+    name, uses_password = "redis+password", True
+
+
+DOORS = [Library, Etcd, Redis, EtcdWithPassword, RedisWithPassword]
