@@ -28,7 +28,8 @@ struct listing {
 struct roster {
     GPtrArray *members;
     bool is_stale;
-    bool has_met_others, has_looked_for_predecessor;
+    bool has_met_others;
+    uint64_t looked_birth; // of the cluster in which it has looked for its predecessor
 };
 
 struct timekeeper {

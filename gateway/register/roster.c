@@ -68,10 +68,19 @@ bool register_has_others(struct registrar *registrar, enum register_protocol pro
 
 // ---------------------------------------------------------------- work
 
-// This gateway has its port, so it is dead. Only one look is taken, because two copies of a running
-// virtual machine would otherwise revoke each other's leases for ever.
+// Only one look is taken in each cluster, because two copies of a running virtual machine would
+// otherwise revoke each other's leases for ever. A gateway can register in a restored cluster
+// before it learns of the restore. It gives up that lease, and is then its own predecessor.
+static bool should_look(const struct registrar *registrar) {
+    const struct listing *listing = &registrar->listing;
+    uint64_t birth = registrar->keyspace->birth;
+    return registrar->roster.looked_birth != birth &&
+           (listing->lease == 0 || listing->birth == birth);
+}
+
+// This gateway has its port, so it is dead.
 static void remove_predecessor(struct registrar *registrar, const GPtrArray *members) {
-    registrar->roster.has_looked_for_predecessor = true;
+    registrar->roster.looked_birth = registrar->keyspace->birth;
     for (guint i = 0; i < members->len; i++) {
         const struct register_member *member = member_at(members, i);
         if (!member->is_own && member->entry.listener == registrar->options->entry.listener)
@@ -96,7 +105,7 @@ void roster_work(struct registrar *registrar) {
     struct roster *roster = &registrar->roster;
     const GPtrArray *members = register_roster(registrar);
     if (roster->is_stale || register_standing(registrar) == REGISTER_APART) return;
-    if (!roster->has_looked_for_predecessor) remove_predecessor(registrar, members);
+    if (should_look(registrar)) remove_predecessor(registrar, members);
     for (guint i = 0; i < members->len && !roster->has_met_others; i++) {
         if (member_at(members, i)->entry.listener == registrar->options->entry.listener) continue;
         roster->has_met_others = true;

@@ -2,7 +2,7 @@
 #include "../mirror/filling.h"
 #include "commit/backlog.h"
 #include "redis/service/service.h"
-#include "register/register.h"
+#include "register/registrar.h"
 
 #define S    ((int64_t)SECOND_NS)
 #define NOON (1800000000 * S)
@@ -58,11 +58,16 @@ static void put_clock(struct register_clock clock, uint64_t lease) {
 }
 
 static struct wire_barrier answer;
+static uint64_t revoked;
 
 // Takes the place of the cluster.
 __typeof__(backlog_call) __wrap_backlog_call;
 uint16_t __wrap_backlog_call(struct link *link, const struct engine_call *call, engine_done_fn done,
                              void *context) {
+    if (call->op == WIRE_OP_LEASE_REVOKE) {
+        revoked = call->lease;
+        return WIRE_OK;
+    }
     done(context, &(struct engine_result){
                       .index = revision, .value = &answer, .value_length = sizeof answer});
     return WIRE_OK;
@@ -94,6 +99,20 @@ static void planted_and_restored_entries_do_not_count(void **state) {
     const GPtrArray *roster = register_roster(registrar);
     assert_int_equal(roster->len, 2);
     assert_int_equal(((const struct register_member *)roster->pdata[0])->lease, 9); // the oldest
+}
+
+static void an_own_entry_from_before_the_news_of_a_restore_is_revoked(void **state) {
+    answer_barrier(1, 0);
+    roster_work(registrar);
+    put_entry(9, 9, 2);
+    registrar->listing = (struct listing){.lease = 9, .birth = 1};
+    keyspace.birth = 2;
+    roster_work(registrar); // a renewal is open, so it still has the lease
+    assert_int_equal(revoked, 0);
+    registrar->listing = (struct listing){.lease = 10, .birth = 2};
+    registrar->roster.is_stale = true;
+    roster_work(registrar);
+    assert_int_equal(revoked, 9);
 }
 
 static void a_planted_clock_does_not_count(void **state) {
@@ -139,6 +158,8 @@ SUITE(register_reading) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(planted_and_restored_entries_do_not_count, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(an_own_entry_from_before_the_news_of_a_restore_is_revoked,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_planted_clock_does_not_count, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_outage_counts_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_late_barrier_does_not_hide_a_newer_one, set_up,
