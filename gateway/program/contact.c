@@ -2,6 +2,7 @@
 #include "program/contact.h"
 
 #include "base.h"
+#include "common/metrics.h"
 #include "logging.h"
 
 // A leader counts for 3 s. So with this TTL or a longer one, clients leave before the lease ends.
@@ -20,8 +21,13 @@ uint64_t contact_check(struct contact *contact, bool has_leader, uint64_t ttl_ns
     if (now_ns < contact->due_ns) return 0;
     uint64_t before_ns = contact->last_ns != 0 ? contact->last_ns : now_ns;
     if (contact->last_ns == 0)
-        log_line(LEVEL_WARNING, "no leader answers, so the gateway sends its clients away. Check "
-                                "the network and `conclave status`");
+        log_line(LEVEL_WARNING, "%s",
+                 metrics[GAUGE_CREDENTIALS_REFUSED]
+                     ? "the cluster does not accept the gateway's credentials, so it sends its "
+                       "clients away. Replace the file of [security] credentials, or give its "
+                       "identity a role"
+                     : "no leader answers, so the gateway sends its clients away. Check the "
+                       "network and `conclave status`");
     *contact = (struct contact){now_ns + REPEAT_NS, now_ns};
     return before_ns;
 }

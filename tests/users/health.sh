@@ -17,6 +17,7 @@ health_becomes ''
 conclave identity remove gateway > /dev/null
 health_becomes 'CREDENTIALS REFUSED'
 says 'cluster refuses' web "$STATUS/readyz"
+shows gateway1.log "does not accept the gateway's credentials, so it sends its clients away"
 conclave identity set gateway gateway > /dev/null
 health_becomes ''
 
