@@ -48,9 +48,59 @@ static struct rpc_page report_health(const struct etcd *etcd, const char *query)
                                              healthy ? "true" : "false", reason)};
 }
 
-static struct rpc_page report_probe(const char *obstacle) {
-    return (struct rpc_page){obstacle == NULL ? 200 : 503, TEXT,
-                             g_strconcat(obstacle == NULL ? "ok" : obstacle, "\n", NULL)};
+// ---------------------------------------------------------------- probes
+
+static const char *find_nothing(const struct etcd *etcd) {
+    return NULL;
+}
+
+static const char *find_obstacle_to_stale_reads(const struct etcd *etcd) {
+    bool can_read = find_fault(etcd) == NULL && mirror_state(etcd->mirror)->open;
+    return can_read ? NULL : find_obstacle(etcd);
+}
+
+// etcd's checks. A probe runs all of its own, and PROBE/NAME runs one.
+static const struct check {
+    const char *probe, *name;
+    const char *(*find_obstacle)(const struct etcd *etcd);
+} checks[] = {
+    {"/livez", "serializable_read", find_nothing},
+    {"/readyz", "data_corruption", find_nothing},
+    {"/readyz", "linearizable_read", find_obstacle},
+    {"/readyz", "non_learner", find_nothing},
+    {"/readyz", "serializable_read", find_obstacle_to_stale_reads},
+};
+
+static bool is_asked_for(const struct check *check, const char *path, const char *query) {
+    g_autofree char *own_path = g_strconcat(check->probe, "/", check->name, NULL);
+    g_autofree char *exclusion = g_strconcat("exclude=", check->name, NULL);
+    return strcmp(path, check->probe) == 0 ? !has_parameter(query, exclusion)
+                                           : strcmp(path, own_path) == 0;
+}
+
+// False: there is no such probe.
+static bool report_probe(const struct etcd *etcd, const char *path, const char *query,
+                         struct rpc_page *page) {
+    g_autoptr(GString) lines = g_string_new("");
+    const char *first = NULL;
+    bool exists = false;
+    for (const struct check *check = checks; check < checks + G_N_ELEMENTS(checks); check++) {
+        exists |= is_asked_for(check, path, NULL);
+        if (!is_asked_for(check, path, query)) continue;
+        const char *obstacle = check->find_obstacle(etcd);
+        if (first == NULL) first = obstacle;
+        if (obstacle == NULL)
+            g_string_append_printf(lines, "[+]%s ok\n", check->name);
+        else
+            g_string_append_printf(lines, "[-]%s failed: %s\n", check->name, obstacle);
+    }
+    if (!exists) return false;
+    g_autofree char *joined = g_strconcat("&", query, NULL);
+    bool is_verbose = has_parameter(query, "verbose") || strstr(joined, "&verbose=") != NULL;
+    *page = (struct rpc_page){
+        first == NULL ? 200 : 503, TEXT,
+        g_strconcat(is_verbose ? lines->str : "", first == NULL ? "ok" : first, "\n", NULL)};
+    return true;
 }
 
 bool pages_get(void *etcd, const char *path, const char *query, struct rpc_page *page) {
@@ -61,11 +111,7 @@ bool pages_get(void *etcd, const char *path, const char *query, struct rpc_page 
                                            "\",\"storage\":\"" ETCD_VERSION "\"}")};
     else if (strcmp(path, "/health") == 0)
         *page = report_health(etcd, query);
-    else if (strcmp(path, "/livez") == 0)
-        *page = report_probe(NULL);
-    else if (strcmp(path, "/readyz") == 0)
-        *page = report_probe(find_obstacle(etcd));
     else
-        return false;
+        return report_probe(etcd, path, query, page);
     return true;
 }

@@ -38,6 +38,11 @@ class WithoutCluster(Running):
     def assert_starting(self, server):
         pages = [server.fetch("GET", page)[0] for page in ("/livez", "/readyz", "/health", "/metrics")]
         self.assertEqual(pages, [200, 503, 503, 200])
+        checks = "livez/serializable_read", "readyz/non_learner", "readyz/linearizable_read", "livez/non_learner"
+        self.assertEqual([server.fetch("GET", "/" + check)[0] for check in checks], [200, 200, 503, 404])
+        verbose = server.fetch("GET", "/readyz?exclude=linearizable_read&verbose&exclude=serializable_read")
+        self.assertEqual(verbose[:2], (200, "[+]data_corruption ok\n[+]non_learner ok\nok\n"))
+        self.assertIn("[-]serializable_read failed: ", server.fetch("GET", "/readyz?verbose=1")[1])
 
 
 class Starting(WithoutCluster):
