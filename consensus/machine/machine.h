@@ -280,6 +280,7 @@ struct machine_sizes {
 struct machine_sizes machine_sizes(const struct machine *machine);
 void machine_fills(const struct machine *machine,
                    struct wire_fill fills[WIRE_FILLS]); // but watches
+struct wire_fill machine_record_fill(const struct machine *machine); // WIRE_FILL_RECORDS
 // A step of the search for the locks that are waited for longest at cluster time time_ns. It looks at
 // `count` slots from *slot on, and adds to `found`. Begin with slot 0. False: the search has ended.
 bool machine_find_waits(const struct machine *machine, uint64_t time_ns, uint32_t *slot,

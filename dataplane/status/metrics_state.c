@@ -54,11 +54,24 @@ static void write_tables(FILE *out, const struct picture *picture, bool limits) 
     const char *name = limits ? "table_limit" : "table_used";
     metrics_begin(out, name, "gauge", limits ? "Rows that a table can have" : "Rows in a table");
     for (uint32_t g = 0; g < picture->cluster.count; g++) {
-        const struct wire_fill *fills = picture_own(picture, g)->fills;
-        for (uint32_t t = 0; t < WIRE_FILLS; t++)
-            if (fills[t].limit != 0)
+        for (uint32_t t = 0; t < WIRE_ALL_FILLS; t++) {
+            const struct wire_fill fill = wire_report_fill(picture_own(picture, g), t);
+            if (fill.limit != 0)
                 (void)fprintf(out, "conclave_%s{group=\"%u\",table=\"%s\"} %u\n", name, g,
-                              health_table_name(t), limits ? fills[t].limit : fills[t].used);
+                              health_table_name(t), limits ? fill.limit : fill.used);
+        }
+    }
+}
+
+static void write_backups(FILE *out, const struct picture *picture) {
+    metrics_begin(out, "last_backup_timestamp_seconds", "gauge",
+                  "When this node last sent the end of a backup, since 1970. Missing if it has "
+                  "sent none since its start");
+    for (uint32_t g = 0; g < picture->cluster.count; g++) {
+        uint64_t age_ms = picture_own(picture, g)->backup_age_ms;
+        if (age_ms != 0)
+            (void)fprintf(out, "conclave_last_backup_timestamp_seconds{group=\"%u\"} %" PRIu64 "\n",
+                          g, picture->cluster.wall_s - age_ms / 1000);
     }
 }
 
@@ -132,5 +145,6 @@ void metrics_write_state(FILE *out, const struct picture *picture) {
     write_gauges(out, picture);
     write_tables(out, picture, false);
     write_tables(out, picture, true);
+    write_backups(out, picture);
     write_lags(out, picture);
 }

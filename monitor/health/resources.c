@@ -30,7 +30,7 @@ void judge_disks(struct judge *judge) {
 static const struct {
     const char *name, *key, *remedy; // the key is in [limits]
     bool recycles;                   // it makes room by itself, so it is often full without harm
-} tables[WIRE_FILLS] = {
+} tables[WIRE_ALL_FILLS] = {
     {"sessions", "sessions", "Find the clients that open too many handles", true},
     {"leases", "leases", "Find their owners with 'conclave lease list'"},
     {"locks", "locks", "Find their holders with 'conclave locks'"},
@@ -41,6 +41,7 @@ static const struct {
     {"identities", "sessions", "Remove identities and roles", true},
     {"revocations", "sessions", "See 'conclave identity revocations'", true},
     {"watches", "watches", "Spread the watches over the nodes"},
+    {"records", "pieces", "Delete keys whose values have more than 1,024 bytes"},
 };
 
 const char *health_table_name(enum wire_fill_table table) {
@@ -49,7 +50,7 @@ const char *health_table_name(enum wire_fill_table table) {
 
 static void judge_table(struct judge *judge, const struct health_node *node,
                         enum wire_fill_table table, uint32_t refusing_tables) {
-    const struct wire_fill fill = node->report.fills[table];
+    const struct wire_fill fill = wire_report_fill(&node->report, table);
     bool refusing = refusing_tables >> table & 1, own = table == WIRE_FILL_WATCHES;
     bool full = refusing || fill.used >= fill.limit;
     if (fill.limit == 0 || fill.used * 100ull < fill.limit * (uint64_t)NEARLY_FULL_PERCENT ||
@@ -76,8 +77,8 @@ void judge_tables(struct judge *judge) {
         if (newest == NULL || node->report.status.applied > newest->report.status.applied)
             newest = node;
     }
-    for (uint32_t table = 0; newest != NULL && table < WIRE_FILL_WATCHES; table++)
-        judge_table(judge, newest, table, refusing);
+    for (uint32_t table = 0; newest != NULL && table < WIRE_ALL_FILLS; table++)
+        if (table != WIRE_FILL_WATCHES) judge_table(judge, newest, table, refusing);
     if (newest == NULL && health_find_led(judge->group))
         judge_find(judge, HEALTH_UNCHECKED, 0,
                    "How full the tables are was not checked: the nodes run release 0.1.0, or do "

@@ -132,12 +132,14 @@ static json_t *pace_json(const struct health_node *leader) {
 static json_t *tables_json(const struct health_group *group, const struct health_node *leader) {
     json_t *list = json_array();
     bool led = leader != NULL && leader->answer == HEALTH_REPORT;
-    for (uint32_t table = 0; table < WIRE_FILLS; table++) {
+    for (uint32_t table = 0; table < WIRE_ALL_FILLS; table++) {
         struct wire_fill most = {0};
-        for (const struct health_node *n = group->nodes; n < group->nodes + group->count; n++)
-            if ((n == leader || !led || table == WIRE_FILL_WATCHES) &&
-                n->report.fills[table].used >= most.used && n->report.fills[table].limit != 0)
-                most = n->report.fills[table];
+        for (const struct health_node *n = group->nodes; n < group->nodes + group->count; n++) {
+            const struct wire_fill fill = wire_report_fill(&n->report, table);
+            if ((n == leader || !led || table == WIRE_FILL_WATCHES) && fill.used >= most.used &&
+                fill.limit != 0)
+                most = fill;
+        }
         if (most.limit == 0) continue;
         list = append(list, json_pack("{ss sI sI}", "table", health_table_name(table), "used",
                                       (json_int_t)most.used, "limit", (json_int_t)most.limit));

@@ -6,6 +6,7 @@
 #define CONCLAVE_NODE_REPORT_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <string.h>
 
 #include "base.h"
@@ -27,7 +28,9 @@ enum wire_fill_table {
     WIRE_FILL_IDENTITIES, // and roles
     WIRE_FILL_REVOCATIONS,
     WIRE_FILL_WATCHES, // each node has its own
-    WIRE_FILLS
+    WIRE_FILLS,
+    WIRE_FILL_RECORDS = WIRE_FILLS, // heads and parts of large values: see wire_report_fill()
+    WIRE_ALL_FILLS
 };
 struct wire_fill {
     uint32_t used, limit;
@@ -47,6 +50,13 @@ struct wire_follower { // a member as its leader sees it
     uint32_t p50_ns, p99_ns; // until it has stored a new entry. 0: not known
 };
 
+struct wire_trust {            // zeros without [security]
+    uint64_t issuers, trusted; // sets of authorities: above its certificate, and those it accepts
+    uint32_t wall_s;           // its machine's clock, since 1970
+    uint32_t flags;
+};
+#define WIRE_TRUST_BAD_FILE 1u // flags: it cannot use what [security] credentials contains now
+
 struct wire_report {
     struct wire_status status;
     struct wire_health health;
@@ -59,14 +69,26 @@ struct wire_report {
     struct wire_pace pace;
     struct wire_members members;                      // version 0: without addresses
     struct wire_follower followers[WIRE_MEMBERS_MAX]; // only from a leader: for members.list
+    // Before release 0.7.0, a report ends here. The rest is then read as zeros.
+    struct wire_trust trust;
+    struct wire_fill records;
+    uint64_t backup_age_ms; // since it has sent the end of a backup. 0: not since its start
 };
-static_assert(sizeof(struct wire_report) == 976, "no padding");
+static_assert(sizeof(struct wire_report) == 1016, "no padding, and it fits a value");
+#define WIRE_REPORT_BYTES_MIN 976u
+static_assert(offsetof(struct wire_report, trust) == WIRE_REPORT_BYTES_MIN, "as in release 0.6.0");
+
+// Its limit is 0 if the node does not report this table.
+static inline struct wire_fill wire_report_fill(const struct wire_report *report,
+                                                enum wire_fill_table table) {
+    return table == WIRE_FILL_RECORDS ? report->records : report->fills[table];
+}
 
 // False: the bytes are not a report. Its other numbers can have any value.
 static inline bool wire_report_read(struct wire_report *report, const void *bytes, size_t length) {
-    struct wire_report read;
-    if (length < sizeof read) return false;
-    memcpy(&read, bytes, sizeof read);
+    struct wire_report read = {0};
+    if (length < WIRE_REPORT_BYTES_MIN) return false;
+    memcpy(&read, bytes, min_u64(length, sizeof read));
     if (read.members.count > WIRE_MEMBERS_MAX) return false;
     *report = read;
     return true;

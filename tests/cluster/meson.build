@@ -39,9 +39,9 @@ endforeach
 # Disks, networks and new clusters. These do not depend on the port.
 foreach name, seconds : {'lost_disk': 11, 'first_start': 11, 'grown': 11, 'disks_full': 30, 'scrub': 6,
     'disk_space': 19, 'networks': 40, 'health': 16, 'mistakes': 4,
-    'owners': 4, 'removal_in_groups': 4}
+    'owners': 4, 'removal_in_groups': 4, 'gauges': 2}
   test(name, find_program(name + '.sh'), args: [meson.project_build_root(), 'udp'], depends: cluster_programs,
-    suite: name in ['disk_space', 'disks_full', 'networks'] ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: seconds)
+    suite: name in ['disk_space', 'disks_full', 'networks', 'gauges'] ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: seconds)
 endforeach
 test('restore_as_root', find_program('restore_as_root.sh'), args: [meson.project_build_root(), 'udp'],
   depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 2)

@@ -64,6 +64,7 @@ CASES = {
         Packet(LONG, captured=500, quoted=True),
         Packet(b"CNCX" + LONG[4:]),
     ],
+    "reports": [Packet(frame(message("WIRE_REPORT", bytes(length)), source=1)) for length in (976, 968)],
     "cut": [Packet(frame(append(ACQUIRE), source=1), captured=70)],
     "sealed": [Packet(sealed(1, bytes(32) + ACQUIRE))],
 }
@@ -149,6 +150,9 @@ class Frames(unittest.TestCase):
     def test_halves_are_joined(self):
         self.assertEqual(self.column("halves", "info"), ["half (second)", 'half; request put "long"'])
         self.assertEqual(self.notes("halves"), ["", ""])
+
+    def test_a_report_can_end_where_that_of_an_earlier_release_does(self):
+        self.assertEqual(self.notes("reports"), ["", "malformed"])
 
     def test_each_fault_has_its_note(self):
         self.assertEqual(self.notes("faults"), ["bad_checksum", "cut", "malformed", "unknown", "unknown", "cut", ""])

@@ -92,3 +92,8 @@ void machine_fills(const struct machine *m, struct wire_fill fills[WIRE_FILLS]) 
     fills[WIRE_FILL_IDENTITIES] = pool_fill(m, TABLE_PRINCIPAL);
     fills[WIRE_FILL_REVOCATIONS] = pool_fill(m, TABLE_REVOCATION);
 }
+
+struct wire_fill machine_record_fill(const struct machine *m) {
+    return (struct wire_fill){m->upload_records - m->retired.records, // these give way, too
+                              upload_records_max(m->head.agreed.pieces)};
+}

@@ -64,6 +64,14 @@ static void end_window(struct service *service, uint64_t window_ms) {
 
 // ---------------------------------------------------------------- tables
 
+// A refusal names the pieces also if the records have run out, because one setting limits both.
+static bool records_are_fuller_than_pieces(const struct machine *machine) {
+    struct wire_fill fills[WIRE_FILLS], records = machine_record_fill(machine);
+    machine_fills(machine, fills);
+    const struct wire_fill pieces = fills[WIRE_FILL_PIECES];
+    return (uint64_t)records.used * pieces.limit > (uint64_t)pieces.used * records.limit;
+}
+
 void service_note_full(struct service *service, uint16_t table) {
     static const uint16_t tables[WIRE_FILLS] = {[WIRE_FILL_SESSIONS] = WIRE_TABLE_SESSION,
                                                 [WIRE_FILL_LEASES] = WIRE_TABLE_LEASE,
@@ -79,15 +87,20 @@ void service_note_full(struct service *service, uint16_t table) {
         service->reporting.refused_ns[i] = service->core->now_ns;
         core_count(service->core, CONSENSUS_COUNT_TABLE_FULL, 1);
     }
+    if (table == WIRE_TABLE_PIECE && records_are_fuller_than_pieces(service->machine))
+        service->reporting.refused_ns[WIRE_FILL_RECORDS] = service->core->now_ns;
 }
 
 static void report_tables(struct service *service, struct wire_report *report) {
     uint64_t *refused_ns = service->reporting.refused_ns;
-    if (!service->core->restoring) machine_fills(service->machine, report->fills);
+    if (!service->core->restoring) {
+        machine_fills(service->machine, report->fills);
+        report->records = machine_record_fill(service->machine);
+    }
     report->fills[WIRE_FILL_WATCHES] =
         (struct wire_fill){watches_count(service->watches), service->core->options.watches};
     refused_ns[WIRE_FILL_WATCHES] = watches_refused_ns(service->watches);
-    for (uint32_t i = 0; i < WIRE_FILLS; i++)
+    for (uint32_t i = 0; i < WIRE_ALL_FILLS; i++)
         if (refused_ns[i] != 0 && service->core->now_ns - refused_ns[i] < REFUSING_NS)
             report->refusing |= 1u << i;
 }
@@ -124,6 +137,7 @@ void service_report(struct service *service, struct wire_report *report) {
                              .release = service_release(service),
                              .state_bytes = machine_state_bytes(service->machine),
                              .pace = service->reporting.pace,
+                             .backup_age_ms = snapshots_backup_age_ms(service->snapshots),
                              .members = members_for_clients(service_members(service))};
     service_status(service, &report->status);
     service_health(service, &report->health);

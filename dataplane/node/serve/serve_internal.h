@@ -153,7 +153,7 @@ struct reporting {
     struct pace_window window;
     struct wire_pace pace; // of the last whole window
     struct follower_pace followers[WIRE_MEMBERS_MAX];
-    uint64_t refused_ns[WIRE_FILLS]; // when a table last had no room. 0: never
+    uint64_t refused_ns[WIRE_ALL_FILLS]; // when a table last had no room. 0: never
 };
 
 struct wait_search {

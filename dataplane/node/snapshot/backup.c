@@ -17,9 +17,14 @@ bool snapshot_backup_runs(const struct snapshots *snapshots) {
            snapshots->core->now_ns - snapshots->backup.heard_ns < RUNS_NS;
 }
 
+uint64_t snapshots_backup_age_ms(const struct snapshots *snapshots) {
+    uint64_t ended_ns = snapshots->backup.ended_ns;
+    return ended_ns != 0 ? max_u64((snapshots->core->now_ns - ended_ns) / MS_NS, 1) : 0;
+}
+
 static void answer(struct snapshots *snapshots, const struct backup_question *question,
                    uint16_t status) {
-    const struct snapshot_backup *backup = &snapshots->backup;
+    struct snapshot_backup *backup = &snapshots->backup;
     const struct machine_reply reply = {.sequence = question->sequence,
                                         .op = WIRE_OP_BACKUP,
                                         .status = status,
@@ -28,6 +33,8 @@ static void answer(struct snapshots *snapshots, const struct backup_question *qu
     uint32_t bytes =
         status == WIRE_OK ? (uint32_t)min_u64(backup->block_bytes - at, WIRE_BACKUP_BYTES) : 0;
     comms_send_reply(snapshots->comms, question->endpoint, &reply, 0, backup->block + at, bytes);
+    if (question->offset < backup->total && question->offset + bytes >= backup->total)
+        backup->ended_ns = snapshots->core->now_ns;
     core_count(snapshots->core,
                status == WIRE_OK ? CONSENSUS_COUNT_BACKUP_BYTES : CONSENSUS_COUNT_BACKUP_REFUSED,
                status == WIRE_OK ? bytes : 1);
@@ -105,10 +112,11 @@ static bool announce_stream(struct snapshots *snapshots, uint64_t endpoint,
         backup->block_bytes = 0;
         backup->mask.next = backup->mask.count = 0;
     }
+    backup->total = snapshots->newest.bytes;
     const struct machine_reply reply = {.sequence = request->sequence,
                                         .op = WIRE_OP_BACKUP,
                                         .stream = backup->stream,
-                                        .total = snapshots->newest.bytes};
+                                        .total = backup->total};
     comms_send_reply(snapshots->comms, endpoint, &reply, number - applied + snapshots->newest.index,
                      NULL, 0);
     return true;

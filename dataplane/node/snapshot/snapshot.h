@@ -25,6 +25,8 @@ void snapshots_keep_chunk(struct snapshots *snapshots, const struct wire_head *h
 // True: the request has begun a backup.
 bool snapshots_backup(struct snapshots *snapshots, uint64_t endpoint,
                       const struct wire_request *request);
+// Since this node has sent the end of a backup: at least 1. 0: it has sent none since its start.
+uint64_t snapshots_backup_age_ms(const struct snapshots *snapshots);
 void snapshots_stepped(struct snapshots *snapshots); // after raft_step()
 // These two return the work that was done. `busy`: this round has had other work.
 uint32_t snapshots_step(struct snapshots *snapshots, bool busy);

@@ -132,6 +132,8 @@ struct snapshot_backup {
     uint64_t wanted;   // index that the snapshot must reach
     uint64_t heard_ns; // the last request
     uint64_t reading;  // the stream of which the disk is reading a block. 0: none
+    uint64_t total;    // the size that the newest backup was told. The stream may have grown since
+    uint64_t ended_ns; // when the last byte of a backup was sent. 0: never
     uint64_t block_offset;
     uint32_t block_bytes;
     uint32_t waiting_count;

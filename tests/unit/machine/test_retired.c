@@ -81,6 +81,7 @@ static void writes_get_their_room_and_the_first_to_end_gives_way(void **state) {
     struct wire_fill fills[WIRE_FILLS];
     machine_fills(lab->machine, fills);
     assert_int_equal(fills[WIRE_FILL_PIECES].used, 0);
+    assert_int_equal(machine_record_fill(lab->machine).used, 0);
     lab = lab_restarted(lab);
     (void)put_large(lab, &client, "c", 60000);
     assert_true(has_large(lab, "a", late) && !has_large(lab, "b", early));

@@ -83,6 +83,7 @@ static void the_largest_value_is_stored_and_freed_in_small_entries(void **state)
     struct wire_fill fills[WIRE_FILLS];
     machine_fills(lab->machine, fills);
     assert_true(machine_sizes(lab->machine).keys == 1 && fills[WIRE_FILL_KEYS].used == 1);
+    assert_int_equal(machine_record_fill(lab->machine).used, 1 + wire_large_parts(large.length));
     struct stream stream = stream_of(lab);
     struct lab *restored = lab_restored(&limits, &stream);
     assert_true(has_large(restored, "a", large));

@@ -123,6 +123,19 @@ static void tables_warn_before_they_refuse(void **state) {
     expect_findings("problem table_full 3;problem table_full 0;warning table_nearly_full 0;", true);
 }
 
+static void the_records_of_large_values_are_a_table_that_older_nodes_lack(void **state) {
+    struct wire_report *newest = &member(1)->report;
+    newest->status.applied++;
+    newest->records = (struct wire_fill){98, 100};
+    expect_findings("warning table_nearly_full 0;", true);
+    newest->refusing = 1u << WIRE_FILL_RECORDS;
+    expect_findings("problem table_full 0;", true);
+    newest->refusing = 0;
+    assert_false(wire_report_read(newest, newest, WIRE_REPORT_BYTES_MIN - 1));
+    assert_true(wire_report_read(newest, newest, WIRE_REPORT_BYTES_MIN));
+    expect_findings("", true);
+}
+
 static void a_certificate_is_a_problem_in_its_last_hour(void **state) {
     struct wire_certificate *certificate = &member(3)->report.certificate;
     *certificate = (struct wire_certificate){WALL_S - 300 * DAY_S, WALL_S + 31 * DAY_S};
@@ -180,6 +193,8 @@ SUITE(monitor_health) {
         cmocka_unit_test_setup(a_cause_hides_its_effects, set_up),
         cmocka_unit_test_setup(contradictions_stop_all_nodes, set_up),
         cmocka_unit_test_setup(tables_warn_before_they_refuse, set_up),
+        cmocka_unit_test_setup(the_records_of_large_values_are_a_table_that_older_nodes_lack,
+                               set_up),
         cmocka_unit_test_setup(a_certificate_is_a_problem_in_its_last_hour, set_up),
         cmocka_unit_test_setup(the_odd_node_has_the_other_setting, set_up),
         cmocka_unit_test_setup(a_leader_that_cannot_commit_is_a_problem, set_up),
