@@ -73,11 +73,11 @@ struct machine_reply {
     uint64_t sequence;
     WIRE_REPLY_NUMBERS;
     uint64_t number; // of the entry whose state it describes: for a retry, of the first execution
+    uint64_t foreign; // a lease of another identity that the entry has used or ended. 0: none
     uint16_t op;
     uint16_t status; // enum wire_status_code
     uint16_t detail; // enum wire_table with WIRE_FULL
     bool duplicate;  // a retry: the reply comes from the session's cache, and nothing was executed
-    bool foreign;    // it ended or described another identity's lease, or changed a claim of it
     bool by_token;   // RELEASE: it came from another session than the grant, and named no lease
     // If the client now waits or leads, the machine may later send a notice about its claim. The
     // slot is a number below limits.claims, so the caller can use it as the index of a table of

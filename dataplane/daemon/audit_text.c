@@ -122,10 +122,7 @@ static void say_foreign(struct line *line, const struct node_audit *record) {
     const struct wire_request *request = &record->request;
     say(line, " ran %s", wire_operation_name(request->op));
     if (request->name_length > 0) say(line, " %s", quote(line, record->text, request->name_length));
-    if (request->lease != 0)
-        say(line, " with lease %" PRIu64 " of another identity", request->lease);
-    else
-        say(line, " with token %" PRIu64 " of another identity", request->token);
+    say(line, " with lease %" PRIu64 " of another identity", request->lease);
 }
 
 void audit_text(const struct node_audit *record, char *text, size_t bytes) {

@@ -22,7 +22,7 @@ audited() { eventually "the audit line '$1'" grep -q -- "audit: \"operator\" .*$
 client billing lock:jobs/
 client viewer read
 client operator admin
-conclave role set operator admin lock
+conclave role set operator admin lock write
 
 headline "lists show the identity to its owner and to operators"
 token=$(as billing lock jobs/1 --detach --ttl 5m)
@@ -47,7 +47,14 @@ eventually "the audit line of a handshake" grep -q "audit: accepted the handshak
 as operator release other/1 "$(as billing lock other/1 --detach)"
 audited '"other/1" was released .* held by another identity'
 as operator proclaim other/2 new --token "$(as billing elect other/2 old --detach)"
-audited 'ran proclaim "other/2" with token .* of another identity'
+audited 'ran proclaim "other/2" with lease [1-9][0-9]* of another identity'
+lease=$(as billing lease grant 5m --group 0)
+for key in other/{a..z}; do # until one is in the lease's group
+    ! as operator put "$key" short --lease "$lease" > /dev/null 2>&1 || break
+done
+audited "ran put \"$key\" with lease $lease of another identity"
+as operator put "$key" "$(printf %02000d 0)" --lease "$lease" > /dev/null
+audited "ran commit with lease $lease of another identity"
 as operator snapshot save "$CLUSTER_DIR/backup" > /dev/null
 audited 'began a backup'
 for node in 1 2; do as operator member lead $node > /dev/null; done

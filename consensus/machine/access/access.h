@@ -1,7 +1,8 @@
 // Who may do what: roles and identities (principal.c), revocations (revocation.c), the permissions of
 // requests (access.c), and quotas.
 //
-// This part changes the tables of principals and revocations, their indexes and m->owners. It reads leases.
+// This part changes the tables of principals and revocations, their indexes, m->owners and
+// m->foreign. It reads leases.
 // Other parts report what an identity uses with owner_charge(), and sessions/ sets its busy_until_ns.
 #ifndef CONCLAVE_MACHINE_ACCESS_H
 #define CONCLAVE_MACHINE_ACCESS_H
@@ -105,9 +106,15 @@ static inline uint16_t access_check_stamp(const struct machine *m, uint32_t stam
 static inline bool access_is_foreign(uint32_t caller, uint64_t owner) {
     return caller != owner && caller != 0 && owner != 0;
 }
-// For reply->foreign: does the entry use a lease of an identity other than its own?
-static inline bool access_uses_foreign(const struct machine *m, const struct lease *lease) {
-    return lease->owner != 0 && lease->owner != m->owner;
+// The entry uses this lease. If that is another identity's, its reply says so for the audit log.
+static inline void access_note_use(struct machine *m, const struct lease *lease) {
+    if (lease->owner != 0 && lease->owner != m->owner) m->foreign = lease->id;
+}
+// How a command finds a lease that it names. Otherwise like lease_check().
+static inline uint16_t access_use_lease(struct machine *m, uint64_t id, uint32_t *slot) {
+    uint16_t status = lease_check(m, id, m->head.time_ns, slot);
+    if (status == WIRE_OK) access_note_use(m, lease_at(m, *slot));
+    return status;
 }
 bool access_may_use(const struct machine *m, uint32_t stamp, uint32_t owner);  // its lease
 bool access_may_name(const struct machine *m, uint32_t stamp, uint32_t owner); // as a lease's owner

@@ -143,6 +143,7 @@ static void execute_command(struct machine *m, const struct wire_request *reques
     reply->sequence = request->sequence;
     reply->op = request->op;
     m->owner = wire_stamp_owner(request->head.flags);
+    m->foreign = 0;
     bool unlimited = (m->cluster.room_kib | m->retired.count) == 0 && m->owner < WIRE_OWNER_FIRST;
     if (request->head.flags != 0 && access_check_stamp(m, request->head.flags) != 0)
         access_deny(reply, WIRE_DENIED_IDENTITY);
@@ -150,6 +151,7 @@ static void execute_command(struct machine *m, const struct wire_request *reques
         run->direct(m, request, reply);
     else
         session_run(m, request, reply, unlimited ? run->in_session : execute_if_allowed);
+    reply->foreign = m->foreign;
 }
 
 static void roll_hash(struct machine *m, uint8_t type, const void *data, uint32_t length,

@@ -273,6 +273,7 @@ void key_change(struct machine *m, struct key_change *change) {
     if (change->slot == 0)
         change->slot = key_create(m, change->space, change->name, change->name_length);
     key_store(m, change);
+    if (change->lease != 0) access_note_use(m, lease_at(m, change->lease_slot));
     key_bind(m, change->slot, change->lease_slot);
     key_write_event(m, change->slot,
                     change->space == WIRE_SPACE_DECISION ? WIRE_WHAT_DECIDED : WIRE_WHAT_PUT);

@@ -124,7 +124,6 @@ static void wait_or_refuse(struct machine *m, const struct claim_request *reques
 static void request_claim(struct machine *m, const struct claim_request *request,
                           struct machine_reply *reply) {
     uint32_t slot = lock_find_requested(m, request), claim;
-    reply->foreign = access_uses_foreign(m, lease_at(m, request->lease));
     if (slot == 0) {
         if (locks_are_closed(m))
             wait_or_refuse(m, request, 0, reply);
@@ -161,7 +160,7 @@ void lock_acquire(struct machine *m, const struct wire_request *request,
         .mode = request->mode,
         .wishes = (uint8_t)request->wishes,
     };
-    reply->status = lease_check(m, request->lease, m->head.time_ns, &asked.lease);
+    reply->status = access_use_lease(m, request->lease, &asked.lease);
     if (reply->status == WIRE_OK) request_claim(m, &asked, reply);
 }
 
@@ -305,9 +304,8 @@ void lock_acquire_all(struct machine *m, const struct wire_request *request,
                       struct machine_reply *reply) {
     struct claim_requests all;
     uint32_t lease, locks = 0, pieces = 0, blocked = UINT32_MAX;
-    reply->status = lease_check(m, request->lease, m->head.time_ns, &lease);
+    reply->status = access_use_lease(m, request->lease, &lease);
     if (reply->status != WIRE_OK) return;
-    reply->foreign = access_uses_foreign(m, lease_at(m, lease));
     lock_read_names(m, request, lease, &all);
     if ((reply->token = token_of_all(m, &all)) != 0) return;
     uint32_t waiting = machine_has(m, FEATURE_WAIT_FOR_ALL) ? find_waiting_together(m, &all) : 0;
@@ -360,6 +358,6 @@ void lock_campaign(struct machine *m, const struct wire_request *request,
         .name_length = request->name_length,
         .policy = request->mode,
     };
-    reply->status = lease_check(m, request->lease, m->head.time_ns, &asked.lease);
+    reply->status = access_use_lease(m, request->lease, &asked.lease);
     if (reply->status == WIRE_OK) request_claim(m, &asked, reply);
 }

@@ -9,12 +9,11 @@
 #include "machine/locks/locks.h"
 
 // The holder that the request means. 0: the reply says why there is none.
-static uint32_t find_converted(const struct machine *m, const struct wire_request *request,
+static uint32_t find_converted(struct machine *m, const struct wire_request *request,
                                struct machine_reply *reply) {
     uint32_t lease;
-    reply->status = lease_check(m, request->lease, m->head.time_ns, &lease);
+    reply->status = access_use_lease(m, request->lease, &lease);
     if (reply->status != WIRE_OK) return 0;
-    reply->foreign = access_uses_foreign(m, lease_at(m, lease));
     uint32_t lock = lock_find(m, WIRE_SPACE_LOCK, request + 1, request->name_length);
     uint32_t holder = lock != 0 ? lock_find_by_lease(m, lock, lease) : 0;
     if (holder == 0 || claim_at(m, holder)->token != request->token)

@@ -81,7 +81,7 @@ __attribute__((noinline)) static void release_from_other_session(struct machine 
                                                                  struct machine_reply *reply) {
     struct lease *lease = lease_edit(m, claim_at(m, holder)->lease);
     bool tells = machine_has(m, FEATURE_RELEASE_NOTICES);
-    reply->foreign = access_uses_foreign(m, lease);
+    access_note_use(m, lease);
     reply->by_token = request->lease == 0;
     if (tells && access_is_foreign(m->owner, lease->owner)) {
         lock_take_away(m, holder, WIRE_WHAT_FORCED);
@@ -137,7 +137,7 @@ void lock_proclaim(struct machine *m, const struct wire_request *request,
     } else {
         claim_set_value(m, leader, name + request->name_length, request->value_length);
         lock_write_event(m, leader, WIRE_WHAT_PROCLAIMED);
-        reply->foreign = access_uses_foreign(m, lease_at(m, claim->lease));
+        access_note_use(m, lease_at(m, claim->lease));
     }
 }
 
@@ -149,9 +149,8 @@ void lock_cancel(struct machine *m, const struct wire_request *request,
     uint32_t claim = slot != 0 ? claim_find_on_lock(m, request->claim, slot) : 0;
     if (claim == 0 || claim_lease_id(m, claim) != request->lease) return; // the wait has ended
     reply->token = claim_at(m, claim)->token;
-    reply->foreign =
-        reply->token == 0 && access_uses_foreign(m, lease_at(m, claim_at(m, claim)->lease));
     if (reply->token != 0) return;
+    access_note_use(m, lease_at(m, claim_at(m, claim)->lease));
     lock_end_waiter(m, claim, WIRE_CANCELLED);
     lock_settle(m, slot);
 }

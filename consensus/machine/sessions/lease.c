@@ -74,7 +74,7 @@ static void lease_renew(const struct machine *m, struct lease *lease) {
 void lease_keepalive(struct machine *m, const struct wire_request *request,
                      struct machine_reply *reply) {
     uint32_t slot;
-    reply->status = lease_check(m, request->lease, m->head.time_ns, &slot);
+    reply->status = access_use_lease(m, request->lease, &slot);
     if (reply->status != WIRE_OK) return;
     struct lease *lease = lease_edit(m, slot);
     lease_renew(m, lease);
@@ -83,9 +83,7 @@ void lease_keepalive(struct machine *m, const struct wire_request *request,
     reply->taken = lease->taken;
     if (request->wishes != 0) reply->taken |= (uint64_t)m->recall_sums[slot] << 32;
     reply->detail = lease->released;
-    if (request->value_length == 0) return;
-    reply->foreign = access_uses_foreign(m, lease);
-    set_note(m, lease, request);
+    if (request->value_length > 0) set_note(m, lease, request);
 }
 
 void lease_keepalive_many(struct machine *m, const struct wire_request *request,
@@ -95,7 +93,7 @@ void lease_keepalive_many(struct machine *m, const struct wire_request *request,
     for (uint32_t i = 0; i < request->value_length / sizeof id; i++) {
         uint32_t slot;
         memcpy(&id, ids + i * sizeof id, sizeof id);
-        if (lease_check(m, id, m->head.time_ns, &slot) != WIRE_OK) continue;
+        if (access_use_lease(m, id, &slot) != WIRE_OK) continue;
         lease_renew(m, lease_edit(m, slot));
         renewed[i / 64] |= 1ull << (i % 64);
     }
@@ -116,9 +114,9 @@ void lease_end(struct machine *m, uint32_t slot, uint16_t status, uint64_t sessi
 void lease_revoke(struct machine *m, const struct wire_request *request,
                   struct machine_reply *reply) {
     uint32_t slot;
-    reply->status = lease_check(m, request->lease, m->head.time_ns, &slot);
+    reply->status = access_use_lease(m, request->lease, &slot);
     if (reply->status != WIRE_OK) return;
-    reply->foreign = lease_at(m, slot)->owner != m->owner;
+    if (lease_at(m, slot)->owner != m->owner) m->foreign = request->lease; // even if it has none
     lease_end(m, slot, WIRE_NO_LEASE, request->session);
 }
 

@@ -196,6 +196,7 @@ struct machine {
     // The entry that is being applied.
     uint64_t term;
     uint32_t owner;                             // of its stamp
+    uint64_t foreign;                           // for its reply, see access_note_use()
     uint64_t entry_hash;                        // of its bytes; 0 at level 0
     _Alignas(8) uint8_t answer[WIRE_VALUE_MAX]; // value of the reply
     struct snapshot_link stored; // of the last stored part, with its own index as `previous`

@@ -153,7 +153,8 @@ void audit_entry(struct audit *audit, uint64_t index, uint64_t endpoint,
     record->holders = reply->total;
     if (reply->op == WIRE_OP_ACCESS_CHANGE && request->now_s != 0)
         record->request.before_s = reply->before_s;
-    record->foreign = reply->foreign;
+    record->foreign = reply->foreign != 0;
+    if (record->foreign) record->request.lease = reply->foreign; // a commit has it in its steps
     end_record(audit);
 }
 

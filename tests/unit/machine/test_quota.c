@@ -240,24 +240,6 @@ static void names_of_owners_need_monitor(void **state) {
     assert_memory_equal(value, "o\0g\0\0(administrator)", 21);
 }
 
-static void uses_of_a_foreign_lease_are_marked_for_the_audit(void **state) {
-    uint64_t lease = grant(lab, &greedy, 5000);
-    must_hold(lab, &other, "a", grant(lab, &other, 5000));
-    struct machine_reply wait = acquire(lab, &admin, "a", lease, 1000);
-    assert_true(wait.foreign);
-    assert_true(
-        as(&admin, (struct ask){WIRE_OP_CANCEL, .name = "a", .lease = lease, .token = wait.token})
-            .foreign);
-    struct machine_reply led =
-        as(&greedy, (struct ask){WIRE_OP_CAMPAIGN, .name = "e", .lease = lease});
-    assert_false(led.foreign);
-    assert_true(
-        as(&admin, (struct ask){WIRE_OP_PROCLAIM, .name = "e", .token = led.token}).foreign);
-    assert_true(as(&admin, (struct ask){WIRE_OP_LEASE_KEEPALIVE, .lease = lease, .value = "n",
-                                        .value_length = 1})
-                    .foreign);
-}
-
 // ---------------------------------------------------------------- at random
 
 #define SEEDS      12u
@@ -501,7 +483,6 @@ SUITE(machine_quota) {
         TEST(the_owner_gives_up_claims_without_a_role),
         cmocka_unit_test_teardown(level_7_keeps_its_rules, tear_down),
         TEST(names_of_owners_need_monitor),
-        TEST(uses_of_a_foreign_lease_are_marked_for_the_audit),
         cmocka_unit_test(another_identity_always_has_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
