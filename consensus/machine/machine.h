@@ -72,7 +72,7 @@ struct machine_reply {
     uint64_t session;
     uint64_t sequence;
     WIRE_REPLY_NUMBERS;
-    uint64_t number; // of the entry whose state it describes: for a retry, of the first execution
+    uint64_t number;  // of the entry whose state it describes: for a retry, of the first execution
     uint64_t foreign; // a lease of another identity that the entry has used or ended. 0: none
     uint16_t op;
     uint16_t status; // enum wire_status_code
@@ -211,6 +211,13 @@ uint16_t machine_denial(const struct machine *machine, const struct wire_request
 bool machine_needs_gateway(const struct machine *machine, const struct wire_request *request);
 bool machine_may_read(const struct machine *machine, uint32_t stamp, uint8_t space,
                       const void *name, uint32_t length);
+// Every reader of internal keys must pass each value through this. It overwrites with zeros what
+// the stamp may not know about the leases of others, and returns the new length (access/grantor.c).
+uint32_t machine_hide_grantor(const struct machine *machine, uint32_t stamp, const uint8_t *name,
+                              uint32_t name_length, uint8_t *value, uint32_t length);
+// That function hides nothing from gateways. No entry asks this, so nodes may disagree about it.
+typedef bool (*machine_gateway_fn)(void *context, uint32_t stamp);
+void machine_set_gateways(struct machine *machine, machine_gateway_fn is_gateway, void *context);
 // Would a WIRE_OP_WATCH with this stamp, mode and name be allowed?
 bool machine_may_watch(const struct machine *machine, uint32_t stamp, uint8_t mode,
                        const void *name, uint32_t length);
@@ -279,7 +286,7 @@ struct machine_sizes {
 };
 struct machine_sizes machine_sizes(const struct machine *machine);
 void machine_fills(const struct machine *machine,
-                   struct wire_fill fills[WIRE_FILLS]); // but watches
+                   struct wire_fill fills[WIRE_FILLS]);              // but watches
 struct wire_fill machine_record_fill(const struct machine *machine); // WIRE_FILL_RECORDS
 // A step of the search for the locks that are waited for longest at cluster time time_ns. It looks at
 // `count` slots from *slot on, and adds to `found`. Begin with slot 0. False: the search has ended.

@@ -3,6 +3,7 @@ machine_hash = dependency('libxxhash').partial_dependency(compile_args: true, in
 machine_lib = static_library('conclave_machine',
   'state/state.c', 'state/limits.c', 'state/memory.c', 'state/text.c', 'state/journal.c',
   'access/access.c', 'access/shared.c', 'access/principal.c', 'access/revocation.c', 'access/read_access.c',
+  'access/grantor.c',
   'locks/lock.c', 'locks/claim.c', 'locks/acquire.c', 'locks/release.c', 'locks/together.c',
   'locks/read_lock.c', 'locks/waits.c', 'locks/recall.c', 'locks/convert.c',
   'keys/key.c', 'keys/decide.c', 'keys/read_key.c', 'keys/form.c', 'keys/expiry.c', 'keys/upload.c',

@@ -98,11 +98,15 @@ static void write_record(struct image_writer *writer, GByteArray *out, enum kind
 
 #define BYTES_OF(object) ((struct bytes){(const uint8_t *)&(object), sizeof(object)})
 
-// The feed also brings the internal keys of other prefixes, such as their published messages. A
-// gateway that gets the image may have no right to read those.
+// The feed also brings the internal keys of other prefixes, such as their published messages, and
+// who has their leases. A gateway that gets the image may have no right to read those.
 static bool is_foreign(const struct mirror *mirror, const struct key *key) {
-    bool is_shared = key->name.length > 0 && key->name.data[0] == WIRE_INTERNAL_SHARED;
-    return key->internal && !is_shared && !bytes_begin_with(key->name, mirror->prefix);
+    struct bytes name = key->name;
+    int64_t id;
+    if (!key->internal) return false;
+    if (name.length == 0 || name.data[0] != WIRE_INTERNAL_SHARED)
+        return !bytes_begin_with(name, mirror->prefix);
+    return name.length > 1 && name.data[1] == 'l' && !names_read_lease(mirror->prefix, name, &id);
 }
 
 // `version` may be NULL. To leave it out is work too, so that brings the end nearer.

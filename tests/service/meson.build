@@ -25,5 +25,7 @@ test('service_secure_loans', find_program('secure_loans.sh'), args: meson.projec
   suite: ['cluster', 'mutants'], timeout: cluster_timeout)
 test('service_secure_contact', find_program('secure_contact.sh'), args: meson.project_build_root(), depends: redis_programs,
   suite: ['cluster', 'full', 'mutants'], timeout: cluster_timeout)
+test('service_lease_owners', find_program('lease_owners.sh'), args: meson.project_build_root(), depends: redis_programs,
+  suite: ['cluster', 'full', 'mutants'], timeout: cluster_timeout)
 test('service_releases', find_program('../own_network.sh'), args: [files('releases.sh'), meson.project_build_root()],
   env: service_environment, depends: redis_programs, suite: ['upgrade', 'full'], timeout: 900)

@@ -272,6 +272,9 @@ uint16_t access_check_step(const struct machine *m, uint32_t stamp, const struct
     if (wire_step_is_range(step))
         return missing_for_range(m, stamp, needed, name,
                                  (struct prefix){name.bytes + name.length, step->value_length});
+    bool reads_value = step->kind == WIRE_ACTION_GET || step->kind == WIRE_GUARD_VALUE;
+    if (reads_value && is_shared(space, name) && grantor_is_private(m, stamp, name))
+        return WIRE_MAY_MONITOR;
     if (is_shared(space, name) &&
         (needed == WIRE_MAY_READ || shared_may_change(m, stamp, step, key)))
         return 0;

@@ -86,6 +86,10 @@ bool shared_may_change(const struct machine *m, uint32_t stamp, const struct wir
 // Would so many more keys or leases be too many for the entry's identity, because it may only read?
 bool shared_exceeds(const struct machine *m, uint32_t stamp, enum wire_quota quota, uint32_t more);
 
+// grantor.c
+// Is this internal key the record of a lease, whose grantor the stamp's roles may not know?
+bool grantor_is_private(const struct machine *m, uint32_t stamp, struct prefix name);
+
 // access.c
 // The feature level that a role with these checked rules needs.
 uint32_t principal_role_level(const uint8_t *rules, uint32_t length);

@@ -87,7 +87,8 @@ struct tree_span key_span(const struct machine *m, const struct tree *tree, cons
 struct page { // of a list
     uint8_t *out;
     uint32_t bytes;
-    uint32_t left; // keys that may follow
+    uint32_t left;  // keys that may follow
+    uint32_t stamp; // of the reader, if the keys are internal. Otherwise 0
     bool values;
     bool forms;     // otherwise a large value ends the page
     bool too_large; // one has done so
@@ -117,6 +118,14 @@ uint32_t key_describe(const struct machine *m, uint32_t slot, uint8_t *out) {
     return bytes;
 }
 
+// Returns the new length of what write_key() has written.
+static uint32_t hide_grantor(const struct machine *m, uint32_t stamp, struct wire_key *told) {
+    uint8_t *name = (uint8_t *)(told + 1);
+    told->value_length = (uint16_t)machine_hide_grantor(
+        m, stamp, name, told->name_length, name + told->name_length, told->value_length);
+    return PADDED((uint32_t)sizeof *told + told->name_length + told->value_length);
+}
+
 static void list_span(const struct machine *m, const struct tree *tree, struct tree_span span,
                       struct page *page) {
     struct tree_walk walk;
@@ -129,7 +138,9 @@ static void list_span(const struct machine *m, const struct tree *tree, struct t
         uint32_t more = page->too_large ? 0
                                         : write_key(m, slot, page->values, page->out + page->bytes,
                                                     WIRE_ANSWER_MAX - page->bytes);
-        if (more != 0 && page->forms) add_form(key_at(m, slot), (void *)(page->out + page->bytes));
+        struct wire_key *told = (void *)(page->out + page->bytes);
+        if (more != 0 && page->forms) add_form(key_at(m, slot), told);
+        if (more != 0 && page->stamp != 0) more = hide_grantor(m, page->stamp, told);
         page->left = more != 0 ? page->left - 1 : 0;
         page->bytes += more;
     }
@@ -168,6 +179,7 @@ uint32_t key_scan(const struct machine *m, uint64_t time_ns, const struct wire_r
                                                             request->value_length, false)
                                              : UINT32_MAX;
     uint64_t skip = request->skip;
+    if (space == WIRE_SPACE_INTERNAL) page.stamp = request->head.flags;
     for (uint32_t i = 0; i < count; i++) {
         struct tree_span span =
             cut_span(span_of_prefix(m, tree, parts[i].bytes, parts[i].length), first, end);

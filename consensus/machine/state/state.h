@@ -165,6 +165,8 @@ struct machine {
     struct machine_limits refused; // see machine_limits_refused()
     machine_notice_fn notice;
     void *notice_context;
+    machine_gateway_fn is_gateway; // NULL: no identity is one
+    void *gateway_context;
     struct journal *journal; // NULL: there is none
 
     struct pool pools[TABLES];

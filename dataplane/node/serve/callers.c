@@ -181,7 +181,8 @@ static bool admit_anybody(struct service *service, uint64_t endpoint,
 }
 
 // A follower may have stamped the request, so only the stamp tells who has sent it.
-static bool is_gateway(const struct service *service, uint32_t stamp) {
+bool service_is_gateway(void *context, uint32_t stamp) {
+    const struct service *service = context;
     const struct node_security *security = &service->core->options.security;
     for (uint32_t i = 0; i < security->gateway_count; i++) {
         const struct identity *one = &security->gateways[i];
@@ -193,10 +194,10 @@ static bool is_gateway(const struct service *service, uint32_t stamp) {
 }
 
 // What the state machine will not check: operations that it does not run, and who is a gateway.
-static uint16_t find_denial(const struct service *service, const struct wire_request *request) {
+static uint16_t find_denial(struct service *service, const struct wire_request *request) {
     if (!wire_op_runs_in_machine(request->op)) return machine_denial(service->machine, request);
     return machine_needs_gateway(service->machine, request) &&
-                   !is_gateway(service, request->head.flags)
+                   !service_is_gateway(service, request->head.flags)
                ? WIRE_MAY_WRITE
                : 0;
 }

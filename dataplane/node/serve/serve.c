@@ -11,6 +11,7 @@ struct service *service_create(struct core *core, struct machine *machine, char 
     service->lease_users = node_memory_reserve(
         &core->memory, core->options.limits.leases * sizeof *service->lease_users, false, error);
     machine_set_notice(machine, service_on_notice, service);
+    machine_set_gateways(machine, service_is_gateway, service);
     return service->waiters != NULL && service->lease_users != NULL ? service : NULL;
 }
 

@@ -424,10 +424,19 @@ static bool is_asked_for(const struct watch_table *t, struct watch_question *q,
     return false;
 }
 
+// Returns the new length of the copy.
+static uint32_t hide_grantor(const struct watch_table *t, uint32_t stamp,
+                             struct wire_happened *copy) {
+    uint8_t *name = (uint8_t *)(copy + 1);
+    copy->value_length = (uint16_t)machine_hide_grantor(
+        t->machine, stamp, name, copy->name_length, name + copy->name_length, copy->value_length);
+    return journal_event_bytes(copy->name_length, copy->value_length);
+}
+
 // False: the answer ends before this event. Clients of WATCH know no forms: they would take a deadline for a
 // lease, and a wire_large for the value.
-static bool add_event(const struct watch_question *q, const struct wire_happened *event,
-                      struct watch_answer *answer) {
+static bool add_event(const struct watch_table *t, const struct watch_question *q,
+                      const struct wire_happened *event, struct watch_answer *answer) {
     uint32_t bytes = journal_event_bytes(event->name_length, event->value_length);
     if (answer->bytes + bytes > sizeof answer->value) return false;
     if (q->frames == 0 && event->form & WIRE_FORM_LARGE) {
@@ -435,6 +444,8 @@ static bool add_event(const struct watch_question *q, const struct wire_happened
         return false;
     }
     struct wire_happened *copy = memcpy(answer->value + answer->bytes, event, bytes);
+    if (q->stamp != 0 && event->space == WIRE_SPACE_INTERNAL)
+        bytes = hide_grantor(t, q->stamp, copy);
     answer->bytes = (uint16_t)(answer->bytes + bytes);
     if (q->frames > 0) return true;
     if (copy->form & WIRE_FORM_EXPIRES) copy->lease = 0;
@@ -459,7 +470,7 @@ static bool read_events(struct watch_table *t, struct watch_question *q, uint32_
         const struct wire_happened *event = journal_next(t->journal, &behind);
         if (event == NULL) return true;
         (void)spend(budget, 1);
-        if (is_asked_for(t, q, event) && !add_event(q, event, answer)) return false;
+        if (is_asked_for(t, q, event) && !add_event(t, q, event, answer)) return false;
         q->offset = behind;
         q->place = (struct journal_place){event->revision, event->number + 1ull};
     }

@@ -471,6 +471,72 @@ static void the_steps_of_a_long_commit_come_on_top_of_the_quotas(void **state) {
     assert_answer(client_do(lab, &bob, part), WIRE_FULL, WIRE_TABLE_QUOTA + WIRE_QUOTA_BYTES, 0);
 }
 
+// ---------------------------------------------------------------- the records of leases
+
+#define RECORD       .name = "\0la/12345678", .name_length = 12, .flags = WIRE_STEP_INTERNAL
+#define RECORD_VALUE "12345678bob"
+
+static void put_record(void) {
+    OK(COMMIT(lab, &bob, {PUT, RECORD, .value = RECORD_VALUE, .number = grant(lab, &bob, 1000)}));
+    OK(COMMIT(lab, &admin, {PUT, "\0z", "after", .name_length = 2, .flags = WIRE_STEP_INTERNAL}));
+}
+
+static bool scan_names_grantor(const struct client *reader) {
+    _Alignas(8) uint8_t page[WIRE_ANSWER_MAX];
+    static struct told_key keys[2];
+    uint32_t bytes;
+    OK(lab_query(lab, &(struct ask){WIRE_OP_SCAN, WIRE_SCAN_INTERNAL, .stamp = reader->stamp}, page,
+                 &bytes));
+    assert_int_equal(keys_told(page, bytes, keys, 2), 2);
+    assert_string_equal((char *)keys[1].value, "after");
+    bool names = memmem(page, bytes, "bob", 3) != NULL;
+    assert_string_equal((char *)keys[0].value, names ? RECORD_VALUE : "12345678");
+    assert_int_equal(keys[0].key.value_length, names ? 11 : 9);
+    return names;
+}
+
+static bool has_stamp_of(void *client, uint32_t stamp) {
+    return ((struct client *)client)->stamp == stamp;
+}
+
+static void a_scan_names_a_grantor_only_to_those_who_may_know_it(void **state) {
+    const char monitor[] = {WIRE_MAY_MONITOR, 0};
+    struct client part = add_identity("bo", "\3\3a/c", 0, 0);
+    struct client watcher = add_identity("mon", monitor, 0, 0);
+    put_record();
+    assert_false(scan_names_grantor(&part));
+    assert_true(scan_names_grantor(&bob) && scan_names_grantor(&admin));
+    assert_true(scan_names_grantor(&alice)); // may read the whole prefix
+    assert_true(scan_names_grantor(&watcher));
+    machine_set_gateways(lab->machine, has_stamp_of, &alice);
+    assert_false(scan_names_grantor(&part));
+    machine_set_gateways(lab->machine, has_stamp_of, &part);
+    assert_true(scan_names_grantor(&part));
+}
+
+static void a_commit_cannot_read_or_guess_a_grantor(void **state) {
+    struct client part = add_identity("bo", "\3\3a/c", 0, 0);
+    put_record();
+    assert_answer(WITH_RESULTS(lab, &part, {WIRE_ACTION_GET, RECORD}), WIRE_DENIED,
+                  WIRE_MAY_MONITOR, 0);
+    assert_answer(COMMIT(lab, &part, {WIRE_GUARD_VALUE, RECORD, .value = RECORD_VALUE}),
+                  WIRE_DENIED, WIRE_MAY_MONITOR, 0);
+    OK(COMMIT(lab, &part, {WIRE_GUARD_VERSION, RECORD, .number = 1}));
+    OK(WITH_RESULTS(lab, &alice, {WIRE_ACTION_GET, RECORD}));
+}
+
+// In the Byzantine mode, nodes of two releases must give the same answer.
+static void a_grantor_is_hidden_only_when_all_nodes_hide_it(void **state) {
+    lab_close(lab);
+    lab = lab_open(&limits);
+    lab_raise_to(lab, FEATURE_SHARED_KEYS - 1, 0);
+    admin = client_open_as(lab, WIRE_OWNER_ADMINISTRATOR);
+    bob = add_identity("bob", "\3\2b/", 0, 0);
+    alice = add_identity("alice", "\3\2c/", 0, 0);
+    put_record();
+    assert_true(scan_names_grantor(&alice));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 SUITE(machine_commit_access) {
     const struct CMUnitTest tests[] = {
@@ -485,6 +551,9 @@ SUITE(machine_commit_access) {
         TEST(a_hidden_key_needs_read_for_its_name),
         TEST(a_reader_cannot_fill_the_tables_with_shared_keys),
         TEST(a_scan_leaves_out_what_may_not_be_read),
+        TEST(a_scan_names_a_grantor_only_to_those_who_may_know_it),
+        TEST(a_commit_cannot_read_or_guess_a_grantor),
+        TEST(a_grantor_is_hidden_only_when_all_nodes_hide_it),
         TEST(everybody_can_read_their_rights),
         TEST(an_upload_belongs_to_its_identity),
         TEST(uploaded_steps_are_checked_when_they_run),

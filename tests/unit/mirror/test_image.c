@@ -98,7 +98,13 @@ static void an_image_in_pieces_gives_the_same_as_a_whole_one(void **state) {
 }
 
 static void an_image_has_no_internal_keys_of_other_prefixes(void **state) {
-    const struct bytes names[] = {TEXT("b/\377m"), TEXT("a/\377m"), {(const uint8_t *)"\0l", 2}};
+    const struct stored_name own = names_of_lease(TEXT("a/"), 7),
+                             other = names_of_lease(TEXT("a/b"), 7);
+    const struct bytes names[] = {TEXT("b/\377m"),
+                                  stored_bytes(&other),
+                                  TEXT("a/\377m"),
+                                  stored_bytes(&own),
+                                  {(const uint8_t *)"\0\2\0t", 4}};
     struct mirror *mirror = mirror_create(TEXT("a/"), MIB);
     mirror_open(mirror, 1, 1);
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
@@ -111,7 +117,7 @@ static void an_image_has_no_internal_keys_of_other_prefixes(void **state) {
     mirror_reset(mirror, false);
     (void)image_read(mirror, (struct bytes){image->data, image->len}, NULL);
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
-        assert_int_equal(mirror_get_internal(mirror, names[i]) != NULL, i > 0);
+        assert_int_equal(mirror_get_internal(mirror, names[i]) != NULL, i > 1);
     mirror_free(mirror);
 }
 
