@@ -113,6 +113,7 @@ cli_sources = cli_text_sources + guard_decision_sources + files('cli/main.c',
   'cli/verbs/member.c', 'cli/verbs/shared_secret.c', 'cli/verbs/places.c', 'cli/verbs/put.c', 'cli/verbs/status.c', 'cli/verbs/trace.c',
   'cli/base/expiry.c', 'cli/verbs/access_change.c', 'cli/verbs/revoke.c',
   'cli/verbs/upgrade.c', 'cli/verbs/proof.c', 'cli/base/key_name.c', 'cli/verbs/del.c', 'cli/verbs/fences.c',
+  'cli/verbs/internal.c', 'cli/verbs/internal_kind.c',
   'cli/verbs/txn.c', 'cli/verbs/watch.c', 'cli/shell/input.c', 'cli/shell/shell.c', 'cli/shell/worker.c')
 subdir('cli/tune')
 cli_sources += files('cli/offline/snapshot_save.c', 'cli/offline/stored.c', 'cli/offline/stored_backup.c')

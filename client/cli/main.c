@@ -36,6 +36,8 @@ static const struct verb_entry verbs[] = {
     {NULL, &verb_decided},
     {NULL, &verb_forget},
     {NULL, &verb_watch},
+    {NULL, &verb_internal_list},
+    {NULL, &verb_internal_del},
     {"Leases", &verb_lease_grant},
     {NULL, &verb_lease_keepalive},
     {NULL, &verb_lease_revoke},

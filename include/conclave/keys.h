@@ -50,8 +50,8 @@ struct conclave_entry { // a key as it was read
 // Flags for reading.
 #define CONCLAVE_READ_NO_VALUES 1u // all values are empty
 #define CONCLAVE_READ_NO_LARGE  2u // large values are NULL
-// Only for get. Without it, `deadline_ms` and `tag` may be 0. With it, a miss takes two requests.
-#define CONCLAVE_READ_DEADLINE 4u
+#define CONCLAVE_READ_DEADLINE  4u // get: sets `deadline_ms` and `tag`. A miss takes two requests
+#define CONCLAVE_READ_INTERNAL  8u // list with `end`: only the keys of CONCLAVE_STEP_INTERNAL
 
 // Reads a key: result.entries[0]. It gets one whole value, even if the key changes meanwhile.
 // CONCLAVE_OK, _NOT_FOUND, _BUSY (a large value kept changing until the timeout).
@@ -147,7 +147,7 @@ struct conclave_list_options { // zeros: all keys of the handle's group
     const void *after; // leave out the keys up to and including this name
     size_t after_length;
     uint32_t max;   // most keys; 0: as many as fit into one packet
-    uint32_t flags; // CONCLAVE_READ_NO_VALUES or _NO_LARGE
+    uint32_t flags; // CONCLAVE_READ_NO_VALUES, _NO_LARGE or _INTERNAL
 };
 
 // Lists a page of keys, sorted by name: result.entries and .listed. While result.more is true, ask

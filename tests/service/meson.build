@@ -27,5 +27,9 @@ test('service_secure_contact', find_program('secure_contact.sh'), args: meson.pr
   suite: ['cluster', 'full', 'mutants'], timeout: cluster_timeout)
 test('service_lease_owners', find_program('lease_owners.sh'), args: meson.project_build_root(), depends: redis_programs,
   suite: ['cluster', 'full', 'mutants'], timeout: cluster_timeout)
+hide = executable('hide', 'hide.c', dependencies: gateway_cluster_dep,
+  include_directories: [inc_security, include_directories('../../client/library', '../../protocol/names')])
+test('service_internal_keys', find_program('internal_keys.sh'), args: meson.project_build_root(),
+  depends: redis_programs + [hide], suite: ['cluster', 'mutants'], timeout: cluster_timeout)
 test('service_releases', find_program('../own_network.sh'), args: [files('releases.sh'), meson.project_build_root()],
   env: service_environment, depends: redis_programs, suite: ['upgrade', 'full'], timeout: 900)

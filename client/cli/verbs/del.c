@@ -67,8 +67,11 @@ int keys_delete(struct cli *cli, const char *prefix, size_t length, bool decisio
         .prefix = prefix, .prefix_length = length, .decisions = decisions, .names_only = true};
     uint64_t deleted = 0;
     enum conclave_status status;
+    bool has_warned = false;
     do {
         status = delete_group(cli, &options, &deleted);
+        if (status == CONCLAVE_OK && !decisions && !has_warned)
+            has_warned = internal_tell_leftovers(cli, prefix, length);
     } while (status == CONCLAVE_OK && cli_next_group(cli));
     print_count(decisions, deleted);
     return status == CONCLAVE_OK ? EXIT_DONE
@@ -112,6 +115,8 @@ static int delete_at_once(struct cli *cli, const struct key_name *name, const ch
     else
         exit_status = transaction_failed(cli, "The deletion", status, result);
     conclave_free(result);
+    if (status == CONCLAVE_OK && !until)
+        (void)internal_tell_leftovers(cli, name->bytes, name->length);
     return exit_status;
 }
 

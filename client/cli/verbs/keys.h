@@ -23,4 +23,8 @@ int key_changed(struct cli *cli, const struct change *change);
 int keys_list(struct cli *cli, const char *prefix, bool decisions);
 int keys_delete(struct cli *cli, const char *prefix, size_t length, bool decisions);
 
+// Warns if the open group has internal keys with this prefix that no gateway needs (internal.c).
+// True: it has warned.
+bool internal_tell_leftovers(struct cli *cli, const char *prefix, size_t length);
+
 #endif

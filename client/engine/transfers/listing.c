@@ -31,7 +31,8 @@ static uint16_t ask_for_page(struct key_task *task) {
                                                  options->name, options->name_length) >= 0;
     const struct engine_call call = {
         .op = WIRE_OP_SCAN,
-        .mode = (uint8_t)((continues ? WIRE_SCAN_AFTER : 0) | (names_only ? WIRE_SCAN_NAMES : 0)),
+        .mode = (uint8_t)((continues ? WIRE_SCAN_AFTER : 0) | (names_only ? WIRE_SCAN_NAMES : 0) |
+                          (options->flags & CONCLAVE_READ_INTERNAL ? WIRE_SCAN_INTERNAL : 0)),
         .count = max,
         .name = continues ? options->after : options->name,
         .name_length = (uint8_t)(continues ? options->after_length : options->name_length),
@@ -92,10 +93,11 @@ static void on_page(void *context, const struct engine_result *page) {
 
 uint16_t listing_start(struct key_task *task, const struct conclave_list_options *options) {
     static_assert(TASK_ROOM_BYTES >= 3 * (WIRE_NAME_MAX + 1), "the copies need no allocation");
+    uint32_t known = CONCLAVE_READ_NO_VALUES | CONCLAVE_READ_NO_LARGE |
+                     (options->end ? CONCLAVE_READ_INTERNAL : 0);
     if (!name_fits(options->name, options->name_length) ||
         !name_fits(options->end, options->end_length) ||
-        !name_fits(options->after, options->after_length) ||
-        options->flags & ~(CONCLAVE_READ_NO_VALUES | CONCLAVE_READ_NO_LARGE))
+        !name_fits(options->after, options->after_length) || options->flags & ~known)
         return WIRE_BAD_REQUEST;
     struct conclave_list_options *copy = &task->listing;
     *copy = *options;

@@ -1,0 +1,71 @@
+// See internal_kind.h.
+#include "internal_kind.h"
+
+#include <string.h>
+
+#include "commit.h"
+
+#define ID_BYTES 8u
+
+struct text {
+    const char *bytes;
+    size_t length;
+};
+
+// False: the key is not shared, or is for no prefix. `rest` follows the scope.
+static bool split_shared(const struct conclave_entry *key, struct text *scope, struct text *rest) {
+    const uint8_t *name = (const uint8_t *)key->name;
+    size_t length = key->name_length;
+    if (length < 3 || name[0] != WIRE_INTERNAL_SHARED) return false;
+    if (name[1] == 'l' && length >= 2 + ID_BYTES)
+        *scope = (struct text){key->name + 2, length - 2 - ID_BYTES};
+    else if ((name[1] == WIRE_SHARED_OWN || name[1] == WIRE_SHARED_COMMON) && name[2] <= length - 3)
+        *scope = (struct text){key->name + 3, name[2]};
+    else
+        return false;
+    rest->bytes = scope->bytes + scope->length;
+    rest->length = (size_t)(key->name + length - rest->bytes);
+    return true;
+}
+
+// Does the name end with the mark and then so many bytes?
+static bool has_mark(const struct conclave_entry *key, const char *mark, size_t after) {
+    size_t tail = strlen(mark) + after;
+    return key->name_length >= tail &&
+           memcmp(key->name + key->name_length - tail, mark, strlen(mark)) == 0;
+}
+
+static enum internal_kind kind_of_shared(const struct conclave_entry *key) {
+    struct text scope, rest;
+    if (!split_shared(key, &scope, &rest) || rest.length == 0) return INTERNAL_OTHER;
+    bool has_id = rest.length == 1 + ID_BYTES, is_bound = key->lease != 0;
+    if (key->name[1] == 'l') return is_bound ? INTERNAL_LEASE : INTERNAL_OTHER;
+    if (key->name[1] == WIRE_SHARED_OWN)
+        return rest.bytes[0] == 'g' && has_id && is_bound ? INTERNAL_GATEWAY : INTERNAL_OTHER;
+    if (rest.bytes[0] == 't' && rest.length == 1) return INTERNAL_CLOCK;
+    return rest.bytes[0] == 'r' && has_id && key->deadline_ms != 0 ? INTERNAL_LOAN : INTERNAL_OTHER;
+}
+
+enum internal_kind internal_kind_of(const struct conclave_entry *key) {
+    enum internal_kind shared = kind_of_shared(key);
+    if (shared != INTERNAL_OTHER) return shared;
+    if (has_mark(key, "\377compacted", 0)) return INTERNAL_COMPACTION;
+    if (key->lease != 0 && has_mark(key, WIRE_INTERNAL_OWN, 0)) return INTERNAL_SUBSCRIBERS;
+    if (key->deadline_ms == 0) return INTERNAL_OTHER;
+    if (has_mark(key, "\377t", 2 * ID_BYTES) || has_mark(key, "\377T", 2 * ID_BYTES))
+        return INTERNAL_BID;
+    return has_mark(key, "\377m", 2) ? INTERNAL_MESSAGE : INTERNAL_OTHER;
+}
+
+const char *internal_kind_name(enum internal_kind kind) {
+    static const char *const names[INTERNAL_KINDS] = {"lease",      "gateway", "subscribers",
+                                                      "compaction", "clock",   "loan",
+                                                      "bid",        "message", "other"};
+    return names[kind];
+}
+
+bool internal_is_shared_for(const struct conclave_entry *key, const char *prefix, size_t length) {
+    struct text scope, rest;
+    return split_shared(key, &scope, &rest) && scope.length >= length &&
+           memcmp(scope.bytes, prefix, length) == 0;
+}

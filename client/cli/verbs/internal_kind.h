@@ -1,0 +1,29 @@
+// Tells from an internal key what gateways use it for. docs/gateway-design.md lists their formats.
+//
+// Every writer can imitate these names. So a kind says only that a gateway may need the key.
+#ifndef CONCLAVE_CLI_INTERNAL_KIND_H
+#define CONCLAVE_CLI_INTERNAL_KIND_H
+
+#include "conclave.h"
+
+enum internal_kind {
+    INTERNAL_LEASE,
+    INTERNAL_GATEWAY,
+    INTERNAL_SUBSCRIBERS,
+    INTERNAL_COMPACTION,
+    INTERNAL_CLOCK,
+    INTERNAL_LOAN,
+    INTERNAL_BID,
+    INTERNAL_MESSAGE,
+    INTERNAL_OTHER, // no gateway writes such a key
+    INTERNAL_KINDS
+};
+
+// It looks at the name, and at whether the key has a lease or a deadline.
+enum internal_kind internal_kind_of(const struct conclave_entry *key);
+const char *internal_kind_name(enum internal_kind kind);
+
+// Is this a shared key whose scope, or the prefix of whose gateway, begins with these bytes?
+bool internal_is_shared_for(const struct conclave_entry *key, const char *prefix, size_t length);
+
+#endif
