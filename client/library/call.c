@@ -74,7 +74,7 @@ static bool allows_zeros(const struct conclave_request *request) {
     const struct wire_operation *row = wire_operation((uint16_t)request->operation);
     return request->mode & CONCLAVE_ANY_BYTES &&
            (row->space == WIRE_SPACE_KEY || row->names == WIRE_KEY_PREFIX ||
-            request->operation == CONCLAVE_OP_GET);
+            request->operation == CONCLAVE_OP_GET || request->operation == CONCLAVE_OP_FORGET);
 }
 
 static bool is_sound(const struct conclave_request *request) {

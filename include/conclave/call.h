@@ -69,8 +69,8 @@ enum conclave_lock_mode {
 // Flags in `mode` of CONCLAVE_OP_RANGE.
 #define CONCLAVE_RANGE_NAMES     1u // leave out the values
 #define CONCLAVE_RANGE_DECISIONS 2u // list decisions instead of keys
-// A flag in `mode` of PUT, DELETE, ADD, RAISE, GET and RANGE: the name may contain zero bytes. The results have
-// such names in `entries` (conclave/keys.h), because the other fields are C strings.
+// A flag in `mode` of PUT, DELETE, ADD, RAISE, GET, RANGE and FORGET: the name may contain zero
+// bytes. The results have such names in `entries` (conclave/keys.h); other fields are C strings.
 #define CONCLAVE_ANY_BYTES 0x8000u
 
 struct conclave_txn; // conclave/compat.h

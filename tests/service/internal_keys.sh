@@ -77,4 +77,11 @@ says "${GATEWAY_URL[1]}" post web cluster/member/list '{"linearizable": true}'
 says 'has been compacted' post web kv/range "{\"key\": <a>, \"revision\": $((revision - 1))}"
 says '^[0-9]\{10\}$' "${redis[@]}" "$(port_of 1)" time
 prints 'news\n1' "${redis[@]}" "$(port_of 1)" pubsub numsub news
+
+headline "decisions with a zero byte in their names can be forgotten"
+conclave identity set shop shop
+for group in 0 1; do # each refuses the names of the other. Twelve of them need several pages
+    printf "$(hex 'shop/{g}\0')%0400x\n" {1..12} | hide $group 2> /dev/null || true
+done
+prints forgotten=12 conclave forget shop/ --prefix
 users_end

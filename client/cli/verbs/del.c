@@ -2,6 +2,7 @@
 #include "keys.h"
 #include "verbs.h"
 
+#include <conclave/call.h>
 #include <string.h>
 
 #include "fences.h"
@@ -43,8 +44,14 @@ static void print_count(bool decisions, uint64_t count) {
 
 static enum conclave_status delete_listed(struct cli *cli, const struct conclave_entry *key,
                                           bool decision) {
-    if (decision) return conclave_forget(cli->handle, key->name, 0);
-    return conclave_key_delete(cli->handle, key->name, key->name_length, NULL, NULL);
+    if (!decision) return conclave_key_delete(cli->handle, key->name, key->name_length, NULL, NULL);
+    // libconclave makes no decision with a zero byte in its name, but other clients can.
+    const struct conclave_request forget = {.operation = CONCLAVE_OP_FORGET,
+                                            .mode = CONCLAVE_ANY_BYTES,
+                                            .name = key->name,
+                                            .name_length = key->name_length};
+    struct answer answer = {0};
+    return answer_wait(cli, &answer, conclave_call(cli->handle, &forget, answer_told, &answer));
 }
 
 static enum conclave_status delete_group(struct cli *cli, const struct listing_options *options,

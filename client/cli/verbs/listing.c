@@ -7,6 +7,7 @@
 // part. The next time it keeps only "user/17". A bad guess costs one request, and never a key.
 #include "listing.h"
 
+#include <conclave/call.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -119,12 +120,16 @@ static enum conclave_status ask_for_page(struct part *part) {
         .after = part->after.bytes,
         .after_length = part->after.length,
         .flags = options->names_only ? CONCLAVE_READ_NO_VALUES : CONCLAVE_READ_NO_LARGE};
-    part->after.bytes[part->after.length] = 0;
+    const struct conclave_request decisions = {
+        .operation = CONCLAVE_OP_RANGE,
+        .mode = CONCLAVE_RANGE_DECISIONS | (options->names_only ? CONCLAVE_RANGE_NAMES : 0),
+        .name = options->prefix,
+        .name_length = options->prefix_length,
+        .value = part->after.bytes,
+        .value_length = part->after.length};
     enum conclave_status status =
-        options->decisions
-            ? conclave_decisions_start(reading->handle, options->prefix, part->after.bytes, 0,
-                                       options->names_only, on_page, part)
-            : conclave_keys_list_start(reading->handle, &list, on_page, part);
+        options->decisions ? conclave_call(reading->handle, &decisions, on_page, part)
+                           : conclave_keys_list_start(reading->handle, &list, on_page, part);
     if (status == CONCLAVE_OK) reading->readers[part->reader = reading->reader_count++] = part;
     return status;
 }

@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "conclave/call.h"
 #include "conclave_random.h"
 #include "listing.h"
 
@@ -48,10 +49,10 @@ enum conclave_status conclave_keys_list_start(conclave_t *c,
     return CONCLAVE_OK;
 }
 
-enum conclave_status conclave_decisions_start(conclave_t *c, const char *prefix, const char *after,
-                                              uint32_t max, bool names_only, conclave_done_fn done,
-                                              void *context) {
-    const struct conclave_list_options options = {.after = after, .after_length = strlen(after)};
+enum conclave_status conclave_call(conclave_t *c, const struct conclave_request *decisions,
+                                   conclave_done_fn done, void *context) {
+    const struct conclave_list_options options = {.after = decisions->value,
+                                                  .after_length = decisions->value_length};
     return conclave_keys_list_start(c, &options, done, context);
 }
 
