@@ -142,13 +142,14 @@ static const char *date_text(uint64_t seconds, char text[DATE_BYTES]) {
 }
 
 const char *revocation_sentence(uint64_t issued_s, uint64_t before_s) {
-    static _Thread_local char sentence[384];
+    static _Thread_local char sentence[512];
     char issued[DATE_BYTES], before[DATE_BYTES];
     (void)snprintf(sentence, sizeof sentence,
                    "These credentials were revoked: ask the operator for new ones. They are dated "
-                   "%s, and this name needs a date from %s on. If they are new, their issuer's "
-                   "clock is behind or it backdates: issue them later, and in future revoke by "
-                   "fingerprint.",
+                   "%s, and this name needs a date from %s on. If they are new, their issuer "
+                   "backdates or its clock is behind, or the leader's clock was ahead at the "
+                   "revocation ('conclave status --check' compares clocks). Issue them later, and "
+                   "in future revoke by fingerprint.",
                    date_text(issued_s, issued), date_text(before_s, before));
     return sentence;
 }
