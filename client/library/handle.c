@@ -388,6 +388,10 @@ bool handle_is_secure(const conclave_t *handle) {
     return handle->sealing != NULL;
 }
 
+uint64_t handle_ticket_end_ns(const conclave_t *handle) {
+    return handle->sealing != NULL ? sealing_end_ns(handle->sealing) : UINT64_MAX;
+}
+
 bool handle_has_ended_work(const conclave_t *handle) {
     return handle->closed;
 }

@@ -157,6 +157,17 @@ void passes_forget(struct passes *passes) {
     dialer_forget_links(passes->dialer);
 }
 
+uint64_t passes_end_ns(const struct passes *passes) {
+    uint64_t end_ns = 0;
+    EACH_PASS(passes, one) {
+        uint32_t as_late = 0;
+        EACH_PASS(passes, other) as_late += other->end_ns >= one->end_ns;
+        if (as_late > bft_faults_of((uint32_t)passes->voters->count))
+            end_ns = max_u64(end_ns, one->end_ns);
+    }
+    return end_ns != 0 ? end_ns : UINT64_MAX;
+}
+
 bool passes_are_refused(const struct passes *passes) {
     uint32_t failed = 0;
     EACH_PASS(passes, one) failed += one->failed;

@@ -43,6 +43,8 @@ void passes_renew(struct passes *passes, uint64_t now_ns); // the credentials ha
 void passes_rest(struct passes *passes);                   // stops all handshakes
 void passes_forget(struct passes *passes);                 // and all tickets and channels
 
+// Until when more of them are valid than nodes may lie. UINT64_MAX: it has too few.
+uint64_t passes_end_ns(const struct passes *passes);
 bool passes_are_refused(const struct passes *passes);    // by a quorum, since the last rest
 const char *passes_failure(const struct passes *passes); // a sentence if too few work, or NULL
 

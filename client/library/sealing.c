@@ -442,6 +442,11 @@ void sealing_serve(struct sealing *sealing, struct engine *engine) {
 
 // ---------------------------------------------------------------- state
 
+uint64_t sealing_end_ns(const struct sealing *sealing) {
+    if (sealing->bft) return passes_end_ns(&sealing->passes);
+    return tickets_exist(&sealing->tickets) ? sealing->tickets.end_ns : UINT64_MAX;
+}
+
 // A handshake that has failed explains nothing while a ticket works.
 const char *sealing_problem(const struct sealing *sealing) {
     const struct tickets *tickets = &sealing->tickets;

@@ -36,6 +36,7 @@ bool sealing_unshare(struct sealing *sealing);
 // Tells the nodes that the channels end. The caller flushes the transport.
 void sealing_leave(struct sealing *sealing, uint64_t now_ns);
 
+uint64_t sealing_end_ns(const struct sealing *sealing); // of its tickets. UINT64_MAX: it has none
 const char *sealing_problem(const struct sealing *sealing); // a sentence, or NULL
 const char *sealing_counter_name(uint32_t index);           // NULL after the last one
 uint64_t sealing_counter(const struct sealing *sealing, uint32_t index);

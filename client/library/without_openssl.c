@@ -70,6 +70,10 @@ bool sealing_unshare(struct sealing *sealing) {
     return false;
 }
 
+uint64_t sealing_end_ns(const struct sealing *sealing) {
+    return UINT64_MAX;
+}
+
 const char *sealing_problem(const struct sealing *sealing) {
     return NULL;
 }

@@ -65,6 +65,10 @@ void handles_flush(struct cluster *cluster) {
     }
 }
 
+static uint64_t accepted_until_ns(const struct link *link) {
+    return handle_ticket_end_ns(link_handle(link));
+}
+
 struct link *cluster_adopt(struct cluster *cluster, conclave_t *handle, const char *identity) {
     struct driven *driven = g_new0(struct driven, 1);
     driven->cluster = cluster;
@@ -75,7 +79,8 @@ struct link *cluster_adopt(struct cluster *cluster, conclave_t *handle, const ch
                                  .secure = handle_is_secure(handle),
                                  .identity = driven->identity,
                                  .wake = wake,
-                                 .owner = driven};
+                                 .owner = driven,
+                                 .accepted_until_ns = accepted_until_ns};
     driven->readable =
         event_new(cluster->loop, conclave_fd(handle), EV_READ | EV_PERSIST, process, driven);
     driven->timer = evtimer_new(cluster->loop, process, driven);

@@ -74,14 +74,33 @@ static bool rights_are_new_enough(const struct link *link) {
 }
 
 bool link_rights_are_current(const struct link *link) {
-    return !link->secure || (link->rights_ns != 0 && rights_are_new_enough(link) &&
-                             link_now_ns(link) < link->rights_ns + RIGHTS_NS);
+    return !link->secure ||
+           (link->rights_refusals == link->keyspace->refusals && rights_are_new_enough(link) &&
+            link_now_ns(link) < link->rights_end_ns);
+}
+
+static bool is_refusal(uint16_t status) {
+    return status == WIRE_DENIED || status == WIRE_UNAUTHENTICATED;
+}
+
+static void distrust_rights(struct link *link, uint16_t status) {
+    link->rights_ns = link->rights_end_ns = 0;
+    if (!is_refusal(status)) return;
+    link->keyspace->refusals += link == link->keyspace->own;
+}
+
+static void trust_rights(struct link *link) {
+    link->rights_ns = max_u64(link_now_ns(link), 1);
+    link->rights_end_ns = link->rights_ns + RIGHTS_NS;
+    if (link->accepted_until_ns != NULL)
+        link->rights_end_ns = min_u64(link->rights_end_ns, link->accepted_until_ns(link));
+    link->rights_refusals = link->keyspace->refusals;
 }
 
 static void end_reading_rights(struct link *link, uint16_t status) {
     link->reads_rights = false;
     rights_clear(&link->reading);
-    if (status != WIRE_OK) link->rights_ns = 0;
+    if (status != WIRE_OK) distrust_rights(link, status);
     GQueue all = take_all(&link->lack_rights);
     for (GList *node; (node = g_queue_pop_head_link(&all)) != NULL;) {
         struct link_wait *wait = node->data;
@@ -129,7 +148,7 @@ static void take_rights(void *context, const struct engine_result *result) {
     // If a second answer is not newer than the first, the mirror is from another cluster.
     bool outdated = link->rights_access != result->revision || link->rights_ns == 0;
     link->rights_access = result->revision;
-    link->rights_ns = max_u64(link_now_ns(link), 1);
+    trust_rights(link);
     if (rights_are_new_enough(link))
         end_reading_rights(link, WIRE_OK);
     else if (outdated)
@@ -214,6 +233,7 @@ static void take_barrier(void *context, const struct engine_result *result) {
     if (link->unsent.length > 0) link->wake(link);
     if (result->status != WIRE_OK || result->value_length < sizeof barrier) {
         metrics[COUNT_BARRIERS_FAILED]++;
+        if (is_refusal(result->status)) distrust_rights(link, result->status);
         end_all(&link->sent, result->status != WIRE_OK ? result->status : WIRE_BAD_REQUEST);
         return;
     }

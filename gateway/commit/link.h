@@ -23,6 +23,7 @@ struct keyspace { // what all links of a gateway share
     uint64_t barrier_index;       // the number of the last entry at that time
     uint64_t barrier_ns;          // when it came
     uint64_t silent_ns, awake_ns; // how long the gateway has listened in vain, up to that time
+    uint64_t refusals;            // times that the cluster has refused the gateway's credentials
     uint64_t acknowledged;        // the newest revision of this gateway's commits
     struct turns *turns;          // see turns.h. The follower makes them. NULL: there are none
     uint64_t id;                  // of this run of the gateway. turns_create() draws it if it is 0
@@ -45,6 +46,8 @@ struct link {
     // Called when the engine has something to send. It must not call back.
     void (*wake)(struct link *link);
     void *owner;
+    // Until when the cluster has accepted its credentials. May be NULL.
+    uint64_t (*accepted_until_ns)(const struct link *link);
     bool was_full; // a request has ended with WIRE_FULL. Its owner reports that, and clears it
     uint64_t watch_bytes; // for the services: the memory that its watches take
 
@@ -55,6 +58,8 @@ struct link {
     struct rights rights, reading;
     uint64_t rights_access, reading_access; // `access` when they were read
     uint64_t rights_ns;                     // when they were read. 0: never
+    uint64_t rights_end_ns;                 // until then they are current, at most
+    uint64_t rights_refusals;               // keyspace->refusals when they were read
     uint64_t needed_access;                 // the last change of roles that a barrier has named
     bool reads_rights;
 };
@@ -90,7 +95,8 @@ void link_await_rights(struct link *link, struct link_wait *wait);
 // Sends the barrier for those who wait. Call this before the engine's datagrams are sent.
 void link_flush(struct link *link);
 
-// False after a change of roles, and after some seconds, since credentials can end.
+// False after a change of roles, after some seconds, and at the end of the credentials. Also after
+// a refusal of the gateway's own, because the gateway then hears of no changes.
 bool link_rights_are_current(const struct link *link);
 // May it do this (enum wire_permission) with all names of a range of the mirror? What the gateway itself may not
 // read is not in the mirror, so nobody may read it here.

@@ -224,7 +224,7 @@ static void give_rights(struct link *link, uint8_t permissions, const char *name
            sizeof(struct wire_rule));
     link->secure = true;
     link->rights_access = UINT64_MAX;
-    link->rights_ns = link_now_ns(link);
+    link->rights_end_ns = UINT64_MAX;
     (void)rights_add(&link->rights, (struct bytes){rule, sizeof(struct wire_rule) + prefix.length});
 }
 
