@@ -118,7 +118,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/common": ("arrival.h bytes.h metrics.h metrics.def own_warnings.h tables.h", "protocol/register"),
     "gateway/serve": ("buffer.h connection.h rpc.h server.h", "protocol/names security gateway/common"),
     "gateway/mirror": ("image.h mirror.h names.h watchers.h work.h", "protocol/wire client/engine gateway/common"),
-    "gateway/commit": ("job.h link.h plan.h range_set.h turns.h", f"{PUBLIC} protocol/wire client/engine gateway/common gateway/mirror"),
+    "gateway/commit": ("denials.h job.h link.h plan.h range_set.h turns.h", f"{PUBLIC} protocol/wire client/engine gateway/common gateway/mirror"),
     "gateway/follow": ("follower.h scan.h", "gateway/common gateway/mirror gateway/commit"),
     "gateway/register": ("register.h", "protocol/register gateway/common gateway/mirror gateway/commit"),
     "gateway/cluster": ("cluster.h handles.h", f"{PUBLIC} protocol/wire client/library gateway/common gateway/mirror "

@@ -171,17 +171,43 @@ void link_await_rights(struct link *link, struct link_wait *wait) {
     await_rights(link, wait, true);
 }
 
+struct whole_bounds {
+    uint8_t from[NAMES_PREFIX_MAX + WIRE_NAME_MAX + 1], to[NAMES_PREFIX_MAX + WIRE_NAME_MAX + 1];
+};
+
 // Rules have at most WIRE_NAME_MAX bytes. Longer bounds can only be covered by the same rules as their first bytes.
+static struct range whole_range(const struct link *link, struct range range,
+                                struct whole_bounds *room) {
+    struct bytes prefix = mirror_prefix(link->keyspace->mirror);
+    return (struct range){names_join(prefix, range.from, room->from, sizeof room->from),
+                          range.to.length > 0
+                              ? names_join(prefix, range.to, room->to, sizeof room->to)
+                              : range_of_prefix(prefix, room->to).to};
+}
+
 bool link_may(const struct link *link, uint8_t permission, struct range range) {
     if (!link->secure) return true;
-    struct bytes prefix = mirror_prefix(link->keyspace->mirror);
-    uint8_t from[NAMES_PREFIX_MAX + WIRE_NAME_MAX + 1], to[sizeof from];
-    struct range whole = {names_join(prefix, range.from, from, sizeof from),
-                          range.to.length > 0 ? names_join(prefix, range.to, to, sizeof to)
-                                              : range_of_prefix(prefix, to).to};
+    struct whole_bounds room;
+    struct range whole = whole_range(link, range, &room);
     return rights_cover(&link->rights, permission, whole) &&
            (permission != WIRE_MAY_READ ||
             rights_cover(&link->keyspace->own->rights, permission, whole));
+}
+
+struct denial link_denial(const struct link *link, uint8_t permission, struct range range) {
+    struct denial denial = {permission, !range_is_one_name(range)};
+    struct whole_bounds room;
+    uint8_t gap[WIRE_NAME_MAX];
+    struct range rest = whole_range(link, range, &room);
+    if (rights_skip_covered(&link->rights, permission, &rest, gap)) {
+        denial.is_for_gateway = true;
+        rest = whole_range(link, range, &room);
+        (void)rights_skip_covered(&link->keyspace->own->rights, permission, &rest, gap);
+    }
+    struct bytes name = bytes_head(rest.from, WIRE_NAME_MAX);
+    denial.name.length = (uint8_t)MAX(name.length, 1); // the lowest name is a zero byte
+    if (name.length > 0) memcpy(denial.name.data, name.data, name.length);
+    return denial;
 }
 
 // ---------------------------------------------------------------- the mirror

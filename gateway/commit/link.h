@@ -8,6 +8,7 @@
 #include "engine.h"
 #include "feed.h"
 #include "mirror/mirror.h"
+#include "mirror/names.h"
 #include "rights.h"
 
 struct keyspace { // what all links of a gateway share
@@ -24,6 +25,7 @@ struct keyspace { // what all links of a gateway share
     uint64_t barrier_ns;          // when it came
     uint64_t silent_ns, awake_ns; // how long the gateway has listened in vain, up to that time
     uint64_t refusals;            // times that the cluster has refused the gateway's credentials
+    uint64_t denials_ns;          // of denials.c
     uint64_t acknowledged;        // the newest revision of this gateway's commits
     struct turns *turns;          // see turns.h. The follower makes them. NULL: there are none
     uint64_t id;                  // of this run of the gateway. turns_create() draws it if it is 0
@@ -54,7 +56,8 @@ struct link {
     // Only link.c changes these.
     GQueue unsent, sent; // waits for the next barrier, and for the one that is on its way
     GQueue lack_rights;
-    GQueue backlog; // of backlog.c
+    GQueue backlog;      // of backlog.c
+    uint64_t denials_ns; // of denials.c
     struct rights rights, reading;
     uint64_t rights_access, reading_access; // `access` when they were read
     uint64_t rights_ns;                     // when they were read. 0: never
@@ -101,5 +104,14 @@ bool link_rights_are_current(const struct link *link);
 // May it do this (enum wire_permission) with all names of a range of the mirror? What the gateway itself may not
 // read is not in the mirror, so nobody may read it here.
 bool link_may(const struct link *link, uint8_t permission, struct range range);
+
+struct denial {
+    uint8_t permission;
+    bool is_range;
+    bool is_for_gateway;     // the link's own roles would allow it
+    struct stored_name name; // the first that is not allowed, as rules see it, or its first bytes
+};
+// After link_may() has returned false. denials.h reports it.
+struct denial link_denial(const struct link *link, uint8_t permission, struct range range);
 
 #endif

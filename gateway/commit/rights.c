@@ -4,8 +4,6 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "conclave_ops.h"
-
 static struct bytes prefix_of(const struct wire_rule *rule) {
     return (struct bytes){(const uint8_t *)(rule + 1), rule->length};
 }
@@ -37,16 +35,21 @@ uint32_t rights_count(const struct rights *rights) {
 }
 
 // The rules are sorted, so one pass moves the beginning of the range over all that it covers.
-bool rights_cover(const struct rights *rights, uint8_t permission, struct range range) {
-    uint8_t end[WIRE_NAME_MAX];
+bool rights_skip_covered(const struct rights *rights, uint8_t permission, struct range *range,
+                         uint8_t room[WIRE_NAME_MAX]) {
     for (uint32_t i = 0; i < rights_count(rights); i++) {
         const struct wire_rule *rule = rights->rules->pdata[i];
-        if (!(rule->permissions & permission) || !bytes_begin_with(range.from, prefix_of(rule)))
+        if (!(rule->permissions & permission) || !bytes_begin_with(range->from, prefix_of(rule)))
             continue;
-        range.from = range_of_prefix(prefix_of(rule), end).to;
-        if (range.from.length == 0 || range_is_empty(range)) return true;
+        range->from = range_of_prefix(prefix_of(rule), room).to;
+        if (range->from.length == 0 || range_is_empty(*range)) return true;
     }
     return false;
+}
+
+bool rights_cover(const struct rights *rights, uint8_t permission, struct range range) {
+    uint8_t room[WIRE_NAME_MAX];
+    return rights_skip_covered(rights, permission, &range, room);
 }
 
 uint64_t rights_mark(const struct rights *rights, struct bytes prefix) {

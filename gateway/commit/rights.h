@@ -5,6 +5,7 @@
 #include <glib.h>
 
 #include "common/bytes.h"
+#include "conclave_ops.h"
 
 struct rights {       // all zeros: it may do nothing
     GPtrArray *rules; // struct wire_rule, sorted by their prefixes
@@ -16,6 +17,9 @@ void rights_clear(struct rights *rights);
 uint32_t rights_count(const struct rights *rights);
 // Do the rules together give this one permission for every name of the range?
 bool rights_cover(const struct rights *rights, uint8_t permission, struct range range);
+// The same, but after false, range->from is the first name without it. That may be in `room`.
+bool rights_skip_covered(const struct rights *rights, uint8_t permission, struct range *range,
+                         uint8_t room[WIRE_NAME_MAX]);
 // Equal for rights that may read the same names with this prefix, by the same rules. 0: they may read them all.
 uint64_t rights_mark(const struct rights *rights, struct bytes prefix);
 

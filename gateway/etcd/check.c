@@ -1,6 +1,7 @@
 // See check.h.
 #include "check.h"
 
+#include "commit/denials.h"
 #include "commit/range_set.h"
 #include "common/tables.h"
 #include "view.h"
@@ -163,39 +164,59 @@ enum etcd_error check_form(const Etcd__RequestOp *op, size_t most) {
 
 // ---------------------------------------------------------------- permissions
 
-static bool may(const struct link *link, bool reads, bool writes, ProtobufCBinaryData key,
+struct asker {
+    struct link *link;
+    bool reports; // the first denial
+};
+
+static bool has(struct asker asker, uint8_t permission, struct range range) {
+    return asker.reports ? denials_check(asker.link, permission, range)
+                         : link_may(asker.link, permission, range);
+}
+
+static bool may(struct asker asker, bool reads, bool writes, ProtobufCBinaryData key,
                 ProtobufCBinaryData end) {
     struct view view = {0};
     struct range range = view_range(&view, key, end);
-    bool allowed = (!reads || link_may(link, WIRE_MAY_READ, range)) &&
-                   (!writes || link_may(link, WIRE_MAY_WRITE, range));
+    bool allowed = (!writes || has(asker, WIRE_MAY_WRITE, range)) &&
+                   (!reads || has(asker, WIRE_MAY_READ, range));
     view_clear(&view);
     return allowed;
 }
 
-static bool may_run(const struct link *link, const Etcd__TxnRequest *txn) {
+static bool may_do(struct asker asker, const Etcd__RequestOp *op);
+
+static bool may_run(struct asker asker, const Etcd__TxnRequest *txn) {
     for (size_t i = 0; i < txn->n_compare; i++)
-        if (!may(link, true, false, txn->compare[i]->key, txn->compare[i]->range_end)) return false;
+        if (!may(asker, true, false, txn->compare[i]->key, txn->compare[i]->range_end))
+            return false;
     for (size_t i = 0; i < count_ops(txn); i++)
-        if (!check_permissions(link, op_at(txn, i))) return false;
+        if (!may_do(asker, op_at(txn, i))) return false;
     return true;
 }
 
-bool check_permissions(const struct link *link, const Etcd__RequestOp *op) {
-    if (!link->secure) return true;
+static bool may_do(struct asker asker, const Etcd__RequestOp *op) {
     const Etcd__PutRequest *put = op->request_put;
     const Etcd__DeleteRangeRequest *deletion = op->request_delete_range;
     switch (op->request_case) {
     case ETCD__REQUEST_OP__REQUEST_REQUEST_RANGE:
-        return may(link, true, false, op->request_range->key, op->request_range->range_end);
+        return may(asker, true, false, op->request_range->key, op->request_range->range_end);
     case ETCD__REQUEST_OP__REQUEST_REQUEST_PUT:
-        return may(link, put->prev_kv || put->ignore_value || put->ignore_lease, true, put->key,
+        return may(asker, put->prev_kv || put->ignore_value || put->ignore_lease, true, put->key,
                    (ProtobufCBinaryData){0});
     case ETCD__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE:
-        return may(link, deletion->prev_kv, true, deletion->key, deletion->range_end);
+        return may(asker, deletion->prev_kv, true, deletion->key, deletion->range_end);
     default:
-        return may_run(link, op->request_txn);
+        return may_run(asker, op->request_txn);
     }
+}
+
+bool check_permissions(struct link *link, const Etcd__RequestOp *op) {
+    return !link->secure || may_do((struct asker){link}, op);
+}
+
+void check_report_denial(struct link *link, const Etcd__RequestOp *op) {
+    (void)may_do((struct asker){link, .reports = true}, op);
 }
 
 // ---------------------------------------------------------------- kinds of requests

@@ -1,4 +1,5 @@
 // Compact. The revision is stored in the cluster, so that all gateways with this prefix forget the same history.
+#include "commit/denials.h"
 #include "commit/job.h"
 #include "mirror/names.h"
 #include "service.h"
@@ -35,6 +36,8 @@ static void finish(struct job *job, uint16_t status) {
         status = WIRE_OK;
     }
     enum etcd_error error = status != WIRE_OK ? etcd_error_of(status) : compaction->error;
+    if (error == ETCD_PERMISSION_DENIED && status == WIRE_OK)
+        (void)denials_check(job->link, WIRE_MAY_WRITE, (struct range){0});
     if (error == ETCD_OK)
         etcd_reply_after_sync(compaction->call);
     else

@@ -1,4 +1,5 @@
 // The methods of the service Lease, apart from the renewals.
+#include "commit/denials.h"
 #include "lease.h"
 #include "mirror/names.h"
 #include "view.h"
@@ -48,8 +49,8 @@ static bool list_keys(struct rpc_call *call, struct view *view,
     for (; response->n_keys < versions->len; response->n_keys++) {
         const struct version *version = versions->pdata[response->n_keys];
         ProtobufCBinaryData name = response->keys[response->n_keys] = etcd_data(version->key->name);
-        if (!link_may(rpc_user(call), WIRE_MAY_READ,
-                      view_range(view, name, (ProtobufCBinaryData){0})))
+        if (!denials_check(rpc_user(call), WIRE_MAY_READ,
+                           view_range(view, name, (ProtobufCBinaryData){0})))
             return false;
     }
     return true;

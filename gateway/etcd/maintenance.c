@@ -1,6 +1,7 @@
 // The service Maintenance, and gRPC's health check.
 #include <zlib.h>
 
+#include "commit/denials.h"
 #include "mirror/work.h"
 #include "view.h"
 
@@ -104,7 +105,7 @@ static void reply_with_hash(struct rpc_call *call, const ProtobufCMessage *reque
     const struct etcd *etcd = rpc_context(call);
     const struct mirror_state *state = mirror_state(etcd->mirror);
     int64_t asked = request != NULL ? ((const Etcd__HashKVRequest *)request)->revision : 0;
-    enum etcd_error error = link_may(rpc_user(call), WIRE_MAY_READ, (struct range){0})
+    enum etcd_error error = denials_check(rpc_user(call), WIRE_MAY_READ, (struct range){0})
                                 ? view_check_revision(etcd->mirror, asked)
                                 : ETCD_PERMISSION_DENIED;
     if (error != ETCD_OK) {

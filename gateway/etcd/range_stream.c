@@ -1,5 +1,6 @@
 // RangeStream: a range in chunks, as fast as the client takes them. It holds no history back, so a compaction can
 // end it, as in etcd.
+#include "commit/denials.h"
 #include "common/tables.h"
 #include "kv.h"
 #include "lasting.h"
@@ -59,7 +60,7 @@ static void send_chunks(struct lasting *lasting) {
     while (stream->from != NULL && lasting_can_send(lasting)) {
         if (state->generation != stream->generation || state->horizon > stream->revision)
             lasting_end(lasting, ETCD_COMPACTED);
-        else if (!link_may(lasting->link, WIRE_MAY_READ, stream->range))
+        else if (!denials_check(lasting->link, WIRE_MAY_READ, stream->range))
             lasting_end(lasting, ETCD_PERMISSION_DENIED);
         else
             send_chunk(stream);

@@ -255,6 +255,8 @@ static void finish_job(struct job *job, uint16_t status) {
     struct run *run = (struct run *)job;
     enum etcd_error error = find_error(run, status);
     if (error != ETCD_OK) {
+        if (error == ETCD_PERMISSION_DENIED && status == WIRE_OK)
+            check_report_denial(job->link, &run->op);
         end_run(run, error);
         return;
     }

@@ -1,4 +1,5 @@
 // Watch: one stream carries any number of watches. Each is a watcher of the mirror.
+#include "commit/denials.h"
 #include "common/metrics.h"
 #include "common/tables.h"
 #include "lasting.h"
@@ -137,7 +138,8 @@ static void send_events(struct watch *watch, const struct version *const *events
 
 // False: it has cancelled the watch.
 static bool check_permission(struct watch *watch) {
-    if (link_may(watch->stream->lasting.link, WIRE_MAY_READ, watch->watcher.range)) return true;
+    if (denials_check(watch->stream->lasting.link, WIRE_MAY_READ, watch->watcher.range))
+        return true;
     metrics[COUNT_WATCHES_REFUSED]++;
     cancel(watch, 0, DENIED_TEXT);
     return false;
@@ -250,7 +252,8 @@ static void tick(struct lasting *lasting) {
 
 static const char *find_refusal(const struct watch_stream *stream, const struct watch *watch) {
     if (watch->start < 0) return etcd_error_text(ETCD_COMPACTED);
-    if (!link_may(stream->lasting.link, WIRE_MAY_READ, watch->watcher.range)) return DENIED_TEXT;
+    if (!denials_check(stream->lasting.link, WIRE_MAY_READ, watch->watcher.range))
+        return DENIED_TEXT;
     if (range_is_empty(watch->watcher.range)) return "mvcc: watcher range is empty";
     if (watch->id != 0 && g_hash_table_contains(stream->watches, &watch->id))
         return "mvcc: duplicate watch ID provided on the WatchStream";

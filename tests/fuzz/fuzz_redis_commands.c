@@ -94,8 +94,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     redis.keyspace = &keyspace;
     redis.registrar = register_create(&keyspace, &register_options);
     store_init(&store, &link);
-    struct run run = {
-        .reply = &(struct reply){2 + size % 2}, .place = &session.place, &shared, &session, &store};
+    struct run run = {.reply = &(struct reply){2 + size % 2},
+                      .place = &session.place,
+                      &shared,
+                      &session,
+                      &store,
+                      &link};
     for (struct reading reading; (reading = reader_read(&reader, &rest)).kind == READ_REQUEST;
          g_free(reading.arguments))
         run_one(run, reading.arguments);

@@ -98,7 +98,11 @@ shows own.log written
 ! grep -q 'hidden' own.log || die "the watch has shown other keys: $(cat own.log)"
 
 headline "the audit log names the end user"
-logs 1 'audit: "alice" at .* was denied lease_revoke'
+is_audited() { # the denials above may have used up the lines
+    is_denied post alice lease/revoke "{\"ID\": $lease}"
+    has_logged 1 'audit: "alice" at .* was denied lease_revoke'
+}
+eventually "a line about the denial" is_audited
 [ $WAY = password ] || logs 1 'accepted the handshake of "alice" .* through the gateway "gateway"'
 
 headline "quotas"

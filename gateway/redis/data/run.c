@@ -3,6 +3,7 @@
 
 #include <math.h>
 
+#include "commit/denials.h"
 #include "common/metrics.h"
 #include "pattern.h"
 #include "warnings.h"
@@ -117,10 +118,11 @@ void run_refuse_access(struct run *run, struct denial denial) {
     g_autofree char *name = g_strndup((const char *)denial.name.data, denial.name.length);
     g_autofree char *shown = g_strescape(name, NULL);
     metrics[COUNT_REDIS_DENIED]++;
+    denials_report(run->link, &denial);
     reply_error(run->reply,
                 "NOPERM this user has no permissions to %s %s\"%s\". `conclave role` changes that",
                 denial.permission == WIRE_MAY_READ ? "read" : "write",
-                denial.is_range ? "a whole range that begins at " : "", shown);
+                denial.is_range ? "a whole range that contains " : "", shown);
 }
 
 void run_refuse_failure(struct run *run, enum store_failure failure) {

@@ -44,6 +44,7 @@ struct run {
     struct shared *shared;
     struct session *session;
     struct store *store; // NULL unless it, or what it is part of, has keys
+    struct link *link;   // of its user. NULL before a login
     bool is_nested;      // in a transaction or a script, where the outcome must be RUN_DONE
     bool is_in_script;
     bool has_waited;                 // an earlier run has blocked
@@ -129,7 +130,7 @@ void run_refuse_syntax(struct run *run);
 void run_refuse_arity(struct run *run);
 void run_refuse_type(struct run *run);
 void run_refuse_float(struct run *run);
-void run_refuse_access(struct run *run, struct denial denial);        // and counts it
+void run_refuse_access(struct run *run, struct denial denial);        // and reports it
 void run_refuse_failure(struct run *run, enum store_failure failure); // and counts it
 
 struct span {

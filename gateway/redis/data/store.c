@@ -103,18 +103,10 @@ bool store_may(const struct link *link, uint8_t permission, struct bytes name) {
     return link_may(link, permission, range_of_name(name));
 }
 
-struct denial denial_of(const struct link *link, uint8_t permission, struct range range) {
-    struct denial denial = {permission, !range_is_one_name(range)};
-    struct bytes prefix = mirror_prefix(link->keyspace->mirror);
-    denial.name.length =
-        (uint8_t)names_join(prefix, range.from, denial.name.data, sizeof denial.name.data).length;
-    return denial;
-}
-
 static void require_range(struct store *store, uint8_t permission, struct range range) {
     if (store->failure != STORE_GOOD || link_may(store->link, permission, range)) return;
     store->failure = STORE_DENIED;
-    store->denial = denial_of(store->link, permission, range);
+    store->denial = link_denial(store->link, permission, range);
 }
 
 void store_require(struct store *store, uint8_t permission, struct bytes name) {

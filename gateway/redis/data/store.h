@@ -33,13 +33,6 @@ static inline struct range range_of_name(struct bytes name) {
     return (struct range){name, {name.data, name.length + 1}};
 }
 
-struct denial {
-    uint8_t permission;
-    bool is_range;
-    struct stored_name name; // as the rules of roles see it, or its first bytes
-};
-struct denial denial_of(const struct link *link, uint8_t permission, struct range range);
-
 struct content {          // of a key
     enum value_type type; // TYPE_NONE unless it exists
     bool exists;

@@ -1,5 +1,6 @@
 // Brings the messages that the mirror hears to their subscribers. A subscriber that would miss one loses its connection,
 // which is how Redis tells that.
+#include "commit/denials.h"
 #include "common/tables.h"
 #include "service.h"
 
@@ -63,7 +64,8 @@ static void write_message(struct session *session, const struct topic *topic, en
     if (sentinel_owns_channel(message.channel)) return;
     if (store_may(session->link, WIRE_MAY_READ, *name))
         delivery_write(session, topic, kind, message);
-    else if (kind == TOPIC_CHANNEL)
+    else if (kind == TOPIC_CHANNEL &&
+             !denials_check(session->link, WIRE_MAY_READ, range_of_name(*name)))
         delivery_drop(session); // its roles have changed
 }
 

@@ -143,7 +143,8 @@ struct run session_run(struct session *session, const struct request *request,
                         reply,
                         &session->place,
                         &session->redis->shared,
-                        session};
+                        session,
+                        .link = session->link};
 }
 
 bool session_may_read(struct run *run, struct place place, size_t name_bytes_max) {
@@ -155,7 +156,7 @@ bool session_may_read(struct run *run, struct place place, size_t name_bytes_max
             run_refuse_failure(run, STORE_NAME_TOO_LONG);
         else
             run_refuse_access(run,
-                              denial_of(run->session->link, WIRE_MAY_READ, range_of_name(*name)));
+                              link_denial(run->session->link, WIRE_MAY_READ, range_of_name(*name)));
         return false;
     }
     return true;

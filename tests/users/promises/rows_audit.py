@@ -81,6 +81,18 @@ def a_gateway_logs_a_denial_that_the_cluster_would_not_make(case):
     logs_denial(case, door, f'read "{key}".*the gateway', door.get, key, server=case.gateway)
 
 
+@row(only=lambda kind: kind is Etcd)
+def reporting_a_denial_changes_nothing(case):
+    """A compaction is denied for the empty name. The report has the lowest real one, which this user may write."""
+    door, admin = case.door(), case.door("admin", "read,write:")
+    admin.call("auth/role/grant", name=door.user.name, perm={"permType": "WRITE", "key": "\0", "range_end": "\1"})
+    door.put("\0", "kept")
+    pattern = re.escape('write "\\x00"')
+    logs_denial(case, door, pattern, lambda: door.call("kv/compaction", revision=1), server=case.gateway)
+    assert admin.get("\0") == "kept"
+    admin.delete("\0")
+
+
 @row(only=at_gateways)
 def denials_cannot_fill_a_log(case):
     door, began = case.door(), time.monotonic()

@@ -1,0 +1,115 @@
+// See denials.h.
+#include "denials.h"
+
+#include "backlog.h"
+#include "common/metrics.h"
+#include "logging.h"
+
+#define DENIAL_NS (100 * MS_NS) // as at a node: one line for each of these times, apart from bursts
+#define BURST     20u
+
+struct report {
+    struct link *link;
+    struct denial denial;
+    struct key_task *task; // NULL: it is a read
+};
+
+// The lines so far have used up the time until *used_ns. False: there is none left for this one.
+static bool take_allowance(uint64_t *used_ns, uint64_t now_ns) {
+    bool is_due = *used_ns < now_ns + BURST * DENIAL_NS;
+    if (is_due) *used_ns = max_u64(*used_ns, now_ns) + DENIAL_NS;
+    metrics[COUNT_DENIALS_UNTOLD] += !is_due;
+    return is_due;
+}
+
+// ---------------------------------------------------------------- the gateway's log
+
+// In the form of a node's audit log.
+static void add_quoted(GString *line, struct bytes name) {
+    g_string_append_c(line, '"');
+    for (size_t i = 0; i < name.length; i++) {
+        uint8_t c = name.data[i];
+        g_string_append_printf(line, g_ascii_isgraph(c) && c != '\\' && c != '"' ? "%c" : "\\x%02x",
+                               c);
+    }
+    g_string_append_c(line, '"');
+}
+
+static void log_here(struct link *link, const struct denial *denial) {
+    if (!take_allowance(&link->keyspace->denials_ns, link_now_ns(link))) return;
+    const char *permission = denial->permission == WIRE_MAY_READ ? "read" : "write";
+    g_autoptr(GString) line = g_string_new("");
+    if (link == link->keyspace->own)
+        g_string_append(line, "a client with the gateway's identity");
+    else
+        add_quoted(line, bytes_of_text(link->identity));
+    g_string_append_printf(line, " was denied %s ", permission);
+    add_quoted(line, stored_bytes(&denial->name));
+    log_line(LEVEL_WARNING, "audit: %s: %s lacks the permission %s", line->str,
+             denial->is_for_gateway ? "the gateway's own identity" : "it", permission);
+}
+
+// ---------------------------------------------------------------- the cluster's log
+
+static void finish(struct report *report, uint16_t status) {
+    if (status != WIRE_DENIED) log_here(report->link, &report->denial);
+    g_free(report->task);
+    g_free(report);
+}
+
+static void take_read(void *report, const struct engine_result *result) {
+    finish(report, result->status);
+}
+
+static void take_commit(void *report, struct conclave_result *result, uint16_t detail) {
+    finish(report, (uint16_t)result->status);
+}
+
+static uint16_t ask_to_read(struct report *report) {
+    const struct engine_call call = {.op = WIRE_OP_GET,
+                                     .mode = WIRE_SPACE_KEY,
+                                     .name = (const char *)report->denial.name.data,
+                                     .name_length = report->denial.name.length};
+    return link_call(report->link, &call, take_read, report);
+}
+
+// The user may have just got the permission. So there is a condition, which everybody may ask for
+// and which never holds: no revision is below 0.
+static uint16_t ask_to_write(struct report *report) {
+    static const uint8_t shared[] = {WIRE_INTERNAL_SHARED};
+    const struct conclave_step steps[] = {{.kind = CONCLAVE_IF_MODIFIED,
+                                           .flags = CONCLAVE_STEP_INTERNAL,
+                                           .relation = CONCLAVE_LESS,
+                                           .name = shared,
+                                           .name_length = sizeof shared},
+                                          {.kind = CONCLAVE_DO_DELETE,
+                                           .name = report->denial.name.data,
+                                           .name_length = report->denial.name.length}};
+    const struct engine_transaction transaction = {
+        .steps = steps, .count = G_N_ELEMENTS(steps), .needs_no_results = true};
+    report->task = g_malloc(engine_task_bytes());
+    report->link->wake(report->link);
+    return backlog_transact(report->link, &transaction,
+                            &(struct engine_task){report->task, take_commit, report});
+}
+
+void denials_report(struct link *link, const struct denial *denial) {
+    g_assert(denial->permission == WIRE_MAY_READ || denial->permission == WIRE_MAY_WRITE);
+    metrics[COUNT_DENIALS]++;
+    if (!take_allowance(&link->denials_ns, link_now_ns(link))) return;
+    if (denial->is_for_gateway || !keyspace_has_leader(link->keyspace)) {
+        log_here(link, denial);
+        return;
+    }
+    struct report *report = g_new(struct report, 1);
+    *report = (struct report){link, *denial};
+    uint16_t status = (denial->permission == WIRE_MAY_READ ? ask_to_read : ask_to_write)(report);
+    if (status != WIRE_OK) finish(report, status);
+}
+
+bool denials_check(struct link *link, uint8_t permission, struct range range) {
+    if (link_may(link, permission, range)) return true;
+    const struct denial denial = link_denial(link, permission, range);
+    denials_report(link, &denial);
+    return false;
+}
