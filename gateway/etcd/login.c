@@ -1,6 +1,5 @@
 // Who a call is from: tokens, certificates, and the methods of Auth that are about logging in.
 #include "auth.pb-c.h"
-#include "common/metrics.h"
 #include "service.h"
 #include "users/password.h"
 
@@ -57,7 +56,7 @@ void login_admit(struct rpc_call *call) {
         users_log_in(users_of(call), &(struct login){false, rpc_certificates(call),
                                                      rpc_network(call), take_certificate, call});
     } else {
-        metrics[COUNT_LOGINS_MISSING]++;
+        users_note_stranger(users_of(call), rpc_network(call));
         etcd_finish(call, ETCD_USER_EMPTY);
     }
 }

@@ -2,6 +2,7 @@
 // has. It waits for its trial (trials.h), and is proved when the cluster has told its rights.
 #include "users.h"
 
+#include <arpa/inet.h>
 #include <conclave/groups.h>
 #include <event2/event.h>
 
@@ -16,8 +17,10 @@
 #include "password.h"
 #include "trials.h"
 
-#define TEND_US      100000
-#define LOG_PAUSE_NS SECOND_NS // between two lines about refusals
+#define TEND_US 100000
+
+// Each kind has its own pause between two lines, so that many of one kind cannot hide another.
+enum line { LINE_TROUBLE, LINE_PASSWORD, LINE_CERTIFICATE, LINE_STRANGER, LINES };
 
 struct user_key {
     guint hash;
@@ -46,7 +49,7 @@ struct users {
     struct keyspace *keyspace;
     struct event *timer;
     uint64_t seed; // so that nobody can choose credentials with the same hash
-    uint64_t quiet_ns;
+    uint64_t quiet_ns[LINES];
     uint32_t proved;
     GHashTable *by_key, *by_link;
     GQueue idle;      // the oldest first
@@ -64,10 +67,37 @@ static void tend_soon(struct users *users, bool at_once) {
         evtimer_add(users->timer, &(struct timeval){.tv_usec = at_once ? 0 : TEND_US});
 }
 
-static void log_rarely(struct users *users, const char *what, const char *reason) {
-    if (now_ns(users) < users->quiet_ns) return;
-    users->quiet_ns = now_ns(users) + LOG_PAUSE_NS;
-    log_line(LEVEL_WARNING, "%s: %s", what, reason);
+// ---------------------------------------------------------------- the log
+
+// Probes without credentials can come all the time.
+static bool may_log(struct users *users, enum line kind) {
+    if (now_ns(users) < users->quiet_ns[kind]) return false;
+    users->quiet_ns[kind] = now_ns(users) + (kind == LINE_STRANGER ? 60 : 1) * SECOND_NS;
+    return true;
+}
+
+// The caller frees it. A network is an IPv4 address, or the inverted first half of one of IPv6.
+static char *network_text(uint64_t network) {
+    bool is_v4 = network <= UINT32_MAX;
+    const uint64_t v6[2] = {~network};
+    const uint32_t v4 = (uint32_t)network;
+    char text[INET6_ADDRSTRLEN];
+    inet_ntop(is_v4 ? AF_INET : AF_INET6, is_v4 ? (const void *)&v4 : v6, text, sizeof text);
+    return g_strconcat(text, is_v4 ? "" : "/64", NULL);
+}
+
+static void log_refusal(struct users *users, const struct login *login, const char *reason) {
+    if (!may_log(users, login->has_password ? LINE_PASSWORD : LINE_CERTIFICATE)) return;
+    g_autofree char *from = network_text(login->network);
+    log_line(LEVEL_WARNING, "audit: refused a %s from %s: %s",
+             login->has_password ? "password" : "certificate", from, reason);
+}
+
+void users_note_stranger(struct users *users, uint64_t network) {
+    metrics[COUNT_LOGINS_MISSING]++;
+    if (!may_log(users, LINE_STRANGER)) return;
+    g_autofree char *from = network_text(network);
+    log_line(LEVEL_WARNING, "audit: refused %s: a client without credentials", from);
 }
 
 // ---------------------------------------------------------------- handles
@@ -88,7 +118,8 @@ static struct link *open_link(struct user *user, uint32_t group) {
                         error) == CONCLAVE_OK)
         return cluster_adopt(users->cluster, handle, user->name);
     metrics[COUNT_USER_HANDLES_FAILED]++;
-    log_rarely(users, "cannot open a handle for a user", error);
+    if (may_log(users, LINE_TROUBLE))
+        log_line(LEVEL_WARNING, "cannot open a handle for a user: %s", error);
     return NULL;
 }
 
@@ -179,11 +210,10 @@ static void refuse(struct users *users, const struct login *login, enum login_re
     metrics[result == LOGIN_FULL          ? COUNT_LOGINS_OVER_LIMIT
             : result == LOGIN_UNAVAILABLE ? COUNT_LOGINS_UNAVAILABLE
                                           : COUNT_LOGINS_REFUSED]++;
-    log_rarely(users,
-               result == LOGIN_UNAVAILABLE ? "could not check a client's credentials"
-               : login->has_password       ? "refused a password"
-                                           : "refused a certificate",
-               reason);
+    if (result != LOGIN_UNAVAILABLE)
+        log_refusal(users, login, reason);
+    else if (may_log(users, LINE_TROUBLE))
+        log_line(LEVEL_WARNING, "could not check a client's credentials: %s", reason);
     login->done(login->context, result, NULL, reason);
 }
 
@@ -320,7 +350,10 @@ bool users_log_in_with(struct users *users, const char *name, const char *text,
                 (name == NULL || bytes_equal(password_name(&password), bytes_of_text(name)));
     login.has_password = true;
     login.credentials = (struct bytes){password.bytes, password.length};
-    if (fits) users_log_in(users, &login);
+    if (fits)
+        users_log_in(users, &login);
+    else
+        log_refusal(users, &login, "It is no pre-shared key, or not one of that name.");
     metrics[COUNT_LOGINS_REFUSED] += !fits;
     explicit_bzero(&password, sizeof password);
     return fits;

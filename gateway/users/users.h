@@ -46,6 +46,7 @@ void users_log_in(struct users *users, const struct login *login);
 // With a password as password.h describes it. Unless `name` is NULL, it must be that identity's. False: it is no such
 // password, and `done` is not called.
 bool users_log_in_with(struct users *users, const char *name, const char *text, struct login login);
+void users_note_stranger(struct users *users, uint64_t network); // it has no credentials at all
 void users_release(struct users *users,
                    struct link *link); // does nothing for the gateway's own link
 

@@ -140,7 +140,7 @@ void greeting_hello(struct run *run) {
             : login_needs_certificate(session) && !log_in(run, (struct bytes){0}, 0))
         return;
     if (session->link == NULL) {
-        metrics[COUNT_LOGINS_MISSING]++;
+        login_note_missing(session);
         reply_error(run->reply,
                     "NOAUTH HELLO must be called with the client already authenticated, otherwise "
                     "the HELLO AUTH <user> <pass> option can be used to authenticate the client "

@@ -14,6 +14,14 @@ void login_reset(struct session *session) {
     if (!users_must_log_in(session->redis->users)) session->link = session->redis->keyspace->own;
 }
 
+static uint64_t network_of(const struct session *session) {
+    return session->connection != NULL ? session->connection->network : 0;
+}
+
+void login_note_missing(const struct session *session) {
+    users_note_stranger(session->redis->users, network_of(session));
+}
+
 bool login_has_certificate(const struct session *session) {
     return session->connection != NULL && connection_certificates(session->connection).length > 0;
 }
@@ -70,9 +78,7 @@ static bool collect_answer(struct session *session, char **error) {
 }
 
 static struct login login_of(struct session *session) {
-    return (struct login){.network = session->connection != NULL ? session->connection->network : 0,
-                          .context = session,
-                          .is_impatient = true};
+    return (struct login){.network = network_of(session), .context = session, .is_impatient = true};
 }
 
 bool login_with_certificate(struct session *session, char **error) {

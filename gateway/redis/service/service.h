@@ -335,7 +335,8 @@ bool login_needs_certificate(
 bool login_with_certificate(struct session *session, char **error);
 bool login_with_password(struct session *session, struct bytes user, struct bytes password,
                          char **error);
-void login_reset(struct session *session); // as for a new connection
+void login_note_missing(const struct session *session); // a command has needed one
+void login_reset(struct session *session);              // as for a new connection
 void login_end(struct session *session);
 
 #endif

@@ -210,7 +210,7 @@ static char *find_obstacle(const struct session *session, const struct request *
     const struct command *command = request->command;
     if (command == NULL) return g_strconcat("ERR ", request->error, NULL);
     if (session->link == NULL && !(command->flags & COMMAND_NO_LOGIN)) {
-        metrics[COUNT_LOGINS_MISSING]++;
+        login_note_missing(session);
         return g_strdup("NOAUTH Authentication required.");
     }
     if (session->transaction.is_open && (command->flags & COMMAND_NO_MULTI))
