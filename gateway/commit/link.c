@@ -87,6 +87,8 @@ static void distrust_rights(struct link *link, uint16_t status) {
     link->rights_ns = link->rights_end_ns = 0;
     if (!is_refusal(status)) return;
     link->keyspace->refusals += link == link->keyspace->own;
+    if (!link->is_refused) link->rights_change = ++link->keyspace->rights_changes;
+    link->is_refused = true;
 }
 
 static void trust_rights(struct link *link) {
@@ -95,6 +97,7 @@ static void trust_rights(struct link *link) {
     if (link->accepted_until_ns != NULL)
         link->rights_end_ns = min_u64(link->rights_end_ns, link->accepted_until_ns(link));
     link->rights_refusals = link->keyspace->refusals;
+    link->is_refused = false;
 }
 
 static void end_reading_rights(struct link *link, uint16_t status) {
@@ -142,6 +145,8 @@ static void take_rights(void *context, const struct engine_result *result) {
             end_reading_rights(link, WIRE_BAD_REQUEST);
         return;
     }
+    if (link->rights.rules != NULL && !rights_equal(&link->rights, &link->reading))
+        link->rights_change = ++link->keyspace->rights_changes;
     rights_clear(&link->rights);
     link->rights = link->reading;
     link->reading = (struct rights){0};
@@ -169,6 +174,11 @@ static void await_rights(struct link *link, struct link_wait *wait, bool only_ri
 
 void link_await_rights(struct link *link, struct link_wait *wait) {
     await_rights(link, wait, true);
+}
+
+void link_refresh_rights(struct link *link) {
+    if (!link->is_refused && !link->reads_rights && !link_rights_are_current(link))
+        ask_for_rights(link);
 }
 
 struct whole_bounds {

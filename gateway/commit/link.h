@@ -26,6 +26,7 @@ struct keyspace { // what all links of a gateway share
     uint64_t silent_ns, awake_ns; // how long the gateway has listened in vain, up to that time
     uint64_t refusals;            // times that the cluster has refused the gateway's credentials
     uint64_t denials_ns;          // of denials.c
+    uint64_t rights_changes;      // times that a link has got other rules, or was first refused
     uint64_t acknowledged;        // the newest revision of this gateway's commits
     struct turns *turns;          // see turns.h. The follower makes them. NULL: there are none
     uint64_t id;                  // of this run of the gateway. turns_create() draws it if it is 0
@@ -63,8 +64,10 @@ struct link {
     uint64_t rights_ns;                     // when they were read. 0: never
     uint64_t rights_end_ns;                 // until then they are current, at most
     uint64_t rights_refusals;               // keyspace->refusals when they were read
+    uint64_t rights_change;                 // keyspace->rights_changes after its last one
     uint64_t needed_access;                 // the last change of roles that a barrier has named
     bool reads_rights;
+    bool is_refused; // the cluster's last answer was that the credentials are of no use
 };
 // Call this after the engine has been closed.
 void link_clear(struct link *link);
@@ -101,6 +104,8 @@ void link_flush(struct link *link);
 // False after a change of roles, after some seconds, and at the end of the credentials. Also after
 // a refusal of the gateway's own, because the gateway then hears of no changes.
 bool link_rights_are_current(const struct link *link);
+// Begins to read them if they are not current, unless the link is refused. It calls nobody back.
+void link_refresh_rights(struct link *link);
 // May it do this (enum wire_permission) with all names of a range of the mirror? What the gateway itself may not
 // read is not in the mirror, so nobody may read it here.
 bool link_may(const struct link *link, uint8_t permission, struct range range);

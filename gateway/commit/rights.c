@@ -34,6 +34,16 @@ uint32_t rights_count(const struct rights *rights) {
     return rights->rules != NULL ? rights->rules->len : 0;
 }
 
+bool rights_equal(const struct rights *a, const struct rights *b) {
+    bool is_equal = rights_count(a) == rights_count(b);
+    for (uint32_t i = 0; is_equal && i < rights_count(a); i++) {
+        const struct wire_rule *one = a->rules->pdata[i], *other = b->rules->pdata[i];
+        is_equal =
+            one->permissions == other->permissions && bytes_equal(prefix_of(one), prefix_of(other));
+    }
+    return is_equal;
+}
+
 // The rules are sorted, so one pass moves the beginning of the range over all that it covers.
 bool rights_skip_covered(const struct rights *rights, uint8_t permission, struct range *range,
                          uint8_t room[WIRE_NAME_MAX]) {

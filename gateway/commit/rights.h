@@ -14,6 +14,7 @@ struct rights {       // all zeros: it may do nothing
 // Adds a list of struct wire_rule. Returns their number, or 0 if the list is malformed.
 uint32_t rights_add(struct rights *rights, struct bytes list);
 void rights_clear(struct rights *rights);
+bool rights_equal(const struct rights *a, const struct rights *b);
 uint32_t rights_count(const struct rights *rights);
 // Do the rules together give this one permission for every name of the range?
 bool rights_cover(const struct rights *rights, uint8_t permission, struct range range);

@@ -249,9 +249,20 @@ static void end_trial(struct user *user, enum login_result result, const char *r
     answer_logins(user, result, reason);
 }
 
+static uint32_t count_refused(const struct users *users) {
+    uint32_t count = 0;
+    GHashTableIter each;
+    g_hash_table_iter_init(&each, users->by_link);
+    for (gpointer link; g_hash_table_iter_next(&each, &link, NULL);)
+        count += ((const struct link *)link)->is_refused;
+    return count;
+}
+
+// A call of a revoked user can stay open for as long as its client likes, so that has no place.
 static bool make_room(struct users *users) {
     if (users->proved < users->options->limit) return true;
-    if (users->idle.length == 0) return false;
+    if (users->idle.length == 0)
+        return users->proved - count_refused(users) < users->options->limit;
     metrics[COUNT_USERS_EVICTED]++;
     close_oldest(users);
     return true;
@@ -373,11 +384,16 @@ static void expire(struct users *users, uint64_t wait_ns, uint64_t idle_ns) {
     while (users->ended.length > 0) free_user(g_queue_pop_head(&users->ended));
 }
 
+static void refresh_rights(gpointer link, gpointer user, gpointer unused) {
+    if (((const struct user *)user)->calls > 0) link_refresh_rights(link);
+}
+
 static void tend(int fd, short what, void *context) {
     struct users *users = context;
     expire(users, users->keyspace->timeout_ns, users->options->idle_ns);
     start_trials(users);
-    if (users->trials.waiting.length + users->idle.length > 0) tend_soon(users, false);
+    g_hash_table_foreach(users->by_link, refresh_rights, NULL);
+    if (users->trials.waiting.length + users->proved > 0) tend_soon(users, false);
 }
 
 struct users *users_create(struct event_base *loop, struct cluster *cluster,

@@ -1,5 +1,8 @@
 // The end users of a gateway. Each has a handle with its own credentials, so the cluster applies its roles, quotas
 // and revocations, and names it in the audit log. Calls with the same credentials share the handle.
+//
+// The rights of a user that has calls are kept current. So the services learn of a revocation or a
+// smaller role within a moment, even if the user does nothing.
 #ifndef CONCLAVE_GATEWAY_USERS_H
 #define CONCLAVE_GATEWAY_USERS_H
 

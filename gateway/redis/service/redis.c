@@ -33,6 +33,7 @@ void redis_attach(struct redis *redis, struct cluster *cluster, struct users *us
     redis->users = users;
     redis->registrar = registrar;
     mirror_listen(redis->keyspace->mirror, &redis->channels.listener);
+    review_open(redis);
 }
 
 bool redis_has_work(const struct redis *redis) {
@@ -71,6 +72,7 @@ void redis_free(struct redis *redis) {
     if (redis->keyspace != NULL)
         mirror_unlisten(redis->keyspace->mirror, &redis->channels.listener);
     g_clear_pointer(&redis->roster, g_ptr_array_unref);
+    review_close(redis);
     channels_close(redis);
     lanes_close(redis);
     g_hash_table_unref(redis->claims);

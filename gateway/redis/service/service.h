@@ -40,6 +40,12 @@ struct remote {
     uint64_t own_lease;
 };
 
+struct review {
+    struct event *timer; // NULL: the cluster is open
+    uint64_t changes;    // keyspace->rights_changes at the last review
+    bool is_unfinished;
+};
+
 struct redis {
     const struct redis_options *options;
     struct event_base *loop;
@@ -56,6 +62,7 @@ struct redis {
     struct channels channels;
     struct census *census;
     struct remote remote;
+    struct review review;
     GQueue tracked; // the keys of all sessions, the oldest first
     size_t tracked_bytes;
 };
@@ -234,7 +241,8 @@ void tracking_note(const struct session *session, const struct store *store, boo
 // After the replies of a batch, with the revisions of its job. `accesses` may be NULL.
 void tracking_take(struct session *session, const GArray *accesses, uint64_t before,
                    uint64_t after);
-void tracking_flush(struct session *session); // it is not busy any more
+void tracking_flush(struct session *session);           // it is not busy any more
+void tracking_drop_unreadable(struct session *session); // invalidates them
 void tracking_end(struct session *session);
 
 // ---------------------------------------------------------------- transaction.c
@@ -325,6 +333,13 @@ void sentinel_work(struct redis *redis);
 bool about_can_serve(const struct redis *redis);
 // Makes a command with a store run behind a barrier, if there are other gateways.
 void about_follow_others(struct run *run);
+
+// ---------------------------------------------------------------- review.c
+
+void review_open(struct redis *redis);
+void review_close(struct redis *redis);
+// Has its user been revoked or removed, or have its credentials ended? It must have logged in.
+bool review_refuses(const struct session *session);
 
 // ---------------------------------------------------------------- login.c
 

@@ -3,6 +3,8 @@
 #include "service.h"
 
 #define TURN_NS MS_NS // then the other sessions go first
+#define REFUSED_TEXT                                                                               \
+    "NOAUTH the cluster does not accept these credentials any more. Log in with new ones"
 
 struct session *session_create(const struct instance *instance, struct connection *connection) {
     struct redis *redis = instance->redis;
@@ -119,8 +121,7 @@ void session_refuse(struct reply *reply, uint16_t status) {
         reply, "%s",
         status == WIRE_DENIED
             ? "NOPERM the cluster has refused this user. Check its roles, and whether it is revoked"
-        : status == WIRE_UNAUTHENTICATED
-            ? "NOAUTH the cluster does not accept these credentials any more. Log in with new ones"
+        : status == WIRE_UNAUTHENTICATED ? REFUSED_TEXT
         : status == WIRE_FULL ? "OOM command not allowed, because the cluster is full or this user "
                                 "has reached its quota. Delete keys"
         : status == WIRE_TOO_LARGE
@@ -212,6 +213,10 @@ static char *find_obstacle(const struct session *session, const struct request *
     if (session->link == NULL && !(command->flags & COMMAND_NO_LOGIN)) {
         login_note_missing(session);
         return g_strdup("NOAUTH Authentication required.");
+    }
+    if (!(command->flags & COMMAND_NO_LOGIN) && review_refuses(session)) {
+        metrics[COUNT_REDIS_DENIED]++;
+        return g_strdup(REFUSED_TEXT);
     }
     if (session->transaction.is_open && (command->flags & COMMAND_NO_MULTI))
         return g_strdup("ERR Command not allowed inside a transaction");

@@ -176,6 +176,17 @@ void tracking_flush(struct session *session) {
     while (tracking->changed.length > 0) invalidate(tracking->changed.head->data);
 }
 
+void tracking_drop_unreadable(struct session *session) {
+    if (session->tracking.keys == NULL) return;
+    g_autoptr(GList) keys = g_hash_table_get_values(session->tracking.keys);
+    for (GList *link = keys; link != NULL; link = link->next) {
+        struct tracked *key = link->data;
+        if (store_may(session->link, WIRE_MAY_READ, *key->name)) continue;
+        note_change(key, UINT64_MAX);
+        if (!session->is_busy) invalidate(key);
+    }
+}
+
 void tracking_end(struct session *session) {
     struct tracking *tracking = &session->tracking;
     tracking->mode = (struct tracking_mode){0};

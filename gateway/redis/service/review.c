@@ -1,0 +1,72 @@
+// Takes from idle connections what their users may no longer have. A command checks the rights by
+// itself, but a subscriber, a waiter or an open transaction may never send another one.
+#include "commit/denials.h"
+#include "service.h"
+
+#define REVIEW_US 100000
+
+// A request that waits gets its error first. False: the session must be looked at again.
+static bool dismiss(struct session *session) {
+    struct request *request = session_head(session);
+    if (request != NULL && !session->is_stalled && !session->is_over) {
+        request->is_last = true;
+        if (session->blocking != NULL) session_resume(session);
+        return false;
+    }
+    session_end(session);
+    if (session->connection == NULL) return true;
+    metrics[COUNT_REDIS_REVOKED]++;
+    connection_break(session->connection);
+    return true;
+}
+
+// A pattern needs no permission.
+static bool may_stay_subscribed(struct session *session) {
+    if (channels_count_kind(session, TOPIC_CHANNEL) == 0) return true;
+    GHashTableIter each;
+    g_hash_table_iter_init(&each, session->subscriber.subscriptions[TOPIC_CHANNEL]);
+    for (gpointer value; g_hash_table_iter_next(&each, NULL, &value);) {
+        const struct topic *topic = ((const struct subscription *)value)->topic;
+        if (!sentinel_owns_channel(topic->text) &&
+            !denials_check(session->link, WIRE_MAY_READ, range_of_name(*topic->name)))
+            return false;
+    }
+    return true;
+}
+
+static void apply_roles(struct session *session) {
+    if (!may_stay_subscribed(session)) delivery_drop(session);
+    tracking_drop_unreadable(session);
+    if (session->blocking != NULL && session->queue == NULL) session_resume(session);
+}
+
+bool review_refuses(const struct session *session) {
+    return session->link->is_refused && session->link != session->redis->keyspace->own;
+}
+
+static void review(int fd, short what, void *context) {
+    struct redis *redis = context;
+    struct review *state = &redis->review;
+    uint64_t changes = redis->keyspace->rights_changes;
+    if (state->changes == changes && !state->is_unfinished) return;
+    state->is_unfinished = false;
+    for (GList *node = redis->sessions.head; node != NULL; node = node->next) {
+        struct session *session = node->data;
+        if (session->link == NULL) continue;
+        if (review_refuses(session))
+            state->is_unfinished |= !dismiss(session);
+        else if (session->link->rights_change > state->changes)
+            apply_roles(session);
+    }
+    state->changes = changes;
+}
+
+void review_open(struct redis *redis) {
+    if (!redis->keyspace->own->secure) return;
+    redis->review.timer = event_new(redis->loop, -1, EV_PERSIST, review, redis);
+    event_add(redis->review.timer, &(struct timeval){.tv_usec = REVIEW_US});
+}
+
+void review_close(struct redis *redis) {
+    g_clear_pointer(&redis->review.timer, event_free);
+}
