@@ -130,7 +130,7 @@ MODULES: dict[str, tuple[str, str]] = {
                                "gateway/commit gateway/register gateway/cluster gateway/users"),
     "gateway/redis": ("commands.def redis.h", "gateway/serve gateway/register gateway/cluster gateway/users"),
     "gateway/redis/resp": ("numbers.h reader.h reply.h", "gateway/common gateway/serve"),
-    "gateway/redis/data": ("layout.h message.h pattern.h run.h warnings.h tally.h watchdog.h",
+    "gateway/redis/data": ("layout.h message.h pattern.h run.h shelves.h warnings.h tally.h watchdog.h",
                            "gateway/common gateway/mirror gateway/commit gateway/redis gateway/redis/resp"),
     "gateway/redis/script": ("", "gateway/common gateway/redis/resp gateway/redis/data"),
     "gateway/redis/service": ("", "gateway/common gateway/serve gateway/mirror gateway/commit gateway/cluster "

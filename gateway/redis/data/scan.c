@@ -1,57 +1,51 @@
 // KEYS, DBSIZE, SCAN, and the scans of collections.
 //
 // Keys are visited in the order of their names. A cursor must be a number, so the gateway remembers for the newest
-// ones at which name they continue. KEYS and DBSIZE run in slices, which all read the revision of
-// the first one.
+// ones of each identity at which name they continue. KEYS and DBSIZE run in slices, which all read
+// the revision of the first one.
 #include <errno.h>
 #include <stdlib.h>
 
 #include "collection.h"
 #include "common/tables.h"
 #include "pattern.h"
+#include "shelves.h"
 
-#define CURSOR_BYTES_MAX (16 * MIB) // of all
-#define CURSOR_COST      64u        // besides its name
+#define CURSOR_BYTES_MAX (24 * MIB) // of all
 #define COUNT_DEFAULT    10
 #define SEARCH_WORK      8u // trying a byte of a pattern takes that much longer than copying one
 
 struct cursors {
-    GPtrArray *names; // struct bytes
-    uint64_t first;   // the number of names[0]
-    size_t bytes;
+    struct shelves *names; // struct bytes, by their numbers
+    uint64_t last;
 };
 
 // Numbers of other gateways must not look valid. They stay below 2^53, which some clients need.
 struct cursors *cursors_create(void) {
     struct cursors *cursors = g_new(struct cursors, 1);
-    *cursors = (struct cursors){g_ptr_array_new_with_free_func(g_free),
+    *cursors = (struct cursors){shelves_create(CURSOR_BYTES_MAX, g_free),
                                 ((uint64_t)g_random_int() + 1) << 20};
     return cursors;
 }
 
 void cursors_free(struct cursors *cursors) {
-    g_ptr_array_unref(cursors->names);
+    shelves_free(cursors->names);
     g_free(cursors);
 }
 
-static uint64_t add_cursor(struct cursors *cursors, struct bytes name) {
-    if (cursors->bytes > CURSOR_BYTES_MAX) {
-        guint old = 0;
-        while (cursors->bytes > CURSOR_BYTES_MAX / 2)
-            cursors->bytes -=
-                CURSOR_COST + ((const struct bytes *)cursors->names->pdata[old++])->length;
-        g_ptr_array_remove_range(cursors->names, 0, old);
-        cursors->first += old;
-    }
-    cursors->bytes += CURSOR_COST + name.length;
-    g_ptr_array_add(cursors->names, bytes_copy(name));
-    return cursors->first + cursors->names->len - 1;
+static struct bytes key_of(const uint64_t *number) {
+    return (struct bytes){(const uint8_t *)number, sizeof *number};
 }
 
-static const struct bytes *find_cursor(const struct cursors *cursors, uint64_t number) {
-    return number - cursors->first < cursors->names->len
-               ? cursors->names->pdata[number - cursors->first]
-               : NULL;
+static uint64_t add_cursor(const struct run *run, struct bytes name) {
+    struct cursors *cursors = run->shared->cursors;
+    uint64_t number = ++cursors->last;
+    (void)shelves_add(cursors->names, run->link, key_of(&number), bytes_copy(name), name.length);
+    return number;
+}
+
+static const struct bytes *find_cursor(const struct run *run, uint64_t number) {
+    return shelves_find(run->shared->cursors->names, run->link, key_of(&number));
 }
 
 // ---------------------------------------------------------------- keys
@@ -183,18 +177,16 @@ void scan_some(struct run *run) {
     struct scan scan = whole_scan(run);
     int64_t cursor;
     if (!read_cursor(run, 1, &cursor) || !read_options(run, 2, true, &scan)) return;
-    const struct bytes *from = find_cursor(run->shared->cursors, (uint64_t)cursor);
+    const struct bytes *from = find_cursor(run, (uint64_t)cursor);
     if (cursor != 0 && from == NULL) {
-        reply_error(
-            run->reply,
-            "ERR invalid cursor: it is too old, or from another gateway. Begin again with 0");
+        reply_error(run->reply, "ERR invalid cursor: it is too old, or from another gateway or "
+                                "user. Begin again with 0");
         return;
     }
     scan.keys = &keys;
     struct store_walk walk = slice_of(&scan);
     bool is_over = visit_keys(&scan, &walk, from);
-    reply_page(run->reply, is_over ? 0 : add_cursor(run->shared->cursors, walk.next), &keys,
-               scan.found);
+    reply_page(run->reply, is_over ? 0 : add_cursor(run, walk.next), &keys, scan.found);
 }
 
 // It comes as one page, like a small collection of Redis.

@@ -1,13 +1,18 @@
 // The commands for scripts, and the texts that this gateway knows. Clients send a script again after NOSCRIPT, so
 // the cluster does not store them, and those that were not used for longest can be forgotten.
+//
+// Whoever knows a script's hash may run it. It is on the shelf of each identity that has used it,
+// and the gateway knows it for as long as it is on any.
 #include "common/metrics.h"
 #include "interpreter.h"
+#include "redis/data/shelves.h"
 #include "redis/data/watchdog.h"
 
 #define TEXT_BYTES_MAX (64 * MIB) // of all
 
 struct script {
-    GList link;
+    struct scripts *all;
+    uint32_t shelves; // that have it
     char sha[SHA_BYTES];
     size_t length;
     uint8_t text[];
@@ -16,8 +21,7 @@ struct script {
 struct scripts {
     struct interpreter interpreter;
     GHashTable *by_sha;
-    GQueue by_use; // the oldest first
-    size_t bytes;
+    struct shelves *shelves;
 };
 
 void sha_of(struct bytes text, char sha[SHA_BYTES]) {
@@ -27,48 +31,54 @@ void sha_of(struct bytes text, char sha[SHA_BYTES]) {
 
 // ---------------------------------------------------------------- known scripts
 
+static void release(gpointer value) {
+    struct script *script = value;
+    if (--script->shelves == 0) g_hash_table_remove(script->all->by_sha, script->sha);
+}
+
 struct scripts *scripts_create(void) {
     if (!watchdog_open()) return NULL;
     struct scripts *scripts = g_new0(struct scripts, 1);
     scripts->by_sha = g_hash_table_new_full(g_str_hash, g_str_equal, NULL, g_free);
+    scripts->shelves = shelves_create(TEXT_BYTES_MAX, release);
     return scripts;
 }
 
 void scripts_free(struct scripts *scripts) {
     interpreter_clear(&scripts->interpreter);
+    shelves_free(scripts->shelves);
     g_hash_table_unref(scripts->by_sha);
     g_free(scripts);
     watchdog_close();
 }
 
-static void forget_oldest(struct scripts *scripts) {
-    const struct script *script = g_queue_pop_head_link(&scripts->by_use)->data;
-    scripts->bytes -= sizeof *script + script->length;
-    g_hash_table_remove(scripts->by_sha, script->sha);
+static void shelve(const struct run *run, struct script *script) {
+    script->shelves++;
+    metrics[COUNT_REDIS_SCRIPTS_FORGOTTEN] +=
+        shelves_add(script->all->shelves, run->link, bytes_of_text(script->sha), script,
+                    sizeof *script + script->length);
 }
 
-static const struct script *find(struct scripts *scripts, struct bytes sha) {
+static const struct script *find(const struct run *run, struct bytes sha) {
+    struct scripts *scripts = run->shared->scripts;
     char lower[SHA_BYTES] = "";
     if (sha.length != SHA_BYTES - 1) return NULL;
     for (size_t i = 0; i < sha.length; i++) lower[i] = g_ascii_tolower((char)sha.data[i]);
-    struct script *script = g_hash_table_lookup(scripts->by_sha, lower);
-    if (script == NULL) return NULL;
-    g_queue_unlink(&scripts->by_use, &script->link);
-    g_queue_push_tail_link(&scripts->by_use, &script->link);
+    struct script *script = shelves_find(scripts->shelves, run->link,
+                                         (struct bytes){(const uint8_t *)lower, sha.length});
+    if (script == NULL && (script = g_hash_table_lookup(scripts->by_sha, lower)) != NULL)
+        shelve(run, script);
     return script;
 }
 
-static void remember(struct scripts *scripts, const char *sha, struct bytes text) {
-    if (find(scripts, bytes_of_text(sha)) != NULL) return;
+static void remember(const struct run *run, const char *sha, struct bytes text) {
+    if (find(run, bytes_of_text(sha)) != NULL) return;
     struct script *script = g_malloc(sizeof *script + text.length);
-    *script = (struct script){.link = {script}, .length = text.length};
+    *script = (struct script){run->shared->scripts, .length = text.length};
     memcpy(script->sha, sha, SHA_BYTES);
     memcpy(script->text, text.data, text.length);
-    g_hash_table_insert(scripts->by_sha, script->sha, script);
-    g_queue_push_tail_link(&scripts->by_use, &script->link);
-    scripts->bytes += sizeof *script + text.length;
-    for (; scripts->bytes > TEXT_BYTES_MAX; metrics[COUNT_REDIS_SCRIPTS_FORGOTTEN]++)
-        forget_oldest(scripts);
+    g_hash_table_insert(script->all->by_sha, script->sha, script);
+    shelve(run, script);
 }
 
 // ---------------------------------------------------------------- running
@@ -116,11 +126,11 @@ void script_run_text(struct run *run) {
     struct execution execution = {.sha = sha, .code = run->args[1]};
     sha_of(execution.code, sha);
     if (read_key_count(run, &execution.keys) && execute(run, execution))
-        remember(run->shared->scripts, sha, run->args[1]);
+        remember(run, sha, run->args[1]);
 }
 
 void script_run_known(struct run *run) {
-    const struct script *script = find(run->shared->scripts, run->args[1]);
+    const struct script *script = find(run, run->args[1]);
     uint32_t keys = 0;
     if (run->args[1].length == SHA_BYTES - 1 && !read_key_count(run, &keys)) return;
     if (script == NULL)
@@ -138,14 +148,14 @@ void script_load(struct run *run) {
     sha_of(run->args[2], sha);
     if (!execute(run, (struct execution){.sha = sha, .code = run->args[2], .only_compiles = true}))
         return;
-    remember(run->shared->scripts, sha, run->args[2]);
+    remember(run, sha, run->args[2]);
     reply_text(run->reply, sha);
 }
 
 void script_exists(struct run *run) {
     reply_array(run->reply, run->count - 2);
     for (uint32_t i = 2; i < run->count; i++)
-        reply_integer(run->reply, find(run->shared->scripts, run->args[i]) != NULL);
+        reply_integer(run->reply, find(run, run->args[i]) != NULL);
 }
 
 void script_flush(struct run *run) {
@@ -154,7 +164,7 @@ void script_flush(struct run *run) {
         reply_error(run->reply, "ERR SCRIPT FLUSH only support SYNC|ASYNC option");
         return;
     }
-    while (run->shared->scripts->by_use.length > 0) forget_oldest(run->shared->scripts);
+    shelves_clear(run->shared->scripts->shelves, run->link);
     reply_ok(run->reply);
 }
 

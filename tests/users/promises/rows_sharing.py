@@ -56,7 +56,7 @@ def many_scripts_and_cursors_push_out_only_their_own(case):
     fill(greedy, case.theirs + "x" * 60000, 2)
     sha, cursor = door.call("SCRIPT", "LOAD", "return 1"), door.call("SCAN", 0, "COUNT", 1)[0]
     shas = [greedy.call("SCRIPT", "LOAD", f"return {i} --" + "x" * 4000000) for i in range(18)]
-    cursors = [greedy.call("SCAN", 0, "COUNT", 1)[0] for _ in range(300)]
+    cursors = [greedy.call("SCAN", 0, "COUNT", 1)[0] for _ in range(450)]
     assert greedy.call("SCRIPT", "EXISTS", shas[0], shas[-1]) == [0, 1]
     with raises(AssertionError):
         greedy.call("SCAN", cursors[0])
