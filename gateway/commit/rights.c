@@ -62,6 +62,34 @@ bool rights_cover(const struct rights *rights, uint8_t permission, struct range 
     return rights_skip_covered(rights, permission, &range, room);
 }
 
+static bool may_read_prefix(const struct rights *rights, struct bytes prefix) {
+    for (uint32_t i = 0; i < rights_count(rights); i++) {
+        const struct wire_rule *rule = rights->rules->pdata[i];
+        if ((rule->permissions & WIRE_MAY_READ) && bytes_begin_with(prefix, prefix_of(rule)))
+            return true;
+    }
+    return false;
+}
+
+// Two prefixes share names only if one begins with the other. So this merges the sorted rules.
+GArray *rights_both_read(const struct rights *a, const struct rights *b) {
+    GArray *prefixes = g_array_new(false, false, sizeof(struct bytes));
+    for (uint32_t i = 0, j = 0; i < rights_count(a) || j < rights_count(b);) {
+        bool is_of_a =
+            j == rights_count(b) ||
+            (i < rights_count(a) && compare_rules(&a->rules->pdata[i], &b->rules->pdata[j]) < 0);
+        const struct wire_rule *rule = is_of_a ? a->rules->pdata[i++] : b->rules->pdata[j++];
+        struct bytes prefix = prefix_of(rule);
+        bool is_new =
+            prefixes->len == 0 ||
+            !bytes_begin_with(prefix, g_array_index(prefixes, struct bytes, prefixes->len - 1));
+        if (is_new && (rule->permissions & WIRE_MAY_READ) &&
+            may_read_prefix(is_of_a ? b : a, prefix))
+            g_array_append_val(prefixes, prefix);
+    }
+    return prefixes;
+}
+
 uint64_t rights_mark(const struct rights *rights, struct bytes prefix) {
     uint8_t end[WIRE_NAME_MAX];
     if (rights_cover(rights, WIRE_MAY_READ, range_of_prefix(prefix, end))) return 0;

@@ -21,6 +21,9 @@ bool rights_cover(const struct rights *rights, uint8_t permission, struct range 
 // The same, but after false, range->from is the first name without it. That may be in `room`.
 bool rights_skip_covered(const struct rights *rights, uint8_t permission, struct range *range,
                          uint8_t room[WIRE_NAME_MAX]);
+// The prefixes of the names that both may read, as struct bytes that point into the rules. They
+// are sorted, and none begins with another. The caller frees the array.
+GArray *rights_both_read(const struct rights *a, const struct rights *b);
 // Equal for rights that may read the same names with this prefix, by the same rules. 0: they may read them all.
 uint64_t rights_mark(const struct rights *rights, struct bytes prefix);
 

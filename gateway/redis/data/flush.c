@@ -55,6 +55,13 @@ static bool delete_slice(struct run *run, const struct ranges *ranges) {
     return false;
 }
 
+// Before the first slice, so that a denial has changed nothing, and names no key.
+static bool may_delete(struct store *store, const struct ranges *ranges) {
+    for (uint32_t i = 0; i < ranges->count; i++)
+        store_require_range(store, WIRE_MAY_WRITE, ranges->items[i]);
+    return store->failure == STORE_GOOD;
+}
+
 static void flush(struct run *run, struct place place) {
     struct ranges ranges;
     layout_ranges(place, (struct bytes){0}, &ranges);
@@ -66,6 +73,8 @@ static void flush(struct run *run, struct place place) {
             run->reply,
             "ERR this would delete the keys and locks of all clients, not only of those of Redis. "
             "To allow it, set [redis] flush = on in the gateway");
+    } else if (!may_delete(run->store, &ranges)) {
+        reply_null(run->reply);
     } else if (!run->is_nested &&
                (run->progress->is_deleting ? delete_slice : count_slice)(run, &ranges)) {
         run->outcome = RUN_UNFINISHED;

@@ -33,31 +33,16 @@ bool store_range_is_deleted(const struct store *store, struct bytes name) {
 
 // ---------------------------------------------------------------- visiting
 
-struct visit {
-    const struct store *store;
-    bool may_read_all;
-    struct store_walk *walk;
-};
-
-static bool may_read(const struct visit *visit, struct bytes name) {
-    if (visit->may_read_all) return true;
-    uint8_t room[WIRE_NAME_MAX + 1];
-    name = bytes_head(name, WIRE_NAME_MAX); // no rule is longer
-    struct bytes end = names_join(name, (struct bytes){(const uint8_t *)"", 1}, room, sizeof room);
-    return link_may(visit->store->link, WIRE_MAY_READ, (struct range){name, end});
+static bool visit_slot(const struct store_walk *walk, const struct slot *slot) {
+    return !slot->now.exists || walk->visit(walk->context, *slot->name, slot->now.type);
 }
 
-static bool visit_slot(const struct visit *visit, const struct slot *slot) {
-    return !slot->now.exists || !may_read(visit, *slot->name) ||
-           visit->walk->visit(visit->walk->context, *slot->name, slot->now.type);
-}
-
-static bool visit_key(const struct visit *visit, const struct key *key) {
-    const struct version *version = key_version(key, visit->walk->revision);
-    return version == NULL || store_range_is_deleted(visit->store, key->name) ||
-           !may_read(visit, key->name) ||
-           visit->walk->visit(visit->walk->context, key->name,
-                              type_of(version_value(version), store_is_collection(version)));
+static bool visit_key(const struct store *store, const struct store_walk *walk,
+                      const struct key *key) {
+    const struct version *version = key_version(key, walk->revision);
+    return version == NULL || store_range_is_deleted(store, key->name) ||
+           walk->visit(walk->context, key->name,
+                       type_of(version_value(version), store_is_collection(version)));
 }
 
 static gint compare_slots(gconstpointer a, gconstpointer b) {
@@ -76,9 +61,8 @@ static GPtrArray *sorted_changes(const struct store *store, struct range range) 
     return slots;
 }
 
-bool store_visit(struct store *store, struct range range, struct store_walk *walk) {
+static bool visit_readable(struct store *store, struct range range, struct store_walk *walk) {
     if (range_is_empty(range)) return true;
-    const struct visit visit = {store, link_may(store->link, WIRE_MAY_READ, range), walk};
     g_autoptr(GPtrArray) changes = sorted_changes(store, range);
     struct cursor cursor = mirror_cursor(store->link->keyspace->mirror, range, false);
     const struct key *key = cursor_next_key(&cursor);
@@ -86,7 +70,8 @@ bool store_visit(struct store *store, struct range range, struct store_walk *wal
         const struct slot *slot = i < changes->len ? changes->pdata[i] : NULL;
         int order = slot == NULL ? 1 : key == NULL ? -1 : bytes_compare(*slot->name, key->name);
         struct bytes name = order <= 0 ? *slot->name : key->name;
-        if (walk->work <= 0 || !(order <= 0 ? visit_slot(&visit, slot) : visit_key(&visit, key))) {
+        if (walk->work <= 0 ||
+            !(order <= 0 ? visit_slot(walk, slot) : visit_key(store, walk, key))) {
             add_range(store, (struct range){range.from, name}, false);
             walk->next = name;
             return false;
@@ -96,5 +81,27 @@ bool store_visit(struct store *store, struct range range, struct store_walk *wal
         if (order >= 0) key = cursor_next_key(&cursor);
     }
     add_range(store, range, false);
+    return true;
+}
+
+static struct range overlap(struct range a, struct range b) {
+    if (bytes_compare(a.from, b.from) < 0) a.from = b.from;
+    if (b.to.length > 0 && range_ends_after(a, b.to)) a.to = b.to;
+    return a;
+}
+
+// It never looks at other keys. So neither a cursor nor the number of pages tells anything of them.
+bool store_visit(struct store *store, struct range range, struct store_walk *walk) {
+    const struct link *link = store->link;
+    if (link_may(link, WIRE_MAY_READ, range)) return visit_readable(store, range, walk);
+    struct bytes common = mirror_prefix(link->keyspace->mirror);
+    g_autoptr(GArray) prefixes = rights_both_read(&link->rights, &link->keyspace->own->rights);
+    for (guint i = 0; i < prefixes->len; i++) {
+        uint8_t end[WIRE_NAME_MAX];
+        struct bytes prefix = g_array_index(prefixes, struct bytes, i);
+        if (!bytes_begin_with(prefix, common)) continue;
+        struct range part = range_of_prefix(bytes_after(prefix, common.length), end);
+        if (!visit_readable(store, overlap(range, part), walk)) return false;
+    }
     return true;
 }

@@ -103,14 +103,14 @@ bool store_may(const struct link *link, uint8_t permission, struct bytes name) {
     return link_may(link, permission, range_of_name(name));
 }
 
-static void require_range(struct store *store, uint8_t permission, struct range range) {
+void store_require_range(struct store *store, uint8_t permission, struct range range) {
     if (store->failure != STORE_GOOD || link_may(store->link, permission, range)) return;
     store->failure = STORE_DENIED;
     store->denial = link_denial(store->link, permission, range);
 }
 
 void store_require(struct store *store, uint8_t permission, struct bytes name) {
-    require_range(store, permission, range_of_name(name));
+    store_require_range(store, permission, range_of_name(name));
 }
 
 void store_read(struct store *store, struct slot *slot) {
@@ -276,7 +276,8 @@ void store_check(struct store *store) {
         store_fail(store, STORE_TOO_MANY_CHANGES);
     for (guint i = 0; i < store->ranges->len; i++) {
         const struct store_range *range = store->ranges->pdata[i];
-        require_range(store, range->is_deleted ? WIRE_MAY_WRITE : WIRE_MAY_READ, range->range);
+        store_require_range(store, range->is_deleted ? WIRE_MAY_WRITE : WIRE_MAY_READ,
+                            range->range);
     }
 }
 

@@ -129,6 +129,7 @@ struct items *store_items(struct store *store, struct slot *slot);
 struct bytes store_value(struct slot *slot); // encodes a collection if that is necessary
 bool store_may(const struct link *link, uint8_t permission, struct bytes name); // from layout.h
 void store_require(struct store *store, uint8_t permission, struct bytes name);
+void store_require_range(struct store *store, uint8_t permission, struct range range);
 // After store_read(). -1: the key has no TTL, or does not exist.
 int64_t store_ttl_ms(const struct store *store, const struct slot *slot);
 // After store_read(), for a key that exists: its fencing token. 0: that will be the revision of this commit.

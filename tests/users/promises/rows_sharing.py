@@ -3,7 +3,7 @@ import os
 import re
 import shutil
 
-from doors import Etcd, Redis
+from doors import Etcd, Redis, RedisWithPassword
 from table import raises, row
 
 
@@ -34,6 +34,20 @@ def a_scan_never_stops_at_a_key_of_others(case):
     for words in ["MULTI"], ["SET", case.mine + "key", 2], ["SCAN", 0]:
         door.call(*words)
     assert door.call("EXEC") == ["OK", ["0", [case.mine + "key"]]]
+
+
+@row(only=lambda kind: kind is RedisWithPassword)  # a gateway with any name can serve it
+def a_scan_has_all_that_user_and_gateway_may_read(case):
+    names = [case.mine + end for end in ("a", "ab", "abc", "b", "ba", "c", "d", "da", "e")]
+    case.door().call("MSET", *(word for name in names for word in (name, 1)))
+    rules = [f"read:{case.mine}{end}" for end in ("a", "ab", "ba", "d", "e")]
+    case.use_gateway(case.user(*(f"read:{case.mine}{end}" for end in ("ab", "b", "c", "d")), with_password=False).file)
+    door = case.door(*rules, f"write:{case.mine}c")
+    cursor, found = None, []
+    while cursor != "0":
+        cursor, page = door.call("SCAN", cursor or 0, "COUNT", 1)
+        found += page
+    assert found == door.list("") == [case.mine + end for end in ("ab", "abc", "ba", "d", "da")]
 
 
 @row(only=Redis)
