@@ -41,6 +41,7 @@ static const struct config_key keys[] = {
     TEXT(etcd, listen, "127.0.0.1:2379"),
     TEXT(etcd, advertise, ""),
     TEXT(etcd, name, ""),
+    TEXT(etcd, origins, ""),
     RANGE(etcd, "progress", DURATION, progress_ns, "600s", 100 * MS_NS, HOUR_NS),
     // A commit has at most 1024 guards and actions.
     RANGE(etcd, "txn_operations", NUMBER, txn_operations, "128", 1, 1024),

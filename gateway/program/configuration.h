@@ -38,7 +38,7 @@ struct configuration {
     } mirror;
     struct {
         char listen[CONFIGURATION_LIST_BYTES], advertise[CONFIGURATION_LIST_BYTES];
-        char name[CONFIGURATION_NAME_BYTES];
+        char name[CONFIGURATION_NAME_BYTES], origins[CONFIGURATION_LIST_BYTES];
         uint64_t progress_ns;
         uint32_t txn_operations;
         struct listen_list listeners;     // from `listen`

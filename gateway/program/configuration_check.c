@@ -202,6 +202,26 @@ static void check_redis_advertise(struct config_reader *reader) {
                "leaves too few ports for [redis] instances; use a lower one");
 }
 
+// Anything else would never equal what a browser sends.
+static bool is_origin(const char *text) {
+    g_autoptr(GUri) uri = g_uri_parse(text, G_URI_FLAGS_ENCODED, NULL);
+    if (uri == NULL || g_uri_get_host(uri) == NULL || g_uri_get_host(uri)[0] == 0) return false;
+    const char *scheme = g_uri_get_scheme(uri);
+    int usual_port = strcmp(scheme, "http") == 0 ? 80 : strcmp(scheme, "https") == 0 ? 443 : 0;
+    return g_str_is_ascii(text) && strpbrk(strstr(text, "://") + 3, "/?#@* ") == NULL &&
+           g_uri_get_port(uri) != usual_port;
+}
+
+static void check_origins(struct config_reader *reader) {
+    g_auto(GStrv) items = split_list(((struct configuration *)reader->config)->etcd.origins);
+    for (char **item = items; *item != NULL; item++)
+        if (strcmp(*item, "*") != 0 && !is_origin(*item))
+            REFUSE(reader, "etcd", "origins",
+                   "\"%.60s\" is not an origin; allowed: SCHEME://HOST, with :PORT unless it is "
+                   "the usual one and without a path, or *",
+                   *item);
+}
+
 // ---------------------------------------------------------------- the rest
 
 // A [tls] section must never leave a listener open by mistake.
@@ -225,6 +245,7 @@ void configuration_check(struct config_reader *reader) {
     check_listeners(reader);
     check_etcd_advertise(reader);
     check_redis_advertise(reader);
+    check_origins(reader);
     check_tls(reader);
     if (!g_utf8_validate(configuration->etcd.name, -1, NULL))
         REFUSE(reader, "etcd", "name", "is not valid UTF-8, which etcd's clients need");

@@ -137,7 +137,8 @@ static struct server_options server_options_of(const struct configuration *confi
                                    .streams = configuration->limits.streams,
                                    .buffer_bytes = configuration->limits.buffer_bytes,
                                    .handshake_ns = configuration->limits.handshake_ns,
-                                   .keepalive_ns = configuration->limits.keepalive_ns};
+                                   .keepalive_ns = configuration->limits.keepalive_ns,
+                                   .origins = configuration->etcd.origins};
 }
 
 // Returns how many connections the limit of open files allows.

@@ -31,7 +31,7 @@ enum http_verb { VERB_OTHER, VERB_POST, VERB_GET, VERB_HEAD };
 
 struct request_head { // the texts are in the call's arena, or NULL
     enum http_verb verb;
-    char *path, *token, *authorization, *encoding;
+    char *path, *token, *authorization, *encoding, *origin;
     uint64_t timeout_ns;
     bool is_grpc, has_timeout, has_bad_timeout, requires_leader, is_too_large;
 };

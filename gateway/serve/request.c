@@ -1,5 +1,6 @@
 // Reads the headers of a request, and finds its method or its page.
 #include "serve/call.h"
+#include "serve/origin.h"
 
 #define GRPC_TYPE      "application/grpc"
 #define TEXT_TYPE      "text/plain; charset=utf-8"
@@ -58,7 +59,8 @@ static const char *path_of(const char *target) {
 void request_add_header(struct rpc_call *call, const char *name, const char *value) {
     static const char metadata[] = "grpc-metadata-"; // how JSON requests carry it
     struct request_head *head = &call->head;
-    if (strncmp(name, metadata, strlen(metadata)) == 0) name += strlen(metadata);
+    bool is_metadata = strncmp(name, metadata, strlen(metadata)) == 0;
+    if (is_metadata) name += strlen(metadata);
     if (is(name, ":path"))
         keep(call, &head->path, path_of(value));
     else if (is(name, ":method"))
@@ -75,6 +77,8 @@ void request_add_header(struct rpc_call *call, const char *name, const char *val
         keep(call, &head->authorization, value);
     else if (is(name, "hasleader"))
         head->requires_leader = is(value, "true");
+    else if (is(name, "origin") && !is_metadata)
+        keep(call, &head->origin, value);
 }
 
 // ---------------------------------------------------------------- pages
@@ -162,6 +166,17 @@ static void route_grpc(struct rpc_call *call) {
     }
 }
 
+static void refuse_origin(struct rpc_call *call) {
+    g_autofree char *shown = g_strescape(call->head.origin, NULL);
+    server_warn(call->connection->server,
+                "audit: refused a web page of \"%.200s\". If it is yours, add it to [etcd] origins",
+                shown);
+    call_fail(call, COUNT_REQUESTS_FOREIGN, RPC_PERMISSION_DENIED,
+              "conclave: web pages of this Origin may not use the gateway. See [etcd] origins");
+}
+
+// For gRPC's content type, a browser first asks whether it may. So only this form needs the check
+// of the origin, and "origin" stays free as a name of gRPC's metadata.
 static void route_json(struct rpc_call *call, char *name) {
     cut_query(name);
     struct route *route = g_hash_table_lookup(call->connection->server->json_paths, name);
@@ -173,6 +188,9 @@ static void route_json(struct rpc_call *call, char *name) {
         call_fail(call, COUNT_REQUESTS_MALFORMED, RPC_UNIMPLEMENTED, "Method Not Allowed");
     else if (call->head.has_bad_timeout)
         call_fail(call, COUNT_REQUESTS_MALFORMED, RPC_INVALID_ARGUMENT, "invalid grpc-timeout");
+    else if (call->head.origin != NULL &&
+             !origin_is_allowed(call->head.origin, call->connection->server->options->origins))
+        refuse_origin(call);
     else
         call->route = route;
 }

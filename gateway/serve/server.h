@@ -30,6 +30,7 @@ struct server_options { // must outlive the server
     uint64_t buffer_bytes;
     uint64_t handshake_ns; // for a new connection, and for a request that has begun to arrive
     uint64_t keepalive_ns; // a peer that does not respond for this long is disconnected
+    const char *origins;   // see origin.h. May be NULL
 };
 
 struct listener_kind {

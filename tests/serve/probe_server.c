@@ -32,7 +32,8 @@ int main(void) {
                                            .streams = number("streams", "1000"),
                                            .buffer_bytes = 64 * MIB,
                                            .handshake_ns = number("handshake_ms", "600000") * MS_NS,
-                                           .keepalive_ns = 600 * SECOND_NS};
+                                           .keepalive_ns = 600 * SECOND_NS,
+                                           .origins = setting("origins", "")};
     char error[SERVER_ERROR_BYTES];
     struct host_port address = {0};
     g_strlcpy(address.host, setting("host", "127.0.0.1"), sizeof address.host);

@@ -65,6 +65,20 @@ class Json(ServerTest):
                 answer = self.server.post("/v3/echo", '{"%s":%s}' % (name, text))
                 self.assertEqual(answer, (200, {name: "1798531200000200"}), text)
 
+    def test_foreign_web_pages_are_refused(self):
+        server = self.serve(origins="https://console.example,http://other.example:8080")
+        good = "https://Console.example http://other.example:8080 http://localhost:3000 http://127.0.0.2 http://[::1]:1"
+        bad = "http://console.example https://console.example.org http://other.example null http://localhost.example"
+        bad += " http://127.0.0.1.example http://localhost@site.example file://localhost http:// http://[ \xff"
+        for origin in good.split() + bad.split(" ") + [""]:
+            status = server.post("/v3/echo", {}, {"Origin": origin, "Host": origin.partition("//")[2]})[0]
+            self.assertEqual(status, 200 if origin in good.split() else 403, origin)
+        self.assertEqual(server.metric("requests_foreign_total"), len(bad.split()) + 1)
+        self.assertIn("[etcd] origins", server.post("/v3/echo", {}, {"Origin": "null"})[1]["message"])
+        self.assertEqual(server.post("/v3/echo", {}, {"Host": "odd", "Grpc-Metadata-Origin": "billing"})[0], 200)
+        self.assertEqual(server.fetch("GET", "/metrics", headers={"Origin": "null"})[0], 200)
+        self.assertEqual(self.serve(origins="*").post("/v3/echo", {}, {"Origin": "null"})[0], 200)
+
     def test_errors(self):
         for code, status in (3, 400), (5, 404), (7, 403), (9, 400), (13, 500), (14, 503), (16, 401):
             expected = {"error": "why", "code": code, "message": "why"}

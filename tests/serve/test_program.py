@@ -61,6 +61,9 @@ class Program(unittest.TestCase):
             ("[redis]\ninstances = 10", "g.ini:2: [redis] instances"),
             ("[redis]\nscript_time = 0s", "g.ini:2: [redis] script_time"),
             ("[etcd]\nadvertise = a:1", "is not a URL"),
+            ("[etcd]\norigins = *, https://a:8443, https://b/", '"https://b/" is not an origin'),
+            ("[etcd]\norigins = console.example", "is not an origin"),
+            ("[etcd]\norigins = https://a:443", "unless it is the usual one"),
             ("[redis]\nlisten = a:1\nadvertise = redis://a:1, redis://b:1", "is not one URL"),
             ("[redis]\nlisten = a:1\nadvertise = redis://0.0.0.0:1", "is a wildcard"),
             ("[redis]\nlisten = a:1\nadvertise = rediss://a:1", "needs the scheme"),
@@ -87,7 +90,7 @@ class Program(unittest.TestCase):
         self.assertEqual(self.run_gateway("--check", "--credentials", "")[0], 2)
         for key in re.findall(r"^\| `(\[\w+\]) (\w+)` \|", PAGE, re.M):
             status, said = self.check("%s\n%s =\n" % key, "--redis-listen", "127.0.0.1:1")
-            is_harmless = key[1] in ("advertise", "name") or key == ("[redis]", "listen")
+            is_harmless = key[1] in ("advertise", "name", "origins") or key == ("[redis]", "listen")
             self.assertTrue(status == 2 or "%s %s is empty" % key in said or is_harmless, key)
 
     def test_exposed_keys_get_a_warning(self):
