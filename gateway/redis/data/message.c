@@ -36,6 +36,12 @@ uint32_t message_parts(GBytes *packed) {
     return (uint32_t)((g_bytes_get_size(packed) + PART_BYTES - 1) / PART_BYTES);
 }
 
+bool message_is_shared(const struct mirror *mirror, GBytes *packed) {
+    struct bytes channel = message_unpack(packed).channel;
+    return mirror_prefix(mirror).length == 0 && channel.length > 0 &&
+           channel.data[0] == WIRE_INTERNAL_SHARED;
+}
+
 static struct stored_name stem_of(struct bytes prefix, struct bytes channel) {
     struct stored_name stem;
     stem.length =

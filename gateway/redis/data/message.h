@@ -22,6 +22,7 @@ struct message {
 
 GBytes *message_pack(struct message message);
 uint32_t message_parts(GBytes *packed);
+bool message_is_shared(const struct mirror *mirror, GBytes *packed); // no role protects its keys
 // `first`: how many parts of other messages the plan has.
 void message_plan(struct plan *plan, GBytes *packed, uint32_t first);
 

@@ -9,6 +9,7 @@
 #include "common/metrics.h"
 #include "message.h"
 #include "store.h"
+#include "warnings.h"
 
 #define STRANGERS_MAX 8u   // other keys between two that are joined
 #define SKIPPED_MAX   256u // likewise, with deleted ones
@@ -210,6 +211,8 @@ void store_plan(struct store *store, struct plan *plan) {
         (range->is_deleted ? plan_delete : plan_guard_range)(plan, range->range);
     }
     for (guint i = 0, parts = 0; i < store->messages->len; i++) {
+        if (store->link->secure && message_is_shared(plan->mirror, store->messages->pdata[i]))
+            warn_about_shared_channel(store->link);
         message_plan(plan, store->messages->pdata[i], parts);
         parts += message_parts(store->messages->pdata[i]);
     }

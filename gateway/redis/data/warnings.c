@@ -44,3 +44,11 @@ void warn_about_unknown_command(const struct link *link, struct bytes name) {
         user_of(link), shown);
     warn(line);
 }
+
+void warn_about_shared_channel(const struct link *link) {
+    g_autofree char *line = g_strdup_printf(
+        "the Redis user %s publishes on a channel whose name begins with a zero byte. Every "
+        "identity can read and forge its messages. Use another name, or set [redis] prefix",
+        user_of(link));
+    warn(line);
+}

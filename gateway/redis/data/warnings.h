@@ -8,5 +8,6 @@
 // Logs the same line at most once a minute, and at most 16 different ones. `link` may be NULL.
 void warn_about_refusal(const struct link *link, const char *command, const char *error);
 void warn_about_unknown_command(const struct link *link, struct bytes name); // in a script
+void warn_about_shared_channel(const struct link *link);
 
 #endif

@@ -97,3 +97,13 @@ def a_listener_key_that_others_can_read_is_reported(case):
     os.chmod(key, 0o644)
     case.use_gateway(tls=f"certificate = {key}\nkey = {key}")
     assert re.search(rf"\[tls\] key: other users have access to the key file \S*{key}", case.gateway.log())
+
+
+@row(only=lambda kind: kind is Redis)
+def a_channel_that_no_role_protects_is_reported(case):
+    case.use_gateway()
+    door = case.door("read,write:")
+    door.notify("news\0", "1")
+    assert "zero byte" not in case.gateway.log()
+    door.notify("\0news", "1")
+    assert f"{door.user.name} publishes on a channel whose name begins with a zero byte" in case.gateway.log()
