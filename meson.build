@@ -81,6 +81,7 @@ subdir('security')
 subdir('monitor')
 if server
   subdir('base')
+  subdir('protocol/remote')
   subdir('consensus')
   subdir('storage')
   subdir('dataplane')

@@ -6,8 +6,8 @@ libm = cc.find_library('m')
 # installed.
 load_drivers = ['conclave']
 load_sources = files('clients/wire_client.c', 'clients/client_port.c', 'load/driver_conclave.c', 'load/driver_bare.c',
-  'load/driver.c', 'load/endpoints.c', 'load/parse.c', 'load/tcp.c')
-load_deps = [client_dpdk_dep, port_udp_dep, port_dpdk_dep, wire_dep, names_dep, openssl, dependency('jansson'), libm]
+  'load/driver.c', 'load/parse.c')
+load_deps = [client_dpdk_dep, port_udp_dep, port_dpdk_dep, wire_dep, remote_dep, dependency('jansson'), libm]
 
 nghttp2 = dependency('libnghttp2', required: get_option('peers'))
 protobuf = dependency('libprotobuf-c', required: get_option('peers'))
@@ -17,8 +17,8 @@ if nghttp2.found() and protobuf.found() and protoc.found()
     output: ['etcd.pb-c.c', 'etcd.pb-c.h'],
     command: [protoc, '--proto_path=@CURRENT_SOURCE_DIR@/load', '--c_out=@OUTDIR@', '@INPUT@'])
   load_drivers += ['etcd', 'etcd_lock']
-  load_sources += [etcd_messages, files('load/driver_etcd.c', 'load/etcd_members.c', 'load/etcd_request.c', 'load/grpc.c')]
-  load_deps += [nghttp2, protobuf]
+  load_sources += [etcd_messages, files('load/driver_etcd.c', 'load/etcd_members.c', 'load/etcd_request.c')]
+  load_deps += [grpc_dep, protobuf]
 endif
 
 zookeeper = cc.find_library('zookeeper_st', has_headers: 'zookeeper/zookeeper.h',
@@ -40,10 +40,10 @@ configure_file(output: 'load_drivers.h',
   configuration: {'LOAD_DRIVERS': 'X(driver_' + ') X(driver_'.join(load_drivers) + ')'})
 # The load generator without drivers and main(). The tests have a driver of their own.
 load_core = files('load/histogram.c', 'load/schedule.c', 'load/mix.c', 'load/run.c', 'load/usage.c')
-inc_load = include_directories('.', 'load')
+inc_load = include_directories('.', 'load', '../protocol/remote')
 load_lib = static_library('load', load_core, load_sources, 'load/comparison.c', 'load/report.c', 'load/show_text.c',
   'load/show_json.c', 'load/show_plot.c', dependencies: load_deps)
-conclave_bench = executable('conclave-bench', 'load/main.c', 'load/arguments.c', 'load/help.c', 'load/login.c',
+conclave_bench = executable('conclave-bench', 'load/main.c', 'load/arguments.c', 'load/help.c',
   'load/console.c', 'load/measure.c', 'load/rounds.c', processor_check_source, link_with: load_lib, dependencies: load_deps,
   c_args: '-DCONCLAVE_VERSION_TEXT="' + meson.project_version() + '"', install: true)
 # Scripts know it by this name.

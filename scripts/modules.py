@@ -37,6 +37,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "protocol/wire": ("address.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h path.h "
                       "operations.def node_report.h wire.h commit.h feed.h byzantine.h", ""),
     "protocol/names": ("names.h trains.h", "protocol/wire"),
+    "protocol/remote": ("grpc.h login.h", "protocol/names"),
     "protocol/register": ("register_format.h register_warnings.h register_warnings.def", "protocol/wire"),
     "security": ("acceptor.h authority.h cleanup.h dialer.h gateway_identity.h handshake.h handshake_queue.h "
                  "keeper.h key_file.h key_text.h notary.h renewal.h summary.h tls.h voters.h", "protocol/wire"),

@@ -147,9 +147,9 @@ static bool take_peer_option(int option, const char *value) {
     if (option < OF_PEERS) return false;
     int peer = (option - OF_PEERS) / FIELDS, field = (option - OF_PEERS) % FIELDS;
     struct login *login = &given.logins[peer];
-    const char **fields[FIELDS] = {&given.endpoints[peer], &login->driver.user,
-                                   &login->password_file,  &login->driver.cacert,
-                                   &login->driver.cert,    &login->driver.key};
+    const char **fields[FIELDS] = {&given.endpoints[peer], &login->remote.user,
+                                   &login->password_file,  &login->remote.cacert,
+                                   &login->remote.cert,    &login->remote.key};
     if (field == ENDPOINTS && given.endpoints[peer] != NULL)
         REFUSE("--%s is given twice. Separate its endpoints by commas", peers[peer].name);
     *fields[field] = value;
@@ -317,7 +317,7 @@ static void add_peer(struct arguments *a, enum peer peer, const struct driver_ki
                               .kind = kind,
                               .options = given.driver};
     target->options.endpoints = endpoints;
-    target->options.login = given.logins[peer].driver;
+    target->options.login = given.logins[peer].remote;
 }
 
 static void add_targets(struct arguments *a) {

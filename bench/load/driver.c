@@ -2,7 +2,6 @@
 #include "driver.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -27,37 +26,6 @@ const char *driver_base(char base[DRIVER_BASE_BYTES], const struct driver_option
 uint32_t driver_name(char name[DRIVER_NAME_BYTES], const char *base, const char *tag,
                      uint32_t number) {
     return (uint32_t)snprintf(name, DRIVER_NAME_BYTES, "%s%s%" PRIu32, base, tag, number);
-}
-
-bool driver_endpoints(const struct driver_options *options, const struct endpoints_style *style,
-                      struct endpoints *endpoints, struct tcp_security *security, char error[256]) {
-    const struct driver_login *login = &options->login;
-    const char *problem = endpoints_parse(options->endpoints, style, endpoints);
-    bool has_files = login->cacert != NULL || login->cert != NULL;
-    *security = (struct tcp_security){.tls = endpoints->scheme == SCHEME_TLS ||
-                                             (endpoints->scheme == SCHEME_NONE && has_files),
-                                      .cacert = login->cacert,
-                                      .cert = login->cert,
-                                      .key = login->key};
-    if (problem != NULL)
-        driver_say(error, "the endpoints are not valid: %s", problem);
-    else if (endpoints->scheme == SCHEME_PLAIN && login->needs_tls)
-        driver_say(error,
-                   "%s is not encrypted, but an option names a certificate. Write %s, or leave out "
-                   "that option",
-                   style->plain, style->tls);
-    else
-        return true;
-    return false;
-}
-
-void driver_say(char message[DRIVER_TROUBLE_BYTES], const char *format, ...) {
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(message, DRIVER_TROUBLE_BYTES, format, arguments);
-    va_end(arguments);
-    for (char *at = message; *at != 0; at++)
-        if (*at < ' ' || *at > '~') *at = '?';
 }
 
 void driver_set_version(struct driver_about *about, const char *text, size_t length) {

@@ -15,7 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "tcp.h"
+#include "login.h"
 
 enum load_op {
     LOAD_GRANT,      // grant a lease, or the system's equivalent
@@ -50,15 +50,9 @@ struct load_call {
     uint32_t name;  // number of the name
 };
 
-struct driver_login { // for etcd, ZooKeeper or Redis; each may be NULL
-    const char *user, *password;
-    const char *cacert, *cert, *key; // as in struct tcp_security
-    bool needs_tls; // an option has named one of these files, and not only a variable
-};
-
 struct driver_options {
     const char *endpoints; // "HOST:PORT,..."
-    struct driver_login login;
+    struct remote_login login;
     uint32_t places;
     uint32_t leases;
     uint32_t connections;    // if the system has connections
@@ -76,7 +70,7 @@ struct driver_options {
     uint32_t group;                           // conclave: with several groups, use this one's names
 };
 
-#define DRIVER_TROUBLE_BYTES 256u
+#define DRIVER_TROUBLE_BYTES REMOTE_TROUBLE_BYTES
 
 enum driver_sync { // where a change is when the system acknowledges it
     SYNC_UNKNOWN,
@@ -142,12 +136,6 @@ const char *driver_base(char base[DRIVER_BASE_BYTES], const struct driver_option
 // Writes the base, a tag of at most 6 bytes, and the number. Returns the length.
 uint32_t driver_name(char name[DRIVER_NAME_BYTES], const char *base, const char *tag,
                      uint32_t number);
-// Reads the endpoints of the options, and decides on TLS. False with a sentence in error.
-bool driver_endpoints(const struct driver_options *options, const struct endpoints_style *style,
-                      struct endpoints *endpoints, struct tcp_security *security, char error[256]);
-// Formats a message. A peer's text stays text: bytes other than printable ASCII become '?'.
-void driver_say(char message[DRIVER_TROUBLE_BYTES], const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
 // Keeps the start of `text` that looks like the number of a version.
 void driver_set_version(struct driver_about *about, const char *text, size_t length);
 // Waits until one of them is ready, with a timeout in nanoseconds.

@@ -43,7 +43,7 @@ static conclave_dpdk_t *dpdk; // NULL: sockets
 static void say_status(char message[DRIVER_TROUBLE_BYTES], const conclave_t *handle,
                        enum conclave_status status) {
     const char *problem = conclave_problem(handle);
-    driver_say(message, "%s. %s%s",
+    remote_say(message, "%s. %s%s",
                status == CONCLAVE_TIMEOUT ? "no answer" : conclave_status_name(status),
                problem != NULL ? problem : conclave_status_sentence(status),
                status == CONCLAVE_DENIED ? " Or choose other names with --prefix." : "");
@@ -213,7 +213,7 @@ static bool has_group(const struct driver_options *given, char error[256]) {
     uint32_t groups = handle != NULL && answers(handle, error) ? conclave_groups(handle) : 0;
     conclave_close(handle);
     if (groups > 0 && given->group >= groups)
-        driver_say(error, "--group takes a number from 0 to %u for this cluster", groups - 1);
+        remote_say(error, "--group takes a number from 0 to %u for this cluster", groups - 1);
     return given->group < groups;
 }
 
@@ -275,7 +275,7 @@ static void describe(struct library *library) {
     about->polls = dpdk != NULL;
     library->is_byzantine = gives_proofs(handle, library->base);
     if (conclave_groups(handle) > 1)
-        driver_say(about->remark, "only group %u of its %u groups is measured",
+        remote_say(about->remark, "only group %u of its %u groups is measured",
                    conclave_group(handle), conclave_groups(handle));
     for (uint32_t i = 0; i < conclave_endpoint_count(handle); i++)
         (void)conclave_node_status_start(handle, i, on_status, library);

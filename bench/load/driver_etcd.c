@@ -207,11 +207,11 @@ static void note_failure(struct driver *driver, enum load_op op, uint32_t status
     bool is_full = strstr(trouble, "database space exceeded") != NULL;
     driver->lost = is_full && op != LOAD_GRANT; // the cleanup needs the answers to all grants
     if (is_full)
-        driver_say(driver->trouble,
+        remote_say(driver->trouble,
                    "its database is full, and it now refuses the writes of all clients. "
                    "Run 'etcdctl compact REVISION', 'etcdctl defrag' and 'etcdctl alarm disarm'");
     else
-        driver_say(driver->trouble, "gRPC status %u %s%s", status, trouble, advice(trouble));
+        remote_say(driver->trouble, "gRPC status %u %s%s", status, trouble, advice(trouble));
 }
 
 static void on_reply(void *context, uint64_t tag, uint32_t status, const uint8_t *message,
@@ -246,7 +246,7 @@ static void etcd_poll(struct driver *driver, uint64_t wait_ns) {
         if (c->unsent) c->unsent = grpc_send(c->grpc);
         files[i] = tcp_poll_for(grpc_tcp(c->grpc));
         if (files[i].fd >= 0) continue;
-        driver_say(driver->trouble, "the connection was lost: %s", grpc_trouble(c->grpc));
+        remote_say(driver->trouble, "the connection was lost: %s", grpc_trouble(c->grpc));
         driver->lost = true;
     }
     driver_wait(files, count, wait_ns);

@@ -113,7 +113,7 @@ static void flush(struct redis *r, struct connection *c) {
 
 static enum load_outcome judge(struct redis *r, uint8_t op, const redisReply *reply) {
     if (reply->type == REDIS_REPLY_ERROR) {
-        driver_say(r->driver.trouble, "%s%s", reply->str,
+        remote_say(r->driver.trouble, "%s%s", reply->str,
                    strncmp(reply->str, "NOPERM", 6) == 0 ? ". --prefix chooses other keys" : "");
         return LOAD_FAILED;
     }
@@ -121,7 +121,7 @@ static enum load_outcome judge(struct redis *r, uint8_t op, const redisReply *re
     bool missed = reply->type == REDIS_REPLY_NIL ||
                   (reply->type == REDIS_REPLY_INTEGER && reply->integer == 0);
     if (!missed || op == LOAD_REVOKE) return LOAD_DONE;
-    driver_say(r->driver.trouble, "a key has disappeared");
+    remote_say(r->driver.trouble, "a key has disappeared");
     return LOAD_FAILED;
 }
 
@@ -132,7 +132,7 @@ static void release_held(struct redis *r, struct connection *c, const redisReply
         r->server.waits_for_disks && reply->elements == 2 ? reply->element[1] : reply;
     bool enough = replicas->type == REDIS_REPLY_INTEGER &&
                   replicas->integer >= (long long)r->options.replicas;
-    if (!enough) driver_say(r->driver.trouble, "too few replicas have acknowledged");
+    if (!enough) remote_say(r->driver.trouble, "too few replicas have acknowledged");
     while (c->first != c->answered) {
         struct waiting held = *slot(r, c, c->first++);
         bool measured = held.op != LOAD_GRANT && held.op != LOAD_REVOKE;
@@ -179,7 +179,7 @@ static void redis_poll(struct driver *driver, uint64_t wait_ns) {
         files[i] = tcp_poll_for(c->client.tcp);
         if (!c->begun) files[i].events = POLLIN; // the next burst stays here until WAIT is answered
         if (files[i].fd >= 0) continue;
-        driver_say(driver->trouble, "the connection was lost: %s", tcp_trouble(c->client.tcp));
+        remote_say(driver->trouble, "the connection was lost: %s", tcp_trouble(c->client.tcp));
         driver->lost = true;
     }
     driver_wait(files, count, wait_ns);

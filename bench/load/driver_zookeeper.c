@@ -40,7 +40,7 @@ static void end_operation(struct place *place, int rc) {
     struct zookeeper *z = place->owner;
     enum load_outcome outcome = rc == ZOK ? LOAD_DONE : rc == ZNODEEXISTS ? LOAD_HELD : LOAD_FAILED;
     if (z->closing) return; // the library reports an error for every open request
-    if (outcome == LOAD_FAILED) driver_say(z->driver.trouble, "%s", zerror(rc));
+    if (outcome == LOAD_FAILED) remote_say(z->driver.trouble, "%s", zerror(rc));
     z->driver.done(z->driver.context, (uint32_t)(place - z->places), outcome);
 }
 
@@ -189,7 +189,7 @@ static void zookeeper_poll(struct driver *driver, uint64_t wait_ns) {
     zookeeper_drive(z->handles, z->options.connections, wait_ns);
     for (uint32_t i = 0; i < z->options.connections; i++) {
         if (is_unrecoverable(z->handles[i]) == ZOK) continue;
-        driver_say(driver->trouble, "the session was lost");
+        remote_say(driver->trouble, "the session was lost");
         driver->lost = true;
     }
 }

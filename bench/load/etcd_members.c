@@ -20,7 +20,7 @@ struct member {
 // NULL if the call has failed, or the reply is not of this type.
 static void *ask(struct grpc *grpc, const struct etcd_request *request,
                  const ProtobufCMessageDescriptor *type, uint32_t *status) {
-    struct bytes reply = {0};
+    struct byte_array reply = {0};
     *status = grpc_ask(grpc, request->path, request->bytes, request->length, &reply);
     void *message =
         *status == GRPC_OK ? protobuf_c_message_unpack(type, NULL, reply.length, reply.data) : NULL;
@@ -36,7 +36,7 @@ static bool is_stranger(const struct grpc *grpc, uint32_t status) {
 static void say_stranger(const struct etcd_members *members, const struct host_port *at,
                          const struct grpc *grpc, char error[256]) {
     char text[ENDPOINTS_TEXT_BYTES];
-    driver_say(error, "%s does not answer like etcd (%s). Check the port. %s",
+    remote_say(error, "%s does not answer like etcd (%s). Check the port. %s",
                endpoints_text(at, text), grpc_trouble(grpc)[0] ? grpc_trouble(grpc) : "no gRPC",
                members->security.tls ? "If it wants a certificate, add --etcd-cert and --etcd-key"
                                      : "If it uses TLS, write https:// before it");
@@ -44,7 +44,7 @@ static void say_stranger(const struct etcd_members *members, const struct host_p
 
 static bool log_in(const struct etcd_members *members, const struct host_port *at,
                    struct grpc *grpc, char error[256]) {
-    const struct driver_login *login = &members->login;
+    const struct remote_login *login = &members->login;
     if (login->user == NULL) return true;
     struct etcd_request request =
         etcd_authenticate(login->user, login->password != NULL ? login->password : "");
@@ -60,7 +60,7 @@ static bool log_in(const struct etcd_members *members, const struct host_port *a
     if (is_stranger(grpc, status))
         say_stranger(members, at, grpc, error);
     else
-        driver_say(error, "cannot log in: %s. Check --etcd-user and --etcd-password-file",
+        remote_say(error, "cannot log in: %s. Check --etcd-user and --etcd-password-file",
                    grpc_trouble(grpc));
     return false;
 }
@@ -110,7 +110,7 @@ static bool examine(const struct etcd_members *members, uint32_t index, struct m
     bool good = m != NULL ? read_status(m, member, about) : !is_stranger(grpc, status);
     if (!good && m == NULL) say_stranger(members, at, grpc, error);
     if (!good && m != NULL)
-        driver_say(error, "%s is a learner, or has no leader. Name a member that serves clients",
+        remote_say(error, "%s is a learner, or has no leader. Name a member that serves clients",
                    endpoints_text(at, text));
     if (good && about->copies == 0) count_voters(grpc, about);
     if (m != NULL) protobuf_c_message_free_unpacked(&m->base, NULL);
@@ -127,7 +127,7 @@ static uint64_t quota_of(const struct member *member, uint64_t given_bytes) {
 static bool has_room(const struct member *member, uint64_t given_bytes, char error[256]) {
     uint64_t quota_bytes = quota_of(member, given_bytes);
     if (member->size_bytes <= quota_bytes / 4 * 3) return true;
-    driver_say(error,
+    remote_say(error,
                "its database has %" PRIu64 " MiB, over three quarters of a quota of %" PRIu64
                " MiB, and a measurement adds to it. Compact and defragment it, or give the real "
                "quota with --etcd-quota",
@@ -151,7 +151,9 @@ bool etcd_members_find(struct etcd_members *members, const struct driver_options
     uint32_t count = 0, leader = UINT32_MAX;
     members->quota_bytes = 0;
     members->login = options->login;
-    if (!driver_endpoints(options, &style, usable, &members->security, error)) return false;
+    if (!login_endpoints(&options->login, options->endpoints, &style, usable, &members->security,
+                         error))
+        return false;
     *about = (struct driver_about){.sync = SYNC_ASSUMED, .encrypted = members->security.tls};
     for (uint32_t i = 0; i < usable->count; i++) {
         struct member member = {0};
@@ -164,14 +166,14 @@ bool etcd_members_find(struct etcd_members *members, const struct driver_options
         usable->list[count++] = usable->list[i];
     }
     if (members->quota_bytes == 0)
-        driver_say(about->remark,
+        remote_say(about->remark,
                    "this user may not read its status, so the leader and the room in "
                    "its database are unknown");
     else if (leader == UINT32_MAX)
-        driver_say(about->remark,
+        remote_say(about->remark,
                    "its leader is not among the endpoints, so each request takes one more hop");
     else if (count < usable->count)
-        driver_say(about->remark, "%u of its endpoints cannot be used", usable->count - count);
+        remote_say(about->remark, "%u of its endpoints cannot be used", usable->count - count);
     usable->count = count;
     if (options->to_leader && leader != UINT32_MAX) {
         usable->list[0] = usable->list[leader];

@@ -9,7 +9,7 @@
 struct etcd_members {
     struct endpoints usable;
     struct tcp_security security;
-    struct driver_login login;
+    struct remote_login login;
     uint64_t quota_bytes; // the smallest one. 0: none tells its status to this user
 };
 

@@ -28,7 +28,7 @@ bool measure(const struct target *target, const struct run_options *run, struct 
     struct driver *driver = target->kind->open(&options, m->trouble);
     if (driver == NULL) return false;
     bool good = run_measure(&m->run, target->kind, driver, &m->result, m->trouble);
-    if (good) driver_say(m->trouble, "%s", driver->trouble[0] ? driver->trouble : "no answer");
+    if (good) remote_say(m->trouble, "%s", driver->trouble[0] ? driver->trouble : "no answer");
     m->about = driver->about;
     target->kind->close(driver);
     if (m->result.left_behind)

@@ -61,24 +61,24 @@ static bool succeeds(struct redis_client *client, const struct redis_server *ser
     endpoints_text(&server->at, at);
     if (good && text != NULL) snprintf(text, 48, "%s", reply->str);
     if (!good && (reply == NULL || reply->str == NULL))
-        driver_say(error, "%s does not answer like Redis (%s). Check the port. %s", at,
+        remote_say(error, "%s does not answer like Redis (%s). Check the port. %s", at,
                    reply == NULL ? tcp_trouble(client->tcp) : "a strange reply",
                    server->security.tls
                        ? "If it wants a certificate, add --redis-cert and --redis-key"
                        : "If it uses TLS, write rediss:// before it");
     else if (!good && strncmp(reply->str, "NOAUTH", 6) == 0)
-        driver_say(error, "%s wants a password. Give it with --redis-password-file", at);
+        remote_say(error, "%s wants a password. Give it with --redis-password-file", at);
     else if (!good && strstr(reply->str, "unknown command") != NULL) // it repeats the arguments
-        driver_say(error, "%s refuses %s: unknown command", at, what);
+        remote_say(error, "%s refuses %s: unknown command", at, what);
     else if (!good)
-        driver_say(error, "%s refuses %s: %s", at, what, reply->str);
+        remote_say(error, "%s refuses %s: %s", at, what, reply->str);
     freeReplyObject(reply);
     return good;
 }
 
 bool redis_connect(struct redis_client *client, const struct redis_server *server,
                    char error[256]) {
-    const struct driver_login *login = &server->login;
+    const struct remote_login *login = &server->login;
     client->tcp = tcp_open(&server->at, &server->security, false, error);
     if (client->tcp == NULL) return false;
     client->reader = redisReaderCreate();
@@ -137,15 +137,15 @@ static bool judge_info(const char *text, const struct redis_server *server, uint
     driver_set_version(about, info.version.at, info.version.length);
     endpoints_text(&server->at, at);
     if (info.role == ROLE_SENTINEL)
-        driver_say(error, "%s is a Sentinel. Name the servers that it watches", at);
+        remote_say(error, "%s is a Sentinel. Name the servers that it watches", at);
     else if (info.role == ROLE_IN_CLUSTER)
-        driver_say(error, "%s is part of a Redis Cluster, which is not supported", at);
+        remote_say(error, "%s is part of a Redis Cluster, which is not supported", at);
     else if (info.role == ROLE_REPLICA)
-        driver_say(error, "%s is a replica. Name its primary, which is %.*s on port %.*s", at,
+        remote_say(error, "%s is a replica. Name its primary, which is %.*s on port %.*s", at,
                    (int)info.primary_host.length, info.primary_host.at,
                    (int)info.primary_port.length, info.primary_port.at);
     else if (info.replicas < replicas)
-        driver_say(error, "%s has %u replicas, but --replicas is %u", at, (uint32_t)info.replicas,
+        remote_say(error, "%s has %u replicas, but --replicas is %u", at, (uint32_t)info.replicas,
                    replicas);
     else
         return true;
@@ -176,7 +176,9 @@ bool redis_server_find(struct redis_server *server, const struct driver_options 
                        struct driver_about *about, char error[256]) {
     struct endpoints endpoints;
     server->login = options->login;
-    if (!driver_endpoints(options, &style, &endpoints, &server->security, error)) return false;
+    if (!login_endpoints(&options->login, options->endpoints, &style, &endpoints, &server->security,
+                         error))
+        return false;
     snprintf(server->database, sizeof server->database, "%s",
              endpoints.path + (endpoints.path[0] == '/'));
     about->encrypted = server->security.tls;

@@ -10,7 +10,7 @@
 struct redis_server {
     struct host_port at;
     struct tcp_security security;
-    struct driver_login login;
+    struct remote_login login;
     char database[ENDPOINTS_PATH_BYTES]; // "": the first
     char script[48];      // SHA1 of the script that deletes a key if it has a given value
     bool waits_for_disks; // it has WAITAOF, and a log

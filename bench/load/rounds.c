@@ -17,7 +17,7 @@ static bool takes_part(const struct compared *system) {
 
 static void leave_out(struct compared *system, const char *why) {
     if (console_stop != 0) return;
-    driver_say(system->left_out, "%s", why);
+    remote_say(system->left_out, "%s", why);
     console_say("%s is left out: %s", system->target->title, system->left_out);
 }
 
@@ -50,7 +50,7 @@ static void take_round(const struct arguments *arguments, struct compared *syste
     uint64_t errors = series->errors;
     if (!take(system, &run, false)) return;
     bool added = comparison_add(series, &measurement);
-    if (series->errors > errors) driver_say(system->last_error, "%s", measurement.trouble);
+    if (series->errors > errors) remote_say(system->last_error, "%s", measurement.trouble);
     if (!added)
         leave_out(system, series->errors > errors
                               ? measurement.trouble

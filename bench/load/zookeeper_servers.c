@@ -45,12 +45,12 @@ static bool examine(const struct host_port *at, bool *leads, struct driver_about
     struct srvr srvr = parse_srvr(answer);
     if (srvr.state == SRVR_UNTOLD) return true;
     if (srvr.state == SRVR_LEADERLESS) {
-        driver_say(error, "%s has no leader. Start a majority of the servers",
+        remote_say(error, "%s has no leader. Start a majority of the servers",
                    endpoints_text(at, text));
         return false;
     }
     if (srvr.state == SRVR_STRANGER) {
-        driver_say(error, "%s does not answer like ZooKeeper without TLS. Check the port",
+        remote_say(error, "%s does not answer like ZooKeeper without TLS. Check the port",
                    endpoints_text(at, text));
         return false;
     }
@@ -68,9 +68,10 @@ bool zookeeper_servers_find(struct zookeeper_servers *servers, const struct driv
     servers->login = options->login;
     servers->leader = UINT32_MAX;
     about->sync = SYNC_ASSUMED;
-    if (!driver_endpoints(options, &style, usable, &security, error)) return false;
+    if (!login_endpoints(&options->login, options->endpoints, &style, usable, &security, error))
+        return false;
     if (security.tls) {
-        driver_say(error, "TLS is not supported for ZooKeeper. Name a port without it");
+        remote_say(error, "TLS is not supported for ZooKeeper. Name a port without it");
         return false;
     }
     for (uint32_t i = 0; i < usable->count; i++) {
@@ -80,10 +81,10 @@ bool zookeeper_servers_find(struct zookeeper_servers *servers, const struct driv
         usable->list[count++] = usable->list[i];
     }
     if (servers->leader == UINT32_MAX)
-        driver_say(about->remark,
+        remote_say(about->remark,
                    "no endpoint says that it leads, so each request may take one more hop");
     else if (count < usable->count)
-        driver_say(about->remark, "%u of its endpoints cannot be used", usable->count - count);
+        remote_say(about->remark, "%u of its endpoints cannot be used", usable->count - count);
     usable->count = count;
     return count > 0;
 }
@@ -126,17 +127,17 @@ static zhandle_t *begin_session(const struct zookeeper_servers *servers, bool to
 
 zhandle_t *zookeeper_connect(const struct zookeeper_servers *servers, bool to_leader,
                              char error[256]) {
-    const struct driver_login *login = &servers->login;
+    const struct remote_login *login = &servers->login;
     zhandle_t *handle = begin_session(servers, to_leader);
     uint64_t until_ns = driver_now_ns() + PATIENCE_NS;
     if (handle == NULL) {
-        driver_say(error, "ZooKeeper's client refuses the endpoints. Check their path");
+        remote_say(error, "ZooKeeper's client refuses the endpoints. Check their path");
         return NULL;
     }
     while (zoo_state(handle) != ZOO_CONNECTED_STATE && driver_now_ns() < until_ns)
         zookeeper_drive(&handle, 1, TURN_NS);
     if (zoo_state(handle) != ZOO_CONNECTED_STATE) {
-        driver_say(error, "no endpoint opens a session. Check that they are client ports of "
+        remote_say(error, "no endpoint opens a session. Check that they are client ports of "
                           "ZooKeeper, without TLS and SASL, and its limit of connections");
         zookeeper_close(handle);
         return NULL;
@@ -165,7 +166,7 @@ bool zookeeper_make_parent(zhandle_t *handle, const char *path, char error[256])
     if (rc != ZOK) result = rc;
     while (result == PENDING && driver_now_ns() < until_ns) zookeeper_drive(&handle, 1, TURN_NS);
     if (result == ZOK) return true;
-    driver_say(error, "cannot create %s: %s. %s", path,
+    remote_say(error, "cannot create %s: %s. %s", path,
                result == PENDING ? "no answer" : zerror(result),
                result == ZNOAUTH   ? "Check --zookeeper-user and its password, or use --prefix"
                : result == ZNONODE ? "The node above it must exist"

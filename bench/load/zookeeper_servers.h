@@ -10,7 +10,7 @@
 struct zookeeper_servers {
     struct endpoints usable;
     uint32_t leader; // an index of `usable`; UINT32_MAX: unknown
-    struct driver_login login;
+    struct remote_login login;
 };
 
 // These return false or NULL with a sentence in error.

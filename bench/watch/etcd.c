@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "../load/etcd_request.h"
-#include "../load/grpc.h"
+#include "grpc.h"
 #include "system.h"
 
 static const struct etcd_key key = {sizeof WATCHED_KEY - 1, WATCHED_KEY};

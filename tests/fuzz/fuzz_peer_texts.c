@@ -4,6 +4,7 @@
 
 #include "fuzz.h"
 #include "parse.h"
+#include "texts.h"
 
 static void check_password(const char *file, size_t size) {
     char password[PARSE_PASSWORD_MAX + 1];

@@ -5,8 +5,6 @@
 #include <nghttp2/nghttp2.h>
 #include <stdio.h>
 
-#include "driver.h"
-
 #define WINDOW_BYTES (16 << 20) // large enough never to limit the throughput
 #define REPLY_BYTES  (1u << 20) // no reply to our calls is longer
 
@@ -18,7 +16,7 @@ struct grpc_stream {
     uint32_t status;
     uint32_t sent; // bytes of `out`
     bool stays;    // the stream stays open for many messages
-    struct bytes out, in;
+    struct byte_array out, in;
 };
 
 struct grpc {
@@ -28,7 +26,7 @@ struct grpc {
     grpc_reply_fn reply;
     void *context;
     struct grpc_stream *idle, *all;
-    struct bytes token;
+    struct byte_array token;
     char authority[ENDPOINTS_TEXT_BYTES];
     char trouble[128];
 };
@@ -43,8 +41,8 @@ void grpc_frame(uint8_t frame[GRPC_FRAME_BYTES], uint32_t length) {
 static void put_message(struct grpc_stream *stream, const void *message, uint32_t length) {
     uint8_t frame[GRPC_FRAME_BYTES];
     grpc_frame(frame, length);
-    bytes_append(&stream->out, frame, sizeof frame);
-    bytes_append(&stream->out, message, length);
+    array_append(&stream->out, frame, sizeof frame);
+    array_append(&stream->out, message, length);
 }
 
 // ---------------------------------------------------------------- callbacks of nghttp2
@@ -91,12 +89,12 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const ui
     struct grpc_stream *stream = nghttp2_session_get_stream_user_data(session, id);
     if (stream == NULL) return 0;
     if (stream->in.length > REPLY_BYTES) return NGHTTP2_ERR_CALLBACK_FAILURE;
-    bytes_append(&stream->in, data, (uint32_t)length);
+    array_append(&stream->in, data, (uint32_t)length);
     uint32_t message;
     while (stream->stays && parse_grpc_frame(stream->in.data, stream->in.length, &message)) {
         grpc->reply(grpc->context, stream->tag, GRPC_OK, stream->in.data + GRPC_FRAME_BYTES,
                     message);
-        bytes_drop_front(&stream->in, GRPC_FRAME_BYTES + message);
+        array_drop_front(&stream->in, GRPC_FRAME_BYTES + message);
     }
     return 0;
 }
@@ -105,7 +103,7 @@ static int on_close(nghttp2_session *session, int32_t id, uint32_t error, void *
     struct grpc *grpc = context;
     struct grpc_stream *stream = nghttp2_session_get_stream_user_data(session, id);
     if (stream == NULL) return 0;
-    const struct bytes *in = &stream->in;
+    const struct byte_array *in = &stream->in;
     uint32_t message;
     bool whole = parse_grpc_frame(in->data, in->length, &message) &&
                  message == in->length - GRPC_FRAME_BYTES;
@@ -180,13 +178,13 @@ void grpc_stream_send(struct grpc *grpc, struct grpc_stream *stream, const void 
 
 void grpc_set_token(struct grpc *grpc, const void *token, uint32_t length) {
     grpc->token.length = 0;
-    bytes_append(&grpc->token, token, length);
+    array_append(&grpc->token, token, length);
 }
 
 struct question {
     bool answered;
     uint32_t status;
-    struct bytes *reply;
+    struct byte_array *reply;
 };
 
 static void on_answer(void *context, uint64_t tag, uint32_t status, const uint8_t *message,
@@ -194,13 +192,13 @@ static void on_answer(void *context, uint64_t tag, uint32_t status, const uint8_
     struct question *question = context;
     question->answered = true;
     question->status = status;
-    bytes_append(question->reply, message, length);
+    array_append(question->reply, message, length);
 }
 
 uint32_t grpc_ask(struct grpc *grpc, const char *path, const void *message, uint32_t length,
-                  struct bytes *reply) {
+                  struct byte_array *reply) {
     struct question question = {.status = GRPC_UNAVAILABLE, .reply = reply};
-    uint64_t until_ns = driver_now_ns() + TCP_PATIENCE_NS;
+    uint64_t until_ns = tcp_now_ns() + TCP_PATIENCE_NS;
     grpc_reply_fn usual = grpc->reply;
     void *context = grpc->context;
     grpc->reply = on_answer;

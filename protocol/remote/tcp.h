@@ -1,7 +1,7 @@
 // A TCP connection to another system, with or without TLS. Only tcp_open() and tcp_await() wait.
 // A program that uses TLS must ignore SIGPIPE.
-#ifndef CONCLAVE_LOAD_TCP_H
-#define CONCLAVE_LOAD_TCP_H
+#ifndef CONCLAVE_REMOTE_TCP_H
+#define CONCLAVE_REMOTE_TCP_H
 
 #include <poll.h>
 #include <stdbool.h>
@@ -33,6 +33,7 @@ size_t tcp_receive(struct tcp *tcp, uint8_t buffer[TCP_READ_BYTES]);
 struct pollfd tcp_poll_for(const struct tcp *tcp);
 // Sends, and waits for something to read. False: the connection is broken, or until_ns has come.
 bool tcp_await(struct tcp *tcp, uint64_t until_ns);
+uint64_t tcp_now_ns(void); // CLOCK_MONOTONIC
 
 void tcp_break(struct tcp *tcp, const char *why); // for errors of the protocol above
 const char *tcp_trouble(const struct tcp *tcp);   // why it is broken; NULL: it works

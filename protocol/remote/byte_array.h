@@ -1,17 +1,17 @@
 // A buffer that grows and is reused. Its owner frees `data`.
-#ifndef CONCLAVE_LOAD_BYTES_H
-#define CONCLAVE_LOAD_BYTES_H
+#ifndef CONCLAVE_REMOTE_BYTE_ARRAY_H
+#define CONCLAVE_REMOTE_BYTE_ARRAY_H
 
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-struct bytes { // all zeros: empty
+struct byte_array { // all zeros: empty
     uint8_t *data;
     uint32_t length, capacity;
 };
 
-static inline void bytes_append(struct bytes *bytes, const void *data, uint32_t length) {
+static inline void array_append(struct byte_array *bytes, const void *data, uint32_t length) {
     if (bytes->length + length > bytes->capacity) {
         bytes->capacity = 2 * (bytes->length + length);
         bytes->data = realloc(bytes->data, bytes->capacity);
@@ -21,7 +21,7 @@ static inline void bytes_append(struct bytes *bytes, const void *data, uint32_t 
     bytes->length += length;
 }
 
-static inline void bytes_drop_front(struct bytes *bytes, uint32_t length) {
+static inline void array_drop_front(struct byte_array *bytes, uint32_t length) {
     bytes->length -= length;
     if (bytes->length > 0) memmove(bytes->data, bytes->data + length, bytes->length);
 }

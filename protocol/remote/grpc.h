@@ -1,15 +1,15 @@
-// A small gRPC client for the load generator: calls and streams on one HTTP/2 connection, with
-// nghttp2. Only grpc_connect() and grpc_ask() wait. Calls are queued, grpc_send() writes all of
+// A small gRPC client: calls and streams on one HTTP/2 connection, with nghttp2.
+// Only grpc_connect() and grpc_ask() wait. Calls are queued, grpc_send() writes all of
 // them, and grpc_receive() reads the replies and calls the callbacks.
-#ifndef CONCLAVE_LOAD_GRPC_H
-#define CONCLAVE_LOAD_GRPC_H
+#ifndef CONCLAVE_REMOTE_GRPC_H
+#define CONCLAVE_REMOTE_GRPC_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "bytes.h"
-#include "parse.h"
+#include "byte_array.h"
 #include "tcp.h"
+#include "texts.h"
 
 #define GRPC_OK            0u
 #define GRPC_NOT_FOUND     5u
@@ -34,7 +34,7 @@ void grpc_set_token(struct grpc *grpc, const void *token, uint32_t length);
 // A call that waits, without the callback. Returns its status, and puts the message into `reply`.
 // Without an answer in time, it breaks the connection.
 uint32_t grpc_ask(struct grpc *grpc, const char *path, const void *message, uint32_t length,
-                  struct bytes *reply);
+                  struct byte_array *reply);
 void grpc_call(struct grpc *grpc, const char *path, uint64_t tag, const void *message,
                uint32_t length);
 // A stream for many messages. It lives as long as the connection.

@@ -10,21 +10,26 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "bytes.h"
-#include "driver.h"
+#include "byte_array.h"
+#include "clocks.h"
+#include "texts.h"
 
 struct tcp {
     int fd;
     SSL *tls; // NULL: none
-    struct bytes out;
+    struct byte_array out;
     char trouble[112];
 };
+
+uint64_t tcp_now_ns(void) {
+    return clock_read_ns(CLOCK_MONOTONIC);
+}
 
 // False: until_ns has come.
 static bool await_events(int fd, short events, uint64_t until_ns) {
     struct pollfd file = {.fd = fd, .events = events};
-    for (uint64_t now_ns; file.revents == 0 && (now_ns = driver_now_ns()) < until_ns;)
-        driver_wait(&file, 1, until_ns - now_ns);
+    for (uint64_t now_ns; file.revents == 0 && (now_ns = tcp_now_ns()) < until_ns;)
+        (void)poll(&file, 1, (int)min_u64((until_ns - now_ns) / MS_NS + 1, 1000));
     return file.revents != 0;
 }
 
@@ -70,11 +75,11 @@ static SSL_CTX *tls_context(const struct tcp_security *security, char error[256]
     SSL_CTX_set_default_passwd_cb(context, no_passphrase);
     if (security->cacert == NULL) SSL_CTX_set_default_verify_paths(context);
     if (security->cacert != NULL && !SSL_CTX_load_verify_file(context, security->cacert))
-        driver_say(error, "cannot read authorities from %s: %s", security->cacert, tls_reason());
+        remote_say(error, "cannot read authorities from %s: %s", security->cacert, tls_reason());
     else if (security->cert != NULL && !SSL_CTX_use_certificate_chain_file(context, security->cert))
-        driver_say(error, "cannot read a certificate from %s: %s", security->cert, tls_reason());
+        remote_say(error, "cannot read a certificate from %s: %s", security->cert, tls_reason());
     else if (key != NULL && !SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM))
-        driver_say(error, "%s must have the certificate's key, without a passphrase: %s", key,
+        remote_say(error, "%s must have the certificate's key, without a passphrase: %s", key,
                    tls_reason());
     else
         return context;
@@ -84,7 +89,7 @@ static SSL_CTX *tls_context(const struct tcp_security *security, char error[256]
 
 static bool shake_hands(struct tcp *tcp, SSL_CTX *context, const char *host, bool http2) {
     static const uint8_t h2[] = {2, 'h', '2'};
-    uint64_t until_ns = driver_now_ns() + TCP_PATIENCE_NS;
+    uint64_t until_ns = tcp_now_ns() + TCP_PATIENCE_NS;
     tcp->tls = SSL_new(context);
     if (tcp->tls == NULL || !SSL_set_fd(tcp->tls, tcp->fd)) abort();
     if (!X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(tcp->tls), host)) {
@@ -111,7 +116,7 @@ static int connect_to(const struct addrinfo *address) {
     socklen_t length = sizeof failure;
     if (failure == EINPROGRESS) {
         failure = ETIMEDOUT;
-        if (await_events(fd, POLLOUT, driver_now_ns() + TCP_PATIENCE_NS))
+        if (await_events(fd, POLLOUT, tcp_now_ns() + TCP_PATIENCE_NS))
             getsockopt(fd, SOL_SOCKET, SO_ERROR, &failure, &length);
     }
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
@@ -127,14 +132,14 @@ static int connect_by_name(const struct host_port *at, char error[256]) {
     snprintf(port, sizeof port, "%u", at->port);
     int fd = -1, failure = getaddrinfo(at->host, port, &wanted, &found);
     if (failure != 0) {
-        driver_say(error, "cannot resolve %s: %s", at->host, gai_strerror(failure));
+        remote_say(error, "cannot resolve %s: %s", at->host, gai_strerror(failure));
         return -1;
     }
     for (const struct addrinfo *one = found; one != NULL && fd < 0; one = one->ai_next)
         fd = connect_to(one);
     const char *why = strerror(errno);
     if (fd < 0)
-        driver_say(error, "cannot connect to %s: %s. Check the address, and that the server runs",
+        remote_say(error, "cannot connect to %s: %s. Check the address, and that the server runs",
                    endpoints_text(at, text), why);
     freeaddrinfo(found);
     return fd;
@@ -150,7 +155,7 @@ struct tcp *tcp_open(const struct host_port *at, const struct tcp_security *secu
     tcp->fd = connect_by_name(at, error);
     bool good = tcp->fd >= 0;
     if (good && context != NULL && !shake_hands(tcp, context, at->host, http2)) {
-        driver_say(error,
+        remote_say(error,
                    "TLS with %s failed: %s. Check that the port uses TLS, and the certificates",
                    endpoints_text(at, text), tcp->trouble);
         good = false;
@@ -174,7 +179,7 @@ void tcp_close(struct tcp *tcp) {
 // ---------------------------------------------------------------- sending and receiving
 
 void tcp_queue(struct tcp *tcp, const void *data, size_t length) {
-    bytes_append(&tcp->out, data, (uint32_t)length);
+    array_append(&tcp->out, data, (uint32_t)length);
 }
 
 // `result` is that of a read or a write. Returns the number of bytes.
@@ -190,12 +195,12 @@ static size_t moved(struct tcp *tcp, ssize_t result) {
 }
 
 bool tcp_send(struct tcp *tcp) {
-    struct bytes *out = &tcp->out;
+    struct byte_array *out = &tcp->out;
     if (tcp_trouble(tcp) == NULL && out->length > 0) {
         if (tcp->tls != NULL) ERR_clear_error(); // as SSL_get_error() requires
         ssize_t sent = tcp->tls != NULL ? SSL_write(tcp->tls, out->data, (int)out->length)
                                         : send(tcp->fd, out->data, out->length, MSG_NOSIGNAL);
-        bytes_drop_front(out, (uint32_t)moved(tcp, sent));
+        array_drop_front(out, (uint32_t)moved(tcp, sent));
     }
     return tcp_trouble(tcp) == NULL && out->length > 0;
 }

@@ -1,7 +1,7 @@
 // Reads the endpoints of etcd, ZooKeeper or Redis as their users write them:
 // "[SCHEME://]HOST[:PORT],...[/PATH]". It resolves no names.
-#ifndef CONCLAVE_LOAD_ENDPOINTS_H
-#define CONCLAVE_LOAD_ENDPOINTS_H
+#ifndef CONCLAVE_REMOTE_ENDPOINTS_H
+#define CONCLAVE_REMOTE_ENDPOINTS_H
 
 #include <stdbool.h>
 
