@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #define WINDOW_BYTES (16 << 20) // large enough never to limit the throughput
-#define REPLY_BYTES  (1u << 20) // no reply to our calls is longer
+#define REPLY_BYTES  (1u << 20)
 
 struct grpc_stream {
     struct grpc_stream *next; // in the list of idle streams
@@ -16,6 +16,7 @@ struct grpc_stream {
     uint32_t status;
     uint32_t sent; // bytes of `out`
     bool stays;    // the stream stays open for many messages
+    bool too_long;
     struct byte_array out, in;
 };
 
@@ -26,6 +27,7 @@ struct grpc {
     grpc_reply_fn reply;
     void *context;
     struct grpc_stream *idle, *all;
+    uint32_t reply_bytes_max;
     struct byte_array token;
     char authority[ENDPOINTS_TEXT_BYTES];
     char trouble[128];
@@ -87,8 +89,13 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const ui
                    size_t length, void *context) {
     struct grpc *grpc = context;
     struct grpc_stream *stream = nghttp2_session_get_stream_user_data(session, id);
-    if (stream == NULL) return 0;
-    if (stream->in.length > REPLY_BYTES) return NGHTTP2_ERR_CALLBACK_FAILURE;
+    if (stream == NULL || stream->too_long) return 0;
+    if (stream->in.length + length > GRPC_FRAME_BYTES + grpc->reply_bytes_max) {
+        stream->too_long = true;
+        return nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, id, NGHTTP2_CANCEL) == 0
+                   ? 0
+                   : NGHTTP2_ERR_CALLBACK_FAILURE;
+    }
     array_append(&stream->in, data, (uint32_t)length);
     uint32_t message;
     while (stream->stays && parse_grpc_frame(stream->in.data, stream->in.length, &message)) {
@@ -107,7 +114,9 @@ static int on_close(nghttp2_session *session, int32_t id, uint32_t error, void *
     uint32_t message;
     bool whole = parse_grpc_frame(in->data, in->length, &message) &&
                  message == in->length - GRPC_FRAME_BYTES;
-    uint32_t status = error == 0 ? stream->status : GRPC_UNAVAILABLE;
+    uint32_t status = stream->too_long ? GRPC_TOO_LONG
+                      : error == 0     ? stream->status
+                                       : GRPC_UNAVAILABLE;
     if (whole && status == GRPC_OK)
         grpc->reply(grpc->context, stream->tag, status, in->data + GRPC_FRAME_BYTES, message);
     else
@@ -132,6 +141,7 @@ static struct grpc_stream *open_stream(struct grpc *grpc, const char *path, uint
     }
     stream->tag = tag;
     stream->stays = stays;
+    stream->too_long = false;
     stream->status = GRPC_UNAVAILABLE; // until the trailers contain another status
     stream->sent = stream->out.length = stream->in.length = 0;
     return stream;
@@ -179,6 +189,10 @@ void grpc_stream_send(struct grpc *grpc, struct grpc_stream *stream, const void 
 void grpc_set_token(struct grpc *grpc, const void *token, uint32_t length) {
     grpc->token.length = 0;
     array_append(&grpc->token, token, length);
+}
+
+void grpc_limit_replies(struct grpc *grpc, uint32_t bytes) {
+    grpc->reply_bytes_max = bytes;
 }
 
 struct question {
@@ -264,6 +278,7 @@ struct grpc *grpc_connect(const struct host_port *at, const struct tcp_security 
     if (grpc == NULL) abort();
     grpc->tcp = tcp;
     grpc->scheme = security->tls ? "https" : "http";
+    grpc->reply_bytes_max = REPLY_BYTES;
     grpc->reply = reply;
     grpc->context = context;
     endpoints_text(at, grpc->authority);

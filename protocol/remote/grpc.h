@@ -13,8 +13,12 @@
 
 #define GRPC_OK            0u
 #define GRPC_NOT_FOUND     5u
+#define GRPC_DENIED        7u
+#define GRPC_OUT_OF_RANGE  11u
 #define GRPC_UNIMPLEMENTED 12u
 #define GRPC_UNAVAILABLE   14u // also if the connection or the stream failed
+#define GRPC_NO_LOGIN      16u
+#define GRPC_TOO_LONG      100u // no status of gRPC: see grpc_limit_replies()
 
 struct grpc;
 struct grpc_stream;
@@ -31,6 +35,8 @@ struct grpc *grpc_connect(const struct host_port *at, const struct tcp_security 
 void grpc_close(struct grpc *grpc); // without further callbacks; NULL is allowed
 // Later calls carry it in the header "token", as etcd wants it.
 void grpc_set_token(struct grpc *grpc, const void *token, uint32_t length);
+// A call whose reply grows beyond this is cancelled with GRPC_TOO_LONG. The default is 1 MiB.
+void grpc_limit_replies(struct grpc *grpc, uint32_t bytes);
 // A call that waits, without the callback. Returns its status, and puts the message into `reply`.
 // Without an answer in time, it breaks the connection.
 uint32_t grpc_ask(struct grpc *grpc, const char *path, const void *message, uint32_t length,
