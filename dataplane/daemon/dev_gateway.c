@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <limits.h>
 #include <netinet/in.h>
 #include <signal.h>
@@ -15,6 +14,7 @@
 #include <unistd.h>
 
 #include "dev.h"
+#include "program_path.h"
 
 #define PROGRAM    "conclave-gateway"
 #define ETCD_LINE  " ready for etcd's clients at "
@@ -22,19 +22,6 @@
 #define ETCD_PORT  2379
 #define REDIS_PORT 6379
 #define NOT_FOUND  127 // as in a shell
-
-// Beside this program, where a build has it, or else on the PATH.
-static void find_program(char path[PATH_MAX]) {
-    static const char *const places[] = {"", "/../gateway/program"};
-    char own[PATH_MAX - 64] = "";
-    const char *directory =
-        readlink("/proc/self/exe", own, sizeof own - 1) > 0 ? dirname(own) : NULL;
-    for (size_t i = 0; directory != NULL && i < sizeof places / sizeof places[0]; i++) {
-        snprintf(path, PATH_MAX, "%s%s/" PROGRAM, directory, places[i]);
-        if (access(path, X_OK) == 0) return;
-    }
-    strcpy(path, PROGRAM);
-}
 
 // In the child. Its own process group keeps Ctrl-C away, so that it stops in order.
 static _Noreturn void become_gateway(const char *const words[], int log, pid_t parent) {
@@ -73,7 +60,7 @@ static const char *address_of(const struct dev_port *port, char text[32]) {
 
 static void spawn(struct dev_gateway *gateway) {
     char path[PATH_MAX], etcd[32], redis[32], instances[16];
-    find_program(path);
+    program_path(PROGRAM, "../gateway/program", path);
     gateway->is_last_try = true;
     choose_port(gateway, &gateway->etcd, ETCD_PORT, 1);
     choose_port(gateway, &gateway->redis, REDIS_PORT, gateway->instances);
