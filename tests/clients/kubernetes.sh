@@ -4,34 +4,18 @@
 #
 #   kubernetes.sh BUILD
 . "$(dirname "$0")/lib.sh"
+. tests/clients/lib_kubernetes.sh
 
-api_server_start() {
-    kube-apiserver --etcd-servers "http://$(gateway_address 1),http://$(gateway_address 2)" --etcd-compaction-interval 10s \
-        --bind-address 127.0.0.1 --advertise-address 127.0.0.1 --endpoint-reconciler-type none \
-        --service-cluster-ip-range 127.1.0.0/24 --cert-dir "$CLUSTER_DIR/certificates" \
-        --token-auth-file "$CLUSTER_DIR/users.csv" --authorization-mode AlwaysAllow --service-account-issuer test \
-        --service-account-{key,signing-key}-file="$CLUSTER_DIR/accounts.key" >> "$CLUSTER_DIR/api.log" 2>&1 &
-    API_SERVER=$!
-    eventually "the API server" k get --raw /readyz
-}
+GATEWAYS="http://$(gateway_address 1),http://$(gateway_address 2)"
 
 control_plane_start() {
-    export KUBECONFIG=$CLUSTER_DIR/kubeconfig KUBECACHEDIR=$CLUSTER_DIR/cache
-    openssl genrsa -out "$CLUSTER_DIR/accounts.key" 2048 2> /dev/null
-    echo secret,tester,tester,system:masters > "$CLUSTER_DIR/users.csv"
-    cat > "$KUBECONFIG" << END
-{"apiVersion": "v1", "kind": "Config", "current-context": "test",
- "clusters": [{"name": "test", "cluster": {"server": "https://127.0.0.1:6443", "insecure-skip-tls-verify": true}}],
- "users": [{"name": "test", "user": {"token": "secret"}}],
- "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test", "namespace": "shop"}}]}
-END
-    api_server_start
+    kubernetes_prepare
+    api_server_start "$GATEWAYS"
     kube-controller-manager --kubeconfig "$KUBECONFIG" --secure-port 0 \
         --service-account-private-key-file "$CLUSTER_DIR/accounts.key" > "$CLUSTER_DIR/controllers.log" 2>&1 &
     CONTROLLERS=$!
 }
 
-k() { kubectl "$@" > "$CLUSTER_DIR/said" 2>&1 || { sleep 0.5; false; }; } # pauses, since kubectl needs much CPU time
 pods_are() { # TEST NUMBER, as for `test`
     sleep 0.5
     k get pods --output name --chunk-size 7 && test "$(wc -l < "$CLUSTER_DIR/said")" "$@"
@@ -69,10 +53,10 @@ scale 120 5 2
 kill -0 $CONTROLLERS || die "the controller manager has lost its leadership"
 
 kill_process $CONTROLLERS # it would end by itself without an API server
-kill_process $API_SERVER
-api_server_start
+kill_process "$API_SERVER"
+api_server_start "$GATEWAYS"
 expect 0 kubectl get configmap "$large" --output 'jsonpath={.data.text}'
 cmp "$CLUSTER_DIR/said" "$CLUSTER_DIR/large" || die "the large object has changed"
 pods_are -eq 5 || die "the new API server does not have 5 pods"
-kill_process $API_SERVER
+kill_process "$API_SERVER"
 clients_end

@@ -35,12 +35,12 @@ clients_begin() { # BUILD
     export ETCDCTL_ENDPOINTS
 }
 
-etcd_start() { # PORT [ADDRESS-FOR-CLIENTS]: a real etcd
+etcd_start() { # PORT [ADDRESS-FOR-CLIENTS [OPTION...]]: a real etcd
     local url=http://127.0.0.1:$1 peer=http://127.0.0.1:$(($1 + 1))
     needs_programs "$CACHE/bin/etcd"
-    etcd --data-dir "$CLUSTER_DIR/etcd$1" --unsafe-no-fsync --log-level error --listen-client-urls "$url" \
+    etcd --data-dir "$CLUSTER_DIR/etcd$1" --unsafe-no-fsync --logger zap --log-level error --listen-client-urls "$url" \
         --advertise-client-urls "http://${2:-127.0.0.1:$1}" --listen-peer-urls "$peer" \
-        --initial-advertise-peer-urls "$peer" --initial-cluster "default=$peer" >> "$CLUSTER_DIR/etcd$1.log" 2>&1 &
+        --initial-advertise-peer-urls "$peer" --initial-cluster "default=$peer" "${@:3}" >> "$CLUSTER_DIR/etcd$1.log" 2>&1 &
     eventually "etcd to start" is_healthy "127.0.0.1:$1"
 }
 
