@@ -93,6 +93,9 @@ if server
   subdir('gateway')
   subdir('fakes')
 endif
+if gateway
+  subdir('gateway/import')
+endif
 if server
   subdir('bench')
 endif

@@ -96,23 +96,27 @@ endif
 
 # The command line. Only offline/, tune/, qualify/ and the DPDK port need the server's libraries.
 inc_cli = include_directories('cli/base', 'cli/guard', 'cli/verbs', 'cli/shell', 'cli/offline', 'cli/tune',
-  'cli/qualify')
+  'cli/qualify', 'cli/import')
 # What people write, and how it is answered: unit tests take these too.
 cli_text_sources = files('cli/base/args.c', 'cli/base/lexer.c', 'cli/base/output.c', 'cli/base/suggest.c',
   'cli/base/values.c', 'cli/verbs/txn_text.c')
 guard_decision_sources = files('cli/guard/decisions.c', 'cli/guard/relay.c')
-cli_sources = cli_text_sources + guard_decision_sources + files('cli/main.c',
+# conclave-import takes these too.
+cli_base_sources = cli_text_sources + files(
   'cli/base/answer.c', 'cli/base/change.c', 'cli/base/command.c', 'cli/base/complete.c', 'cli/base/context.c',
-  'cli/base/dispatch.c', 'cli/base/exit_status.c', 'cli/base/help.c', 'cli/base/loop.c', 'cli/base/network.c',
-  'cli/base/verb.c', 'cli/guard/descendants.c', 'cli/guard/guard.c', 'cli/guard/hold.c', 'cli/guard/hold_acquire.c',
+  'cli/base/dispatch.c', 'cli/base/exit_status.c', 'cli/base/expiry.c', 'cli/base/help.c', 'cli/base/key_name.c',
+  'cli/base/loop.c', 'cli/base/network.c', 'cli/base/verb.c', 'cli/import/import_verb.c')
+cli_without_dpdk_source = files('cli/base/network_without_dpdk.c')
+cli_sources = cli_base_sources + guard_decision_sources + files('cli/main.c', 'cli/import/launch.c',
+  'cli/guard/descendants.c', 'cli/guard/guard.c', 'cli/guard/hold.c', 'cli/guard/hold_acquire.c',
   'cli/guard/hold_command.c', 'cli/guard/hold_watch.c', 'cli/guard/resignation.c',
   'cli/verbs/access.c', 'cli/verbs/addresses.c', 'cli/verbs/claims.c', 'cli/verbs/counters.c', 'cli/verbs/decide.c',
   'cli/verbs/elect.c', 'cli/verbs/fanout.c', 'cli/verbs/get.c', 'cli/verbs/survey.c', 'cli/verbs/survey_status.c',
   'cli/verbs/top.c', 'cli/verbs/top_screen.c', 'cli/verbs/cards.c',
   'cli/verbs/holder.c', 'cli/verbs/leader.c', 'cli/verbs/lease.c', 'cli/verbs/listing.c', 'cli/verbs/lock.c',
   'cli/verbs/member.c', 'cli/verbs/shared_secret.c', 'cli/verbs/places.c', 'cli/verbs/put.c', 'cli/verbs/status.c', 'cli/verbs/trace.c',
-  'cli/base/expiry.c', 'cli/verbs/access_change.c', 'cli/verbs/revoke.c',
-  'cli/verbs/upgrade.c', 'cli/verbs/proof.c', 'cli/base/key_name.c', 'cli/verbs/del.c', 'cli/verbs/fences.c',
+  'cli/verbs/access_change.c', 'cli/verbs/revoke.c',
+  'cli/verbs/upgrade.c', 'cli/verbs/proof.c', 'cli/verbs/del.c', 'cli/verbs/fences.c',
   'cli/verbs/internal.c', 'cli/verbs/internal_kind.c',
   'cli/verbs/txn.c', 'cli/verbs/watch.c', 'cli/shell/input.c', 'cli/shell/shell.c', 'cli/shell/worker.c')
 subdir('cli/tune')
@@ -131,7 +135,7 @@ if server
   subdir('cli/qualify')
   cli_deps += [qualify_dep, client_dpdk_dep, dev_dep, salvage_dep]
 else
-  cli_sources += files('cli/base/network_without_dpdk.c', 'cli/offline/without_server.c')
+  cli_sources += cli_without_dpdk_source + files('cli/offline/without_server.c')
   foreach name : ['file', 'output', 'plain', 'save']
     cli_sources += files('../dataplane/salvage/backup_' + name + '.c')
   endforeach

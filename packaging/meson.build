@@ -8,7 +8,7 @@ foreach name : ['conclave-config.cmake', 'conclave-config-version.cmake']
 endforeach
 
 programs = (is_variable('conclave_cli') ? [conclave_cli] : []) + (server ? [conclaved] : [])
-programs += gateway ? [conclave_gateway] : []
+programs += gateway ? [conclave_gateway, conclave_import] : []
 programs += server ? [conclave_bench] : []
 installable = programs + [libconclave_shared, libconclave_static] + (server ? [libconclave_dpdk] : [])
 installable += get_option('python') ? [python_native] : []

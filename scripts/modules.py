@@ -32,8 +32,8 @@ MODULES: dict[str, tuple[str, str]] = {
                          "access.h admin.h call.h commit.h dpdk.h election.h groups.h holders.h kept.h keys.h "
                          "proof.h recipes.h trace.h "
                          "watch.h", "include"),
-    "base": ("base.h clocks.h conclave_random.h duration.h histogram.h logging.h published.h standard_files.h "
-             "yielding.h", ""),
+    "base": ("base.h clocks.h conclave_random.h duration.h histogram.h logging.h program_path.h published.h "
+             "standard_files.h yielding.h", ""),
     "protocol/wire": ("address.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h path.h "
                       "operations.def node_report.h wire.h commit.h feed.h byzantine.h", ""),
     "protocol/names": ("names.h trains.h", "protocol/wire"),
@@ -114,8 +114,9 @@ MODULES: dict[str, tuple[str, str]] = {
     "client/cli/offline": ("offline.h", f"{PUBLIC} client/cli/base protocol/wire protocol/names security storage "
                                         "dataplane/daemon dataplane/salvage dataplane/capture client/cli/tune "
                                         "client/cli/qualify"),
+    "client/cli/import": ("import.h", "client/cli/base"),
     "client/cli": ("", "client/cli/base client/cli/verbs client/cli/shell client/cli/tune client/cli/qualify "
-                       "client/cli/offline"),
+                       "client/cli/offline client/cli/import"),
     "gateway/common": ("arrival.h bytes.h metrics.h metrics.def own_warnings.h tables.h", "protocol/register"),
     "gateway/serve": ("buffer.h connection.h rpc.h server.h", "protocol/names security gateway/common"),
     "gateway/mirror": ("image.h mirror.h names.h watchers.h work.h", "protocol/wire client/engine gateway/common"),
@@ -136,6 +137,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/redis/script": ("", "gateway/common gateway/redis/resp gateway/redis/data"),
     "gateway/redis/service": ("", "gateway/common gateway/serve gateway/mirror gateway/commit gateway/cluster "
                                   "gateway/redis gateway/redis/resp gateway/redis/data"),
+    "gateway/import": ("", f"{PUBLIC} protocol/wire protocol/remote client/cli/base client/cli/import "
+                           "gateway/common gateway/mirror"),
     "gateway/program": ("", f"{PUBLIC} protocol/names dataplane/settings dataplane/daemon gateway/common "
                             "gateway/serve gateway/register gateway/cluster gateway/loan gateway/etcd "
                             "gateway/redis gateway/redis/data"),

@@ -34,6 +34,7 @@ subdir('clients')
 subdir('doors')
 if gateway
   subdir('service')
+  subdir('import')
 endif
 test('manual_names', find_program('manual/names.py'), args: [conclave_cli, conclaved], suite: 'transcript', timeout: 120)
 subdir('python')

@@ -42,6 +42,7 @@ done
 grep -qF 'first\-start' "$prefix/share/man/man1/conclaved.1" || die "conclaved.1 lacks the options"
 grep -qF 'data\-dir' "$prefix/share/man/man1/conclave-gateway.1" || die "conclave-gateway.1 lacks the options"
 grep -qF 'etcd\-user' "$prefix/share/man/man1/conclave-bench.1" || die "conclave-bench.1 lacks the options"
+grep -qF 'keep\-leases' "$prefix/share/man/man1/conclave-import.1" || die "conclave-import.1 lacks the options"
 
 headline "the units name installed programs"
 units=$prefix/lib/systemd/system

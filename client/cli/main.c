@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "cli.h"
+#include "import.h"
 #include "offline.h"
 #include "qualify.h"
 #include "shell.h"
@@ -51,6 +52,7 @@ static const struct verb_entry verbs[] = {
     {NULL, &verb_dev},
     {NULL, &verb_tune},
     {NULL, &verb_qualify},
+    {NULL, &verb_import_etcd},
     {"Members", &verb_member_list},
     {NULL, &verb_member_add},
     {NULL, &verb_member_remove},

@@ -18,7 +18,7 @@ enum exit_status {
     EXIT_UNSURE = 6,       // no final answer: the change may or may not have happened
     EXIT_UNREACHABLE = 7,  // no answer in time, nothing was changed
     EXIT_REFUSED = 8,      // full, busy, not allowed, or in use with other settings
-    EXIT_DIVERGED = 9,     // status: nodes contradict each other
+    EXIT_DIVERGED = 9,     // status: nodes contradict each other. import: two sides differ
     EXIT_ABSENT = 10,      // no such key, decision, leader or data
     EXIT_CONFLICT = 11,    // a condition did not hold
     EXIT_COMPACTED = 12,   // watch: this part of the history is no longer available

@@ -1,0 +1,23 @@
+// The verb `import etcd`. Its work needs the libraries of the gateway, so it is done by a program
+// of its own, conclave-import. Both programs read the same command line with import_verb.c, and
+// each has its own import_run().
+#ifndef CONCLAVE_CLI_IMPORT_H
+#define CONCLAVE_CLI_IMPORT_H
+
+#include "cli.h"
+
+struct import_options {    // a text is NULL if it was not given
+    const char *endpoints; // of etcd; never NULL
+    const char *user, *password_file, *cacert, *cert, *key;
+    struct key_name prefix, mirror_prefix;
+    bool overwrite, delete_others, dry_run, compare;
+    uint64_t keep_leases_ms;
+};
+
+extern const struct verb verb_import_etcd;
+
+// `words` is the whole command line without the program's name, and ends with NULL. Returns the
+// exit status.
+int import_run(struct cli *cli, const struct import_options *options, char *const *words);
+
+#endif

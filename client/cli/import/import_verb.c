@@ -1,0 +1,92 @@
+// The command line of conclave import etcd. See import.h.
+#include <stdlib.h>
+#include <string.h>
+
+#include "import.h"
+
+struct given {
+    struct import_options options;
+    const char *prefix, *mirror_prefix;
+};
+
+#define AT(field) offsetof(struct given, field)
+static const struct option_spec specs[] = {
+    {0, "prefix", "PREFIX", OPTION_TEXT, AT(prefix), 0, 0,
+     "import only the keys that begin with this, and their leases"},
+    {0, "mirror-prefix", "PREFIX", OPTION_TEXT, AT(mirror_prefix), 0, 0,
+     "the [mirror] prefix of the gateways that will serve the keys (default: none)"},
+    {0, "overwrite", NULL, OPTION_FLAG, AT(options.overwrite), 0, 0,
+     "replace keys that have another value or lease in the cluster"},
+    {0, "delete", NULL, OPTION_FLAG, AT(options.delete_others), 0, 0,
+     "delete all keys of the cluster that have the prefixes and that etcd lacks"},
+    {0, "keep-leases", "DURATION", OPTION_MS, AT(options.keep_leases_ms), 0, CONCLAVE_TTL_MS_MAX,
+     "go on renewing the leases for this long afterwards, while their clients return"},
+    {0, "dry-run", NULL, OPTION_FLAG, AT(options.dry_run), 0, 0,
+     "make all checks and list the users and roles, but change nothing"},
+    {0, "compare", NULL, OPTION_FLAG, AT(options.compare), 0, 0, "only compare both sides"},
+    {0, "etcd-cacert", "FILE", OPTION_TEXT, AT(options.cacert), 0, 0,
+     "the authorities of etcd's certificate (default: ETCDCTL_CACERT, or the system's)"},
+    {0, "etcd-cert", "FILE", OPTION_TEXT, AT(options.cert), 0, 0,
+     "your certificate for etcd (default: ETCDCTL_CERT)"},
+    {0, "etcd-key", "FILE", OPTION_TEXT, AT(options.key), 0, 0, "its key (default: ETCDCTL_KEY)"},
+    {0, "etcd-user", "NAME", OPTION_TEXT, AT(options.user), 0, 0,
+     "your user in etcd (default: ETCDCTL_USER)"},
+    {0, "etcd-password-file", "FILE", OPTION_TEXT, AT(options.password_file), 0, 0,
+     "a file with that user's password (default: the password in ETCDCTL_PASSWORD)"},
+    {0},
+};
+
+static const char *usage_problem(const struct cli *cli, const struct import_options *options) {
+    if (options->endpoints == NULL || options->endpoints[0] == 0)
+        return "Name the etcd, or set ETCDCTL_ENDPOINTS. Example: conclave import etcd "
+               "https://10.0.0.5:2379.";
+    if (options->compare && (options->dry_run || options->overwrite || options->delete_others))
+        return "--compare changes nothing: leave out --dry-run, --overwrite and --delete.";
+    if (cli->network.options.eal != NULL) return "An import uses a socket: leave out --eal.";
+    return NULL;
+}
+
+static int read_and_run(struct cli *cli, struct args *args, char *const *line) {
+    struct given given = {.prefix = "", .mirror_prefix = ""};
+    struct import_options *options = &given.options;
+    struct words words;
+    int ends = cli_read(cli, args, &given, &words);
+    if (ends >= 0) return ends;
+    options->endpoints = words.count > 0 ? words.word[0] : getenv("ETCDCTL_ENDPOINTS");
+    if (!key_name_read(given.prefix, true, &options->prefix) ||
+        !key_name_read(given.mirror_prefix, true, &options->mirror_prefix))
+        return EXIT_USAGE;
+    const char *problem = usage_problem(cli, options);
+    if (problem == NULL) return import_run(cli, options, line);
+    output_error("usage", "%s", problem);
+    return EXIT_USAGE;
+}
+
+static int run_import(struct cli *cli, struct args *args) {
+    char **line = calloc((size_t)args->count + 1, sizeof *line); // cli_read() reorders the words
+    if (line == NULL) output_no_memory();
+    memcpy(line, args->words, (size_t)args->count * sizeof *line);
+    int status = read_and_run(cli, args, line);
+    free(line);
+    return status;
+}
+
+const struct verb verb_import_etcd = {
+    .name = "import etcd",
+    .words = "[URLS]",
+    .summary = "copy the keys and leases of a running etcd",
+    .options = specs,
+    .help =
+        "URLS are members of etcd, separated by commas (default: ETCDCTL_ENDPOINTS). Stop "
+        "etcd's clients first. The command only reads etcd, at one revision, and keeps the ids "
+        "of leases and the order in which keys were created and last changed. Then it compares "
+        "both sides, and lists the users and roles that you must create.\n\n"
+        "It writes nothing if the cluster is too small, or has a key with another value. After "
+        "an interruption, run it again. Meanwhile a copy of the data is in a nameless file in "
+        "TMPDIR, or else in /var/tmp. --timeout applies to both sides, and is 30s by default.\n\n"
+        "It needs the program conclave-import, which comes with conclave-gateway.",
+    .example = "  $ conclave import etcd http://10.0.0.5:2379\n"
+               "  imported keys=5210 bytes=8112640 leases=3 etcd_revision=88113 ...\n",
+    .exits = 1u << EXIT_DIVERGED | 1u << EXIT_CONFLICT | 1u << EXIT_COMPACTED,
+    .run = run_import,
+};

@@ -1,0 +1,26 @@
+// import_run() of the program conclave: becomes conclave-import. See import.h.
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "import.h"
+#include "program_path.h"
+
+#define PROGRAM "conclave-import"
+
+int import_run(struct cli *cli, const struct import_options *options, char *const *words) {
+    char path[PATH_MAX];
+    size_t count = 0;
+    while (words[count] != NULL) count++;
+    char **line = calloc(count + 2, sizeof *line);
+    if (line == NULL) output_no_memory();
+    program_path(PROGRAM, "../gateway/import", path);
+    line[0] = path;
+    memcpy(line + 1, words, count * sizeof *line);
+    execvp(path, line);
+    output_error("unsupported",
+                 "Cannot start " PROGRAM ": %s. Install the package conclave-gateway.",
+                 strerror(errno));
+    free(line);
+    return EXIT_SYSTEM;
+}

@@ -1,0 +1,88 @@
+// See copy.h.
+#include "copy.h"
+
+#include "pages.h"
+
+#define RESTARTS_MAX 3u
+
+static void note_restart(struct copy *copy) {
+    if (copy->restarts++ == RESTARTS_MAX)
+        import_fail(EXIT_COMPACTED, "compacted",
+                    "etcd keeps compacting the revision that is being read. Stop its clients, and "
+                    "run the command again.");
+    import_warn("etcd has compacted the revision that was being read. Reading begins again.");
+}
+
+static void take_key(void *context, const struct etcd_key *key) {
+    struct copy *copy = context;
+    if (key->lease == 0 || leases_want(&copy->leases, copy->source, key->lease))
+        spool_add(&copy->spool, key);
+    else
+        copy->left_out++;
+}
+
+void copy_take(struct copy *copy, struct source *source, struct bytes prefix) {
+    *copy = (struct copy){source, prefix};
+    for (;; note_restart(copy)) {
+        copy->left_out = 0;
+        copy->spool = spool_open();
+        copy->leases = leases_read(source, prefix.length == 0);
+        progress_begin("reading keys");
+        copy->newest = copy->revision =
+            pages_read(&(struct pages){source, prefix, .take = take_key, .context = copy});
+        if (copy->revision != 0) break;
+        copy_free(copy);
+    }
+    progress_end();
+}
+
+void copy_free(struct copy *copy) {
+    spool_close(&copy->spool);
+    leases_free(&copy->leases);
+}
+
+// ---------------------------------------------------------------- changes
+
+struct merge {
+    struct copy *copy;
+    struct differences *differences;
+    uint64_t place; // of the first key of the spool that etcd has not listed yet
+};
+
+// Passes the keys of the spool up to this name, or all of them.
+static void pass_deleted(struct merge *merge, const struct bytes *name) {
+    struct copy *copy = merge->copy;
+    while (merge->place < copy->spool.file.length) {
+        g_autofree struct etcd_key *key = spool_read(&copy->spool, merge->place);
+        int order = name != NULL ? bytes_compare(key->name, *name) : -1;
+        if (order <= 0) merge->place = key->next;
+        if (order >= 0) return;
+        if (key->lease != 0 &&
+            lease_has_ended(leases_find(&copy->leases, key->lease), copy->source))
+            copy->expired++;
+        else
+            differences_add(merge->differences, DIFFERENCE_CHANGED, key->name);
+    }
+}
+
+static void take_present_key(void *context, const struct etcd_key *key) {
+    struct merge *merge = context;
+    pass_deleted(merge, &key->name);
+    if (key->modified > merge->copy->revision)
+        differences_add(merge->differences, DIFFERENCE_CHANGED, key->name);
+}
+
+void copy_find_changes(struct copy *copy, struct differences *differences) {
+    if (pages_newest_revision(copy->source, copy->prefix) == copy->revision) return;
+    struct merge merge = {copy, differences};
+    const struct pages pages = {copy->source, copy->prefix, true, take_present_key, &merge};
+    for (;; note_restart(copy)) {
+        merge.place = copy->expired = 0;
+        differences_forget(differences, DIFFERENCE_CHANGED);
+        progress_begin("reading etcd again");
+        copy->newest = pages_read(&pages);
+        if (copy->newest != 0) break;
+    }
+    pass_deleted(&merge, NULL);
+    progress_end();
+}

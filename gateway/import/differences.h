@@ -1,0 +1,35 @@
+// Counts the keys in which the two sides differ, and keeps the first names of each kind.
+#ifndef CONCLAVE_IMPORT_DIFFERENCES_H
+#define CONCLAVE_IMPORT_DIFFERENCES_H
+
+#include "console.h"
+
+#define DIFFERENCES_NAMED 10u
+
+enum difference {
+    DIFFERENCE_MISSING, // in the cluster
+    DIFFERENCE_CONTENT, // the value or the lease
+    DIFFERENCE_ORDER,   // only the first such key is counted
+    DIFFERENCE_EXTRA,   // only the cluster has it
+    DIFFERENCE_TOO_LARGE,
+    DIFFERENCE_CHANGED, // in etcd, after it was read
+    DIFFERENCE_KINDS
+};
+
+struct differences { // all zeros: none
+    uint64_t counts[DIFFERENCE_KINDS];
+    char *names[DIFFERENCE_KINDS][DIFFERENCES_NAMED]; // of shown_name(), or NULL
+};
+
+static inline void differences_add(struct differences *all, enum difference kind,
+                                   struct bytes name) {
+    uint64_t before = all->counts[kind]++;
+    if (before < DIFFERENCES_NAMED) all->names[kind][before] = shown_name(name);
+}
+
+static inline void differences_forget(struct differences *all, enum difference kind) {
+    all->counts[kind] = 0;
+    for (size_t i = 0; i < DIFFERENCES_NAMED; i++) g_clear_pointer(&all->names[kind][i], g_free);
+}
+
+#endif

@@ -1,0 +1,140 @@
+// See grants.h.
+#include "grants.h"
+
+#include <conclave/access.h>
+
+#define AT_ONCE 256u
+
+struct grant {
+    struct target *target;
+    struct lease *lease;
+    uint64_t native;
+    struct stored_name name;
+    uint8_t value[sizeof(uint64_t) + CONCLAVE_IDENTITY_MAX];
+};
+
+struct batch {
+    uint32_t count;
+    guint next; // in leases->wanted
+    struct grant grants[AT_ONCE];
+    struct conclave_step steps[AT_ONCE];
+};
+
+// Takes the next leases that have no counterpart. False: there are none.
+static bool fill(struct batch *batch, struct target *target, const struct leases *leases) {
+    for (batch->count = 0; batch->count < AT_ONCE && batch->next < leases->wanted->len;) {
+        struct lease *lease = leases->wanted->pdata[batch->next++];
+        if (lease->native != 0) continue;
+        batch->grants[batch->count++] =
+            (struct grant){target, lease, 0, names_of_lease(target->mirror_prefix, lease->id)};
+    }
+    return batch->count > 0;
+}
+
+static struct conclave_credentials own_credentials(const struct target *target) {
+    const char *path = target->cli->network.credentials;
+    struct conclave_credentials credentials;
+    if (path == NULL) path = getenv("CONCLAVE_CREDENTIALS");
+    bool has_name = path != NULL && path[0] != 0 &&
+                    conclave_credentials_read(path, &credentials,
+                                              (char[CONCLAVE_ERROR_BYTES]){0}) == CONCLAVE_OK;
+    return has_name ? credentials : (struct conclave_credentials){0};
+}
+
+// ---------------------------------------------------------------- finding
+
+static void take_ttl(void *context, const struct conclave_result *result) {
+    struct grant *grant = context;
+    bool has_ended =
+        result->status == CONCLAVE_NO_LEASE || result->status == CONCLAVE_LEASE_EXPIRED;
+    target_ended(grant->target, has_ended ? NULL : result);
+    if (result->status != CONCLAVE_OK) return;
+    if (result->ttl_ms / 1000 != (uint64_t)grant->lease->ttl_s)
+        import_fail(EXIT_CONFLICT, "conflict",
+                    "The cluster has a lease %016" PRIx64 " with another TTL than that of etcd. "
+                    "Nothing was written. Revoke one of them with etcdctl lease revoke.",
+                    (uint64_t)grant->lease->id);
+    grant->lease->native = grant->native;
+}
+
+static void take_key(void *context, const struct conclave_result *result) {
+    struct grant *grant = context;
+    target_ended(grant->target, result);
+    if (result->status != CONCLAVE_OK || result->listed == 0) return;
+    const struct conclave_entry *key = &result->entries[0];
+    grant->native = names_read_number((struct bytes){key->value, key->value_length});
+    target_started(grant->target,
+                   conclave_lease_ttl_start(grant->target->handle, grant->native, take_ttl, grant));
+}
+
+// Every identity may list this key, but a get needs `read` for all keys of the gateway.
+static void start_finding(struct grant *grant) {
+    char end[CONCLAVE_NAME_MAX];
+    const struct conclave_list_options options = {
+        .name = grant->name.data,
+        .name_length = grant->name.length,
+        .end = end,
+        .end_length = conclave_name_end(grant->name.data, grant->name.length, end),
+        .flags = CONCLAVE_READ_INTERNAL};
+    target_started(grant->target,
+                   conclave_keys_list_start(grant->target->handle, &options, take_key, grant));
+}
+
+void grants_find(struct target *target, const struct leases *leases, struct room_need *need) {
+    g_autofree struct batch *batch = g_new0(struct batch, 1);
+    size_t value_length = sizeof(uint64_t) + strlen(own_credentials(target).name);
+    while (fill(batch, target, leases)) {
+        for (uint32_t i = 0; i < batch->count; i++) start_finding(&batch->grants[i]);
+        target_wait(target, "Looking for leases");
+        for (uint32_t i = 0; i < batch->count; i++) {
+            if (batch->grants[i].lease->native != 0) continue;
+            room_count_key(need, batch->grants[i].name.length, value_length, 1);
+            need->leases++;
+        }
+    }
+}
+
+// ---------------------------------------------------------------- granting
+
+static void take_lease(void *context, const struct conclave_result *result) {
+    struct grant *grant = context;
+    target_ended(grant->target, result);
+    if (result->status == CONCLAVE_OK) grant->lease->native = grant->native = result->lease;
+}
+
+void grants_make(struct target *target, const struct leases *leases) {
+    static const char what[] = "Granting leases";
+    g_autofree struct batch *batch = g_new0(struct batch, 1);
+    const struct conclave_credentials own = own_credentials(target);
+    progress_begin("granting leases");
+    while (fill(batch, target, leases)) {
+        for (struct grant *grant = batch->grants; grant < batch->grants + batch->count; grant++) {
+            const struct conclave_request request = {.operation = CONCLAVE_OP_LEASE_GRANT,
+                                                     .mode = WIRE_LEASE_PATIENT,
+                                                     .ttl_ms =
+                                                         (uint64_t)grant->lease->ttl_s * 1000};
+            target_started(target, conclave_call(target->handle, &request, take_lease, grant));
+        }
+        target_wait(target, what);
+        for (uint32_t i = 0; i < batch->count; i++) {
+            struct grant *grant = &batch->grants[i];
+            const struct bytes native = {(const uint8_t *)&grant->native, sizeof grant->native};
+            const struct bytes value =
+                names_join(native, bytes_of_text(own.name), grant->value, sizeof grant->value);
+            batch->steps[i] = (struct conclave_step){CONCLAVE_DO_PUT,
+                                                     CONCLAVE_STEP_INTERNAL,
+                                                     .how = CONCLAVE_PUT_CREATE,
+                                                     .name = grant->name.data,
+                                                     .name_length = grant->name.length,
+                                                     .value = value.data,
+                                                     .value_length = value.length,
+                                                     .lease = grant->native};
+        }
+        const struct conclave_result *result;
+        target_require(what,
+                       conclave_transact(target->handle, batch->steps, batch->count, &result));
+        conclave_free(result);
+        progress_tell(batch->next, leases->wanted->len);
+    }
+    progress_end();
+}

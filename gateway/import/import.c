@@ -1,0 +1,163 @@
+// import_run() of conclave-import: the steps of an import, in their order.
+//
+//   1. copy.h     reads etcd at one revision into a temporary file
+//   2. survey.h   compares the cluster with that copy. Conflicts or a lack of room end the import
+//   3. grants.h   grants the leases, and keeper.h renews them
+//   4. writer.h   writes the keys that are not in place yet, in the order of etcd's revisions
+//   5. survey.h   compares again, and copy.h finds out whether etcd has changed meanwhile
+#include "accounts.h"
+#include "extras.h"
+#include "grants.h"
+#include "keeper.h"
+#include "report.h"
+#include "survey.h"
+
+#define TIMEOUT_MS 30000u
+
+struct import {
+    const struct import_options *options;
+    struct target target;
+    struct copy copy;
+    struct room_need need;
+    struct survey survey;
+    struct report report;
+};
+
+static uint64_t count_of(const struct import *import, enum difference kind) {
+    return import->report.differences.counts[kind];
+}
+
+static void look(struct import *import, const char *phase) {
+    import->survey = survey_run(&import->target, &import->copy, phase, &import->report.differences,
+                                &import->need);
+}
+
+// Prints the report, and then the error if there is one. Returns `status`.
+static int conclude(struct import *import, const char *result, enum exit_status status,
+                    const char *kind, const char *error) {
+    extras_name(&import->target, &import->copy, import->survey.extras, &import->report.differences);
+    import->report.result = result;
+    report_print(&import->report);
+    if (error != NULL) output_error(kind, "%s", error);
+    return (int)status;
+}
+
+// ---------------------------------------------------------------- before anything is written
+
+static char *find_shortage(struct import *import) {
+    struct wire_fill fills[WIRE_ALL_FILLS];
+    target_count_retirement(&import->target, &import->need);
+    if (import->options->delete_others) import->need.keys -= (int64_t)import->survey.extras;
+    if (target_read_fills(&import->target, fills)) return room_shortage(&import->need, fills);
+    import_warn("No node has told its limits, so the cluster may fill up during the import.");
+    return NULL;
+}
+
+// Returns EXIT_DONE if nothing is in the way.
+static int check(struct import *import) {
+    if (count_of(import, DIFFERENCE_TOO_LARGE) > 0)
+        return conclude(import, "refused", EXIT_REFUSED, "too_large",
+                        "etcd has values of more than 1.5 MiB. Nothing was written. Make them "
+                        "smaller, or leave them out with --prefix.");
+    if (count_of(import, DIFFERENCE_CONTENT) > 0 && !import->options->overwrite)
+        return conclude(import, "refused", EXIT_CONFLICT, "conflict",
+                        "The cluster has keys with another value or lease than etcd. Nothing was "
+                        "written. To replace them, add --overwrite.");
+    g_autofree char *shortage = find_shortage(import);
+    if (shortage == NULL) return EXIT_DONE;
+    g_autofree char *error =
+        g_strdup_printf("The cluster is too small. Nothing was written. %sChange the files of all "
+                        "nodes, and restart one after the other.",
+                        shortage);
+    return conclude(import, "refused", EXIT_REFUSED, "full", error);
+}
+
+// ---------------------------------------------------------------- the three modes
+
+static int only_compare(struct import *import) {
+    if (import->survey.write_from == 0 && import->survey.extras == 0 && import->need.leases == 0)
+        return conclude(import, "equal", EXIT_DONE, NULL, NULL);
+    g_autofree char *error =
+        g_strdup_printf("etcd and the cluster differ. Leases that the cluster lacks: %" PRId64 ".",
+                        import->need.leases);
+    return conclude(import, "different", EXIT_DIVERGED, "different", error);
+}
+
+static int only_check(struct import *import) {
+    int status = check(import);
+    return status != EXIT_DONE ? status : conclude(import, "ready", EXIT_DONE, NULL, NULL);
+}
+
+static void write_all(struct import *import) {
+    struct target *target = &import->target;
+    struct report *report = &import->report;
+    if (import->options->delete_others && import->survey.extras > 0)
+        report->deleted = extras_delete(target, &import->copy);
+    grants_make(target, &import->copy.leases);
+    report->overwritten = count_of(import, DIFFERENCE_CONTENT);
+    if (import->survey.write_from != 0)
+        report->written = writer_run(target, &import->copy, import->survey.write_from);
+}
+
+static int move_in(struct import *import) {
+    int status = check(import);
+    if (status != EXIT_DONE) return status;
+    write_all(import);
+    look(import, "comparing");
+    copy_find_changes(&import->copy, &import->report.differences);
+    target_retire_revisions(&import->target, import->copy.newest);
+    if (import->survey.write_from != 0)
+        return conclude(import, "different", EXIT_DIVERGED, "different",
+                        "The cluster's keys have changed during the import. Stop its other "
+                        "clients, and run the command again.");
+    if (count_of(import, DIFFERENCE_CHANGED) > 0)
+        return conclude(import, "different", EXIT_DIVERGED, "different",
+                        "etcd has changed during the import. Stop its clients, and run the command "
+                        "again with --overwrite and --delete: it then writes what has changed.");
+    status = conclude(import, "imported", EXIT_DONE, NULL, NULL);
+    if (import->survey.extras > 0)
+        import_warn("The cluster also has keys that etcd lacks. --delete would remove them.");
+    if (import->copy.leases.wanted->len > 0 &&
+        network_has_credentials(&import->target.cli->network))
+        import_warn(
+            "The leases belong to the identity that has imported them. Clients with another "
+            "one cannot renew them, unless it has the permission admin.");
+    return status;
+}
+
+static void keep_leases(uint64_t for_ms) {
+    progress_begin("keeping leases, seconds");
+    for (uint64_t begin_ms = loop_now_ms(), ms = 0; ms < for_ms;) {
+        g_usleep(MIN(for_ms - ms, 1000) * 1000);
+        ms = MIN(loop_now_ms() - begin_ms, for_ms);
+        progress_tell(ms / 1000, for_ms / 1000);
+    }
+    progress_end();
+}
+
+int import_run(struct cli *cli, const struct import_options *options, char *const *words) {
+    struct import import = {options, .report.copy = &import.copy};
+    const struct bytes prefix = {(const uint8_t *)options->prefix.bytes, options->prefix.length};
+    bool writes = !options->compare && !options->dry_run;
+    cli->timeout_ms = cli_timeout_ms(cli, TIMEOUT_MS);
+    struct source *source = source_open(options, (uint32_t)cli->timeout_ms);
+    target_open(&import.target, cli, options);
+    copy_take(&import.copy, source, prefix);
+    import.report.accounts = accounts_read(source, import.target.mirror_prefix);
+    grants_find(&import.target, &import.copy.leases, &import.need);
+    struct keeper *keeper = writes && import.copy.leases.wanted->len > 0
+                                ? keeper_start(&import.target, &import.copy.leases)
+                                : NULL;
+    look(&import, options->compare ? "comparing" : "checking");
+    int status = writes             ? move_in(&import)
+                 : options->compare ? only_compare(&import)
+                                    : only_check(&import);
+    if (keeper != NULL && status == EXIT_DONE) keep_leases(options->keep_leases_ms);
+    if (keeper != NULL) keeper_stop(keeper);
+    for (size_t kind = 0; kind < DIFFERENCE_KINDS; kind++)
+        differences_forget(&import.report.differences, (enum difference)kind);
+    json_decref(import.report.accounts);
+    copy_free(&import.copy);
+    source_close(source);
+    return status;
+}

@@ -1,0 +1,21 @@
+// See order.h.
+#include "order.h"
+
+// 0: the cluster does not have the event.
+static uint64_t revision_in_cluster(const struct order_event *event) {
+    if (event->revision != event->modified) return event->cluster.created;
+    bool was_changed = event->cluster.modified != event->cluster.created;
+    if (!event->cluster.is_equal || was_changed != (event->modified != event->created)) return 0;
+    return event->cluster.modified;
+}
+
+bool order_take(struct order *order, const struct order_event *event) {
+    if (order->broken_at != 0) return false;
+    uint64_t revision = revision_in_cluster(event);
+    bool is_in_place = event->revision == order->last_in_etcd ? revision >= order->last_in_cluster
+                                                              : revision > order->last_in_cluster;
+    order->last_in_etcd = event->revision;
+    order->last_in_cluster = revision;
+    if (!is_in_place) order->broken_at = event->revision;
+    return !is_in_place;
+}

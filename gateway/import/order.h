@@ -1,0 +1,31 @@
+// Finds out how far the cluster has the events of etcd (events.h) in their order. The cluster is
+// the only record of an earlier run, so this also says where an import continues. It is pure.
+#ifndef CONCLAVE_IMPORT_ORDER_H
+#define CONCLAVE_IMPORT_ORDER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct order_event {
+    int64_t revision, created, modified; // of the event, and of its key in etcd
+    struct {
+        uint64_t created, modified; // 0: it lacks the key
+        bool is_equal;              // in value and lease
+    } cluster;
+};
+
+struct order {         // all zeros at the beginning
+    int64_t broken_at; // the revision in etcd of the first event that is not in place. 0: none
+    int64_t last_in_etcd;
+    uint64_t last_in_cluster;
+};
+
+// Takes the events in their order. True: this is the first one that is not in place.
+//
+// An event is in place if the cluster has it at a later revision than the event before. Events of
+// one revision need not share one, because a commit may have had no room for all of them. The
+// content of a key counts only at its last event, so a key that has changed since an earlier run
+// need not be created again.
+bool order_take(struct order *order, const struct order_event *event);
+
+#endif

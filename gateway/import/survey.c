@@ -1,0 +1,118 @@
+// See survey.h. It gets the key of each event by its name, many at once.
+#include "survey.h"
+
+#include "order.h"
+
+#define BATCH_BYTES (4u << 20)
+#define WHAT        "Reading the cluster's keys"
+
+struct look {
+    struct target *target;
+    struct stored_key key;
+    struct order_event event;
+    uint32_t length; // of the value in the cluster
+};
+
+struct surveyor {
+    struct target *target;
+    struct differences *differences;
+    struct room_need *need;
+    struct order order;
+    uint64_t found; // keys
+};
+
+static bool is_last_event(const struct look *look) {
+    return look->event.revision == look->event.modified;
+}
+
+static bool is_equal(const struct stored_key *key, const struct conclave_entry *entry) {
+    return entry->value != NULL && entry->tag == key->tag && entry->deadline_ms == 0 &&
+           entry->lease == key->lease && (key->lease != 0) == (key->from->lease != 0) &&
+           bytes_equal((struct bytes){entry->value, entry->value_length}, key->value);
+}
+
+static void take_entry(void *context, const struct conclave_result *result) {
+    struct look *look = context;
+    target_ended(look->target, result->status == CONCLAVE_NOT_FOUND ? NULL : result);
+    if (result->status != CONCLAVE_OK) return;
+    const struct conclave_entry *entry = &result->entries[0];
+    look->event.cluster.created = entry->created;
+    look->event.cluster.modified = entry->modified;
+    look->event.cluster.is_equal = is_equal(&look->key, entry);
+    look->length = entry->value_length;
+}
+
+static void start_look(struct look *look) {
+    bool needs_large = is_last_event(look) && look->key.value.length > CONCLAVE_VALUE_MAX;
+    uint32_t flags = CONCLAVE_READ_DEADLINE | (needs_large ? 0 : CONCLAVE_READ_NO_LARGE);
+    target_started(look->target,
+                   conclave_key_get_start(look->target->handle, look->key.name.data,
+                                          look->key.name.length, flags, take_entry, look));
+}
+
+static void judge(struct surveyor *surveyor, const struct look *look) {
+    const struct stored_key *key = &look->key;
+    bool exists = look->event.cluster.created != 0, equal = look->event.cluster.is_equal;
+    if (order_take(&surveyor->order, &look->event) && exists && (equal || !is_last_event(look)))
+        differences_add(surveyor->differences, DIFFERENCE_ORDER, key->from->name);
+    if (!is_last_event(look)) return;
+    surveyor->found += exists;
+    if (equal) return;
+    differences_add(surveyor->differences,
+                    key->value.length > CONCLAVE_LARGE_MAX ? DIFFERENCE_TOO_LARGE
+                    : exists                               ? DIFFERENCE_CONTENT
+                                                           : DIFFERENCE_MISSING,
+                    key->from->name);
+    room_count_key(surveyor->need, key->name.length, key->value.length, 1);
+    if (exists) room_count_key(surveyor->need, key->name.length, look->length, -1);
+}
+
+static uint64_t count_keys(struct target *target) {
+    const struct conclave_list_options options = {.name = target->prefix.data,
+                                                  .name_length = target->prefix.length,
+                                                  .max = 1,
+                                                  .flags = CONCLAVE_READ_NO_VALUES};
+    const struct conclave_result *page;
+    target_require(WHAT, conclave_keys_list(target->handle, &options, &page));
+    uint64_t count = page->count;
+    conclave_free(page);
+    return count;
+}
+
+static uint32_t fill(struct look *looks, struct target *target, struct copy *copy) {
+    uint32_t count = 0;
+    struct event event;
+    for (size_t bytes = 0; count < TARGET_OPERATIONS && bytes < BATCH_BYTES &&
+                           events_next(copy->spool.events, &event);) {
+        struct stored_key key = stored_key_read(target, copy, event.place);
+        looks[count++] =
+            (struct look){target, key, {event.revision, key.from->created, key.from->modified}};
+        bytes += key.value.length;
+    }
+    return count;
+}
+
+struct survey survey_run(struct target *target, struct copy *copy, const char *phase,
+                         struct differences *differences, struct room_need *need) {
+    static const enum difference kinds[] = {DIFFERENCE_MISSING, DIFFERENCE_CONTENT,
+                                            DIFFERENCE_ORDER, DIFFERENCE_TOO_LARGE};
+    for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++) differences_forget(differences, kinds[i]);
+    struct surveyor surveyor = {target, differences, need};
+    g_autofree struct look *looks = g_new(struct look, TARGET_OPERATIONS);
+    uint64_t keys = count_keys(target), done = 0;
+    progress_begin(phase);
+    events_rewind(copy->spool.events);
+    for (uint32_t count; (count = fill(looks, target, copy)) > 0;) {
+        conclave_batch_begin(target->handle);
+        // The first get also shows whether this identity may read: a list would not tell.
+        for (uint32_t i = 0; i < count && (keys > 0 || done + i == 0); i++) start_look(&looks[i]);
+        target_wait(target, WHAT);
+        for (uint32_t i = 0; i < count; i++) {
+            judge(&surveyor, &looks[i]);
+            stored_key_clear(&looks[i].key);
+        }
+        progress_tell(done += count, events_count(copy->spool.events));
+    }
+    progress_end();
+    return (struct survey){surveyor.order.broken_at, keys - MIN(keys, surveyor.found)};
+}

@@ -1,0 +1,197 @@
+// See target.h.
+#include "target.h"
+
+#include <poll.h>
+#include <unistd.h>
+
+#define LEVEL_PATIENCE_MS 5000u
+#define AGAIN             " After that, run the command again: it continues where it has stopped."
+
+static _Noreturn void fail(const char *what, enum conclave_status status, const char *reason) {
+    bool lease_ended = status == CONCLAVE_NO_LEASE || status == CONCLAVE_LEASE_EXPIRED;
+    // The usual sentence and exit status of TIMEOUT say that nothing was changed.
+    if (status == CONCLAVE_TIMEOUT || status == CONCLAVE_UNKNOWN)
+        import_fail(EXIT_UNSURE, "unknown", "%s: The cluster does not answer. %s" AGAIN, what,
+                    reason != NULL ? reason : "Check it with conclave status.");
+    import_fail(lease_ended ? EXIT_LOST : EXIT_REFUSED, conclave_status_name(status), "%s: %s%s",
+                what, reason != NULL ? reason : conclave_status_sentence(status),
+                lease_ended ? " Run the command again." : AGAIN);
+}
+
+void target_require(const char *what, enum conclave_status status) {
+    if (status != CONCLAVE_OK) fail(what, status, conclave_reason());
+}
+
+// ---------------------------------------------------------------- opening
+
+static struct bytes bytes_of_name(const struct key_name *name) {
+    return (struct bytes){(const uint8_t *)name->bytes, name->length};
+}
+
+// *revision is that of the read. The other two are 0 if the key is missing.
+static enum conclave_status read_internal(struct target *target, struct stored_name name,
+                                          uint64_t *revision, uint64_t *modified,
+                                          uint64_t *number) {
+    const struct conclave_step get = {CONCLAVE_DO_GET, CONCLAVE_STEP_INTERNAL, .name = name.data,
+                                      .name_length = name.length};
+    const struct conclave_result *result;
+    enum conclave_status status = conclave_transact(target->handle, &get, 1, &result);
+    if (status == CONCLAVE_OK) {
+        const struct conclave_txn_result *key = &result->results[0];
+        *revision = result->index;
+        *modified = key->revision;
+        *number = names_read_number((struct bytes){key->value, key->value_length});
+    }
+    conclave_free(result);
+    return status;
+}
+
+// Every identity may read this shared key. Clusters below feature level 13 refuse this get, and
+// a new one reaches that level a moment after it has a leader.
+static uint64_t read_revision(struct target *target) {
+    const struct stored_name name = {{WIRE_INTERNAL_SHARED}, 1};
+    uint64_t revision = 0, unused, until_ms = loop_now_ms() + LEVEL_PATIENCE_MS;
+    enum conclave_status status;
+    while ((status = read_internal(target, name, &revision, &unused, &unused)) ==
+           CONCLAVE_BAD_REQUEST) {
+        if (loop_now_ms() >= until_ms) _exit(cli_admin_failed(target->cli, "An import", status));
+        conclave_pump(target->handle, 100);
+    }
+    if (status != CONCLAVE_OK) _exit(cli_failed(target->cli, "The import", status));
+    return revision;
+}
+
+void target_open(struct target *target, struct cli *cli, const struct import_options *options) {
+    const struct key_name *mirror = &options->mirror_prefix;
+    if (mirror->length > NAMES_PREFIX_MAX ||
+        mirror->length + options->prefix.length > NAMES_LONG_HEAD)
+        import_fail(EXIT_USAGE, "usage",
+                    "--mirror-prefix can have %u bytes, and %u together with --prefix.",
+                    NAMES_PREFIX_MAX, NAMES_LONG_HEAD);
+    const struct conclave_options wanted = {.name = mirror->length > 0 ? mirror->bytes : NULL,
+                                            .operations = TARGET_OPERATIONS};
+    enum exit_status opened = cli_open_with(cli, wanted);
+    if (opened != EXIT_DONE) _exit((int)opened);
+    *target = (struct target){cli, cli->handle, bytes_of_name(mirror)};
+    target->prefix = names_store(target->mirror_prefix, bytes_of_name(&options->prefix));
+    target->start = read_revision(target);
+    if (conclave_groups(cli->handle) > 1 &&
+        key_require_group(cli, mirror->bytes, mirror->length) != EXIT_DONE)
+        import_fail(EXIT_REFUSED, "other_group",
+                    "Give the [mirror] prefix of your gateways with --mirror-prefix.");
+}
+
+// ---------------------------------------------------------------- many operations at once
+
+static void note_failure(struct target *target, enum conclave_status status, const char *reason) {
+    if (target->failure != CONCLAVE_OK || status == CONCLAVE_OK) return;
+    target->failure = status;
+    target->reason = g_strdup(reason);
+}
+
+void target_started(struct target *target, enum conclave_status status) {
+    target->open += status == CONCLAVE_OK;
+    note_failure(target, status, NULL);
+}
+
+void target_ended(struct target *target, const struct conclave_result *result) {
+    target->open--;
+    if (result != NULL) note_failure(target, result->status, result->reason);
+}
+
+void target_wait(struct target *target, const char *what) {
+    for (conclave_process(target->handle); target->open > 0; conclave_process(target->handle))
+        (void)poll(&(struct pollfd){conclave_fd(target->handle), POLLIN}, 1,
+                   conclave_timeout_ms(target->handle));
+    if (target->failure != CONCLAVE_OK) fail(what, target->failure, target->reason);
+}
+
+// ---------------------------------------------------------------- room
+
+struct asking {
+    uint32_t open;
+    bool is_known;
+    struct wire_report report;
+};
+
+static void take_report(void *context, const struct conclave_result *result) {
+    struct asking *asking = context;
+    asking->open--;
+    if (result->status == CONCLAVE_OK && !asking->is_known)
+        asking->is_known = wire_report_read(&asking->report, result->value, result->value_length);
+}
+
+// The first node that answers will do, because all have the same tables.
+bool target_read_fills(struct target *target, struct wire_fill fills[WIRE_ALL_FILLS]) {
+    struct asking asking = {0};
+    struct conclave_request request = {.operation = CONCLAVE_OP_NODE_REPORT};
+    for (; request.endpoint < conclave_endpoint_count(target->handle); request.endpoint++)
+        asking.open += conclave_call(target->handle, &request, take_report, &asking) == CONCLAVE_OK;
+    while (asking.open > 0 && !asking.is_known) conclave_pump(target->handle, 1);
+    while (conclave_abandon(target->handle, &asking) == CONCLAVE_OK) continue;
+    for (int table = 0; table < WIRE_ALL_FILLS; table++)
+        fills[table] = wire_report_fill(&asking.report, (enum wire_fill_table)table);
+    return asking.is_known;
+}
+
+// ---------------------------------------------------------------- revisions
+
+void target_count_retirement(struct target *target, struct room_need *need) {
+    const struct stored_name name = names_of_compaction(target->mirror_prefix);
+    uint64_t unused, modified = 0;
+    if (read_internal(target, name, &unused, &modified, &unused) == CONCLAVE_OK && modified == 0)
+        room_count_key(need, name.length, sizeof(uint64_t), 1);
+}
+
+// If a client compacts at the same time, its revision is the higher one anyway.
+static enum conclave_status raise_compaction(struct target *target, uint64_t revision) {
+    const struct stored_name name = names_of_compaction(target->mirror_prefix);
+    uint64_t unused, modified = 0, before = 0;
+    enum conclave_status status = read_internal(target, name, &unused, &modified, &before);
+    if (status != CONCLAVE_OK || before >= revision) return status;
+    const struct conclave_step steps[] = {
+        {CONCLAVE_IF_MODIFIED, CONCLAVE_STEP_INTERNAL, .name = name.data,
+         .name_length = name.length, .revision = modified},
+        {CONCLAVE_DO_PUT, CONCLAVE_STEP_INTERNAL, .name = name.data, .name_length = name.length,
+         .value = &revision, .value_length = sizeof revision}};
+    const struct conclave_result *result;
+    status = conclave_transact(target->handle, steps, G_N_ELEMENTS(steps), &result);
+    conclave_free(result);
+    return status;
+}
+
+void target_retire_revisions(struct target *target, int64_t newest) {
+    uint64_t first_kept = (uint64_t)newest + 2; // a watch continues at the revision + 1
+    if (first_kept > target->start) {
+        import_warn("The cluster's revisions are lower than etcd's, as they are with conclave dev. "
+                    "Restart all programs that remember a revision; with Kubernetes, that includes "
+                    "the controllers and kubelets.");
+        return;
+    }
+    enum conclave_status status = raise_compaction(target, first_kept);
+    if (status != CONCLAVE_DENIED)
+        target_require("Compacting etcd's revisions", status);
+    else
+        import_warn("This identity may not compact. Before clients return with revisions of etcd, "
+                    "run this at a gateway as one who may: etcdctl compaction %" PRIu64,
+                    first_kept);
+}
+
+// ---------------------------------------------------------------- keys
+
+struct stored_key stored_key_read(const struct target *target, struct copy *copy, uint64_t place) {
+    struct etcd_key *from = spool_read(&copy->spool, place);
+    struct stored_key key = {from, names_store(target->mirror_prefix, from->name), from->value};
+    if (from->lease != 0) key.lease = leases_find(&copy->leases, from->lease)->native;
+    if (names_is_long(target->mirror_prefix, from->name)) {
+        key.tag = NAMES_TAG_LONG;
+        key.value.data = key.memory =
+            names_add_header(target->mirror_prefix, from->name, from->value, &key.value.length);
+    }
+    return key;
+}
+
+void stored_key_clear(struct stored_key *key) {
+    g_clear_pointer(&key->from, g_free);
+    g_clear_pointer(&key->memory, g_free);
+}

@@ -1,0 +1,215 @@
+// See writer.h.
+#include "writer.h"
+
+#include "commit.h"
+
+#define COMMIT_KEYS_MAX 256u       // etcd's transactions have 128 by default
+#define BYTES_MAX       (1u << 20) // of a commit, and of a batch. Their last key can exceed it
+#define BATCH_MIN       8u         // commits
+#define WHAT            "Writing keys"
+
+// A commit of several packets can be overtaken if the library has no room for all of them at once.
+#define BATCH_PACKETS_MAX  (TARGET_OPERATIONS / 4)
+#define COMMIT_PACKETS_MAX 48u // a commit with more ends its batch
+
+enum put_kind {
+    PUT_CREATES,
+    PUT_TOUCHES, // a change of a key that this run has created, with the right value
+    PUT_CHANGES, // of a key that an earlier run has created
+};
+
+struct put {
+    struct stored_key key;
+    enum put_kind kind;
+};
+
+struct commit {
+    struct target *target;
+    GArray *puts;
+    size_t bytes;
+    uint32_t order_guards; // its first steps
+    bool succeeded;
+    uint32_t failed_step;
+};
+
+struct writer {
+    struct target *target;
+    struct copy *copy;
+    int64_t from;
+    struct event next;
+    bool has_next;
+    GQueue commits; // read, and not done yet
+    GArray *steps;
+    uint32_t batch_max;
+    uint64_t events; // that are done
+    struct written written;
+};
+
+// ---------------------------------------------------------------- commits
+
+static void advance(struct writer *writer) {
+    writer->has_next = events_next(writer->copy->spool.events, &writer->next);
+}
+
+static struct commit *read_commit(struct writer *writer) {
+    struct commit *commit = g_new(struct commit, 1);
+    *commit = (struct commit){writer->target, g_array_new(FALSE, FALSE, sizeof(struct put))};
+    int64_t revision = writer->next.revision;
+    for (; writer->has_next && writer->next.revision == revision &&
+           commit->puts->len < COMMIT_KEYS_MAX && commit->bytes < BYTES_MAX;
+         advance(writer)) {
+        struct put put = {stored_key_read(writer->target, writer->copy, writer->next.place)};
+        int64_t created = put.key.from->created;
+        put.kind = created == revision       ? PUT_CREATES
+                   : created >= writer->from ? PUT_TOUCHES
+                                             : PUT_CHANGES;
+        commit->bytes += put.key.name.length + put.key.value.length;
+        g_array_append_val(commit->puts, put);
+    }
+    return commit;
+}
+
+static struct put *put_at(const struct commit *commit, guint index) {
+    return &g_array_index(commit->puts, struct put, index);
+}
+
+static void finish_commit(struct writer *writer, struct commit *commit) {
+    for (guint i = 0; i < commit->puts->len; i++) {
+        writer->written.keys += put_at(commit, i)->kind != PUT_TOUCHES;
+        stored_key_clear(&put_at(commit, i)->key);
+    }
+    writer->events += commit->puts->len;
+    g_array_unref(commit->puts);
+    g_free(commit);
+}
+
+// ---------------------------------------------------------------- steps
+
+static void add_step(GArray *steps, const struct put *put, struct conclave_step step) {
+    step.name = put->key.name.data;
+    step.name_length = put->key.name.length;
+    g_array_append_val(steps, step);
+}
+
+static void guard_done(GArray *steps, const struct put *put, uint64_t start) {
+    add_step(steps, put,
+             (struct conclave_step){CONCLAVE_IF_MODIFIED, .relation = CONCLAVE_GREATER,
+                                    .revision = start});
+    if (put->kind == PUT_TOUCHES)
+        add_step(steps, put, (struct conclave_step){CONCLAVE_IF_VERSION, .version = 2});
+}
+
+static void guard_untouched(GArray *steps, const struct put *put, uint64_t start) {
+    add_step(steps, put,
+             put->kind == PUT_TOUCHES
+                 ? (struct conclave_step){CONCLAVE_IF_VERSION, .version = 1}
+                 : (struct conclave_step){CONCLAVE_IF_MODIFIED, .relation = CONCLAVE_LESS,
+                                          .revision = start + 1});
+}
+
+static void add_action(GArray *steps, const struct put *put) {
+    const struct stored_key *key = &put->key;
+    add_step(steps, put,
+             put->kind == PUT_TOUCHES
+                 ? (struct conclave_step){CONCLAVE_DO_PUT,
+                                          CONCLAVE_STEP_KEEP_VALUE | CONCLAVE_STEP_KEEP_LEASE}
+                 : (struct conclave_step){CONCLAVE_DO_PUT,
+                                          put->kind == PUT_CREATES ? CONCLAVE_STEP_ANEW : 0,
+                                          key->tag, .value = key->value.data,
+                                          .value_length = key->value.length, .lease = key->lease});
+}
+
+// About how many it takes; 0 if it fits into one.
+static uint32_t count_packets(const GArray *steps) {
+    size_t bytes = 0;
+    for (guint i = 0; i < steps->len; i++) {
+        const struct conclave_step *step = &g_array_index(steps, struct conclave_step, i);
+        bytes += PADDED(sizeof(struct wire_step) + step->name_length + step->value_length);
+    }
+    return bytes > WIRE_VALUE_MAX ? (uint32_t)(bytes / WIRE_VALUE_MAX) + 2 : 0;
+}
+
+// ---------------------------------------------------------------- batches
+
+static void take_result(void *context, const struct conclave_result *result) {
+    struct commit *commit = context;
+    target_ended(commit->target, result);
+    commit->succeeded = result->status == CONCLAVE_OK && result->succeeded;
+    commit->failed_step = result->step;
+}
+
+// `before` is NULL if all earlier commits are done. Returns count_packets().
+static uint32_t send_commit(struct writer *writer, struct commit *commit,
+                            const struct commit *before) {
+    struct target *target = writer->target;
+    GArray *steps = g_array_set_size(writer->steps, 0);
+    if (before != NULL) guard_done(steps, put_at(before, 0), target->start);
+    commit->order_guards = steps->len;
+    for (guint i = 0; i < commit->puts->len; i++)
+        guard_untouched(steps, put_at(commit, i), target->start);
+    for (guint i = 0; i < commit->puts->len; i++) add_action(steps, put_at(commit, i));
+    target_started(target, conclave_transact_start(target->handle, (const void *)steps->data,
+                                                   steps->len, take_result, commit));
+    return count_packets(steps);
+}
+
+// Returns the number of commits.
+static uint32_t send_batch(struct writer *writer) {
+    uint32_t count = 0, packets = 0, last_packets = 0;
+    size_t bytes = 0;
+    conclave_batch_begin(writer->target->handle);
+    for (GList *last = NULL; count < writer->batch_max && bytes < BYTES_MAX &&
+                             packets < BATCH_PACKETS_MAX && last_packets <= COMMIT_PACKETS_MAX;
+         count++) {
+        if (count == writer->commits.length && !writer->has_next) break;
+        if (count == writer->commits.length)
+            g_queue_push_tail(&writer->commits, read_commit(writer));
+        GList *link = last != NULL ? last->next : writer->commits.head;
+        last_packets = send_commit(writer, link->data, last != NULL ? last->data : NULL);
+        // Otherwise its packets would be made only after those of the following commits.
+        if (last_packets > 0) conclave_process(writer->target->handle);
+        packets += last_packets;
+        bytes += ((const struct commit *)link->data)->bytes;
+        last = link;
+    }
+    return count;
+}
+
+static _Noreturn void fail_conflict(const struct commit *commit) {
+    guint index = MIN(commit->failed_step - commit->order_guards, commit->puts->len - 1);
+    import_fail(EXIT_CONFLICT, "conflict",
+                "The key '%s' has changed in the cluster during the import, and was not "
+                "overwritten. Stop the cluster's other clients, and run the command again.",
+                shown_name(put_at(commit, index)->key.from->name));
+}
+
+static void run_batch(struct writer *writer) {
+    uint32_t sent = send_batch(writer), done = 0;
+    target_wait(writer->target, WHAT);
+    for (; done < sent; done++) {
+        const struct commit *commit = g_queue_peek_head(&writer->commits);
+        if (!commit->succeeded && commit->failed_step >= commit->order_guards)
+            fail_conflict(commit);
+        if (!commit->succeeded) break;
+        finish_commit(writer, g_queue_pop_head(&writer->commits));
+    }
+    writer->written.repeated += sent - done;
+    writer->batch_max = done < sent
+                            ? MAX(sent / 2, BATCH_MIN)
+                            : MIN(writer->batch_max + writer->batch_max / 8, TARGET_OPERATIONS);
+}
+
+struct written writer_run(struct target *target, struct copy *copy, int64_t from) {
+    g_autoptr(GArray) steps = g_array_new(FALSE, FALSE, sizeof(struct conclave_step));
+    struct writer writer = {target, copy, from, .steps = steps, .batch_max = 4 * BATCH_MIN};
+    events_rewind(copy->spool.events);
+    for (advance(&writer); writer.has_next && writer.next.revision < from; advance(&writer))
+        writer.events++;
+    progress_begin("writing");
+    while (writer.has_next || writer.commits.length > 0) {
+        run_batch(&writer);
+        progress_tell(writer.events, events_count(copy->spool.events));
+    }
+    progress_end();
+    return writer.written;
+}

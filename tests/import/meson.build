@@ -1,0 +1,18 @@
+# conclave import etcd. The tests with a real etcd run only with ./scripts/test --clients.
+test('import_parts', executable('test_import', 'test_import.c', dependencies: [cmocka, gateway_import_dep]), suite: 'unit')
+import_programs = [conclaved, conclave_cli, conclave_gateway, conclave_import,
+  executable('fill', 'fill.c', dependencies: [glib, etcd_messages_dep, grpc_dep])]
+test('import_keys', find_program('keys.sh'), args: meson.project_build_root(), depends: import_programs,
+  suite: ['cluster', 'mutants'], timeout: cluster_timeout, priority: 2)
+
+# For each test: about its seconds, its script, and the script's arguments.
+import_tests = {'mistakes': [5, 'mistakes'], 'meanwhile': [30, 'meanwhile'], 'kubernetes': [40, 'kubernetes'],
+  'million': [200, 'million']}
+foreach version : ['3.4', '3.5', '3.6', '3.7']
+  import_tests += {'keys_' + version: [3, 'keys', version], 'secure_' + version: [3, 'secure', version]}
+endforeach
+foreach name, how : import_tests
+  test('import_' + name, find_program(how[1] + '.sh'), args: [meson.project_build_root(), how.get(2, [])],
+    depends: import_programs, suite: ['clients', 'installed_clients'], timeout: name == 'million' ? 900 : cluster_timeout,
+    priority: how[0], is_parallel: name != 'million')
+endforeach

@@ -1,0 +1,61 @@
+#!/usr/bin/env bash
+# Wrong command lines, a cluster that is too small, and one with several groups.
+#
+#   mistakes.sh BUILD
+# shellcheck source=tests/import/lib.sh disable=SC2034
+CLUSTER_NODES=1 CLUSTER_GROUPS=2
+. "$(dirname "$0")/lib.sh"
+
+limit() { # KEYS PIECES
+    cluster_kill 1
+    sed -i '/^\[limits\]/,$d' "$CLUSTER_DIR/node1.ini"
+    printf '[limits]\nkeys = %s\npieces = %s\n' "$1" "$2" >> "$CLUSTER_DIR/node1.ini"
+    cluster_start 1
+    cluster_wait_leader
+    eventually "the feature level" has_level
+}
+move() { imports "$1" "$SOURCE" --mirror-prefix '{a}/' "${@:2}"; }
+least() { sed -n "s/.*\[limits\] $1 is [0-9]*, and must be at least \([0-9]*\).*/\1/p" "$CLUSTER_DIR/said"; }
+
+TEST_DURABILITY=disk
+cluster_test_prepare "$1" udp
+limit 100 1024
+etcd_start 4379 '' --max-request-bytes 3000000
+fill "$(printf 'small/%060d' 0)" 500 70
+fill large/ 5 100000
+old put "$(printf '%0400d' 0)" "$(printf '%01000d' 0)" --lease "$(grant 3000)" > /dev/null
+
+headline "the command line"
+imports 2 && says ETCDCTL_ENDPOINTS
+imports 2 ftp://host && says 'no such scheme'
+imports 2 "$SOURCE" --compare --overwrite
+imports 2 "$SOURCE" --mirror-prefix "$(printf '%0129d' 0)" && says '128 bytes'
+imports 7 127.0.0.1:1 && says 'cannot connect'
+imports 7 "https://$SOURCE" && says 'uses TLS'
+imports 8 "$SOURCE" && says '--mirror-prefix'
+TMPDIR=/nonexistent move 1 && says 'Set TMPDIR'
+
+headline "it says how large the cluster must be, and that is enough"
+move 8
+keys=$(least keys) pieces=$(least pieces)
+equal "$keys" 508 "the keys that it needs"
+equal "$(conclave get '' --prefix --keys-only)" "" "the keys after a refusal"
+limit "$keys" "$pieces"
+has_room() { conclave import etcd "$SOURCE" --mirror-prefix '{a}/' --dry-run > /dev/null 2>&1; }
+eventually "the new limits" has_room
+ETCDCTL_ENDPOINTS=127.0.0.1:1,$SOURCE imports 0 --mirror-prefix '{a}/'
+reports '.written == 506 and .etcd_retries == 1'
+
+headline "a lease of the cluster has the same id, but another TTL"
+limit 2000 100000
+gateway_start 1 --prefix '{b}/'
+lease_with() { curl --silent --fail "http://$1/v3/lease/grant" -d "{\"ID\": 7, \"TTL\": $2}" > /dev/null; }
+lease_with "$SOURCE" 3000
+eventually "room for a lease" lease_with "$TARGET" 4000
+imports 11 "$SOURCE" --mirror-prefix '{b}/' --overwrite && says 'lease 0000000000000007 with another TTL'
+
+headline "a value that is too large"
+fill huge/ 1 1600000
+move 8
+reports '.differences.too_large.keys == ["huge/00000000"]'
+cluster_test_end
