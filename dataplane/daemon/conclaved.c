@@ -151,6 +151,22 @@ static int watch_groups(struct groups *groups, struct topology *topology,
     }
 }
 
+// A name may have blanks, so this is no error.
+static void warn_of_names(const char *key, const struct identity *names, uint32_t count) {
+    for (const struct identity *one = names; one < names + count; one++)
+        if (memchr(one->name, ' ', one->name_length) || memchr(one->name, '\t', one->name_length) ||
+            memchr(one->name, ';', one->name_length))
+            log_line(LEVEL_WARNING,
+                     "[security] %s: \"%.*s\" is one name. If you mean several, separate them with "
+                     "commas",
+                     key, one->name_length, (const char *)one->name);
+}
+
+static void warn_of_lists(const struct node_security *security) {
+    warn_of_names("administrators", security->administrators, security->administrator_count);
+    warn_of_names("gateways", security->gateways, security->gateway_count);
+}
+
 // Before any key is read. A change of the user can turn core dumps on again, so it comes first.
 static bool begin_hardening(const struct config *config, char error[256]) {
     if (config->security.user[0] != 0 && !user_become(config->security.user, error)) return false;
@@ -324,6 +340,7 @@ static int run_node(struct config *config, struct addresses *addresses) {
     static struct log_source dpdk = {dpdk_eal_log_level};
     dpdk_eal_log_to(log_open_stream(&dpdk));
     log_line(LEVEL_INFO, "conclaved %s", CONCLAVE_VERSION_TEXT);
+    warn_of_lists(&config->node.security);
     if (config_is_secure(config) && !begin_hardening(config, error)) {
         log_line(LEVEL_ERROR, "cannot start: %s", error);
         return EXIT_START;
@@ -419,6 +436,7 @@ int main(int argc, char **argv) {
         fprintf(stderr, "%s: [security]: %s\n", path, error);
         return EXIT_USAGE;
     }
+    warn_of_lists(&config.node.security);
     config_print(&config, stdout);
     return EXIT_OK;
 }

@@ -14,6 +14,10 @@ ends_with 2 "key_access = group" "$BIN/dataplane/conclaved" --config "$config" -
 sed -i '/^\[security\]/a key_access = group' "$config"
 expect 0 "$BIN/dataplane/conclaved" --config "$config" --check
 
+headline "two names without a comma"
+ends_with 0 '"admin ops" is one name' "$BIN/dataplane/conclaved" --check \
+    --config <(sed "s/^administrators.*/& ops/; s| keys/| $CLUSTER_DIR/keys/|" "$config") || die "no warning"
+
 headline "a node's keys from pipes"
 sed -i 's|^secret = .*|secret = /dev/fd/7|; s|^credentials = .*|credentials = /dev/fd/8|' "$config"
 cluster_start 1 7< <(cat "$keys/cluster.secret") 8< <(cat "$keys/node.pem")
