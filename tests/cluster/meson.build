@@ -57,6 +57,7 @@ foreach how : ['open', 'secure']
   test('second_address_' + how, find_program('second_address.sh'), args: [meson.project_build_root(), how],
     depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 4)
 endforeach
+test('xdp_queues', find_program('xdp_queues.sh'), suite: 'cluster')
 test('small_buffer', find_program('small_buffer.sh'), args: meson.project_build_root(),
   depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 1)
 test('trains', find_program('trains.sh'), args: [meson.project_build_root(), 'udp'],

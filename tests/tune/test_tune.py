@@ -62,7 +62,7 @@ PLANTED = [
     ("net.link", XDP, UNUSED | {f"{NET}/carrier": 0}, BROKEN, "cable"),
     ("net.mtu", UDP, {f"{NET}/mtu": 1499}, BETTER, "ip link set dev tune0 mtu 1500"),
     ("net.mtu", UDP, {f"{NET}/mtu": 1071}, BROKEN, "ip link set dev tune0 mtu 1500"),
-    ("net.queues", XDP, TWO_QUEUES, BETTER, "ethtool -L tune0 combined 1"),
+    ("net.queues", XDP, TWO_QUEUES, BETTER, "ethtool -L tune0 combined 1 || ethtool -L tune0 rx 1 tx 1"),
     ("net.queues", two_groups(XDP).replace("tune0", "tune0,queue_count=2"), UNUSED, BROKEN, "tune0 combined 2"),
     ("net.vdev", two_groups(XDP), TWO_QUEUES, BROKEN, "Write queue_count=2 in its --vdev"),
     ("net.vdev", two_groups(PACKET), UNUSED, BROKEN, "Write qpairs=2 in its --vdev"),

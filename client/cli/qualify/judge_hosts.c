@@ -72,8 +72,8 @@ static const char *contact_advice(enum contact contact, const struct results *re
                "'conclave tune' on both hosts. "
                "The port's interface must be up ('ip link set NAME up'). With af_xdp, it must have "
                "one queue for each group "
-               "('ethtool -L NAME combined N'), or frames are lost in the others. Also check the "
-               "cable, the VLAN and [cluster] nodes.";
+               "('ethtool -L NAME combined N', or 'rx N tx N'), or frames are lost in the others. "
+               "Also check the cable, the VLAN and [cluster] nodes.";
     return "Start this command on all hosts within the time of --wait. If you did, run 'conclave "
            "tune' on both hosts, "
            "and check the cable, the VLAN, the gateway, the filters of the switch and [cluster] "

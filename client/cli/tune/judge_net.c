@@ -80,8 +80,9 @@ static void judge_xdp(const struct config *config, const struct interface *inter
     if (interface->receive_queues == 0)
         return check_unknown(check, (struct fact){"the interface's queues", NULL, ENOENT});
     check->current = text_of("%zu", interface->receive_queues);
-    const char *command =
-        text_of("ethtool -L %s combined %u", text_quoted(interface->name), config->groups);
+    const char *name = text_quoted(interface->name); // some drivers have no combined queues
+    const char *command = text_of("ethtool -L %s combined %u || ethtool -L %s rx %u tx %u", name,
+                                  config->groups, name, config->groups, config->groups);
     if (interface->receive_queues < config->groups)
         check_fail(check, GRADE_BROKEN, "af_xdp needs one queue for each group.", command);
     else if (interface->receive_queues > config->groups)
