@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs the instructions of packaging/Containerfile without a container engine, in a copy of the guests' Debian root.
 # Then a secure node must serve there as process 1, with the image's user and a read-only root, and stop cleanly.
+# The gateway must accept its files as the same user.
 #   container.sh PACKAGES      PACKAGES: the directory that scripts/package has filled
 set -euo pipefail
 packages=$(realpath "$1")
@@ -25,8 +26,9 @@ while read -r instruction rest; do
   esac
 done < packaging/Containerfile
 
-inside conclave cluster new --nodes 1@127.0.0.1:7100 --dir /root/cluster --data-dir "$volume/data" > /dev/null
-inside sh -c "cp /root/cluster/node-1/* /etc/conclave && chown -R $user /etc/conclave"
+inside conclave cluster new --nodes 1@127.0.0.1:7100 --gateways 1@127.0.0.1 --dir /root/cluster --data-dir "$volume/data" > /dev/null
+inside sh -c "cp /root/cluster/*-1/* /etc/conclave && chown -R $user /etc/conclave"
+chroot --userspec "$user" "$root" conclave-gateway --config /etc/conclave/gateway.ini --check > /dev/null
 printf '[wal]\nsegment_size = 4MiB\n[raft]\nlog_size = 1MiB\n' >> "$root/etc/conclave/node.ini"
 # shellcheck disable=SC2016 # for the inner shell
 unshare --net --mount --pid --fork --kill-child sh -ec 'ip link set lo up
