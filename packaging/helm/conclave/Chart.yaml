@@ -1,0 +1,8 @@
+apiVersion: v2
+name: conclave
+description: Locks, leaders and shared values, also for the clients of etcd and Redis
+type: application
+# Of the chart alone. The image decides the release of Conclave.
+version: 1.0.0
+# For StatefulSets whose pods are numbered from 1.
+kubeVersion: ">=1.27.0-0"

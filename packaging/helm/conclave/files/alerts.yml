@@ -1,0 +1,1 @@
+../../../../monitor/prometheus/alerts.yml

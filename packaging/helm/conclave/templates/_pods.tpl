@@ -1,0 +1,141 @@
+{{/* What the pods have in common. OWN is the part of the values for that component. */}}
+
+{{/* (list $ COMPONENT OWN CHECKSUM): a pod template, up to its containers. */}}
+{{- define "conclave.pod" -}}
+{{- $ := first . }}{{ $selector := include "conclave.selector" (slice . 0 2) }}{{ $own := index . 2 -}}
+{{- $annotations := deepCopy ($own.podAnnotations | default dict) -}}
+{{- with last . }}{{ $_ := set $annotations "checksum/settings" . }}{{ end -}}
+metadata:
+  labels: {{ merge (fromYaml $selector) ($own.podLabels | default dict) | toJson }}
+  {{- with $annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
+spec:
+  automountServiceAccountToken: false
+  enableServiceLinks: false # they would be variables that begin with CONCLAVE_
+  securityContext: {{ toJson $.Values.podSecurityContext }}
+  {{- with $.Values.image.pullSecrets }}
+  imagePullSecrets:
+    {{- range . }}
+    - name: {{ quote . }}
+    {{- end }}
+  {{- end }}
+  {{- range list "affinity" "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" }}
+  {{- if get $own . }}
+  {{ . }}: {{ get $own . | toJson }}
+  {{- end }}
+  {{- end }}
+  {{- if and $own.spread (not $own.affinity) }}
+  {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (fromYaml $selector)) }}
+  affinity:
+    podAntiAffinity:
+      {{ $own.spread }}DuringSchedulingIgnoredDuringExecution:
+        - {{ eq $own.spread "required" | ternary $term (dict "weight" 100 "podAffinityTerm" $term) | toJson }}
+  {{- end }}
+{{- end }}
+
+{{/* (list $ OWN) */}}
+{{- define "conclave.container" -}}
+{{- $ := first . -}}
+image: {{ print $.Values.image.repository ":" $.Values.image.tag | quote }}
+imagePullPolicy: {{ $.Values.image.pullPolicy }}
+securityContext: {{ toJson $.Values.securityContext }}
+resources: {{ (last .).resources | default dict | toJson }}
+terminationMessagePolicy: FallbackToLogsOnError
+{{- end }}
+
+{{/* The rest of the container of a node or gateway. Keys have no subPath, which would never change. */}}
+{{- define "conclave.server" -}}
+env:
+  - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+  - {name: CONCLAVE_KEY_ACCESS, value: group}
+volumeMounts:
+  - {name: data, mountPath: /var/lib/conclave}
+  - {name: settings, mountPath: /etc/conclave/settings, readOnly: true}
+  {{- if ne .Values.security.mode "open" }}
+  - {name: keys, mountPath: /etc/conclave/keys, readOnly: true}
+  {{- end }}
+{{- end }}
+
+{{/*
+A restart does not help a pod whose cluster is down, so only readiness depends on the cluster. Pods that
+start in parallel ignore minReadySeconds, so it is successThreshold that slows a rolling restart.
+*/}}
+{{- define "conclave.probes" -}}
+startupProbe: {httpGet: {path: /livez, port: status}, periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 900}
+livenessProbe: {httpGet: {path: /livez, port: status}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
+readinessProbe: {httpGet: {path: /readyz, port: status}, periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 2, successThreshold: 3}
+{{- end }}
+
+{{/*
+(list $ FOLDERS FILES): the volume with the keys. FOLDERS maps each folder to the end of its secret's name.
+FILES are those of the mode "files".
+*/}}
+{{- define "conclave.keys" -}}
+{{- $ := first . }}{{ $security := $.Values.security }}{{ $files := list "tls.key" "tls.crt" "ca.crt" -}}
+{{- if and $security.trustConfigMap (has $security.mode (list "files" "open")) -}}
+{{- fail "security.trustConfigMap needs security.mode cert-manager or secrets" -}}
+{{- end -}}
+{{- if $security.trustConfigMap }}{{ $files = initial $files }}{{ end -}}
+{{- if eq $security.mode "files" }}{{ $files = last . }}{{ end -}}
+{{- if ne $security.mode "open" -}}
+- name: keys
+  projected:
+    defaultMode: 288 # 0440
+    sources:
+      {{- range $folder, $secret := index . 1 }}
+      - secret:
+          name: {{ include "conclave.name" $ }}-{{ $secret }}
+          items:
+            {{- range $files }}
+            - {key: {{ . }}, path: {{ $folder }}/{{ . }}}
+            {{- end }}
+      {{- with $security.trustConfigMap }}
+      - configMap: {name: {{ quote . }}, items: [{key: ca.crt, path: {{ $folder }}/ca.crt}]}
+      {{- end }}
+      {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Takes `storage`. It can never change, so it has no labels. */}}
+{{- define "conclave.claim" -}}
+volumeClaimTemplates:
+  - apiVersion: v1
+    kind: PersistentVolumeClaim
+    metadata: {name: data}
+    spec:
+      accessModes: [ReadWriteOnce]
+      resources: {requests: {storage: {{ required "nodes.storage.size must not be empty" .size | quote }}}}
+      {{- with .className }}
+      storageClassName: {{ quote . }}
+      {{- end }}
+{{- end }}
+
+{{/* (list $ COMPONENT ENDPOINTS COMMANDS): a pod template whose commands run one after the other. */}}
+{{- define "conclave.adminPod" -}}
+{{- $ := first . }}{{ $mode := $.Values.security.mode }}{{ $endpoints := index . 2 }}{{ $commands := last . -}}
+{{ include "conclave.pod" (list $ (index . 1) $.Values.admin "") }}
+  terminationGracePeriodSeconds: 1
+  {{- range $i, $command := $commands }}
+  {{- if eq (add1 $i) (len $commands) }}
+  containers:
+  {{- else if eq $i 0 }}
+  initContainers:
+  {{- end }}
+    - name: command-{{ add1 $i }}
+      {{- include "conclave.container" (list $ $.Values.admin) | nindent 6 }}
+      command: {{ regexSplit "\\s+" (trim $command) -1 | toJson }}
+      env:
+        - {name: CONCLAVE_ENDPOINTS, value: {{ quote $endpoints }}}
+      {{- if ne $mode "open" }}
+        - {name: CONCLAVE_CREDENTIALS, value: /etc/conclave/keys/admin{{ if eq $mode "files" }}/admin.pem{{ end }}}
+        - {name: CONCLAVE_KEY_ACCESS, value: group}
+      volumeMounts:
+        - {name: keys, mountPath: /etc/conclave/keys, readOnly: true}
+      {{- end }}
+  {{- end }}
+  {{- with include "conclave.keys" (list $ (dict "admin" "admin") (list "admin.pem")) }}
+  volumes:
+    {{- nindent 4 . }}
+  {{- end }}
+{{- end }}

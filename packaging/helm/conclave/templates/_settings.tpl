@@ -1,0 +1,92 @@
+{{/* The configuration files. Both are the same for all pods: POD_NAME makes the difference. */}}
+
+{{/*
+(list DEFAULTS SETTINGS), each a map of sections. YAML reads "on" as a boolean and 1048576 as a
+float, so these are turned back.
+*/}}
+{{- define "conclave.ini" -}}
+{{- $all := first . -}}
+{{- range $section, $keys := last . -}}
+  {{- $merged := get $all (lower $section) | default dict -}}
+  {{- range $key, $value := $keys }}{{ $_ := set $merged (lower $key) $value }}{{ end -}}
+  {{- $_ := set $all (lower $section) $merged -}}
+{{- end -}}
+{{- range $section, $keys := $all }}
+[{{ $section }}]
+  {{- range $key, $value := $keys }}
+    {{- if kindIs "bool" $value }}{{ $value = ternary "on" "off" $value }}{{ end }}
+    {{- if kindIs "float64" $value }}{{ $value = int64 $value }}{{ end }}
+    {{- if not (kindIs "invalid" $value) }}
+{{ $key }} = {{ $value }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "conclave.nodeDefaults" -}}
+cluster:
+  id: {{ include "conclave.clusterId" . | quote }}
+  nodes: >-
+    {{- range $i, $id := include "conclave.nodeIds" . | splitList " " }}{{ if $i }},{{ end }}
+    {{ $id }}@{{ include "conclave.endpoint" (list $ $id) }}
+    {{- end }}
+node: {id: "${POD_NAME}", data_dir: /var/lib/conclave/data}
+status: {listen: "{{ include "conclave.wildcard" . }}:7100"}
+limits: {history: 64MiB}
+wal: {submit: worker}
+{{- if ne .Values.security.mode "open" }}
+security:
+  credentials: /etc/conclave/keys/${POD_NAME}{{ if eq .Values.security.mode "files" }}/node.pem{{ end }}
+  pre_shared: "off"
+  key_access: group
+  administrators: admin
+{{- end }}
+{{- end }}
+
+{{- define "conclave.nodeIni" -}}
+{{- include "conclave.ini" (list (include "conclave.nodeDefaults" . | fromYaml) .Values.nodes.settings) | trim -}}
+{{- end }}
+
+{{- define "conclave.gatewayDefaults" -}}
+{{- $mode := .Values.security.mode -}}
+{{- $s := ternary "" "s" (eq $mode "open") -}}
+{{- $any := include "conclave.wildcard" . -}}
+{{- $host := printf "${POD_NAME}.%s-gateways.%s" (include "conclave.name" .) (include "conclave.domain" .) -}}
+cluster:
+  id: {{ include "conclave.clusterId" . | quote }}
+  endpoints: {{ include "conclave.endpoints" . }}
+mirror:
+  data_dir: /var/lib/conclave/mirror
+  {{- if gt (dig "cluster" "groups" 1 .Values.nodes.settings | int) 1 }}
+  prefix: "{etcd}/"
+  {{- end }}
+status: {listen: "{{ $any }}:2381"}
+{{- if .Values.gateways.etcd }}
+etcd: {listen: "{{ $any }}:2379", advertise: "http{{ $s }}://{{ $host }}:2379"}
+{{- else }}
+etcd: {listen: "off"}
+{{- end }}
+{{- if .Values.gateways.redis }}
+redis: {listen: "{{ $any }}:6379", advertise: "redis{{ $s }}://{{ $host }}:6379"}
+{{- end }}
+{{- if eq $mode "files" }}
+security: {credentials: /etc/conclave/keys/gateway/gateway.pem}
+tls:
+  certificate: /etc/conclave/keys/gateway/listener.pem
+  key: /etc/conclave/keys/gateway/listener.pem
+  client_authority: /etc/conclave/keys/gateway/clients.crt
+{{- else if ne $mode "open" }}
+security: {credentials: /etc/conclave/keys/gateway}
+tls:
+  certificate: /etc/conclave/keys/listener/tls.crt
+  key: /etc/conclave/keys/listener/tls.key
+  client_authority: /etc/conclave/keys/gateway/ca.crt
+{{- end }}
+{{- end }}
+
+{{- define "conclave.gatewayIni" -}}
+{{- if not (or .Values.gateways.etcd .Values.gateways.redis) -}}
+{{- fail "gateways.etcd and gateways.redis are both false. To do without gateways, set gateways.replicas to 0" -}}
+{{- end -}}
+{{- include "conclave.ini" (list (include "conclave.gatewayDefaults" . | fromYaml) .Values.gateways.settings) | trim -}}
+{{- end }}
