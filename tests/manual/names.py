@@ -61,7 +61,7 @@ def public_names() -> set[str]:
 
 def wrong_counters(text: str) -> Iterator[str]:
     groups = {name.split(".")[0] for name in counters()}
-    for group, name in re.findall(r'[`"](\w+)\.(\w+)[`"]', text):
+    for group, name in re.findall(r'[`"](\w+)\.([a-z0-9_]+)[`"]', text):
         if group in groups and name not in FILE_ENDINGS and f"{group}.{name}" not in counters():
             yield f"there is no counter {group}.{name}"
 
