@@ -35,6 +35,7 @@ subdir('doors')
 if gateway
   subdir('service')
   subdir('import')
+  subdir('helm')
 endif
 test('manual_names', find_program('manual/names.py'), args: [conclave_cli, conclaved], suite: 'transcript', timeout: 120)
 subdir('python')
