@@ -4,13 +4,14 @@
 # functions stand in for ssh, scp and systemctl. On the pages about security, a client works during all restarts, and must
 # keep its lease and its watch. The pages about roles, revoking and the users of gateways begin with the cluster that the pages
 # before them set up. During the rotations, gateways run as deploying.md installs them, and must serve after each command.
+# The first cluster gets a new authority under load.
 #
 #   tests/cluster/operating.sh BUILD PAGE
 # shellcheck disable=SC2034,SC2317 # cluster_config reads the variables, and the page calls the functions
 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
 . "$(dirname "$0")/lib.sh"
 . "$(dirname "$0")/lib_gateways.sh"
-[[ ! $2 =~ ^(security|gateway-users)$ ]] || needs_gateways "$1"
+[[ ! $2 =~ ^(security|gateway-users|first-cluster)$ ]] || needs_gateways "$1"
 cluster_test_prepare "$1" udp
 STATUS_PATIENCE=10 # the pages ask only once
 page=$PWD/docs/operating/$2.md
@@ -32,8 +33,9 @@ scp() {
     cp "${@:1:$#-1}" "$(on_host "$host" "${target#*:}")"
     [ "$host" -gt 10 ] || sed -i "s|/var/lib/conclave/|$CLUSTER_DIR/host$host/|" "$(cluster_config_file "$host")"
 }
-apt-get() { mkdir "$CLUSTER_DIR/host$HOST"; } # install -y PACKAGE
+apt-get() { mkdir -p "$CLUSTER_DIR/host$HOST"; } # install -y PACKAGE
 chgrp() { command chgrp "$(id -g)" "${@:2}"; }
+chown() { command chown "$(id -u)" "${@:2}"; }
 start_witness() {
     conclave put before 1 > /dev/null
     "$BIN/tests/cluster/witness" "$CONCLAVE_ENDPOINTS" witness > "$CLUSTER_DIR/witness.out" 2> "$CLUSTER_DIR/witness.log" &
@@ -58,7 +60,7 @@ for host in 1 2 3 4 5 6; do
     cluster_config $host "$founders" | sed "s|^data_dir = .*|data_dir = $CLUSTER_DIR/host$host/data|" > "$(cluster_config_file $host)"
 done
 CONCLAVE_ENDPOINTS=${net}1:7100,${net}2:7100,${net}3:7100
-if [[ ! $2 =~ ^(security|roles|revoking|gateway-users)$ ]]; then # the first of these pages begins without a cluster
+if [[ ! $2 =~ ^(security|roles|revoking|gateway-users|first-cluster)$ ]]; then # the first of these pages begins without a cluster
     cluster_start 1 2 3
     conclave put before 1 > /dev/null
     eventually "all nodes to have the same log" logs_are_equal
@@ -74,6 +76,28 @@ add_gateways() {
     [ "$1" = certificates ] || echo "sed -i '\$a client_certificates = optional' cluster/gateway-*/gateway.ini"
     commands_below deploying 'Add gateways' | sed 's/|| echo/|| die/'
 }
+# Until the file `enough` exists. A connection for each write, and a client's files as a step has left them.
+load_start() { # HOST
+    while [ ! -e enough ]; do gateway_serves "$1" "$(readlink in-use)" && echo || exit 1; sleep 0.1; done >> "load$1" &
+    LOAD+=($!)
+}
+load_goes_on() {
+    local file
+    for file in load"$net"*; do eventually "the clients of $file" load_has_passed "$file" $(($(wc -l < "$file") + 1)); done
+}
+load_has_passed() { # FILE ROUNDS
+    for pid in "${LOAD[@]}"; do kill -0 "$pid" || die "a client of a gateway has failed"; done
+    [ "$(wc -l < "$1")" -gt "$2" ]
+}
+give_to_clients() { cp -r shop "shop$1" && ln -s "shop$1" next && mv -T next in-use; } # STEP
+rotation_under_load() {
+    echo 'start_witness; give_to_clients 0; touch load${net}{1,2}'
+    echo 'load_start ${net}1; load_start ${net}2; load_goes_on'
+    commands_below security Rotate | sed -n '/^hand_out()/,/^}/p; s/^clients=.*/clients=shop/p
+        s/^conclave cluster rotate \(.\) .*/& || die "step \1"; give_to_clients \1; load_goes_on/p'
+    echo 'touch enough; for pid in "${LOAD[@]}"; do wait $pid || die "a client of a gateway has failed"; done'
+    echo 'cp shop4/ca.crt shop0; ! gateway_serves "${net}1" shop0 || die "the old certificate is still good"'
+}
 [ -n "$(commands_of < "$page")" ] || die "$page has no commands"
 {
     [[ $2 != roles && $2 != revoking ]] || { first_commands_of security && echo start_witness; }
@@ -83,6 +107,11 @@ add_gateways() {
         echo start_witness
         add_gateways passwords
         sed '1,/^## Certificates$/d' "$page" | commands_of | sed 's/^.*redis-cli .*/& | grep -xE "OK|me"/'
+    elif [ "$2" = first-cluster ]; then
+        count=$(commands_of < "$page" | grep -vE '^(for .*; do|done)$' | sed -E 's/(&&|[;|]) /\n/g' | wc -l)
+        [ "$count" -le 15 ] && ! commands_of < "$page" | grep -q openssl || die "$count commands, or one is openssl"
+        commands_of < "$page" | sed '/scripts.package/d; /cluster new/a for file in cluster/gateway-*/gateway.ini; do gateway_be_patient $file; done'
+        rotation_under_load
     elif [ "$2" = security ]; then
         sed '/^## Rotate$/q' "$page" | commands_of | sed 's/^conclave role set billing/start_witness; &/'
         add_gateways certificates
