@@ -71,27 +71,44 @@ bool machine_may_read(const struct machine *m, uint32_t stamp, uint8_t space, co
              missing(m, stamp, WIRE_MAY_READ, space, (struct prefix){name, length}) == 0));
 }
 
+struct rule_page {
+    uint8_t *out;
+    uint64_t skip, total;
+    uint32_t bytes;
+    bool is_full;
+};
+
+static void add_rule(struct rule_page *page, struct wire_rule rule, const void *prefix) {
+    if (page->total++ < page->skip) return;
+    page->is_full |= page->bytes + sizeof rule + rule.length > WIRE_VALUE_MAX;
+    if (page->is_full) return;
+    memcpy(page->out + page->bytes, &rule, sizeof rule);
+    memcpy(page->out + page->bytes + sizeof rule, prefix, rule.length);
+    page->bytes += (uint32_t)sizeof rule + rule.length;
+}
+
 uint32_t access_read_rights(const struct machine *m, uint64_t time_ns,
                             const struct wire_request *request, struct machine_reply *reply,
                             void *out) {
     const struct wire_rule everything = {.permissions = WIRE_MAY_ALL};
-    uint32_t stamp = request->head.flags, bytes = 0;
-    bool fits = true;
+    uint32_t stamp = request->head.flags;
     reply->revision = m->newest.access;
     if (!is_limited(stamp)) {
         reply->total = 1;
         memcpy(out, &everything, sizeof everything);
         return request->skip == 0 ? sizeof everything : 0;
     }
+    struct rule_page page = {out, request->skip};
     EACH_RULE(m, stamp, rule) {
-        uint32_t length = (uint32_t)sizeof *rule + rule->length;
-        if (reply->total++ < request->skip) continue;
-        fits = fits && bytes + length <= WIRE_VALUE_MAX;
-        if (!fits) continue;
-        memcpy((uint8_t *)out + bytes, rule, length);
-        bytes += length;
+        add_rule(&page, *rule, rule + 1);
     }
-    return bytes;
+    // Gateways apply these two quotas. Replicas of different releases must give the same answer.
+    const uint64_t *quotas = m->owners[wire_stamp_owner(stamp)].quotas;
+    if ((quotas[WIRE_QUOTA_WATCHES] != 0 || quotas[WIRE_QUOTA_REQUESTS] != 0) &&
+        machine_has(m, FEATURE_SHARED_KEYS))
+        add_rule(&page, (struct wire_rule){.length = WIRE_QUOTA_BYTES_ALL}, quotas);
+    reply->total = page.total;
+    return page.bytes;
 }
 
 // ---------------------------------------------------------------- prefixes

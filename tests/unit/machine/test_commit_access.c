@@ -296,6 +296,23 @@ static void everybody_can_read_their_rights(void **state) {
     assert_true(bytes == 2 && page[0] == WIRE_MAY_ALL && page[1] == 0);
 }
 
+static void the_rights_end_with_the_quotas_that_gateways_apply(void **state) {
+    const struct {
+        uint64_t quotas[WIRE_QUOTAS];
+        char role[8];
+    } value = {{[WIRE_QUOTA_REQUESTS] = 20}, "\0\5alice"};
+    uint8_t page[WIRE_ANSWER_MAX];
+    uint32_t bytes;
+    assert_answer(read_as(&bob, (struct ask){WIRE_OP_RIGHTS}, page, &bytes), WIRE_OK, 0, 2);
+    OK(client_do(lab, &admin,
+                 (struct ask){WIRE_OP_ACCESS_CHANGE, WIRE_ACCESS_IDENTITY, .name = "alice",
+                              .value = &value, .value_length = WIRE_QUOTA_BYTES_ALL + 7}));
+    assert_answer(read_as(&alice, (struct ask){WIRE_OP_RIGHTS, .amount = 4}, page, &bytes), WIRE_OK,
+                  0, 5);
+    assert_true(bytes == 2 + WIRE_QUOTA_BYTES_ALL && page[0] == 0 && page[1] == bytes - 2);
+    assert_memory_equal(page + 2, value.quotas, WIRE_QUOTA_BYTES_ALL);
+}
+
 static void an_upload_belongs_to_its_identity(void **state) {
     uint8_t page[WIRE_ANSWER_MAX];
     struct wire_large large = upload_value(lab, &alice, "a/b", 2000);
@@ -555,6 +572,7 @@ SUITE(machine_commit_access) {
         TEST(a_commit_cannot_read_or_guess_a_grantor),
         TEST(a_grantor_is_hidden_only_when_all_nodes_hide_it),
         TEST(everybody_can_read_their_rights),
+        TEST(the_rights_end_with_the_quotas_that_gateways_apply),
         TEST(an_upload_belongs_to_its_identity),
         TEST(uploaded_steps_are_checked_when_they_run),
         TEST(the_new_steps_need_what_transactions_need),
