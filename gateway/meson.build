@@ -36,8 +36,8 @@ protoc_c = gateway_libraries['protoc-c']
 
 inc_gateway = include_directories('.')
 gateway_common_dep = declare_dependency(include_directories: inc_gateway, dependencies: [glib, logging_dep],
-  link_with: static_library('gateway_common', 'common/metrics.c', 'common/tables.c',
-    include_directories: inc_gateway, dependencies: glib))
+  link_with: static_library('gateway_common', 'common/metrics.c', 'common/tables.c', 'shares/fair_queue.c', 'shares/share.c',
+    include_directories: inc_gateway, dependencies: [glib, logging_dep]))
 
 # The parts without sockets and clock. The simulator runs them too.
 gateway_core_includes = [inc_gateway, inc_public, inc_wire, inc_engine]

@@ -118,9 +118,13 @@ MODULES: dict[str, tuple[str, str]] = {
     "client/cli": ("", "client/cli/base client/cli/verbs client/cli/shell client/cli/tune client/cli/qualify "
                        "client/cli/offline client/cli/import"),
     "gateway/common": ("arrival.h bytes.h metrics.h metrics.def own_warnings.h tables.h", "protocol/register"),
-    "gateway/serve": ("buffer.h connection.h rpc.h server.h", "protocol/names security gateway/common"),
-    "gateway/mirror": ("image.h mirror.h names.h watchers.h work.h", "protocol/wire client/engine gateway/common"),
-    "gateway/commit": ("denials.h job.h link.h plan.h range_set.h turns.h", f"{PUBLIC} protocol/wire client/engine gateway/common gateway/mirror"),
+    "gateway/shares": ("fair_queue.h share.h", "gateway/common"),
+    "gateway/serve": ("buffer.h connection.h rpc.h server.h", "protocol/names security gateway/common "
+                                                              "gateway/shares"),
+    "gateway/mirror": ("image.h mirror.h names.h watchers.h work.h",
+                       "protocol/wire client/engine gateway/common gateway/shares"),
+    "gateway/commit": ("denials.h job.h link.h plan.h range_set.h turns.h",
+                       f"{PUBLIC} protocol/wire client/engine gateway/common gateway/shares gateway/mirror"),
     "gateway/follow": ("follower.h scan.h", "gateway/common gateway/mirror gateway/commit"),
     "gateway/register": ("register.h", "protocol/register gateway/common gateway/mirror gateway/commit"),
     "gateway/cluster": ("cluster.h handles.h", f"{PUBLIC} protocol/wire client/library gateway/common gateway/mirror "
