@@ -87,6 +87,11 @@ void mirror_free(struct mirror *mirror) {
     g_hash_table_unref(mirror->watchers.names);
     g_hash_table_unref(mirror->watchers.prefixes);
     g_ptr_array_unref(mirror->history.events);
+    fair_clear(&mirror->watchers.due);
+    fair_clear(&mirror->watchers.behind);
+    fair_clear(&mirror->work.due);
+    fair_clear(&mirror->work.light);
+    fair_clear(&mirror->work.heavy);
     g_free(mirror);
 }
 

@@ -19,6 +19,7 @@
 #include "common/bytes.h"
 
 struct mirror;
+struct share;
 
 struct key {
     struct bytes name; // first, for catalog.h
@@ -130,6 +131,7 @@ struct mirror_wait {   // the caller's memory
     uint64_t deadline_ns;
     void (*done)(void *context, uint16_t status); // WIRE_OK, WIRE_COMPACTED, or the engine's
     void *context;
+    struct share *share; // the waits of one share end in their order
     GList link;
 };
 // Calls `done` when the mirror is there, or is not open. That may be at once. If many waits are

@@ -6,6 +6,7 @@
 #include "common/tables.h"
 #include "mirror.h"
 #include "names.h"
+#include "shares/fair_queue.h"
 #include "work.h"
 
 // The events in the order in which they happened. A position counts all events that were ever added.
@@ -22,18 +23,18 @@ struct history {
 struct watchers {
     GHashTable *names, *prefixes;        // struct bucket
     uint32_t lengths[WIRE_NAME_MAX + 1]; // number of buckets for prefixes of each length
-    GQueue due, behind;                  // those that are due hold events, the oldest first
+    struct fair_queue due, behind;       // those that are due hold events, the oldest first
     struct mirror_pin pin;               // for these events
     struct slice slice;                  // for delivering them
     struct watcher *served; // during its hook. NULL afterwards if the hook has removed it
 };
 
 struct work {
-    uint32_t units;      // of a slice
-    GQueue due;          // waits that are over
-    struct slice waits;  // for their callbacks
-    GQueue light, heavy; // chores
-    bool was_heavy;      // the last slice of the chores
+    uint32_t units;                 // of a slice
+    struct fair_queue due;          // waits that are over
+    struct slice waits;             // for their callbacks
+    struct fair_queue light, heavy; // chores
+    bool was_heavy;                 // the last slice of the chores
     bool runs_waits, has_stopped;
 };
 
@@ -52,7 +53,7 @@ struct mirror {
 };
 
 static inline struct slice work_slice(const struct mirror *mirror) {
-    return (struct slice){mirror->work.units};
+    return (struct slice){(int64_t)shares_slice(mirror->work.units)};
 }
 
 // mirror.c

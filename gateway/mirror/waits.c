@@ -29,15 +29,19 @@ void waits_run(struct mirror *mirror) {
     struct work *work = &mirror->work;
     if (work->runs_waits) return;
     work->runs_waits = true;
-    while (work->due.length > 0 && may_run(mirror))
-        end_wait(mirror, g_queue_pop_head_link(&work->due)->data);
+    for (GQueue *line; may_run(mirror) && (line = fair_next(&work->due)) != NULL;)
+        end_wait(mirror, g_queue_pop_head_link(line)->data);
     work->runs_waits = false;
+}
+
+static void make_due(struct mirror *mirror, struct mirror_wait *wait) {
+    g_queue_push_tail_link(fair_line(&mirror->work.due, wait->share), &wait->link);
 }
 
 void mirror_await_later(struct mirror *mirror, struct mirror_wait *wait) {
     wait->link = (GList){.data = wait};
     if (is_over(mirror, wait) || mirror->work.has_stopped) {
-        g_queue_push_tail_link(&mirror->work.due, &wait->link);
+        make_due(mirror, wait);
         if (mirror->work.has_stopped) waits_run(mirror);
         return;
     }
@@ -48,7 +52,7 @@ void mirror_await_later(struct mirror *mirror, struct mirror_wait *wait) {
 }
 
 void mirror_await(struct mirror *mirror, struct mirror_wait *wait) {
-    if (is_over(mirror, wait) && mirror->work.due.length == 0 && may_run(mirror))
+    if (is_over(mirror, wait) && fair_is_empty(&mirror->work.due) && may_run(mirror))
         end_wait(mirror, wait);
     else
         mirror_await_later(mirror, wait);
@@ -56,7 +60,7 @@ void mirror_await(struct mirror *mirror, struct mirror_wait *wait) {
 
 void waits_wake(struct mirror *mirror) {
     while (mirror->waits.head != NULL && is_over(mirror, mirror->waits.head->data))
-        g_queue_push_tail_link(&mirror->work.due, g_queue_pop_head_link(&mirror->waits));
+        make_due(mirror, g_queue_pop_head_link(&mirror->waits)->data);
     waits_run(mirror);
 }
 

@@ -49,11 +49,11 @@ static void leave_bucket(struct watchers *watchers, struct watcher *watcher) {
 
 // ---------------------------------------------------------------- states
 
-static void set_queue(struct watcher *watcher, GQueue *queue) {
+static void set_queue(struct watcher *watcher, struct fair_queue *queue) {
     if (watcher->queue != NULL) g_queue_unlink(watcher->queue, &watcher->in_queue);
-    watcher->queue = queue;
+    watcher->queue = queue != NULL ? fair_line(queue, watcher->share) : NULL;
     watcher->in_queue = (GList){.data = watcher};
-    if (queue != NULL) g_queue_push_tail_link(queue, &watcher->in_queue);
+    if (queue != NULL) g_queue_push_tail_link(watcher->queue, &watcher->in_queue);
 }
 
 static void set_state(struct mirror *mirror, struct watcher *watcher, enum watcher_state state) {
@@ -183,14 +183,27 @@ static guint show_to_bucket(struct mirror *mirror, GHashTable *table, struct byt
     return bucket != NULL ? bucket->watchers.length : 0;
 }
 
+// NULL: none is due.
+static const struct watcher *longest_due(const struct watchers *watchers) {
+    const struct watcher *longest = NULL;
+    for (const GList *link = watchers->due.rotation.head; link != NULL; link = link->next) {
+        const struct watcher *first = g_queue_peek_head(link->data);
+        if (first != NULL &&
+            (longest == NULL || first_held(first)->modified < first_held(longest)->modified))
+            longest = first;
+    }
+    return longest;
+}
+
 static void deliver_due(struct mirror *mirror) {
     struct watchers *watchers = &mirror->watchers;
-    struct watcher *watcher;
-    while ((watcher = g_queue_peek_head(&watchers->due)) != NULL &&
-           !slice_is_over(&watchers->slice)) {
-        set_queue(watcher, NULL);
-        (void)deliver(mirror, watcher, &watchers->slice);
+    for (GQueue *line;
+         !slice_is_over(&watchers->slice) && (line = fair_next(&watchers->due)) != NULL;) {
+        struct watcher *next = line->head->data;
+        set_queue(next, NULL);
+        (void)deliver(mirror, next, &watchers->slice);
     }
+    const struct watcher *watcher = longest_due(watchers);
     if (watcher != NULL)
         mirror_pin(mirror, &watchers->pin, first_held(watcher)->modified - 1);
     else
@@ -244,14 +257,19 @@ static void take_turn(struct mirror *mirror, struct watcher *watcher, struct sli
 }
 
 bool watchers_have_work(const struct watchers *watchers) {
-    return watchers->due.length + watchers->behind.length > 0;
+    return !fair_is_empty(&watchers->due) || !fair_is_empty(&watchers->behind);
 }
 
 // Each kind has its own slice, so neither can starve the other.
 void watchers_work(struct mirror *mirror) {
-    GQueue *behind = &mirror->watchers.behind;
     mirror->watchers.slice = work_slice(mirror);
     deliver_due(mirror);
-    for (struct slice slice = work_slice(mirror); behind->length > 0 && !slice_is_over(&slice);)
-        take_turn(mirror, g_queue_peek_head(behind), &slice);
+    struct slice slice = work_slice(mirror);
+    for (GQueue *line;
+         !slice_is_over(&slice) && (line = fair_next(&mirror->watchers.behind)) != NULL;) {
+        struct share *share = ((struct watcher *)line->head->data)->share;
+        int64_t before = slice.left;
+        take_turn(mirror, line->head->data, &slice);
+        share_charge(share, (uint64_t)(before - slice.left) * UNIT_NS);
+    }
 }

@@ -22,7 +22,8 @@ enum watcher_state { WATCHER_CURRENT, WATCHER_BEHIND, WATCHER_PAUSED };
 struct watcher { // the caller's memory, as are the bytes of its range
     const struct watcher_hooks *hooks;
     struct range range;
-    uint64_t next; // it gets no events before this revision
+    uint64_t next;       // it gets no events before this revision
+    struct share *share; // which is charged for reading the history
 
     // Only watchers.c changes these.
     enum watcher_state state;

@@ -21,36 +21,48 @@ uint16_t mirror_check(const struct mirror *mirror, uint64_t generation) {
 
 // ---------------------------------------------------------------- chores
 
+static bool run_chore(struct chore *chore, struct slice *slice) {
+    struct share *share = chore->share;
+    int64_t before = slice->left;
+    bool goes_on = chore->run(chore, slice);
+    share_charge(share, (uint64_t)(before - slice->left) * UNIT_NS);
+    return goes_on;
+}
+
 static void put_off(struct work *work, struct chore *chore) {
     metrics[COUNT_WORK_PAUSES]++;
     chore->link = (GList){.data = chore};
-    g_queue_push_tail_link(chore->is_heavy ? &work->heavy : &work->light, &chore->link);
+    g_queue_push_tail_link(fair_line(chore->is_heavy ? &work->heavy : &work->light, chore->share),
+                           &chore->link);
 }
 
 static void run_light(struct mirror *mirror) {
     struct work *work = &mirror->work;
-    for (struct slice slice = work_slice(mirror); work->light.length > 0 && !slice_is_over(&slice);
+    GQueue *line;
+    for (struct slice slice = work_slice(mirror);
+         !slice_is_over(&slice) && (line = fair_next(&work->light)) != NULL;
          slice_spend(&slice, 1)) {
-        struct chore *chore = g_queue_pop_head_link(&work->light)->data;
-        if (chore->run(chore, &slice)) put_off(work, chore);
+        struct chore *chore = g_queue_pop_head_link(line)->data;
+        if (run_chore(chore, &slice)) put_off(work, chore);
     }
 }
 
 static void run_heavy(struct mirror *mirror) {
     struct slice slice = work_slice(mirror);
-    struct chore *chore = g_queue_pop_head_link(&mirror->work.heavy)->data;
-    if (!chore->run(chore, &slice)) return;
+    struct chore *chore = g_queue_pop_head_link(fair_next(&mirror->work.heavy))->data;
+    if (!run_chore(chore, &slice)) return;
     metrics[COUNT_WORK_PAUSES]++;
-    g_queue_push_head_link(&mirror->work.heavy, &chore->link);
+    g_queue_push_head_link(fair_line(&mirror->work.heavy, chore->share), &chore->link);
 }
 
 static bool has_chores(const struct work *work) {
-    return work->light.length + work->heavy.length > 0;
+    return !fair_is_empty(&work->light) || !fair_is_empty(&work->heavy);
 }
 
 static void run_chores(struct mirror *mirror) {
     struct work *work = &mirror->work;
-    work->was_heavy = work->heavy.length > 0 && (work->light.length == 0 || !work->was_heavy);
+    work->was_heavy =
+        !fair_is_empty(&work->heavy) && (fair_is_empty(&work->light) || !work->was_heavy);
     if (work->was_heavy)
         run_heavy(mirror);
     else
@@ -61,7 +73,7 @@ void chore_start(struct mirror *mirror, struct chore *chore) {
     struct work *work = &mirror->work;
     const int64_t first = work->units / FIRST_PART;
     struct slice slice = {first};
-    bool goes_on = chore->run(chore, &slice);
+    bool goes_on = run_chore(chore, &slice);
     slice_spend(&work->waits, (uint64_t)(first - slice.left));
     for (; goes_on && work->has_stopped; goes_on = chore->run(chore, &slice))
         slice = work_slice(mirror);
@@ -77,8 +89,8 @@ bool mirror_work(struct mirror *mirror) {
     run_chores(mirror);
     bool more = history_trim(mirror);
     work->waits = mirror->watchers.slice = work_slice(mirror);
-    metrics[GAUGE_LONG_WORK] = work->light.length + work->heavy.length;
-    return more || has_chores(work) || work->due.length > 0 ||
+    metrics[GAUGE_LONG_WORK] = fair_length(&work->light) + fair_length(&work->heavy);
+    return more || has_chores(work) || !fair_is_empty(&work->due) ||
            (mirror->state.open && watchers_have_work(&mirror->watchers));
 }
 

@@ -2,7 +2,7 @@
 //
 // Work is counted, not timed. A unit is about what it costs to visit a key, and a slice takes
 // about a millisecond. Each mirror_work() gives one slice to the waits that are over, one to the
-// watchers, and one to the chores.
+// watchers, and one to the chores. Within each, the identities take turns (shares/fair_queue.h).
 #ifndef CONCLAVE_GATEWAY_WORK_H
 #define CONCLAVE_GATEWAY_WORK_H
 
@@ -39,8 +39,9 @@ uint16_t mirror_check(const struct mirror *mirror, uint64_t generation);
 struct chore { // the caller's memory
     // Works until the slice is over. False: the chore has ended, and may have freed itself.
     bool (*run)(struct chore *chore, struct slice *slice);
-    // It gathers much memory. Such chores run one after the other, and the others take turns.
+    // It gathers much memory. Such chores of a share run one after the other. Others take turns.
     bool is_heavy;
+    struct share *share; // which is charged for the work
     GList link;
 };
 // A short slice runs at once, so a small chore never waits for others.
