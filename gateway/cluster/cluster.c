@@ -222,6 +222,8 @@ void cluster_free(struct cluster *cluster) {
     event_free(cluster->tick);
     event_free(cluster->more_work);
     mirror_free(cluster->keyspace.mirror);
+    fair_clear(&cluster->keyspace.uploaders);
+    fair_clear(&cluster->keyspace.paced_uploaders);
     g_free(cluster->group_name);
     g_free(cluster);
 }

@@ -80,7 +80,8 @@ struct link *cluster_adopt(struct cluster *cluster, conclave_t *handle, const ch
                                  .identity = driven->identity,
                                  .wake = wake,
                                  .owner = driven,
-                                 .accepted_until_ns = accepted_until_ns};
+                                 .accepted_until_ns = accepted_until_ns,
+                                 .share = identity[0] != 0 ? share_open(identity) : NULL};
     driven->readable =
         event_new(cluster->loop, conclave_fd(handle), EV_READ | EV_PERSIST, process, driven);
     driven->timer = evtimer_new(cluster->loop, process, driven);
@@ -112,6 +113,7 @@ void cluster_drop(struct link *link) {
     g_queue_unlink(&driven->cluster->handles, &driven->in_all);
     if (driven->in_woken.data != NULL) g_queue_unlink(&driven->cluster->woken, &driven->in_woken);
     link_clear(link);
+    share_close(link->share);
     g_free(driven->identity);
     g_free(driven);
 }

@@ -4,8 +4,9 @@
 #include "backlog.h"
 #include "common/metrics.h"
 
-#define SMALL_BYTES      (2 * KIB) // of a commit that never waits for others
-#define UPLOAD_BYTES_MAX MIB       // or one commit. The nodes' default history has room for that
+#define SMALL_BYTES      (2 * KIB)  // of a commit that never waits for others
+#define OWN_BYTES        (64 * KIB) // of an identity's commits that don't wait for others either
+#define UPLOAD_BYTES_MAX MIB        // or one commit. The nodes' default history has room for that
 
 static void attempt(struct job *job);
 static void attempt_later(struct job *job, uint64_t position);
@@ -20,32 +21,66 @@ static void count(const struct job *job, enum metric metric) {
 
 // ---------------------------------------------------------------- room for large commits
 
-static bool has_room(const struct keyspace *keyspace, const struct job *job) {
-    return keyspace->upload_bytes == 0 ||
-           keyspace->upload_bytes + job->upload_bytes <= UPLOAD_BYTES_MAX;
+// Identities take turns in the gateway's room. Each also has a room of its own, for small commits.
+// One that its quota slows down has only that, or the others would wait for its parts.
+struct room {
+    struct keyspace *keyspace;
+    struct share *owner; // NULL: it is the gateway's
+};
+
+static struct room room_of(const struct job *job) {
+    return (struct room){job->link->keyspace, job->has_own_room ? job->link->share : NULL};
+}
+
+static void fill_room(struct room room, int64_t bytes) {
+    if (room.owner != NULL)
+        share_hold(room.owner, SHARE_UPLOAD_BYTES, bytes);
+    else
+        room.keyspace->upload_bytes += (uint64_t)bytes;
+}
+
+static bool has_room(struct room room, const struct job *job) {
+    uint64_t taken = room.owner != NULL ? share_held(room.owner, SHARE_UPLOAD_BYTES)
+                                        : room.keyspace->upload_bytes;
+    return taken == 0 || taken + job->upload_bytes <= UPLOAD_BYTES_MAX;
+}
+
+static struct job *next_uploader(struct room room) {
+    GQueue *line = room.owner != NULL ? fair_line(&room.keyspace->paced_uploaders, room.owner)
+                                      : fair_first(&room.keyspace->uploaders);
+    return line != NULL ? g_queue_peek_head(line) : NULL;
+}
+
+static GQueue *line_of(const struct job *job) {
+    struct keyspace *keyspace = job->link->keyspace;
+    return fair_line(job->has_own_room ? &keyspace->paced_uploaders : &keyspace->uploaders,
+                     job->link->share);
 }
 
 // False: it is attempted again when it has its room.
 static bool take_room(struct job *job) {
-    struct keyspace *keyspace = job->link->keyspace;
+    const struct share *share = job->link->share;
     uint64_t bytes = plan_bytes(&job->plan);
     if (job->upload_bytes != 0 || bytes <= SMALL_BYTES) return true;
     job->upload_bytes = bytes;
-    if (keyspace->uploaders.length == 0 && has_room(keyspace, job)) {
-        keyspace->upload_bytes += bytes;
+    job->has_own_room =
+        share_is_paced(share) ||
+        (share != NULL && share_held(share, SHARE_UPLOAD_BYTES) + bytes <= OWN_BYTES);
+    if (next_uploader(room_of(job)) == NULL && has_room(room_of(job), job)) {
+        fill_room(room_of(job), (int64_t)bytes);
         return true;
     }
     count(job, COUNT_COMMITS_QUEUED);
-    g_queue_push_tail(&keyspace->uploaders, job);
+    g_queue_push_tail(line_of(job), job);
     return false;
 }
 
-static void pass_room(struct keyspace *keyspace, uint64_t bytes) {
-    keyspace->upload_bytes -= bytes;
-    for (struct job *next;
-         (next = g_queue_peek_head(&keyspace->uploaders)) != NULL && has_room(keyspace, next);) {
-        keyspace->upload_bytes += next->upload_bytes;
-        attempt_later(g_queue_pop_head(&keyspace->uploaders), 0);
+static void pass_room(struct room room, uint64_t bytes) {
+    fill_room(room, -(int64_t)bytes);
+    for (struct job *next; (next = next_uploader(room)) != NULL && has_room(room, next);) {
+        g_queue_pop_head(room.owner != NULL ? line_of(next) : fair_next(&room.keyspace->uploaders));
+        fill_room(room, (int64_t)next->upload_bytes);
+        attempt_later(next, 0);
     }
 }
 
@@ -53,7 +88,7 @@ static void pass_room(struct keyspace *keyspace, uint64_t bytes) {
 static void give_up_room(struct job *job) {
     uint64_t bytes = job->upload_bytes;
     job->upload_bytes = 0;
-    if (bytes != 0) pass_room(job->link->keyspace, bytes);
+    if (bytes != 0) pass_room(room_of(job), bytes);
 }
 
 // ---------------------------------------------------------------- turns
@@ -80,14 +115,14 @@ static bool take_turn_and_room(struct job *job) {
 // ---------------------------------------------------------------- steps
 
 static void finish(struct job *job, uint16_t status) {
-    struct keyspace *keyspace = job->link->keyspace;
+    const struct room room = room_of(job);
     uint64_t upload_bytes = job->upload_bytes;
     mirror_unpin(mirror_of(job), &job->pin); // nothing is forgotten during `done`
     plan_clear(&job->plan);
     g_clear_pointer(&job->task, g_free);
     turns_release(&job->contender);
     job->done(job, status);
-    if (upload_bytes != 0) pass_room(keyspace, upload_bytes);
+    if (upload_bytes != 0) pass_room(room, upload_bytes);
 }
 
 static void attempt_after_wait(void *context, uint16_t status) {
@@ -180,7 +215,7 @@ static void take_result(void *context, struct conclave_result *result, uint16_t 
     }
 }
 
-static uint16_t send_plan(struct job *job, uint64_t now_ns) {
+static uint16_t send_plan(struct job *job) {
     const struct engine_transaction transaction = {.steps = (const void *)job->plan.steps->data,
                                                    .count = job->plan.steps->len,
                                                    .needs_no_results = true};
@@ -203,7 +238,7 @@ static void commit(struct job *job) {
                       : !fits(job)               ? WIRE_TOO_LARGE
                                                  : WIRE_OK;
     if (status == WIRE_OK && !take_turn_and_room(job)) return;
-    if (status == WIRE_OK) status = send_plan(job, now_ns);
+    if (status == WIRE_OK) status = send_plan(job);
     count(job, status == WIRE_OK ? COUNT_COMMITS : COUNT_COMMITS_REFUSED);
     if (status != WIRE_OK)
         finish(job, status);
@@ -253,7 +288,7 @@ static void attempt(struct job *job) {
     job->oldest = 0;
     if (job->continue_plan != NULL) {
         job->make_plan(job);
-        job->chore = (struct chore){plan_slice};
+        job->chore = (struct chore){plan_slice, .share = job->link->share};
         chore_start(mirror, &job->chore);
         return;
     }

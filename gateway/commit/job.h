@@ -8,7 +8,8 @@
 // A plan is never sent again after it may have run. Jobs whose guards fail on the same key take
 // turns (turns.h), so that a busy key costs one commit for each of them. Large commits wait until
 // the mirror has the earlier ones, or they would push events out of the nodes' history faster than
-// mirrors read them.
+// mirrors read them. An identity with the quota `requests` waits only for its own, and nobody else
+// waits for it.
 #ifndef CONCLAVE_GATEWAY_JOB_H
 #define CONCLAVE_GATEWAY_JOB_H
 
@@ -50,7 +51,8 @@ struct job { // the caller's memory until `done`. Start with zeros
     struct contender contender;
     uint64_t conflict;     // the next plan needs the mirror at this position
     struct key_task *task; // memory for its transaction
-    uint64_t upload_bytes; // its part of keyspace->upload_bytes, or what it waits for
+    uint64_t upload_bytes; // the room for large commits that it has, or waits for
+    bool has_own_room;     // that room is its identity's
     uint64_t deadline_ns;
     struct chore chore;
     struct mirror_pin pin;

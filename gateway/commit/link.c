@@ -150,6 +150,7 @@ static void take_rights(void *context, const struct engine_result *result) {
     rights_clear(&link->rights);
     link->rights = link->reading;
     link->reading = (struct rights){0};
+    share_set_quotas(link->share, rights_quotas(&link->rights));
     // If a second answer is not newer than the first, the mirror is from another cluster.
     bool outdated = link->rights_access != result->revision || link->rights_ns == 0;
     link->rights_access = result->revision;
@@ -239,7 +240,8 @@ static void prepare(struct link *link, struct link_wait *wait, uint64_t position
         .changed = changed,
         .deadline_ns = waits ? link_now_ns(link) + link->keyspace->timeout_ns : 0,
         .done = after_mirror,
-        .context = wait};
+        .context = wait,
+        .share = link->share};
 }
 
 void link_await(struct link *link, struct link_wait *wait, uint64_t position, uint64_t changed) {

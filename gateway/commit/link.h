@@ -10,6 +10,7 @@
 #include "mirror/mirror.h"
 #include "mirror/names.h"
 #include "rights.h"
+#include "shares/fair_queue.h"
 
 struct keyspace { // what all links of a gateway share
     struct mirror *mirror;
@@ -31,7 +32,8 @@ struct keyspace { // what all links of a gateway share
     struct turns *turns;          // see turns.h. The follower makes them. NULL: there are none
     uint64_t id;                  // of this run of the gateway. turns_create() draws it if it is 0
     uint64_t upload_bytes;        // of large commits that the mirror does not have yet
-    GQueue uploaders;             // jobs that wait until that is less
+    struct fair_queue uploaders;  // jobs that wait until that is less
+    struct fair_queue paced_uploaders; // those that wait for their identity's own room
 };
 
 void keyspace_set_birth(struct keyspace *keyspace, uint64_t birth);
@@ -52,7 +54,7 @@ struct link {
     // Until when the cluster has accepted its credentials. May be NULL.
     uint64_t (*accepted_until_ns)(const struct link *link);
     bool was_full; // a request has ended with WIRE_FULL. Its owner reports that, and clears it
-    uint64_t watch_bytes; // for the services: the memory that its watches take
+    struct share *share; // of its identity. NULL for the gateway's own links
 
     // Only link.c changes these.
     GQueue unsent, sent; // waits for the next barrier, and for the one that is on its way

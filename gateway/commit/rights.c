@@ -44,6 +44,15 @@ bool rights_equal(const struct rights *a, const struct rights *b) {
     return is_equal;
 }
 
+struct share_quotas rights_quotas(const struct rights *rights) {
+    uint64_t quotas[WIRE_QUOTAS] = {0};
+    for (uint32_t i = 0; i < rights_count(rights); i++) {
+        const struct wire_rule *rule = rights->rules->pdata[i];
+        if (rule->permissions == 0) memcpy(quotas, rule + 1, MIN(rule->length, sizeof quotas));
+    }
+    return (struct share_quotas){quotas[WIRE_QUOTA_REQUESTS], quotas[WIRE_QUOTA_WATCHES]};
+}
+
 // The rules are sorted, so one pass moves the beginning of the range over all that it covers.
 bool rights_skip_covered(const struct rights *rights, uint8_t permission, struct range *range,
                          uint8_t room[WIRE_NAME_MAX]) {

@@ -6,6 +6,7 @@
 
 #include "common/bytes.h"
 #include "conclave_ops.h"
+#include "shares/share.h"
 
 struct rights {       // all zeros: it may do nothing
     GPtrArray *rules; // struct wire_rule, sorted by their prefixes
@@ -16,6 +17,8 @@ uint32_t rights_add(struct rights *rights, struct bytes list);
 void rights_clear(struct rights *rights);
 bool rights_equal(const struct rights *a, const struct rights *b);
 uint32_t rights_count(const struct rights *rights);
+// They are the prefix of a rule without permissions. Nodes send it from feature level 13 on.
+struct share_quotas rights_quotas(const struct rights *rights);
 // Do the rules together give this one permission for every name of the range?
 bool rights_cover(const struct rights *rights, uint8_t permission, struct range range);
 // The same, but after false, range->from is the first name without it. That may be in `room`.

@@ -7,7 +7,8 @@
 #include "common/metrics.h"
 #include "common/tables.h"
 
-#define TENURE_NS  (5 * MS_NS) // for which a gateway keeps a turn that others wait for
+#define TENURE_NS  (5 * MS_NS)  // for which a gateway keeps a turn that others wait for
+#define PACED_NS   (50 * MS_NS) // for which others wait for a holder that has the quota `requests`
 #define LOSSES_MAX 3u // with the first bid. A commit that was on its way can cause one of them
 
 struct turn {
@@ -18,6 +19,7 @@ struct turn {
     GQueue waiting, writers; // contenders that guard the key, and those that only write it
     uint64_t begun_ns;       // when the gateway has begun to use its bid
     uint64_t begun_place;    // of that bid
+    uint64_t held_ns;        // when the holder has got it
     uint32_t losses;         // of the holder
     bool needs_bid;
 };
@@ -93,6 +95,7 @@ static gint compare_turns(const struct turn *a, const struct turn *b) {
 static void hold(struct turn *turn, struct contender *contender) {
     g_assert(turn->holder == NULL);
     turn->holder = contender;
+    turn->held_ns = now_ns(turn->turns);
     turn->losses = 0;
     if (contender->held == NULL) contender->held = g_ptr_array_new();
     guint at = contender->held->len;
@@ -288,6 +291,35 @@ static void wake_late(GQueue *queue, uint64_t time_ns) {
         wake_first(queue);
 }
 
+// Returns whether other identities wait.
+static bool let_others_pass(GQueue *queue, const struct share *share) {
+    guint own = 0;
+    GList *link = queue->head;
+    for (guint left = queue->length; left > 0; left--) {
+        GList *node = link;
+        link = link->next;
+        if (((struct contender *)node->data)->link->share != share) continue;
+        g_queue_unlink(queue, node);
+        g_queue_push_tail_link(queue, node);
+        own++;
+    }
+    return own < queue->length;
+}
+
+// Its quota can make a commit take seconds. The commit goes on without the turn.
+static void hurry_holder(struct turn *turn) {
+    struct contender *holder = turn->holder;
+    if (holder == NULL || !share_is_paced(holder->link->share) ||
+        now_ns(turn->turns) < turn->held_ns + PACED_NS)
+        return;
+    bool has_rivals = let_others_pass(&turn->waiting, holder->link->share);
+    if (!let_others_pass(&turn->writers, holder->link->share) && !has_rivals) return;
+    metrics[COUNT_TURNS_YIELDED]++;
+    g_ptr_array_remove(holder->held, turn);
+    if (holder->held->len == 0) g_clear_pointer(&holder->held, g_ptr_array_unref);
+    turn->holder = NULL;
+}
+
 // The next tick frees the turns.
 static void forget_all(void *context) {
     GHashTableIter each;
@@ -316,6 +348,7 @@ void turns_tick(struct turns *turns) {
         struct turn *turn = each->data;
         wake_late(&turn->waiting, now_ns(turns));
         wake_late(&turn->writers, now_ns(turns));
+        hurry_holder(turn);
         const struct contender *first = first_waiter(turn);
         bids_tick(&turn->bids, first != NULL ? first->link : NULL);
         review(turn, NULL);

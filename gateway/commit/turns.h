@@ -9,7 +9,8 @@
 // No guard has to enforce this. A rival can only win a guard if its mirror has the key's last
 // change, and then it has all earlier bids too.
 //
-// A job takes several turns in the order of their names, so jobs cannot wait for each other.
+// A job takes several turns in the order of their names, so jobs cannot wait for each other. One
+// whose identity has the quota `requests` loses a turn if it keeps other identities waiting.
 #ifndef CONCLAVE_GATEWAY_TURNS_H
 #define CONCLAVE_GATEWAY_TURNS_H
 

@@ -140,7 +140,8 @@ void kv_delete(struct rpc_call *call, const ProtobufCMessage *message) {
     const Etcd__DeleteRangeRequest *request = (const void *)message;
     if (!kv_accept(call, txn_op_of_delete(request))) return;
     struct deletion *deletion = g_new(struct deletion, 1);
-    *deletion = (struct deletion){{send_response}, call, request, *request};
+    const struct link *link = rpc_user(call);
+    *deletion = (struct deletion){{send_response, .share = link->share}, call, request, *request};
     etcd__delete_range_response__init(&deletion->response);
     run_part(deletion);
 }

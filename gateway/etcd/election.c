@@ -189,7 +189,8 @@ static void follow(struct observer *observer, const Etcd__ResponseOp *response) 
     struct range range = key != NULL
                              ? view_range(&observer->watched, key->key, (ProtobufCBinaryData){0})
                              : observer->queue;
-    observer->watcher = (struct watcher){&hooks, range, revision + 1};
+    observer->watcher =
+        (struct watcher){&hooks, range, revision + 1, observer->lasting.link->share};
     observer->watching = observer->has_begun = true;
     watcher_add(mirror, &observer->watcher);
 }
@@ -217,11 +218,18 @@ static void tick(struct lasting *lasting) {
 }
 
 static void clear(struct lasting *lasting) {
+    share_hold(lasting->link->share, SHARE_WATCHES, -1);
     view_clear(&((struct observer *)lasting)->view);
 }
 
 void election_observe(struct rpc_call *call, const ProtobufCMessage *request) {
     static const struct lasting_hooks hooks = {resume, tick, .stop = stop, .clear = clear};
+    struct share *share = ((struct link *)rpc_user(call))->share;
+    if (!share_may_watch(share, 1)) {
+        etcd_finish(call, ETCD_WATCH_QUOTA);
+        return;
+    }
+    share_hold(share, SHARE_WATCHES, 1);
     struct observer *observer = lasting_begin(call, &hooks, sizeof *observer);
     observer->queue = queue_range(&observer->view, ((const Etcd__LeaderRequest *)request)->name);
     look(observer);

@@ -90,7 +90,7 @@ static bool has_lost_key(const struct claim *claim) {
 static void watch_ahead(struct claim *claim, const Etcd__KeyValue *ahead, uint64_t revision) {
     static const struct watcher_hooks hooks = {take_events, take_compaction};
     struct range range = view_range(&claim->ahead, ahead->key, (ProtobufCBinaryData){0});
-    claim->watcher = (struct watcher){&hooks, range, revision + 1};
+    claim->watcher = (struct watcher){&hooks, range, revision + 1, claim->lasting.link->share};
     claim->watching = claim->is_pending = true;
     claim->repeats = 0;
     watcher_add(claim->lasting.etcd->mirror, &claim->watcher);

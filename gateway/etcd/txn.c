@@ -277,7 +277,7 @@ void txn_start_large(struct etcd *etcd, struct link *link, Etcd__RequestOp op,
                         op,
                         hooks,
                         context,
-                        .chore.run = respond,
+                        .chore = {respond, .share = link->share},
                         .view = {etcd->mirror, .counts = &etcd->counts}};
     job_run(&run->job);
 }

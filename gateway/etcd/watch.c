@@ -7,9 +7,8 @@
 #include "view.h"
 
 #define NO_WATCH (-1)
-// The memory of all watches, and of those of one user. It has room for more than a million with usual keys.
-#define GATEWAY_BYTES_MAX (1024 * MIB)
-#define USER_BYTES_MAX    (GATEWAY_BYTES_MAX / 4)
+#define GATEWAY_BYTES_MAX                                                                          \
+    (1024 * MIB) // of all watches. That is more than a million with usual keys
 #define CHECKED_WATCHES_MAX                                                                        \
     10000u               // beyond this, the next tick answers all requests for progress together
 #define WATCH_BYTES 512u // without its range
@@ -56,15 +55,10 @@ static uint64_t bytes_of(const struct watch *watch) {
     return WATCH_BYTES + 2 * watch->watcher.range.from.length + watch->watcher.range.to.length;
 }
 
-static bool has_room(const struct watch *watch) {
-    const struct link *link = watch->stream->lasting.link;
-    return metrics[GAUGE_WATCH_BYTES] + bytes_of(watch) <= GATEWAY_BYTES_MAX &&
-           (link == link->keyspace->own || link->watch_bytes + bytes_of(watch) <= USER_BYTES_MAX);
-}
-
 static void charge(const struct watch *watch, int64_t sign) {
-    metrics[GAUGE_WATCH_BYTES] += (uint64_t)sign * bytes_of(watch);
-    watch->stream->lasting.link->watch_bytes += (uint64_t)sign * bytes_of(watch);
+    share_hold(watch->watcher.share, SHARE_WATCHES, sign);
+    share_hold(watch->watcher.share, SHARE_WATCH_BYTES, sign * (int64_t)bytes_of(watch));
+    metrics[GAUGE_WATCH_BYTES] = shares_total(SHARE_WATCH_BYTES);
 }
 
 static void free_watch(gpointer watch) {
@@ -257,7 +251,9 @@ static const char *find_refusal(const struct watch_stream *stream, const struct 
     if (range_is_empty(watch->watcher.range)) return "mvcc: watcher range is empty";
     if (watch->id != 0 && g_hash_table_contains(stream->watches, &watch->id))
         return "mvcc: duplicate watch ID provided on the WatchStream";
-    return has_room(watch)
+    if (!share_may_watch(watch->watcher.share, 1)) return etcd_error_text(ETCD_WATCH_QUOTA);
+    return share_has_room(watch->watcher.share, SHARE_WATCH_BYTES, bytes_of(watch),
+                          GATEWAY_BYTES_MAX)
                ? NULL
                : "conclave: watches take too much memory. Close some, or use another gateway";
 }
@@ -302,7 +298,7 @@ static struct watch *read_request(struct watch_stream *stream,
         view_range(&view, request->key.len > 0 ? request->key : (ProtobufCBinaryData){1, &lowest},
                    request->range_end);
     struct watch *watch = g_malloc(sizeof *watch + range.from.length + range.to.length);
-    *watch = (struct watch){.watcher.hooks = &hooks,
+    *watch = (struct watch){.watcher = {&hooks, .share = stream->lasting.link->share},
                             .stream = stream,
                             .id = request->watch_id,
                             .start = request->start_revision,

@@ -183,6 +183,7 @@ static void close_oldest(struct users *users) {
     struct user *user = g_queue_pop_head_link(&users->idle)->data;
     g_assert(user->is_proved && user->calls == 0);
     g_hash_table_remove(users->by_link, user->link);
+    share_hold(user->link->share, SHARE_HANDLES, -1);
     metrics[GAUGE_USERS] = --users->proved;
     end_user(user);
 }
@@ -240,6 +241,7 @@ static void end_trial(struct user *user, enum login_result result, const char *r
     if (result == LOGIN_ACCEPTED) {
         user->is_proved = true;
         g_hash_table_insert(users->by_link, user->link, user);
+        share_hold(user->link->share, SHARE_HANDLES, 1);
         metrics[GAUGE_USERS] = ++users->proved;
         metrics[COUNT_USERS_OPENED]++;
         tend_soon(users, true);
@@ -285,7 +287,8 @@ static void take_rights(void *context, uint16_t status) {
     enum login_result result = judge(user, status, &reason);
     if (user->is_proved)
         answer_logins(user, result, reason);
-    else if (result == LOGIN_ACCEPTED && !make_room(user->users))
+    else if (result == LOGIN_ACCEPTED && !make_room(user->users) &&
+             !share_has_room(user->link->share, SHARE_HANDLES, 1, user->users->options->limit))
         end_trial(user, LOGIN_FULL,
                   "The gateway serves as many users as [users] limit allows: raise it, or use "
                   "another gateway.");

@@ -1,4 +1,4 @@
-suites = ['catalog', 'history', 'image', 'jobs', 'names', 'plans', 'reads', 'rights', 'watchers', 'work']
+suites = ['catalog', 'history', 'image', 'jobs', 'names', 'plans', 'reads', 'rights', 'shares', 'watchers', 'work']
 sources = []
 foreach name : suites
   sources += 'test_' + name + '.c'

@@ -47,7 +47,7 @@ static void queued_commits_that_time_out_need_no_deep_stack(void **state) {
         job_run(&jobs[i]);
     }
     work(keyspace.mirror);
-    assert_int_equal(keyspace.uploaders.length, JOBS);
+    assert_int_equal(fair_length(&keyspace.uploaders), JOBS);
     now_ns += 2 * SECOND_NS;
     jobs[JOBS] =
         (struct job){&link, plan_large_put, note_frame, .upload_bytes = MIB, .deadline_ns = 1};
