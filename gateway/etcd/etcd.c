@@ -15,8 +15,11 @@
 #define METHOD(path, json, kind, request, handler, ...)                                            \
     { path, {json}, RPC_##kind, &etcd__##request##__descriptor, .handle = handler, __VA_ARGS__ }
 // Early releases of etcd had a second path for these.
-#define LEASE_METHOD(path, json, request, handler)                                                 \
-    { path, {json, "kv/" json}, RPC_UNARY, &etcd__##request##__descriptor, .handle = handler }
+#define LEASE_METHOD(path, json, request, handler, ...)                                            \
+    {                                                                                              \
+        path, {json, "kv/" json}, RPC_UNARY, &etcd__##request##__descriptor, .handle = handler,    \
+                                                                             __VA_ARGS__           \
+    }
 
 static bool always(const ProtobufCMessage *request) {
     return true;
@@ -41,16 +44,19 @@ static const struct rpc_method methods[] = {
 
     METHOD("/etcdserverpb.Lease/LeaseGrant", "lease/grant", UNARY, lease_grant_request, lease_grant_call),
     METHOD("/etcdserverpb.Lease/LeaseKeepAlive", "lease/keepalive", STREAM, lease_request,
-           keepalive_take, .flags = WORKS_WHILE_LOADING, .is_urgent = true),
-    LEASE_METHOD("/etcdserverpb.Lease/LeaseRevoke", "lease/revoke", lease_request, lease_revoke_call),
+           keepalive_take, .flags = WORKS_WHILE_LOADING, .is_urgent = true, .is_vital = true),
+    LEASE_METHOD("/etcdserverpb.Lease/LeaseRevoke", "lease/revoke", lease_request,
+                 lease_revoke_call, .is_vital = true),
     LEASE_METHOD("/etcdserverpb.Lease/LeaseTimeToLive", "lease/timetolive", lease_time_to_live_request, lease_read_call),
     LEASE_METHOD("/etcdserverpb.Lease/LeaseLeases", "lease/leases", empty, lease_list_call),
 
     METHOD("/v3lockpb.Lock/Lock", "lock/lock", UNARY, lock_request, lock_acquire_call),
-    METHOD("/v3lockpb.Lock/Unlock", "lock/unlock", UNARY, unlock_request, lock_release_call),
+    METHOD("/v3lockpb.Lock/Unlock", "lock/unlock", UNARY, unlock_request, lock_release_call,
+           .is_vital = true),
     METHOD("/v3electionpb.Election/Campaign", "election/campaign", UNARY, campaign_request, election_campaign),
     METHOD("/v3electionpb.Election/Proclaim", "election/proclaim", UNARY, proclaim_request, election_proclaim),
-    METHOD("/v3electionpb.Election/Resign", "election/resign", UNARY, resign_request, election_resign),
+    METHOD("/v3electionpb.Election/Resign", "election/resign", UNARY, resign_request,
+           election_resign, .is_vital = true),
     METHOD("/v3electionpb.Election/Leader", "election/leader", UNARY, leader_request, election_leader),
     METHOD("/v3electionpb.Election/Observe", "election/observe", SERVER_STREAM, leader_request, election_observe),
 
@@ -111,6 +117,10 @@ static void admit(void *context, struct rpc_call *call) {
 
 static void release(void *context, void *user) {
     users_release(((struct etcd *)context)->users, user);
+}
+
+static struct share *share_of(void *user) {
+    return ((struct link *)user)->share;
 }
 
 // ---------------------------------------------------------------- for the handlers
@@ -179,7 +189,7 @@ struct etcd *etcd_create(struct event_base *loop, struct cluster *cluster, struc
         .options = options,
         .keyspace = cluster_keyspace(cluster),
         .mirror = cluster_keyspace(cluster)->mirror,
-        .service = {methods, G_N_ELEMENTS(methods), etcd, admit, release, pages_get},
+        .service = {methods, G_N_ELEMENTS(methods), etcd, admit, release, pages_get, share_of},
         .member_id = members_own_id(options),
         .tick = event_new(loop, -1, EV_PERSIST, tick, etcd),
         .sweep = evtimer_new(loop, sweep, etcd),

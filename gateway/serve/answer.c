@@ -105,11 +105,18 @@ void call_fail_decoding(struct rpc_call *call, const struct arena *arena, enum r
 // ---------------------------------------------------------------- answering
 
 void rpc_admit(struct rpc_call *call, void *user) {
+    static const char no_seat[] = "conclave: the gateway has as many connections as [limits] "
+                                  "connections allows. Use another one";
+    const struct rpc_service *service = call->connection->server->service;
     g_assert(call->stage == CALL_ADMITTING);
     call->stage = CALL_ADMITTED;
     call->is_admitted = true;
     call->user = user;
+    call->share = service->share_of != NULL ? service->share_of(user) : NULL;
     call_wake(call);
+    if (seats_identify(call->connection, call->share)) return;
+    call_fail(call, COUNT_CONNECTIONS_REFUSED, RPC_UNAVAILABLE, "%s", no_seat);
+    connection_stop(call->connection, no_seat);
 }
 
 void rpc_finish(struct rpc_call *call, enum rpc_code code, const char *text) {

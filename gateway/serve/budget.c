@@ -7,6 +7,10 @@
 //
 // What one response has beyond the usual size is bulk. Bulk counts only against other bulk, so a
 // large list does not stop the calls beside it.
+//
+// If one identity fills the buffers, a modest one (shares/share.h) uses the reserve. Requests can
+// stay for ever, as those of an open transaction do. So if the reserve for them is full too, the
+// identity that holds most loses connections.
 #include "clocks.h"
 #include "serve/call.h"
 
@@ -27,8 +31,14 @@ static size_t readable(struct held held) {
 }
 
 static void note_progress(struct connection *connection) {
-    connection->behind_since_ns = clock_read_ns(CLOCK_MONOTONIC_COARSE);
+    connection->behind_since_ns = 0;
     connection->taken_bytes = 0;
+}
+
+// Most output has left by now, and needs no clock.
+void budget_note_flush(struct connection *connection) {
+    if (connection->behind_since_ns == 0 && readable(connection->held) > 0)
+        connection->behind_since_ns = clock_read_ns(CLOCK_MONOTONIC_COARSE);
 }
 
 void budget_note_taken(struct connection *connection, size_t bytes) {
@@ -43,8 +53,27 @@ static size_t amount(struct held held, enum direction direction, size_t own) {
     return own > USUAL_BYTES ? held.output : held.output - held.bulk;
 }
 
+static bool is_same(struct held a, struct held b) {
+    return a.input == b.input && a.output == b.output && a.bulk == b.bulk &&
+           a.reserved == b.reserved;
+}
+
+static void charge(struct share *share, struct held before, struct held now) {
+    if (now.input != before.input)
+        share_hold(share, SHARE_INPUT_BYTES, (int64_t)now.input - (int64_t)before.input);
+    if (now.output != before.output)
+        share_hold(share, SHARE_OUTPUT_BYTES, (int64_t)now.output - (int64_t)before.output);
+}
+
+void budget_move(struct connection *connection, struct share *share) {
+    charge(connection->share, connection->held, (struct held){0});
+    charge(share, (struct held){0}, connection->held);
+}
+
 void budget_hold(struct connection *connection, struct held now) {
     struct held *total = &connection->server->held;
+    if (is_same(now, connection->held)) return;
+    charge(connection->share, connection->held, now);
     if (readable(now) > 0 && readable(connection->held) == 0) note_progress(connection);
     metrics[GAUGE_REQUEST_BYTES] = total->input += now.input - connection->held.input;
     metrics[GAUGE_RESPONSE_BYTES] = total->output += now.output - connection->held.output;
@@ -54,6 +83,7 @@ void budget_hold(struct connection *connection, struct held now) {
 }
 
 static void set_held(struct rpc_call *call, struct held now) {
+    if (is_same(now, call->held)) return;
     struct held all = call->connection->held;
     budget_hold(call->connection, (struct held){all.input + now.input - call->held.input,
                                                 all.output + now.output - call->held.output,
@@ -103,41 +133,95 @@ static bool is_within(size_t held, size_t limit, size_t own) {
     return held <= (own > SMALL_BYTES ? limit - limit / 8 : limit);
 }
 
-// ---------------------------------------------------------------- slow readers
+// ---------------------------------------------------------------- making room
 
-// The connection that holds most among those that have not caught up for a while, or NULL.
-// *leaving gets what those hold that are about to be closed.
-static struct connection *find_slow_reader(const struct server *server, enum direction direction,
-                                           size_t own, size_t *leaving) {
+struct need {
+    const struct connection *connection;
+    enum direction direction;
+    enum resource resource;
+    size_t own;     // the bytes of the message that needs room
+    size_t limit;   // with the reserve, if it may use that
+    size_t excess;  // bulk that the largest holder has beyond the limit. It does not count
+    bool displaces; // it may close connections of `largest`
+    const struct share *largest;
+};
+
+static struct need need_of(const struct connection *connection, enum direction direction,
+                           size_t own) {
+    enum resource resource = direction == INPUT ? SHARE_INPUT_BYTES : SHARE_OUTPUT_BYTES;
+    size_t limit = connection->server->options->buffer_bytes;
+    struct need need = {connection, direction, resource, own, limit};
+    if (!share_is_modest(connection->share, resource, direction == OUTPUT ? own : 0)) return need;
+    need.limit += share_reserve(limit);
+    need.largest = shares_largest(resource);
+    need.displaces = direction == INPUT && connection->share != NULL;
+    if (direction == OUTPUT && own > USUAL_BYTES)
+        need.excess = MAX(share_held(need.largest, resource), limit) - limit;
+    return need;
+}
+
+static bool is_slow(const struct connection *connection, uint64_t now_ns) {
+    return readable(connection->held) > 0 && connection->behind_since_ns != 0 &&
+           now_ns - connection->behind_since_ns > CATCH_UP_NS;
+}
+
+// No identity loses a connection to one that holds more.
+static bool must_yield(const struct need *need, const struct connection *other, uint64_t now_ns) {
+    if (need->displaces && other->share == need->largest) return true;
+    return is_slow(other, now_ns) && share_held(other->share, need->resource) >=
+                                         share_held(need->connection->share, need->resource);
+}
+
+// The connection that holds most among those that must yield, or NULL. *leaving gets what those
+// hold that are about to go.
+static struct connection *find_worst(const struct need *need, size_t *leaving) {
     struct connection *worst = NULL;
     uint64_t now_ns = clock_read_ns(CLOCK_MONOTONIC_COARSE);
+    size_t most = 0;
     *leaving = 0;
-    for (GList *link = server->connections.head; link != NULL; link = link->next) {
+    for (GList *link = need->connection->server->connections.head; link != NULL;
+         link = link->next) {
         struct connection *other = link->data;
-        size_t held = amount(other->held, direction, own);
-        if (other->stage == CONNECTION_BROKEN)
+        size_t held = amount(other->held, need->direction, need->own);
+        if (other->stage == CONNECTION_BROKEN ||
+            (other->stage == CONNECTION_CLOSED && must_yield(need, other, now_ns))) {
             *leaving += held;
-        else if (held > (worst != NULL ? amount(worst->held, direction, own) : 0) &&
-                 readable(other->held) > 0 && now_ns - other->behind_since_ns > CATCH_UP_NS)
+        } else if (held > most && must_yield(need, other, now_ns)) {
             worst = other;
+            most = held;
+        }
     }
     return worst;
 }
 
-// `own`: the bytes of the message that needs it.
-static bool make_room(struct server *server, enum direction direction, size_t own) {
-    size_t limit = server->options->buffer_bytes;
-    if (is_within(amount(server->held, direction, own), limit, own)) return true;
-    for (size_t leaving;;) {
-        struct connection *worst = find_slow_reader(server, direction, own, &leaving);
-        if (is_within(amount(server->held, direction, own) - leaving, limit, own)) return true;
-        if (worst == NULL) return false;
+static void disconnect(struct connection *connection) {
+    if (is_slow(connection, clock_read_ns(CLOCK_MONOTONIC_COARSE))) {
         metrics[COUNT_SLOW_READERS]++;
-        server_warn(server,
+        server_warn(connection->server,
                     "disconnected a client that had not read %llu KiB, because [limits] buffers is "
                     "full",
-                    readable(worst->held) / KIB);
-        connection_break(worst);
+                    readable(connection->held) / KIB);
+    } else {
+        metrics[COUNT_CONNECTIONS_YIELDED]++;
+        server_warn(connection->server,
+                    "closed a connection of %s with %llu KiB of requests, because [limits] buffers "
+                    "is full and another user needs room",
+                    share_name(connection->share), connection->held.input / KIB);
+    }
+    connection_break(connection);
+}
+
+static bool make_room(const struct connection *connection, enum direction direction, size_t own) {
+    const struct server *server = connection->server;
+    size_t total = amount(server->held, direction, own);
+    if (is_within(total, server->options->buffer_bytes, own)) return true;
+    const struct need need = need_of(connection, direction, own);
+    if (is_within(total - need.excess, need.limit, own)) return true;
+    for (size_t leaving;;) {
+        struct connection *worst = find_worst(&need, &leaving);
+        if (is_within(total - leaving, need.limit, own)) return true;
+        if (worst == NULL) return false;
+        disconnect(worst);
     }
 }
 
@@ -154,7 +238,7 @@ bool budget_has_room(struct connection *connection, enum direction direction, si
         amount(connection->held, OUTPUT, own) <= FULL_BYTES)
         return true;
     return budget_is_within_share(connection, direction, own) &&
-           make_room(connection->server, direction, own);
+           make_room(connection, direction, own);
 }
 
 bool budget_is_overrun(const struct connection *connection) {
@@ -163,11 +247,31 @@ bool budget_is_overrun(const struct connection *connection) {
            server->held.output > 2 * server->options->buffer_bytes;
 }
 
+void budget_shed(struct rpc_call *call) {
+    call_fail(call, COUNT_REQUESTS_SHED, RPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
+}
+
 bool budget_check_input(struct rpc_call *call) {
     budget_update(call);
     if (budget_has_room(call->connection, INPUT, call->held.input)) return true;
-    call_fail(call, COUNT_REQUESTS_SHED, RPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
+    budget_shed(call);
     return false;
+}
+
+// A client that is refused at once can send its large request again at any rate.
+void budget_check_arrival(struct rpc_call *call) {
+    struct share *share = call->connection->share;
+    budget_update(call);
+    if (budget_has_room(call->connection, INPUT, call->held.input)) return;
+    if (!share_is_paced(share) || call->held.input <= SMALL_BYTES) {
+        budget_shed(call);
+        return;
+    }
+    share_charge(share, CALL_WINDOW_BYTES * SHARE_BYTE_NS);
+    call->is_shed = true;
+    call->pace.is_paid = false;
+    buffer_clear(&call->input);
+    budget_update(call);
 }
 
 bool rpc_is_congested(const struct rpc_call *call) {

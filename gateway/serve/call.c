@@ -12,8 +12,13 @@ static const struct rpc_service *service_of(const struct rpc_call *call) {
 void call_wake(struct rpc_call *call) {
     struct server *server = call->connection->server;
     if (call->queue != NULL) return;
-    call->queue = call_is_urgent(call) ? &server->urgent : &server->ready;
+    call->queue = fair_line(call_is_urgent(call) ? &server->urgent : &server->ready,
+                            call->share != NULL ? call->share : call->connection->share);
     g_queue_push_tail_link(call->queue, &call->ready_link);
+}
+
+static void take_payment(void *call) {
+    call_wake(call);
 }
 
 static void leave_queue(struct rpc_call *call) {
@@ -53,6 +58,7 @@ struct rpc_call *call_create(struct connection *connection) {
     arena_init(&call->arena);
     call->connection = connection;
     call->link.data = call->ready_link.data = call;
+    call->pace = (struct share_wait){take_payment, call};
     call->is_attached = true;
     call->http_status = 200;
     call->begin_ns = node_clock_ns();
@@ -69,9 +75,11 @@ static bool takes_input(const struct rpc_call *call) {
 
 void call_receive(struct rpc_call *call, struct bytes bytes) {
     if (!takes_input(call)) return;
-    buffer_add(&call->input, bytes);
     call->uninvited_bytes += bytes.length;
-    if (budget_check_input(call)) call_wake(call);
+    if (call->is_shed) return;
+    buffer_add(&call->input, bytes);
+    budget_check_arrival(call);
+    call_wake(call);
 }
 
 void call_end_input(struct rpc_call *call) {
@@ -94,6 +102,7 @@ void call_stop(struct rpc_call *call, const char *why) {
 void call_free(struct rpc_call *call) {
     struct connection *connection = call->connection;
     leave_queue(call);
+    share_cancel(&call->pace);
     postponed_remove(call);
     budget_return(call);
     buffer_clear(&call->input);
@@ -110,6 +119,8 @@ void call_free(struct rpc_call *call) {
 static void deliver(struct rpc_call *call, size_t length) {
     const struct rpc_method *method = call->route->method;
     struct arena passing;
+    call->pace.is_paid = false;
+    share_charge(call->share, length * SHARE_BYTE_NS);
     arena_init(&passing);
     const ProtobufCMessage *message =
         call->form->decode(call, bytes_head(buffer_bytes(&call->input), length),
@@ -143,11 +154,23 @@ static void await_input(struct rpc_call *call) {
     }
 }
 
+// It pays before a message is complete, so the client gets no window for the rest while it waits.
+static bool waits_for_quota(struct rpc_call *call) {
+    enum pace pace = call->route->method->is_vital ? PACE_VITAL : PACE_ORDINARY;
+    return call->share != NULL &&
+           (call->stage == CALL_ADMITTED || call->is_shed || buffer_length(&call->input) > 0) &&
+           !share_admit(call->share, pace, &call->pace);
+}
+
 static void feed(struct rpc_call *call) {
     for (unsigned i = 0; i < MESSAGES_AT_ONCE; i++) {
         if (!takes_input(call)) return;
-        if (call->is_paused || rpc_is_congested(call)) {
+        if (call->is_paused || rpc_is_congested(call) || waits_for_quota(call)) {
             if (call->timer_is_for_input) call_set_timer(call, false); // the client is not late
+            return;
+        }
+        if (call->is_shed) {
+            budget_shed(call);
             return;
         }
         size_t length = call->form->measure(call);
@@ -203,6 +226,8 @@ static void abandon(struct rpc_call *call) {
 
 static void release(struct rpc_call *call) {
     call->stage = CALL_RELEASED;
+    call->share = NULL;
+    share_cancel(&call->pace);
     postponed_remove(call);
     if (call->is_admitted && service_of(call)->release != NULL)
         service_of(call)->release(service_of(call)->context, call->user);
@@ -210,15 +235,20 @@ static void release(struct rpc_call *call) {
     arena_clear(&call->arena);
     budget_update(call);
     invite(call); // HTTP/1.1 must read past the rest of the request
+    leave_queue(call);
 }
 
-void call_advance(struct rpc_call *call) {
-    leave_queue(call);
+// The call is introduced while it is still in the queue, so an admission does not wake it again.
+bool call_advance(struct rpc_call *call) {
+    bool is_quick = call->stage >= CALL_FINISHED ||
+                    (call->stage == CALL_HANDLED && !call_streams(call) && !call->is_answered);
     if (call->stage == CALL_NEW && !call->is_answered) introduce(call);
+    leave_queue(call);
     if (call->stage == CALL_RESUMED && !call->is_answered) repeat(call);
     tell_drained(call);
     if (call->stage == CALL_ADMITTED || call->stage == CALL_HANDLED) feed(call);
     if (call->is_answered && call->stage < CALL_FINISHED) abandon(call);
     if (call->stage == CALL_FINISHED) release(call);
     if (call->stage == CALL_RELEASED && !call->is_attached) call_free(call);
+    return !is_quick;
 }

@@ -62,6 +62,7 @@ struct rpc_call {
     struct buffer input;
     struct json_scan scan;
     bool input_has_ended;
+    bool is_shed; // its input had no room. It is refused when its identity's quota allows
     const ProtobufCMessage *request; // of a unary call
     size_t request_bytes;
     uint64_t begin_ns;
@@ -85,6 +86,8 @@ struct rpc_call {
 
     // The service's side
     void *user, *state;
+    struct share *share;    // of the user, until the call is released
+    struct share_wait pace; // for its next message
     const struct rpc_hooks *hooks;
     bool is_admitted, is_paused, owes_drained, knows_end, knows_gone;
 
@@ -130,7 +133,7 @@ void call_detach(struct rpc_call *call); // the protocol is done with it. This m
 // ---------------------------------------------------------------- for the server and the forms
 
 void call_wake(struct rpc_call *call);
-void call_advance(struct rpc_call *call);
+bool call_advance(struct rpc_call *call);               // false: it has certainly taken little time
 void call_stop(struct rpc_call *call, const char *why); // the gateway is stopping
 void call_free(struct rpc_call *call);
 void call_announce(struct rpc_call *call); // it has more output, or its answer
@@ -159,6 +162,9 @@ void budget_update(struct rpc_call *call); // after its buffers or its arena hav
 void budget_return(struct rpc_call *call); // before it is freed
 // Fails the call if it holds more input than the gateway can afford.
 bool budget_check_input(struct rpc_call *call);
+// The same after more bytes have come, but it may set `is_shed` instead.
+void budget_check_arrival(struct rpc_call *call);
+void budget_shed(struct rpc_call *call);                  // fails it
 void budget_reserve(struct rpc_call *call, size_t bytes); // for its response, until it is answered
 void budget_note_taken(struct connection *connection, size_t bytes); // of the output of a call
 // The half of budget_has_room() that is about the connection alone.

@@ -8,10 +8,9 @@
 #include "serve/call.h"
 #include "serve/tls.h"
 
-#define READ_BYTES    (64 * KIB) // for each turn of the loop
-#define LINGER_NS     (2 * SECOND_NS)
-#define OBSERVERS_MAX 64u // connections of status ports
-#define PREFACE       "PRI * HTTP/2.0"
+#define READ_BYTES (64 * KIB) // for each turn of the loop
+#define LINGER_NS  (2 * SECOND_NS)
+#define PREFACE    "PRI * HTTP/2.0"
 
 static int socket_of(const struct connection *connection) {
     return event_get_fd(&connection->readable);
@@ -266,16 +265,6 @@ static struct arrival arrival_at(const union socket_address *own, bool with_tls)
                                 !IN6_IS_ADDR_V4MAPPED(&own->v6.sin6_addr)};
 }
 
-// The oldest one makes room, so idle connections cannot keep a probe out.
-static void add_observer(struct connection *connection) {
-    GQueue *observers = &connection->server->observers;
-    connection->is_for_status = true;
-    g_queue_push_tail(observers, connection);
-    if (observers->length <= OBSERVERS_MAX) return;
-    metrics[COUNT_STATUS_EVICTIONS]++;
-    connection_break(g_queue_pop_head(observers));
-}
-
 void connection_open(struct server *server, int fd, struct listener_kind kind) {
     struct connection *connection = g_new0(struct connection, 1);
     connection->server = server;
@@ -291,7 +280,8 @@ void connection_open(struct server *server, int fd, struct listener_kind kind) {
     g_queue_push_tail_link(&server->connections, &connection->link);
     metrics[COUNT_CONNECTIONS_ACCEPTED]++;
     metrics[GAUGE_CONNECTIONS] = ++server->sockets;
-    if (kind.is_for_status) add_observer(connection);
+    connection->is_for_status = kind.is_for_status;
+    seats_take(connection);
     const struct tls_use use = {.asks_nobody = kind.is_for_status,
                                 .prefers_http1 = !server->is_started,
                                 .admits_peers = kind.protocol == NULL && admits_peers(connection)};
@@ -361,7 +351,7 @@ static void close_socket(struct connection *connection) {
     buffer_clear(&connection->input);
     buffer_clear(&connection->output);
     if (connection->is_dirty) g_queue_unlink(&connection->server->dirty, &connection->dirty_link);
-    if (connection->is_for_status) g_queue_remove(&connection->server->observers, connection);
+    seats_leave(connection);
     connection->stage = CONNECTION_CLOSED;
     metrics[GAUGE_CONNECTIONS] = --connection->server->sockets;
     connection_free_if_unused(connection);
@@ -376,6 +366,7 @@ void connection_flush(struct connection *connection) {
     if (connection->stage == CONNECTION_OPEN && connection->is_ending &&
         buffer_length(&connection->output) == 0)
         linger(connection);
+    budget_note_flush(connection);
     if (connection->stage == CONNECTION_BROKEN)
         close_socket(connection);
     else
@@ -385,6 +376,7 @@ void connection_flush(struct connection *connection) {
 void connection_free_if_unused(struct connection *connection) {
     if (connection->stage != CONNECTION_CLOSED || connection->calls.length > 0) return;
     g_queue_unlink(&connection->server->connections, &connection->link);
+    share_close(connection->share);
     g_free(connection->own_url);
     g_clear_pointer(&connection->certificates, g_byte_array_unref);
     g_free(connection);

@@ -20,6 +20,12 @@ enum connection_stage {
     CONNECTION_CLOSED,
 };
 
+enum seat {
+    SEAT_NONE, // it is closed, or belongs to a status port
+    SEAT_TAKEN,
+    SEAT_GUEST, // it is beyond the limit of connections
+};
+
 struct connection {
     struct server *server;
     const struct protocol *protocol;      // NULL: not known yet
@@ -28,6 +34,8 @@ struct connection {
     struct session_memory session_memory; // of HTTP/2
     struct ssl_st *tls;
     enum connection_stage stage;
+    struct share *share; // of the identity that has used it last. That holds its seat and buffers
+    enum seat seat;
     bool is_dirty, is_reading;
     bool is_for_status;
     bool is_blocked;  // the socket is full
@@ -38,7 +46,7 @@ struct connection {
     bool is_stopping; // the client has been told, or will be, that further calls do not run
     struct buffer input, output;
     struct held held;
-    uint64_t behind_since_ns; // when held.output was last 0, or the client has made good progress
+    uint64_t behind_since_ns; // since when it has had output without good progress. 0: not yet
     size_t taken_bytes;       // of the output of its calls since then
     GQueue calls;
     GList link, dirty_link;
@@ -79,8 +87,17 @@ void connection_stop(struct connection *connection, const char *why); // for its
 void connection_break(struct connection *connection);
 void connection_free_if_unused(struct connection *connection);
 
+// seats.c
+bool seats_have_room(const struct server *server); // for a connection that is no observer
+void seats_take(struct connection *connection);
+void seats_leave(struct connection *connection);
+// This identity uses the connection now. False: the gateway has no seat for it, so end it.
+bool seats_identify(struct connection *connection, struct share *share);
+
 // budget.c, for a protocol without calls.
 void budget_hold(struct connection *connection, struct held now);
+void budget_move(struct connection *connection, struct share *share); // before it has that share
+void budget_note_flush(struct connection *connection);
 size_t budget_share(const struct connection *connection); // the most that it may hold
 // May it hold what it holds now? `own`: the bytes of the message that needs room. Slow readers are disconnected first.
 bool budget_has_room(struct connection *connection, enum direction direction, size_t own);

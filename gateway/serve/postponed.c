@@ -21,18 +21,22 @@ static void resume(struct rpc_call *call) {
 
 static void retry(int fd, short what, void *context) {
     struct server *server = context;
-    size_t refused_bytes = SIZE_MAX; // by the server as a whole, which takes long to find out
+    size_t refused_bytes = SIZE_MAX;    // by the server as a whole, which takes long to find out
+    const struct share *refused = NULL; // another one may still get room
     for (GList *link = server->postponed.head, *next; link != NULL; link = next) {
         struct rpc_call *call = link->data;
         size_t bytes = call->wanted_bytes;
         next = link->next;
-        if (call->is_answered || call->connection->is_crowded || bytes >= refused_bytes / 2 ||
+        if (call->is_answered || call->connection->is_crowded ||
+            (call->connection->share == refused && bytes >= refused_bytes / 2) ||
             !budget_is_within_share(call->connection, OUTPUT, bytes))
             continue;
-        if (budget_has_room(call->connection, OUTPUT, bytes))
+        if (budget_has_room(call->connection, OUTPUT, bytes)) {
             resume(call);
-        else
+        } else {
+            refused = call->connection->share;
             refused_bytes = bytes;
+        }
     }
     if (server->postponed.length > 0) timer_start(server->retry, RETRY_NS);
 }

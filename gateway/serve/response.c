@@ -54,6 +54,7 @@ static void keep_or_disconnect(struct rpc_call *call) {
 // False: the response is not wanted now.
 static bool find_room(struct rpc_call *call, size_t bytes) {
     const struct rpc_method *method = call->route->method;
+    if (method->kind != RPC_STREAM) share_charge(call->share, bytes * SHARE_BYTE_NS);
     if (bytes > INT32_MAX)
         call_fail(call, COUNT_RESPONSES_SHED, RPC_RESOURCE_EXHAUSTED,
                   "grpc: trying to send message larger than max (%zu vs. %d)", bytes, INT32_MAX);

@@ -39,6 +39,7 @@ enum rpc_code { // gRPC's status codes
 };
 
 struct rpc_call;
+struct share;
 
 enum rpc_kind {
     RPC_UNARY,         // one request, one response
@@ -58,6 +59,7 @@ struct rpc_method {
     // handler gets the request again later. NULL: no. Other unary responses are never dropped.
     bool (*only_reads)(const ProtobufCMessage *request);
     bool is_urgent; // it runs before other calls, and does not wait for their output
+    bool is_vital;  // it renews or releases something, so it does not wait for the quota `requests`
 };
 
 struct rpc_page { // the answer to a GET
@@ -74,6 +76,7 @@ struct rpc_service {
     void (*release)(void *context, void *user); // the call that rpc_admit() gave `user` is over
     // For /version, /health and others. The path has no query. False: there is no such page.
     bool (*get)(void *context, const char *path, const char *query, struct rpc_page *page);
+    struct share *(*share_of)(void *user); // which pays for the user's calls. May be NULL
 };
 
 // ---------------------------------------------------------------- what a call has

@@ -8,6 +8,7 @@
 
 #define WARNING_INTERVAL_NS (10 * SECOND_NS)
 #define SLICE_NS            (2 * MS_NS) // for calls, before the loop looks at the sockets again
+#define QUICK_CALLS         16u         // between two looks at the clock
 // Most starts are over by then, and scripts send requests right after starting a gateway.
 #define PATIENCE_NS (2 * SECOND_NS)
 
@@ -81,22 +82,35 @@ bool server_certificate_has_expired(struct server *server) {
 
 // What joins a queue meanwhile waits for the next round, so one busy client cannot keep the loop
 // here. Returns the time that it took, which is 0 only if no call ran.
-static uint64_t run_queue(GQueue *queue, uint64_t allowed_ns) {
-    if (queue->length == 0 || allowed_ns == 0) return 0;
+static uint64_t run_queue(struct fair_queue *queue, uint64_t allowed_ns) {
+    guint left = fair_length(queue);
+    if (left == 0 || allowed_ns == 0) return 0;
     uint64_t begin_ns = node_clock_ns(), spent_ns = 0;
-    for (guint left = queue->length; left > 0 && queue->head != NULL && spent_ns < allowed_ns;
-         left--) {
-        call_advance(queue->head->data);
-        spent_ns = node_clock_ns() - begin_ns;
-    }
+    for (GQueue *line; left > 0 && spent_ns < allowed_ns && (line = fair_next(queue)) != NULL;
+         left--)
+        if (call_advance(line->head->data) || left % QUICK_CALLS == 0)
+            spent_ns = node_clock_ns() - begin_ns;
     return MAX(spent_ns, 1);
 }
 
 bool server_run_calls(struct server *server) {
-    uint64_t urgent_ns = run_queue(&server->urgent, SLICE_NS);
-    uint64_t ready_ns = run_queue(&server->ready, SLICE_NS - MIN(server->busy_ns, SLICE_NS));
+    uint64_t slice_ns = shares_slice(SLICE_NS);
+    uint64_t urgent_ns = run_queue(&server->urgent, slice_ns);
+    uint64_t ready_ns = run_queue(&server->ready, slice_ns - MIN(server->busy_ns, slice_ns));
     server->busy_ns += ready_ns;
     return urgent_ns + ready_ns > 0;
+}
+
+static void end_sleep(int fd, short what, void *context) {}
+
+// For the requests of all protocols that wait for a quota.
+static void keep_pace(struct server *server) {
+    uint64_t now_ns = node_clock_ns(), wait_ns = shares_work(now_ns);
+    if (wait_ns == 0) return;
+    if (server->pace == NULL) server->pace = evtimer_new(server->loop, end_sleep, NULL);
+    if (evtimer_pending(server->pace, NULL) && server->pace_ns <= now_ns + wait_ns + MS_NS) return;
+    server->pace_ns = now_ns + wait_ns;
+    timer_start(server->pace, wait_ns);
 }
 
 bool server_flush(struct server *server) {
@@ -104,7 +118,9 @@ bool server_flush(struct server *server) {
     server->busy_ns = 0;
     for (unsigned left = server->dirty.length; left > 0 && server->dirty.head != NULL; left--)
         connection_flush(server->dirty.head->data);
-    return ran || server->urgent.length + server->ready.length + server->dirty.length > 0;
+    if (shares_need_time()) keep_pace(server);
+    return ran || server->dirty.length > 0 || !fair_is_empty(&server->urgent) ||
+           !fair_is_empty(&server->ready);
 }
 
 void server_reload(struct server *server) {
@@ -164,6 +180,9 @@ void server_free(struct server *server) {
         struct connection *connection = server->connections.head->data;
         call_free(connection->calls.head->data);
     }
+    fair_clear(&server->urgent);
+    fair_clear(&server->ready);
+    g_clear_pointer(&server->pace, event_free);
     g_clear_pointer(&server->retry, event_free);
     g_clear_pointer(&server->patience, event_free);
     if (server->tls != NULL) tls_free(server->tls);

@@ -9,6 +9,7 @@
 #include "common/metrics.h"
 #include "histogram.h"
 #include "serve/server.h"
+#include "shares/fair_queue.h"
 
 #define RPC_CODES (RPC_UNAUTHENTICATED + 1)
 
@@ -39,11 +40,14 @@ struct server {
     GHashTable *grpc_paths, *json_paths; // to routes
     GQueue connections;                  // also closed ones, until their last call is over
     GQueue dirty;                        // connections for connection_flush()
-    GQueue urgent, ready;                // calls for call_advance()
+    struct fair_queue urgent, ready;     // calls for call_advance()
     uint64_t busy_ns;                    // with those that are ready, since the last flush
     GQueue postponed;                    // calls, see postponed.c
     struct event *retry;                 // for them. NULL: there was none yet
     GQueue observers;                    // the connections of status ports, the oldest first
+    GQueue guests;                       // connections beyond the limit, likewise. See seats.c
+    struct event *pace;                  // for shares_work(). NULL: it was not needed yet
+    uint64_t pace_ns;                    // when that timer ends
     bool is_started;
     bool has_tls_clients;   // a listener that is no status port has TLS
     struct event *patience; // until it ends, early clients wait for the start. Or NULL
