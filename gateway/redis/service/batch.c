@@ -44,6 +44,8 @@ struct batch {
     struct job job;
     struct redis *redis;
     struct lane *lane; // NULL: it is a slow script
+    struct share *share;
+    bool is_paced;
     struct store store;
     GArray *members;
     uint32_t requests, plans;
@@ -88,14 +90,15 @@ static void release_keys(struct batch *batch) {
     store_clear(&batch->store);
 }
 
-// The batch that has claimed a key which the current request has read, or NULL.
+// The batch that has claimed a key which the current request has read, or NULL. Nobody waits for
+// the quota of another identity.
 static struct batch *find_rival(const struct batch *batch, const struct request *request) {
     if (is_reading(batch) || request->is_slow || request->deferrals >= DEFERRALS_MAX) return NULL;
     for (guint i = 0; i < batch->store.touched->len; i++) {
         const struct slot *slot = batch->store.touched->pdata[i];
         struct batch *rival =
             slot->now.is_guarded ? g_hash_table_lookup(batch->redis->claims, slot->name) : NULL;
-        if (rival != NULL) return rival;
+        if (rival != NULL && (rival->share == batch->share || !rival->is_paced)) return rival;
     }
     return NULL;
 }
@@ -109,7 +112,7 @@ struct planning {
     uint32_t most;             // requests
     size_t reply_bytes;
     bool is_full;
-    GQueue *queue; // in which the session of a request that has left waits
+    GQueue *queue; // in which the session of a request that has left waits. NULL: it is ready
 };
 
 // Decides about a request that has run. False: it leaves the batch.
@@ -119,6 +122,7 @@ static bool may_stay(struct batch *batch, struct planning *planning, struct requ
     if (store->failure == STORE_OUT_OF_TIME && !request->is_slow) {
         metrics[COUNT_REDIS_SCRIPTS_SLOW]++;
         request->is_slow = request->is_alone = true;
+        request->is_paid = false; // so that it waits for the work of the identity's earlier scripts
         return false;
     }
     if (rival != NULL) {
@@ -201,7 +205,7 @@ static void run_member(struct batch *batch, struct planning *planning, struct me
     clear_member(member);
     *member =
         (struct member){member->session, .reply = member->reply, .place = member->session->place};
-    planning->queue = &batch->redis->ready;
+    planning->queue = NULL;
     for (bool stays = true;
          stays && member->count < most && member->outcome == RUN_DONE && !planning->is_full;
          link = link->next) {
@@ -215,7 +219,7 @@ static void run_member(struct batch *batch, struct planning *planning, struct me
 static void dismiss(struct member *member, GQueue *queue) {
     clear_member(member);
     session_resume(member->session);
-    if (!member->session->is_over) session_wait_in(member->session, queue);
+    if (queue != NULL && !member->session->is_over) session_wait_in(member->session, queue);
 }
 
 // A slow script with conflicts goes to the end of the queue, and in the end gives up.
@@ -223,6 +227,7 @@ static void yield_to_slow_scripts(struct batch *batch) {
     struct member *member = member_at(batch, 0);
     clear_member(member);
     transaction_rewind(member->session);
+    session_head(member->session)->is_paid = false;
     if (++session_head(member->session)->slow_turns == SLOW_TURNS_MAX) {
         session_refuse(&member->reply, ENGINE_TIMEOUT);
         warn_about_refusal(batch->job.link, session_head(member->session)->command->name,
@@ -230,7 +235,7 @@ static void yield_to_slow_scripts(struct batch *batch) {
         session_finish_head(member->session);
         session_send(member->session, &member->reply, 0);
     }
-    dismiss(member, &batch->redis->ready);
+    dismiss(member, NULL);
     g_array_set_size(batch->members, 0);
 }
 
@@ -251,8 +256,8 @@ static void take_in_waiting(struct batch *batch) {
     }
 }
 
-static void make_plan(struct job *job) {
-    struct batch *batch = (struct batch *)job;
+static void plan_members(struct batch *batch) {
+    struct job *job = &batch->job;
     if (job->has_waited) take_in_waiting(batch);
     // What changes nothing would run again behind the barrier, and so would a script that is stopped.
     if ((is_reading(batch) || batch->lane == NULL) && !job->synced) return;
@@ -280,7 +285,16 @@ static void make_plan(struct job *job) {
         store_plan(&batch->store, &job->plan);
         claim_keys(batch);
     }
-    batch->busy_ns += node_clock_ns() - planning.began_ns;
+    if (batch->lane == NULL) batch->busy_ns += node_clock_ns() - planning.began_ns;
+}
+
+// An identity must not pay for the time in which the machine runs other programs.
+static void make_plan(struct job *job) {
+    struct batch *batch = (struct batch *)job;
+    uint64_t began_ns = batch->is_paced ? clock_read_ns(CLOCK_THREAD_CPUTIME_ID) : 0;
+    plan_members(batch);
+    if (batch->is_paced)
+        share_charge(batch->share, clock_read_ns(CLOCK_THREAD_CPUTIME_ID) - began_ns);
 }
 
 // ---------------------------------------------------------------- the end
@@ -290,6 +304,12 @@ static void answer(const struct batch *batch, struct member *member) {
     session->place = member->place;
     for (uint32_t i = member->outcome != RUN_DONE; i < member->count; i++)
         session_finish_head(session);
+    if (member->outcome == RUN_BLOCKED &&
+        !blocking_admit(session, member->waited_keys, &member->reply)) {
+        member->outcome = RUN_DONE;
+        session_finish_head(session);
+    }
+    share_charge(batch->share, reply_length(&member->reply) * SHARE_BYTE_NS);
     session_send(session, &member->reply, batch->job.after);
     session_resume(session);
     if (member->outcome == RUN_UNFINISHED) slices_add(session, &member->slice);
@@ -356,11 +376,13 @@ static void finish(struct job *job, uint16_t status) {
         else
             fail(batch, member_at(batch, i), status);
     lanes_end_batch(batch->redis, batch->lane, batch->busy_ns);
-    batch->catch_up =
-        (struct mirror_wait){.position = job->changed_keys > 0 ? job->after : 0,
-                             .deadline_ns = link_now_ns(keyspace->own) + keyspace->timeout_ns,
-                             .done = free_batch,
-                             .context = batch};
+    uint64_t position = job->changed_keys > 0 ? job->after : 0;
+    bool waits = position > mirror_state(keyspace->mirror)->complete;
+    batch->catch_up = (struct mirror_wait){
+        .position = position,
+        .deadline_ns = waits ? link_now_ns(keyspace->own) + keyspace->timeout_ns : 0,
+        .done = free_batch,
+        .context = batch};
     mirror_await(keyspace->mirror, &batch->catch_up);
 }
 
@@ -374,11 +396,16 @@ static bool can_follow(const struct batch *batch, const struct request *before,
            (request->command->flags & (is_reading(batch) ? COMMAND_READS : COMMAND_KEYS));
 }
 
+static bool pay_now(const struct batch *batch, struct request *request) {
+    if (!request->is_paid) request->is_paid = share_admit_now(batch->share);
+    return request->is_paid;
+}
+
 static void add_member(struct batch *batch, struct session *session) {
     struct member member = {session, 1, {session->version}};
     for (GList *link = session->requests.head;
          link->next != NULL && batch->requests + member.count < REQUESTS_MAX &&
-         can_follow(batch, link->data, link->next->data);
+         can_follow(batch, link->data, link->next->data) && pay_now(batch, link->next->data);
          link = link->next)
         member.count++;
     batch->requests += member.count;
@@ -388,12 +415,14 @@ static void add_member(struct batch *batch, struct session *session) {
 }
 
 void batch_begin(struct redis *redis, struct lane *lane) {
-    GQueue *sessions = lane != NULL ? &lane->sessions : &redis->lanes.slow;
+    GQueue *sessions = lane != NULL ? &lane->sessions : fair_next(&redis->lanes.slow);
     struct session *first = sessions->head->data;
     struct batch *batch = g_new(struct batch, 1);
     *batch = (struct batch){{first->link, make_plan, finish},
                             redis,
                             lane,
+                            session_share(first),
+                            share_is_paced(session_share(first)),
                             .members = g_array_new(false, false, sizeof(struct member))};
     add_member(batch, first);
     while (!session_head(first)->is_alone && sessions->length > 0 &&

@@ -22,8 +22,8 @@ static bool waits_behind(const struct session *other, const struct session *sess
 
 // A waiter that was once woken in vain has newer watchers, but keeps its place.
 static void wake(struct session *session) {
-    GQueue *ready = &session->redis->ready;
     session_resume(session);
+    GQueue *ready = session->queue;
     g_queue_unlink(ready, &session->in_queue);
     GList *before = ready->tail;
     while (before != NULL && waits_behind(before->data, session)) before = before->prev;
@@ -54,6 +54,20 @@ static void check_deadline(int fd, short what, void *context) {
         timer_start(&session->blocking->timer, deadline_ns - now_ns);
 }
 
+// A waiter that is woken in vain keeps its count, or it could lose it to a newer one.
+bool blocking_admit(struct session *session, uint32_t keys, struct reply *reply) {
+    if (session->blocked_keys != 0) return true;
+    if (!session_may_watch(session, keys, reply)) return false;
+    share_hold(session_share(session), SHARE_WATCHES, session->blocked_keys = keys);
+    return true;
+}
+
+void blocking_release(struct session *session) {
+    if (session->blocked_keys == 0) return;
+    share_hold(session_share(session), SHARE_WATCHES, -(int64_t)session->blocked_keys);
+    session->blocked_keys = 0;
+}
+
 void blocking_begin(struct session *session, uint32_t keys, uint64_t revision) {
     static const struct watcher_hooks hooks = {deliver, compacted};
     struct request *request = session_head(session);
@@ -70,8 +84,8 @@ void blocking_begin(struct session *session, uint32_t keys, uint64_t revision) {
     blocking->count = keys;
     for (uint32_t i = 0; i < keys; i++) {
         struct bytes *name = layout_name(session->place, request->arguments->items[1 + i]);
-        blocking->keys[i] =
-            (struct key_watcher){{&hooks, range_of_name(*name), revision + 1}, session, name};
+        blocking->keys[i] = (struct key_watcher){
+            {&hooks, range_of_name(*name), revision + 1, session_share(session)}, session, name};
         watcher_add(session->redis->keyspace->mirror, &blocking->keys[i].watcher);
     }
     evtimer_assign(&blocking->timer, session->redis->loop, check_deadline, session);

@@ -8,6 +8,9 @@
 //
 // So a gateway writes no tallies until it meets another. One whose tallies have no room takes its
 // mark back: subscriptions still work then, but counts do not.
+//
+// Half of each commit is for the oldest changes. In the other half the identities take turns. So
+// one that subscribes to thousands of channels does not hold up the confirmations of the others.
 #include "clocks.h"
 #include "commit/job.h"
 #include "common/tables.h"
@@ -24,7 +27,9 @@ struct own_tally {
     uint32_t count;
     bool may_be_stored, is_sent;
     uint64_t since; // the first change that the cluster may lack. 0: it is not in `changed`
-    GList link;
+    uint64_t told;  // the cluster has its changes up to this one
+    GList link, in_line;
+    GQueue *line; // of `by_identity`, or NULL
 };
 
 enum census_mode {
@@ -41,12 +46,13 @@ struct census {
     enum census_mode mode;
     bool is_marked, has_warned;
     GHashTable *tallies[2];
-    GQueue changed; // ordered by `since`
+    GQueue changed;                // ordered by `since`
+    struct fair_queue by_identity; // most of those once more
     uint64_t changes;
 
     bool is_busy, marks;
     GPtrArray *sent;
-    uint64_t sent_since, sent_lease;
+    uint64_t sent_since, sent_until, sent_lease;
     uint64_t guarded; // the revision of the mark that the last commit has guarded
     uint64_t retry_ns, poll_ns;
     GQueue waiting; // sessions
@@ -72,6 +78,7 @@ void census_free(struct census *census) {
     g_hash_table_unref(census->tallies[TOPIC_CHANNEL]);
     g_hash_table_unref(census->tallies[TOPIC_PATTERN]);
     g_ptr_array_unref(census->sent);
+    fair_clear(&census->by_identity);
     g_free(census);
 }
 
@@ -79,18 +86,29 @@ void census_free(struct census *census) {
 
 static void unqueue(struct census *census, struct own_tally *tally) {
     if (tally->since != 0) g_queue_unlink(&census->changed, &tally->link);
+    if (tally->line != NULL) g_queue_unlink(tally->line, &tally->in_line);
     tally->since = 0;
+    tally->line = NULL;
+}
+
+static void line_up(struct own_tally *tally, GQueue *line) {
+    if (tally->line != NULL && tally->line->length <= line->length) return;
+    if (tally->line != NULL) g_queue_unlink(tally->line, &tally->in_line);
+    tally->line = line;
+    g_queue_push_tail_link(line, &tally->in_line);
 }
 
 static bool is_needless(const struct own_tally *tally) {
     return tally->count == 0 && !tally->may_be_stored && !tally->is_sent;
 }
 
-void census_note(struct census *census, enum topic_kind kind, const struct topic *topic) {
+void census_note(struct census *census, enum topic_kind kind, const struct topic *topic,
+                 const struct share *share) {
     struct own_tally *tally = g_hash_table_lookup(census->tallies[kind], topic->name);
     if (tally == NULL) {
         tally = g_new(struct own_tally, 1);
-        *tally = (struct own_tally){bytes_copy(*topic->name), kind, .link.data = tally};
+        *tally = (struct own_tally){bytes_copy(*topic->name), kind, .link.data = tally,
+                                    .in_line.data = tally};
         g_hash_table_insert(census->tallies[kind], tally->name, tally);
     }
     tally->count = topic->subscriptions.length;
@@ -98,10 +116,12 @@ void census_note(struct census *census, enum topic_kind kind, const struct topic
     if (is_needless(tally)) {
         unqueue(census, tally);
         g_hash_table_remove(census->tallies[kind], tally->name);
-    } else if (tally->since == 0) {
-        tally->since = census->changes;
-        g_queue_push_tail_link(&census->changed, &tally->link);
+        return;
     }
+    line_up(tally, fair_line(&census->by_identity, share));
+    if (tally->since != 0) return;
+    tally->since = census->changes;
+    g_queue_push_tail_link(&census->changed, &tally->link);
 }
 
 uint64_t census_changes(const struct census *census) {
@@ -130,6 +150,7 @@ static void plan_tallies(struct job *job) {
 static void settle(struct census *census, struct own_tally *tally, bool is_committed) {
     g_assert(tally->is_sent && tally->may_be_stored);
     tally->is_sent = false;
+    if (is_committed) tally->told = census->sent_until;
     if (!is_committed) {
         unqueue(census, tally);
         tally->since = census->sent_since;
@@ -173,7 +194,9 @@ static void begin_commit(struct census *census) {
     g_assert(census->mode != CENSUS_SILENT && !census->is_busy && census->sent->len == 0);
     bool tells = census->mode == CENSUS_TELLING;
     while (tells && census->changed.length > 0 && census->sent->len < TOPICS_MAX) {
-        struct own_tally *tally = census->changed.head->data;
+        bool is_fair = census->is_marked && census->sent->len % 2 == 1;
+        GQueue *line = is_fair ? fair_next(&census->by_identity) : NULL;
+        struct own_tally *tally = (line != NULL ? line : &census->changed)->head->data;
         if (census->sent->len == 0) census->sent_since = tally->since;
         unqueue(census, tally);
         tally->is_sent = tally->may_be_stored = true;
@@ -181,6 +204,7 @@ static void begin_commit(struct census *census) {
     }
     census->marks = tells && (census->is_marked || census->changed.length == 0);
     census->is_busy = true;
+    census->sent_until = census->changes;
     census->sent_lease = census->lease;
     census->job =
         (struct job){census->redis->keyspace->own, plan_tallies, finish_commit, .is_own = true};
@@ -206,6 +230,7 @@ static gboolean start_anew(gpointer name, gpointer value, gpointer context) {
     struct own_tally *tally = value;
     struct census *census = context;
     tally->may_be_stored = false;
+    tally->told = 0;
     unqueue(census, tally);
     if (is_needless(tally)) return true;
     tally->since = 1;
@@ -266,6 +291,13 @@ bool census_may_confirm(struct census *census, uint64_t change) {
     }
     g_assert(census->mode != CENSUS_SILENT || !census->is_marked); // rule 1
     return census->mode == CENSUS_SILENT || has_committed(census, change);
+}
+
+bool census_has_told(const struct census *census, enum topic_kind kind, const struct bytes *name,
+                     uint64_t change) {
+    const struct own_tally *tally = g_hash_table_lookup(census->tallies[kind], name);
+    return census->is_listed &&
+           (tally == NULL || tally->told >= change || (tally->since == 0 && !tally->is_sent));
 }
 
 bool census_is_listed(const struct census *census) {

@@ -1,16 +1,16 @@
 // PUBLISH, and who has subscribed to what at this gateway. data/message.h says how a message travels.
-// census.c and remote.c add the other gateways to the counts.
+// patterns.c finds the patterns for a message. census.c and remote.c add the other gateways to
+// the counts.
 #include "common/tables.h"
 #include "redis/data/pattern.h"
-#include "redis/data/watchdog.h"
 #include "service.h"
 
-#define SUBSCRIPTION_COST 256u       // besides the name
-#define SEARCH_BYTES_MAX  (16 * KIB) // so that the longest channel takes about 40 ms
+#define SUBSCRIPTION_COST 256u // besides the name
 
 void channels_open(struct redis *redis) {
     redis->channels = (struct channels){{table_of_bytes(NULL), table_of_bytes(NULL)},
-                                        {delivery_hear, delivery_miss, redis}};
+                                        {delivery_hear, delivery_miss, redis},
+                                        .audiences = g_hash_table_new(NULL, NULL)};
     redis->census = census_create(redis);
     remote_open(&redis->remote);
 }
@@ -20,6 +20,7 @@ void channels_close(struct redis *redis) {
     remote_close(&redis->remote);
     g_hash_table_unref(redis->channels.topics[TOPIC_CHANNEL]);
     g_hash_table_unref(redis->channels.topics[TOPIC_PATTERN]);
+    g_hash_table_unref(redis->channels.audiences);
     message_reader_clear(&redis->channels.reader);
 }
 
@@ -49,21 +50,34 @@ static void confirm(struct run *run, const struct bytes *text, uint32_t count) {
     reply_integer(run->reply, count);
 }
 
+// So it need not wait for the changes of others. The last argument is the last to be committed.
+static bool has_told_all(const struct run *run, enum topic_kind kind) {
+    const struct session *session = run->session;
+    for (uint32_t i = run->count - 1; i > 0; i--) {
+        g_autofree struct bytes *name = layout_name(place_of_channels(session), run->args[i]);
+        if (!census_has_told(session->redis->census, kind, name, session->subscriber.held_change))
+            return false;
+    }
+    return run->count > 1;
+}
+
 // Runs `change` once, and holds its replies until the other gateways can count its result. A
 // subscriber that they cannot count is closed. A count that is too high does no harm.
-static void change_and_confirm(struct run *run, void (*change)(struct run *run), bool adds) {
+static void change_and_confirm(struct run *run,
+                               void (*change)(struct run *run, enum topic_kind kind),
+                               enum topic_kind kind, bool adds) {
     struct subscriber *subscriber = &run->session->subscriber;
     struct census *census = run->session->redis->census;
     if (subscriber->held_change == 0) {
         uint64_t before = census_changes(census);
-        change(run);
+        change(run, kind);
         if (census_changes(census) == before || reply_is_too_long(run->reply)) return;
         subscriber->held_change = census_changes(census);
         subscriber->held = *run->reply;
         *run->reply = (struct reply){run->reply->version};
     }
-    bool may_confirm =
-        census_may_confirm(census, subscriber->held_change) || (!adds && !census_is_listed(census));
+    bool may_confirm = census_may_confirm(census, subscriber->held_change) ||
+                       has_told_all(run, kind) || (!adds && !census_is_listed(census));
     if (!may_confirm && census_wait(run)) return;
     if (!may_confirm && adds) delivery_drop(run->session);
     g_assert(reply_length(run->reply) == 0);
@@ -78,7 +92,6 @@ static struct topic *find_or_add_topic(struct session *session, enum topic_kind 
     g_autofree struct bytes *name = layout_name(place_of_channels(session), text);
     struct topic *topic = g_hash_table_lookup(topics, name);
     if (topic != NULL) return topic;
-    if (kind == TOPIC_PATTERN) session->redis->channels.search_bytes += pattern_search_bytes(text);
     topic = g_new(struct topic, 1);
     *topic = (struct topic){name, place_of_channels(session),
                             bytes_after(*name, name->length - text.length)};
@@ -97,15 +110,11 @@ static void join(struct session *session, enum topic_kind kind, struct bytes tex
     g_queue_push_tail_link(&topic->subscriptions, &subscription->link);
     g_hash_table_insert(subscriber->subscriptions[kind], topic->name, subscription);
     subscriber->bytes += SUBSCRIPTION_COST + topic->name->length;
+    subscriber->share = session_share(session);
+    share_hold(subscriber->share, SHARE_WATCHES, 1);
+    if (kind == TOPIC_PATTERN) patterns_add(session, subscription);
     metrics[GAUGE_REDIS_SUBSCRIPTIONS]++;
-    census_note(session->redis->census, kind, topic);
-}
-
-static void subscribe(struct run *run, enum topic_kind kind) {
-    for (uint32_t i = 1; i < run->count; i++) {
-        join(run->session, kind, run->args[i]);
-        confirm(run, &run->args[i], channels_count(run->session));
-    }
+    census_note(session->redis->census, kind, topic, subscriber->share);
 }
 
 static bool names_only_sentinel(const struct run *run) {
@@ -114,37 +123,47 @@ static bool names_only_sentinel(const struct run *run) {
     return true;
 }
 
-static void join_channels(struct run *run) {
-    if (names_only_sentinel(run) ||
-        session_may_read(run, place_of_channels(run->session), MESSAGE_CHANNEL_BYTES))
-        subscribe(run, TOPIC_CHANNEL);
+static uint32_t count_new_topics(const struct run *run, enum topic_kind kind) {
+    uint32_t count = 0;
+    for (uint32_t i = 1; i < run->count; i++) {
+        g_autofree struct bytes *name = layout_name(place_of_channels(run->session), run->args[i]);
+        count += channels_find(run->session, kind, name) == NULL;
+    }
+    return count;
 }
 
-// A pattern needs no permission. It gets the messages of those channels that the user may read.
-static void join_patterns(struct run *run) {
-    const struct channels *channels = &run->session->redis->channels;
-    size_t search_bytes = channels->search_bytes;
+static void subscribe(struct run *run, enum topic_kind kind) {
+    const struct place place = place_of_channels(run->session);
+    bool may = kind == TOPIC_PATTERN ? patterns_check(run, place)
+                                     : names_only_sentinel(run) ||
+                                           session_may_read(run, place, MESSAGE_CHANNEL_BYTES);
+    if (!may || !session_may_watch(run->session, count_new_topics(run, kind), run->reply)) return;
     for (uint32_t i = 1; i < run->count; i++) {
-        if (!run_check_pattern(run, run->args[i])) return;
-        g_autofree struct bytes *name = layout_name(place_of_channels(run->session), run->args[i]);
-        if (!g_hash_table_contains(channels->topics[TOPIC_PATTERN], name))
-            search_bytes += pattern_search_bytes(run->args[i]);
+        join(run->session, kind, run->args[i]);
+        confirm(run, &run->args[i], channels_count(run->session));
     }
-    if (search_bytes > SEARCH_BYTES_MAX) {
-        metrics[COUNT_REDIS_OVERSIZED]++;
-        reply_error(run->reply, "ERR this gateway has too many patterns with several stars. Use "
-                                "patterns with one star, or another gateway");
-        return;
-    }
-    subscribe(run, TOPIC_PATTERN);
 }
 
 void channels_subscribe(struct run *run) {
-    change_and_confirm(run, join_channels, true);
+    change_and_confirm(run, subscribe, TOPIC_CHANNEL, true);
 }
 
 void channels_subscribe_patterns(struct run *run) {
-    change_and_confirm(run, join_patterns, true);
+    change_and_confirm(run, subscribe, TOPIC_PATTERN, true);
+}
+
+// The new user keeps them all, even beyond its quota.
+void channels_change_user(struct session *session) {
+    struct subscriber *subscriber = &session->subscriber;
+    GHashTable *table = subscriber->subscriptions[TOPIC_PATTERN];
+    if (channels_count(session) == 0 || subscriber->share == session_share(session)) return;
+    g_autoptr(GList) patterns = table != NULL ? g_hash_table_get_values(table) : NULL;
+    for (GList *link = patterns; link != NULL; link = link->next)
+        patterns_remove(session, link->data);
+    share_hold(subscriber->share, SHARE_WATCHES, -(int64_t)channels_count(session));
+    subscriber->share = session_share(session);
+    share_hold(subscriber->share, SHARE_WATCHES, channels_count(session));
+    for (GList *link = patterns; link != NULL; link = link->next) patterns_add(session, link->data);
 }
 
 // ---------------------------------------------------------------- unsubscribing
@@ -158,13 +177,13 @@ static void leave(struct session *session, enum topic_kind kind,
         g_clear_pointer(&subscriber->subscriptions[kind], g_hash_table_unref);
     subscriber->bytes -= SUBSCRIPTION_COST + topic->name->length;
     metrics[GAUGE_REDIS_SUBSCRIPTIONS]--;
+    share_hold(subscriber->share, SHARE_WATCHES, -1);
+    if (kind == TOPIC_PATTERN) patterns_remove(session, subscription);
     g_queue_unlink(&topic->subscriptions, &subscription->link);
     g_free(subscription);
-    census_note(session->redis->census, kind, topic);
+    census_note(session->redis->census, kind, topic, subscriber->share);
     if (topic->subscriptions.length > 0) return;
     g_hash_table_remove(session->redis->channels.topics[kind], topic->name);
-    if (kind == TOPIC_PATTERN)
-        session->redis->channels.search_bytes -= pattern_search_bytes(topic->text);
     g_free(topic->name);
     g_free(topic);
 }
@@ -201,20 +220,12 @@ static void unsubscribe(struct run *run, enum topic_kind kind) {
     }
 }
 
-static void leave_channels(struct run *run) {
-    unsubscribe(run, TOPIC_CHANNEL);
-}
-
-static void leave_patterns(struct run *run) {
-    unsubscribe(run, TOPIC_PATTERN);
-}
-
 void channels_unsubscribe(struct run *run) {
-    change_and_confirm(run, leave_channels, false);
+    change_and_confirm(run, unsubscribe, TOPIC_CHANNEL, false);
 }
 
 void channels_unsubscribe_patterns(struct run *run) {
-    change_and_confirm(run, leave_patterns, false);
+    change_and_confirm(run, unsubscribe, TOPIC_PATTERN, false);
 }
 
 // ---------------------------------------------------------------- publishing
@@ -226,27 +237,14 @@ struct subscription *channels_find(const struct session *session, enum topic_kin
                : NULL;
 }
 
-static uint64_t visit_topic(const struct topic *topic, enum topic_kind kind,
-                            subscription_visitor *visit, void *context) {
-    for (GList *link = topic->subscriptions.head; visit != NULL && link != NULL; link = link->next)
-        visit(context, link->data, topic, kind);
-    return topic->subscriptions.length;
-}
-
-uint64_t channels_visit(const struct redis *redis, struct bytes name, subscription_visitor *visit,
+uint64_t channels_visit(struct redis *redis, struct bytes name, subscription_visitor *visit,
                         void *context) {
     const struct topic *topic = g_hash_table_lookup(redis->channels.topics[TOPIC_CHANNEL], &name);
-    uint64_t count = topic != NULL ? visit_topic(topic, TOPIC_CHANNEL, visit, context) : 0;
-    if (!bytes_begin_with(name, redis->options->prefix)) return count;
-    GHashTableIter each;
-    g_hash_table_iter_init(&each, redis->channels.topics[TOPIC_PATTERN]);
-    for (gpointer value; !watchdog_is_late() && g_hash_table_iter_next(&each, NULL, &value);) {
-        struct bytes channel;
-        topic = value;
-        if (layout_key(topic->place, name, &channel) && pattern_matches(topic->text, channel))
-            count += visit_topic(topic, TOPIC_PATTERN, visit, context);
-    }
-    return count;
+    for (GList *link = topic != NULL && visit != NULL ? topic->subscriptions.head : NULL;
+         link != NULL; link = link->next)
+        visit(context, link->data, topic, TOPIC_CHANNEL);
+    return (topic != NULL ? topic->subscriptions.length : 0) +
+           patterns_visit(redis, name, visit, context);
 }
 
 static uint64_t count_receivers(const struct run *run, struct bytes name) {

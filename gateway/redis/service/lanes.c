@@ -1,7 +1,8 @@
 // Decides when the sessions that wait with commands for keys begin a batch.
 //
-// Each user has a lane for reading and one for writing, and the lanes take turns. A lane begins a batch at once unless
-// it has too many, so a lone command does not wait, and under load the batches grow.
+// Each user has a lane for reading and one for writing, and the identities take turns. A lane
+// begins a batch at once unless it has too many, so a lone command does not wait, and under load
+// the batches grow.
 //
 // A script first gets a short trial. If that is not enough, it runs again with the whole [redis] script_time. Only one
 // such script runs at a time, and a pause as long as its work follows, so that they leave half of the time to others.
@@ -22,6 +23,8 @@ void lanes_open(struct redis *redis) {
 void lanes_close(struct redis *redis) {
     for (size_t i = 0; i < G_N_ELEMENTS(redis->lanes.by_link); i++)
         g_hash_table_unref(redis->lanes.by_link[i]);
+    fair_clear(&redis->lanes.due);
+    fair_clear(&redis->lanes.slow);
     event_free(redis->lanes.pause);
 }
 
@@ -31,7 +34,7 @@ static void review(struct lane *lane) {
     if (lane->is_due) return;
     lane->is_due = lane->sessions.length > 0 && lane->batches < BATCHES_MAX;
     if (lane->is_due)
-        g_queue_push_tail_link(&lanes->due, &lane->in_due);
+        g_queue_push_tail_link(fair_line(&lanes->due, lane->link->share), &lane->in_due);
     else if (lane->batches == 0)
         g_hash_table_remove(lanes->by_link[lane->is_reading], lane->link);
 }
@@ -40,7 +43,7 @@ void lanes_add(struct session *session) {
     struct lanes *lanes = &session->redis->lanes;
     const struct request *request = session_head(session);
     if (request->is_slow) {
-        session_wait_in(session, &lanes->slow);
+        session_wait_in(session, fair_line(&lanes->slow, session_share(session)));
         return;
     }
     bool is_reading = request->command->flags & COMMAND_READS;
@@ -55,11 +58,11 @@ void lanes_add(struct session *session) {
 }
 
 static bool slow_is_due(const struct lanes *lanes) {
-    return lanes->slow.length > 0 && !lanes->is_slow_busy;
+    return !fair_is_empty(&lanes->slow) && !lanes->is_slow_busy;
 }
 
 bool lanes_have_work(const struct lanes *lanes) {
-    return lanes->due.length > 0 || slow_is_due(lanes);
+    return !fair_is_empty(&lanes->due) || slow_is_due(lanes);
 }
 
 void lanes_begin_batch(struct redis *redis) {
@@ -69,7 +72,7 @@ void lanes_begin_batch(struct redis *redis) {
         batch_begin(redis, NULL);
         return;
     }
-    struct lane *lane = g_queue_pop_head_link(&lanes->due)->data;
+    struct lane *lane = g_queue_pop_head_link(fair_next(&lanes->due))->data;
     if (lane->sessions.length > 0) { // they may have ended meanwhile
         lane->batches++;
         batch_begin(redis, lane);

@@ -34,9 +34,16 @@ bool login_needs_certificate(const struct session *session) {
 
 // After a refusal the session keeps its former user, as in Redis.
 static void take_answer(struct session *session, struct link *link, char *error) {
-    if (link != NULL) {
+    if (link != NULL && session->connection != NULL &&
+        !seats_identify(session->connection, link->share)) {
+        metrics[COUNT_CONNECTIONS_REFUSED]++;
+        users_release(session->redis->users, link);
+        error = g_strdup("ERR max number of clients reached");
+        session_head(session)->is_last = true;
+    } else if (link != NULL) {
         login_end(session);
         session->link = link;
+        channels_change_user(session);
         if (session->connection != NULL && session->connection->stage == CONNECTION_OPEN)
             connection_set_waiting(session->connection, false);
     }

@@ -4,7 +4,8 @@
 #include "common/tables.h"
 #include "service.h"
 
-#define SLICE_NS (2 * MS_NS) // of redis_flush(), before the loop looks at the sockets again
+#define SLICE_NS       (2 * MS_NS) // of redis_flush(), before the loop looks at the sockets again
+#define QUICK_SESSIONS 8u          // between two looks at the clock
 
 struct redis *redis_create(struct event_base *loop, const struct redis_options *options) {
     struct scripts *scripts = scripts_create();
@@ -37,20 +38,21 @@ void redis_attach(struct redis *redis, struct cluster *cluster, struct users *us
 }
 
 bool redis_has_work(const struct redis *redis) {
-    return redis->ready.length > 0 || lanes_have_work(&redis->lanes);
+    return !fair_is_empty(&redis->ready) || lanes_have_work(&redis->lanes);
 }
 
 // All sessions join their lanes first, so that batches are large. Each half makes progress, however slow the other is.
 static void run_sessions(struct redis *redis) {
     if (!redis_has_work(redis)) return;
-    uint64_t end_ns = node_clock_ns() + SLICE_NS;
-    for (guint left = redis->ready.length; left > 0 && redis->ready.length > 0; left--) {
-        session_advance(redis->ready.head->data);
-        if (node_clock_ns() > end_ns) break;
-    }
+    uint64_t now_ns = node_clock_ns(), end_ns = now_ns + shares_slice(SLICE_NS);
+    GQueue *line;
+    for (guint left = fair_length(&redis->ready);
+         left > 0 && now_ns <= end_ns && (line = fair_next(&redis->ready)) != NULL; left--)
+        if (session_advance(line->head->data, now_ns) || left % QUICK_SESSIONS == 0)
+            now_ns = node_clock_ns();
     while (lanes_have_work(&redis->lanes)) {
         lanes_begin_batch(redis);
-        if (node_clock_ns() > end_ns) break;
+        if (lanes_have_work(&redis->lanes) && node_clock_ns() > end_ns) break;
     }
 }
 
@@ -75,6 +77,8 @@ void redis_free(struct redis *redis) {
     review_close(redis);
     channels_close(redis);
     lanes_close(redis);
+    fair_clear(&redis->ready);
+    fair_clear(&redis->tracked);
     g_hash_table_unref(redis->claims);
     scripts_free(redis->shared.scripts);
     cursors_free(redis->shared.cursors);

@@ -1,11 +1,11 @@
 // The subscribers of the other gateways: an index of their tallies in the mirror (data/tally.h).
 #include "common/tables.h"
 #include "redis/data/pattern.h"
-#include "redis/data/watchdog.h"
 #include "service.h"
 
 static void free_topic(gpointer pointer) {
     struct remote_topic *topic = pointer;
+    pattern_index_remove(&topic->indexed);
     g_free(topic->name);
     g_free(topic);
 }
@@ -31,6 +31,15 @@ void remote_forget(struct remote *remote, uint64_t own_lease) {
     remote->own_lease = own_lease;
 }
 
+// At most one instance fits its name.
+static void index_pattern(struct redis *redis, struct remote_topic *topic) {
+    struct bytes text;
+    for (struct place place = {redis->options->prefix};
+         topic->indexed.group == NULL && place.instance < LAYOUT_INSTANCES; place.instance++)
+        if (remote_text(topic, place, &text) && pattern_is_within_limits(text))
+            pattern_index_add(&redis->remote.patterns, &topic->indexed, text, topic);
+}
+
 static void count_again(struct redis *redis, struct bytes key) {
     const struct mirror *mirror = redis->keyspace->mirror;
     struct remote *remote = &redis->remote;
@@ -48,7 +57,10 @@ static void count_again(struct redis *redis, struct bytes key) {
         g_hash_table_insert(topics, &topic->key, topic);
     }
     topic->count = tally_sum(mirror, id, remote->own_lease, &topic->name);
-    if (topic->count == 0) g_hash_table_remove(topics, &wanted);
+    if (topic->count == 0)
+        g_hash_table_remove(topics, &wanted);
+    else if (id.kind == TOPIC_PATTERN)
+        index_pattern(redis, topic);
 }
 
 void remote_hear(struct redis *redis, const struct version *event) {
@@ -80,16 +92,25 @@ uint64_t remote_subscribers(struct redis *redis, struct bytes name) {
     return topic != NULL ? topic->count : 0;
 }
 
+struct matching {
+    struct place place;
+    struct bytes channel;
+    uint64_t count;
+};
+
+static void try_pattern(void *context, void *data) {
+    struct matching *matching = context;
+    const struct remote_topic *topic = data;
+    struct bytes pattern;
+    metrics[COUNT_REDIS_PATTERNS_TRIED]++;
+    if (remote_text(topic, matching->place, &pattern) &&
+        pattern_matches(pattern, matching->channel))
+        matching->count += topic->count;
+}
+
 uint64_t remote_matches(struct redis *redis, struct place place, struct bytes channel) {
-    uint64_t count = 0;
-    GHashTableIter each;
-    g_hash_table_iter_init(&each, remote_topics(redis, TOPIC_PATTERN));
-    for (gpointer value; !watchdog_is_late() && g_hash_table_iter_next(&each, NULL, &value);) {
-        const struct remote_topic *topic = value;
-        struct bytes pattern;
-        if (remote_text(topic, place, &pattern) && pattern_is_within_limits(pattern) &&
-            pattern_matches(pattern, channel))
-            count += topic->count;
-    }
-    return count;
+    struct matching matching = {place, channel};
+    if (g_hash_table_size(remote_topics(redis, TOPIC_PATTERN)) > 0)
+        pattern_index_visit(&redis->remote.patterns, channel, try_pattern, &matching);
+    return matching.count;
 }

@@ -11,6 +11,7 @@ static bool dismiss(struct session *session) {
     if (request != NULL && !session->is_stalled && !session->is_over) {
         request->is_last = true;
         if (session->blocking != NULL) session_resume(session);
+        session_poke(session); // it may wait for its quota
         return false;
     }
     session_end(session);

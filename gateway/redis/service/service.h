@@ -7,6 +7,7 @@
 #ifndef CONCLAVE_GATEWAY_REDIS_SERVICE_H
 #define CONCLAVE_GATEWAY_REDIS_SERVICE_H
 
+#include "pattern_index.h"
 #include "redis/data/message.h"
 #include "redis/data/run.h"
 #include "redis/data/tally.h"
@@ -21,8 +22,8 @@ struct instance {
 
 struct lanes {
     GHashTable *by_link[2]; // for writing, and for reading
-    GQueue due;             // lanes that can begin a batch
-    GQueue slow;            // sessions whose script needs more than a trial
+    struct fair_queue due;  // lanes that can begin a batch
+    struct fair_queue slow; // sessions whose script needs more than a trial
     bool is_slow_busy;      // such a script runs, or the pause after it
     struct event *pause;
 };
@@ -31,11 +32,13 @@ struct channels {
     GHashTable *topics[2]; // channels and patterns, by their names in the mirror
     struct mirror_listener listener;
     struct message_reader reader;
-    size_t search_bytes; // of all patterns
+    GHashTable *audiences; // see patterns.c
+    uint64_t visits;
 };
 
 struct remote {
     GHashTable *topics[2]; // struct remote_topic, for channels and patterns
+    struct pattern_index patterns;
     bool is_indexed;
     uint64_t own_lease;
 };
@@ -55,7 +58,8 @@ struct redis {
     GPtrArray *roster; // of the register, as sentinel.c has last seen it. Or NULL
     struct shared shared;
     struct instance instances[LAYOUT_INSTANCES];
-    GQueue sessions, ready;
+    GQueue sessions;
+    struct fair_queue ready;
     uint64_t first_id, last_id, last_ticket, started_ns;
     struct lanes lanes;
     GHashTable *claims; // see batch.c
@@ -63,8 +67,7 @@ struct redis {
     struct census *census;
     struct remote remote;
     struct review review;
-    GQueue tracked; // the keys of all sessions, the oldest first
-    size_t tracked_bytes;
+    struct fair_queue tracked; // the keys of each identity, the oldest first
 };
 
 struct request {
@@ -73,6 +76,7 @@ struct request {
     const struct command *command; // NULL: it gets `error`
     char *error;                   // without the code ERR
     bool is_last;                  // the connection ends after it
+    bool is_paid;                  // it has counted against the quota `requests`
     bool is_synced;                // its barrier has returned
     bool is_alone;                 // it does not share its commit
     bool is_slow;                  // its scripts have used up their trial
@@ -111,7 +115,8 @@ struct transaction {
 struct subscriber {
     GHashTable *subscriptions[2]; // NULL, or by the names of channels and patterns
     size_t bytes;
-    GQueue inbox; // messages that wait for the user's rights
+    struct share *share; // that holds them
+    GQueue inbox;        // messages that wait for the user's rights
     size_t inbox_bytes;
     bool awaits_rights;
     // Confirmations wait until the other gateways can count this change, and messages behind them.
@@ -148,7 +153,9 @@ struct session {
     bool is_stalled; // until the client has read more
     bool is_over;    // it runs no further requests
     struct link_wait wait;
+    struct share_wait pace;
     struct blocking *blocking; // NULL: it is not blocked
+    uint32_t blocked_keys;     // that its first request holds as SHARE_WATCHES
     struct slices slices;
     struct {
         bool has_answer;
@@ -171,7 +178,8 @@ void input_account(struct session *session); // tells the server's budget what i
 // ---------------------------------------------------------------- session.c
 
 struct session *session_create(const struct instance *instance, struct connection *connection);
-void session_advance(struct session *session); // only for redis_flush(). It may free the session
+// Only for redis_flush(). It may free the session. False: it has taken little time.
+bool session_advance(struct session *session, uint64_t now_ns);
 
 void session_wait_in(struct session *session, GQueue *queue); // NULL: in none
 void session_poke(struct session *session);   // it goes on, unless it waits for something
@@ -180,6 +188,9 @@ void session_end(struct session *session);    // after the requests that have be
 
 static inline struct request *session_head(const struct session *session) {
     return session->requests.head != NULL ? session->requests.head->data : NULL;
+}
+static inline struct share *session_share(const struct session *session) {
+    return session->link != NULL ? session->link->share : NULL;
 }
 struct run session_run(struct session *session, const struct request *request, struct reply *reply);
 void session_send(struct session *session, struct reply *reply,
@@ -192,6 +203,8 @@ void session_finish_head(struct session *session);
 bool session_may_read(struct run *run, struct place place, size_t name_bytes_max);
 // The error for a status of the cluster with which nothing has changed.
 void session_refuse(struct reply *reply, uint16_t status);
+// Does the quota `watches` allow so many more? False: it has replied with an error.
+bool session_may_watch(struct session *session, uint32_t more, struct reply *reply);
 
 // ---------------------------------------------------------------- lanes.c and batch.c
 
@@ -217,6 +230,9 @@ void batch_begin(struct redis *redis, struct lane *lane);
 
 // ---------------------------------------------------------------- blocking.c
 
+// Counts the keys until its first request ends. False: it has replied with an error.
+bool blocking_admit(struct session *session, uint32_t keys, struct reply *reply);
+void blocking_release(struct session *session); // it need not be admitted
 // Resumes the session when one of the first `keys` keys of its first request is written after `revision`, or at the
 // request's deadline.
 void blocking_begin(struct session *session, uint32_t keys, uint64_t revision);
@@ -261,11 +277,18 @@ struct topic {
     struct place place;
     struct bytes text; // as the client has written it: the end of the name
     GQueue subscriptions;
+
+    // Only patterns.c uses these.
+    struct share *payer; // of its search bytes
+    uint64_t visit;      // for which `matches` holds
+    bool matches;
 };
 
 struct subscription {
     GList link; // its data is the session
     struct topic *topic;
+    struct interest *interest; // for patterns.c
+    GList in_interest;
 };
 
 void channels_open(struct redis *redis);
@@ -273,12 +296,13 @@ void channels_close(struct redis *redis);
 uint32_t channels_count(const struct session *session); // of its subscriptions
 uint32_t channels_count_kind(const struct session *session, enum topic_kind kind);
 void channels_leave_all(struct session *session);
+void channels_change_user(struct session *session); // after it has got another link
 struct subscription *channels_find(const struct session *session, enum topic_kind kind,
                                    const struct bytes *name);
 // Visits each subscription that gets the messages of this channel, and returns their number. `visit` may be NULL.
 typedef void subscription_visitor(void *context, struct session *session, const struct topic *topic,
                                   enum topic_kind kind);
-uint64_t channels_visit(const struct redis *redis, struct bytes name, subscription_visitor *visit,
+uint64_t channels_visit(struct redis *redis, struct bytes name, subscription_visitor *visit,
                         void *context);
 
 void delivery_hear(void *redis, const struct version *event);
@@ -291,6 +315,17 @@ void delivery_write(struct session *session, const struct topic *topic, enum top
                     struct message message);
 void delivery_clear(struct subscriber *subscriber);
 
+// ---------------------------------------------------------------- patterns.c
+
+// May its user subscribe to the patterns among the arguments? False: it has replied with an error.
+bool patterns_check(struct run *run, struct place place);
+// While the subscription is among those of its topic. It belongs to subscriber.share.
+void patterns_add(struct session *session, struct subscription *subscription);
+void patterns_remove(struct session *session, struct subscription *subscription);
+// The part of channels_visit() for patterns. It leaves out users who certainly may not read it.
+uint64_t patterns_visit(struct redis *redis, struct bytes name, subscription_visitor *visit,
+                        void *context);
+
 // ---------------------------------------------------------------- census.c and remote.c
 
 struct census *census_create(struct redis *redis);
@@ -298,9 +333,13 @@ void census_free(struct census *census);
 void census_work(struct census *census);
 void census_check_lease(struct census *census); // closes the subscribers if it may have ended
 // After each change of the topic's subscriptions. The changes are numbered from 1.
-void census_note(struct census *census, enum topic_kind kind, const struct topic *topic);
+void census_note(struct census *census, enum topic_kind kind, const struct topic *topic,
+                 const struct share *share);
 uint64_t census_changes(const struct census *census);
 bool census_may_confirm(struct census *census, uint64_t change);
+// Has the cluster all changes of this one topic up to there? That is enough to confirm them.
+bool census_has_told(const struct census *census, enum topic_kind kind, const struct bytes *name,
+                     uint64_t change);
 bool census_is_listed(const struct census *census);   // at the last check
 bool census_is_complete(const struct census *census); // are all remote subscribers known?
 // The session's first request runs again soon. False: it has waited for long enough.
@@ -311,6 +350,7 @@ struct remote_topic {
     struct tally_id id;
     struct bytes *name;
     uint64_t count;
+    struct indexed_pattern indexed;
 };
 
 void remote_open(struct remote *remote);

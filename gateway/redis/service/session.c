@@ -6,6 +6,10 @@
 #define REFUSED_TEXT                                                                               \
     "NOAUTH the cluster does not accept these credentials any more. Log in with new ones"
 
+static void take_payment(void *session) {
+    session_poke(session);
+}
+
 struct session *session_create(const struct instance *instance, struct connection *connection) {
     struct redis *redis = instance->redis;
     struct session *session = g_new(struct session, 1);
@@ -15,7 +19,8 @@ struct session *session_create(const struct instance *instance, struct connectio
                                 {redis->options->prefix, instance->number},
                                 .version = 2,
                                 .in_queue = {session},
-                                .in_all = {session}};
+                                .in_all = {session},
+                                .pace = {take_payment, session}};
     session->opened_ns = session->active_ns = node_clock_ns();
     g_queue_push_tail_link(&redis->sessions, &session->in_all);
     metrics[GAUGE_REDIS_CONNECTIONS] = redis->sessions.length;
@@ -47,7 +52,7 @@ void session_poke(struct session *session) {
 
 void session_resume(struct session *session) {
     session->is_busy = false;
-    session_wait_in(session, &session->redis->ready);
+    session_wait_in(session, fair_line(&session->redis->ready, session_share(session)));
 }
 
 void session_end(struct session *session) {
@@ -80,6 +85,7 @@ enum store_failure session_check_reply(struct session *session, const struct rep
 static struct request *take_head(struct session *session) {
     struct request *request = g_queue_pop_head_link(&session->requests)->data;
     session->request_bytes -= request_bytes(request);
+    share_charge(session_share(session), request_bytes(request) * SHARE_BYTE_NS);
     metrics[COUNT_REDIS_COMMANDS]++;
     return request;
 }
@@ -101,6 +107,7 @@ static bool keeps_exception(const struct request *request) {
 void session_finish_head(struct session *session) {
     struct request *request = take_head(session);
     slices_end(session);
+    blocking_release(session);
     if (request->command != NULL && request->command->run == transaction_run &&
         session->transaction.is_open)
         transaction_clear(&session->transaction);
@@ -132,6 +139,14 @@ void session_refuse(struct reply *reply, uint16_t status) {
             ? "ERR the cluster has refused the command. Check that gateway and nodes have the same "
               "release"
             : "TRYAGAIN the cluster has not run the command in time, and nothing has changed");
+}
+
+bool session_may_watch(struct session *session, uint32_t more, struct reply *reply) {
+    if (share_may_watch(session_share(session), more)) return true;
+    metrics[COUNT_REDIS_OVERSIZED]++;
+    reply_error(reply, "OOM the subscriptions, blocked keys and watches of this user at this "
+                       "gateway would exceed its quota `watches`. End some of them");
+    return false;
 }
 
 // ---------------------------------------------------------------- one request
@@ -246,11 +261,26 @@ static bool needs_certificate(const struct session *session, const struct comman
            login_needs_certificate(session);
 }
 
+// False: it waits. The buffers no longer count what a closed connection has left, so that ends.
+// Revoked credentials must not use up the quota of their successors.
+static bool pay(struct session *session, struct request *request) {
+    if (session->link != NULL && review_refuses(session)) {
+        share_cancel(&session->pace);
+        request->is_paid = true;
+    }
+    if (!request->is_paid)
+        request->is_paid = share_admit(session_share(session), PACE_ORDINARY, &session->pace);
+    session->pace.is_paid = false;
+    if (!request->is_paid && session->connection == NULL) session_end(session);
+    return request->is_paid;
+}
+
 // False: the request waits.
 static bool serve(struct session *session, struct request *request, struct reply *reply) {
     g_autofree char *error = NULL;
     if (needs_certificate(session, request->command) && !login_with_certificate(session, &error))
         return false;
+    if (error == NULL && !pay(session, request)) return false;
     if (error == NULL) error = find_obstacle(session, request);
     if (error != NULL) {
         reject(session, request, reply, error);
@@ -283,6 +313,8 @@ static void wind_up(struct session *session) {
         request_free(link->data);
     session->request_bytes = 0;
     session->is_over = session->has_read_all = true;
+    share_cancel(&session->pace);
+    blocking_release(session);
     transaction_clear(&session->transaction);
     slices_end(session);
     channels_leave_all(session);
@@ -297,26 +329,31 @@ static void wind_up(struct session *session) {
     }
 }
 
-void session_advance(struct session *session) {
-    session->active_ns = node_clock_ns();
-    uint64_t end_ns = session->active_ns + TURN_NS;
+bool session_advance(struct session *session, uint64_t now_ns) {
+    uint64_t end_ns = now_ns + shares_slice(TURN_NS);
+    bool has_worked = false;
+    session->active_ns = now_ns;
     blocking_end(session);
     tracking_flush(session);
     input_resume(session);
     session_wait_in(session, NULL);
-    while (!session->is_over && session->requests.length > 0) {
+    for (; !session->is_over && session->requests.length > 0; has_worked = true) {
         struct reply reply = {session->version};
+        bool only_queues = session_head(session)->command != NULL &&
+                           (session_head(session)->command->flags & COMMAND_KEYS);
         if (session->is_stalled || must_stall(session) ||
             !serve(session, session_head(session), &reply))
-            return;
+            return has_worked || !only_queues;
         session_send(session, &reply, 0);
         if (session->requests.length == 0) input_resume(session);
         session_wait_in(session, NULL);
         if (session->requests.length > 0 && node_clock_ns() > end_ns) {
             session_resume(session);
-            return;
+            return true;
         }
     }
-    if (session->is_over || session->connection == NULL || session->connection->is_deaf)
-        wind_up(session);
+    if (!session->is_over && session->connection != NULL && !session->connection->is_deaf)
+        return has_worked;
+    wind_up(session);
+    return true;
 }

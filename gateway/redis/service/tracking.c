@@ -9,7 +9,7 @@
 #include "service.h"
 
 #define TRACKED_COST      384u       // besides the name
-#define TRACKED_BYTES_MAX (64 * MIB) // of all sessions. Then the oldest keys are invalidated
+#define TRACKED_BYTES_MAX (64 * MIB) // Then the identity with the most loses its oldest keys
 
 struct tracked {
     struct watcher watcher;
@@ -18,6 +18,7 @@ struct tracked {
     struct place place;
     uint64_t known;   // the revision of a change that needs no invalidation, or 0
     uint64_t changed; // the revision of its change. 0: none. UINT64_MAX: several
+    GQueue *line;     // of its identity in redis->tracked
     GList in_all, in_changed;
 };
 
@@ -31,15 +32,20 @@ struct access { // of one request to one key
 
 // ---------------------------------------------------------------- keys
 
+static void charge(const struct tracked *key, int64_t sign) {
+    share_hold(key->watcher.share, SHARE_TRACKED_BYTES,
+               sign * (int64_t)(TRACKED_COST + key->name->length));
+    metrics[GAUGE_REDIS_TRACKED] += (uint64_t)sign;
+}
+
 static void forget(struct tracked *key) {
     struct redis *redis = key->session->redis;
     struct tracking *tracking = &key->session->tracking;
     watcher_remove(redis->keyspace->mirror, &key->watcher);
     g_hash_table_remove(tracking->keys, key->name);
     if (key->changed != 0) g_queue_unlink(&tracking->changed, &key->in_changed);
-    g_queue_unlink(&redis->tracked, &key->in_all);
-    redis->tracked_bytes -= TRACKED_COST + key->name->length;
-    metrics[GAUGE_REDIS_TRACKED] = redis->tracked.length;
+    g_queue_unlink(key->line, &key->in_all);
+    charge(key, -1);
     g_free(key->name);
     g_free(key);
 }
@@ -92,17 +98,17 @@ static struct tracked *add(struct session *session, const struct access *access,
     struct redis *redis = session->redis;
     struct tracked *key = g_new(struct tracked, 1);
     struct bytes *name = layout_copy(access->slot->name);
-    *key = (struct tracked){{&hooks, range_of_name(*name), revision + 1},
+    *key = (struct tracked){{&hooks, range_of_name(*name), revision + 1, session_share(session)},
                             session,
                             name,
                             {session->place.prefix, session->place.instance, access->database},
+                            .line = fair_line(&redis->tracked, session_share(session)),
                             .in_all = {key},
                             .in_changed = {key}};
     if (session->tracking.keys == NULL) session->tracking.keys = table_of_bytes(NULL);
     g_hash_table_insert(session->tracking.keys, name, key);
-    g_queue_push_tail_link(&redis->tracked, &key->in_all);
-    redis->tracked_bytes += TRACKED_COST + name->length;
-    metrics[GAUGE_REDIS_TRACKED] = redis->tracked.length;
+    g_queue_push_tail_link(key->line, &key->in_all);
+    charge(key, 1);
     watcher_add(redis->keyspace->mirror, &key->watcher);
     return key;
 }
@@ -166,8 +172,9 @@ void tracking_take(struct session *session, const GArray *accesses, uint64_t bef
     assert(before <= after);
     for (guint i = 0; accesses != NULL && i < accesses->len; i++)
         take_access(session, &g_array_index(accesses, struct access, i), before, after);
-    for (; redis->tracked_bytes > TRACKED_BYTES_MAX; metrics[COUNT_REDIS_TRACKED_EVICTED]++)
-        invalidate(redis->tracked.head->data);
+    for (; shares_total(SHARE_TRACKED_BYTES) > TRACKED_BYTES_MAX;
+         metrics[COUNT_REDIS_TRACKED_EVICTED]++)
+        invalidate(fair_line(&redis->tracked, shares_largest(SHARE_TRACKED_BYTES))->head->data);
 }
 
 void tracking_flush(struct session *session) {
