@@ -25,3 +25,6 @@ foreach name, options : {'quick': ['--quick', '--doors', '^[a-z]*$'], 'permissio
     depends: [conclaved, conclave_cli, conclave_gateway], timeout: 600, priority: 10,
     suite: name == 'quick' ? ['cluster', 'mutants'] : ['cluster', 'mutants', 'full'])
 endforeach
+test('promises_neighbours', find_program('../own_network.sh'),
+  args: [promises[0], '-B', files('promises/neighbours.py'), meson.project_build_root()],
+  depends: [conclaved, conclave_cli, conclave_gateway], timeout: 900, suite: ['cluster', 'full'], is_parallel: false)
