@@ -224,11 +224,13 @@ void register_leave(struct registrar *registrar) {
     if (registrar->listing.leave_ns == 0)
         registrar->listing.leave_ns = registrar_now_ns(registrar) + LEAVE_NS;
     registrar->work_ns = 0;
+    marker_work(registrar, registrar_now_ns(registrar));
 }
 
 bool register_has_left(const struct registrar *registrar) {
     const struct listing *listing = &registrar->listing;
-    return (listing->lease == 0 && !listing->is_calling) ||
+    bool has_marker = !registrar->marker.is_given_up || registrar->marker.is_writing;
+    return (listing->lease == 0 && !listing->is_calling && !has_marker) ||
            !keyspace_has_leader(registrar->keyspace) ||
            registrar_now_ns(registrar) >= listing->leave_ns + registrar->options->ttl_ns / RENEWALS;
 }

@@ -42,6 +42,7 @@ void register_work(struct registrar *registrar) {
     listing_work(registrar, now_ns);
     roster_work(registrar);
     clock_work(registrar, now_ns);
+    marker_work(registrar, now_ns);
     metrics[GAUGE_REGISTERED] = register_lease(registrar) != 0;
 }
 
@@ -49,6 +50,7 @@ bool register_is_settled(struct registrar *registrar) {
     enum register_standing standing = register_standing(registrar);
     if (standing == REGISTER_APART) return true;
     if (standing == REGISTER_JOINING) return false;
+    if (standing == REGISTER_LISTED && !registrar->marker.was_tried) return false;
     GPtrArray *members = register_roster(registrar);
     bool sees_itself = standing == REGISTER_NO_ROOM;
     for (guint i = 0; i < members->len; i++)
@@ -58,7 +60,7 @@ bool register_is_settled(struct registrar *registrar) {
 
 void register_free(struct registrar *registrar) {
     g_assert(!registrar->listing.is_calling && !registrar->listing.is_writing);
-    g_assert(!registrar->time.is_reviewing);
+    g_assert(!registrar->time.is_reviewing && !registrar->marker.is_writing);
     mirror_unlisten(registrar->keyspace->mirror, &registrar->listener);
     g_ptr_array_unref(registrar->roster.members);
     g_free(registrar);

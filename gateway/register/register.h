@@ -4,7 +4,7 @@
 //
 //   listing.c   its lease and its entry       offer.h   which address suits a client
 //   roster.c    the entries of all            day.h     when the clock must be changed
-//   clock.c     reads and writes the clock
+//   clock.c     reads and writes the clock    marker.c  what stays if the gateway dies
 //
 // A protocol can bind further keys to the gateway's lease. Whatever they promise must end as soon
 // as register_lease() no longer returns that lease.
@@ -30,7 +30,7 @@ struct registrar *register_create(struct keyspace *keyspace,
 void register_work(struct registrar *registrar);
 // Has it learnt all that it needs to serve clients, or found that it cannot register?
 bool register_is_settled(struct registrar *registrar);
-// register_lease() is 0 from now on. The lease is revoked a little later.
+// register_lease() is 0 from now on. It deletes the marker, and a little later revokes the lease.
 void register_leave(struct registrar *registrar);
 bool register_has_left(const struct registrar *registrar); // or has given up
 void register_free(struct registrar *registrar);           // after cluster_close()

@@ -46,6 +46,13 @@ struct timekeeper {
     int64_t step_ns; // of the job's plan
 };
 
+struct marker {
+    struct job job;
+    bool is_writing, was_tried;
+    bool is_given_up; // the gateway leaves, and has done what it can to delete the marker
+    uint64_t retry_ns, refresh_ns;
+};
+
 struct registrar {
     const struct register_options *options;
     struct keyspace *keyspace;
@@ -54,6 +61,7 @@ struct registrar {
     struct listing listing;
     struct roster roster;
     struct timekeeper time;
+    struct marker marker;
 };
 
 static inline uint64_t registrar_now_ns(const struct registrar *registrar) {
@@ -69,6 +77,8 @@ void listing_revoke(struct registrar *registrar, uint64_t lease);        // with
 void listing_note_deletion(struct registrar *registrar, uint64_t lease); // of an entry
 
 void roster_work(struct registrar *registrar);
+
+void marker_work(struct registrar *registrar, uint64_t now_ns);
 
 void clock_work(struct registrar *registrar, uint64_t now_ns);
 int64_t clock_skew_ns(struct registrar *registrar); // by how much the machine's clock is ahead

@@ -10,10 +10,10 @@ static const struct register_member *member_at(const GPtrArray *members, guint i
 
 // NULL: it does not count.
 static struct register_member *read_member(const struct version *version) {
-    uint64_t lease = register_lease_in(version->key->name.data, version->key->name.length);
+    struct bytes name = version->key->name;
+    uint64_t lease = version->form & WIRE_FORM_EXPIRES ? 0 : version->lease;
     g_autofree struct register_member *member = g_new(struct register_member, 1);
-    if (lease == 0 || lease != version->lease || version->number < 2 ||
-        (version->form & WIRE_FORM_EXPIRES) ||
+    if (!register_is_entry(name.data, name.length, lease, version->number) ||
         !register_read_entry(version->value, version->length, &member->entry))
         return NULL;
     member->lease = lease;

@@ -6,7 +6,6 @@
 
 #include "commit.h"
 
-#define LEASE_BYTES  8u
 #define NUMBER_BYTES 8u
 #define ADDRESS_HEAD 7u
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
@@ -52,14 +51,21 @@ static struct register_name name_of(uint8_t kind, const uint8_t *prefix, size_t 
     return name;
 }
 
+static struct register_name with_number(struct register_name name, uint64_t number) {
+    for (unsigned i = NUMBER_BYTES; i-- > 0;) name.data[name.length++] = (uint8_t)(number >> 8 * i);
+    return name;
+}
+
 struct register_name register_name_of_entries(const uint8_t *prefix, size_t length) {
     return name_of(WIRE_SHARED_OWN, prefix, length, 'g');
 }
 
 struct register_name register_name_of_entry(const uint8_t *prefix, size_t length, uint64_t lease) {
-    struct register_name name = register_name_of_entries(prefix, length);
-    for (unsigned i = LEASE_BYTES; i-- > 0;) name.data[name.length++] = (uint8_t)(lease >> 8 * i);
-    return name;
+    return with_number(register_name_of_entries(prefix, length), lease);
+}
+
+struct register_name register_name_of_marker(const uint8_t *prefix, size_t length, uint64_t hash) {
+    return with_number(name_of(WIRE_SHARED_COMMON, prefix, length, 'm'), hash);
 }
 
 struct register_name register_name_of_clock(const uint8_t *prefix, size_t length) {
@@ -74,13 +80,25 @@ struct register_name register_name_of_receipt(const uint8_t *prefix, size_t leng
     return name;
 }
 
+static bool has_number(const uint8_t *name, size_t length, uint8_t kind, uint8_t letter) {
+    return length >= 4 + NUMBER_BYTES && length <= REGISTER_NAME_BYTES &&
+           name[0] == WIRE_INTERNAL_SHARED && name[1] == kind &&
+           length == 4 + NUMBER_BYTES + name[2] && name[3 + name[2]] == letter;
+}
+
 uint64_t register_lease_in(const uint8_t *name, size_t length) {
     uint64_t lease = 0;
-    if (length < 4 + LEASE_BYTES || name[0] != WIRE_INTERNAL_SHARED || name[1] != WIRE_SHARED_OWN ||
-        length != 4 + LEASE_BYTES + name[2] || name[3 + name[2]] != 'g')
-        return 0;
-    for (size_t i = length - LEASE_BYTES; i < length; i++) lease = lease << 8 | name[i];
+    if (!has_number(name, length, WIRE_SHARED_OWN, 'g')) return 0;
+    for (size_t i = length - NUMBER_BYTES; i < length; i++) lease = lease << 8 | name[i];
     return lease;
+}
+
+bool register_is_entry(const uint8_t *name, size_t length, uint64_t lease, uint64_t version) {
+    return lease != 0 && lease == register_lease_in(name, length) && version >= 2;
+}
+
+bool register_is_marker(const uint8_t *name, size_t length, uint64_t lease) {
+    return lease == 0 && has_number(name, length, WIRE_SHARED_COMMON, 'm');
 }
 
 // ---------------------------------------------------------------- writing

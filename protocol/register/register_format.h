@@ -5,6 +5,7 @@
 // (commit.h) with that prefix as their scope:
 //
 //   0, 1, length, prefix, 'g', lease   the *entry* of one gateway, bound to that lease
+//   0, 2, length, prefix, 'm', hash    the *marker* of the gateways with one name, with a TTL
 //   0, 2, length, prefix, 't'          the *clock*: the service's time of day
 //   0, 2, length, prefix, 'r', id      the *receipt* of a loan, with a TTL (gateway/loan/terms.h)
 //
@@ -12,6 +13,9 @@
 // is bound to another lease than its name says is from before the restore, and does not count.
 // Nodes below feature level 13 let any writer create such keys under a lease, but not change them.
 // So an entry counts only from its second version on, and the clock only without a lease.
+//
+// A marker has the form of an entry, without the fields that change. A gateway deletes its marker
+// when it stops in good order. So it is *gone* if no entry of its service has the marker's name.
 //
 // A value is a list of fields: a type, a length, and that many bytes. A reader skips types that it
 // does not know, and bytes after those that it expects. A missing field is 0 or empty. Numbers have
@@ -37,6 +41,7 @@
 #define REGISTER_VALUE_BYTES   856u // so that the longest name and its value fit into one step
 #define REGISTER_ADDRESSES_MAX 32u
 #define REGISTER_HOST_MAX      248u
+#define REGISTER_MARKER_MS     (7u * 86400 * 1000)
 #define REGISTER_SKEW_MS_MAX   ((int64_t)1 << 41) // 69 years
 #define REGISTER_TIME_NS_MAX   ((int64_t)3 << 60) // 109 years
 
@@ -49,11 +54,15 @@ struct register_name {
 // What the names of all entries of a service begin with.
 struct register_name register_name_of_entries(const uint8_t *prefix, size_t length);
 struct register_name register_name_of_entry(const uint8_t *prefix, size_t length, uint64_t lease);
+struct register_name register_name_of_marker(const uint8_t *prefix, size_t length, uint64_t hash);
 struct register_name register_name_of_clock(const uint8_t *prefix, size_t length);
 struct register_name register_name_of_receipt(const uint8_t *prefix, size_t length,
                                               const uint8_t id[8]);
 // The lease in the name of an entry, of any service. 0: it is no such name.
 uint64_t register_lease_in(const uint8_t *name, size_t length);
+// Is this key, of any service, an entry or a marker that counts? A key with a TTL has lease 0.
+bool register_is_entry(const uint8_t *name, size_t length, uint64_t lease, uint64_t version);
+bool register_is_marker(const uint8_t *name, size_t length, uint64_t lease);
 
 // ---------------------------------------------------------------- entries
 
@@ -86,7 +95,7 @@ struct register_entry {
     uint64_t horizon;      // the oldest revision that it can read
     uint64_t certificate_end_s, credentials_end_s; // since 1970. 0: it has none
     uint64_t has_time;                             // 1: it follows the clock
-    int64_t skew_ms; // then: by how much its machine's time of day is ahead of that
+    int64_t skew_ms;   // then: by how much its machine's time of day is ahead of that
     uint64_t warnings; // bits of enum register_warning (register_warnings.h)
     uint64_t certificate_begin_s, credentials_begin_s;
     uint32_t address_count;

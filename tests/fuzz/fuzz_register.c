@@ -35,7 +35,8 @@ static void check_clock(const uint8_t *data, size_t size) {
 
 static void check_name(const uint8_t *data, size_t size) {
     uint64_t lease = register_lease_in(data, size);
-    if (lease == 0 || data[2] > REGISTER_PREFIX_MAX) return;
+    MUST(!register_is_marker(data, size, 0) || (lease == 0 && data[2] <= REGISTER_PREFIX_MAX));
+    if (lease == 0) return;
     struct register_name name = register_name_of_entry(data + 3, data[2], lease);
     MUST(name.length == size && memcmp(name.data, data, size) == 0);
 }

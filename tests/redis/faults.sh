@@ -14,11 +14,11 @@ cluster_start 1 2 3
 printf '[cluster]\ntimeout = 3s\n' > "$CLUSTER_DIR/gateway.ini"
 gateway_start 1 --config "$CLUSTER_DIR/gateway.ini" --redis-listen 127.0.0.1:6379
 
-headline "a full cluster refuses only the commands that need room" # the register has two keys
+headline "a full cluster refuses only the commands that need room" # the register has three keys
 answers=$({ seq -f 'SET key/%g 1' 110; echo 'INCR key/1'; echo QUIT; } | curl --silent telnet://127.0.0.1:6379 | cut -c 1-3 | uniq -c | xargs)
-equal "${answers//$'\r'/}" "98 +OK 12 -OO 1 :2 1 +OK" "the replies"
+equal "${answers//$'\r'/}" "97 +OK 13 -OO 1 :2 1 +OK" "the replies"
 # shellcheck disable=SC2046 # many words
-must_reply 88 del $(seq -f 'key/%g' 11 100)
+must_reply 87 del $(seq -f 'key/%g' 11 100)
 must_reply OK set lock me nx px 600000
 must_reply 1 hset hash field value
 token=$(redis conclave.token lock)

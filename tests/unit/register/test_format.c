@@ -24,6 +24,16 @@ static void names_have_their_scope(void **state) {
     assert_int_equal(register_lease_in(entry.data, entry.length - 1), 0);
 }
 
+static void markers_count_only_without_a_lease(void **state) {
+    struct register_name marker = register_name_of_marker(BYTES("a/"), 0x0102);
+    struct register_name receipt = register_name_of_receipt(BYTES("a/"), marker.data);
+    assert_int_equal(marker.length, 14);
+    assert_memory_equal(marker.data, "\0\2\2a/m\0\0\0\0\0\0\1\2", 14);
+    assert_true(register_is_marker(marker.data, marker.length, 0));
+    assert_false(register_is_marker(marker.data, marker.length, 7));
+    assert_false(register_is_marker(receipt.data, receipt.length, 0));
+}
+
 static void a_reader_skips_what_it_does_not_know(void **state) {
     static struct register_entry entry;
     assert_true(register_read_entry(BYTES("\1\3one"
@@ -68,6 +78,7 @@ static void addresses_that_do_not_fit_are_left_out(void **state) {
 SUITE(register_format) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(names_have_their_scope),
+        cmocka_unit_test(markers_count_only_without_a_lease),
         cmocka_unit_test(a_reader_skips_what_it_does_not_know),
         cmocka_unit_test(malformed_entries_are_refused),
         cmocka_unit_test(addresses_that_do_not_fit_are_left_out),
