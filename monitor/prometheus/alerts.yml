@@ -1,86 +1,172 @@
-# Alert rules for Prometheus. docs/operating/monitoring.md says what to do for each alert.
+# Alert rules for Prometheus. docs/operating/monitoring.md explains them.
 #
-# Each node judges the whole cluster, so rules about findings join the nodes' reports into one alert. Give each cluster
-# its own job, with "conclave" in its name.
+# Give the nodes of each cluster their own job, with "conclave" in its name.
 groups:
   - name: conclave
     rules:
+      # Each node judges the whole cluster. This rule joins their reports, so that one trouble gives one alert.
+      # If your targets have further labels that differ between the nodes of a cluster, add them to this list.
+      # A node that is cut off or removed has no leader, and takes all others to be down.
+      - record: conclave:troubles
+        expr: >-
+          max without (instance, pod, node, kubernetes_pod_name, kubernetes_node, controller_revision_hash,
+                       statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index) (
+            (conclave_findings unless (conclave_findings{kind="down"} and on (job, instance) conclave_has_leader == 0))
+            or label_replace(increase(conclave_node_table_full_total[5m]), "kind", "table_refused", "", "")
+            or label_replace(increase(conclave_node_over_quota_total[5m]), "kind", "over_quota", "", "")
+            or label_replace(increase(conclave_security_over_rate_total[5m]), "kind", "over_rate", "", "")
+            or label_replace(increase(conclave_raft_prevotes_started_total[15m]) > 3
+                             and changes(conclave_term[15m]) > 3, "kind", "elections", "", "")
+          ) > 0
       - alert: ConclaveNodeUnreachable
         expr: up{job=~".*conclave.*"} == 0
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "The status port of {{ $labels.instance }} does not answer"}
+        annotations:
+          summary: "The status port of {{ $labels.instance }} does not answer"
+          description: "Check that the node runs. If it does, its log says why it has no status port."
+      - alert: ConclaveNodesMissing
+        expr: >-
+          (max by (job, namespace) (max_over_time(conclave_info[1d])) unless on (job, namespace) up) or on ()
+          (absent(up{job=~".*conclave.*"}) and absent(conclave_info))
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            Prometheus has no target for the nodes of {{ or $labels.job "any cluster" }}
+          description: >-
+            Service discovery finds no node. Start them, or repair the discovery. If you have removed that cluster,
+            silence the alert: it ends after a day.
       - alert: ConclaveNoLeader
         expr: conclave_has_leader == 0 unless on (job, instance) conclave_findings{kind="removed"}
         for: 30s
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} knows no leader"}
+        annotations:
+          summary: "{{ $labels.instance }} knows no leader"
+          description: >-
+            If all nodes report it, the cluster serves nobody: start the nodes that are down, until more than half reach
+            each other. Otherwise check that node's network.
       - alert: ConclaveWritesStuck
-        expr: max without (instance) (conclave_findings{kind="writes_stuck"}) > 0
+        expr: conclave:troubles{kind="writes_stuck"}
         for: 15s
         labels: {severity: critical}
-        annotations: {summary: "The cluster has a leader, but commits no write"}
+        annotations:
+          summary: "The cluster has a leader, but commits no write"
+          description: >-
+            The disks of most nodes hang. Read the logs of their kernels, and see disks. (docs/operating/disks.md)
       - alert: ConclaveMemberDown
-        # A node that is cut off or removed has no leader, and takes all others to be down.
-        expr: >-
-          max without (instance) (conclave_findings{kind="down"} unless on (job, instance) conclave_has_leader == 0) > 0
+        expr: conclave:troubles{kind="down"}
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "Node {{ $labels.member }} does not answer"}
+        annotations:
+          summary: "Node {{ $labels.member }} does not answer"
+          description: >-
+            If it is a voter, one more failure may stop the cluster. Start the node, repair its network, or replace it.
+            (docs/operating/members.md)
       - alert: ConclaveMemberBehind
-        expr: max without (instance) (conclave_findings{kind="behind"}) > 0
+        expr: conclave:troubles{kind="behind"}
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "Node {{ $labels.member }} is behind the others"}
+        annotations:
+          summary: "Node {{ $labels.member }} is behind the others"
+          description: >-
+            Check its disk and its network: see why is it slow? A new node needs time to receive a large state.
+            (docs/operating/slow.md)
       - alert: ConclaveMemberDoesNotVote
         expr: >-
-          max without (instance) (conclave_findings{kind=~"first_start|copied_disk|needs_leader|most_disks_lost|other_nodes|other_cluster|not_added|removed|other_address|damaged_entries|release_too_old|quorum_lost|other_log_size"}) > 0
+          conclave:troubles{kind=~"first_start|copied_disk|needs_leader|most_disks_lost|other_nodes|other_cluster|not_added|removed|other_address|damaged_entries|release_too_old|quorum_lost|other_log_size"}
         for: 2m
         labels: {severity: critical}
-        annotations: {summary: "Node {{ $labels.member }} does not vote ({{ $labels.kind }})"}
+        annotations:
+          summary: "Node {{ $labels.member }} does not vote ({{ $labels.kind }})"
+          description: >-
+            'conclave status --check' says what it waits for. See disks, members and upgrading.
+            (docs/operating/disks.md, docs/operating/members.md, docs/operating/upgrading.md)
       - alert: ConclaveNodeStalled
-        expr: max without (instance) (conclave_findings{kind="stalled"}) > 0
+        expr: conclave:troubles{kind="stalled"}
         for: 30s
         labels: {severity: critical}
-        annotations: {summary: "Node {{ $labels.member }} has stopped working, although its process runs"}
+        annotations:
+          summary: "Node {{ $labels.member }} has stopped working, although its process runs"
+          description: "Check whether another program takes its CPUs, and whether its disk hangs. Then restart it."
       - alert: ConclaveNodesContradict
-        expr: max without (instance) (conclave_findings{kind=~"state_differs|two_leaders|clusters_differ"}) > 0
+        expr: conclave:troubles{kind=~"state_differs|two_leaders|clusters_differ"}
         labels: {severity: critical}
-        annotations: {summary: "The nodes contradict each other ({{ $labels.kind }})"}
+        annotations:
+          summary: "The nodes contradict each other ({{ $labels.kind }})"
+          description: "Stop all clients that write, keep all data directories, and report a bug."
       - alert: ConclaveNodeLies
-        expr: max without (instance, level) (conclave_findings{kind="lies"}) > 0
+        expr: max without (level) (conclave:troubles{kind="lies"})
         labels: {severity: critical}
-        annotations: {summary: "Node {{ $labels.member }} is accused of lying"}
+        annotations:
+          summary: "Node {{ $labels.member }} is accused of lying"
+          description: >-
+            See who accuses it with 'conclave status --check', and stop the faulty node. (docs/operating/byzantine.md)
       - alert: ConclaveDiskFull
-        expr: max without (instance) (conclave_findings{kind="disk_full"}) > 0
+        expr: conclave:troubles{kind="disk_full"}
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "The disk of node {{ $labels.member }} is full"}
+        annotations:
+          summary: "The disk of node {{ $labels.member }} is full"
+          description: "Free some space. No restart is needed. (docs/operating/disks.md)"
       - alert: ConclaveDiskErrors
         expr: increase(conclave_wal_io_errors_total[1h]) + increase(conclave_node_scrub_damage_total[1h]) > 0
         labels: {severity: warning}
-        annotations: {summary: "The disk of {{ $labels.instance }} has errors or damaged data"}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has errors or damaged data"
+          description: >-
+            Read the logs of the node and of the kernel, and plan to replace the disk. (docs/operating/disks.md)
       - alert: ConclaveDiskSlow
         expr: histogram_quantile(0.99, rate(conclave_disk_seconds_bucket[5m])) > 0.05
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "The disk of {{ $labels.instance }} needs more than 50 ms for a write (p99)"}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} needs more than 50 ms for a write (p99)"
+          description: >-
+            Find what else uses the disk, and run 'conclave tune'. Slower writes cause elections.
+            (docs/operating/tuning.md)
       - alert: ConclaveWritesSlow
         expr: histogram_quantile(0.99, rate(conclave_write_seconds_bucket[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "Writes at {{ $labels.instance }} take more than 100 ms (p99)"}
+        annotations:
+          summary: "Writes at {{ $labels.instance }} take more than 100 ms (p99)"
+          description: "See why is it slow? Lower the rule's limit to what your clients need. (docs/operating/slow.md)"
       - alert: ConclaveTableFull
         expr: >-
-          max without (instance) (conclave_findings{kind="table_full"}) > 0 or on (job)
-          max without (instance) (increase(conclave_node_table_full_total[5m])) > 0
+          conclave:troubles{kind="table_full"} or on (job, namespace) conclave:troubles{kind="table_refused"}
         labels: {severity: critical}
-        annotations: {summary: "A table is full, or was in the last five minutes"}
+        annotations:
+          summary: "A table is full, or was in the last five minutes"
+          description: >-
+            'conclave status --check' names the table and its setting. Delete what you don't need, or raise [limits] on
+            all nodes. (docs/configuration.md)
       - alert: ConclaveTableNearlyFull
-        expr: max without (instance) (conclave_findings{kind="table_nearly_full"}) > 0
+        expr: conclave:troubles{kind="table_nearly_full"}
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "A table is nearly full"}
+        annotations:
+          summary: "A table is nearly full"
+          description: >-
+            'conclave status --check' names the table and its setting. Delete what you don't need, or raise [limits]
+            before requests are refused. (docs/configuration.md)
+      - alert: ConclaveQuotaReached
+        expr: conclave:troubles{kind="over_quota"}
+        labels: {severity: warning}
+        annotations:
+          summary: "An identity has reached a quota, and its requests are refused"
+          description: >-
+            'conclave identity list -w table' shows what each identity uses, and its quotas. Let it delete something, or
+            raise the quota. (docs/operating/roles.md)
+      - alert: ConclaveRateLimited
+        expr: conclave:troubles{kind="over_rate"}
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: "An identity sends more requests than its quota allows, so they wait"
+          description: >-
+            'conclave identity list -w table' shows who has the quota requests. Slow that client down, or raise the
+            quota. (docs/operating/roles.md)
       - alert: ConclaveRequestsRefused
         expr: >-
           rate(conclave_frame_rx_shed_client_total[5m]) +
@@ -88,7 +174,11 @@ groups:
           rate(conclave_node_busy_reads_total[5m]) > 10
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} is overloaded, and tells clients to try again"}
+        annotations:
+          summary: "{{ $labels.instance }} is overloaded, and tells clients to try again"
+          description: >-
+            Lower the load, limit it with quotas, or give the stages their own CPUs. (docs/configuration.md,
+            docs/operating/roles.md)
       - alert: ConclavePacketsLost
         expr: >-
           rate(conclave_port_rx_drop_overrun_total[5m]) +
@@ -96,44 +186,79 @@ groups:
           rate(conclave_port_card_rx_missed_total[5m]) > 10
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} loses packets because its buffers are full"}
+        annotations:
+          summary: "{{ $labels.instance }} loses packets because its buffers are full"
+          description: "Run 'conclave tune', and enlarge the buffers in [port]. (docs/configuration.md)"
       - alert: ConclaveFrequentElections
-        expr: >-
-          max without (instance) (increase(conclave_raft_prevotes_started_total[15m])) > 3 and
-          max without (instance) (changes(conclave_term[15m])) > 3
+        expr: conclave:troubles{kind="elections"}
         labels: {severity: warning}
-        annotations: {summary: "The cluster loses its leader again and again"}
+        annotations:
+          summary: "The cluster loses its leader again and again"
+          description: >-
+            Look for stalls of disks, CPUs and the network. If you cannot remove them, raise [raft] election.
       - alert: ConclaveLinkTrouble
-        expr: >-
-          max without (instance) (conclave_findings{kind=~"link_down|link_silent|link_failed|address_conflict"}) > 0
+        expr: conclave:troubles{kind=~"link_down|link_silent|link_failed|address_conflict"}
         for: 1m
         labels: {severity: warning}
-        annotations: {summary: "A link of node {{ $labels.member }} is not up ({{ $labels.kind }})"}
+        annotations:
+          summary: "A link of node {{ $labels.member }} is not up ({{ $labels.kind }})"
+          description: "'conclave status' names the link. See networks. (docs/operating/networks.md)"
       - alert: ConclaveSettingsDiffer
-        expr: max without (instance) (conclave_findings{kind="settings_differ"}) > 0
+        expr: conclave:troubles{kind="settings_differ"}
         for: 30m
         labels: {severity: warning}
-        annotations: {summary: "Node {{ $labels.member }} has other settings than the others"}
+        annotations:
+          summary: "Node {{ $labels.member }} has other settings than the others"
+          description: "'conclave status --check' names the setting. Correct the file, and restart the node."
       - alert: ConclaveCertificateEndsSoon
-        expr: max without (instance) (conclave_findings{kind="certificate_ends",level="warning"}) > 0
+        expr: conclave:troubles{kind="certificate_ends",level="warning"}
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "The certificate of node {{ $labels.member }} ends soon"}
+        annotations:
+          summary: "The certificate of node {{ $labels.member }} ends soon"
+          description: "Replace it. No restart is needed. (docs/operating/security.md)"
       - alert: ConclaveCertificateEnds
-        expr: max without (instance) (conclave_findings{kind="certificate_ends",level="problem"}) > 0
+        expr: conclave:troubles{kind="certificate_ends",level="problem"}
         labels: {severity: critical}
-        annotations: {summary: "The certificate of node {{ $labels.member }} ends within an hour, or has ended"}
+        annotations:
+          summary: "The certificate of node {{ $labels.member }} ends within an hour, or has ended"
+          description: "Replace it now. Otherwise the node gets no new clients, and cannot start again."
+      - alert: ConclaveHandshakesFail
+        expr: increase(conclave_security_calls_failed_total[5m]) > 2 unless conclave_security_secret_links > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The handshakes of {{ $labels.instance }} with other nodes fail"
+          description: >-
+            Its log names the other node and the reason. Check the certificates, authorities and clocks of both.
       - alert: ConclaveNodeOpen
-        expr: max without (instance) (conclave_findings{kind="open"}) > 0
+        expr: conclave:troubles{kind="open"}
         for: 1h
         labels: {severity: warning}
-        annotations: {summary: "Node {{ $labels.member }} has keys, but also serves anybody"}
+        annotations:
+          summary: "Node {{ $labels.member }} has keys, but also serves anybody"
+          description: "Finish securing the cluster. (docs/operating/securing.md)"
       - alert: ConclaveLocksClosed
-        expr: max without (instance) (conclave_findings{kind="locks_closed"}) > 0
+        expr: conclave:troubles{kind="locks_closed"}
         labels: {severity: info}
-        annotations: {summary: "The cluster was restored, and grants no locks yet"}
+        annotations:
+          summary: "The cluster was restored, and grants no locks yet"
+          description: "Wait for the end of the restore's --lock-delay."
+      - alert: ConclaveBackupOld
+        expr: >-
+          time() - max by (job, namespace, group) (max_over_time(conclave_last_backup_timestamp_seconds[7d])) > 2 *
+          86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup is more than two days old"
+          description: >-
+            Repair the job that runs 'conclave snapshot save'. The rule knows only backups of the last week.
+            (docs/operating/backup.md)
       - alert: ConclaveUpgradeUnfinished
-        expr: max without (instance) (conclave_findings{kind=~"releases_differ|level_held"}) > 0
+        expr: conclave:troubles{kind=~"releases_differ|level_held"}
         for: 1d
         labels: {severity: warning}
-        annotations: {summary: "An upgrade has been unfinished for a day ({{ $labels.kind }})"}
+        annotations:
+          summary: "An upgrade has been unfinished for a day ({{ $labels.kind }})"
+          description: "Confirm it, or go back. (docs/operating/upgrading.md)"

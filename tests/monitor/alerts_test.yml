@@ -4,6 +4,7 @@ evaluation_interval: 5m
 tests:
   - interval: 1m
     input_series:
+      - &scraped {series: 'up{job="other-conclave",instance="z"}', values: 1x1500}
       - {series: 'up{job="conclave",instance="a"}', values: 0x30}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -11,6 +12,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveNodeUnreachable"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_has_leader{instance="a"}', values: 0x30}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -18,6 +20,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveNoLeader"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="down",level="problem",member="3"}', values: 1x1500}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -25,6 +28,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveMemberDown"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="behind",level="problem",member="3"}', values: 1x1500}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -32,6 +36,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveMemberBehind"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="needs_leader",level="problem",member="3"}', values: 1x1500}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -39,6 +44,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveMemberDoesNotVote"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="stalled",level="problem",member="3"}', values: 1x1500}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -46,6 +52,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveNodeStalled"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="state_differs",level="problem",member="0"}', values: 1x1500}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -53,6 +60,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveNodesContradict"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="lies",level="problem",member="2"}', values: 1x1500}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -60,6 +68,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveNodeLies"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="disk_full",level="problem",member="3"}', values: 1x1500}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -67,6 +76,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveDiskFull"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_wal_io_errors_total{instance="a"}', values: 0x30}
       - {series: 'conclave_node_scrub_damage_total{instance="a"}', values: 0 0 1x30}
     promql_expr_test:
@@ -75,6 +85,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveDiskErrors"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_disk_seconds_bucket{instance="a",le="0.1"}', values: 0x30}
       - {series: 'conclave_disk_seconds_bucket{instance="a",le="0.15"}', values: 0+100x30}
       - {series: 'conclave_disk_seconds_bucket{instance="a",le="+Inf"}', values: 0+100x30}
@@ -84,6 +95,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveDiskSlow"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_write_seconds_bucket{instance="a",le="0.1"}', values: 0x30}
       - {series: 'conclave_write_seconds_bucket{instance="a",le="0.15"}', values: 0+100x30}
       - {series: 'conclave_write_seconds_bucket{instance="a",le="+Inf"}', values: 0+100x30}
@@ -93,6 +105,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveWritesSlow"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="table_full",level="problem",member="0"}', values: 1x1500}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -100,6 +113,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveTableFull"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="table_nearly_full",level="warning",member="0"}', values: 1x1500}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -107,6 +121,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveTableNearlyFull"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_frame_rx_shed_client_total{instance="a"}', values: 0+6000x30}
       - {series: 'conclave_node_busy_log_total{instance="a"}', values: 0x30}
       - {series: 'conclave_node_busy_reads_total{instance="a"}', values: 0x30}
@@ -116,6 +131,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveRequestsRefused"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_port_rx_drop_overrun_total{instance="a"}', values: 0+6000x30}
       - {series: 'conclave_port_tx_drop_full_total{instance="a"}', values: 0x30}
       - {series: 'conclave_port_card_rx_missed_total{instance="a"}', values: 0x30}
@@ -125,6 +141,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclavePacketsLost"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_raft_prevotes_started_total{instance="a"}', values: 0+1x30}
       - {series: 'conclave_term{instance="a"}', values: 1+1x30}
     promql_expr_test:
@@ -133,6 +150,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveFrequentElections"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="link_down",level="warning",member="3"}', values: 1x1500}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -140,6 +158,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveLinkTrouble"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="settings_differ",level="problem",member="3"}', values: 1x1500}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -147,6 +166,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveSettingsDiffer"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="certificate_ends",level="warning",member="3"}', values: 1x1500}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -154,6 +174,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveCertificateEndsSoon"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="certificate_ends",level="problem",member="3"}', values: 1x1500}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -161,6 +182,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveCertificateEnds"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="open",level="warning",member="3"}', values: 1x1500}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -168,6 +190,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveNodeOpen"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="locks_closed",level="problem",member="0"}', values: 1x1500}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -175,6 +198,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveLocksClosed"}', value: 1}]
   - interval: 1m
     input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="level_held",level="note",member="0"}', values: 1x1500}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -182,6 +206,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveUpgradeUnfinished"}', value: 1}]
   - interval: 1m # a table that was full only between two scrapes
     input_series:
+      - *scraped
       - {series: 'conclave_node_table_full_total{instance="a"}', values: 0x17 9x10}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -189,6 +214,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveTableFull"}', value: 1}]
   - interval: 1m # disks that hang
     input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="writes_stuck"}', values: 1x30}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -196,6 +222,7 @@ tests:
         exp_samples: [{labels: '{alertname="ConclaveWritesStuck"}', value: 1}]
   - interval: 1m # a removed node that still runs
     input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="removed",member="4"}', values: 1x30}
       - {series: 'conclave_findings{instance="a",kind="down",member="1"}', values: 1x30}
       - {series: 'conclave_has_leader{instance="a"}', values: 0x30}
@@ -203,3 +230,59 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: [{labels: '{alertname="ConclaveMemberDoesNotVote"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_info{job="conclave",instance="a"}', values: 1x9 stale}
+      - {series: 'up{job="conclave",instance="a"}', values: 1x9 stale}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveNodesMissing"}', value: 1}]
+  - interval: 1m # no target has ever been found
+    input_series: []
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveNodesMissing"}', value: 1}]
+  - interval: 1m # each pod reports it
+    input_series:
+      - *scraped
+      - {series: 'conclave_findings{instance="a",pod="a",node="a",kind="down",member="3"}', values: 1x30}
+      - {series: 'conclave_findings{instance="b",pod="b",node="b",kind="down",member="3"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveMemberDown"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_node_over_quota_total{instance="a"}', values: 0x17 9x10}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveQuotaReached"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_security_over_rate_total{instance="a"}', values: 0+9x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples: [{labels: '{alertname="ConclaveRateLimited"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_security_calls_failed_total{instance="a"}', values: 0+1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveHandshakesFail"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_last_backup_timestamp_seconds{instance="a"}', values: -200000x30 stale}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples: [{labels: '{alertname="ConclaveBackupOld"}', value: 1}]

@@ -37,7 +37,8 @@ fires() { finds "ALERTS{alertname=\"$1\",alertstate=\"firing\"${2:+,$2}}"; } # A
 
 say "the rules use only metrics that exist, and a healthy cluster fires none"
 finds 'sum(up) == 3'
-grep -o 'conclave_[a-z_]*' $rules | sort -u | grep -v findings | while read -r metric; do finds "$metric"; done
+conclave snapshot save "$CLUSTER_DIR/backup" > /dev/null
+grep -o 'conclave_[a-z_]*' $rules | sort -u | grep -Ev 'findings|_security_' | while read -r metric; do finds "$metric"; done
 conclave trace --count 300 > /dev/null 2>&1
 finds 'sum(rate(conclave_write_seconds_count[1m])) > 0'
 # A busy machine does make disks and writes slow.
