@@ -1,6 +1,7 @@
 // What the files of a host share: host.c (disk, port and node), host_stages.c (stages on threads),
 // host_memory.c (NUMA), host_status.c (status for other threads), host_report.c (texts for the log),
-// host_hold.c (the order to hold the feature level), host_beacons.c (notices a crashed leader).
+// host_hold.c (the order to hold the feature level), host_beacons.c (notices a crashed leader),
+// host_silent.c (members that do not answer).
 #ifndef CONCLAVE_HOST_INTERNAL_H
 #define CONCLAVE_HOST_INTERNAL_H
 
@@ -23,6 +24,7 @@ struct host_snapshot { // of the consensus thread, for other threads
     uint64_t state_bytes;
     uint64_t damages; // that the scrub has found
     struct node_lies lies;
+    uint16_t silent[WIRE_MEMBERS_MAX], knows_silent; // see node_find_silent()
 };
 static_assert(sizeof(struct host_snapshot) % sizeof(uint64_t) == 0, "it is copied by words");
 
@@ -41,6 +43,11 @@ struct host_reported_wait {
 struct host_reported_place {
     uint64_t heard_ns, due_ns;
 };
+struct host_reported_silence {
+    uint16_t id; // 0: the place is free
+    bool logged;
+    uint64_t since_ns;
+};
 struct host_reported {
     bool any; // whether status is valid
     struct wire_status status;
@@ -54,6 +61,7 @@ struct host_reported {
     uint16_t lost[WIRE_HEALTH_NODES]; // nodes without all of their data
     struct host_reported_wait wait;
     struct host_reported_place place;
+    struct host_reported_silence silent[WIRE_MEMBERS_MAX];
 };
 
 struct host {
@@ -89,6 +97,7 @@ struct host_snapshot host_snapshot(const struct host *host);
 // Tells the node whether to hold. The data directory of the first group decides for all.
 void host_follow_hold(struct host *host, const struct host *first);
 enum log_level host_report_hold(struct host *host, char text[HOST_REPORT_BYTES]);
+enum log_level host_report_silent(struct host *host, char text[HOST_REPORT_BYTES]);
 void host_open_beacon(struct host *host); // one for all groups
 void host_close_beacons(struct host *host);
 void host_watch_leader(struct host *host, uint64_t now_ns); // after each poll of consensus

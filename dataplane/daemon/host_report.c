@@ -494,7 +494,7 @@ enum log_level host_report_next(struct host *host, char text[HOST_REPORT_BYTES])
     static enum log_level (*const reports[])(struct host *, char[HOST_REPORT_BYTES]) = {
         host_report_audit, report_wait,      report_repair,      report_limits, report_stranger,
         report_misplaced,  report_members,   report_other_nodes, report_disk,   report_closed,
-        report_links,      host_report_hold, host_report_beacon, report_lies,
+        report_links,      host_report_hold, host_report_beacon, report_lies,   host_report_silent,
     };
     enum log_level level = LEVEL_NONE;
     for (size_t i = 0; i < sizeof reports / sizeof *reports && level == LEVEL_NONE; i++)

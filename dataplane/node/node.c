@@ -341,6 +341,9 @@ struct node_lies node_lies(const struct node *node) {
 uint64_t node_damages(const struct node *node) {
     return node->consensus.core.counters[CONSENSUS_COUNT_SCRUB_DAMAGE];
 }
+bool node_find_silent(const struct node *node, uint16_t ids[WIRE_MEMBERS_MAX]) {
+    return service_find_silent(node->consensus.service, ids);
+}
 struct node_misplaced node_misplaced(const struct node *node) {
     return comms_misplaced(node->consensus.comms);
 }

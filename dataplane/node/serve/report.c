@@ -118,6 +118,22 @@ static void report_followers(const struct service *service, struct wire_report *
     }
 }
 
+bool service_find_silent(const struct service *service, uint16_t ids[WIRE_MEMBERS_MAX]) {
+    const struct core *core = service->core;
+    const struct wire_members *members = service_members(service);
+    bool knows = service->order != NULL || replica_role(&core->replica) == WIRE_ROLE_LEADER;
+    memset(ids, 0, WIRE_MEMBERS_MAX * sizeof *ids);
+    for (uint32_t i = 0; knows && i < members->count; i++) {
+        const struct wire_member *member = &members->list[i];
+        if (member->id == core->options.id || member->goal == WIRE_GOAL_GONE) continue;
+        if (service->order != NULL
+                ? bft_peer(core->replica.bft, i, core->now_ns) == NULL
+                : membership_progress(service->membership, member).state == WIRE_PROGRESS_SILENT)
+            *ids++ = member->id;
+    }
+    return knows;
+}
+
 static uint32_t uncommitted_ms(const struct service *service) {
     const struct replica *replica = &service->core->replica;
     if (replica_commit(replica) == replica_last(replica)) return 0;

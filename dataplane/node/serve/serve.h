@@ -67,6 +67,7 @@ void service_status(const struct service *service, struct wire_status *status);
 void service_health(const struct service *service, struct wire_health *health);
 struct wire_release service_release(const struct service *service);
 void service_report(struct service *service, struct wire_report *report);
+bool service_find_silent(const struct service *service, uint16_t ids[WIRE_MEMBERS_MAX]);
 const struct waited_locks *service_waits(const struct service *service); // of the last search
 const char *service_check(const struct service *service); // see node_broken_invariant()
 
