@@ -234,7 +234,7 @@ void host_tend(struct host *host, const struct host *first) {
     host_follow_hold(host, first);
     if (host->beacon >= 0) beacon_drain(host->beacon);
     node_provide_memory(host->node);
-    node_reserve_space(host->node, host->seen.state_bytes);
+    host->lacking_bytes = node_reserve_space(host->node, host->seen.state_bytes);
     if (members_lag(&host->seen.members, &first->seen.members))
         node_follow_members(host->node, &first->seen.members);
 }

@@ -75,6 +75,7 @@ struct host {
     int numa_nodes[STAGES];           // that have the stages' memory. -1: the kernel chooses
     char settings[WIRE_VALUE_MAX];    // see config_shared_settings()
     struct host_snapshot seen;        // by the last host_tend()
+    uint64_t lacking_bytes;           // on its disk, at that time
     bool has_hold;                    // see host_follow_hold()
     int beacon;                       // -1: it has none beside its port
     struct knocker_refusals refusals; // all groups use those of the first

@@ -358,13 +358,20 @@ static enum log_level report_disk(struct host *host, char text[HOST_REPORT_BYTES
     }
     if (full == host->reported.disk_full) return LEVEL_NONE;
     host->reported.disk_full = full;
+    if (!full) {
+        snprintf(text, HOST_REPORT_BYTES, "%s: the disk of %s has enough space again", host->name,
+                 host->config.data_dir);
+        return LEVEL_INFO;
+    }
+    char amount[48] = "some space"; // if it was a write that has failed
+    if (host->lacking_bytes != 0)
+        snprintf(amount, sizeof amount, "at least %" PRIu64 " MiB",
+                 (host->lacking_bytes >> 20) + 1);
     snprintf(text, HOST_REPORT_BYTES,
-             full ? "%s: the disk of %s is full. If most nodes are in this state, the cluster soon "
-                    "refuses new keys and locks. "
-                    "Free some space; no restart is needed"
-                  : "%s: the disk of %s has enough space again",
-             host->name, host->config.data_dir);
-    return full ? LEVEL_ERROR : LEVEL_INFO;
+             "%s: the disk of %s is full. If most nodes are in this state, the cluster soon "
+             "refuses new keys and locks. Free %s; no restart is needed",
+             host->name, host->config.data_dir, amount);
+    return LEVEL_ERROR;
 }
 
 // ---------------------------------------------------------------- configurations that differ

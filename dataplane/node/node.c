@@ -219,9 +219,9 @@ void node_each_region(const struct node *node, node_region_fn fn, void *context)
     fn(context, STAGE_PORT, pool->packets, pool->total * sizeof *pool->packets);
 }
 
-void node_reserve_space(struct node *node, uint64_t state_bytes) {
-    if (!node->consensus.core.options.memory)
-        snapshots_reserve_space(node->consensus.snapshots, node->wal.store, state_bytes);
+uint64_t node_reserve_space(struct node *node, uint64_t state_bytes) {
+    if (node->consensus.core.options.memory) return 0;
+    return snapshots_reserve_space(node->consensus.snapshots, node->wal.store, state_bytes);
 }
 
 void node_set_addresses(struct node *node, uint16_t id, const uint64_t *endpoints, uint32_t count) {

@@ -119,7 +119,8 @@ void node_hold_level(struct node *node, bool holds);
 // not poll. It provides the pages ahead of their use, so that no stage waits for a page fault.
 void node_provide_memory(struct node *node);
 // The same thread also calls these three. The first one reserves disk space for snapshots, and blocks.
-void node_reserve_space(struct node *node, uint64_t state_bytes);
+// It returns how many bytes the disk lacks for that.
+uint64_t node_reserve_space(struct node *node, uint64_t state_bytes);
 // The name of one of options.nodes now resolves to these endpoints: at most NODE_ADDRESSES_MAX.
 void node_set_addresses(struct node *node, uint16_t id, const uint64_t *endpoints, uint32_t count);
 // Operators change the members of the first group. Pass its node_members() to the others, again and again.

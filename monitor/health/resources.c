@@ -11,10 +11,11 @@ void judge_disks(struct judge *judge) {
     EACH_NODE(judge->group, node) {
         if (!health_has_answered(node)) continue;
         if (node->report.status.flags & WIRE_STATUS_DISK_FULL)
-            judge_find(judge, HEALTH_DISK_FULL, node->id,
-                       "The disk of node %u is full. If most disks are full, the cluster refuses "
-                       "new keys and locks. Free some space; no restart is needed.",
-                       node->id);
+            judge_find(
+                judge, HEALTH_DISK_FULL, node->id,
+                "The disk of node %u is full. If most disks are full, the cluster refuses "
+                "new keys and locks. Free some space: its log says how much. No restart is needed.",
+                node->id);
         if (node->report.health.closed_ms != 0)
             judge_find(judge, HEALTH_LOCKS_CLOSED, 0,
                        "The cluster was restored with --lock-delay, and grants no lock for another "

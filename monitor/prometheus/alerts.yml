@@ -108,7 +108,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The disk of node {{ $labels.member }} is full"
-          description: "Free some space. No restart is needed. (docs/operating/disks.md)"
+          description: "Free some space. The node's log says how much. No restart is needed. (docs/operating/disks.md)"
       - alert: ConclaveDiskErrors
         expr: increase(conclave_wal_io_errors_total[1h]) + increase(conclave_node_scrub_damage_total[1h]) > 0
         labels: {severity: warning}

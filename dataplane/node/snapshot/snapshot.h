@@ -47,7 +47,7 @@ bool snapshots_disk_is_full(const struct snapshots *snapshots);
 const char *snapshots_check(const struct snapshots *snapshots); // see node_broken_invariant()
 
 // For another thread. See node_reserve_space().
-void snapshots_reserve_space(struct snapshots *snapshots, struct store *store,
-                             uint64_t state_bytes);
+uint64_t snapshots_reserve_space(struct snapshots *snapshots, struct store *store,
+                                 uint64_t state_bytes);
 
 #endif

@@ -52,19 +52,19 @@ static uint32_t room_kib_when_short(struct snapshot_space *space, uint64_t state
     return (uint32_t)max_u64(room / 1024, 1);
 }
 
-void snapshots_reserve_space(struct snapshots *snapshots, struct store *store,
-                             uint64_t state_bytes) {
+uint64_t snapshots_reserve_space(struct snapshots *snapshots, struct store *store,
+                                 uint64_t state_bytes) {
     struct snapshot_space *space = &snapshots->space;
     // Trimming needs a snapshot at a time of its own choice.
     if (snapshots->checkpoints == NULL) snapshot_trim_tend(snapshots, store, state_bytes);
     uint64_t packed = space->packed_bytes, enough = file_bytes(space, state_bytes, packed, 1);
-    if (space->reserved < enough)
-        reserve(space, store, enough,
-                max_u64(enough, snapshot_space_wanted(space, state_bytes, packed)));
+    uint64_t wanted = max_u64(enough, snapshot_space_wanted(space, state_bytes, packed));
+    if (space->reserved < enough) reserve(space, store, enough, wanted);
     if (space->reserved >= enough) space->most_bytes = 0;
     uint32_t room_kib = space->reserved < enough ? room_kib_when_short(space, state_bytes) : 0;
     if (atomic_exchange(&space->room_kib, room_kib) != room_kib)
         core_ask_for_review(snapshots->core);
+    return space->reserved < enough ? 2 * (wanted - space->reserved) : 0; // there are two files
 }
 
 uint32_t snapshots_room_kib(const struct snapshots *snapshots) {
