@@ -133,6 +133,9 @@ struct handshake_trust {
     uint32_t issuer_count;       // the authorities and secrets whose credentials it accepts
     uint32_t issuers[HANDSHAKE_ISSUERS_MAX];
     uint64_t begin_s; // of the node's certificate
+    // Sets of authorities: those above the certificate, and those that it accepts. Each sets one
+    // bit in each byte. Both are 0 if the node has a secret, because it then needs no authority.
+    uint64_t above, anchors;
 };
 const struct handshake_trust *handshake_server_trust(const struct handshake_server *server);
 

@@ -344,6 +344,41 @@ static bool is_own(const struct key_file *file, const struct handshake_server_op
     return false;
 }
 
+// See handshake_trust.
+static uint64_t set_of(uint64_t fingerprint) {
+    uint64_t set = 0;
+    for (unsigned shift = 0; shift < 64; shift += 8)
+        set |= (uint64_t)1 << (shift + (uint8_t)(fingerprint >> shift) % 7);
+    return set;
+}
+
+static bool has_issued(X509 *issuer, X509 *certificate) {
+    return openssl.X509_check_issued(issuer, certificate) == X509_V_OK;
+}
+
+// An authority that the file lacks can be any root, so all roots share one more element.
+static void describe_authorities(const struct key_file *file, struct handshake_trust *trust) {
+    const uint64_t any_root = 0x8080808080808080;
+    X509 *chain[KEY_FILE_CERTIFICATES + 1] = {file->own};
+    uint32_t count = 1, taken = 0;
+    bool has_root = false;
+    for (uint32_t at = 0; at < count; at++) {
+        for (uint32_t i = 0; i < file->other_count; i++) {
+            if (taken >> i & 1 || !has_issued(file->others[i], chain[at])) continue;
+            taken |= 1u << i;
+            chain[count++] = file->others[i];
+        }
+        trust->above |= set_of(certificate_fingerprint(chain[at]));
+        has_root |= has_issued(chain[at], chain[at]);
+    }
+    if (!has_root) trust->above |= any_root;
+    for (uint32_t i = 0; i < file->other_count; i++) {
+        if (!tls_is_anchor(file, i)) continue;
+        trust->anchors |= set_of(certificate_fingerprint(file->others[i]));
+        if (has_issued(file->others[i], file->others[i])) trust->anchors |= any_root;
+    }
+}
+
 static struct handshake_trust trust_of(const struct key_file *file, const struct secrets *secrets) {
     struct handshake_trust trust = {0};
     for (uint32_t i = 0; i < secrets->count; i++)
@@ -358,6 +393,7 @@ static struct handshake_trust trust_of(const struct key_file *file, const struct
     for (uint32_t i = 0; i < file->other_count; i++)
         if (tls_is_anchor(file, i))
             trust.issuers[trust.issuer_count++] = chain_issuer_of(file->others[i]);
+    if (secrets->count == 0) describe_authorities(file, &trust);
     return trust;
 }
 

@@ -83,6 +83,9 @@ static bool credentials_have_changed(struct host_security *security) {
 static void show_certificate(struct host_security *security) {
     const struct handshake_trust *trust = handshake_server_trust(security->server);
     node_set_certificate(security->node, trust->begin_s, trust->end_s);
+    node_set_trust(security->node,
+                   (struct wire_trust){trust->above, trust->anchors,
+                                       .flags = security->failures >= 2 ? WIRE_TRUST_BAD_FILE : 0});
 }
 
 // A file may be half written, or not valid yet. So it is read until it works, and only the second failure gets a line.
@@ -96,9 +99,9 @@ static void reload_credentials(struct host_security *security) {
     security->failures = read ? 0 : security->failures + 1;
     if (security->failures == 2)
         log_line(LEVEL_WARNING, "%s: goes on with its old certificate: %s", security->name, error);
+    show_certificate(security);
     if (!read) return;
     security->warned_s = 0;
-    show_certificate(security);
     log_line(LEVEL_INFO,
              "%s: audit: has read its certificate again; the fingerprint is %016" PRIx64,
              security->name, handshake_server_trust(security->server)->fingerprint);

@@ -396,6 +396,11 @@ void node_set_wall_clock(struct node *node, uint64_t wall_s) {
     gate_set_wall_clock(node->port.gate, wall_s);
     atomic_store_explicit(&node->consensus.core.wall_s, wall_s, memory_order_relaxed);
 }
+void node_set_trust(struct node *node, struct wire_trust trust) {
+    node->consensus.core.issuers = trust.issuers;
+    node->consensus.core.trusted = trust.trusted;
+    node->consensus.core.trust_flags = trust.flags;
+}
 void node_set_certificate(struct node *node, uint64_t begin_s, uint64_t end_s) {
     node->consensus.core.certificate_begin_s = begin_s;
     node->consensus.core.certificate_end_s = end_s;

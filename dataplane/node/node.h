@@ -132,6 +132,7 @@ void node_follow_members(struct node *node, const struct wire_members *first);
 void node_set_wall_clock(struct node *node, uint64_t wall_s);
 // For the node's status: when its certificate is valid, in seconds since 1970. 0: it has none.
 void node_set_certificate(struct node *node, uint64_t begin_s, uint64_t end_s);
+void node_set_trust(struct node *node, struct wire_trust trust); // for its report, but the clock
 // Another member has proved that this node was removed. A removed node gets no frames that would say so.
 void node_tell_removed(struct node *node);
 // The last address that was refused for this reason. 0: none since the last call.

@@ -102,6 +102,7 @@ static void judge_whole_nodes(struct judge *judge) {
         judge_silence(judge);
         judge_settings(judge);
         judge_security(judge);
+        judge_trust(judge);
         judge_upgrade(judge);
     } else {
         judge_handshakes(judge);

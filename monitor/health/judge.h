@@ -1,5 +1,5 @@
 // What the files of the judgement share: health.c (its order), group.c, nodes.c (who works), settings.c, resources.c
-// (tables, disks, links and certificates), and releases.c.
+// (tables, disks, links and certificates), trust.c (authorities and clocks), and releases.c.
 #ifndef CONCLAVE_HEALTH_JUDGE_H
 #define CONCLAVE_HEALTH_JUDGE_H
 
@@ -36,6 +36,10 @@ __attribute__((format(printf, 5, 6))) void judge_find_as(struct judge *judge,
                                                          const char *format, ...);
 bool judge_has_explained(const struct judge *judge, uint16_t node);
 
+// How one clock stands to another: "2.0 h ahead of".
+#define JUDGE_SKEW_BYTES 48u
+const char *judge_skew_text(int64_t ahead_s, char text[JUDGE_SKEW_BYTES]);
+
 // Each of these looks at judge->group.
 void judge_contradictions(struct judge *judge);
 void judge_liars(struct judge *judge);
@@ -50,6 +54,7 @@ void judge_disks(struct judge *judge);
 void judge_tables(struct judge *judge);
 void judge_links(struct judge *judge);
 void judge_security(struct judge *judge);
+void judge_trust(struct judge *judge);
 void judge_old_releases(struct judge *judge);
 void judge_upgrade(struct judge *judge);
 

@@ -223,6 +223,41 @@ groups:
         annotations:
           summary: "The certificate of node {{ $labels.member }} ends within an hour, or has ended"
           description: "Replace it now. Otherwise the node gets no new clients, and cannot start again."
+      - alert: ConclaveCertificateUnusable
+        expr: conclave:troubles{kind="certificate_unusable"}
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.member }} cannot use its new certificate file, and could not start again"
+          description: >-
+            Its log says what is wrong with [security] credentials. Repair the file, and whatever has written it, before
+            the node restarts.
+      - alert: ConclaveOtherAuthority
+        expr: max without (level) (conclave:troubles{kind="other_authority"})
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.member }} and other nodes do not trust the same authority"
+          description: >-
+            Put its former certificate back, or add the authority on all nodes and clients. Otherwise it soon loses the
+            other nodes. (docs/operating/security.md)
+      - alert: ConclaveClockDiffers
+        expr: conclave:troubles{kind="clock_differs",level="warning"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of node {{ $labels.member }} differs from those of the others"
+          description: >-
+            Correct it. 'conclave status --check' says by how much. Credentials and revocations have dates, so clients
+            can be refused.
+      - alert: ConclaveClocksWrong
+        expr: >-
+          min by (job, namespace) (abs(conclave_security_clock_timestamp_seconds -
+          timestamp(conclave_security_clock_timestamp_seconds))) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clocks of all nodes differ from that of Prometheus"
+          description: "Check the time servers of both."
       - alert: ConclaveHandshakesFail
         expr: increase(conclave_security_calls_failed_total[5m]) > 2 unless conclave_security_secret_links > 0
         for: 5m

@@ -286,3 +286,35 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 70m
         exp_samples: [{labels: '{alertname="ConclaveBackupOld"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_findings{instance="a",kind="certificate_unusable",level="warning",member="3"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveCertificateUnusable"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_findings{instance="a",kind="other_authority",level="problem",member="3"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveOtherAuthority"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_findings{instance="a",kind="clock_differs",level="warning",member="3"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveClockDiffers"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_security_clock_timestamp_seconds{instance="a"}', values: 7200+60x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveClocksWrong"}', value: 1}]

@@ -150,6 +150,8 @@ void service_report(struct service *service, struct wire_report *report) {
         end_window(service, (core->now_ns - began_ns) / MS_NS);
     *report =
         (struct wire_report){.certificate = {core->certificate_begin_s, core->certificate_end_s},
+                             .trust = {core->issuers, core->trusted, (uint32_t)core->wall_s,
+                                       (uint32_t)core->trust_flags},
                              .release = service_release(service),
                              .state_bytes = machine_state_bytes(service->machine),
                              .pace = service->reporting.pace,

@@ -172,6 +172,36 @@ static void an_ended_certificate_makes_its_node_unready(void **state) {
     expect_findings("problem certificate_ends 2;", false);
 }
 
+static void a_file_that_stops_the_next_start_is_a_warning(void **state) {
+    member(2)->report.trust.flags = WIRE_TRUST_BAD_FILE;
+    expect_findings("warning certificate_unusable 2;", true);
+}
+
+static void only_the_stranger_is_blamed_for_its_authority(void **state) {
+    const uint64_t old = 0x0101010101010101, new = 0x0201010101010101;
+    for (uint16_t id = 1; id <= 3; id++) member(id)->report.trust = (struct wire_trust){old, old};
+    member(2)->report.trust = (struct wire_trust){new, new};
+    expect_findings("problem other_authority 2;", false);
+    member(2)->report.trust.trusted = member(1)->report.trust.trusted = old | new;
+    expect_findings("warning other_authority 3;", true);
+    member(3)->report.trust.trusted = old | new; // as during a rotation
+    expect_findings("", true);
+    member(3)->report.trust = member(1)->report.trust = (struct wire_trust){0}; // release 0.6.0
+    expect_findings("", true);
+}
+
+static void the_odd_clock_is_the_wrong_one(void **state) {
+    member(1)->report.trust.wall_s = WALL_S + 60;
+    member(2)->report.trust.wall_s = WALL_S;
+    expect_findings("", true);
+    member(1)->report.trust.wall_s = WALL_S + 7200;
+    expect_findings("warning clock_differs 1;", true);
+    member(3)->report.trust.wall_s = WALL_S + 7201;
+    expect_findings("warning clock_differs 2;", true);
+    member(2)->report.trust.wall_s = WALL_S + 7202;
+    expect_findings("note clock_differs 0;", true);
+}
+
 static void expect_text(const char *bytes, const char *shown) {
     json_t *text = view_text(bytes, strlen(bytes));
     assert_string_equal(json_string_value(text), shown);
@@ -200,6 +230,9 @@ SUITE(monitor_health) {
         cmocka_unit_test_setup(a_leader_that_cannot_commit_is_a_problem, set_up),
         cmocka_unit_test_setup(a_removed_node_blames_nobody, set_up),
         cmocka_unit_test_setup(an_ended_certificate_makes_its_node_unready, set_up),
+        cmocka_unit_test_setup(a_file_that_stops_the_next_start_is_a_warning, set_up),
+        cmocka_unit_test_setup(only_the_stranger_is_blamed_for_its_authority, set_up),
+        cmocka_unit_test_setup(the_odd_clock_is_the_wrong_one, set_up),
         cmocka_unit_test_setup(names_cannot_control_a_terminal, set_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

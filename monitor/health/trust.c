@@ -1,0 +1,112 @@
+// What handshakes need: a usable file, authorities that the nodes share, and the same time of day.
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "judge.h"
+
+#define SKEW_S 60 // far more than the age of a report
+
+// ---------------------------------------------------------------- authorities
+
+// An authority sets one bit in each byte. So this can miss a stranger, but never invents one.
+static bool distrusts(const struct health_node *node, const struct health_node *other) {
+    uint64_t trusted = node->report.trust.trusted, issuers = other->report.trust.issuers;
+    if (node == other || trusted == 0 || issuers == 0) return false;
+    for (unsigned shift = 0; shift < 64; shift += 8)
+        if ((uint8_t)((trusted & issuers) >> shift) == 0) return true;
+    return false;
+}
+
+static bool is_stranger(const struct health_group *group, const struct health_node *node) {
+    uint32_t against = 0;
+    EACH_NODE(group, other) {
+        against += distrusts(other, node);
+    }
+    return 2 * against > group->members.count && group->members.count != 0;
+}
+
+static void judge_authority(struct judge *judge, const struct health_node *node) {
+    if (is_stranger(judge->group, node)) {
+        judge_find(
+            judge, HEALTH_OTHER_AUTHORITY, node->id,
+            "The certificate of node %u is from an authority that most nodes do not trust: "
+            "put its former file back, or first add that authority on all nodes and clients.",
+            node->id);
+        return;
+    }
+    EACH_NODE(judge->group, other) {
+        if (!distrusts(node, other) || is_stranger(judge->group, other)) continue;
+        judge_find(judge, HEALTH_AUTHORITY_MISSING, node->id,
+                   "Node %u does not trust the authority of node %u: add that authority to its "
+                   "[security] credentials, or replace the other node's certificate.",
+                   node->id, other->id);
+        return;
+    }
+}
+
+// ---------------------------------------------------------------- clocks
+
+const char *judge_skew_text(int64_t ahead_s, char text[JUDGE_SKEW_BYTES]) {
+    long long s = llabs(ahead_s);
+    const char *direction = ahead_s > 0 ? "ahead of" : "behind";
+    if (s < 3600)
+        (void)snprintf(text, JUDGE_SKEW_BYTES, "%lld s %s", s, direction);
+    else
+        (void)snprintf(text, JUDGE_SKEW_BYTES, "%.1f h %s", (double)s / 3600, direction);
+    return text;
+}
+
+static int64_t clock_of(const struct health_node *node) {
+    return node->report.trust.wall_s;
+}
+
+// The time that most nodes have. Of two such times, the one nearer to this machine's. 0: none.
+static int64_t usual_time_s(const struct health_group *group, int64_t own_s) {
+    int64_t usual_s = 0;
+    uint32_t most = 0;
+    EACH_NODE(group, node) {
+        uint32_t alike = 0;
+        if (clock_of(node) == 0) continue;
+        EACH_NODE(group, other) {
+            alike += clock_of(other) != 0 && llabs(clock_of(other) - clock_of(node)) <= SKEW_S;
+        }
+        if (alike < most ||
+            (alike == most && llabs(clock_of(node) - own_s) >= llabs(usual_s - own_s)))
+            continue;
+        most = alike;
+        usual_s = clock_of(node);
+    }
+    return usual_s;
+}
+
+static void judge_clocks(struct judge *judge) {
+    int64_t own_s = (uint32_t)judge->cluster->wall_s, usual_s = usual_time_s(judge->group, own_s);
+    char text[JUDGE_SKEW_BYTES];
+    bool all_agree = true;
+    EACH_NODE(judge->group, node) {
+        if (clock_of(node) == 0 || llabs(clock_of(node) - usual_s) <= SKEW_S) continue;
+        all_agree = false;
+        judge_find(judge, HEALTH_CLOCK_DIFFERS, node->id,
+                   "The clock of node %u is %s the others: correct it. Credentials and revocations "
+                   "have dates, so clients can be refused.",
+                   node->id, judge_skew_text(clock_of(node) - usual_s, text));
+    }
+    if (all_agree && usual_s != 0 && llabs(own_s - usual_s) > SKEW_S)
+        judge_find_as(judge, HEALTH_NOTE, HEALTH_CLOCK_DIFFERS, 0,
+                      "The clock of this machine is %s those of the nodes: correct the wrong ones, "
+                      "because credentials have dates.",
+                      judge_skew_text(own_s - usual_s, text));
+}
+
+void judge_trust(struct judge *judge) {
+    EACH_NODE(judge->group, node) {
+        if (node->report.trust.flags & WIRE_TRUST_BAD_FILE)
+            judge_find(
+                judge, HEALTH_CERTIFICATE_UNUSABLE, node->id,
+                "Node %u cannot use its file of [security] credentials, and goes on with its "
+                "old certificate. Its log says why. Repair the file before the node restarts.",
+                node->id);
+        judge_authority(judge, node);
+    }
+    judge_clocks(judge);
+}
