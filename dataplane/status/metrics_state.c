@@ -98,22 +98,38 @@ struct tally {
         enum health_kind kind;
         enum health_severity severity;
         uint16_t node;
+        const char *cause;
         uint32_t count;
     } samples[SAMPLES_MAX];
 };
+
+static bool is_same_text(const char *a, const char *b) {
+    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
+}
+
+static bool is_sample_of(const struct sample *sample, const struct health_finding *finding) {
+    return sample->kind == finding->kind && sample->severity == finding->severity &&
+           sample->node == finding->node && is_same_text(sample->cause, finding->cause);
+}
+
+static void write_sample(FILE *out, const struct sample *sample) {
+    (void)fprintf(out, "conclave_findings{kind=\"%s\",level=\"%s\",member=\"%u\"",
+                  health_kind_name(sample->kind), health_severity_name(sample->severity),
+                  sample->node);
+    if (sample->cause != NULL) (void)fprintf(out, ",cause=\"%s\"", sample->cause);
+    (void)fprintf(out, "} %u\n", sample->count);
+}
 
 static void count_finding(void *context, const struct health_finding *finding) {
     struct tally *tally = context;
     struct sample *sample = tally->samples, *end = sample + tally->count;
     readiness_note(&tally->readiness, finding);
-    while (sample < end && (sample->kind != finding->kind ||
-                            sample->severity != finding->severity || sample->node != finding->node))
-        sample++;
+    while (sample < end && !is_sample_of(sample, finding)) sample++;
     if (sample < end)
         sample->count++;
     else if (tally->count < SAMPLES_MAX)
         tally->samples[tally->count++] =
-            (struct sample){finding->kind, finding->severity, finding->node, 1};
+            (struct sample){finding->kind, finding->severity, finding->node, finding->cause, 1};
 }
 
 static void write_health(FILE *out, const struct picture *picture) {
@@ -127,9 +143,7 @@ static void write_health(FILE *out, const struct picture *picture) {
                   "What this node finds in the cluster, as conclave status --check does. Member 0 "
                   "is the whole cluster");
     for (const struct sample *s = tally.samples; s < tally.samples + tally.count; s++)
-        (void)fprintf(out, "conclave_findings{kind=\"%s\",level=\"%s\",member=\"%u\"} %u\n",
-                      health_kind_name(s->kind), health_severity_name(s->severity), s->node,
-                      s->count);
+        write_sample(out, s);
 }
 
 void metrics_write_state(FILE *out, const struct picture *picture) {

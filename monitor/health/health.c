@@ -50,6 +50,8 @@ bool judge_has_explained(const struct judge *judge, uint16_t node) {
 __attribute__((format(printf, 3, 0))) static void
 pass_on(struct judge *judge, struct health_finding *finding, const char *format, va_list list) {
     size_t length = 0;
+    finding->cause = judge->cause;
+    judge->cause = NULL;
     finding->group = judge->whole_nodes ? HEALTH_WHOLE_NODES : judge->group->number;
     if (judge->cluster->count > 1 && !judge->whole_nodes)
         length = (size_t)sprintf(finding->sentence, "Group %u: ", finding->group);

@@ -95,6 +95,7 @@ struct health_finding {
     uint16_t node;      // 0: it is about the cluster, or about an endpoint whose id is not known
     uint32_t group;     // or HEALTH_WHOLE_NODES
     char sentence[900]; // says what to do. It can contain any bytes from a node's texts
+    const char *cause;  // a constant word that tells findings of one kind apart. NULL: none
 };
 
 struct health_verdict {

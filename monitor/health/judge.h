@@ -15,6 +15,7 @@ struct judge {
     const struct health_cluster *cluster;
     const struct health_group *group;
     bool whole_nodes; // the findings are not about this group alone
+    const char *cause; // of the next finding
     health_sink sink;
     void *context;
     struct health_verdict verdict;

@@ -36,7 +36,7 @@ static const struct {
     {"leases", "leases", "Find their owners with 'conclave lease list'"},
     {"locks", "locks", "Find their holders with 'conclave locks'"},
     {"claims", "claims", "Find the long queues with 'conclave top'"},
-    {"keys", "keys", "Delete keys"},
+    {"keys", "keys", "Delete keys ('conclave internal list --count' counts those of gateways)"},
     {"pieces", "pieces", "Delete keys with long values"},
     {"decisions", "keys", "Forget decisions", true},
     {"identities", "sessions", "Remove identities and roles", true},
@@ -49,14 +49,27 @@ const char *health_table_name(enum wire_fill_table table) {
     return tables[table].name;
 }
 
+static void note_refusal(struct judge *judge, enum wire_fill_table table, struct wire_fill fill) {
+    judge->cause = tables[table].name;
+    judge_find(judge, HEALTH_TABLE_REFUSED, 0,
+               "The table of %s (%u of %u) had no room for a request in the last minute. If that "
+               "repeats, make such requests smaller, or raise [limits] %s on all nodes.",
+               tables[table].name, fill.used, fill.limit, tables[table].key);
+}
+
 static void judge_table(struct judge *judge, const struct health_node *node,
                         enum wire_fill_table table, uint32_t refusing_tables) {
     const struct wire_fill fill = wire_report_fill(&node->report, table);
     bool refusing = refusing_tables >> table & 1, own = table == WIRE_FILL_WATCHES;
     bool full = refusing || fill.used >= fill.limit;
-    if (fill.limit == 0 || fill.used * 100ull < fill.limit * (uint64_t)NEARLY_FULL_PERCENT ||
-        (tables[table].recycles && !refusing))
+    if (fill.limit == 0 || (tables[table].recycles && !refusing)) return;
+    if (fill.used * 100ull < fill.limit * (uint64_t)NEARLY_FULL_PERCENT) {
+        // A refusal for the records also names the pieces.
+        bool is_second = table == WIRE_FILL_PIECES && refusing_tables >> WIRE_FILL_RECORDS & 1;
+        if (refusing && !is_second && !own) note_refusal(judge, table, fill);
         return;
+    }
+    judge->cause = tables[table].name;
     char where[24] = "";
     if (own) (void)sprintf(where, " of node %u", node->id);
     judge_find(judge, full ? HEALTH_TABLE_FULL : HEALTH_TABLE_NEARLY_FULL, own ? node->id : 0,

@@ -134,10 +134,11 @@ groups:
           description: "See why is it slow? Lower the rule's limit to what your clients need. (docs/operating/slow.md)"
       - alert: ConclaveTableFull
         expr: >-
-          conclave:troubles{kind="table_full"} or on (job, namespace) conclave:troubles{kind="table_refused"}
+          conclave:troubles{kind="table_full"} or on (job, namespace)
+          conclave:troubles{kind="table_refused",cause!=""} or on (job, namespace) conclave:troubles{kind="table_refused"}
         labels: {severity: critical}
         annotations:
-          summary: "A table is full, or was in the last five minutes"
+          summary: '{{ with $labels.cause }}The table of {{ . }}{{ else }}A table{{ end }} is full, or was lately'
           description: >-
             'conclave status --check' names the table and its setting. Delete what you don't need, or raise [limits] on
             all nodes. (docs/configuration.md)
@@ -146,7 +147,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A table is nearly full"
+          summary: "{{ with $labels.cause }}The table of {{ . }}{{ else }}A table{{ end }} is nearly full"
           description: >-
             'conclave status --check' names the table and its setting. Delete what you don't need, or raise [limits]
             before requests are refused. (docs/configuration.md)

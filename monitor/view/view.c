@@ -181,9 +181,10 @@ static json_t *group_json(const struct health_group *group, bool names) {
 // ---------------------------------------------------------------- the cluster
 
 json_t *view_finding(const struct health_finding *finding) {
-    return json_pack("{ss so so so}", "kind", health_kind_name(finding->kind), "sentence",
+    return json_pack("{ss so so so ss*}", "kind", health_kind_name(finding->kind), "sentence",
                      string_text(finding->sentence), "node", unless_zero(finding->node), "group",
-                     number_if(finding->group != HEALTH_WHOLE_NODES, finding->group));
+                     number_if(finding->group != HEALTH_WHOLE_NODES, finding->group), "cause",
+                     finding->cause);
 }
 
 static void add_finding(void *context, const struct health_finding *finding) {

@@ -48,7 +48,7 @@ say "a table fills, a member fails, and then the majority"
 put_values 95 > /dev/null
 fires ConclaveTableNearlyFull
 put_values 101 > /dev/null 2>&1 || true
-fires ConclaveTableFull
+fires ConclaveTableFull 'cause="keys"'
 jq -r '.panels[].targets[].expr' monitor/grafana/dashboard.json | sed 's/[$]job/conclave/g; s/[$]__rate_interval/1m/g' |
     while read -r expression; do finds "$expression"; done
 cluster_stop 3

@@ -202,6 +202,17 @@ static void the_odd_clock_is_the_wrong_one(void **state) {
     expect_findings("note clock_differs 0;", true);
 }
 
+static void a_refusal_is_never_ignored(void **state) {
+    for (uint16_t id = 1; id <= 3; id++) {
+        member(id)->report.fills[WIRE_FILL_PIECES] = (struct wire_fill){88, 100};
+        member(id)->report.records = (struct wire_fill){99, 100};
+    }
+    member(1)->report.refusing = 1u << WIRE_FILL_PIECES;
+    expect_findings("note table_refused 0;warning table_nearly_full 0;", true);
+    member(1)->report.refusing |= 1u << WIRE_FILL_RECORDS;
+    expect_findings("problem table_full 0;", true);
+}
+
 static void expect_text(const char *bytes, const char *shown) {
     json_t *text = view_text(bytes, strlen(bytes));
     assert_string_equal(json_string_value(text), shown);
@@ -233,6 +244,7 @@ SUITE(monitor_health) {
         cmocka_unit_test_setup(a_file_that_stops_the_next_start_is_a_warning, set_up),
         cmocka_unit_test_setup(only_the_stranger_is_blamed_for_its_authority, set_up),
         cmocka_unit_test_setup(the_odd_clock_is_the_wrong_one, set_up),
+        cmocka_unit_test_setup(a_refusal_is_never_ignored, set_up),
         cmocka_unit_test_setup(names_cannot_control_a_terminal, set_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
