@@ -42,7 +42,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "security": ("acceptor.h authority.h cleanup.h dialer.h gateway_identity.h handshake.h handshake_queue.h "
                  "keeper.h key_file.h key_text.h notary.h renewal.h summary.h tls.h voters.h", "protocol/wire"),
     "monitor/counters": ("descriptions.h", ""),
-    "monitor/health": ("health.h", "protocol/wire"),
+    "monitor/health": ("health.h", "protocol/wire protocol/register"),
     "monitor/http": ("http.h", "protocol/names"),
     "monitor/view": ("view.h", "protocol/wire monitor/health"),
     "consensus/containers": ("carve.h index.h pack.h pool.h tree.h wheel.h", "protocol/wire"),
@@ -80,11 +80,12 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/node/members": ("membership.h", "protocol/wire storage " + node_parts("comms audit")),
     "dataplane/node/serve": ("serve.h", "protocol/wire dataplane/port security "
                              + node_parts("trace watch snapshot members order")),
-    "dataplane/node/reports": ("reports.h member_reports.h", "protocol/wire dataplane/port " + node_parts("serve")),
+    "dataplane/node/reports": ("reports.h member_reports.h scoped_keys.h",
+                               "protocol/wire dataplane/port " + node_parts("serve")),
     "dataplane/node": ("node.h", "protocol/wire dataplane/port consensus/machine storage security "
                        + node_parts("core edge persist trace serve reports")),
-    "dataplane/status": ("status_port.h", "protocol/names monitor/counters monitor/health monitor/http monitor/view "
-                                          "dataplane/node " + node_parts("reports")),
+    "dataplane/status": ("status_port.h", "protocol/wire protocol/names monitor/counters monitor/health monitor/http "
+                                          "monitor/view dataplane/node " + node_parts("reports")),
     "dataplane/salvage": ("salvage.h backup_file.h backup_format.h", "protocol/wire consensus/machine storage"),
     "dataplane/settings": ("settings.h variables.h", ""),
     "dataplane/daemon": ("addresses.h config.h dev.h groups.h hold_file.h in_use.h log.h placement.h",

@@ -364,6 +364,9 @@ bool node_take_stranger(struct node *node, uint64_t *endpoint, uint64_t *cluster
 void node_transfer_leadership(struct node *node, uint16_t to) {
     stage_consensus_transfer_leadership(&node->consensus, to);
 }
+void node_read_scoped_keys(const struct node *node, struct scoped_keys *copy) {
+    key_copier_read(node->consensus.reports.copier, copy);
+}
 void node_read_reports(const struct node *node, struct member_reports *copy) {
     reports_read(&node->consensus.reports, copy);
 }

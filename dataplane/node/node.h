@@ -18,6 +18,7 @@
 #include "keeper.h"
 #include "machine/journal.h"
 #include "reports/member_reports.h"
+#include "reports/scoped_keys.h"
 #include "store.h"
 #include "trace/timings.h"
 
@@ -142,6 +143,7 @@ const char *node_cipher(const struct node *node); // see cipher_name()
 const struct counters *node_counters(const struct node *node);
 // Only with options.monitored, and for any thread. It is at most REPORTS_EVERY_NS old while the node runs.
 void node_read_reports(const struct node *node, struct member_reports *copy);
+void node_read_scoped_keys(const struct node *node, struct scoped_keys *copy); // likewise
 const struct timings *node_timings(const struct node *node); // any thread may read them
 // What node_open() found on the disk.
 const struct store_recovered *node_recovered(const struct node *node);

@@ -56,7 +56,8 @@ bool stage_consensus_open(struct stage_consensus *stage, const struct consensus_
                                         .order = stage->order,
                                         .counters = links->counters};
     return service_open(stage->service, &parts, error) &&
-           reports_open(&stage->reports, &stage->core, stage->comms, stage->service, error);
+           reports_open(&stage->reports, &stage->core, stage->comms, stage->service, stage->machine,
+                        error);
 }
 
 void stage_consensus_provide_memory(struct stage_consensus *stage) {

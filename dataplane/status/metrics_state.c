@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "metrics.h"
+#include "view.h"
 
 // ---------------------------------------------------------------- numbers of each group
 
@@ -90,7 +91,7 @@ static void write_lags(FILE *out, const struct picture *picture) {
 // ---------------------------------------------------------------- the judgement
 
 // Findings with the same labels become one sample.
-#define SAMPLES_MAX 256u // far more than a cluster in trouble has
+#define SAMPLES_MAX (256u + 4 * HEALTH_GATEWAYS_MAX) // far more than a cluster in trouble has
 struct tally {
     struct readiness readiness;
     uint32_t count;
@@ -98,7 +99,7 @@ struct tally {
         enum health_kind kind;
         enum health_severity severity;
         uint16_t node;
-        const char *cause;
+        const char *cause, *gateway;
         uint32_t count;
     } samples[SAMPLES_MAX];
 };
@@ -109,7 +110,18 @@ static bool is_same_text(const char *a, const char *b) {
 
 static bool is_sample_of(const struct sample *sample, const struct health_finding *finding) {
     return sample->kind == finding->kind && sample->severity == finding->severity &&
-           sample->node == finding->node && is_same_text(sample->cause, finding->cause);
+           sample->node == finding->node && is_same_text(sample->cause, finding->cause) &&
+           is_same_text(sample->gateway, finding->gateway);
+}
+
+// A label must be UTF-8.
+static void write_gateway_label(FILE *out, const char *name) {
+    json_t *text = view_text(name, strlen(name));
+    (void)fputs(",gateway=\"", out);
+    for (const char *at = text != NULL ? json_string_value(text) : ""; *at != 0; at++)
+        (void)fprintf(out, *at == '"' || *at == '\\' ? "\\%c" : "%c", *at);
+    (void)fputc('"', out);
+    json_decref(text);
 }
 
 static void write_sample(FILE *out, const struct sample *sample) {
@@ -117,6 +129,7 @@ static void write_sample(FILE *out, const struct sample *sample) {
                   health_kind_name(sample->kind), health_severity_name(sample->severity),
                   sample->node);
     if (sample->cause != NULL) (void)fprintf(out, ",cause=\"%s\"", sample->cause);
+    if (sample->gateway != NULL) write_gateway_label(out, sample->gateway);
     (void)fprintf(out, "} %u\n", sample->count);
 }
 
@@ -128,8 +141,8 @@ static void count_finding(void *context, const struct health_finding *finding) {
     if (sample < end)
         sample->count++;
     else if (tally->count < SAMPLES_MAX)
-        tally->samples[tally->count++] =
-            (struct sample){finding->kind, finding->severity, finding->node, finding->cause, 1};
+        tally->samples[tally->count++] = (struct sample){
+            finding->kind, finding->severity, finding->node, finding->cause, finding->gateway, 1};
 }
 
 static void write_health(FILE *out, const struct picture *picture) {
@@ -144,6 +157,15 @@ static void write_health(FILE *out, const struct picture *picture) {
                   "is the whole cluster");
     for (const struct sample *s = tally.samples; s < tally.samples + tally.count; s++)
         write_sample(out, s);
+}
+
+static void write_gateways(FILE *out, const struct health_gateways *gateways) {
+    uint32_t gone = 0;
+    metrics_begin(out, "gateways", "gauge", "Gateways in the register, and those that are gone");
+    if (gateways == NULL) return;
+    for (uint32_t i = 0; i < gateways->count; i++) gone += gateways->list[i].is_gone;
+    (void)fprintf(out, "conclave_gateways{state=\"running\"} %u\n", gateways->count - gone);
+    (void)fprintf(out, "conclave_gateways{state=\"gone\"} %u\n", gone);
 }
 
 void metrics_write_state(FILE *out, const struct picture *picture) {
@@ -165,4 +187,5 @@ void metrics_write_state(FILE *out, const struct picture *picture) {
     write_tables(out, picture, true);
     write_backups(out, picture);
     write_lags(out, picture);
+    write_gateways(out, picture->cluster.gateways);
 }

@@ -1,6 +1,8 @@
 // See picture.h.
 #include "picture.h"
 
+#include "commit.h"
+
 static bool is_fresh(uint64_t then_ns, uint64_t now_ns) {
     return then_ns != 0 && then_ns + REPORTS_FRESH_NS > now_ns;
 }
@@ -36,6 +38,28 @@ void picture_draw(struct picture *picture, uint32_t count, uint64_t now_ns, uint
         if (known->made_ns + PICTURE_STALLED_NS < now_ns)
             picture->cluster.stalled = group->nodes[0].id;
     }
+}
+
+// The state of a node that lags is out of date, and so are the gateways in it.
+void picture_add_gateways(struct picture *picture, uint32_t group, const struct scoped_keys *keys) {
+    struct health_gateways *gateways = &picture->gateways;
+    if (group == 0) {
+        gateways->count = 0;
+        gateways->is_cut = false;
+        picture->cluster.gateways = gateways;
+    }
+    if (!keys->is_known || health_lags(picture->groups[group].nodes, picture->groups[group].due))
+        picture->cluster.gateways = NULL;
+    for (uint32_t at = 0; at < keys->bytes;) {
+        const struct wire_key *key = (const struct wire_key *)(keys->list + at);
+        const uint8_t *name = (const uint8_t *)(key + 1);
+        health_add_gateway(gateways, group,
+                           &(struct health_key){name, name + key->name_length, key->name_length,
+                                                key->value_length, key->version,
+                                                key->form & WIRE_FORM_EXPIRES ? 0 : key->lease});
+        at += PADDED((uint32_t)sizeof *key + key->name_length + key->value_length);
+    }
+    gateways->is_cut |= keys->is_cut != 0;
 }
 
 void picture_print_finding(void *file, const struct health_finding *finding) {

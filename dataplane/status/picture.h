@@ -7,6 +7,7 @@
 #include "health.h"
 #include "names.h"
 #include "reports/member_reports.h"
+#include "reports/scoped_keys.h"
 
 // A node whose consensus thread has published nothing for this long does not work.
 #define PICTURE_STALLED_NS (5 * SECOND_NS)
@@ -16,11 +17,15 @@ struct picture {
     // In each group, nodes[0] is this node.
     struct health_group groups[WIRE_GROUPS_MAX];
     struct health_cluster cluster;
+    struct health_gateways gateways;
     char endpoints[WIRE_GROUPS_MAX][1 + WIRE_MEMBERS_MAX][ENDPOINT_TEXT_BYTES];
 };
 
 // Fills in the rest from the first `count` reports. Each of them has been made.
 void picture_draw(struct picture *picture, uint32_t count, uint64_t now_ns, uint64_t wall_s);
+
+// Afterwards, for each group in their order.
+void picture_add_gateways(struct picture *picture, uint32_t group, const struct scoped_keys *keys);
 
 static inline const struct wire_report *picture_own(const struct picture *picture, uint32_t group) {
     return &picture->reports[group].list[0].report;

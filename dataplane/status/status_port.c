@@ -16,7 +16,8 @@ enum { OK = 200, NOT_FOUND = 404, FAILED = 500, UNAVAILABLE = 503 };
 struct status_port {
     struct status_options options;
     struct http_server *server;
-    struct picture picture; // of the current request
+    struct picture picture;  // of the current request
+    struct scoped_keys keys; // of one group
 };
 
 static uint16_t own_id(const struct status_port *port) {
@@ -117,6 +118,10 @@ static bool take_picture(struct status_port *port) {
     }
     picture_draw(picture, port->options.count, node_clock_ns(), (uint64_t)time(NULL));
     picture->cluster.hides_names = port->options.secure;
+    for (uint32_t g = 0; g < port->options.count; g++) {
+        node_read_scoped_keys(port->options.nodes[g], &port->keys);
+        picture_add_gateways(picture, g, &port->keys);
+    }
     return true;
 }
 

@@ -51,7 +51,8 @@ __attribute__((format(printf, 3, 0))) static void
 pass_on(struct judge *judge, struct health_finding *finding, const char *format, va_list list) {
     size_t length = 0;
     finding->cause = judge->cause;
-    judge->cause = NULL;
+    finding->gateway = judge->gateway;
+    judge->cause = judge->gateway = NULL;
     finding->group = judge->whole_nodes ? HEALTH_WHOLE_NODES : judge->group->number;
     if (judge->cluster->count > 1 && !judge->whole_nodes)
         length = (size_t)sprintf(finding->sentence, "Group %u: ", finding->group);
@@ -131,5 +132,7 @@ struct health_verdict health_judge(const struct health_cluster *cluster, health_
         judge_group(&judge);
         if (judge.group == cluster->groups) judge_whole_nodes(&judge);
     }
+    judge.whole_nodes = true;
+    if (cluster->thorough) judge_gateways(&judge);
     return judge.verdict;
 }

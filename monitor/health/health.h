@@ -43,6 +43,36 @@ struct health_group {
     const struct waited_locks *waits;                 // NULL: not known. It is not judged
 };
 
+#define HEALTH_GATEWAYS_MAX 256u
+
+struct health_gateway { // as the register has it. Its texts can have any bytes above 127
+    char name[224], release[32];
+    char etcd[272], redis[272]; // the first URL of each kind. "": it has none
+    uint8_t key[144];           // the name of its entry, or of its marker if it is gone
+    uint8_t key_length;
+    bool is_gone; // without a stop in good order. The fields after `group` are then 0
+    uint32_t group;
+    uint64_t warnings;
+    int64_t skew_ms;
+    struct wire_certificate certificate, credentials;
+};
+struct health_gateways { // begins with the first two fields at 0
+    uint32_t count;
+    bool is_cut; // there are more
+    struct health_gateway list[HEALTH_GATEWAYS_MAX];
+};
+struct health_key { // an internal key
+    const uint8_t *name, *value;
+    size_t name_length, value_length;
+    uint64_t version, lease; // lease 0: it has none, or a TTL
+};
+// Call it for the shared keys of a group, in the order of their names. It ignores those of others.
+void health_add_gateway(struct health_gateways *gateways, uint32_t group,
+                        const struct health_key *key);
+// Returns the [mirror] prefix, which is not terminated.
+const uint8_t *health_gateway_prefix(const struct health_gateway *gateway, size_t *length);
+const char *health_warning_name(unsigned bit); // of health_gateway.warnings, below 64
+
 struct health_cluster {
     const struct health_group *groups;
     uint32_t count;     // at least 1
@@ -51,6 +81,8 @@ struct health_cluster {
     bool leader_silent; // the nodes know a leader, but it has not answered a read
     bool hides_names;   // the sentences may not contain the values of [security]
     uint16_t stalled;   // a node whose reports have stopped, although its process runs. 0: none
+    const struct health_gateways *gateways; // NULL: not known
+    bool lacks_gateways; // they are not known, although a leader should have told them
 };
 
 static inline bool health_has_answered(const struct health_node *node) {
@@ -92,10 +124,11 @@ enum health_severity { HEALTH_PROBLEM, HEALTH_WARNING, HEALTH_NOTE, HEALTH_SEVER
 struct health_finding {
     enum health_kind kind;
     enum health_severity severity;
-    uint16_t node;      // 0: it is about the cluster, or about an endpoint whose id is not known
-    uint32_t group;     // or HEALTH_WHOLE_NODES
-    char sentence[900]; // says what to do. It can contain any bytes from a node's texts
-    const char *cause;  // a constant word that tells findings of one kind apart. NULL: none
+    uint16_t node;       // 0: it is about the cluster, or about an endpoint whose id is not known
+    uint32_t group;      // or HEALTH_WHOLE_NODES
+    char sentence[900];  // says what to do. It can contain any bytes from a node's texts
+    const char *cause;   // a constant word that tells findings of one kind apart. NULL: none
+    const char *gateway; // the name of the one that it is about, in the cluster. NULL: none
 };
 
 struct health_verdict {

@@ -1,5 +1,6 @@
 // What the files of the judgement share: health.c (its order), group.c, nodes.c (who works), settings.c, resources.c
-// (tables, disks, links and certificates), trust.c (authorities and clocks), and releases.c.
+// (tables, disks, links and certificates), trust.c (authorities and clocks), releases.c, and
+// gateways.c.
 #ifndef CONCLAVE_HEALTH_JUDGE_H
 #define CONCLAVE_HEALTH_JUDGE_H
 
@@ -14,8 +15,8 @@ bool node_set_has(const struct node_set *set, uint16_t id);
 struct judge {
     const struct health_cluster *cluster;
     const struct health_group *group;
-    bool whole_nodes; // the findings are not about this group alone
-    const char *cause; // of the next finding
+    bool whole_nodes;            // the findings are not about this group alone
+    const char *cause, *gateway; // of the next finding
     health_sink sink;
     void *context;
     struct health_verdict verdict;
@@ -37,6 +38,11 @@ __attribute__((format(printf, 5, 6))) void judge_find_as(struct judge *judge,
                                                          const char *format, ...);
 bool judge_has_explained(const struct judge *judge, uint16_t node);
 
+// How near the end of a certificate is. Unless that is far, `date` gets it as text.
+enum judge_end { END_FAR, END_SOON, END_IMMINENT, END_PAST };
+#define JUDGE_DATE_BYTES 32u
+enum judge_end judge_end_of(const struct wire_certificate *certificate, uint64_t now_s,
+                            char date[JUDGE_DATE_BYTES]);
 // How one clock stands to another: "2.0 h ahead of".
 #define JUDGE_SKEW_BYTES 48u
 const char *judge_skew_text(int64_t ahead_s, char text[JUDGE_SKEW_BYTES]);
@@ -58,5 +64,7 @@ void judge_security(struct judge *judge);
 void judge_trust(struct judge *judge);
 void judge_old_releases(struct judge *judge);
 void judge_upgrade(struct judge *judge);
+
+void judge_gateways(struct judge *judge); // of all groups
 
 #endif

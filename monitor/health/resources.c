@@ -147,23 +147,31 @@ void judge_links(struct judge *judge) {
 
 #define HOUR_S 3600u
 
-// It is a problem in its last hour, or in its last tenth if tools renew it every few hours.
-static void judge_certificate(struct judge *judge, const struct health_node *node) {
-    const struct wire_certificate *certificate = &node->report.certificate;
-    uint64_t end_s = certificate->end_s, now_s = judge->cluster->wall_s;
-    if (end_s == 0 || end_s > UINT32_MAX) return;
-    uint64_t left_s = end_s - min_u64(now_s, end_s);
-    if (left_s > wire_certificate_notice_s(certificate)) return;
-    char date[32] = "";
+// It is imminent in its last hour, or in its last tenth if tools renew it every few hours.
+enum judge_end judge_end_of(const struct wire_certificate *certificate, uint64_t now_s,
+                            char date[JUDGE_DATE_BYTES]) {
+    uint64_t end_s = certificate->end_s, left_s = end_s - min_u64(now_s, end_s);
+    if (end_s == 0 || end_s > UINT32_MAX || left_s > wire_certificate_notice_s(certificate))
+        return END_FAR;
     struct tm parts;
+    date[0] = 0;
     if (gmtime_r(&(time_t){(time_t)end_s}, &parts))
-        (void)strftime(date, sizeof date, "%Y-%m-%d %H:%M UTC", &parts);
+        (void)strftime(date, JUDGE_DATE_BYTES, "%Y-%m-%d %H:%M UTC", &parts);
     uint64_t life_s = end_s - min_u64(certificate->begin_s, end_s);
-    judge_find_as(judge, left_s <= min_u64(HOUR_S, life_s / 10) ? HEALTH_PROBLEM : HEALTH_WARNING,
-                  left_s == 0 ? HEALTH_CERTIFICATE_ENDED : HEALTH_CERTIFICATE_ENDS, node->id,
+    return left_s == 0                              ? END_PAST
+           : left_s <= min_u64(HOUR_S, life_s / 10) ? END_IMMINENT
+                                                    : END_SOON;
+}
+
+static void judge_certificate(struct judge *judge, const struct health_node *node) {
+    char date[JUDGE_DATE_BYTES];
+    enum judge_end end = judge_end_of(&node->report.certificate, judge->cluster->wall_s, date);
+    if (end == END_FAR) return;
+    judge_find_as(judge, end == END_SOON ? HEALTH_WARNING : HEALTH_PROBLEM,
+                  end == END_PAST ? HEALTH_CERTIFICATE_ENDED : HEALTH_CERTIFICATE_ENDS, node->id,
                   "The certificate of node %u %s at %s: make a new one with 'conclave credentials "
                   "node %u', or replace the authority if that is what ends.",
-                  node->id, left_s == 0 ? "has expired" : "expires", date, node->id);
+                  node->id, end == END_PAST ? "has expired" : "expires", date, node->id);
 }
 
 void judge_security(struct judge *judge) {

@@ -298,3 +298,56 @@ groups:
         annotations:
           summary: "An upgrade has been unfinished for a day ({{ $labels.kind }})"
           description: "Confirm it, or go back. (docs/operating/upgrading.md)"
+
+      # Gateways, as the nodes see them in the register.
+      - alert: ConclaveGatewayGone
+        expr: conclave:troubles{kind="gateway_gone"}
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Gateway {{ $labels.gateway }} is gone, and has not stopped in good order"
+          description: >-
+            Check that it runs, its network and its credentials. If it will not return, dismiss it with 'conclave
+            gateway forget'. (docs/operating/gateway-health.md)
+      - alert: ConclaveGatewayExpiresSoon
+        expr: conclave:troubles{kind="gateway_expires_soon"}
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.cause }} of gateway {{ or $labels.gateway $labels.instance }} will expire soon"
+          description: "Replace the file of [tls] certificate or [security] credentials. No restart is needed."
+      - alert: ConclaveGatewayExpires
+        expr: conclave:troubles{kind="gateway_expires"}
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            The {{ $labels.cause }} of gateway {{ or $labels.gateway $labels.instance }} will have expired within an
+            hour
+          description: "Replace that file now. Otherwise the gateway serves no new clients."
+      - alert: ConclaveGatewayFileUnusable
+        expr: conclave:troubles{kind="gateway_file_unusable"}
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            Gateway {{ $labels.gateway }} cannot use a changed file, and could not start again ({{ $labels.cause }})
+          description: >-
+            Its log says what is wrong. Repair the file, and whatever has written it, before the gateway restarts.
+      - alert: ConclaveGatewayUnsafe
+        expr: conclave:troubles{kind="gateway_unsafe"}
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Gateway {{ or $labels.gateway $labels.instance }} has an unsafe setting{{ with $labels.cause }} ({{ . }}){{
+            end }}
+          description: "Its log and 'conclave status --check' say what to change. (docs/operating/gateway-health.md)"
+      - alert: ConclaveGatewayClockDiffers
+        expr: conclave:troubles{kind="gateway_clock_differs"}
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of gateway {{ $labels.gateway }} differs from the time of day that its clients get"
+          description: >-
+            Correct the clock. If it is the right one, send SIGUSR2 to that gateway.
+            (docs/operating/several-gateways.md)

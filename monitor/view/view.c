@@ -178,13 +178,59 @@ static json_t *group_json(const struct health_group *group, bool names) {
                      tables_json(group, leader), "waits", waits_json(group->waits, names));
 }
 
+// ---------------------------------------------------------------- gateways
+
+static json_t *unless_empty(const char *text) {
+    return text[0] != 0 ? string_text(text) : json_null();
+}
+
+static json_t *gateway_json(const struct health_gateway *gateway, bool names) {
+    size_t length;
+    const uint8_t *prefix = health_gateway_prefix(gateway, &length);
+    json_t *warnings = json_array();
+    for (unsigned bit = 0; bit < 64; bit++)
+        if (gateway->warnings >> bit & 1)
+            warnings = append(warnings, json_string(health_warning_name(bit)));
+    // clang-format off
+    return json_pack("{so ss so so so so so so so sI}",
+        "gateway", string_text(gateway->name),
+        "state", gateway->is_gone ? "gone" : "running",
+        "version", string_text(gateway->release),
+        "etcd", unless_empty(gateway->etcd),
+        "redis", unless_empty(gateway->redis),
+        "prefix", names ? view_text(prefix, length) : json_null(),
+        "certificate_end_s", unless_zero(gateway->certificate.end_s),
+        "credentials_end_s", unless_zero(gateway->credentials.end_s),
+        "warnings", warnings,
+        "group", (json_int_t)gateway->group);
+    // clang-format on
+}
+
+static int compare_names(const void *a, const void *b) {
+    const struct health_gateway *const *one = a, *const *other = b;
+    int order = strcmp((*one)->name, (*other)->name);
+    return order != 0 ? order : (*one > *other) - (*one < *other);
+}
+
+json_t *view_gateways(const struct health_gateways *gateways, bool names) {
+    const struct health_gateway *sorted[HEALTH_GATEWAYS_MAX] = {0};
+    if (gateways == NULL) return json_null();
+    json_t *list = json_array();
+    for (uint32_t i = 0; i < gateways->count; i++) sorted[i] = &gateways->list[i];
+    qsort(sorted, gateways->count, sizeof *sorted, compare_names);
+    for (uint32_t i = 0; i < gateways->count; i++)
+        list = append(list, gateway_json(sorted[i], names));
+    return list;
+}
+
 // ---------------------------------------------------------------- the cluster
 
 json_t *view_finding(const struct health_finding *finding) {
-    return json_pack("{ss so so so ss*}", "kind", health_kind_name(finding->kind), "sentence",
+    return json_pack("{ss so so so ss* so*}", "kind", health_kind_name(finding->kind), "sentence",
                      string_text(finding->sentence), "node", unless_zero(finding->node), "group",
                      number_if(finding->group != HEALTH_WHOLE_NODES, finding->group), "cause",
-                     finding->cause);
+                     finding->cause, "gateway",
+                     finding->gateway != NULL ? string_text(finding->gateway) : NULL);
 }
 
 static void add_finding(void *context, const struct health_finding *finding) {
@@ -205,8 +251,8 @@ json_t *view_cluster(const struct health_cluster *cluster, bool names) {
     const struct health_verdict verdict = health_judge(cluster, add_finding, lists);
     for (uint32_t i = 0; i < cluster->count; i++)
         groups = append(groups, group_json(&cluster->groups[i], names));
-    return json_pack("{sb so so so so so}", "healthy", verdict.counts[HEALTH_PROBLEM] == 0,
+    return json_pack("{sb so so so so so so}", "healthy", verdict.counts[HEALTH_PROBLEM] == 0,
                      "problems", lists[HEALTH_PROBLEM], "warnings", lists[HEALTH_WARNING], "notes",
                      lists[HEALTH_NOTE], "cluster", cluster_id_json(cluster->groups), "groups",
-                     groups);
+                     groups, "gateways", view_gateways(cluster->gateways, names));
 }

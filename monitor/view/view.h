@@ -11,6 +11,8 @@
 
 // `names`: the names of locks may be shown.
 json_t *view_cluster(const struct health_cluster *cluster, bool names);
+// Sorted by name, or null if `gateways` is NULL. `names`: their prefixes may be shown.
+json_t *view_gateways(const struct health_gateways *gateways, bool names);
 json_t *view_finding(const struct health_finding *finding);
 // Any bytes as a string. Control characters become \xNN, and so do all bytes above 127 unless the text is
 // UTF-8.

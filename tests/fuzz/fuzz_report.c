@@ -1,6 +1,6 @@
-// What monitoring takes from other nodes: reports, settings, links, waits and cards. The input is
-// repeated to fill those of three nodes. The judgement must end, and its document must have no
-// control characters.
+// What monitoring takes from other nodes: reports, settings, links, waits, cards and gateways. The
+// input is repeated to fill those of three nodes. The judgement must end, and its document must
+// have no control characters.
 #include "fuzz.h"
 #include "view.h"
 
@@ -38,6 +38,16 @@ static void take_card(const uint8_t *data, size_t size) {
     for (int i = 0; i < count; i++) MUST(is_clean(page.counters[i].name));
 }
 
+// As an entry and as a marker of another service.
+static const struct health_gateways *take_gateways(const uint8_t *data, size_t size) {
+    static struct health_gateways gateways;
+    static const uint8_t entry[] = "\0\1\0g\0\0\0\0\0\0\0\7", marker[] = "\0\2\1\377m12345678";
+    gateways.count = 0;
+    health_add_gateway(&gateways, 0, &(struct health_key){entry, data, 12, size, 2, 7});
+    health_add_gateway(&gateways, 0, &(struct health_key){marker, data, 13, size, 1, 0});
+    return &gateways;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static struct {
         struct told nodes[3];
@@ -50,8 +60,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     input.waits.count %= WIRE_WAITS_MAX + 1;
     for (uint32_t i = 0; i < group.count; i++) take_node(&group.nodes[i], &input.nodes[i]);
     health_take_members(&group);
-    const struct health_cluster cluster = {
-        .groups = &group, .count = 1, .wall_s = 1000000000, .thorough = true};
+    const struct health_cluster cluster = {.groups = &group,
+                                           .count = 1,
+                                           .wall_s = 1000000000,
+                                           .thorough = true,
+                                           .gateways = take_gateways(data, size)};
     json_t *view = view_cluster(&cluster, true);
     char *text = json_dumps(view, 0);
     MUST(text != NULL);

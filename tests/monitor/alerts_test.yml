@@ -318,3 +318,51 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: [{labels: '{alertname="ConclaveClocksWrong"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_findings{instance="a",kind="gateway_gone",level="warning",member="0",gateway="g"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewayGone"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_findings{instance="a",kind="gateway_expires_soon",level="warning",member="0",gateway="g",cause="credentials"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewayExpiresSoon"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_findings{instance="a",kind="gateway_expires",level="warning",member="0",gateway="g",cause="credentials"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewayExpires"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_findings{instance="a",kind="gateway_file_unusable",level="warning",member="0",gateway="g",cause="tls_files"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewayFileUnusable"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_findings{instance="a",kind="gateway_unsafe",level="warning",member="0",gateway="g",cause="authority_key"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewayUnsafe"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_findings{instance="a",kind="gateway_clock_differs",level="warning",member="0",gateway="g"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewayClockDiffers"}', value: 1}]

@@ -4,14 +4,20 @@
 #include "members.h"
 
 bool reports_open(struct reports *reports, struct core *core, struct comms *comms,
-                  struct service *service, char error[256]) {
-    *reports = (struct reports){core, comms, service, .due_ns = UINT64_MAX};
+                  struct service *service, const struct machine *machine, char error[256]) {
+    *reports = (struct reports){core, comms, service, machine, .due_ns = UINT64_MAX};
     if (!core->options.monitored) return true;
+    struct {
+        struct member_reports known;
+        _Atomic uint64_t published[PUBLISHED_WORDS(struct member_reports)];
+        struct key_copier copier;
+    } *memory = core_take(core, sizeof *memory, error);
+    if (memory == NULL) return false;
     reports->due_ns = 0;
-    reports->known = core_take(core, sizeof *reports->known, error);
-    reports->published =
-        core_take(core, PUBLISHED_WORDS(struct member_reports) * sizeof(uint64_t), error);
-    return reports->known != NULL && reports->published != NULL;
+    reports->known = &memory->known;
+    reports->published = memory->published;
+    reports->copier = &memory->copier;
+    return true;
 }
 
 static const char *own_settings(const struct reports *reports) {
@@ -124,6 +130,7 @@ void reports_step(struct reports *reports) {
         ask_member(reports, peer);
     }
     note_commits(reports);
+    if (!reports->core->restoring) key_copier_step(reports->copier, reports->machine);
     known->made_ns = reports->core->now_ns;
     known->waits = *service_waits(reports->service);
     published_write(reports->published, known,

@@ -6,7 +6,9 @@
 
 #include <cmocka.h>
 
+#include "commit.h"
 #include "picture.h"
+#include "register_format.h"
 #include "suite.h"
 #include "view.h"
 
@@ -17,6 +19,7 @@
 static struct picture picture; // as node 2 has it. Node 1 leads
 
 static uint32_t groups;
+static struct scoped_keys keys;
 
 static struct member_report *member(uint16_t id) {
     return &picture.reports[0].list[id == 2 ? 0 : id == 1 ? 1 : 2];
@@ -24,6 +27,7 @@ static struct member_report *member(uint16_t id) {
 
 static int set_up(void **state) {
     groups = 1;
+    keys = (struct scoped_keys){.is_known = true};
     picture.reports[0] = (struct member_reports){.made_ns = NOW_NS, .count = 3, .due = 90};
     struct wire_members table = {.version = 1, .count = 3};
     for (uint16_t i = 0; i < 3; i++)
@@ -57,6 +61,7 @@ static void expect_at(uint64_t now_ns, const char *findings, bool ready) {
     char names[400] = "";
     struct readiness readiness = {.node = 2};
     picture_draw(&picture, groups, now_ns, WALL_S);
+    picture_add_gateways(&picture, 0, &keys);
     health_judge(&picture.cluster, add_name, names);
     health_judge(&picture.cluster, readiness_note, &readiness);
     assert_string_equal(names, findings);
@@ -213,6 +218,63 @@ static void a_refusal_is_never_ignored(void **state) {
     expect_findings("problem table_full 0;", true);
 }
 
+static void add_key(struct register_name name, struct wire_key key,
+                    const struct register_entry *entry) {
+    uint8_t *at = keys.list + keys.bytes;
+    key.name_length = name.length;
+    key.value_length = (uint16_t)register_write_entry(entry, at + sizeof key + name.length);
+    memcpy(at, &key, sizeof key);
+    memcpy(at + sizeof key, name.data, name.length);
+    keys.bytes += PADDED((uint32_t)sizeof key + key.name_length + key.value_length);
+}
+
+static void add_entry(uint64_t named, uint64_t lease, const struct register_entry *entry) {
+    add_key(register_name_of_entry(NULL, 0, named), (struct wire_key){.version = 2, .lease = lease},
+            entry);
+}
+
+static void add_marker(const char *prefix, const struct register_entry *entry) {
+    add_key(register_name_of_marker((const uint8_t *)prefix, strlen(prefix), 1),
+            (struct wire_key){.lease = 5, .form = WIRE_FORM_EXPIRES}, entry);
+}
+
+static void a_marker_without_an_entry_is_a_gateway_that_is_gone(void **state) {
+    const struct register_entry one = {"one"}, two = {"two"};
+    add_entry(7, 7, &one);
+    add_entry(8, 80, &two); // from before a restore
+    add_marker("", &one);
+    expect_findings("", true);
+    add_marker("", &two);
+    add_marker("other/", &one);
+    expect_findings("warning gateway_gone 0;warning gateway_gone 0;", true);
+    member(2)->report.status.applied = 89; // they may be back by now
+    expect_findings("problem behind 2;", false);
+}
+
+static void gateways_beyond_the_limit_are_not_taken_for_gone(void **state) {
+    struct register_entry entry = {0};
+    for (uint64_t lease = 1; lease <= HEALTH_GATEWAYS_MAX + 1; lease++) {
+        sprintf(entry.name, "%u", (unsigned)lease);
+        add_entry(lease, lease, &entry);
+    }
+    add_marker("", &entry);
+    expect_findings("note unchecked 0;", true);
+}
+
+static void nothing_about_a_gateway_is_more_than_a_warning(void **state) {
+    add_entry(7, 7,
+              &(struct register_entry){"one", .certificate_end_s = WALL_S,
+                                       .credentials_end_s = WALL_S + DAY_S, .skew_ms = -5001,
+                                       .warnings = 1 | 3ull << 62});
+    add_entry(8, 8, // tools renew its certificate every day
+              &(struct register_entry){"two", .certificate_end_s = WALL_S + DAY_S / 2,
+                                       .certificate_begin_s = WALL_S - DAY_S / 2, .skew_ms = 5000});
+    expect_findings("warning gateway_expires 0;warning gateway_expires_soon 0;"
+                    "warning gateway_file_unusable 0;warning gateway_unsafe 0;"
+                    "warning gateway_clock_differs 0;",
+                    true);
+}
+
 static void expect_text(const char *bytes, const char *shown) {
     json_t *text = view_text(bytes, strlen(bytes));
     assert_string_equal(json_string_value(text), shown);
@@ -245,6 +307,9 @@ SUITE(monitor_health) {
         cmocka_unit_test_setup(only_the_stranger_is_blamed_for_its_authority, set_up),
         cmocka_unit_test_setup(the_odd_clock_is_the_wrong_one, set_up),
         cmocka_unit_test_setup(a_refusal_is_never_ignored, set_up),
+        cmocka_unit_test_setup(a_marker_without_an_entry_is_a_gateway_that_is_gone, set_up),
+        cmocka_unit_test_setup(gateways_beyond_the_limit_are_not_taken_for_gone, set_up),
+        cmocka_unit_test_setup(nothing_about_a_gateway_is_more_than_a_warning, set_up),
         cmocka_unit_test_setup(names_cannot_control_a_terminal, set_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

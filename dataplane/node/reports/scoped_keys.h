@@ -1,0 +1,18 @@
+// A copy of the shared keys that have a scope (commit.h), as this node's state has them. The
+// register of gateways is among them. See node_read_scoped_keys().
+#ifndef CONCLAVE_NODE_SCOPED_KEYS_H
+#define CONCLAVE_NODE_SCOPED_KEYS_H
+
+#include <stdint.h>
+
+#define SCOPED_KEYS_BYTES (192u << 10) // for about 300 gateways
+
+struct scoped_keys {
+    uint32_t bytes;
+    uint16_t is_known; // 0: the first copy is not complete yet
+    uint16_t is_cut;   // the last ones had no room
+    // As the answer to SCAN has them. A long list is not from one revision.
+    _Alignas(8) uint8_t list[SCOPED_KEYS_BYTES];
+};
+
+#endif

@@ -1,0 +1,158 @@
+// The gateways, from the keys of their register, and what is wrong with them.
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "judge.h"
+#include "register_format.h"
+#include "register_warnings.h"
+
+#define SKEW_MS 5000
+
+#define EACH_GATEWAY(gateways, gateway)                                                            \
+    for (const struct health_gateway *gateway = (gateways)->list;                                  \
+         gateway < (gateways)->list + (gateways)->count; gateway++)
+
+// ---------------------------------------------------------------- reading
+
+const uint8_t *health_gateway_prefix(const struct health_gateway *gateway, size_t *length) {
+    *length = gateway->key[2];
+    return gateway->key + 3;
+}
+
+static bool is_listed(const struct health_gateways *gateways, const struct health_gateway *marker) {
+    size_t length, other_length;
+    const uint8_t *prefix = health_gateway_prefix(marker, &length);
+    EACH_GATEWAY(gateways, other) {
+        const uint8_t *other_prefix = health_gateway_prefix(other, &other_length);
+        if (strcmp(other->name, marker->name) == 0 && other_length == length &&
+            memcmp(other_prefix, prefix, length) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void write_url(const struct register_entry *entry, enum register_protocol protocol,
+                      char *url, size_t room) {
+    for (uint32_t i = 0; i < entry->address_count; i++) {
+        const struct register_address *address = &entry->addresses[i];
+        bool brackets = strchr(address->host, ':') != NULL;
+        if (address->protocol != protocol) continue;
+        (void)snprintf(url, room, "%s%s://%s%s%s:%u", protocol == REGISTER_ETCD ? "http" : "redis",
+                       address->flags & REGISTER_TLS ? "s" : "", brackets ? "[" : "", address->host,
+                       brackets ? "]" : "", address->port);
+        return;
+    }
+}
+
+// Entries come before markers. If some were left out, a marker proves nothing.
+void health_add_gateway(struct health_gateways *gateways, uint32_t group,
+                        const struct health_key *key) {
+    struct register_entry entry;
+    bool is_marker = register_is_marker(key->name, key->name_length, key->lease);
+    if (gateways->is_cut ||
+        !(is_marker || register_is_entry(key->name, key->name_length, key->lease, key->version)) ||
+        !register_read_entry(key->value, key->value_length, &entry))
+        return;
+    struct health_gateway gateway = {
+        .key_length = (uint8_t)key->name_length, .is_gone = is_marker, .group = group};
+    static_assert(sizeof gateway.key >= REGISTER_NAME_BYTES &&
+                      sizeof gateway.name == sizeof entry.name &&
+                      sizeof gateway.release == sizeof entry.release,
+                  "they fit");
+    memcpy(gateway.key, key->name, key->name_length);
+    memcpy(gateway.name, entry.name, sizeof entry.name);
+    memcpy(gateway.release, entry.release, sizeof entry.release);
+    if (is_marker && is_listed(gateways, &gateway)) return;
+    write_url(&entry, REGISTER_ETCD, gateway.etcd, sizeof gateway.etcd);
+    write_url(&entry, REGISTER_REDIS, gateway.redis, sizeof gateway.redis);
+    if (!is_marker) {
+        gateway.warnings = entry.warnings;
+        gateway.skew_ms = entry.skew_ms;
+        gateway.certificate =
+            (struct wire_certificate){entry.certificate_begin_s, entry.certificate_end_s};
+        gateway.credentials =
+            (struct wire_certificate){entry.credentials_begin_s, entry.credentials_end_s};
+    }
+    gateways->is_cut = gateways->count == HEALTH_GATEWAYS_MAX;
+    if (!gateways->is_cut) gateways->list[gateways->count++] = gateway;
+}
+
+// ---------------------------------------------------------------- judging
+
+static const struct warning {
+    const char *name;
+    enum health_kind kind;
+    const char *sentence;
+} warnings[] = {
+#define REGISTER_WARNING(symbol, name, kind, sentence) {name, HEALTH_GATEWAY_##kind, sentence},
+#include "register_warnings.def"
+#undef REGISTER_WARNING
+    {"unknown", HEALTH_GATEWAY_UNSAFE, "has a warning that this release does not know"},
+};
+
+const char *health_warning_name(unsigned bit) {
+    return warnings[min_u32(bit, REGISTER_WARNINGS)].name;
+}
+
+// Returns the gateway's name, for the sentence.
+static const char *about(struct judge *judge, const struct health_gateway *gateway,
+                         const char *cause) {
+    judge->cause = cause;
+    return judge->gateway = gateway->name;
+}
+
+static void judge_warnings(struct judge *judge, const struct health_gateway *gateway) {
+    for (unsigned bit = 0; bit <= REGISTER_WARNINGS; bit++) {
+        const struct warning *warning = &warnings[bit];
+        uint64_t rest = gateway->warnings >> bit;
+        if (bit < REGISTER_WARNINGS ? !(rest & 1) : rest == 0) continue;
+        judge_find(judge, warning->kind, 0, "Gateway %s %s. %s",
+                   about(judge, gateway, warning->name), warning->sentence,
+                   warning->kind == HEALTH_GATEWAY_UNUSABLE
+                       ? "Its log says why. Repair that before it restarts."
+                       : "Its log has the details.");
+    }
+}
+
+static void judge_expiry(struct judge *judge, const struct health_gateway *gateway, bool of_tls) {
+    char date[JUDGE_DATE_BYTES];
+    enum judge_end end = judge_end_of(of_tls ? &gateway->certificate : &gateway->credentials,
+                                      judge->cluster->wall_s, date);
+    if (end == END_FAR) return;
+    judge_find(judge, end == END_SOON ? HEALTH_GATEWAY_EXPIRES_SOON : HEALTH_GATEWAY_EXPIRES, 0,
+               "The file of %s of gateway %s %s at %s: replace it. No restart is needed.",
+               of_tls ? "[tls] certificate" : "[security] credentials",
+               about(judge, gateway, of_tls ? "tls_certificate" : "credentials"),
+               end == END_PAST ? "has expired" : "expires", date);
+}
+
+void judge_gateways(struct judge *judge) {
+    const struct health_gateways *gateways = judge->cluster->gateways;
+    char skew[JUDGE_SKEW_BYTES];
+    if (judge->cluster->lacks_gateways)
+        judge_find(judge, HEALTH_UNCHECKED, 0,
+                   "The gateways were not checked: 'conclave gateway list' says why.");
+    if (gateways == NULL) return;
+    if (gateways->is_cut)
+        judge_find(judge, HEALTH_UNCHECKED, 0,
+                   "Only %u gateways were checked, because the register is too large.",
+                   gateways->count);
+    EACH_GATEWAY(gateways, gateway) {
+        if (gateway->is_gone)
+            judge_find(judge, HEALTH_GATEWAY_GONE, 0,
+                       "Gateway %s is gone, and has not stopped in good order: check that it runs, "
+                       "its network and its credentials. If it will not return, dismiss it with "
+                       "'conclave gateway forget'.",
+                       about(judge, gateway, NULL));
+    }
+    EACH_GATEWAY(gateways, gateway) {
+        judge_expiry(judge, gateway, true);
+        judge_expiry(judge, gateway, false);
+        judge_warnings(judge, gateway);
+        if (llabs(gateway->skew_ms) > SKEW_MS)
+            judge_find(judge, HEALTH_GATEWAY_CLOCK, 0,
+                       "The clock of gateway %s is %s the gateways' time of day: correct it. If it "
+                       "is the right one, send SIGUSR2 to that gateway.",
+                       about(judge, gateway, NULL), judge_skew_text(gateway->skew_ms / 1000, skew));
+    }
+}
