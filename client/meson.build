@@ -112,7 +112,7 @@ cli_sources = cli_base_sources + guard_decision_sources + files('cli/main.c', 'c
   'cli/guard/hold_command.c', 'cli/guard/hold_watch.c', 'cli/guard/resignation.c',
   'cli/verbs/access.c', 'cli/verbs/addresses.c', 'cli/verbs/claims.c', 'cli/verbs/counters.c', 'cli/verbs/decide.c',
   'cli/verbs/elect.c', 'cli/verbs/fanout.c', 'cli/verbs/get.c', 'cli/verbs/survey.c', 'cli/verbs/survey_status.c',
-  'cli/verbs/top.c', 'cli/verbs/top_screen.c', 'cli/verbs/cards.c',
+  'cli/verbs/top.c', 'cli/verbs/top_screen.c', 'cli/verbs/cards.c', 'cli/verbs/gateways.c',
   'cli/verbs/holder.c', 'cli/verbs/leader.c', 'cli/verbs/lease.c', 'cli/verbs/listing.c', 'cli/verbs/lock.c',
   'cli/verbs/member.c', 'cli/verbs/shared_secret.c', 'cli/verbs/places.c', 'cli/verbs/put.c', 'cli/verbs/status.c', 'cli/verbs/trace.c',
   'cli/verbs/access_change.c', 'cli/verbs/revoke.c',

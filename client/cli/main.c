@@ -46,6 +46,8 @@ static const struct verb_entry verbs[] = {
     {NULL, &verb_lease_list},
     {"The cluster", &verb_status},
     {NULL, &verb_top},
+    {NULL, &verb_gateway_list},
+    {NULL, &verb_gateway_forget},
     {NULL, &verb_counters},
     {NULL, &verb_trace},
     {NULL, &verb_capture},

@@ -13,5 +13,7 @@ LEDGER=$!
 eventually "the commands" grep -q 'redis-cli' "$CLUSTER_DIR/dev.log"
 PATH=$BIN/client:$PATH ETCDCTL_API=3 expect 0 bash -ec "$(grep -E '^  (export|conclave|etcdctl|redis-cli) ' "$CLUSTER_DIR/dev.log")"
 [ "$(grep -c '^OK' "$CLUSTER_DIR/said")" = 2 ] || die "the gateway has refused: $(cat "$CLUSTER_DIR/said")"
+eval "$(grep '^  export ' "$CLUSTER_DIR/dev.log")"
+eventually "the gateway in the status" ends_with 0 '"state": *"running"' conclave status -w json
 kill "$LEDGER"
 wait "$LEDGER"

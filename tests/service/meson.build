@@ -3,6 +3,7 @@ service_environment = redis_environment + {'CONCLAVED': conclaved.full_path(), '
   'PYTHONPATH': meson.current_source_dir() + ':' + redis_environment['PYTHONPATH']}
 service_classes = {
   'members': ['Members', 'Faults', 'Full'],
+  'health': ['Gone', 'Faults'],
   'history': ['Loans', 'Faults'],
   'time': ['Clocks', 'Faults'],
   'contact': ['Faults'],

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "cards.h"
+#include "gateways.h"
 #include "survey.h"
 #include "verbs.h"
 #include "view.h"
@@ -152,9 +153,15 @@ static void add_unless_empty(json_t *object, const char *key, json_t *list) {
     json_decref(list);
 }
 
+// Scripts take each line of the simple format for a node.
+static bool shows_gateways(void) {
+    return output_manner.format != OUTPUT_SIMPLE || isatty(STDOUT_FILENO);
+}
+
 static void print_nodes(struct survey *survey, const struct status *status, json_t *object) {
     static struct cards cards;
     const struct fanouts *fanouts = &survey->fanouts;
+    const struct health_gateways *gateways = survey->cluster.gateways;
     struct records records;
     cards_ask(&cards, &survey->fanouts, status->counters);
     records_begin(&records, columns);
@@ -169,7 +176,12 @@ static void print_nodes(struct survey *survey, const struct status *status, json
         }
     }
     if (object) add_unless_empty(object, "cards", cards_json(&cards, status->cluster));
+    if (object) add_unless_empty(object, "gateways", view_gateways(gateways, true));
     cli_print(&records, object, "nodes");
+    if (!object && shows_gateways() && gateways && gateways->count > 0) {
+        if (output_manner.format == OUTPUT_TABLE) (void)putchar('\n');
+        gateways_print(gateways);
+    }
     if (!object) cards_print_counters(&cards, status->cluster);
     cards_end(&cards);
 }
@@ -264,6 +276,7 @@ static int run_status(struct cli *cli, struct args *args) {
     if (exit_status == EXIT_DONE) {
         if (status.check) survey_check(&survey);
         if (!status.check && status.cluster) survey_members(&survey);
+        if (!status.check && shows_gateways()) survey_gateways(&survey);
         exit_status = show_status(&survey, &status);
     }
     survey_end(&survey);
@@ -280,7 +293,8 @@ static const struct option_spec options[] = {
     {0, "strict", NULL, OPTION_FLAG, offsetof(struct status, strict), 0, 0,
      "like --check, but also fail after a warning: a table is nearly full, a certificate ends "
      "soon, "
-     "[security] differs between nodes, a node has accept = both, or a link is not up"},
+     "[security] differs between nodes, a node has accept = both, a link is not up, a clock is "
+     "wrong, a certificate's file is unusable, or a gateway is gone or unsafe"},
     {0, "cluster", NULL, OPTION_FLAG, offsetof(struct status, cluster), 0, 0,
      "show all members, not only the endpoints"},
     {0, "cards", NULL, OPTION_FLAG, offsetof(struct status, counters), 0, 0,
@@ -307,6 +321,8 @@ const struct verb verb_status = {
         "indices), cluster, level (feature level of the cluster), disk (id of the data "
         "directory), repairs (nodes that a leader brings up to date), disk_full, security "
         "(open or both: it serves anybody; sealed: only clients with credentials).\n"
+        "\n"
+        "The gateways follow as in `gateway list`, in the simple format only on a terminal.\n"
         "\n"
         "Problems are printed on standard error (JSON: in \"problems\"): different hashes at "
         "the same index, two leaders in one term, endpoints of different clusters, a node that "

@@ -5,6 +5,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "byzantine.h"
+#include "feature_levels.h"
+#include "gateways.h"
+
 // Nodes are asked at slightly different times, and followers apply entries a little later than their
 // leader. So a node is behind only if it does not catch up within this time.
 #define CATCH_UP_MS  1000u
@@ -182,6 +186,49 @@ void survey_members(struct survey *survey) {
     find_members(survey, false);
 }
 
+// ---------------------------------------------------------------- gateways
+
+// The place of the leader, or else of a node that knows one. -1: there is none.
+static int find_way_to_leader(const struct health_group *group) {
+    const struct health_node *leader = health_leader(group);
+    for (uint32_t i = 0; i < group->count; i++)
+        if (leader ? leader == &group->nodes[i] : group->nodes[i].report.status.leader != 0)
+            return (int)i;
+    return -1;
+}
+
+// In the Byzantine mode, only a handle for all nodes can read. NULL: the endpoints lack some.
+static conclave_t *choose_reader(struct survey *survey, uint32_t g, int place) {
+    const struct fanout *fanout = &survey->fanouts.list[g];
+    const struct fanout_node *node = &fanout->nodes[place];
+    const struct survey_answers *answers = &survey->answers[g][place];
+    if (node->node.nodes >= BFT_NODES_MIN && !answers->has_report)
+        ask_all(survey, (struct conclave_request){.operation = CONCLAVE_OP_NODE_REPORT}, on_report);
+    if (!answers->has_report || !(answers->report.status.flags & WIRE_STATUS_BFT))
+        return node->handle;
+    uint32_t named = 0;
+    for (uint32_t i = 0; i < fanout->count; i++) named += fanout->nodes[i].named;
+    return named >= node->node.nodes ? survey->cli->handle : NULL;
+}
+
+void survey_gateways(struct survey *survey) {
+    survey->cluster.gateways = NULL;
+    survey->cluster.lacks_gateways = false;
+    survey->gateways.count = 0;
+    survey->gateways.is_cut = false;
+    for (uint32_t g = 0; g < survey->fanouts.count; g++) {
+        int place = find_way_to_leader(&survey->groups[g]);
+        if (place < 0 || survey->cluster.leader_silent) return;
+        const struct fanout_node *node = &survey->fanouts.list[g].nodes[place];
+        if (node->health.level < FEATURE_SHARED_KEYS || node->node.keys == 0) continue;
+        conclave_t *reader = choose_reader(survey, g, place);
+        survey->cluster.lacks_gateways =
+            !reader || gateways_read(reader, &survey->gateways) != CONCLAVE_OK;
+        if (survey->cluster.lacks_gateways) return;
+    }
+    survey->cluster.gateways = &survey->gateways;
+}
+
 // ---------------------------------------------------------------- a thorough look
 
 static void set_due(struct survey *survey) {
@@ -221,6 +268,7 @@ void survey_check(struct survey *survey) {
         survey_reports(survey);
     }
     ask_for_settings(survey);
+    survey_gateways(survey);
 }
 
 void survey_again(struct survey *survey) {
@@ -236,4 +284,5 @@ void survey_again(struct survey *survey) {
         on_traces);
     ask_all(survey, (struct conclave_request){.operation = CONCLAVE_OP_NODE_WAITS}, on_waits);
     ask_for_settings(survey);
+    survey_gateways(survey);
 }

@@ -20,6 +20,7 @@ struct survey { // too large for the stack
     struct health_cluster cluster;
     struct health_group groups[CONCLAVE_GROUPS_MAX];
     // Private.
+    struct health_gateways gateways;
     struct survey_answers answers[CONCLAVE_GROUPS_MAX][FANOUT_NODES_MAX];
     struct conclave_members listed; // by the leader. count 0: it was not asked, or has refused
 };
@@ -28,7 +29,8 @@ struct survey { // too large for the stack
 enum exit_status survey_begin(struct survey *survey, struct cli *cli);
 // Finds all members, and asks them for their reports.
 void survey_members(struct survey *survey);
-void survey_reports(struct survey *survey); // asks the same nodes again
+void survey_reports(struct survey *survey);  // asks the same nodes again
+void survey_gateways(struct survey *survey); // only if all groups have a leader
 // Instead of survey_members(): all that a thorough judgement needs. It gives nodes a second to catch up.
 void survey_check(struct survey *survey);
 // For a live view: asks everything again. Call it about once a second. Meanwhile the nodes trace requests,

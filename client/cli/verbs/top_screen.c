@@ -191,6 +191,21 @@ static void print_waits(const struct top_screen *screen, const json_t *group) {
     }
 }
 
+// ---------------------------------------------------------------- gateways
+
+static void print_gateways(const struct top_screen *screen, const json_t *gateways) {
+    size_t i;
+    const json_t *gateway;
+    if (json_array_size(gateways) == 0) return;
+    print_coloured(screen, DIM, 0, "\nSTATE    VERSION  GATEWAY");
+    (void)fputc('\n', screen->out);
+    json_array_foreach(gateways, i, gateway) {
+        const char *state = text(gateway, "state");
+        print_coloured(screen, strcmp(state, "gone") == 0 ? RED : "", 9, state);
+        (void)fprintf(screen->out, "%-8s %s\n", text(gateway, "version"), text(gateway, "gateway"));
+    }
+}
+
 void top_screen_print(const struct top_screen *screen, const json_t *view) {
     size_t i;
     const json_t *groups = json_object_get(view, "groups"), *group;
@@ -202,4 +217,5 @@ void top_screen_print(const struct top_screen *screen, const json_t *view) {
         print_fullest_tables(screen, json_object_get(group, "tables"));
         print_waits(screen, group);
     }
+    print_gateways(screen, json_object_get(view, "gateways"));
 }
