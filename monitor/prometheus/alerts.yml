@@ -1,6 +1,7 @@
 # Alert rules for Prometheus. docs/operating/monitoring.md explains them.
 #
-# Give the nodes of each cluster their own job, with "conclave" in its name.
+# Give the nodes of each cluster their own job, with "conclave" in its name, and its gateways another one, with
+# "conclave" and "gateway".
 groups:
   - name: conclave
     rules:
@@ -19,7 +20,7 @@ groups:
                              and changes(conclave_term[15m]) > 3, "kind", "elections", "", "")
           ) > 0
       - alert: ConclaveNodeUnreachable
-        expr: up{job=~".*conclave.*"} == 0
+        expr: up{job=~".*conclave.*",job!~".*gateway.*"} == 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -299,7 +300,7 @@ groups:
           summary: "An upgrade has been unfinished for a day ({{ $labels.kind }})"
           description: "Confirm it, or go back. (docs/operating/upgrading.md)"
 
-      # Gateways, as the nodes see them in the register.
+      # Gateways, as the nodes see them in the register. Three rules also cover those that are not registered.
       - alert: ConclaveGatewayGone
         expr: conclave:troubles{kind="gateway_gone"}
         for: 2m
@@ -310,14 +311,25 @@ groups:
             Check that it runs, its network and its credentials. If it will not return, dismiss it with 'conclave
             gateway forget'. (docs/operating/gateway-health.md)
       - alert: ConclaveGatewayExpiresSoon
-        expr: conclave:troubles{kind="gateway_expires_soon"}
+        expr: >-
+          conclave:troubles{kind="gateway_expires_soon"} or (
+            label_replace((conclave_gateway_tls_expiry_seconds > time()) - time() < clamp(
+            (conclave_gateway_tls_expiry_seconds - conclave_gateway_tls_begin_seconds) / 4, 3600, 30 * 86400),
+            "cause", "tls_certificate", "", "")
+            or label_replace((conclave_gateway_credentials_expiry_seconds > time()) - time() < clamp(
+            (conclave_gateway_credentials_expiry_seconds - conclave_gateway_credentials_begin_seconds) / 4, 3600, 30 * 86400),
+            "cause", "credentials", "", ""))
+          unless on (job, instance) conclave_gateway_registered == 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "The {{ $labels.cause }} of gateway {{ or $labels.gateway $labels.instance }} will expire soon"
           description: "Replace the file of [tls] certificate or [security] credentials. No restart is needed."
       - alert: ConclaveGatewayExpires
-        expr: conclave:troubles{kind="gateway_expires"}
+        expr: >-
+          conclave:troubles{kind="gateway_expires"} or
+          label_replace(conclave_gateway_tls_expiry_seconds > 0 < time(), "cause", "tls_certificate", "", "")
+          unless on (job, instance) conclave_gateway_registered == 1
         labels: {severity: critical}
         annotations:
           summary: >-
@@ -334,7 +346,9 @@ groups:
           description: >-
             Its log says what is wrong. Repair the file, and whatever has written it, before the gateway restarts.
       - alert: ConclaveGatewayUnsafe
-        expr: conclave:troubles{kind="gateway_unsafe"}
+        expr: >-
+          conclave:troubles{kind="gateway_unsafe"} or conclave_gateway_warnings > 0
+          unless on (job, instance) conclave_gateway_registered == 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -351,3 +365,85 @@ groups:
           description: >-
             Correct the clock. If it is the right one, send SIGUSR2 to that gateway.
             (docs/operating/several-gateways.md)
+
+      # Gateways, by their own metrics.
+      - alert: ConclaveGatewayUnreachable
+        expr: up{job=~".*conclave.*",job=~".*gateway.*"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The status port of gateway {{ $labels.instance }} does not answer"
+          description: "Check that the gateway runs. If it does, check its [status] listen and the network."
+      - alert: ConclaveGatewaysMissing
+        expr: max by (job, namespace) (max_over_time(conclave_gateway_has_leader[1d])) unless on (job, namespace) up
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus has no target for the gateways of {{ $labels.job }}"
+          description: >-
+            Service discovery finds no gateway. Start them, or repair the discovery. If you have removed them, silence
+            the alert: it ends after a day.
+      - alert: ConclaveGatewayCutOff
+        expr: conclave_gateway_has_leader == 0 unless conclave_gateway_credentials_refused == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Gateway {{ $labels.instance }} reaches no leader, and serves nobody"
+          description: >-
+            If the nodes have a leader, check the network and firewalls between them and the gateway: it uses UDP. Its
+            log names what it has tried.
+      - alert: ConclaveGatewayCredentialsRefused
+        expr: conclave_gateway_credentials_refused == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "The credentials of gateway {{ $labels.instance }} have expired or are refused, so it serves nobody"
+          description: >-
+            Its log says which. Replace the file of [security] credentials, or give its identity a role. No restart is
+            needed.
+      - alert: ConclaveGatewayLoading
+        expr: conclave_gateway_mirror_open == 0 and conclave_gateway_has_leader == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Gateway {{ $labels.instance }} is still loading its keys, and serves nobody"
+          description: "Its log shows the progress. If it begins again and again, raise the nodes' [limits] history."
+      - alert: ConclaveGatewayBehind
+        expr: >-
+          increase(conclave_gateway_mirror_waits_late_total[5m]) > 0 or
+          increase(conclave_gateway_mirror_reloads_total[15m]) > 2
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Gateway {{ $labels.instance }} does not keep up with the cluster"
+          description: "Check its CPU and its network, and raise the nodes' [limits] history."
+      - alert: ConclaveGatewayRefuses
+        expr: >-
+          label_replace(increase(conclave_gateway_connections_refused_total[5m]), "cause", "connections_refused", "",
+          "") > 0 or label_replace(increase(conclave_gateway_accept_failures_total[5m]), "cause", "accept_failures", "",
+          "") > 0 or label_replace(increase(conclave_gateway_requests_shed_total[5m]), "cause", "requests_shed", "", "")
+          > 0 or label_replace(increase(conclave_gateway_backlog_refusals_total[5m]), "cause", "backlog_refusals", "",
+          "") > 0 or label_replace(increase(conclave_gateway_logins_over_limit_total[5m]), "cause", "logins_over_limit",
+          "", "") > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Gateway {{ $labels.instance }} is at a limit, and refuses clients ({{ $labels.cause }})"
+          description: >-
+            Find the client that causes it, or raise the limit that this metric stands for. (docs/operating/gateway.md)
+      - alert: ConclaveGatewayDiskErrors
+        expr: increase(conclave_gateway_mirror_file_errors_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Gateway {{ $labels.instance }} cannot write its file"
+          description: >-
+            The disk of [mirror] data_dir is full or broken. The gateway works, but a restart can lose its history.
+      - alert: ConclaveGatewayNotRegistered
+        expr: >-
+          conclave_gateway_registered == 0 and conclave_gateway_has_leader == 1 and conclave_gateway_mirror_open == 1
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: "Gateway {{ $labels.instance }} serves clients, but nodes and other gateways do not know it"
+          description: >-
+            Its log names the cause, unless the feature level is still too low. (docs/operating/several-gateways.md)

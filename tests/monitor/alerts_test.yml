@@ -366,3 +366,117 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: [{labels: '{alertname="ConclaveGatewayClockDiffers"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'up{job="conclave-gateway",instance="g"}', values: 0x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewayUnreachable"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_has_leader{job="conclave-gateway",instance="g"}', values: 1x9 stale}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewaysMissing"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_has_leader{job="other-conclave",instance="g"}', values: 0x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewayCutOff"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_has_leader{job="other-conclave",instance="g"}', values: 0x30}
+      - {series: 'conclave_gateway_credentials_refused{job="other-conclave",instance="g"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewayCredentialsRefused"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_has_leader{job="other-conclave",instance="g"}', values: 1x30}
+      - {series: 'conclave_gateway_mirror_open{job="other-conclave",instance="g"}', values: 0x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewayLoading"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_mirror_waits_late_total{job="other-conclave",instance="g"}', values: 0+1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewayBehind"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_requests_shed_total{job="other-conclave",instance="g"}', values: 0+1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewayRefuses"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_mirror_file_errors_total{job="other-conclave",instance="g"}', values: 0+1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewayDiskErrors"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_registered{job="other-conclave",instance="g"}', values: 0x30}
+      - {series: 'conclave_gateway_has_leader{job="other-conclave",instance="g"}', values: 1x30}
+      - {series: 'conclave_gateway_mirror_open{job="other-conclave",instance="g"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewayNotRegistered"}', value: 1}]
+  - interval: 1m # it is not registered
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_credentials_expiry_seconds{job="other-conclave",instance="g"}', values: 4000x30}
+      - {series: 'conclave_gateway_credentials_begin_seconds{job="other-conclave",instance="g"}', values: 0x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewayExpiresSoon"}', value: 1}]
+  - interval: 1m # it is not registered
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_tls_expiry_seconds{job="other-conclave",instance="g"}', values: 60x30}
+      - {series: 'conclave_gateway_tls_begin_seconds{job="other-conclave",instance="g"}', values: 0x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewayExpires"}', value: 1}]
+  - interval: 1m # it is not registered, and has no TLS
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_warnings{job="other-conclave",instance="g"}', values: 4x30}
+      - {series: 'conclave_gateway_tls_expiry_seconds{job="other-conclave",instance="g"}', values: 0x30}
+      - {series: 'conclave_gateway_tls_begin_seconds{job="other-conclave",instance="g"}', values: 0x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewayUnsafe"}', value: 1}]
+  - interval: 1m # the nodes report a registered one
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_warnings{job="other-conclave",instance="g"}', values: 4x30}
+      - {series: 'conclave_gateway_tls_expiry_seconds{job="other-conclave",instance="g"}', values: 60x30}
+      - {series: 'conclave_gateway_registered{job="other-conclave",instance="g"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []
