@@ -58,6 +58,24 @@ static const struct health_node *find_usual(const struct health_group *group) {
     return usual;
 }
 
+static bool begins_with(const char *text, const char *head) {
+    return strncmp(text, head, strlen(head)) == 0;
+}
+
+// A long or odd value is only a hash here.
+static void note_joined_names(struct judge *judge, const struct health_node *node,
+                              const char *key) {
+    const char *value = find_value(node->settings, key, strlen(key));
+    if (value == NULL || begins_with(value, "not set") ||
+        begins_with(value, "a text with the hash"))
+        return;
+    if (strcspn(value, " ;\n") < strcspn(value, "\n"))
+        judge_find(judge, HEALTH_NAMES_JOINED, 0,
+                   "%sone of its names has a blank or a semicolon. Separate several names with "
+                   "commas.",
+                   key);
+}
+
 void judge_settings(struct judge *judge) {
     const struct health_node *usual = find_usual(judge->group);
     bool denied = false;
@@ -65,6 +83,10 @@ void judge_settings(struct judge *judge) {
         denied |= node->denies_settings;
         if (node->settings != NULL && node->report.health.wait != WIRE_WAIT_REMOVED)
             compare_settings(judge, node, usual);
+    }
+    if (usual != NULL) {
+        note_joined_names(judge, usual, "[security] administrators: ");
+        note_joined_names(judge, usual, "[security] gateways: ");
     }
     if (denied)
         judge_find(judge, HEALTH_UNCHECKED, 0,

@@ -275,6 +275,15 @@ static void nothing_about_a_gateway_is_more_than_a_warning(void **state) {
                     true);
 }
 
+static void a_missing_comma_is_a_note(void **state) {
+    for (uint16_t id = 1; id <= 3; id++)
+        strcpy(member(id)->settings,
+               "[security] administrators: a,b\n[security] gateways: not set");
+    expect_findings("", true);
+    for (uint16_t id = 1; id <= 3; id++) *strchr(member(id)->settings, ',') = ' ';
+    expect_findings("note names_joined 0;", true);
+}
+
 static void expect_text(const char *bytes, const char *shown) {
     json_t *text = view_text(bytes, strlen(bytes));
     assert_string_equal(json_string_value(text), shown);
@@ -310,6 +319,7 @@ SUITE(monitor_health) {
         cmocka_unit_test_setup(a_marker_without_an_entry_is_a_gateway_that_is_gone, set_up),
         cmocka_unit_test_setup(gateways_beyond_the_limit_are_not_taken_for_gone, set_up),
         cmocka_unit_test_setup(nothing_about_a_gateway_is_more_than_a_warning, set_up),
+        cmocka_unit_test_setup(a_missing_comma_is_a_note, set_up),
         cmocka_unit_test_setup(names_cannot_control_a_terminal, set_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
