@@ -34,6 +34,7 @@ struct request_head { // the texts are in the call's arena, or NULL
     char *path, *token, *authorization, *encoding, *origin;
     uint64_t timeout_ns;
     bool is_grpc, has_timeout, has_bad_timeout, requires_leader, is_too_large;
+    bool has_short_body; // by its content-length. The client can send it without waiting
 };
 
 struct json_scan { // the search for the end of a JSON object

@@ -69,11 +69,28 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t stream, cons
     return nghttp2_session_consume_connection(session, length);
 }
 
+// If a refusal overtakes its request, some releases of curl neither send the rest nor end the
+// stream, and wait for ever.
+static bool holds_refusal(const struct rpc_call *call) {
+    return call->head.has_short_body && !call->head.is_grpc && !call->is_admitted &&
+           !call->input_has_ended;
+}
+
+static void announce(struct rpc_call *call);
+
+static void end_input(struct rpc_call *call) {
+    bool was_held = holds_refusal(call) && call->is_answered;
+    call_end_input(call);
+    if (!was_held) return;
+    announce(call);
+    connection_touch(call->connection);
+}
+
 static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *context) {
     if (frame->hd.type == NGHTTP2_SETTINGS) connection_set_waiting(context, false);
     struct rpc_call *call = call_of(session, frame->hd.stream_id);
     if (call != NULL && is_request_head(frame)) request_begin(call);
-    if (call != NULL && ends_stream(frame)) call_end_input(call);
+    if (call != NULL && ends_stream(frame)) end_input(call);
     return 0;
 }
 
@@ -193,6 +210,7 @@ static int send_head(struct rpc_call *call) {
 }
 
 static void announce(struct rpc_call *call) {
+    if (holds_refusal(call)) return;
     check(call->connection,
           call->has_sent_head ? nghttp2_session_resume_data(call->connection->session, call->stream)
                               : send_head(call));

@@ -79,6 +79,8 @@ void request_add_header(struct rpc_call *call, const char *name, const char *val
         head->requires_leader = is(value, "true");
     else if (is(name, "origin") && !is_metadata)
         keep(call, &head->origin, value);
+    else if (is(name, "content-length"))
+        head->has_short_body = g_ascii_strtoull(value, NULL, 10) <= CALL_WINDOW_BYTES;
 }
 
 // ---------------------------------------------------------------- pages

@@ -147,6 +147,15 @@ class Json(ServerTest):
         self.assertIn(b"HTTP/1.1 431", self.server.exchange(request("/v3/echo", "{}", "X: " + "x" * 10**5 + "\r\n")))
         self.assertEqual(self.server.fetch("POST", "/v3/echo", "{}", {"Token": "x" * 9000})[0], 431)
 
+    def test_a_refusal_waits_for_a_short_request_in_http2(self):
+        client, headers = self.server.http2(), {"content-type": "text/plain", "origin": "null"}
+        short, long = (client.begin("/v3/echo", {**headers, "content-length": size}) for size in ("2", "9999999"))
+        self.assertEqual(client.finish(long).headers[":status"], "403")
+        client.sync()
+        self.assertEqual(client.streams[short].headers, {})
+        client.send(short, b"{}", end=True)
+        self.assertEqual(client.finish(short).headers[":status"], "403")
+
     def test_http2_serves_json_and_pages_too(self):
         client, plain = self.server.http2(), {"content-type": "application/json"}
         self.assertEqual(client.call("/v3/echo", b'{"small":1}', plain).body, b'{"small":1}')
