@@ -8,6 +8,8 @@
 #define DENIAL_NS (100 * MS_NS) // as at a node: one line for each of these times, apart from bursts
 #define BURST     20u
 
+#define UNREACHED_REVISION (UINT64_MAX / 2)
+
 struct report {
     struct link *link;
     struct denial denial;
@@ -74,14 +76,14 @@ static uint16_t ask_to_read(struct report *report) {
 }
 
 // The user may have just got the permission. So there is a condition, which everybody may ask for
-// and which never holds: no revision is below 0.
+// and which never holds. It is an equality, because older nodes have no other comparison.
 static uint16_t ask_to_write(struct report *report) {
     static const uint8_t shared[] = {WIRE_INTERNAL_SHARED};
     const struct conclave_step steps[] = {{.kind = CONCLAVE_IF_MODIFIED,
                                            .flags = CONCLAVE_STEP_INTERNAL,
-                                           .relation = CONCLAVE_LESS,
                                            .name = shared,
-                                           .name_length = sizeof shared},
+                                           .name_length = sizeof shared,
+                                           .revision = UNREACHED_REVISION},
                                           {.kind = CONCLAVE_DO_DELETE,
                                            .name = report->denial.name.data,
                                            .name_length = report->denial.name.length}};
