@@ -20,7 +20,8 @@ endforeach
 promises = [find_program('python3', native: true).full_path(), '-B', files('promises/run.py'), meson.project_build_root()]
 foreach name, options : {'quick': ['--quick', '--doors', '^[a-z]*$'], 'permissions': ['--rows', '^permissions:'],
     'quotas': ['--rows', '^quotas:'], 'revocation': ['--rows', '^revocation:'], 'audit': ['--rows', '^audit:'],
-    'sharing': ['--rows', '^sharing:']}
+    'sharing': ['--rows', '^sharing:'],
+    'byzantine': ['--bft', '--doors', '^(etcd|redis)$', '--rows', 'expir|idle_watch|revoked_gateway']}
   test('promises_' + name, find_program('../own_network.sh'), args: promises + options,
     depends: [conclaved, conclave_cli, conclave_gateway], timeout: 600, priority: 10,
     suite: name == 'quick' ? ['cluster', 'mutants'] : ['cluster', 'mutants', 'full'])
@@ -28,3 +29,5 @@ endforeach
 test('promises_neighbours', find_program('../own_network.sh'),
   args: [promises[0], '-B', files('promises/neighbours.py'), meson.project_build_root()],
   depends: [conclaved, conclave_cli, conclave_gateway], timeout: 900, suite: ['cluster', 'full'], is_parallel: false)
+test('users_old_node', find_program('old_node.sh'), args: meson.project_build_root(),
+  depends: [conclave_cli, conclave_gateway], suite: ['cluster', 'full'], timeout: 1800, priority: 30)

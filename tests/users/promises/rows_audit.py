@@ -2,7 +2,7 @@
 import re
 import time
 
-from doors import Etcd, Redis
+from doors import Etcd, Redis, RedisWithPassword
 from table import at_gateways, is_denied, row
 from world import User, eventually
 
@@ -74,11 +74,16 @@ def a_denied_name_cannot_forge_a_line(case):
     logs_denial(case, door, lacks((case.theirs + "x" * 300)[:255], "write"), door.put, case.theirs + "x" * 300, "1")
 
 
-@row(only=lambda kind: kind.uses_password)  # a gateway with any name can serve these
+# A gateway with any name can serve passwords. This one loads its keys again if any role changes, so it runs alone.
+@row(only=RedisWithPassword)
 def a_gateway_logs_a_denial_that_the_cluster_would_not_make(case):
+    user, key = case.user(), case.mine + "key"
     case.use_gateway(case.user(f"read:{case.theirs}", with_password=False).file)
-    door, key = case.door(), case.mine + "key"
+    door = case.open(user)
+    began = time.monotonic()
     logs_denial(case, door, f'read "{key}".*the gateway', door.get, key, server=case.gateway)
+    assert all(is_denied(door.get, key) for _ in range(300))
+    assert len(lines(case.gateway, door.user, "was denied")) <= 21 + 10 * (time.monotonic() - began)
 
 
 @row(only=lambda kind: kind is Etcd)

@@ -41,8 +41,9 @@ def a_scan_has_all_that_user_and_gateway_may_read(case):
     names = [case.mine + end for end in ("a", "ab", "abc", "b", "ba", "c", "d", "da", "e")]
     case.door().call("MSET", *(word for name in names for word in (name, 1)))
     rules = [f"read:{case.mine}{end}" for end in ("a", "ab", "ba", "d", "e")]
+    user = case.user(*rules, f"write:{case.mine}c")  # later, it would make this gateway load its keys again
     case.use_gateway(case.user(*(f"read:{case.mine}{end}" for end in ("ab", "b", "c", "d")), with_password=False).file)
-    door = case.door(*rules, f"write:{case.mine}c")
+    door = case.open(user)
     cursor, found = None, []
     while cursor != "0":
         cursor, page = door.call("SCAN", cursor or 0, "COUNT", 1)

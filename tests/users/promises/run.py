@@ -49,14 +49,14 @@ def run_cell(world, row, kind, is_known):
 
 def run_table(world, rows, doors, known):
     failures = []
-    print(" " * 64 + "".join(f"{kind.name:16}" for kind in doors))
+    print(" " * 66 + "".join(f"{kind.name:16}" for kind in doors))
     with ThreadPoolExecutor(len(doors)) as pool:
         for row in rows:
             is_known = {
                 kind: any(name == row.__name__ and fnmatch(kind.name, at) for name, at, _ in known) for kind in doors
             }
             cells = list(pool.map(lambda kind: run_cell(world, row, kind, is_known[kind]), doors))
-            print(f"{row.group + ': ' + row.__name__:64}" + "".join(f"{cell:16}" for cell, _ in cells), flush=True)
+            print(f"{row.group + ': ' + row.__name__:66}" + "".join(f"{cell:16}" for cell, _ in cells), flush=True)
             failures += [f"{row.__name__} at {kind.name}: {why}" for kind, (_, why) in zip(doors, cells) if why]
             if doors == DOORS and all(cell == "-" for cell, _ in cells):
                 failures.append(f"{row.__name__} has run at no door")
@@ -70,6 +70,7 @@ def main():
     parser.add_argument("--rows", default="", help="a regular expression for 'GROUP: ROW'")
     parser.add_argument("--doors", default="", help="a regular expression for their names")
     parser.add_argument("--quick", action="store_true", help="only the rows of the default suite")
+    parser.add_argument("--bft", action="store_true", help="four nodes in the Byzantine mode, without passwords")
     parser.add_argument("--known", action="store_true", help="also run the expected failures")
     options = parser.parse_args()
     if not has_own_network():
@@ -86,7 +87,7 @@ def main():
     os.umask(0o077)
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
-        world = World(options.build, options.node or options.build)
+        world = World(options.build, options.node or options.build, options.bft)
         failures = run_table(world, rows, doors, [] if options.known else known)
         if failures:
             print(*failures, world.node.log()[-3000:], world.gateway.log()[-3000:], sep="\n")

@@ -7,7 +7,6 @@ import threading
 import time
 
 PATIENCE_S = int(os.environ.get("PATIENCE_S", 60))
-ENDPOINT = "127.0.0.1:7100"
 NOT_FOUND, REFUSED = 10, 8  # exit statuses of the command line
 SMALL_NODE = """[limits]
 sessions = 2048
@@ -59,7 +58,7 @@ class Gateway(Server):
     def __init__(self, world, credentials, settings):
         name, files = world.unique("gateway"), "cluster/gateway-11"
         sections = {
-            "cluster": f"endpoints = {ENDPOINT}\ntimeout = 60s",
+            "cluster": f"endpoints = {world.endpoints}\ntimeout = 60s",
             "security": f"credentials = {credentials or files + '/gateway.pem'}",
             "etcd": "listen = 127.0.0.1:0",
             "redis": "listen = 127.0.0.1:0\nflush = on",
@@ -88,16 +87,23 @@ class User:
 
 
 class World:
-    """It lives in the current directory. The node can be from another build."""
+    """It lives in the current directory. The nodes can be from another build."""
 
-    def __init__(self, build, node_build):
+    def __init__(self, build, node_build, is_byzantine=False):
         self.build, self.numbers, self.backups = build, itertools.count(1), threading.Lock()
-        self.admin("cluster", "new", "--nodes", f"1@{ENDPOINT}", "--gateways", "11@127.0.0.1")
-        with open("cluster/node-1/node.ini", "r+") as file:
-            text = file.read().replace("pre_shared = off", "pre_shared = on")
-            file.seek(0)
-            file.write(text + SMALL_NODE)
-        self.node = Server("node", f"{node_build}/dataplane/conclaved", "--config", file.name)
+        ids = range(1, 5 if is_byzantine else 2)
+        self.endpoints = ",".join(f"127.0.0.1:{7099 + id}" for id in ids)
+        nodes = ",".join(f"{id}@127.0.0.1:{7099 + id}" for id in ids)
+        protocol = "bft" if is_byzantine else "raft"
+        self.admin("cluster", "new", "--nodes", nodes, "--gateways", "11@127.0.0.1", "--protocol", protocol)
+        self.nodes = []
+        for id in ids:
+            with open(f"cluster/node-{id}/node.ini", "r+") as file:
+                text = re.sub("log_size = .*\n", "", file.read()) + SMALL_NODE
+                file.seek(0)
+                file.write(text if is_byzantine else text.replace("pre_shared = off", "pre_shared = on"))
+            self.nodes.append(Server(f"node{id}", f"{node_build}/dataplane/conclaved", "--config", file.name))
+        self.node = self.nodes[0]
         self.admin("role", "set", "mirror", "read:")
         self.admin("identity", "set", "conclave://gateway", "mirror")
         self.gateway = Gateway(self, None, {})
@@ -107,7 +113,15 @@ class World:
 
     def command(self, file, *words):
         credentials = ["--credentials", file] if file else []
-        return [f"{self.build}/client/conclave", "-e", ENDPOINT, "--timeout", f"{PATIENCE_S}s", *credentials, *words]
+        return [
+            f"{self.build}/client/conclave",
+            "-e",
+            self.endpoints,
+            "--timeout",
+            f"{PATIENCE_S}s",
+            *credentials,
+            *words,
+        ]
 
     def run(self, file, *words, **more):
         command = self.command(file, *words)
@@ -119,8 +133,8 @@ class World:
         return done.stdout.strip()
 
     def stop(self):
-        self.gateway.stop()
-        self.node.stop()
+        for server in self.gateway, *self.nodes:
+            server.stop()
 
 
 class Case:
