@@ -23,7 +23,7 @@ def watch_ends_after(case, change, is_idle=False):
         stream.next()
 
 
-@row(quick=True)
+@row()
 def a_revocation_applies_to_an_open_connection(case):
     door, key = case.door(), case.mine + "key"
     door.put(key, "1")
@@ -151,7 +151,7 @@ def a_revoked_client_cannot_disturb_its_successor(case):
     assert new.call("EVALSHA", sha, 0) == case.mine
 
 
-@row(only=Redis)
+@row(only=Redis, quick=True)
 def a_smaller_role_ends_a_wait_and_a_cached_key(case):
     door, key = case.door(), case.mine + "key"
     waiting, caching = RedisConnection(door), RedisConnection(door)
