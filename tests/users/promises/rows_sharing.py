@@ -5,6 +5,7 @@ import shutil
 
 from doors import Etcd, Redis, RedisWithPassword
 from table import raises, row
+from world import eventually
 
 
 def fill(door, prefix, count):
@@ -98,6 +99,14 @@ def a_listener_key_that_others_can_read_is_reported(case):
     os.chmod(key, 0o644)
     case.use_gateway(tls=f"certificate = {key}\nkey = {key}")
     assert re.search(rf"\[tls\] key: other users have access to the key file \S*{key}", case.gateway.log())
+
+    def is_shown():
+        done = case.world.run("cluster/admin/admin.pem", "status", "--check")
+        return "[tls] key that other users have access to" in done.stdout + done.stderr
+
+    eventually(is_shown, "the warning in status --check")
+    os.chmod(key, 0o600)
+    eventually(lambda: not is_shown(), "the warning to go")
 
 
 @row(only=lambda kind: kind is Redis)
