@@ -16,6 +16,8 @@ groups:
             or label_replace(increase(conclave_node_table_full_total[5m]), "kind", "table_refused", "", "")
             or label_replace(increase(conclave_node_over_quota_total[5m]), "kind", "over_quota", "", "")
             or label_replace(increase(conclave_security_over_rate_total[5m]), "kind", "over_rate", "", "")
+            or label_replace(increase(conclave_gateway_watches_over_quota_total[5m]), "kind", "over_quota", "", "")
+            or label_replace(increase(conclave_gateway_requests_over_quota_total[5m]), "kind", "over_rate", "", "")
             or label_replace(increase(conclave_raft_prevotes_started_total[15m]) > 3
                              and changes(conclave_term[15m]) > 3, "kind", "elections", "", "")
           ) > 0

@@ -480,3 +480,19 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: []
+  - interval: 1m # at a gateway
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_watches_over_quota_total{instance="g"}', values: 0x17 9x10}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveQuotaReached"}', value: 1}]
+  - interval: 1m # at a gateway
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_requests_over_quota_total{instance="g"}', values: 0+9x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples: [{labels: '{alertname="ConclaveRateLimited"}', value: 1}]
