@@ -5,7 +5,6 @@ Then it floods that gateway with one kind of request after the other. The neighb
 an idle one, and the median of the ratios counts. Run this through tests/own_network.sh, on a quiet machine.
 """
 import argparse
-import itertools
 import multiprocessing
 import os
 import re
@@ -23,7 +22,7 @@ from support import has_own_network  # noqa: E402
 from world import Case, World, eventually  # noqa: E402
 
 QUOTAS = "sessions=16,leases=16,claims=16,keys=6000,bytes=4000000,watches=1000"
-RATES = itertools.cycle([100, 101])
+RATE = "requests=100"
 CONNECTIONS, FLOODERS, KEYS = 100, 4, 5000
 FLOODS = {
     "reads": (Etcd, lambda door, key: door.get_stale(key)),
@@ -38,8 +37,8 @@ FLOODS = {
 }
 
 
-def set_rate(case, hog, per_s):
-    case.admin("identity", "set", hog.name, hog.name, "--quota", f"{QUOTAS},requests={per_s}")
+def set_quotas(case, hog, quotas):
+    case.admin("identity", "set", hog.name, hog.name, "--quota", quotas)
 
 
 def use_up_limits(case, hog):
@@ -96,9 +95,10 @@ class Neighbour:
 
 
 def measure_beside(case, hog, name, neighbour, count):
-    """Another rate than the last makes the gateway forget what the last flood has cost."""
-    set_rate(case, hog, next(RATES))
-    waits, is_ready = metric(case, "requests_over_quota_total"), multiprocessing.Event()
+    """Between two floods, the hog has no rate. So what it has left ends soon, and the gateway forgets its debt."""
+    set_quotas(case, hog, f"{QUOTAS},{RATE}")
+    waits, connections = metric(case, "requests_over_quota_total"), metric(case, "redis_connections")
+    is_ready = multiprocessing.Event()
     process = multiprocessing.get_context("fork").Process(target=flood, args=[case, hog, name, is_ready])
     process.start()
     try:
@@ -109,6 +109,9 @@ def measure_beside(case, hog, name, neighbour, count):
         process.join()
     is_limited_by_node = name == "writes"  # there, each KiB counts as a request
     assert metric(case, "requests_over_quota_total") > waits or is_limited_by_node, "the hog has not reached its quota"
+    set_quotas(case, hog, QUOTAS)
+    eventually(lambda: metric(case, "redis_connections") <= connections, "the end of the flood")
+    time.sleep(0.3)
     return p99_ms
 
 
