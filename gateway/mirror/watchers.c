@@ -262,9 +262,8 @@ bool watchers_have_work(const struct watchers *watchers) {
 
 // Each kind has its own slice, so neither can starve the other.
 void watchers_work(struct mirror *mirror) {
-    mirror->watchers.slice = work_slice(mirror);
+    struct slice slice = mirror->watchers.slice = work_slice(mirror);
     deliver_due(mirror);
-    struct slice slice = work_slice(mirror);
     for (GQueue *line;
          !slice_is_over(&slice) && (line = fair_next(&mirror->watchers.behind)) != NULL;) {
         struct share *share = ((struct watcher *)line->head->data)->share;

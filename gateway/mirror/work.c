@@ -83,12 +83,13 @@ void chore_start(struct mirror *mirror, struct chore *chore) {
 // The slices that are left at the end serve what happens before the next call.
 bool mirror_work(struct mirror *mirror) {
     struct work *work = &mirror->work;
+    const struct slice slice = work_slice(mirror);
     if (mirror->state.open) watchers_work(mirror);
-    work->waits = work_slice(mirror);
-    waits_run(mirror);
-    run_chores(mirror);
+    work->waits = slice;
+    if (!fair_is_empty(&work->due)) waits_run(mirror);
+    if (has_chores(work)) run_chores(mirror);
     bool more = history_trim(mirror);
-    work->waits = mirror->watchers.slice = work_slice(mirror);
+    work->waits = mirror->watchers.slice = slice;
     metrics[GAUGE_LONG_WORK] = fair_length(&work->light) + fair_length(&work->heavy);
     return more || has_chores(work) || !fair_is_empty(&work->due) ||
            (mirror->state.open && watchers_have_work(&mirror->watchers));

@@ -93,7 +93,12 @@ static uint64_t run_queue(struct fair_queue *queue, uint64_t allowed_ns) {
     return MAX(spent_ns, 1);
 }
 
+static bool has_ready_calls(const struct server *server) {
+    return !fair_is_empty(&server->urgent) || !fair_is_empty(&server->ready);
+}
+
 bool server_run_calls(struct server *server) {
+    if (!has_ready_calls(server)) return false;
     uint64_t slice_ns = shares_slice(SLICE_NS);
     uint64_t urgent_ns = run_queue(&server->urgent, slice_ns);
     uint64_t ready_ns = run_queue(&server->ready, slice_ns - MIN(server->busy_ns, slice_ns));
@@ -119,8 +124,7 @@ bool server_flush(struct server *server) {
     for (unsigned left = server->dirty.length; left > 0 && server->dirty.head != NULL; left--)
         connection_flush(server->dirty.head->data);
     if (shares_need_time()) keep_pace(server);
-    return ran || server->dirty.length > 0 || !fair_is_empty(&server->urgent) ||
-           !fair_is_empty(&server->ready);
+    return ran || server->dirty.length > 0 || has_ready_calls(server);
 }
 
 void server_reload(struct server *server) {

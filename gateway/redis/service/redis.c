@@ -43,7 +43,6 @@ bool redis_has_work(const struct redis *redis) {
 
 // All sessions join their lanes first, so that batches are large. Each half makes progress, however slow the other is.
 static void run_sessions(struct redis *redis) {
-    if (!redis_has_work(redis)) return;
     uint64_t now_ns = node_clock_ns(), end_ns = now_ns + shares_slice(SLICE_NS);
     GQueue *line;
     for (guint left = fair_length(&redis->ready);
@@ -57,8 +56,10 @@ static void run_sessions(struct redis *redis) {
 }
 
 void redis_flush(struct redis *redis) {
-    census_check_lease(redis->census);
-    run_sessions(redis);
+    if (redis_has_work(redis)) {
+        census_check_lease(redis->census);
+        run_sessions(redis);
+    }
     census_work(redis->census);
     sentinel_work(redis);
 }
