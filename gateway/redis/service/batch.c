@@ -288,13 +288,11 @@ static void plan_members(struct batch *batch) {
     if (batch->lane == NULL) batch->busy_ns += node_clock_ns() - planning.began_ns;
 }
 
-// An identity must not pay for the time in which the machine runs other programs.
 static void make_plan(struct job *job) {
     struct batch *batch = (struct batch *)job;
-    uint64_t began_ns = batch->is_paced ? clock_read_ns(CLOCK_THREAD_CPUTIME_ID) : 0;
+    uint64_t began_ns = work_clock_ns(batch->share);
     plan_members(batch);
-    if (batch->is_paced)
-        share_charge(batch->share, clock_read_ns(CLOCK_THREAD_CPUTIME_ID) - began_ns);
+    share_charge(batch->share, work_clock_ns(batch->share) - began_ns);
 }
 
 // ---------------------------------------------------------------- the end

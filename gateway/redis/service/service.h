@@ -192,6 +192,8 @@ static inline struct request *session_head(const struct session *session) {
 static inline struct share *session_share(const struct session *session) {
     return session->link != NULL ? session->link->share : NULL;
 }
+// For share_charge(). It stands still while the machine runs other programs. 0 without a quota.
+uint64_t work_clock_ns(const struct share *share);
 struct run session_run(struct session *session, const struct request *request, struct reply *reply);
 void session_send(struct session *session, struct reply *reply,
                   uint64_t revision); // as reply_move()

@@ -151,6 +151,10 @@ bool session_may_watch(struct session *session, uint32_t more, struct reply *rep
 
 // ---------------------------------------------------------------- one request
 
+uint64_t work_clock_ns(const struct share *share) {
+    return share_is_paced(share) ? clock_read_ns(CLOCK_THREAD_CPUTIME_ID) : 0;
+}
+
 struct run session_run(struct session *session, const struct request *request,
                        struct reply *reply) {
     return (struct run){request->command,
@@ -208,7 +212,10 @@ static bool run_command(struct session *session, struct request *request, struct
         return false;
     }
     struct run run = session_run(session, request, reply);
+    struct share *share = session_share(session);
+    uint64_t began_ns = work_clock_ns(share);
     request->command->run(&run);
+    share_charge(share, work_clock_ns(share) - began_ns + reply_length(reply) * SHARE_BYTE_NS);
     // Subscriptions have changed by now, and their requests have counted against the buffers.
     bool has_effect = request->command->flags & COMMAND_NO_MULTI;
     enum store_failure failure = has_effect && !reply_is_too_long(reply)

@@ -174,6 +174,14 @@ def the_time_of_a_script_counts_as_requests(case):
     assert is_silent(connection) and metric(case, "redis_scripts_stopped_total") == 1
 
 
+@row(only=once)
+def a_large_reply_without_keys_counts_as_requests(case):
+    connection, began = RedisConnection(case.door(quota="requests=100")), time.monotonic()
+    assert len(connection("COMMAND", "INFO", *["get"] * 50000)) == 50000
+    connection("PING")
+    assert time.monotonic() - began > 0.8
+
+
 @row(only=at_gateways)
 def a_slow_upload_delays_nobody_else(case):
     case.use_gateway()
