@@ -389,7 +389,22 @@ static void install(void) {
 
 // ---------------------------------------------------------------- the end
 
+// Each jump in time is an outage, which a patient lease outlasts. So those are revoked.
+static void revoke_patient_leases(void) {
+    const struct machine *m = f.first.machine;
+    const struct pool *pool = &m->pools[TABLE_LEASE];
+    for (uint32_t slot = 1; slot <= pool->high; slot++) {
+        if (!pool_is_live(pool, slot) || !lease_is_patient(m, lease_at(m, slot))) continue;
+        const struct wire_request revoke = {.op = WIRE_OP_LEASE_REVOKE,
+                                            .session = f.sessions[0],
+                                            .sequence = ++f.sequences[0],
+                                            .lease = lease_at(m, slot)->id};
+        commit_entry(RAFT_ENTRY_COMMAND, compose(&f.log[f.last + 1].command, &revoke, NULL, NULL));
+    }
+}
+
 static void end_leases(void) {
+    revoke_patient_leases();
     for (uint32_t round = 0; round < 8; round++) {
         f.time_ns += WIRE_TTL_MS_MAX * 2 * MS;
         expire();
@@ -448,8 +463,8 @@ static void count_decisions(void) {
 
 static void finish(void) {
     if (machine_snapshot_active(f.first.machine)) machine_snapshot_end(f.first.machine);
-    end_leases();
     end_sessions();
+    end_leases();
     delete_keys();
     count_decisions();
 }
