@@ -105,7 +105,7 @@ uint32_t access_read_rights(const struct machine *m, uint64_t time_ns,
     // Gateways apply these two quotas. Replicas of different releases must give the same answer.
     const uint64_t *quotas = m->owners[wire_stamp_owner(stamp)].quotas;
     if ((quotas[WIRE_QUOTA_WATCHES] != 0 || quotas[WIRE_QUOTA_REQUESTS] != 0) &&
-        machine_has(m, FEATURE_SHARED_KEYS))
+        machine_has(m, FEATURE_TOLD_QUOTAS))
         add_rule(&page, (struct wire_rule){.length = WIRE_QUOTA_BYTES_ALL}, quotas);
     reply->total = page.total;
     return page.bytes;
