@@ -270,15 +270,6 @@ static uint16_t missing_for_range(const struct machine *m, uint32_t stamp, uint1
     return 0;
 }
 
-// Gateways give all keys of a scope to whoever can put a key with that scope.
-static bool puts_into_unread_scope(const struct machine *m, uint32_t stamp,
-                                   const struct wire_step *step) {
-    struct prefix scope;
-    return step->kind == WIRE_ACTION_PUT && machine_has(m, FEATURE_SHARED_KEYS) &&
-           shared_find_scope(step, &scope) &&
-           missing(m, stamp, WIRE_MAY_READ, WIRE_SPACE_KEY, scope) != 0;
-}
-
 uint16_t access_check_step(const struct machine *m, uint32_t stamp, const struct wire_step *step,
                            const struct key *key) {
     if (!is_limited(stamp)) return 0;
@@ -296,7 +287,7 @@ uint16_t access_check_step(const struct machine *m, uint32_t stamp, const struct
         (needed == WIRE_MAY_READ || shared_may_change(m, stamp, step, key)))
         return 0;
     uint16_t denial = missing(m, stamp, needed, space, name);
-    if (denial == 0 && is_shared(space, name) && puts_into_unread_scope(m, stamp, step))
+    if (denial == 0 && is_shared(space, name) && shared_needs_read(m, stamp, step))
         return WIRE_MAY_READ;
     if (denial == WIRE_MAY_WRITE && shared_is_hidden(step) &&
         shared_may_change(m, stamp, step, key))

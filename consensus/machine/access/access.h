@@ -80,6 +80,9 @@ struct prefix {
 bool shared_is_hidden(const struct wire_step *step); // its name ends with WIRE_INTERNAL_OWN
 // For a step with an internal key. False: it has no scope, or a malformed one.
 bool shared_find_scope(const struct wire_step *step, struct prefix *scope);
+// True: it puts a shared key with a scope that the stamp may not read. No other permission makes up
+// for that, because gateways give all keys of a scope to whoever can put such a key.
+bool shared_needs_read(const struct machine *m, uint32_t stamp, const struct wire_step *step);
 // For a step that changes a shared or hidden key. The arguments are those of access_check_step().
 bool shared_may_change(const struct machine *m, uint32_t stamp, const struct wire_step *step,
                        const struct key *key);

@@ -45,6 +45,12 @@ static bool may_read_scope(const struct machine *m, uint32_t stamp, const struct
            machine_may_read(m, stamp, WIRE_SPACE_KEY, scope.bytes, scope.length);
 }
 
+bool shared_needs_read(const struct machine *m, uint32_t stamp, const struct wire_step *step) {
+    struct prefix scope;
+    return step->kind == WIRE_ACTION_PUT && machine_has(m, FEATURE_SHARED_KEYS) &&
+           shared_find_scope(step, &scope) && !may_read_scope(m, stamp, step);
+}
+
 bool shared_may_change(const struct machine *m, uint32_t stamp, const struct wire_step *step,
                        const struct key *key) {
     if (!machine_has(m, FEATURE_SHARED_KEYS))
