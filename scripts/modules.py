@@ -124,7 +124,7 @@ MODULES: dict[str, tuple[str, str]] = {
                                                               "gateway/shares"),
     "gateway/mirror": ("image.h mirror.h names.h watchers.h work.h",
                        "protocol/wire client/engine gateway/common gateway/shares"),
-    "gateway/commit": ("denials.h job.h link.h plan.h range_set.h turns.h",
+    "gateway/commit": ("backlog.h denials.h job.h link.h plan.h range_set.h turns.h",
                        f"{PUBLIC} protocol/wire client/engine gateway/common gateway/shares gateway/mirror"),
     "gateway/follow": ("follower.h scan.h", "gateway/common gateway/mirror gateway/commit"),
     "gateway/register": ("register.h", "protocol/register gateway/common gateway/mirror gateway/commit"),

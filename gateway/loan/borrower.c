@@ -3,6 +3,7 @@
 
 #include <event2/event.h>
 
+#include "commit/backlog.h"
 #include "common/metrics.h"
 #include "dial.h"
 #include "follow/scan.h"
@@ -26,6 +27,7 @@ struct commit {                // it lives until the engine has answered
     struct borrower *borrower; // NULL: the answer is of no interest any more
     struct loan_receipt receipt;
     struct conclave_step steps[2];
+    uint64_t task[]; // engine_task_bytes()
 };
 
 struct borrower {
@@ -99,10 +101,6 @@ static void fail(struct borrower *borrower, const char *why, const char *advice)
 // ---------------------------------------------------------------- the receipt
 
 static void fail_in_cluster(struct borrower *borrower, uint16_t status) {
-    if (status == WIRE_CONFLICT) {
-        fail(borrower, "what answers there is not that gateway", CHECK_PORT);
-        return;
-    }
     borrower->tried = BORROWER_TRIES; // the others would fare no better
     if (status == WIRE_DENIED)
         fail(borrower, "this identity may not register",
@@ -114,23 +112,25 @@ static void fail_in_cluster(struct borrower *borrower, uint16_t status) {
         fail(borrower, "the cluster has not answered", "`conclave status` shows why");
 }
 
-static void take_answer(void *context, const struct engine_result *result) {
+static void take_answer(void *context, struct conclave_result *result, uint16_t detail) {
     g_autofree struct commit *commit = context;
     struct borrower *borrower = commit->borrower;
     if (borrower == NULL) return;
     borrower->commit = NULL;
-    if (result->status != WIRE_OK) {
-        fail_in_cluster(borrower, result->status);
-        return;
+    if (result->status != CONCLAVE_OK) {
+        fail_in_cluster(borrower, (uint16_t)result->status);
+    } else if (!result->succeeded) {
+        fail(borrower, "what answers there is not that gateway", CHECK_PORT);
+    } else {
+        borrower->step = borrower->step == ASKS ? AWAITS : READS;
+        work(borrower);
     }
-    borrower->step = borrower->step == ASKS ? AWAITS : READS;
-    work(borrower);
 }
 
 // Runs the action on the receipt if that has this version.
 static void commit_receipt(struct borrower *borrower, uint64_t version, uint8_t action) {
     struct link *link = borrower->keyspace->own;
-    struct commit *commit = borrower->commit = g_new(struct commit, 1);
+    struct commit *commit = borrower->commit = g_malloc(sizeof *commit + engine_task_bytes());
     *commit = (struct commit){borrower, borrower->receipt};
     const struct conclave_step named = {.flags = CONCLAVE_STEP_INTERNAL,
                                         .name = commit->receipt.name.data,
@@ -145,10 +145,13 @@ static void commit_receipt(struct borrower *borrower, uint64_t version, uint8_t 
         change->value_length = sizeof commit->receipt.value;
         change->ttl_ms = LOAN_RECEIPT_MS;
     }
+    const struct engine_transaction transaction = {
+        .steps = commit->steps, .count = G_N_ELEMENTS(commit->steps), .needs_no_results = true};
     link->wake(link);
-    uint16_t status = engine_commit(link->engine, link_now_ns(link), commit->steps,
-                                    G_N_ELEMENTS(commit->steps), take_answer, commit);
-    if (status != WIRE_OK) take_answer(commit, &(struct engine_result){.status = status});
+    uint16_t status = backlog_transact(
+        link, &transaction, &(struct engine_task){(void *)commit->task, take_answer, commit});
+    if (status != WIRE_OK)
+        take_answer(commit, &(struct conclave_result){.status = (enum conclave_status)status}, 0);
 }
 
 static void ask_for_image(struct borrower *borrower) {
