@@ -225,7 +225,7 @@ static void ask_next(struct borrower *borrower) {
     borrower->reader = (struct image_reader){borrower->keyspace->mirror};
     borrower->terms = (struct loan_terms){.lease = borrower->lender->lease};
     loan_draw_nonce(borrower->terms.borrower);
-    uint8_t greeting[sizeof SERVER_PEER_NAME - 1 + LOAN_NONCE_BYTES] = SERVER_PEER_NAME;
+    uint8_t greeting[LOAN_GREETING_BYTES] = SERVER_PEER_NAME;
     memcpy(greeting + strlen(SERVER_PEER_NAME), borrower->terms.borrower, LOAN_NONCE_BYTES);
     borrower->dial = dial_open(borrower->loop, address_of(borrower, borrower->lender),
                                (struct bytes){greeting, sizeof greeting}, work, borrower);

@@ -31,7 +31,7 @@ struct dial {
 
 // Without a certificate to check, the receipt needs TLS 1.3 to be bound to the session.
 static SSL_CTX *make_tls(void) {
-    static const uint8_t protocols[] = "\17" SERVER_PEER_NAME;
+    static const uint8_t protocols[] = SERVER_PEER_ALPN;
     SSL_CTX *tls = SSL_CTX_new(TLS_client_method());
     if (tls == NULL || SSL_CTX_set_min_proto_version(tls, TLS1_3_VERSION) != 1 ||
         SSL_CTX_set_alpn_protos(tls, protocols, sizeof protocols - 1) != 0)

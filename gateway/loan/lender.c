@@ -7,8 +7,7 @@
 #include "serve/connection.h"
 #include "terms.h"
 
-#define GREETING_BYTES (sizeof SERVER_PEER_NAME - 1 + LOAN_NONCE_BYTES)
-#define LOOK_NS        (100 * MS_NS) // between checks of a loan whose socket may be full
+#define LOOK_NS (100 * MS_NS) // between checks of a loan whose socket may be full
 
 struct lender {
     struct cluster *cluster;
@@ -161,8 +160,9 @@ static bool answer_greeting(struct loan *loan, struct bytes greeting) {
 
 static size_t receive(struct connection *connection, struct bytes bytes) {
     struct loan *loan = connection->session;
-    if (loan->step == LISTENS && bytes.length < GREETING_BYTES) return 0;
-    if (loan->step != LISTENS || bytes.length > GREETING_BYTES || !answer_greeting(loan, bytes))
+    if (loan->step == LISTENS && bytes.length < LOAN_GREETING_BYTES) return 0;
+    if (loan->step != LISTENS || bytes.length > LOAN_GREETING_BYTES ||
+        !answer_greeting(loan, bytes))
         refuse(loan);
     return bytes.length;
 }

@@ -17,9 +17,11 @@
 
 #include "common/bytes.h"
 #include "register_format.h"
+#include "serve/server.h"
 
-#define LOAN_NONCE_BYTES 16u
-#define LOAN_RECEIPT_MS  120000u // its TTL. A cluster's timeout fits in twice
+#define LOAN_NONCE_BYTES    16u
+#define LOAN_GREETING_BYTES (sizeof SERVER_PEER_NAME - 1 + LOAN_NONCE_BYTES) // of step 1
+#define LOAN_RECEIPT_MS     120000u // its TTL. A cluster's timeout fits in twice
 
 struct ssl_st;
 

@@ -49,6 +49,8 @@ struct server;
 // Other gateways come to the listeners for HTTP too. They name this in TLS (ALPN), and then need no
 // certificate, but get nothing else. With or without TLS, their first bytes are this name.
 #define SERVER_PEER_NAME "conclave-peer/1"
+#define SERVER_PEER_ALPN "\17" SERVER_PEER_NAME
+_Static_assert(sizeof SERVER_PEER_NAME - 1 == 017, "in ALPN, the first byte is the length");
 void server_admit_peers(struct server *server, const struct protocol *protocol, void *context);
 
 // Makes the process ignore SIGPIPE. NULL: the files for TLS cannot be used.

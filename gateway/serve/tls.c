@@ -67,8 +67,7 @@ static void take_for_peer(SSL *ssl) {
 static int choose_protocol(SSL *ssl, const uint8_t **chosen, uint8_t *length,
                            const uint8_t *offered, unsigned offered_bytes, void *context) {
     static const char *const orders[] = {"\2h2\10http/1.1", "\10http/1.1\2h2"};
-    static const char peers[] = "\17" SERVER_PEER_NAME;
-    static_assert(sizeof peers - 2 == 017, "its first byte is the length");
+    static const char peers[] = SERVER_PEER_ALPN;
     if ((traits_of(ssl) & ADMITS_PEERS) &&
         bytes_equal((struct bytes){offered, offered_bytes}, bytes_of_text(peers)))
         take_for_peer(ssl);
