@@ -21,6 +21,13 @@
 // Messages, log entries and stored records are padded to eight bytes.
 #define PADDED(bytes) ROUND_UP(bytes, 8u)
 
+static inline void *object_at(void *field, size_t offset) {
+    return field ? (char *)field - offset : NULL;
+}
+// The `struct type` that has `*pointer` as its `field`. NULL stays NULL.
+#define OBJECT_OF(pointer, type, field)                                                            \
+    ((struct type *)object_at(pointer, offsetof(struct type, field)))
+
 static inline uint64_t min_u64(uint64_t a, uint64_t b) {
     return a < b ? a : b;
 }

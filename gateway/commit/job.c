@@ -94,7 +94,7 @@ static void give_up_room(struct job *job) {
 // ---------------------------------------------------------------- turns
 
 static void wake(struct contender *contender) {
-    struct job *job = (struct job *)((char *)contender - offsetof(struct job, contender));
+    struct job *job = OBJECT_OF(contender, job, contender);
     job->has_waited = true;
     attempt_later(job, job->conflict);
 }
@@ -260,7 +260,7 @@ static void use_plan(struct job *job) {
 }
 
 static bool plan_slice(struct chore *chore, struct slice *slice) {
-    struct job *job = (struct job *)((char *)chore - offsetof(struct job, chore));
+    struct job *job = OBJECT_OF(chore, job, chore);
     uint16_t status = mirror_check(mirror_of(job), job->generation);
     if (status == WIRE_OK && !job->continue_plan(job, slice)) {
         mirror_pin(mirror_of(job), &job->pin, job_oldest(job));

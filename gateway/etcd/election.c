@@ -128,7 +128,7 @@ struct observer {
 };
 
 static struct observer *observer_of(struct watcher *watcher) {
-    return (struct observer *)((char *)watcher - offsetof(struct observer, watcher));
+    return OBJECT_OF(watcher, observer, watcher);
 }
 
 static void stop(struct lasting *lasting) {

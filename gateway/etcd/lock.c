@@ -68,7 +68,7 @@ static void grant(struct claim *claim, uint64_t revision) {
 static void look(struct lasting *lasting);
 
 static struct claim *claim_of(struct watcher *watcher) {
-    return (struct claim *)((char *)watcher - offsetof(struct claim, watcher));
+    return OBJECT_OF(watcher, claim, watcher);
 }
 
 static bool take_events(struct watcher *watcher, const struct version *const *events,

@@ -231,7 +231,7 @@ static bool offer(struct run *run, struct slice *slice) {
 }
 
 static bool respond(struct chore *chore, struct slice *slice) {
-    struct run *run = (struct run *)((char *)chore - offsetof(struct run, chore));
+    struct run *run = OBJECT_OF(chore, run, chore);
     const struct job *job = &run->job;
     uint16_t status = run->has_paused && job->wants_view
                           ? mirror_check(run->etcd->mirror, job->generation)

@@ -107,7 +107,7 @@ static bool revise(struct registrar *registrar, uint64_t sent_ns, struct registe
 }
 
 static struct registrar *registrar_of(struct job *job) {
-    return (void *)((char *)job - offsetof(struct registrar, time.job));
+    return OBJECT_OF(job, registrar, time.job);
 }
 
 static void plan_clock(struct job *job) {

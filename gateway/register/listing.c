@@ -134,7 +134,7 @@ void listing_revoke(struct registrar *registrar, uint64_t lease) {
 // ---------------------------------------------------------------- the entry
 
 static void plan_entry(struct job *job) {
-    const struct listing *listing = (void *)((char *)job - offsetof(struct listing, job));
+    const struct listing *listing = OBJECT_OF(job, listing, job);
     struct bytes prefix = mirror_prefix(job->plan.mirror);
     struct register_name name =
         register_name_of_entry(prefix.data, prefix.length, listing->planned_lease);
@@ -155,7 +155,7 @@ static void note_refusal(struct registrar *registrar) {
 }
 
 static void finish_entry(struct job *job, uint16_t status) {
-    struct registrar *registrar = (void *)((char *)job - offsetof(struct registrar, listing.job));
+    struct registrar *registrar = OBJECT_OF(job, registrar, listing.job);
     struct listing *listing = &registrar->listing;
     listing->is_writing = false;
     listing->written_ns = status == WIRE_OK ? registrar_now_ns(registrar) : 0;

@@ -10,7 +10,7 @@
 #define REFUSED_NS (60 * SECOND_NS) // clients need the room more
 
 static struct registrar *registrar_of(struct job *job) {
-    return (void *)((char *)job - offsetof(struct registrar, marker.job));
+    return OBJECT_OF(job, registrar, marker.job);
 }
 
 static struct register_name name_of_marker(const struct registrar *registrar) {

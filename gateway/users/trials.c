@@ -57,7 +57,7 @@ struct trial *trials_start_next(struct trials *trials, uint64_t now_ns) {
     struct trial *next = NULL;
     uint32_t fewest = TRIALS_NETWORK_PLACES;
     for (GList *node = trials->waiting.head; node != NULL && fewest > 0; node = node->next) {
-        struct trial *trial = (struct trial *)((char *)node - offsetof(struct trial, node));
+        struct trial *trial = OBJECT_OF(node, trial, node);
         uint32_t places = places_of(trials, trial->network, now_ns);
         if (places < fewest) next = trial;
         fewest = MIN(fewest, places);

@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base.h"
+
 struct link {
     struct list *list; // NULL: in none
     struct link *next;
@@ -17,13 +19,6 @@ struct list {
     struct link *last;
     uint32_t count;
 };
-
-static inline void *object_at(void *field, size_t offset) {
-    return field ? (char *)field - offset : NULL;
-}
-// The `struct type` that has this link or timer as its `field`. NULL stays NULL.
-#define OBJECT_OF(pointer, type, field)                                                            \
-    ((struct type *)object_at(pointer, offsetof(struct type, field)))
 
 // Visits the objects of a list. The body may remove the current object, but no other.
 #define EACH(type, object, list, field)                                                            \
