@@ -1,6 +1,6 @@
 """Checks each promise of the pages on security (a row) at each door (a column), and prints the table.
 
-A cell is `ok`, `FAILED`, `known` if expected_failures.txt has it, or `-` if the door lacks the operation.
+A cell is `ok`, `FAILED`, or `-` if the door lacks the operation.
 Run it through tests/own_network.sh.
 """
 import argparse
@@ -11,7 +11,6 @@ import sys
 import tempfile
 import traceback
 from concurrent.futures import ThreadPoolExecutor
-from fnmatch import fnmatch
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
@@ -23,17 +22,10 @@ from table import ROWS  # noqa: E402
 from world import Case, World  # noqa: E402
 
 
-def read_expected_failures():
-    lines = (HERE / "expected_failures.txt").read_text().splitlines()
-    return [[part.strip() for part in line.split("|")] for line in lines if line and not line.startswith("#")]
-
-
-def run_cell(world, row, kind, is_known):
+def run_cell(world, row, kind):
     """Returns the cell, and the reason for a failure."""
     if not row.concerns(kind):
         return "-", None
-    if is_known:
-        return "known", None
     case = Case(world, kind)
     try:
         try:
@@ -47,15 +39,12 @@ def run_cell(world, row, kind, is_known):
     return "ok", None
 
 
-def run_table(world, rows, doors, known):
+def run_table(world, rows, doors):
     failures = []
     print(" " * 66 + "".join(f"{kind.name:16}" for kind in doors))
     with ThreadPoolExecutor(len(doors)) as pool:
         for row in rows:
-            is_known = {
-                kind: any(name == row.__name__ and fnmatch(kind.name, at) for name, at, _ in known) for kind in doors
-            }
-            cells = list(pool.map(lambda kind: run_cell(world, row, kind, is_known[kind]), doors))
+            cells = list(pool.map(lambda kind: run_cell(world, row, kind), doors))
             print(f"{row.group + ': ' + row.__name__:66}" + "".join(f"{cell:16}" for cell, _ in cells), flush=True)
             failures += [f"{row.__name__} at {kind.name}: {why}" for kind, (_, why) in zip(doors, cells) if why]
             if doors == DOORS and all(cell == "-" for cell, _ in cells):
@@ -71,15 +60,12 @@ def main():
     parser.add_argument("--doors", default="", help="a regular expression for their names")
     parser.add_argument("--quick", action="store_true", help="only the rows of the default suite")
     parser.add_argument("--bft", action="store_true", help="four nodes in the Byzantine mode, without passwords")
-    parser.add_argument("--known", action="store_true", help="also run the expected failures")
     options = parser.parse_args()
     if not has_own_network():
         print("SKIPPED: the usual ports may belong to others")
         return 77
     for path in sorted(HERE.glob("rows_*.py")):
         importlib.import_module(path.stem)
-    known = read_expected_failures()
-    assert {name for name, _, _ in known} <= {row.__name__ for row in ROWS}, "an expected failure names no row"
     rows = [row for row in ROWS if re.search(options.rows, f"{row.group}: {row.__name__}")]
     rows = [row for row in rows if row.is_quick or not options.quick]
     doors = [kind for kind in DOORS if re.search(options.doors, kind.name)]
@@ -88,7 +74,7 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
         world = World(options.build, options.node or options.build, options.bft)
-        failures = run_table(world, rows, doors, [] if options.known else known)
+        failures = run_table(world, rows, doors)
         if failures:
             print(*failures, world.node.log()[-3000:], world.gateway.log()[-3000:], sep="\n")
         world.stop()
