@@ -204,8 +204,8 @@ bool service_admit_caller(struct service *service, uint64_t endpoint, struct wir
 // credentials may still be valid. The reply then becomes WIRE_BUSY, so the next attempt is stamped anew.
 void service_excuse_old_stamp(struct service *service, const struct wire_request *request,
                               struct machine_reply *reply);
-// Adds what only the node knows to the answer to WIRE_LIST_STANDING.
 bool service_is_gateway(void *service, uint32_t stamp);
+// Adds what only the node knows to the answer to WIRE_LIST_STANDING.
 void service_complete_standing(const struct service *service, const struct wire_request *request,
                                struct wire_standing *standing);
 // Stamps the requests of a frame for the leader. False: it must not be passed on.
