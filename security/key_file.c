@@ -117,12 +117,24 @@ static const char *take_blocks(struct key_file *file, const char *text, size_t b
     return wrong;
 }
 
+static const char *take_text(struct key_file *file, const char *text, size_t bytes) {
+    const char *line = memmem(text, bytes, KEY_TEXT_AUTHORITIES, strlen(KEY_TEXT_AUTHORITIES));
+    const char *wrong = take_blocks(file, text, line != NULL ? (size_t)(line - text) : bytes);
+    if (wrong != NULL || line == NULL) return wrong;
+    for (uint32_t i = 0; i < file->other_count; i++) file->only_sent[i] = true;
+    const char *rest = line + strlen(KEY_TEXT_AUTHORITIES);
+    size_t left = (size_t)(text + bytes - rest);
+    return memmem(rest, left, "-----BEGIN", 10) != NULL ? take_blocks(file, rest, left)
+                                                        : "has no authority in its ca.crt";
+}
+
 static const char *find_own(struct key_file *file) {
     for (uint32_t i = 0; i < file->other_count && file->key != NULL; i++) {
         if (!openssl.X509_check_private_key(file->others[i], file->key)) continue;
         file->own = file->others[i];
         file->others[i] = file->others[--file->other_count];
         file->marked[i] = file->marked[file->other_count];
+        file->only_sent[i] = file->only_sent[file->other_count];
         return NULL;
     }
     return file->key != NULL ? "has no certificate for its private key" : NULL;
@@ -164,7 +176,7 @@ static bool read_file(struct key_file *file, const char *path, enum purpose purp
         return false;
     }
     ssize_t length = (purpose == FOR_USE ? key_text_read : key_text_inspect)(path, text, error);
-    const char *wrong = length >= 0 ? take_blocks(file, text, (size_t)length) : NULL;
+    const char *wrong = length >= 0 ? take_text(file, text, (size_t)length) : NULL;
     if (wrong == NULL && purpose != FOR_KEY_ALONE) wrong = find_own(file);
     openssl.ERR_clear_error();
     explicit_bzero(text, length >= 0 ? (size_t)length : KEY_TEXT_BYTES);

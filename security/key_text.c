@@ -149,6 +149,9 @@ static ssize_t read_parts(const char *directory, enum secrecy of_key, char text[
             return -1;
         }
         enum secrecy secrecy = i == 0 || of_key == UNCHECKED ? of_key : PUBLIC;
+        if (i == PARTS - 1) // if it has no room, the text counts as too long
+            length +=
+                snprintf(text + length, KEY_TEXT_BYTES - (size_t)length, KEY_TEXT_AUTHORITIES);
         if ((length = read_file(path, secrecy, text, (size_t)length, error)) < 0) return -1;
         if (length > 0) text[length++] = '\n'; // a file may end without one
     }

@@ -13,6 +13,8 @@
 #include <sys/types.h>
 
 #define KEY_TEXT_BYTES (64u << 10)
+// In the text of a directory, this line stands before ca.crt.
+#define KEY_TEXT_AUTHORITIES "(the directory's authorities)\n"
 
 // For a node, before it reads a key: whether a file's group may read it. Other programs follow the
 // variable CONCLAVE_KEY_ACCESS.

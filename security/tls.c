@@ -15,16 +15,18 @@ int tls_verify(int valid, X509_STORE_CTX *store) {
 
 static bool has_issuer_in(const struct key_file *file, const X509 *certificate) {
     for (uint32_t i = 0; i < file->other_count; i++)
-        if (openssl.X509_NAME_cmp(openssl.X509_get_issuer_name(certificate),
+        if (!file->only_sent[i] &&
+            openssl.X509_NAME_cmp(openssl.X509_get_issuer_name(certificate),
                                   openssl.X509_get_subject_name(file->others[i])) == 0)
             return true;
     return false;
 }
 
 bool tls_is_anchor(const struct key_file *file, uint32_t number) {
+    if (file->only_sent[number]) return false;
     if (file->marked[number] || openssl.X509_self_signed(file->others[number], 0) == 1) return true;
     for (uint32_t i = 0; i < file->other_count; i++)
-        if (openssl.X509_self_signed(file->others[i], 0) == 1) return false;
+        if (!file->only_sent[i] && openssl.X509_self_signed(file->others[i], 0) == 1) return false;
     return !has_issuer_in(file, file->others[number]);
 }
 

@@ -16,6 +16,7 @@ struct tls {
 
 // Is file->others[number] trusted? Those that are marked or self-signed are. If none is self-signed, then the highest
 // intermediates are, and their siblings under the same root are not.
+// Those that are only sent do not count at all.
 bool tls_is_anchor(const struct key_file *file, uint32_t number);
 // TLS 1.3 only, with the file's certificates if it has any. NULL: see `error`.
 SSL_CTX *tls_create_context(const struct key_file *file, SSL_verify_cb verify, char error[256]);

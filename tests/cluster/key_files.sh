@@ -43,4 +43,13 @@ awk '/BEGIN/ { file = /KEY/ ? "tls.key" : seen++ ? "ca.crt" : "tls.crt" } file {
 chmod 600 tls.key && chmod 644 ./*.crt
 expect 0 conclave get a --credentials .
 ends_with 0 admin conclave credentials show . || die "it does not show the directory"
+
+headline "only ca.crt says whom it trusts, also if tls.crt has the whole chain"
+cat ca.crt >> tls.crt
+expect 0 conclave get a --credentials .
+conclave cluster new --nodes 1@127.0.0.1:1 --dir other > /dev/null 2>&1
+awk '/BEGIN/ { on = /CERTIFICATE/ && seen++ } on' other/admin/admin.pem > ca.crt
+! conclave get a --credentials . 2> refusal && grep -q handshake refusal || die "it trusts tls.crt: $(cat refusal)"
+echo > ca.crt
+ends_with 2 'no authority in its ca.crt' conclave get a --credentials . || die "it takes an empty ca.crt"
 cluster_test_end

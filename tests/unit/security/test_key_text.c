@@ -120,8 +120,8 @@ static void make_secret(char directory[32]) {
         if (i % 2 == 0) assert_int_equal(symlink(path, names[i / 2]), 0);
     }
 }
-#define TEXT_A "a/tls.key\na/tls.crt\na/ca.crt\n"
-#define TEXT_B "b/tls.key\nb/tls.crt\nb/ca.crt\n"
+#define TEXT_A "a/tls.key\na/tls.crt\n" KEY_TEXT_AUTHORITIES "a/ca.crt\n"
+#define TEXT_B "b/tls.key\nb/tls.crt\n" KEY_TEXT_AUTHORITIES "b/ca.crt\n"
 
 static bool swap_to(const char *version) {
     return symlink(version, "..new") == 0 && rename("..new", "..data") == 0;

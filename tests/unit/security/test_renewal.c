@@ -15,6 +15,7 @@
 #include "parties.h"
 #include "renewal.h"
 #include "suite.h"
+#include "tls.h"
 
 #define DAY_S 86400u
 
@@ -135,6 +136,26 @@ static void other_authorities_stay(void **state) {
                 file.marked[key_file_find(&file, other.own)]);
     key_file_close(&file);
     key_file_close(&other);
+}
+
+// Here tls.key also has what tls.crt would: the certificate, and the root above that.
+static void a_directory_trusts_only_its_ca_crt(void **state) {
+    begin(AUTHORITY_ED25519, AUTHORITY_KEYS);
+    assert_int_equal(mkdir(parties_file("parts"), 0700), 0);
+    certify("parts/tls.key", (struct authority_order){NULL, 1, DAY_S});
+    close(creat(parties_file("parts/tls.crt"), 0600));
+    struct key_file other = read_file("authority");
+    assert_true(key_file_create(parties_file("parts/ca.crt"),
+                                &(struct key_file){.other_count = 1, .others = {other.own}},
+                                error));
+    struct key_file file = read_file("parts");
+    assert_int_equal(file.other_count, 2);
+    for (uint32_t i = 0; i < 2; i++)
+        assert_int_equal(tls_is_anchor(&file, i), (int)i == key_file_find(&file, other.own));
+    key_file_close(&file);
+    key_file_close(&other);
+    const char *const names[] = {"parts/tls.key", "parts/tls.crt", "parts/ca.crt", "parts"};
+    for (size_t i = 0; i < 4; i++) assert_int_equal(remove(parties_file(names[i])), 0);
 }
 
 // The other authority has the same name.
@@ -282,6 +303,7 @@ SUITE(security_renewal) {
         cmocka_unit_test(neighbouring_steps_accept_each_other),
         cmocka_unit_test(what_is_issued_meanwhile_fits_in),
         cmocka_unit_test(other_authorities_stay),
+        cmocka_unit_test(a_directory_trusts_only_its_ca_crt),
         cmocka_unit_test(only_its_own_certificates_are_renewed),
         cmocka_unit_test(a_copy_of_the_authority_gets_no_new_key),
         cmocka_unit_test(an_expired_file_is_not_passed_on),
