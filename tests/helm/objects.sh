@@ -36,7 +36,7 @@ object PrometheusRule .spec > rules.json
 [ "$(grep -c '"alert":' rules.json)" = "$(grep -c -- '- alert:' "$ROOT/monitor/prometheus/alerts.yml")" ] || die "rules are missing"
 ! command -v promtool > /dev/null || expect 0 promtool check rules rules.json
 [ "$(object PodMonitor '.spec.podMetricsEndpoints[0].relabelings[0].replacement' | sort | xargs)" = \
-    'gw-locks-conclave gw-locks-conclave-gateway' ] || die "the jobs have other names"
+    'default/gw-locks-conclave default/gw-locks-conclave-gateway' ] || die "the jobs have other names"
 
 headline "the longest names, and values that YAML changes"
 printf 'nodes:\n  settings:\n    raft: {lease_reads: on}\n    LIMITS: {keys: 4000000, history: null}\n' > odd.yaml

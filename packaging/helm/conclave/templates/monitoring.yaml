@@ -5,8 +5,11 @@ metadata:
   {{- toYaml $metadata | nindent 2 }}
 {{- end }}
 
-{{/* The rules know a job by the words "conclave" and "gateway" in its name. */}}
-{{- $job := include "conclave.name" . | replace "gateway" "gw" }}
+{{/*
+The rules know a job by the words "conclave" and "gateway" in its name. They and the dashboard take it for
+one cluster, but releases in two namespaces can have the same name.
+*/}}
+{{- $job := print .Release.Namespace "/" (include "conclave.name" .) | replace "gateway" "gw" }}
 {{- if not (contains "conclave" $job) }}{{ $job = print $job "-conclave" }}{{ end }}
 {{- range $component, $suffix := dict "node" "" "gateway" "-gateway" }}
 {{- if and $.Values.monitoring.podMonitor (get $.Values (print $component "s")).replicas }}
