@@ -11,7 +11,7 @@ chart=$(echo conclave-*.tgz)
 accepts() { # RELEASE OPTION...
     say "$*"
     expect 0 helm lint --strict "$chart" "${@:2}"
-    helm template "$1" "$chart" "${@:2}" > objects.yaml
+    helm template "$1" "$chart" --is-upgrade "${@:2}" > objects.yaml
     kubectl create -f objects.yaml --dry-run=server --validate=strict --warnings-as-errors -o json | jq -s . > objects.json
 }
 object() { jq -er --arg kind "$1" "map(select(.kind == \$kind) | $2 // empty) | .[]" objects.json; } # KIND FILTER
@@ -23,6 +23,8 @@ refuses() { ends_with 1 "$1" helm template conclave "$chart" "${@:2}" || die "$*
 
 headline "values"
 accepts conclave
+grep -q helm.sh/hook objects.yaml || die "an upgrade has no check"
+! helm template conclave "$chart" | grep helm.sh/hook || die "the first installation would wait for the check"
 accepts db --set security.mode=files,gateways.storage.size=1Gi,gateways.etcd=false,nodes.storage.className=fast
 accepts db --set security.mode=secrets,security.trustConfigMap=trust,nodes.maintenance=true,nodes.replicas=1,gateways.replicas=0
 accepts 1.5 --set security.issuerRef.name=ours,security.issuerRef.kind=ClusterIssuer,gateways.service.type=LoadBalancer \

@@ -37,7 +37,8 @@ spec:
       restartPolicy: OnFailure
 {{- end }}
 
-{{- if and .Values.admin.checkBeforeUpgrade (not .Values.nodes.maintenance) }}
+{{- /* Tools that only render the chart would also run the hook before the cluster exists. */}}
+{{- if and .Release.IsUpgrade .Values.admin.checkBeforeUpgrade (not .Values.nodes.maintenance) }}
 {{- $first := include "conclave.endpoint" (list . .Values.nodes.firstId) }}
 ---
 # A StatefulSet stops its last pod even while another one is down, and that would end the majority.
