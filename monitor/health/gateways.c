@@ -133,10 +133,13 @@ void judge_gateways(struct judge *judge) {
         judge_find(judge, HEALTH_UNCHECKED, 0,
                    "The gateways were not checked: 'conclave gateway list' says why.");
     if (gateways == NULL) return;
-    if (gateways->is_cut)
+    if (gateways->is_cut) {
+        judge->cause = "register_too_large";
         judge_find(judge, HEALTH_UNCHECKED, 0,
-                   "Only %u gateways were checked, because the register is too large.",
+                   "Only %u gateways were checked, because the register is too large: 'conclave "
+                   "internal list' shows its keys.",
                    gateways->count);
+    }
     EACH_GATEWAY(gateways, gateway) {
         if (gateway->is_gone)
             judge_find(judge, HEALTH_GATEWAY_GONE, 0,

@@ -367,6 +367,15 @@ groups:
           description: >-
             Correct the clock. If it is the right one, send SIGUSR2 to that gateway.
             (docs/operating/several-gateways.md)
+      - alert: ConclaveGatewaysUnchecked
+        expr: conclave:troubles{kind="unchecked",cause="register_too_large"}
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The register of gateways is too large, so some of their alerts cannot fire"
+          description: >-
+            'conclave internal list' shows its keys. Forget the gateways that are gone, and delete the keys that no
+            gateway has written. (docs/operating/gateway-health.md)
 
       # Gateways, by their own metrics.
       - alert: ConclaveGatewayUnreachable

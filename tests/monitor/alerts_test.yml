@@ -470,6 +470,15 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: [{labels: '{alertname="ConclaveGatewayUnsafe"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_findings{instance="a",kind="unchecked",cause="register_too_large"}', values: 1x30}
+      - {series: 'conclave_findings{instance="a",kind="unchecked"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewaysUnchecked"}', value: 1}]
   - interval: 1m # the nodes report a registered one
     input_series:
       - *scraped

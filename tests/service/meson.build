@@ -1,6 +1,8 @@
 # Several gateways as one service. The classes Faults and Full wait for leases and pauses to end.
+hide = executable('hide', 'hide.c', dependencies: gateway_cluster_dep,
+  include_directories: [inc_security, include_directories('../../client/library', '../../protocol/names')])
 service_environment = redis_environment + {'CONCLAVED': conclaved.full_path(), 'WRONG_CLOCK': wrong_clock.full_path(),
-  'PYTHONPATH': meson.current_source_dir() + ':' + redis_environment['PYTHONPATH']}
+  'HIDE': hide.full_path(), 'PYTHONPATH': meson.current_source_dir() + ':' + redis_environment['PYTHONPATH']}
 service_classes = {
   'members': ['Members', 'Faults', 'Full'],
   'health': ['Gone', 'Faults'],
@@ -14,7 +16,7 @@ foreach name, classes : service_classes
   foreach class : classes
     test('service_@0@_@1@'.format(name, class.to_lower()), find_program('../own_network.sh'),
       args: [serve_python.full_path(), '-m', 'unittest', 'test_@0@.@1@'.format(name, class)],
-      env: service_environment, depends: redis_programs + [wrong_clock], timeout: 300,
+      env: service_environment, depends: redis_programs + [wrong_clock, hide], timeout: 300,
       suite: ['cluster', 'mutants'] + (class in ['Faults', 'Full'] ? ['full'] : []))
   endforeach
 endforeach
@@ -28,8 +30,6 @@ test('service_secure_contact', find_program('secure_contact.sh'), args: meson.pr
   suite: ['cluster', 'full', 'mutants'], timeout: cluster_timeout)
 test('service_lease_owners', find_program('lease_owners.sh'), args: meson.project_build_root(), depends: redis_programs,
   suite: ['cluster', 'full', 'mutants'], timeout: cluster_timeout)
-hide = executable('hide', 'hide.c', dependencies: gateway_cluster_dep,
-  include_directories: [inc_security, include_directories('../../client/library', '../../protocol/names')])
 test('service_internal_keys', find_program('internal_keys.sh'), args: meson.project_build_root(),
   depends: redis_programs + [hide], suite: ['cluster', 'mutants'], timeout: cluster_timeout)
 test('service_releases', find_program('../own_network.sh'), args: [files('releases.sh'), meson.project_build_root()],

@@ -67,6 +67,13 @@ class Faults(HealthTest):
             == expected
         )
 
+    def test_other_keys_in_the_register_are_not_read_for_ever(self):
+        self.gateway(1)
+        names = "".join(f"00010078{number:0400x} 0 0\n" for number in range(1100))
+        subprocess.run([os.environ["HIDE"], ENDPOINTS, "0"], input=names, text=True, check=True)
+        self.assertIn("the register is too large", self.run_verb("status", "--check").stderr)
+        eventually(lambda: 'cause="register_too_large"' in self.page("/metrics"))
+
     def test_a_successor_with_the_same_name_writes_the_marker_again(self):
         old, new = self.gateway(1, "[etcd]\nname = same"), self.gateway(2, "[etcd]\nname = same")
         old.stop()

@@ -10,6 +10,9 @@
 
 // ---------------------------------------------------------------- reading
 
+// A gateway has three, but any identity can add more below its own prefix.
+#define KEYS_MAX (4 * HEALTH_GATEWAYS_MAX)
+
 // *is_mixed: its pages are from different revisions.
 static enum conclave_status read_once(conclave_t *handle, struct health_gateways *gateways,
                                       bool *is_mixed) {
@@ -21,7 +24,7 @@ static enum conclave_status read_once(conclave_t *handle, struct health_gateways
                                             .end = end,
                                             .end_length = sizeof end,
                                             .flags = CONCLAVE_READ_INTERNAL};
-    uint64_t index = 0;
+    uint64_t index = 0, keys = 0;
     for (bool more = true; more && !gateways->is_cut;) {
         const struct conclave_result *page;
         enum conclave_status status = conclave_keys_list(handle, &options, &page);
@@ -40,6 +43,8 @@ static enum conclave_status read_once(conclave_t *handle, struct health_gateways
         *is_mixed |= index != 0 && index != page->index;
         index = page->index;
         more = page->more;
+        keys += page->listed;
+        gateways->is_cut |= more && keys >= KEYS_MAX;
         conclave_free(page);
     }
     return CONCLAVE_OK;
@@ -126,7 +131,9 @@ static int run_list(struct cli *cli, struct args *args) {
         output_json(json_pack("{s:o}", "gateways", view_gateways(&found, true)));
     else
         gateways_print(&found);
-    if (found.is_cut) output_error("note", "The register has more than these %u.", found.count);
+    if (found.is_cut)
+        output_error("note", "The register is too large: it may have more than these %u.",
+                     found.count);
     return EXIT_DONE;
 }
 
