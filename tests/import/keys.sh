@@ -71,4 +71,8 @@ sides_are_equal
 expect 0 conclave import etcd "$SOURCE" --mirror-prefix part/ --prefix t/
 says '^imported keys=2 bytes=8 leases=0 '
 equal "$(conclave get part/ --prefix --keys-only | xargs)" "part/t/a part/t/b" "the keys with a prefix"
+
+headline "in a shell, it uses the shell's cluster"
+CONCLAVE_ENDPOINTS=127.0.0.1:1 conclave shell --endpoints "$ENDPOINTS" --fail-at-end \
+    <<< "import etcd $SOURCE --mirror-prefix part/ --prefix t/ --compare" > /dev/null || die "it uses another cluster"
 clients_end

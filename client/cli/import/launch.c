@@ -17,6 +17,9 @@ int import_run(struct cli *cli, const struct import_options *options, char *cons
     program_path(PROGRAM, "../gateway/import", path);
     line[0] = path;
     memcpy(line + 1, words, count * sizeof *line);
+    // Those of `conclave shell` are not among the words.
+    if (cli->endpoints != NULL && setenv("CONCLAVE_ENDPOINTS", cli->endpoints, 1) != 0)
+        output_no_memory();
     execvp(path, line);
     output_error("unsupported",
                  "Cannot start " PROGRAM ": %s. Install the package conclave-gateway.",
