@@ -55,6 +55,11 @@ static char *find_shortage(struct import *import) {
 
 // Returns EXIT_DONE if nothing is in the way.
 static int check(struct import *import) {
+    if (import->options->delete_others && import->copy.spool.keys == 0 && import->survey.extras > 0)
+        return conclude(import, "refused", EXIT_REFUSED, "empty",
+                        "etcd has no keys to import, so --delete would remove all keys with the "
+                        "prefixes. Nothing was changed. Check the URLs and --prefix, or delete the "
+                        "keys with conclave del --prefix.");
     if (count_of(import, DIFFERENCE_TOO_LARGE) > 0)
         return conclude(import, "refused", EXIT_REFUSED, "too_large",
                         "etcd has values of more than 1.5 MiB. Nothing was written. Make them "
@@ -143,6 +148,8 @@ int import_run(struct cli *cli, const struct import_options *options, char *cons
     struct source *source = source_open(options, (uint32_t)cli->timeout_ms);
     target_open(&import.target, cli, options);
     copy_take(&import.copy, source, prefix);
+    if (import.copy.spool.keys == 0)
+        import_warn("etcd has no keys to import. If it should, check the URLs and --prefix.");
     import.report.accounts = accounts_read(source, import.target.mirror_prefix);
     grants_find(&import.target, &import.copy.leases, &import.need);
     struct keeper *keeper = writes && import.copy.leases.wanted->len > 0

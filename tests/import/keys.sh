@@ -72,6 +72,12 @@ expect 0 conclave import etcd "$SOURCE" --mirror-prefix part/ --prefix t/
 says '^imported keys=2 bytes=8 leases=0 '
 equal "$(conclave get part/ --prefix --keys-only | xargs)" "part/t/a part/t/b" "the keys with a prefix"
 
+headline "a wrong source does not empty the cluster"
+new put only/here 1 > /dev/null
+move 8 --prefix only/ --delete
+says 'no keys to import'
+equal "$(new get only/here --print-value-only)" 1 "the key that etcd lacks"
+
 headline "in a shell, it uses the shell's cluster"
 CONCLAVE_ENDPOINTS=127.0.0.1:1 conclave shell --endpoints "$ENDPOINTS" --fail-at-end \
     <<< "import etcd $SOURCE --mirror-prefix part/ --prefix t/ --compare" > /dev/null || die "it uses another cluster"
