@@ -15,10 +15,14 @@ static void note_restart(struct copy *copy) {
 
 static void take_key(void *context, const struct etcd_key *key) {
     struct copy *copy = context;
-    if (key->lease == 0 || leases_want(&copy->leases, copy->source, key->lease))
+    if (key->lease == 0 || leases_want(&copy->leases, copy->source, key->lease)) {
         spool_add(&copy->spool, key);
-    else
-        copy->left_out++;
+    } else if (copy->left_out++ < DIFFERENCES_NAMED) {
+        g_autofree char *name = shown_name(key->name);
+        import_warn("The key '%s' is left out, because etcd does not know its lease. If etcd still "
+                    "has the key, put it again without a lease, and repeat the command.",
+                    name);
+    }
 }
 
 void copy_take(struct copy *copy, struct source *source, struct bytes prefix) {

@@ -23,7 +23,7 @@ struct leases {
 // them, the table begins empty. `wants_all`: also import the leases that have no keys.
 struct leases leases_read(struct source *source, bool wants_all);
 void leases_free(struct leases *leases);
-// For the lease of a key. False: it has ended, so etcd has deleted that key by now.
+// For the lease of a key. False: etcd does not know it, usually because it has just ended.
 bool leases_want(struct leases *leases, struct source *source, int64_t id);
 struct lease *leases_find(const struct leases *leases, int64_t id); // NULL: unknown
 // Asks etcd again, unless the lease is known to have ended.

@@ -78,6 +78,14 @@ move 8 --prefix only/ --delete
 says 'no keys to import'
 equal "$(new get only/here --print-value-only)" 1 "the key that etcd lacks"
 
+if [ $# = 1 ]; then
+    headline "a key whose lease is unknown is named"
+    conclave put old/orphan 1 --lease "$(conclave lease grant 1h)" > /dev/null
+    move 0 --prefix orphan
+    reports '.left_out == 1'
+    says "'orphan' is left out"
+fi
+
 headline "in a shell, it uses the shell's cluster"
 CONCLAVE_ENDPOINTS=127.0.0.1:1 conclave shell --endpoints "$ENDPOINTS" --fail-at-end \
     <<< "import etcd $SOURCE --mirror-prefix part/ --prefix t/ --compare" > /dev/null || die "it uses another cluster"
