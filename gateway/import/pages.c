@@ -13,7 +13,7 @@ struct reading {
     const struct pages *pages;
     Etcd__RangeRequest request;
     GByteArray *from; // no key before this one is left
-    uint64_t cluster, done;
+    uint64_t done;
 };
 
 static struct bytes bytes_of(ProtobufCBinaryData data) {
@@ -32,19 +32,16 @@ static _Noreturn void fail_nonsense(const char *what) {
                 "etcd has sent %s. Check that all endpoints are members of one etcd.", what);
 }
 
-static void check_header(const Etcd__ResponseHeader *header) {
+static void check_header(struct source *source, const Etcd__ResponseHeader *header) {
     if (header == NULL || header->revision <= 0) fail_nonsense("a response without a revision");
+    source_check_cluster(source, header);
 }
 
 // Returns the bytes of the page.
 static size_t take_page(struct reading *reading, const Etcd__RangeResponse *page) {
     size_t bytes = 0;
-    check_header(page->header);
-    if (reading->request.revision == 0) {
-        reading->request.revision = page->header->revision;
-        reading->cluster = page->header->cluster_id;
-    }
-    if (page->header->cluster_id != reading->cluster) fail_nonsense("keys of another cluster");
+    check_header(reading->pages->source, page->header);
+    if (reading->request.revision == 0) reading->request.revision = page->header->revision;
     if (page->more && page->n_kvs == 0) fail_nonsense("an empty page");
     for (size_t i = 0; i < page->n_kvs; i++) {
         const Etcd__KeyValue *kv = page->kvs[i];
@@ -101,7 +98,7 @@ int64_t pages_newest_revision(struct source *source, struct bytes prefix) {
     request.count_only = true;
     Etcd__RangeResponse *response = source_ask(source, range_method, &request.base);
     if (response == NULL) source_fail(source, "the keys");
-    check_header(response->header);
+    check_header(source, response->header);
     int64_t revision = response->header->revision;
     source_free(response);
     return revision;

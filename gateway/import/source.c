@@ -15,6 +15,7 @@ struct source {
     uint32_t endpoint; // the one in use
     struct grpc *grpc; // NULL: not connected
     uint64_t retries;
+    uint64_t cluster; // the id of this etcd. 0: it has not told it yet
     // Of the present requests:
     const ProtobufCMessageDescriptor *type;
     void **responses;
@@ -113,12 +114,21 @@ static bool log_in(struct source *source) {
                 source->trouble);
 }
 
+void source_check_cluster(struct source *source, const Etcd__ResponseHeader *header) {
+    if (header == NULL) return;
+    if (source->cluster == 0) source->cluster = header->cluster_id;
+    if (header->cluster_id != source->cluster)
+        import_fail(EXIT_REFUSED, "etcd_refused",
+                    "The URLs lead to more than one etcd. Import each with a command of its own.");
+}
+
 // Any answer of etcd will do, also a refusal.
 static bool answers(struct source *source) {
     const struct source_method method = {"/etcdserverpb.Maintenance/Status",
                                          &etcd__status_response__descriptor};
     void *response;
-    (void)attempt(source, method, &(const ProtobufCMessage *){NULL}, &response, 1);
+    if (attempt(source, method, &(const ProtobufCMessage *){NULL}, &response, 1))
+        source_check_cluster(source, ((Etcd__StatusResponse *)response)->header);
     source_free(response);
     return source->status != GRPC_UNAVAILABLE && source->status != GRPC_UNIMPLEMENTED;
 }

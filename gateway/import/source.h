@@ -27,6 +27,8 @@ bool source_ask_all(struct source *source, struct source_method method,
 void *source_ask(struct source *source, struct source_method method,
                  const ProtobufCMessage *request);
 void source_free(void *response); // NULL is allowed
+// Ends the program if an earlier header came from another etcd.
+void source_check_cluster(struct source *source, const Etcd__ResponseHeader *header);
 
 uint32_t source_status(const struct source *source);     // of the last refusal: GRPC_...
 const char *source_trouble(const struct source *source); // its text

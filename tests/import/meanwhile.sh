@@ -6,13 +6,13 @@
 # shellcheck source=tests/import/lib.sh
 . "$(dirname "$0")/lib.sh"
 
-# meddles STATUS COMMAND [OPTION...]: runs COMMAND after etcd has sent the first page of keys.
+# meddles STATUS COMMAND [OPTION...]: runs COMMAND after etcd has sent the first page of keys. NEXT is another URL.
 meddles() {
     rm -f "$CLUSTER_DIR/relay"
     python3 tests/import/meddle.py 5379 4379 "$2" > "$CLUSTER_DIR/relay" &
     local relay=$!
     eventually "the relay" grep -qs listening "$CLUSTER_DIR/relay"
-    imports "$1" 127.0.0.1:5379 "${@:3}"
+    imports "$1" "127.0.0.1:5379${NEXT:+,$NEXT}" "${@:3}"
     kill_process $relay
 }
 has_keys() { [ -n "$(conclave get "$1" --prefix --keys-only --limit 1)" ]; }
@@ -29,6 +29,14 @@ fill keys/ 300 20
 headline "the connection breaks"
 meddles 0 false
 reports '.etcd_retries == 1 and .written == 301'
+
+headline "the next URL is another etcd"
+etcd_start 6379
+other=$!
+at 127.0.0.1:6379 put other 1 > /dev/null
+NEXT=127.0.0.1:6379 meddles 8 false --delete
+says 'more than one etcd'
+kill_process $other
 
 headline "etcd compacts the revision"
 meddles 0 "$ctl compaction \$($ctl put late 1 -w json | jq .header.revision)"
