@@ -223,6 +223,10 @@ void source_fail(const struct source *source, const char *what) {
                 source->trouble, advice);
 }
 
+uint64_t source_cluster(const struct source *source) {
+    return source->cluster;
+}
+
 uint64_t source_retries(const struct source *source) {
     return source->retries;
 }

@@ -34,6 +34,7 @@ uint32_t source_status(const struct source *source);     // of the last refusal:
 const char *source_trouble(const struct source *source); // its text
 // Reports it.
 __attribute__((noreturn)) void source_fail(const struct source *source, const char *what);
+uint64_t source_cluster(const struct source *source); // its id
 uint64_t source_retries(const struct source *source);
 
 #endif

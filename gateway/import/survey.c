@@ -18,7 +18,8 @@ struct surveyor {
     struct differences *differences;
     struct room_need *need;
     struct order order;
-    uint64_t found; // keys
+    uint64_t found;      // keys
+    bool source_is_ours; // it is a gateway of the cluster, which must then have another prefix
 };
 
 static bool is_last_event(const struct look *look) {
@@ -53,6 +54,10 @@ static void start_look(struct look *look) {
 static void judge(struct surveyor *surveyor, const struct look *look) {
     const struct stored_key *key = &look->key;
     bool exists = look->event.cluster.created != 0, equal = look->event.cluster.is_equal;
+    if (surveyor->source_is_ours && look->event.cluster.modified == (uint64_t)look->event.modified)
+        import_fail(EXIT_USAGE, "usage",
+                    "The URLs lead to a gateway of this cluster, so both sides are the same keys. "
+                    "Name the etcd, and check ETCDCTL_ENDPOINTS.");
     if (order_take(&surveyor->order, &look->event) && exists && (equal || !is_last_event(look)))
         differences_add(surveyor->differences, DIFFERENCE_ORDER, key->from->name);
     if (!is_last_event(look)) return;
@@ -98,6 +103,7 @@ struct survey survey_run(struct target *target, struct copy *copy, const char *p
                                             DIFFERENCE_ORDER, DIFFERENCE_TOO_LARGE};
     for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++) differences_forget(differences, kinds[i]);
     struct surveyor surveyor = {target, differences, need};
+    surveyor.source_is_ours = source_cluster(copy->source) == conclave_cluster(target->handle);
     g_autofree struct look *looks = g_new(struct look, TARGET_OPERATIONS);
     uint64_t keys = count_keys(target), done = 0;
     progress_begin(phase);

@@ -77,6 +77,8 @@ new put only/here 1 > /dev/null
 move 8 --prefix only/ --delete
 says 'no keys to import'
 equal "$(new get only/here --print-value-only)" 1 "the key that etcd lacks"
+imports 2 "$TARGET" --mirror-prefix new/ --prefix only/ --compare
+says 'a gateway of this cluster'
 
 if [ $# = 1 ]; then
     headline "a key whose lease is unknown is named"
