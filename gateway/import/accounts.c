@@ -5,7 +5,8 @@
 
 #include "auth.pb-c.h"
 
-#define AUTH "/etcdserverpb.Auth/"
+#define AUTH          "/etcdserverpb.Auth/"
+#define ADMINISTRATOR "admin" // of `cluster new`. Its credentials allow everything, without a role
 
 static json_t *json_shown(struct bytes name) {
     g_autofree char *shown = shown_name(name);
@@ -89,6 +90,7 @@ static json_t *read_user(struct source *source, char *name) {
     if (user == NULL) return NULL;
     g_autoptr(GString) command = g_string_new("conclave identity set");
     bool has_command = append_word(command, "", bytes_of_text(name));
+    has_command &= strcmp(name, ADMINISTRATOR) != 0;
     json_t *roles = json_array();
     for (size_t i = 0; i < user->n_roles; i++) {
         has_command &= append_word(command, "", bytes_of_text(user->roles[i]));

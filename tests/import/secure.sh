@@ -31,6 +31,7 @@ lease=$(grant 3000)
     old role grant-permission shop write single
     old user add root:secret
     old user add reader --no-password
+    old user add admin:secret
     old user grant-role root root
     old user grant-role reader shop
     old auth enable
@@ -50,6 +51,7 @@ printf 'secret\r\n' > "$KEYS/password"
 expect 0 conclave import etcd $url "${tls[@]}" --etcd-user root --etcd-password-file "$KEYS/password" --dry-run
 says "^#   It also has write for 'single'"
 says "^# Choose other names for the role 'odd\\\\x1b\\[0m'"
+says "^# Choose other names for the user 'admin'"
 grep '^conclave [ri]' "$CLUSTER_DIR/said" > "$CLUSTER_DIR/commands"
 # shellcheck disable=SC1091
 (cd "$CLUSTER_DIR" && ln -s keys cluster && . ./commands > /dev/null)
