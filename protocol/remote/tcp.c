@@ -73,7 +73,10 @@ static SSL_CTX *tls_context(const struct tcp_security *security, char error[256]
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
     SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_CTX_set_default_passwd_cb(context, no_passphrase);
-    if (security->cacert == NULL) SSL_CTX_set_default_verify_paths(context);
+    if (security->cacert == NULL)
+        SSL_CTX_set_default_verify_paths(context);
+    else // as for etcdctl, the file need not have the root above an authority
+        X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
     if (security->cacert != NULL && !SSL_CTX_load_verify_file(context, security->cacert))
         remote_say(error, "cannot read authorities from %s: %s", security->cacert, tls_reason());
     else if (security->cert != NULL && !SSL_CTX_use_certificate_chain_file(context, security->cert))

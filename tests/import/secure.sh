@@ -14,7 +14,9 @@ needs_programs openssl
 use_etcd "$2"
 cluster_begin "$1"
 KEYS=$CLUSTER_DIR/keys
-certificate ca
+certificate top
+certificate ca -CA "$KEYS/top.crt" -CAkey "$KEYS/top.key"
+certificate stranger
 for name in server reader; do
     certificate $name -CA "$KEYS/ca.crt" -CAkey "$KEYS/ca.key" -addext subjectAltName=IP:127.0.0.1
 done
@@ -43,6 +45,8 @@ imports 8 "$SOURCE" && says 'Log in with --etcd-user'
 ETCDCTL_USER=root:wrong imports 8 "$SOURCE" && says 'Cannot log in'
 imports 7 $url && says 'TLS with'
 imports 7 $url "${tls[@]:0:2}" && says 'certificate'
+imports 7 $url --etcd-cacert "$KEYS/stranger.crt" "${tls[@]:2}" && says 'issuer'
+imports 7 https://localhost:4479 "${tls[@]}" && says 'hostname mismatch'
 imports 7 127.0.0.1:4479 && says 'https://'
 imports 8 $url "${tls[@]}" && says 'name a part with --prefix'
 
