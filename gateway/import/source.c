@@ -46,7 +46,8 @@ static void on_reply(void *context, uint64_t tag, uint32_t status, const uint8_t
                                              : grpc_trouble(source->grpc));
         return;
     }
-    source->responses[tag] = protobuf_c_message_unpack(source->type, NULL, length, message);
+    if (message != NULL) // or it would pass for an empty one, which says that a lease has ended
+        source->responses[tag] = protobuf_c_message_unpack(source->type, NULL, length, message);
     if (source->responses[tag] == NULL)
         note_failure(source, GRPC_UNIMPLEMENTED, "the response is not one of etcd");
 }

@@ -15,6 +15,13 @@ limit() { # KEYS PIECES
     eventually "the feature level" has_level
 }
 move() { imports "$1" "$SOURCE" --mirror-prefix '{a}/' "${@:2}"; }
+scripted() { # STATUS ANSWER...: a dry run with scripted.py, whose first answers are for the status and the leases
+    rm -f "$CLUSTER_DIR/scripted"
+    python3 tests/import/scripted.py 5379 "${@:2}" > "$CLUSTER_DIR/scripted" &
+    eventually "the server" grep -qs listening "$CLUSTER_DIR/scripted"
+    imports "$1" 127.0.0.1:5379 --mirror-prefix '{a}/' --dry-run
+    wait $! || true
+}
 least() { sed -n "s/.*\[limits\] $1 is [0-9]*, and must be at least \([0-9]*\).*/\1/p" "$CLUSTER_DIR/said"; }
 
 TEST_DURABILITY=disk
@@ -34,6 +41,10 @@ imports 7 127.0.0.1:1 && says 'cannot connect'
 imports 7 "https://$SOURCE" && says 'uses TLS'
 imports 8 "$SOURCE" && says '--mirror-prefix'
 TMPDIR=/nonexistent move 1 && says 'Set TMPDIR'
+
+headline "unusual answers"
+no_keys=0:0a021801
+scripted 8 0: 0 $no_keys 0: 0: && says 'leases of etcd: the response is not one of etcd'
 
 headline "it says how large the cluster must be, and that is enough"
 move 8
