@@ -81,7 +81,7 @@ int64_t pages_read(const struct pages *pages) {
             request->limit = CLAMP(fitting, 1, MIN(4 * request->limit, KEYS_MAX));
             more = page->more;
             source_free(page);
-        } else if (status == GRPC_TOO_LONG && request->limit > 1) {
+        } else if ((status == GRPC_TOO_LONG || status == GRPC_EXHAUSTED) && request->limit > 1) {
             request->limit = MAX(request->limit / 16, 1);
         } else if (status == GRPC_OUT_OF_RANGE) {
             return 0;

@@ -14,6 +14,7 @@
 #define GRPC_OK            0u
 #define GRPC_NOT_FOUND     5u
 #define GRPC_DENIED        7u
+#define GRPC_EXHAUSTED     8u // also if a server finds its own reply too long
 #define GRPC_OUT_OF_RANGE  11u
 #define GRPC_UNIMPLEMENTED 12u
 #define GRPC_UNAVAILABLE   14u // also if the connection or the stream failed

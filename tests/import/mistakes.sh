@@ -45,6 +45,7 @@ TMPDIR=/nonexistent move 1 && says 'Set TMPDIR'
 headline "unusual answers"
 no_keys=0:0a021801
 scripted 8 0: 0 $no_keys 0: 0: && says 'leases of etcd: the response is not one of etcd'
+scripted 0 0: 0: 8 $no_keys 0: 0: # etcd finds a page too long to send
 
 headline "it says how large the cluster must be, and that is enough"
 move 8
