@@ -9,8 +9,13 @@ static struct fair_line *find_line(struct fair_queue *queue, uint32_t number) {
     return *line;
 }
 
+// An empty line does not keep its place, or a new item could pass older ones.
 GQueue *fair_line(struct fair_queue *queue, const struct share *share) {
     struct fair_line *line = share != NULL ? find_line(queue, share_number(share)) : &queue->common;
+    if (line->items.length == 0 && line->in_rotation.next != NULL) {
+        g_queue_unlink(&queue->rotation, &line->in_rotation);
+        line->in_rotation.data = NULL;
+    }
     if (line->in_rotation.data == NULL) {
         line->in_rotation.data = &line->items;
         g_queue_push_tail_link(&queue->rotation, &line->in_rotation);

@@ -20,10 +20,11 @@ static bool waits_behind(const struct session *other, const struct session *sess
     return other->blocking != NULL && session_head(other)->ticket > session_head(session)->ticket;
 }
 
-// A waiter that was once woken in vain has newer watchers, but keeps its place.
+// A waiter that was once woken in vain has newer watchers, but keeps its place. Identities can
+// wait for the same list, so all use one line.
 static void wake(struct session *session) {
-    session_resume(session);
-    GQueue *ready = session->queue;
+    GQueue *ready = fair_line(&session->redis->ready, NULL);
+    session_wait_in(session, ready);
     g_queue_unlink(ready, &session->in_queue);
     GList *before = ready->tail;
     while (before != NULL && waits_behind(before->data, session)) before = before->prev;

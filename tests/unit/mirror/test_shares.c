@@ -173,6 +173,20 @@ static void waits_take_turns(void **state) {
     mirror_free(mirror);
 }
 
+static void an_identity_that_was_served_last_does_not_pass_an_older_wait(void **state) {
+    struct mirror *mirror = open_mirror(MIB);
+    struct mirror_wait waits[4];
+    for (size_t i = 0; i < 4; i++) {
+        struct share *share = i % 2 == 0 ? hog : other;
+        waits[i] = (struct mirror_wait){5 + i / 2, 0, 0, end_wait, letter_of(share), share};
+        mirror_await(mirror, &waits[i]);
+    }
+    mirror_advance(mirror, 5, 0, 0);
+    mirror_advance(mirror, 6, 0, 0);
+    assert_string_equal(order->str, "hoho");
+    mirror_free(mirror);
+}
+
 struct long_chore {
     struct chore chore;
     uint32_t slices;
@@ -388,6 +402,7 @@ SUITE(mirror_shares) {
         TEST(long_work_counts_but_its_debt_is_bounded),
         TEST(slices_are_short_only_while_several_identities_are_active),
         TEST(waits_take_turns),
+        TEST(an_identity_that_was_served_last_does_not_pass_an_older_wait),
         TEST(chores_take_turns_and_are_charged),
         TEST(watchers_take_turns),
         TEST(the_events_of_each_line_stay_until_they_are_delivered),

@@ -295,3 +295,24 @@ def many_tracked_keys_push_out_only_their_own(case):
         hog("GET", f"{case.mine}{number:60000}")
     eventually(lambda: metric(case, "redis_tracked_evicted_total") > 0, "an eviction")
     assert own("PING") == "PONG"
+
+
+@row(only=once)
+def the_waiters_of_different_identities_keep_their_order(case):
+    case.use_gateway()
+    door, key = case.door(), case.mine + "list"
+    waiters = [RedisConnection(case.door()) for _ in range(3)]
+
+    def block(waiter, count):
+        waiter.send(["BLPOP", key, 0])
+        eventually(lambda: metric(case, "redis_blocked") == count, "the waiter")
+
+    for count, waiter in enumerate(waiters, 1):
+        waiter("PING")  # this reads the tickets of TLS
+        block(waiter, count)
+    for waiter in waiters * 3:
+        door.call("RPUSH", key, "x")
+        eventually(lambda: not all(map(is_silent, waiters)), "a reply")
+        assert not is_silent(waiter)
+        assert waiter.read() == [key, "x"]
+        block(waiter, 3)
