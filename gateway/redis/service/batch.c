@@ -373,7 +373,10 @@ static void finish(struct job *job, uint16_t status) {
             answer(batch, member_at(batch, i));
         else
             fail(batch, member_at(batch, i), status);
-    lanes_end_batch(batch->redis, batch->lane, batch->busy_ns);
+    if (batch->lane != NULL)
+        lanes_end_batch(batch->lane);
+    else
+        lanes_end_slow(batch->redis, batch->is_paced ? batch->share : NULL, batch->busy_ns);
     uint64_t position = job->changed_keys > 0 ? job->after : 0;
     bool waits = position > mirror_state(keyspace->mirror)->complete;
     batch->catch_up = (struct mirror_wait){
@@ -412,8 +415,7 @@ static void add_member(struct batch *batch, struct session *session) {
     session->is_busy = true;
 }
 
-void batch_begin(struct redis *redis, struct lane *lane) {
-    GQueue *sessions = lane != NULL ? &lane->sessions : fair_next(&redis->lanes.slow);
+void batch_begin(struct redis *redis, struct lane *lane, GQueue *sessions) {
     struct session *first = sessions->head->data;
     struct batch *batch = g_new(struct batch, 1);
     *batch = (struct batch){{first->link, make_plan, finish},

@@ -21,10 +21,11 @@ struct instance {
 };
 
 struct lanes {
-    GHashTable *by_link[2]; // for writing, and for reading
-    struct fair_queue due;  // lanes that can begin a batch
-    struct fair_queue slow; // sessions whose script needs more than a trial
-    bool is_slow_busy;      // such a script runs, or the pause after it
+    GHashTable *by_link[2];  // for writing, and for reading
+    struct fair_queue due;   // lanes that can begin a batch
+    struct fair_queue slow;  // sessions whose script needs more than a trial
+    GHashTable *slow_owners; // of the places in which such a script runs
+    uint64_t pause_end_ns;   // 0: there is no pause
     struct event *pause;
 };
 
@@ -224,11 +225,12 @@ void lanes_close(struct redis *redis);
 void lanes_add(struct session *session); // its first request has keys
 bool lanes_have_work(const struct lanes *lanes);
 void lanes_begin_batch(struct redis *redis);
-// `lane` is NULL for the batch of a slow script.
-void lanes_end_batch(struct redis *redis, struct lane *lane, uint64_t busy_ns);
+void lanes_end_batch(struct lane *lane);
+// `owner` is the script's share if that was paced at its beginning, and otherwise NULL.
+void lanes_end_slow(struct redis *redis, const struct share *owner, uint64_t busy_ns);
 
-// Takes the first sessions of the lane, or the first slow one if that is NULL.
-void batch_begin(struct redis *redis, struct lane *lane);
+// Takes the first of these sessions. `lane` is NULL for a slow script.
+void batch_begin(struct redis *redis, struct lane *lane, GQueue *sessions);
 
 // ---------------------------------------------------------------- blocking.c
 

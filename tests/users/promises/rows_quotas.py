@@ -194,6 +194,19 @@ def a_slow_upload_delays_nobody_else(case):
     upload.result()
 
 
+@row(only=once)
+def a_slow_upload_of_a_slow_script_delays_no_other_script(case):
+    case.use_gateway(redis="listen = 127.0.0.1:0\nscript_time = 5s")
+    hog, other = case.door(quota="requests=20"), case.door()
+    script = "for i = 1, 10000000 do end return redis.call('set', KEYS[1], ARGV[1])"
+    upload = in_background(hog.call, "EVAL", script, 1, case.mine + "slow", "x" * 2**20)
+    eventually(lambda: metric(case, "commits_total") == 1, "the upload")
+    assert other.call("EVAL", script, 1, case.mine + "fast", "x") == "OK"
+    assert metric(case, "redis_scripts_slow_total") == 2 and not upload.done()
+    set_quota(case, hog.user)
+    upload.result()
+
+
 @row(only=at_gateways)
 def full_buffers_leave_room_for_another_identity(case):
     case.use_gateway(limits="buffers = 64MiB")
