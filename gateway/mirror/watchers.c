@@ -58,6 +58,7 @@ static void set_queue(struct watcher *watcher, struct fair_queue *queue) {
 
 static void set_state(struct mirror *mirror, struct watcher *watcher, enum watcher_state state) {
     watcher->state = state;
+    if (state != WATCHER_BEHIND) watcher->is_excused = false;
     set_queue(watcher, state == WATCHER_BEHIND ? &mirror->watchers.behind : NULL);
 }
 
@@ -73,6 +74,7 @@ static bool lacks_nothing(const struct mirror *mirror, const struct watcher *wat
 void watcher_add(struct mirror *mirror, struct watcher *watcher) {
     watcher->events = g_ptr_array_new();
     watcher->queue = NULL;
+    watcher->is_excused = false;
     join_bucket(&mirror->watchers, watcher);
     set_state(mirror, watcher, lacks_nothing(mirror, watcher) ? WATCHER_CURRENT : WATCHER_BEHIND);
     metrics[GAUGE_WATCHERS]++;
@@ -112,6 +114,7 @@ static void leave_table_behind(struct mirror *mirror, GHashTable *table, uint64_
     for (gpointer bucket; g_hash_table_iter_next(&each, NULL, &bucket);) {
         for (GList *link = ((struct bucket *)bucket)->watchers.head; link; link = link->next) {
             struct watcher *watcher = link->data;
+            watcher->is_excused |= watcher_has_all(watcher);
             leave_behind(mirror, watcher, next);
             if (other_cluster) watcher->next = 0; // below every floor
         }
@@ -266,9 +269,10 @@ void watchers_work(struct mirror *mirror) {
     deliver_due(mirror);
     for (GQueue *line;
          !slice_is_over(&slice) && (line = fair_next(&mirror->watchers.behind)) != NULL;) {
-        struct share *share = ((struct watcher *)line->head->data)->share;
+        struct watcher *watcher = line->head->data;
+        struct share *share = watcher->is_excused ? NULL : watcher->share;
         int64_t before = slice.left;
-        take_turn(mirror, line->head->data, &slice);
+        take_turn(mirror, watcher, &slice);
         share_charge(share, (uint64_t)(before - slice.left) * UNIT_NS);
     }
 }

@@ -243,6 +243,36 @@ static void watchers_take_turns(void **state) {
     }
 }
 
+// Many events for many watchers leave all watchers behind.
+static void a_watcher_pays_only_for_history_that_it_has_asked_for(void **state) {
+    static const struct watcher_hooks hooks = {deliver};
+    static struct watcher crowd[300], own[CROWD];
+    struct mirror *mirror = open_mirror(16 * MIB);
+    share_set_quotas(other, (struct share_quotas){100});
+    for (size_t i = 0; i < G_N_ELEMENTS(crowd); i++) {
+        crowd[i] = (struct watcher){&hooks, {TEXT("a0"), TEXT("a:")}, 2, hog};
+        watcher_add(mirror, &crowd[i]);
+    }
+    for (int is_old = 0; is_old < 2; is_old++) {
+        for (size_t i = 0; i < CROWD; i++) {
+            own[i] = (struct watcher){&hooks, {TEXT("b0"), TEXT("b:")}, 2, other};
+            watcher_add(mirror, &own[i]);
+        }
+        for (int i = 0; !is_old && i < 2000; i++) {
+            g_autofree char *name = g_strdup_printf("a%d", i);
+            add(mirror, 2, name, "v");
+        }
+        if (!is_old) mirror_advance(mirror, 2, 0, 0);
+        assert_int_equal(own[0].state, WATCHER_BEHIND);
+        work(mirror);
+        assert_int_equal(share_admit_now(other), !is_old);
+        for (size_t i = 0; i < CROWD; i++) watcher_remove(mirror, &own[i]);
+    }
+    for (size_t i = 0; i < G_N_ELEMENTS(crowd); i++) watcher_remove(mirror, &crowd[i]);
+    share_set_quotas(other, (struct share_quotas){0});
+    mirror_free(mirror);
+}
+
 // The history has no room, and the line with the oldest event is not the next one.
 static void the_events_of_each_line_stay_until_they_are_delivered(void **state) {
     static const struct watcher_hooks hooks = {deliver};
@@ -405,6 +435,7 @@ SUITE(mirror_shares) {
         TEST(an_identity_that_was_served_last_does_not_pass_an_older_wait),
         TEST(chores_take_turns_and_are_charged),
         TEST(watchers_take_turns),
+        TEST(a_watcher_pays_only_for_history_that_it_has_asked_for),
         TEST(the_events_of_each_line_stay_until_they_are_delivered),
         TEST(a_paced_identity_waits_only_for_itself_and_nobody_for_it),
         TEST(identities_take_turns_with_large_commits),
