@@ -79,9 +79,8 @@ static bool holds_refusal(const struct rpc_call *call) {
 static void announce(struct rpc_call *call);
 
 static void end_input(struct rpc_call *call) {
-    bool was_held = holds_refusal(call) && call->is_answered;
     call_end_input(call);
-    if (!was_held) return;
+    if (!call->is_answered || call->has_sent_head) return;
     announce(call);
     connection_touch(call->connection);
 }

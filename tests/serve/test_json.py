@@ -2,6 +2,7 @@
 import base64
 import json
 import re
+import time
 
 from support import ServerTest
 from wire import eventually
@@ -155,6 +156,17 @@ class Json(ServerTest):
         self.assertEqual(client.streams[short].headers, {})
         client.send(short, b"{}", end=True)
         self.assertEqual(client.finish(short).headers[":status"], "403")
+
+    def test_a_refusal_that_waits_outlasts_a_late_admission(self):
+        client = self.server.http2()
+        headers = {"content-type": "application/json", "content-length": "2", "token": "later", "grpc-timeout": "50m"}
+        number = client.begin("/v3/echo", headers)
+        client.sync()
+        time.sleep(0.1)
+        client.sync()
+        self.server.fetch("GET", "/admit?all")
+        client.send(number, b"{}", end=True)
+        self.assertEqual(client.finish(number).headers[":status"], "504")
 
     def test_http2_serves_json_and_pages_too(self):
         client, plain = self.server.http2(), {"content-type": "application/json"}
