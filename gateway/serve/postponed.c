@@ -21,22 +21,22 @@ static void resume(struct rpc_call *call) {
 
 static void retry(int fd, short what, void *context) {
     struct server *server = context;
-    size_t refused_bytes = SIZE_MAX;    // by the server as a whole, which takes long to find out
-    const struct share *refused = NULL; // another one may still get room
+    // By share: the bytes that the server as a whole has refused, which takes long to find out.
+    g_autoptr(GHashTable) refused = g_hash_table_new(NULL, NULL);
     for (GList *link = server->postponed.head, *next; link != NULL; link = next) {
         struct rpc_call *call = link->data;
         size_t bytes = call->wanted_bytes;
+        size_t refused_bytes =
+            GPOINTER_TO_SIZE(g_hash_table_lookup(refused, call->connection->share));
         next = link->next;
         if (call->is_answered || call->connection->is_crowded ||
-            (call->connection->share == refused && bytes >= refused_bytes / 2) ||
+            (refused_bytes != 0 && bytes >= refused_bytes / 2) ||
             !budget_is_within_share(call->connection, OUTPUT, bytes))
             continue;
-        if (budget_has_room(call->connection, OUTPUT, bytes)) {
+        if (budget_has_room(call->connection, OUTPUT, bytes))
             resume(call);
-        } else {
-            refused = call->connection->share;
-            refused_bytes = bytes;
-        }
+        else
+            g_hash_table_insert(refused, call->connection->share, GSIZE_TO_POINTER(bytes));
     }
     if (server->postponed.length > 0) timer_start(server->retry, RETRY_NS);
 }
