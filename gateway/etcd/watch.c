@@ -7,8 +7,8 @@
 #include "view.h"
 
 #define NO_WATCH (-1)
-#define GATEWAY_BYTES_MAX                                                                          \
-    (1024 * MIB) // of all watches. That is more than a million with usual keys
+// The memory of all watches. It has room for more than a million with usual keys.
+#define GATEWAY_BYTES_MAX (1024 * MIB)
 #define CHECKED_WATCHES_MAX                                                                        \
     10000u               // beyond this, the next tick answers all requests for progress together
 #define WATCH_BYTES 512u // without its range
