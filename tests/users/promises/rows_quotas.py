@@ -329,3 +329,26 @@ def the_waiters_of_different_identities_keep_their_order(case):
         assert not is_silent(waiter)
         assert waiter.read() == [key, "x"]
         block(waiter, 3)
+
+
+@row(only=once)
+def a_gateway_stops_while_all_kinds_of_requests_wait(case):
+    case.use_gateway(cluster=f"endpoints = {case.world.endpoints}\ntimeout = 5s")
+    redis = case.door()
+    etcd = [Etcd(case, redis.user) for _ in range(12)]
+    case.cleanups += [door.close for door in etcd]
+    connections = [RedisConnection(redis) for _ in range(12)]
+    etcd[0].watch(case.mine)
+    connections[0].pipeline(["HELLO", 3], ["CLIENT", "TRACKING", "ON"], ["GET", case.mine], ["PSUBSCRIBE", "*a*"])
+    connections[1].send(["BLPOP", case.mine + "list", 0])
+    set_quota(case, redis.user, "requests=20")
+    redis.get(case.mine)
+    for number in 2, 3:
+        connections[number].send(["SET", f"{case.mine}{number}", "x" * 2**20])
+    eventually(lambda: metric(case, "commits_total") > 0, "an upload")
+    for connection in connections[4:]:
+        connection.send(*[["EVAL", "for i = 1, 10000000 do end", 0]] * 20)
+    for door in etcd[1:]:
+        in_background(door.get, case.mine)
+    eventually(lambda: metric(case, "requests_paced") >= 10, "the requests")
+    case.gateway.stop()
