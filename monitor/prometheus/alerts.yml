@@ -442,6 +442,15 @@ groups:
           summary: "Gateway {{ $labels.instance }} is at a limit, and refuses clients ({{ $labels.cause }})"
           description: >-
             Find the client that causes it, or raise the limit that this metric stands for. (docs/operating/gateway.md)
+      - alert: ConclaveGatewayHandshakesFail
+        expr: increase(conclave_gateway_tls_failures_total[5m]) > 2
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Clients keep failing to set up TLS with gateway {{ $labels.instance }}"
+          description: >-
+            Its log names the clients and the reason. If all fail, check the names in [tls] certificate, and the
+            authorities that both sides trust.
       - alert: ConclaveGatewayDiskErrors
         expr: increase(conclave_gateway_mirror_file_errors_total[1h]) > 0
         labels: {severity: warning}

@@ -427,6 +427,15 @@ tests:
   - interval: 1m
     input_series:
       - *scraped
+      - {series: 'conclave_gateway_tls_failures_total{job="other-conclave",instance="g"}', values: 0+1x30}
+      - {series: 'conclave_gateway_tls_failures_total{job="other-conclave",instance="once"}', values: 0x16 50x13}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewayHandshakesFail"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
       - {series: 'conclave_gateway_mirror_file_errors_total{job="other-conclave",instance="g"}', values: 0+1x30}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
