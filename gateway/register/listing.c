@@ -149,7 +149,8 @@ static void note_refusal(struct registrar *registrar) {
     if (!listing->is_refused)
         log_line(LEVEL_WARNING,
                  "the nodes do not let this identity register, so the gateway works as if it were "
-                 "the only one. With several gateways, add it to the nodes' [security] gateways");
+                 "the only one. Check its credentials. With several gateways, add it to the nodes' "
+                 "[security] gateways");
     listing->is_refused = true;
     listing->retry_ns = registrar_now_ns(registrar) + DENIED_NS;
 }
@@ -254,10 +255,18 @@ static void tell_apart(struct registrar *registrar) {
              "read");
 }
 
+// A denial that came from bad credentials says nothing about good ones.
+static void notice_good_credentials(struct listing *listing) {
+    bool is_shut_out = metrics[GAUGE_CREDENTIALS_REFUSED] != 0;
+    if (listing->was_shut_out && !is_shut_out) listing->retry_ns = 0;
+    listing->was_shut_out = is_shut_out;
+}
+
 // A gateway that loads its keys again cannot serve. So it leaves, and comes back as the youngest.
 void listing_work(struct registrar *registrar, uint64_t now_ns) {
     struct listing *listing = &registrar->listing;
     const struct keyspace *keyspace = registrar->keyspace;
+    notice_good_credentials(listing);
     bool is_open = mirror_state(keyspace->mirror)->open;
     bool is_apart = !may_try(keyspace);
     bool is_useless = !is_open || is_apart || (listing->is_refused && now_ns < listing->retry_ns);

@@ -17,6 +17,7 @@ struct listing {
     bool is_created, is_written; // its entry has a first version, and a later one
     bool has_no_room, is_refused;
     bool was_told_apart;
+    bool was_shut_out; // the cluster has not accepted its credentials at the last look
     uint64_t leave_ns; // when it begins to revoke the lease. 0: it stays
 
     struct job job;

@@ -29,4 +29,17 @@ kill -CONT "${CLUSTER_PID[1]}"
 eventually "the leader" metric_is has_leader 1
 prints PONG redis_as alice ping
 prints OK redis auth bob "$(password_of bob)"
+
+headline "a gateway that was revoked registers again as soon as it has new credentials"
+eventually "its entry" metric_is registered 1
+conclave identity revoke gateway
+eventually "the refusal" metric_is credentials_refused 1
+chmod 644 listener.key # its entry must get a warning
+shows gateway1.log 'do not let this identity register'
+denied_s=$SECONDS
+eventually "the loss of its entry" metric_is registered 0
+conclave credentials new gateway --authority keys/authority --out new.pem
+mv new.pem gateway.pem
+eventually "its new entry" metric_is registered 1
+[ $((SECONDS - denied_s)) -lt 50 ] || die "it has waited for a minute, as for an identity that may not register"
 users_end
