@@ -138,6 +138,7 @@ revoked leaked
 headline "a restore and a recovery can revoke everything"
 start_with_new_credentials() { # FILE
     said "All credentials from before"
+    said "gateways, use .conclave credentials renew"
     issue admin "$1"
     export CONCLAVE_CREDENTIALS=$keys/$1.pem
     cluster_start 1 2 3

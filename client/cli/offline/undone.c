@@ -53,8 +53,9 @@ void undone_tell_all_revoked(uint64_t revoked_s) {
     output_error(
         "warning",
         "All credentials from before %s are revoked, also those of administrators. Make new "
-        "ones with 'conclave credentials new NAME', first for an administrator. Then repeat "
-        "later changes of roles and identities. All nodes must run this release or a later one.",
+        "ones with 'conclave credentials new NAME', first for an administrator. For the "
+        "directories of gateways, use 'conclave credentials renew'. Then repeat later changes of "
+        "roles and identities. All nodes must run this release or a later one.",
         date_text(wire_limit_at(revoked_s), limit));
     for (uint64_t now_s;
          (now_s = (uint64_t)time(NULL)) >= revoked_s && now_s < wire_limit_at(revoked_s);)
