@@ -126,7 +126,8 @@ class Library(Door):
     @staticmethod
     def check(status, error):
         if status != 0:
-            is_denial = status == REFUSED or "have expired" in error
+            says_denied = "Denied." in error or "not allowed" in error or "not accepted" in error
+            is_denial = (status == REFUSED and says_denied) or "have expired" in error
             raise (Full if "quota" in error else Denied if is_denial else AssertionError)(error)
 
     def run(self, *words, **more):
