@@ -29,7 +29,8 @@ static enum machine_fault check_noop(struct machine *m, const void *data, uint32
 static enum machine_fault check_tick(const struct machine *m, uint64_t index,
                                      const struct wire_request *request) {
     if (request->applied >= index) return MACHINE_FAULT_ENTRY;
-    if (request->applied < m->hashes_from) return MACHINE_FAULT_NONE; // this node lacks that hash
+    if (request->applied < m->hashes_from || m->head.applied - request->applied >= MACHINE_HASHES)
+        return MACHINE_FAULT_NONE; // this node lacks that hash
     uint64_t ours = m->hashes[request->applied % MACHINE_HASHES];
     return ours == request->state_hash ? MACHINE_FAULT_NONE : MACHINE_FAULT_DIVERGED;
 }
@@ -170,8 +171,6 @@ static void roll_hash(struct machine *m, uint8_t type, const void *data, uint32_
     if (reply->value_length > 0) hash = hash_bytes(hash, reply->value, reply->value_length);
     m->head.hash = hash;
     m->hashes[m->head.applied % MACHINE_HASHES] = m->head.hash;
-    if (m->head.applied - m->hashes_from >= MACHINE_HASHES)
-        m->hashes_from = m->head.applied - MACHINE_HASHES + 1;
 }
 
 void machine_apply(struct machine *m, uint64_t index, uint64_t term, uint64_t time_ns, uint8_t type,

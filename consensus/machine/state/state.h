@@ -193,7 +193,7 @@ struct machine {
     struct wheel lease_wheel, wait_wheel, key_wheel;
 
     uint64_t hashes[MACHINE_HASHES]; // head.hash after each entry, by log index % MACHINE_HASHES
-    uint64_t hashes_from;            // log index of the oldest one
+    uint64_t hashes_from;            // log index of the first one since a start or restore
 
     // The entry that is being applied.
     uint64_t term;

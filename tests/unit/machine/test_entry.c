@@ -1,6 +1,7 @@
 // Log entries as such: the first one sets the limits, ticks compare replicas, and some entries must
 // stop a node.
 #include "harness.h"
+#include "machine/state/state.h"
 #include "suite.h"
 
 static const struct machine_limits limits = {
@@ -204,6 +205,20 @@ static void a_tick_with_another_hash_stops_the_node(void **state) {
     }
 }
 
+static void a_tick_is_compared_while_its_hash_is_known(void **state) {
+    for (uint32_t behind = MACHINE_HASHES - 1; behind <= MACHINE_HASHES; behind++) {
+        struct lab *lab = lab_open(&limits);
+        struct client client = client_open(lab);
+        uint64_t lease = grant(lab, &client, 60000);
+        uint64_t index = machine_applied(lab->machine), hash = machine_hash(lab->machine);
+        while (machine_applied(lab->machine) - index < behind) keepalive(lab, &client, lease);
+        tick_raw(lab, index, ~hash);
+        assert_int_equal(machine_fault(lab->machine),
+                         behind < MACHINE_HASHES ? MACHINE_FAULT_DIVERGED : MACHINE_FAULT_NONE);
+        lab_close(lab);
+    }
+}
+
 static void a_restored_machine_compares_from_its_snapshot_on(void **state) {
     for (int round = 0; round < 4; round++) {
         struct lab *lab = lab_open(&limits);
@@ -318,6 +333,7 @@ SUITE(machine_entry) {
         cmocka_unit_test(the_hash_tells_histories_apart),
         cmocka_unit_test(a_tick_carries_time_and_agrees),
         cmocka_unit_test(a_tick_with_another_hash_stops_the_node),
+        cmocka_unit_test(a_tick_is_compared_while_its_hash_is_known),
         cmocka_unit_test(a_restored_machine_compares_from_its_snapshot_on),
         cmocka_unit_test(a_machine_emptied_by_a_refusal_starts_anew),
         cmocka_unit_test(malformed_entries_stop_the_node),
