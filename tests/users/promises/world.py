@@ -102,7 +102,9 @@ class World:
                 text = re.sub("log_size = .*\n", "", file.read()) + SMALL_NODE
                 file.seek(0)
                 file.write(text if is_byzantine else text.replace("pre_shared = off", "pre_shared = on"))
-            self.nodes.append(Server(f"node{id}", f"{node_build}/dataplane/conclaved", "--config", file.name))
+            # A secure node lets nobody trace it, which LeakSanitizer would have to.
+            program = "env", "LSAN_OPTIONS=detect_leaks=0", f"{node_build}/dataplane/conclaved"
+            self.nodes.append(Server(f"node{id}", *program, "--config", file.name))
         self.node = self.nodes[0]
         self.admin("role", "set", "mirror", "read:")
         self.admin("identity", "set", "conclave://gateway", "mirror")
