@@ -11,7 +11,7 @@ struct standing {   // of the gateway's credentials
     uint64_t inode, look_ns;
     struct timespec changed;
     uint64_t failures; // to use their file, in a row
-    bool was_refused; // in the follower's last failure
+    bool was_refused;  // in the follower's last failure
 };
 
 struct cluster {

@@ -56,8 +56,9 @@ static uint64_t bytes_of(const struct watch *watch) {
 }
 
 static void charge(const struct watch *watch, int64_t sign) {
+    int64_t bytes = (int64_t)bytes_of(watch);
     share_hold(watch->watcher.share, SHARE_WATCHES, sign);
-    share_hold(watch->watcher.share, SHARE_WATCH_BYTES, sign * (int64_t)bytes_of(watch));
+    share_hold(watch->watcher.share, SHARE_WATCH_BYTES, sign * bytes);
     metrics[GAUGE_WATCH_BYTES] = shares_total(SHARE_WATCH_BYTES);
 }
 

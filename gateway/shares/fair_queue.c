@@ -4,9 +4,9 @@
 static struct fair_line *find_line(struct fair_queue *queue, uint32_t number) {
     if (queue->lines == NULL) queue->lines = g_ptr_array_new_with_free_func(g_free);
     if (number >= queue->lines->len) g_ptr_array_set_size(queue->lines, (gint)number + 1);
-    gpointer *line = &queue->lines->pdata[number];
-    if (*line == NULL) *line = g_new0(struct fair_line, 1);
-    return *line;
+    struct fair_line *line = queue->lines->pdata[number];
+    if (line == NULL) queue->lines->pdata[number] = line = g_new0(struct fair_line, 1);
+    return line;
 }
 
 // An empty line does not keep its place, or a new item could pass older ones.
