@@ -348,8 +348,8 @@ static uint16_t check_upload(const struct machine *m, uint32_t stamp,
 // ---------------------------------------------------------------- requests
 
 // The switch has no default, so the compiler demands a case for each kind of names.
-static uint16_t check_names(const struct machine *m, uint32_t stamp,
-                            const struct wire_request *request) {
+uint16_t access_check_names(const struct machine *m, const struct wire_request *request) {
+    uint32_t stamp = request->head.flags;
     const struct wire_operation *operation = wire_operation(request->op);
     struct prefix name = {wire_request_name(request), request->name_length};
     uint32_t needs = operation->needs;
@@ -395,5 +395,5 @@ uint16_t machine_denial(const struct machine *m, const struct wire_request *requ
     uint32_t stamp = request->head.flags;
     if (!is_limited(stamp)) return 0;
     uint16_t denial = access_check_stamp(m, stamp);
-    return denial != 0 ? denial : check_names(m, stamp, request);
+    return denial != 0 ? denial : access_check_names(m, request);
 }

@@ -103,6 +103,9 @@ query_fn access_read_rights;
 uint16_t access_check_step(const struct machine *m, uint32_t stamp, const struct wire_step *step,
                            const struct key *key);
 
+// machine_denial() for a request whose stamp is valid and has limits.
+uint16_t access_check_names(const struct machine *m, const struct wire_request *request);
+
 // 0 if the stamp is still valid, else WIRE_DENIED_IDENTITY.
 static inline uint16_t access_check_stamp(const struct machine *m, uint32_t stamp) {
     bool valid = stamp == 0 || wire_stamp_owner(stamp) == WIRE_OWNER_ADMINISTRATOR ||

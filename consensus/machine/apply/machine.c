@@ -124,7 +124,7 @@ is_excused(const struct machine *m, const struct wire_request *request, uint16_t
 
 static void execute_if_allowed(struct machine *m, const struct wire_request *request,
                                struct machine_reply *reply) {
-    uint16_t denial = m->owner >= WIRE_OWNER_FIRST ? machine_denial(m, request) : 0;
+    uint16_t denial = m->owner >= WIRE_OWNER_FIRST ? access_check_names(m, request) : 0;
     command_fn *execute = runs[WIRE_OPERATION_ROW(request->op)].in_session;
     if (denial != 0 && !is_excused(m, request, denial)) {
         access_deny(reply, denial);
