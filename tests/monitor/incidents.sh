@@ -29,7 +29,7 @@ for node in 1 2 3; do
     set_key $node pre_shared off
     set_key $node listen "$(status_address $node)"
 done
-small_disk 3 48
+small_disk 3 80 # the log and the snapshots of the last incident take 44 MiB
 users_start
 make_user team read,write:team/
 cp gateway.pem own.pem
