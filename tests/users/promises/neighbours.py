@@ -5,6 +5,7 @@ Then it floods that gateway with one kind of request after the other. The neighb
 an idle one, and the median of the ratios counts. Run this through tests/own_network.sh, on a quiet machine.
 """
 import argparse
+import itertools
 import multiprocessing
 import os
 import re
@@ -26,15 +27,29 @@ RATE = "requests=100"
 CONNECTIONS, FLOODERS, KEYS = 100, 4, 5000
 FLOODS = {
     "reads": (Etcd, lambda door, key: door.get_stale(key)),
-    "lists": (Etcd, lambda door, key: door.list(key)),
+    "lists": (Etcd, lambda door, key: skim_range(door, key)),
     "writes": (Etcd, lambda door, key: door.put(key, "x" * 8000)),
     "uploads": (Etcd, lambda door, key: door.put(key, "x" * 2**20)),
     "watches": (Etcd, lambda door, key: door.call("election/observe", name="")),
     "pipelines": (Redis, lambda door, key: door.connection.pipeline(*[["GET", key]] * 200)),
-    "keys": (Redis, lambda door, key: door.call("KEYS", "*")),
+    "keys": (Redis, lambda door, key: skim_keys(door.connection)),
     "messages": (Redis, lambda door, key: door.notify(key, "x")),
     "scripts": (Redis, lambda door, key: door.call("EVAL", "while true do end", 0)),
 }
+
+
+# The hog reads long replies without parsing them. That would keep a CPU busy for much longer than the gateway's work,
+# and the neighbour would wait for the hog's process, which in real life runs on another machine.
+def skim_range(door, prefix):
+    body = {"key": prefix, "range_end": prefix[:-1] + "0"}
+    assert len(door.post(door.connection, "kv/range", body).read()) > 100 * KEYS
+
+
+def skim_keys(connection):
+    connection.send(["KEYS", "*"])
+    count = int(connection.file.readline().removeprefix(b"*"))
+    assert count >= KEYS
+    list(itertools.islice(connection.file, 2 * count))
 
 
 def set_quotas(case, hog, quotas):
