@@ -1,4 +1,4 @@
-# Short programs, one for each recipe. The tests run them as docs/recipes.md and docs/recipes-data.md show.
+# Short programs, one for each recipe. The tests run them as docs/guides/recipes.md and docs/guides/recipes-data.md show.
 examples = []
 foreach name : ['barrier', 'cache', 'config', 'counter', 'latch', 'leader', 'members', 'paused_holder', 'partitions',
     'rate', 'readers', 'semaphore']
@@ -7,7 +7,7 @@ endforeach
 example_path = environment()
 example_path.prepend('PATH', meson.current_build_dir())
 example_path.prepend('PATH', meson.current_source_dir())
-foreach name, file : {'recipes': '../docs/recipes.md', 'recipes_data': '../docs/recipes-data.md',
+foreach name, file : {'recipes': '../docs/guides/recipes.md', 'recipes_data': '../docs/guides/recipes-data.md',
     'lost': 'lost.txt', 'from_etcd': '../tests/transcript/from_etcd.txt'}
   test('examples_' + name, transcript_runner, args: [conclave_cli, files(file)], env: example_path,
     depends: examples, suite: 'transcript', timeout: 180, priority: 5)

@@ -271,7 +271,7 @@ compare() { # quick|compare ARGUMENT...
     take_options "--rounds= --only= --seconds= --systems= --brief --no-page" "${@:2}"
     check_names --systems "$COMPARE_SYSTEMS"
     compare_extent "$1"
-    local rounds=$COMPARE_ROUNDS settings started=$SECONDS order page=docs/performance.md
+    local rounds=$COMPARE_ROUNDS settings started=$SECONDS order page=docs/reference/performance.md
     [ "$1" = compare ] && [ -z "${OPTION[--no-page]:-}${OPTION[--systems]:-}" ] || page=''
     BIN=$PWD/build-release
     compare_prepare

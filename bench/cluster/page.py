@@ -1,4 +1,4 @@
-"""Writes the figures of docs/performance.md and README.md from the results of page.sh: page.py RESULTS SOURCE-TREE
+"""Writes the figures of docs/reference/performance.md and README.md from the results of page.sh: page.py RESULTS SOURCE-TREE
 
 A block without results says so. It never keeps the figures of an earlier run."""
 import json
@@ -88,12 +88,12 @@ def main(results: Path, tree: Path) -> None:
     if not blocks["machine"]:
         sys.exit(f"error: {results} has no results: run ./scripts/bench page without --render")
     blocks |= {part: saved(results / f"{part}.md") for part in ("kept", "core", "tail")}
-    blocks |= comparison_blocks(results / "compare.jsonl", tree / "docs/compare.svg")
+    blocks |= comparison_blocks(results / "compare.jsonl", tree / "docs/images/compare.svg")
     for name, text in blocks.items():
-        replace_block(tree / ("README.md" if name == "speed" else "docs/performance.md"), name, text or MISSING)
+        replace_block(tree / ("README.md" if name == "speed" else "docs/reference/performance.md"), name, text or MISSING)
         if not text:
             print(f"  no results for: {name}")
-    print(f"  written from {results}: docs/performance.md, docs/compare.svg, README.md")
+    print(f"  written from {results}: docs/reference/performance.md, docs/images/compare.svg, README.md")
 
 
 if __name__ == "__main__":

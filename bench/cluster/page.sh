@@ -1,4 +1,4 @@
-# ./scripts/bench page: takes all figures of docs/performance.md in one run; sourced by scripts/bench.
+# ./scripts/bench page: takes all figures of docs/reference/performance.md in one run; sourced by scripts/bench.
 # shellcheck shell=bash
 #
 # Each benchmark runs as a process of its own, so that its failure does not end the others. The names of a part's files

@@ -4,7 +4,7 @@
 // The state depends only on these entries, never on a clock. So all nodes that have applied the
 // same entries have the same state, and their machine_hash() is equal.
 //
-// docs/semantics.md describes what each operation promises. Some principles:
+// docs/reference/semantics.md describes what each operation promises. Some principles:
 //   - Fencing tokens come from log indices. So they rise strictly, even if the leader changes, a
 //     node restarts from a snapshot, or a lock's record is deleted in between (Kleppmann 2016, "How
 //     to do distributed locking").
@@ -29,7 +29,7 @@
 #include "feature_levels.h"
 #include "node_report.h"
 
-// Clock rates differ by at most 1/1000 (e in docs/semantics.md). The cluster adds this to each TTL.
+// Clock rates differ by at most 1/1000 (e in docs/reference/semantics.md). The cluster adds this to each TTL.
 #define MACHINE_DRIFT_DIVISOR 1000u
 // If the table of sessions is full, a new session replaces one that has been idle for at least this
 // time. Clients do not retry for that long.

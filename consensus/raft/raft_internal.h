@@ -39,7 +39,7 @@
 // other. Most take less than a millisecond, but on common disks one in a thousand takes 20 ms.
 #define RAFT_ELECTION_NS_ENOUGH (100 * MS_NS)
 
-// The clocks of two machines run apart by at most one part in 1000 (docs/semantics.md).
+// The clocks of two machines run apart by at most one part in 1000 (docs/reference/semantics.md).
 #define RAFT_CLOCK_RATES 1000u
 // The leader remembers when it sent this many heartbeats. Usually that covers an election timeout.
 #define RAFT_HEARTBEATS 8u

@@ -1,4 +1,4 @@
-// etcd's API, served from the mirror and with commits. docs/compatibility.md is its contract.
+// etcd's API, served from the mirror and with commits. docs/reference/etcd.md is its contract.
 #ifndef CONCLAVE_GATEWAY_ETCD_H
 #define CONCLAVE_GATEWAY_ETCD_H
 

@@ -7,7 +7,7 @@
 #include "common/bytes.h"
 
 #define MS            ((int64_t)1000000)
-#define DRIFT_DIVISOR 1000u // the bound of docs/semantics.md
+#define DRIFT_DIVISOR 1000u // the bound of docs/reference/semantics.md
 // Less is noise. In the Byzantine mode, a barrier has the time of the last entry.
 #define LOSS_IN_NEW_TERM_NS (20 * MS)
 #define LOSS_NS             (1000 * MS)

@@ -1,4 +1,4 @@
-// Clusters that divide their names among several Raft groups (docs/semantics.md, "Groups"). Most
+// Clusters that divide their names among several Raft groups (docs/reference/semantics.md, "Groups"). Most
 // clusters have a single group and don't need this header.
 //
 // Each name belongs to one group, and each handle works with one group. If your program uses one

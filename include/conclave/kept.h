@@ -1,5 +1,5 @@
 // Locks that a handle keeps until another client wants them (conclave_grant_options.keep_ms), and
-// conversions between shared and exclusive. docs/kept-locks.md says when to use them.
+// conversions between shared and exclusive. docs/guides/kept-locks.md says when to use them.
 //
 // They need feature level 12, and end with CONCLAVE_BAD_REQUEST below it. The other clients of the
 // lock can be of any release.

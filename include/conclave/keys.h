@@ -19,7 +19,7 @@
 // A value of more than CONCLAVE_VALUE_MAX bytes is *large*. Besides the statuses named below, all
 // calls can end with CONCLAVE_TIMEOUT, _DENIED, _OTHER_GROUP and _SYSTEM (no memory), and changes
 // with _UNKNOWN. A call that the cluster is too old for ends with CONCLAVE_BAD_REQUEST, and
-// result.reason says so. docs/keys.md has the rules and limits.
+// result.reason says so. docs/guides/keys.md has the rules and limits.
 #include "../conclave.h" // before the guard, because compat.h needs this header
 
 #ifndef CONCLAVE_KEYS_H
@@ -381,7 +381,7 @@ enum conclave_status conclave_decisions_start(conclave_t *handle, const char *pr
                                               conclave_done_fn done, void *context);
 // Deletes an old decision to make room for others, if it has this revision; 0: any revision. The
 // name stays closed for a while: clients that propose a value for it, or read it, get
-// CONCLAVE_COMPACTED (see docs/semantics.md). Result: result.revision. CONCLAVE_OK, _NOT_FOUND,
+// CONCLAVE_COMPACTED (see docs/reference/semantics.md). Result: result.revision. CONCLAVE_OK, _NOT_FOUND,
 // _CONFLICT (result.revision is the decision's revision), _BAD_REQUEST (upgrade all nodes of the
 // cluster first), _UNKNOWN, _TIMEOUT.
 enum conclave_status conclave_forget_start(conclave_t *handle, const char *name, uint64_t revision,

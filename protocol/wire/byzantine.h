@@ -1,4 +1,4 @@
-// The messages between nodes in the Byzantine mode. docs/byzantine-design.md explains the protocol.
+// The messages between nodes in the Byzantine mode. docs/internals/byzantine-design.md explains the protocol.
 //
 // The layout rules of conclave_wire.h apply. Sets of nodes have one bit for each *seat*: the place of a
 // node's id in the sorted list of all ids.

@@ -3,7 +3,7 @@
 // The leader validates the request of a logged operation once, and copies it to the log unchanged.
 // So `wire_request` is also the format of commands in the log.
 //
-// The layout rules of conclave_wire.h also apply here. docs/semantics.md describes what each
+// The layout rules of conclave_wire.h also apply here. docs/reference/semantics.md describes what each
 // operation promises.
 #ifndef CONCLAVE_OPS_H
 #define CONCLAVE_OPS_H
@@ -72,7 +72,7 @@ enum wire_mode { // how a lock is held
 };
 
 enum wire_lease_flag { // bits in the `mode` of LEASE_GRANT
-    // The lease outlasts outages, and lives until an entry ends it: see docs/semantics.md. It is
+    // The lease outlasts outages, and lives until an entry ends it: see docs/reference/semantics.md. It is
     // for the clients of other protocols. LEASE_KEEPALIVE can add this flag.
     WIRE_LEASE_PATIENT = 1,
     WIRE_LEASE_FOR_SHARED = 2, // for shared keys (commit.h), so `read` for some prefix is enough

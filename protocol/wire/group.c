@@ -1,5 +1,5 @@
 // Computes to which Raft group a name belongs. Clients and nodes must use the same rule, so it
-// never changes. docs/semantics.md describes it.
+// never changes. docs/reference/semantics.md describes it.
 //
 // If the name contains text in braces, only the first such text counts, as in Redis Cluster. So
 // "{job7}/input" and "{job7}/output" belong to the same group, and one request can contain both.

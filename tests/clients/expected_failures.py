@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Reads expected_failures.txt. As a plugin of pytest, it marks those tests. As a program, it checks that
-docs/compatibility.md has the same list."""
+docs/reference/etcd.md has the same list."""
 import os
 import sys
 from pathlib import Path
@@ -37,13 +37,13 @@ def pytest_collection_modifyitems(config, items):
 
 
 def main():
-    section = (HERE.parents[1] / "docs/compatibility.md").read_text().partition("\n## Tests of clients\n")[2]
+    section = (HERE.parents[1] / "docs/reference/etcd.md").read_text().partition("\n## Tests of clients\n")[2]
     documented = {line for line in section.splitlines() if line.startswith("| ") and "::" in line}
     listed = {f"| {client} | `{name}` | {reason} |" for client, name, reason in rows()}
     for line in sorted(listed - documented):
-        print(f"add to docs/compatibility.md: {line}")
+        print(f"add to docs/reference/etcd.md: {line}")
     for line in sorted(documented - listed):
-        print(f"only in docs/compatibility.md: {line}")
+        print(f"only in docs/reference/etcd.md: {line}")
     return listed != documented
 
 

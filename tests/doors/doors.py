@@ -1,4 +1,4 @@
-"""All doors. docs/doors.md says how to add one.
+"""All doors. docs/internals/doors.md says how to add one.
 
 In a command or a path, {build} is the build, {clients} the folder of that name, and {cache} that of
 tests/clients/install."""

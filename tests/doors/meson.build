@@ -1,4 +1,4 @@
-# The trial of all doors (docs/doors.md).
+# The trial of all doors (docs/internals/doors.md).
 doors_env = {'PYTHONDONTWRITEBYTECODE': '1'}
 test('doors_checker', find_program('test_checker.py'), env: doors_env, suite: 'trial')
 test('doors_verdict', find_program('test_trial.py'), env: doors_env, suite: 'trial')

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The trial of all doors: clients of each protocol take locks through three gateways, under faults from a seed, and one
-checker judges what they have recorded. docs/doors.md describes it. It needs root.
+checker judges what they have recorded. docs/internals/doors.md describes it. It needs root.
 
 Exit status: 0 passed, 1 failed, 2 a wrong command line, 77 it cannot run here."""
 import argparse

@@ -1,4 +1,4 @@
-// The reference model: what the service must do, written from docs/semantics.md and conclave_ops.h
+// The reference model: what the service must do, written from docs/reference/semantics.md and conclave_ops.h
 // with plain arrays and loops. It applies committed entries (history.h) and returns the answer that
 // each of them must get. It knows nothing of how the product stores its state.
 //

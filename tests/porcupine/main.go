@@ -1,6 +1,6 @@
 // Judges histories with Porcupine. It reads the JSON lines that `sim --history` writes. For each name
 // it searches for an order of the operations that explains all answers. The models (lock.go, key.go)
-// are written separately, from docs/semantics.md. They share only the file format with the checkers of
+// are written separately, from docs/reference/semantics.md. They share only the file format with the checkers of
 // the simulator (tests/model/history.h).
 //
 // Porcupine knows only operations with an answer. So these become operations too, which may take

@@ -1,4 +1,4 @@
-"""The examples of docs/python.md and docs/kept-locks.md."""
+"""The examples of docs/guides/python.md and docs/guides/kept-locks.md."""
 import re
 import unittest
 from pathlib import Path

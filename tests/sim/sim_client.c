@@ -21,7 +21,7 @@ uint64_t client_clock(struct client *client) {
 }
 
 // Does this client's belief count? Not if its clock, or a node's clock, has broken the limits that
-// leases rely on (docs/semantics.md). Until the leases of that time have certainly ended, only
+// leases rely on (docs/reference/semantics.md). Until the leases of that time have certainly ended, only
 // tokens count.
 bool client_in_doubt(const struct client *client) {
     return client->sim->now_ns < client->doubt_ns ||

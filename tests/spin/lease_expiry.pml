@@ -22,7 +22,7 @@
  *     -DGIVEN_ONCE    an expiry that was lost with its leader is not proposed again
  */
 #define TTL    2
-#define DRIFT  1 /* the server waits this much longer than the client: see "Leases" in docs/semantics.md */
+#define DRIFT  1 /* the server waits this much longer than the client: see "Leases" in docs/reference/semantics.md */
 #define NOW_MAX 7
 #define TERMS  3
 #define KEEPALIVES 2

@@ -10,9 +10,9 @@ endforeach
 test('transcript_upgrade', transcript_runner, args: [conclave_cli, files('upgrade.txt')],
   suite: 'transcript', timeout: 180, priority: 5)
 # Runs the examples of the manual.
-test('transcript_manual', transcript_runner, args: [conclave_cli, files('../../docs/cli.md')],
+test('transcript_manual', transcript_runner, args: [conclave_cli, files('../../docs/guides/command-line.md')],
   suite: 'transcript', timeout: 180, priority: 5)
-test('transcript_keys_guide', transcript_runner, args: [conclave_cli, files('../../docs/keys.md')],
+test('transcript_keys_guide', transcript_runner, args: [conclave_cli, files('../../docs/guides/keys.md')],
   suite: 'transcript', timeout: 180, priority: 5)
 # The daemon by itself.
 test('transcript_conclaved', transcript_runner, args: [conclaved, files('conclaved.txt')],

@@ -16,7 +16,7 @@ foreach name, how : {'certificates': [8, true, 'roles', 'certificate'], 'passwor
     timeout: cluster_timeout, priority: how[0])
 endforeach
 
-# The table of the promises on security. docs/verification.md says how to add a row or a column.
+# The table of the promises on security. docs/internals/verification.md says how to add a row or a column.
 promises = [find_program('python3', native: true).full_path(), '-B', files('promises/run.py'), meson.project_build_root()]
 foreach name, options : {'quick': ['--quick', '--doors', '^[a-z]*$'], 'permissions': ['--rows', '^permissions:'],
     'quotas': ['--rows', '^quotas:'], 'revocation': ['--rows', '^revocation:'], 'audit': ['--rows', '^audit:'],

@@ -20,7 +20,7 @@
 // closing it revokes nothing, and releasing its grants sends nothing.
 #include "private.h"
 
-#define DRIFT_DIVISOR 1000u // MACHINE_DRIFT_DIVISOR, the bound e of docs/semantics.md
+#define DRIFT_DIVISOR 1000u // MACHINE_DRIFT_DIVISOR, the bound e of docs/reference/semantics.md
 
 static struct engine_lease *find_lease(const struct engine_locks *locks, uint64_t id) {
     if (id == 0) return NULL;

@@ -40,7 +40,7 @@ void warn_about_unknown_command(const struct link *link, struct bytes name) {
     g_autofree char *shown = g_strescape(text, NULL);
     g_autofree char *line = g_strdup_printf(
         "a script of the Redis user %s has called \"%s\", which the gateway lacks. Its library may "
-        "take that for a busy lock. docs/redis-commands.md lists what exists",
+        "take that for a busy lock. docs/reference/redis-commands.md lists what exists",
         user_of(link), shown);
     warn(line);
 }

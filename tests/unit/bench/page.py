@@ -11,7 +11,7 @@ from typing import Any
 from compare import load
 
 SOURCE = Path(sys.argv[1])
-PAGES = ("docs/performance.md", "README.md")
+PAGES = ("docs/reference/performance.md", "README.md")
 MACHINE = {"commit": "abc", "date": "2000-01-01", "cpu": "a CPU", "cores": "2", "kernel": "6", "file_system": "ext4"}
 
 
