@@ -206,7 +206,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A link of node {{ $labels.member }} is not up ({{ $labels.kind }})"
-          description: "'conclave status' names the link. See networks. (docs/operating/networks.md)"
+          description: "'conclave status' names the link. See networks. (docs/reference/dpdk-ports.md)"
       - alert: ConclaveSettingsDiffer
         expr: conclave:troubles{kind="settings_differ"}
         for: 30m
@@ -276,7 +276,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.member }} has keys, but also serves anybody"
-          description: "Finish securing the cluster. (docs/operating/securing.md)"
+          description: "Finish securing the cluster. (docs/operating/open-to-secure.md)"
       - alert: ConclaveLocksClosed
         expr: conclave:troubles{kind="locks_closed"}
         labels: {severity: info}
@@ -366,7 +366,7 @@ groups:
           summary: "The clock of gateway {{ $labels.gateway }} differs from the time of day that its clients get"
           description: >-
             Correct the clock. If it is the right one, send SIGUSR2 to that gateway.
-            (docs/operating/several-gateways.md)
+            (docs/reference/several-gateways.md)
       - alert: ConclaveGatewaysUnchecked
         expr: conclave:troubles{kind="unchecked",cause="register_too_large"}
         for: 10m
@@ -466,4 +466,4 @@ groups:
         annotations:
           summary: "Gateway {{ $labels.instance }} serves clients, but nodes and other gateways do not know it"
           description: >-
-            Its log names the cause, unless the feature level is still too low. (docs/operating/several-gateways.md)
+            Its log names the cause, unless the feature level is still too low. (docs/reference/several-gateways.md)

@@ -86,8 +86,8 @@ foreach name, how : {
     suite: how[0] > 20 ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: how[0])
 endforeach
 foreach page, seconds : {'addresses': 1, 'backup': 3, 'disks': 2, 'members': 4, 'recovering': 3, 'upgrading': 2,
-    'securing': 3, 'roles': 3, 'revoking': 6}
-  test('operating_' + page, find_program('operating.sh'), args: [meson.project_build_root(), page],
+    'open-to-secure': 3, 'roles': 3, 'revoking': 6}
+  test('operating_' + page.underscorify(), find_program('operating.sh'), args: [meson.project_build_root(), page],
     depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: seconds)
 endforeach
 # These also run gateways, and are skipped in a build without them.

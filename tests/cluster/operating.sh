@@ -44,7 +44,7 @@ start_witness() {
 }
 systemctl() { # VERB conclave. As with Type=notify, a start returns when the node answers.
     [ "${*: -1}" != conclave-gateway ] || { CONCLAVE_KEY_ACCESS=group gateway_start "host$HOST/gateway.ini" && return; }
-    [[ $1 != restart || $page != */secur* || -n $LEDGER ]] || start_witness
+    [[ $1 != restart || ${page##*/} != *secur* || -n $LEDGER ]] || start_witness
     [ "$1" = start ] || cluster_stop "$HOST"
     [ "$1" != stop ] || return 0
     cluster_start "$HOST"
