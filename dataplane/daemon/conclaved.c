@@ -26,7 +26,7 @@
 #include "standard_files.h"
 #include "user.h"
 
-// Exit statuses. They are also in --help and docs/reference/configuration.md.
+// Exit statuses. They are also in --help and docs/reference/settings.md.
 enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2, EXIT_FAILED = 3, EXIT_CARD = 4 };
 
 // How often the main thread checks the node for failures and news, and provides memory for its
@@ -72,7 +72,7 @@ static const char help[] =
     "\n"
     "For metrics and a web page, add [status] with listen = 127.0.0.1:7100 (TCP).\n"
     "This node is open. For files with keys for a secure cluster: conclave cluster new\n"
-    "All settings: docs/reference/configuration.md. To try a cluster in one process: conclave dev\n"
+    "All settings: docs/reference/settings.md. To try a cluster in one process: conclave dev\n"
     "\n"
     "Signals   TERM, INT  stop cleanly          USR1  write all counters to the log\n"
     "          HUP        ignored\n"

@@ -24,7 +24,7 @@ void config_defaults(struct config *config) {
     }
 }
 
-// The times of each profile. docs/reference/configuration.md describes them for operators.
+// The times of each profile. docs/reference/settings.md describes them for operators.
 static const struct {
     uint64_t election_ns;
     uint32_t window_entries;

@@ -126,7 +126,7 @@ void config_store_number(void *config, const struct config_key *key, uint64_t nu
 
 enum config_parsed { CONFIG_PARSED, CONFIG_PARSED_NOT, CONFIG_PARSED_OVERFLOW };
 enum config_parsed config_parse_number(enum config_kind kind, const char *value, uint64_t *number);
-// For example "10ms to 60s", as in error messages and docs/reference/configuration.md.
+// For example "10ms to 60s", as in error messages and docs/reference/settings.md.
 void config_describe_range(const struct config_key *key, char *text, size_t bytes);
 // Writes what is wrong with a value, which values are allowed, and a hint for a common mistake.
 void config_explain(const struct config_key *key, const char *value, const char *problem, char *why,

@@ -1,5 +1,5 @@
 // Whether the tables of a cluster have room for an import. These functions are pure. They count
-// as docs/reference/configuration.md says for [limits].
+// as docs/reference/settings.md says for [limits].
 #ifndef CONCLAVE_IMPORT_ROOM_H
 #define CONCLAVE_IMPORT_ROOM_H
 

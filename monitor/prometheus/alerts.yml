@@ -144,7 +144,7 @@ groups:
           summary: '{{ with $labels.cause }}The table of {{ . }}{{ else }}A table{{ end }} is full, or was lately'
           description: >-
             'conclave status --check' names the table and its setting. Delete what you don't need, or raise [limits] on
-            all nodes. (docs/reference/configuration.md)
+            all nodes. (docs/reference/settings.md)
       - alert: ConclaveTableNearlyFull
         expr: conclave:troubles{kind="table_nearly_full"}
         for: 5m
@@ -153,7 +153,7 @@ groups:
           summary: "{{ with $labels.cause }}The table of {{ . }}{{ else }}A table{{ end }} is nearly full"
           description: >-
             'conclave status --check' names the table and its setting. Delete what you don't need, or raise [limits]
-            before requests are refused. (docs/reference/configuration.md)
+            before requests are refused. (docs/reference/settings.md)
       - alert: ConclaveQuotaReached
         expr: conclave:troubles{kind="over_quota"}
         labels: {severity: warning}
@@ -181,7 +181,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is overloaded, and tells clients to try again"
           description: >-
-            Lower the load, limit it with quotas, or give the stages their own CPUs. (docs/reference/configuration.md,
+            Lower the load, limit it with quotas, or give the stages their own CPUs. (docs/reference/settings.md,
             docs/operating/roles.md)
       - alert: ConclavePacketsLost
         expr: >-
@@ -192,7 +192,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} loses packets because its buffers are full"
-          description: "Run 'conclave tune', and enlarge the buffers in [port]. (docs/reference/configuration.md)"
+          description: "Run 'conclave tune', and enlarge the buffers in [port]. (docs/reference/settings.md)"
       - alert: ConclaveFrequentElections
         expr: conclave:troubles{kind="elections"}
         labels: {severity: warning}

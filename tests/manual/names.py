@@ -47,7 +47,7 @@ def counters() -> set[str]:
 @functools.cache
 def settings() -> set[tuple[str, str]]:
     """The tests config_page and serve_program compare these tables with the parser."""
-    sections = re.findall(r"^## \[(\w+)\](.*?)(?=^## )", (ROOT / "docs/reference/configuration.md").read_text(), re.M | re.S)
+    sections = re.findall(r"^## \[(\w+)\](.*?)(?=^## )", (ROOT / "docs/reference/settings.md").read_text(), re.M | re.S)
     of_nodes = {(section, key) for section, text in sections for key in re.findall(r"^\| `(\w+)` \|", text, re.M)}
     return of_nodes | set(
         re.findall(r"^\| `\[(\w+)\] (\w+)` \|", (ROOT / "docs/operating/gateway.md").read_text(), re.M)

@@ -365,7 +365,7 @@ static void a_place_that_does_not_exist_ends_the_watch(void **state) {
     }
 }
 
-// A new cluster at the same addresses has another id, as docs/reference/configuration.md requires.
+// A new cluster at the same addresses has another id, as docs/reference/settings.md requires.
 static void a_cluster_with_another_id_ends_the_watch(void **state) {
     for (uint32_t given = 0; given < 2; given++) {
         struct engine_options options = harness_options();

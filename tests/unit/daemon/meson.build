@@ -7,7 +7,7 @@ test('config_routes', executable('test_config_routes', 'test_config_routes.c', d
   suite: 'unit')
 test('harden', executable('test_harden', 'test_harden.c', '../../../dataplane/daemon/harden.c',
   dependencies: [cmocka, storage_dep, log_dep, dependency('libseccomp')]), suite: 'unit')
-test('config_page', program, args: ['config_page', meson.project_source_root() / 'docs/reference/configuration.md'],
+test('config_page', program, args: ['config_page', meson.project_source_root() / 'docs/reference/settings.md'],
   suite: 'unit')
 test('knocker', executable('test_knocker', 'test_knocker.c', '../../../dataplane/daemon/knocker.c',
   dependencies: [config_dep, cmocka]), suite: 'unit')

@@ -1,4 +1,4 @@
-// Compares docs/reference/configuration.md with the parser's table: keys, sections, defaults and ranges must
+// Compares docs/reference/settings.md with the parser's table: keys, sections, defaults and ranges must
 // be the same.
 #include <setjmp.h>
 #include <stdarg.h>
