@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Checks that the counters, settings, verbs, options and C names in the manual exist, that it lists every status,
-and that only the pages about versions speak of earlier releases. scripts/check follows the links.
+"""Checks that the counters, settings, verbs, options and C names in the manual exist, and that it lists every status.
+pages.py checks the form of the pages.
 
     tests/manual/names.py CONCLAVE CONCLAVED
 """
@@ -15,8 +15,6 @@ from typing import Iterator
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))]
-MAY_HAVE_HISTORY = {"upgrading.md", "versions.md", "storage-format.md", "performance.md"}
-HISTORY = r"(?i)first release|earlier releases|releases\swithout|this release or|(?:below|before|from) \[?feature level"
 FILE_ENDINGS = {"c", "h", "md", "ini", "pem"}
 CONCLAVE, CONCLAVED = sys.argv[1:]
 
@@ -98,9 +96,6 @@ def problems(page: Path) -> Iterator[str]:
     text = page.read_text()
     for check in wrong_counters, wrong_settings, wrong_commands, wrong_functions:
         yield from check(text)
-    if page.name not in MAY_HAVE_HISTORY:
-        for phrase in re.findall(HISTORY, text):
-            yield f"'{phrase}': such remarks belong in docs/operating/upgrading.md"
     if page.name == "semantics.md":
         for status in re.findall(r'\{CONCLAVE_\w+, "(\w+)"', (ROOT / "client/library/status.c").read_text()):
             if f"`{status}`" not in text.partition("## Status names")[2]:
