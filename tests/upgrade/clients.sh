@@ -55,6 +55,6 @@ finish_transcripts
 for name in elect keys txn watch; do start_transcript "$programs/$name.txt" "$OLD"; done
 start_transcript "$programs/groups.txt" "$OLD"
 finish_transcripts
-for library in "$OLD" "$NEW"; do start_transcript "$source/docs/guides/recipes.md" "$library"; done
+for library in "$OLD" "$NEW"; do start_transcript "$source/docs/recipes.md" "$library"; done
 finish_transcripts
 say "passed"
