@@ -36,7 +36,7 @@
 // changed. Below, "CONCLAVE_OK, _FULL" is short for CONCLAVE_OK and CONCLAVE_FULL.
 //
 // Fill in structs from zeros, which select the defaults; `size` can stay 0. The library copies what
-// you pass. What a callback gets is valid until it returns. docs/guides/c.md explains threads, signals,
+// you pass. What a callback gets is valid until it returns. docs/reference/c.md explains threads, signals,
 // fork(), exit() and symbol versions.
 //
 // This header has handles, leases and locks. It includes the others, except for the last three:
@@ -69,7 +69,7 @@
 extern "C" {
 #endif
 
-#define CONCLAVE_SIZED(name)   __asm__(#name "_v1") // docs/guides/c.md explains these
+#define CONCLAVE_SIZED(name)   __asm__(#name "_v1") // docs/reference/c.md explains these
 #define CONCLAVE_SIZED_2(name) __asm__(#name "_v2")
 
 // ---------------------------------------------------------------- status

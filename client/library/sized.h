@@ -1,4 +1,4 @@
-// The field `size` of the structs that callers fill in: see "Structs" in docs/guides/c.md.
+// The field `size` of the structs that callers fill in: see "Structs" in docs/reference/c.md.
 //
 // A struct must not end with padding. One that has grown is converted by its functions' _v1 symbols.
 #ifndef CONCLAVE_CLIENT_SIZED_H

@@ -1,4 +1,4 @@
-// What an import prints to standard output. docs/guides/importing.md explains the fields.
+// What an import prints to standard output. docs/reference/importing.md explains the fields.
 #ifndef CONCLAVE_IMPORT_REPORT_H
 #define CONCLAVE_IMPORT_REPORT_H
 

@@ -77,7 +77,7 @@ struct conclave_txn; // conclave/compat.h
 
 // Start with zeros, and set only the fields of the operation. The fields of a union share one place.
 struct conclave_request {
-    size_t size;        // see docs/guides/c.md
+    size_t size;        // see docs/reference/c.md
     uint32_t operation; // enum conclave_operation
     uint16_t mode;
     uint16_t space;   // enum conclave_space. Only for the operations that list it

@@ -388,7 +388,7 @@ enum conclave_status conclave_read(conclave_t *handle, const void *name, size_t 
                                    void *buffer, size_t buffer_bytes, struct conclave_entry *entry);
 
 struct conclave_scan { // start with zeros
-    size_t size;       // see docs/guides/c.md
+    size_t size;       // see docs/reference/c.md
     const void *from;  // the range, as in a step
     size_t from_length;
     const void *to;
