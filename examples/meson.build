@@ -1,7 +1,7 @@
 # Short programs, one for each recipe. The tests run them as docs/guides/recipes.md and docs/guides/recipes-data.md show.
 examples = []
-foreach name : ['barrier', 'cache', 'config', 'counter', 'latch', 'leader', 'members', 'paused_holder', 'partitions',
-    'rate', 'readers', 'semaphore']
+foreach name : ['barrier', 'cache', 'config', 'counter', 'first_lock', 'latch', 'leader', 'members',
+    'paused_holder', 'partitions', 'rate', 'readers', 'semaphore']
   examples += executable(name, name + '.c', dependencies: client_dep)
 endforeach
 example_path = environment()

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The ways to get the library and the command line into another project: installed, built without the server's
-# dependencies, and as a subproject from a git URL. Each must run the README's program.
+# dependencies, and as a subproject from a git URL. Each must run examples/first_lock.c.
 #
 #   tests/install.sh BUILD
 set -euo pipefail
@@ -11,7 +11,7 @@ cd "$(dirname "$0")/.."
 source=$PWD work=$(mktemp -d) dev=''
 trap '[ -z "$dev" ] || kill $dev; wait; rm -rf "$work"' EXIT
 quietly() { "$@" > "$work/log" 2>&1 || die "$*: $(tail -n 20 "$work/log")"; }
-sed -n '/^```c$/,/^```$/ {/^```/d; p}' README.md > "$work/example.c"
+cp examples/first_lock.c "$work/example.c"
 run_example() { [[ $("$@") =~ ^token\ [0-9]+$ ]] || die "$* did not print its token"; }
 
 headline "everything, installed"

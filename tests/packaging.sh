@@ -14,7 +14,7 @@ quietly meson install -C "$build" --no-rebuild --destdir "$work/root"
 prefix=$work/root$(meson introspect "$build" --buildoptions | jq -r '.[] | select(.name == "prefix").value')
 
 headline "a CMake project finds both libraries, although the installation has moved"
-sed -n '/^```c$/,/^```$/ {/^```/d; p}' README.md > "$work/example.c"
+cp examples/first_lock.c "$work/example.c"
 cat > "$work/CMakeLists.txt" << 'END'
 cmake_minimum_required(VERSION 3.13)
 project(other C)
@@ -31,7 +31,7 @@ END
 quietly cmake -S "$work" -B "$work/out" -G Ninja -DCMAKE_PREFIX_PATH="$prefix"
 quietly ninja -C "$work/out"
 for program in shared static; do
-    [[ $(CONCLAVE_ENDPOINTS=host:no-port "$work/out/$program") = *no-port* ]] || die "$program does not run the library"
+    [[ $(CONCLAVE_ENDPOINTS=host:no-port "$work/out/$program" 2>&1) = *no-port* ]] || die "$program does not run the library"
 done
 [[ $(ldd "$work/out/shared") = *"$prefix"* && $(ldd "$work/out/static") != *libconclave* ]] || die "the wrong library is linked"
 

@@ -18,12 +18,12 @@ mapfile -t tests < <(jq -r '.[] | select(any(.cmd[]; test("/unit_(wire|raft|mach
 [ ${#tests[@]} != 0 ] || die "no tests were found"
 meson test -C build-arm64 --no-rebuild --print-errorlogs --timeout-multiplier 10 "${tests[@]}"
 
-headline "the README's program and a secure node"
+headline "the first example and a secure node"
 BIN=$PWD/build-arm64/emulated
 for program in client/conclave dataplane/conclaved; do
     printf '#!/bin/sh\nexec qemu-aarch64 %s "$@"\n' "$PWD/build-arm64/$program" | install -D /dev/stdin "$BIN/$program"
 done
-readme_blocks c | aarch64-linux-gnu-gcc -Iinclude -o "$BIN/example" -x c - -x none build-arm64/client/libconclave.a
+aarch64-linux-gnu-gcc -Iinclude -o "$BIN/example" examples/first_lock.c build-arm64/client/libconclave.a
 start_node secure
 prints_token qemu-aarch64 "$BIN/example"
 say "passed"

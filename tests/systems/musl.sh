@@ -36,10 +36,9 @@ for suite in "${suites[@]}"; do
     TEST_SKIP='*openssl*' timeout 480 tests/own_network.sh build-musl/unit_library "client_$suite" build/client/conclave
 done
 
-headline "the README's program, static and dynamic"
-readme_blocks c > build-musl/example.c
-link static build-musl/example.c -static "$library/libconclave.a"
-link shared build-musl/example.c -L"$library" -Wl,-rpath,"$library" -lconclave
+headline "the first example, static and dynamic"
+link static examples/first_lock.c -static "$library/libconclave.a"
+link shared examples/first_lock.c -L"$library" -Wl,-rpath,"$library" -lconclave
 (start_node open; prints_token build-musl/static; prints_token build-musl/shared)
 
 headline "without OpenSSL, credentials are refused"

@@ -12,7 +12,7 @@ for program in build/client/conclave build/dataplane/conclaved; do
     qemu-x86_64 -cpu Nehalem $program --version
 done
 
-readme_blocks c | cc -Iinclude -o build/example -x c - -x none build/client/libconclave.a
+cc -Iinclude -o build/example examples/first_lock.c build/client/libconclave.a
 for kind in open secure; do
     (start_node $kind; prints_token qemu-x86_64 -cpu qemu64 build/example)
 done
