@@ -2,6 +2,8 @@
 """man_page.py PROGRAM
 
 Prints the man page of one of Conclave's programs. All of its text comes from the program's help."""
+from __future__ import annotations
+
 import os
 import re
 import subprocess
@@ -11,6 +13,11 @@ import time
 
 def output_of(*words: str) -> str:
     return subprocess.check_output([sys.argv[1], *words], text=True)
+
+
+def verbs_in(text: str) -> list[str]:
+    """The verbs that `conclave --help`, or a part of it, lists."""
+    return re.findall(r"^  ([a-z-]+(?: [a-z-]+)?) ", text.partition("conclave VERB --help")[0], re.M)
 
 
 def escape(line: str) -> str:
@@ -39,11 +46,12 @@ def main() -> None:
     print_text(text)
     if name == "conclave":
         print(".SH VERBS")
-        for verb in re.findall(r"^  ([a-z-]+(?: [a-z-]+)?) ", text.partition("conclave VERB --help")[0], re.M):
+        for verb in verbs_in(text):
             print(f".SS {escape(verb)}")
             print_text(output_of("help", *verb.split()))
     others = [other for other in ("conclave", "conclaved", "conclave-gateway", "conclave-bench") if other != name]
     print('.SH "SEE ALSO"', ",\n".join(f".BR {escape(other)} (1)" for other in others), sep="\n")
 
 
-main()
+if __name__ == "__main__":
+    main()

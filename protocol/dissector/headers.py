@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Iterable
 
 SIZES = {"char": 1, "uint8_t": 1, "uint16_t": 2, "uint32_t": 4, "uint64_t": 8}
+LARGEST = {"UINT32_MAX": 2**32 - 1, "UINT64_MAX": 2**64 - 1}
 # A last value that only counts the others: WIRE_MODES, WIRE_STATUS_COUNT, WIRE_STEP_KINDS.
 COUNTER = re.compile(r"[A-Z]+_[A-Z]+S|\w+_COUNT|\w+_KINDS")
 
@@ -35,6 +36,9 @@ class Operation:
     fields: list[str]  # the members of wire_request, and "name" and "value", that it must or may have
     tells: list[str]  # what token, amount and value of its reply are
     unit: str | None  # its value is a list of this type
+    must: list[str]  # those of `fields` that it must have
+    feature: str  # such as "FEATURE_COMMITS"
+    served_by: str  # such as "BY_LOG"
 
 
 def find(pattern: str, text: str, what: str) -> re.Match[str]:
@@ -56,10 +60,13 @@ class Headers:
         self.macros = dict(re.findall(r"^#define (\w+) +(.*)$", without_comments(self.text), re.M))
 
     def constant(self, expression: str) -> int:
-        """A number, a macro, a value of an enum, or a sum of them."""
+        """A number, a macro, a value of an enum, or a calculation with them."""
         expression = expression.strip()
-        if "+" in expression:
-            return sum(self.constant(part) for part in expression.split("+"))
+        if not re.fullmatch(r"\w+", expression):
+            numbers = re.sub(r"\w+", lambda word: str(self.constant(word[0])), expression)
+            return int(eval(find(r"\A[\d ()+*/<-]+\Z", numbers, expression)[0].replace("/", "//")))
+        if expression in LARGEST:
+            return LARGEST[expression]
         if re.fullmatch(r"(0x[0-9a-f]+|\d+)(u|ull)?", expression):
             return int(expression.rstrip("ul"), 0)
         if expression in self.macros:
@@ -120,15 +127,23 @@ class Headers:
         )
         operations = {}
         for row in re.split(r"^OPERATION\(", self.table, flags=re.M)[1:]:
-            symbol, number, name = find(r'\A(\w+),\s*(\w+),\s*"(\w+)"', row, f"the row {row.split(',')[0]}").groups()
-            words = re.findall(r"\w+", " ".join(re.findall(r"\.(?:must|may) =([^,)]*)", row)))
-            fields = [with_unit(word.lower(), requests) for word in words]
+            start = r'\A(\w+),\s*(\w+),\s*"(\w+)",\s*(\w+),\s*(\w+)'
+            symbol, number, name, feature, served_by = find(start, row, f"the row {row.split(',')[0]}").groups()
+            must = fields_in(row, "must", requests)
+            fields = must + fields_in(row, "may", requests)
             for field in set(fields) - {*requests, "name", "value"}:
                 raise Unreadable(f"the operation {name} has the field {field}, but struct wire_request does not")
             tells = [with_unit(word.lower(), replies) for word in re.findall(r"\bTELL_(\w+)", row)]
             unit = re.search(r"\.unit = sizeof\((?:struct )?(\w+)\)", row)
-            operations[symbol] = Operation(self.constant(number), name, fields, tells, unit[1] if unit else None)
+            operations[symbol] = Operation(
+                self.constant(number), name, fields, tells, unit[1] if unit else None, must, feature, served_by
+            )
         return operations
+
+
+def fields_in(row: str, column: str, members: list[str]) -> list[str]:
+    words = re.findall(r"\w+", " ".join(re.findall(rf"\.{column} =([^,)]*)", row)))
+    return [with_unit(word.lower(), members) for word in words]
 
 
 def with_unit(word: str, members: list[str]) -> str:
