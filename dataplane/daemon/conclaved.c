@@ -26,7 +26,7 @@
 #include "standard_files.h"
 #include "user.h"
 
-// Exit statuses. They are also in --help and docs/reference/settings.md.
+// Exit statuses. They are also in --help and docs/reference/statuses.md.
 enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2, EXIT_FAILED = 3, EXIT_CARD = 4 };
 
 // How often the main thread checks the node for failures and news, and provides memory for its

@@ -4,7 +4,7 @@
 
 #include "program/configuration.h"
 
-// They are also in --help and docs/operating/gateway.md.
+// They are also in --help and docs/reference/statuses.md.
 enum exit_status { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2, EXIT_FAILED = 3 };
 
 // Runs until a signal stops it, or until it fails.

@@ -49,7 +49,7 @@ static const char help[] =
     "  key = server.key\n"
     "  client_authority = clients.crt\n"
     "\n"
-    "All settings: docs/operating/gateway.md. To try it with a cluster: conclave dev\n"
+    "All settings: docs/reference/settings.md. To try it with a cluster: conclave dev\n"
     "\n"
     "Signals   TERM, INT  stop cleanly          USR1  write all counters to the log\n"
     "          HUP        read the files of [tls] again\n"
