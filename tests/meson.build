@@ -37,8 +37,7 @@ if gateway
   subdir('import')
   subdir('helm')
 endif
-test('manual_names', find_program('manual/names.py'), args: [conclave_cli, conclaved], suite: 'transcript', timeout: 120)
-test('manual_rules', find_program('manual/test_pages.py'), env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'unit')
+subdir('manual')
 subdir('python')
 test('pip', find_program('python/pip.sh'), args: meson.project_build_root(), suite: ['install', 'full'],
   timeout: 400, priority: 50)

@@ -1,22 +1,21 @@
 #!/usr/bin/env python3
-"""Checks that the counters, settings, verbs, options and C names in the manual exist, and that it lists every status.
-pages.py checks the form of the pages.
+"""Checks that the counters, metrics, settings, verbs, options and C names in the manual exist. It takes the first three
+from the reference, which scripts/reference generates. pages.py checks the form of the pages.
 
-    tests/manual/names.py CONCLAVE CONCLAVED
+    tests/manual/names.py CONCLAVE
 """
 import functools
 import re
-import socket
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 from typing import Iterator
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))]
 FILE_ENDINGS = {"c", "h", "md", "ini", "pem"}
-CONCLAVE, CONCLAVED = sys.argv[1:]
+METRICS, SETTINGS = ((ROOT / "docs/reference" / name).read_text() for name in ("metrics.md", "settings.md"))
+(CONCLAVE,) = sys.argv[1:]
 
 
 @functools.cache
@@ -26,30 +25,20 @@ def conclave(*words: str) -> str:
 
 @functools.cache
 def counters() -> set[str]:
-    """The counters of a running node."""
-    with socket.socket(type=socket.SOCK_DGRAM) as probe:
-        probe.bind(("127.0.0.1", 0))
-        address = "%s:%d" % probe.getsockname()
-    with tempfile.TemporaryDirectory() as folder:
-        config = Path(folder, "node.ini")
-        config.write_text(f"[cluster]\nid=1\nnodes=1@{address}\n[node]\nid=1\ndata_dir={folder}/d\ndurability=memory\n")
-        with subprocess.Popen([CONCLAVED, "--config", config], stderr=subprocess.DEVNULL) as node:
-            conclave("put", "ready", "1", "-e", address, "--timeout", "40s")
-            lines = conclave("counters", "--all-zero", "-e", address, "--timeout", "40s").splitlines()
-            node.terminate()
-    if not lines:
-        sys.exit("the node did not tell its counters")
-    return {line.split()[1] for line in lines}
+    return set(re.findall(r"^\| `(\w+\.\w+)` \|", METRICS, re.M))
+
+
+@functools.cache
+def metrics() -> set[str]:
+    """The rows of the tables. Those of gateways lack their prefix."""
+    names = re.findall(r"\| `(\w+)`(?= \|)", METRICS)
+    return {name if name.startswith("conclave_") else f"conclave_gateway_{name}" for name in names}
 
 
 @functools.cache
 def settings() -> set[tuple[str, str]]:
-    """The tests config_page and serve_program compare these tables with the parser."""
-    sections = re.findall(r"^## \[(\w+)\](.*?)(?=^## )", (ROOT / "docs/reference/settings.md").read_text(), re.M | re.S)
-    of_nodes = {(section, key) for section, text in sections for key in re.findall(r"^\| `(\w+)` \|", text, re.M)}
-    return of_nodes | set(
-        re.findall(r"^\| `\[(\w+)\] (\w+)` \|", (ROOT / "docs/operating/gateway.md").read_text(), re.M)
-    )
+    tables = re.findall(r"<!-- settings \w+ (\w+): begin(.*?): end", SETTINGS, re.S)
+    return {(section, key) for section, table in tables for key in re.findall(r"^\| `(\w+)` \|", table, re.M)}
 
 
 @functools.cache
@@ -62,6 +51,12 @@ def wrong_counters(text: str) -> Iterator[str]:
     for group, name in re.findall(r'[`"](\w+)\.([a-z0-9_]+)[`"]', text):
         if group in groups and name not in FILE_ENDINGS and f"{group}.{name}" not in counters():
             yield f"there is no counter {group}.{name}"
+
+
+def wrong_metrics(text: str) -> Iterator[str]:
+    for name in re.findall(r"`(conclave_\w*[a-z])`", text):
+        if name not in metrics() and name not in public_names():
+            yield f"there is no metric or C name {name}"
 
 
 def wrong_settings(text: str) -> Iterator[str]:
@@ -94,12 +89,10 @@ def wrong_functions(text: str) -> Iterator[str]:
 
 def problems(page: Path) -> Iterator[str]:
     text = page.read_text()
-    for check in wrong_counters, wrong_settings, wrong_commands, wrong_functions:
+    if page.name == "commands.md":  # the programs have written its blocks
+        text = re.sub(r"```.*?```", "", text, flags=re.S)
+    for check in wrong_counters, wrong_metrics, wrong_settings, wrong_commands, wrong_functions:
         yield from check(text)
-    if page.name == "semantics.md":
-        for status in re.findall(r'\{CONCLAVE_\w+, "(\w+)"', (ROOT / "client/library/status.c").read_text()):
-            if f"`{status}`" not in text.partition("## Status names")[2]:
-                yield f"the status {status} is missing"
 
 
 sys.exit("\n".join(f"{page.relative_to(ROOT)}: {problem}" for page in PAGES for problem in problems(page)) or 0)

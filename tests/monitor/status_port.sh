@@ -13,9 +13,9 @@ conclave counters --explain > "$CLUSTER_DIR/explained"
 conclave counters --all-zero -e "$(endpoint 1)" --timeout 60s | cut -d' ' -f2 | sort -u > "$CLUSTER_DIR/counted"
 missing=$(cut -d' ' -f1 "$CLUSTER_DIR/explained" | sort | comm -13 - "$CLUSTER_DIR/counted")
 [ -s "$CLUSTER_DIR/counted" ] && [ -z "$missing" ] || die "monitor/counters/descriptions.def lacks: $missing"
-# tests/cluster/bft_liar.sh looks for those of the Byzantine mode, and cards.sh for those of cards.
-missing=$({ grep -Ev '^(bft|order)[.]' "$CLUSTER_DIR/explained" | cut -d' ' -f2; grep -oh '`conclave_[a-z_]*`' docs/operating/monitoring.md | tr -d '`'; } |
-    grep -v '^conclave_card_' | sort -u | comm -23 - <(awk '$2 == "TYPE" { print $3 }' "$CLUSTER_DIR/metrics" | sort))
+# tests/cluster/bft_liar.sh looks for those of the Byzantine mode.
+missing=$(grep -Ev '^(bft|order)[.]' "$CLUSTER_DIR/explained" | cut -d' ' -f2 |
+    sort -u | comm -23 - <(awk '$2 == "TYPE" { print $3 }' "$CLUSTER_DIR/metrics" | sort))
 [ -z "$missing" ] || die "these are described, but are no metrics: $missing"
 
 say "the longest wait has a name only in an open cluster, and only for a URL with an address"

@@ -1,4 +1,4 @@
-"""The command line and the configuration of conclave-gateway, and its page in the manual."""
+"""The command line and the configuration of conclave-gateway."""
 import os
 import re
 import socket
@@ -10,8 +10,9 @@ from unittest import mock
 
 from support import make_certificate
 
-ROOT = Path(__file__).resolve().parents[2]
-PAGE = (ROOT / "docs/operating/gateway.md").read_text()
+PAGE = (Path(__file__).resolve().parents[2] / "docs/reference/settings.md").read_text()
+TABLES = re.findall(r"settings gateway (\w+): begin(.*?): end", PAGE, re.S)
+KEYS = [(f"[{section}]", key) for section, table in TABLES for key in re.findall(r"^\| `(\w+)`", table, re.M)]
 
 
 class Program(unittest.TestCase):
@@ -88,7 +89,8 @@ class Program(unittest.TestCase):
                 status, said = self.check(f"{start} = {nothing}\n")
                 self.assertEqual((status, "is empty; name a file" in said), (2, True), (start, nothing, said))
         self.assertEqual(self.run_gateway("--check", "--credentials", "")[0], 2)
-        for key in re.findall(r"^\| `(\[\w+\]) (\w+)` \|", PAGE, re.M):
+        self.assertIn(("[tls]", "key"), KEYS)
+        for key in KEYS:
             status, said = self.check("%s\n%s =\n" % key, "--redis-listen", "127.0.0.1:1")
             is_harmless = key[1] in ("advertise", "name", "origins") or key == ("[redis]", "listen")
             self.assertTrue(status == 2 or "%s %s is empty" % key in said or is_harmless, key)
@@ -163,20 +165,3 @@ class Program(unittest.TestCase):
             status, said = self.run_gateway("--listen", address, "--endpoints", address)
         self.assertEqual(status, 1)
         self.assertIn("Address already in use", said)
-
-    def test_the_manual_has_every_setting_with_its_default(self):
-        rows = dict(re.findall(r"^\| `(\[\w+\] \w+)` \| (.*?) \|", PAGE, re.M))
-        sections = re.findall(r"\[(\w+)\]", self.check("[none]")[1].partition("allowed")[2])
-        allowed = {name: self.check(f"[{name}]\nnone = 1")[1].partition("allowed: ")[2] for name in sections}
-        self.assertEqual(
-            set(rows), {f"[{name}] {key}" for name in sections for key in re.findall(r"\w+", allowed[name])}
-        )
-        for section, lines in re.findall(r"(\[\w+\])\n([^\[]*)", self.check("")[1]):
-            for key, value in re.findall(r"(\w+) = (.*)", lines):
-                self.assertEqual(rows[f"{section} {key}"], f"`{value}`")
-
-    def test_the_metrics_of_the_manual_exist(self):
-        names = re.findall(r'^[A-Z]+\(\w+,\s*"(\w+)"', (ROOT / "gateway/common/metrics.def").read_text(), re.M)
-        cells = re.findall(r"^\| (`.*?) \|", PAGE.partition("## Metrics")[2].partition("\n## ")[0], re.M)
-        for name in re.findall(r"`(\w+)`", " ".join(cells)):
-            self.assertIn(name.removesuffix("_total"), names + ["calls", "call_duration_seconds"])

@@ -1,4 +1,4 @@
-program = executable('unit_daemon', 'test_config.c', 'test_config_page.c', 'test_topology.c', 'test_activity.c',
+program = executable('unit_daemon', 'test_config.c', 'test_topology.c', 'test_activity.c',
   'test_log.c', dependencies: [suite_dep, config_dep, topology_dep, log_dep])
 foreach name : ['config', 'topology', 'activity', 'log']
   test(name, program, args: name, suite: 'unit')
@@ -7,8 +7,6 @@ test('config_routes', executable('test_config_routes', 'test_config_routes.c', d
   suite: 'unit')
 test('harden', executable('test_harden', 'test_harden.c', '../../../dataplane/daemon/harden.c',
   dependencies: [cmocka, storage_dep, log_dep, dependency('libseccomp')]), suite: 'unit')
-test('config_page', program, args: ['config_page', meson.project_source_root() / 'docs/reference/settings.md'],
-  suite: 'unit')
 test('knocker', executable('test_knocker', 'test_knocker.c', '../../../dataplane/daemon/knocker.c',
   dependencies: [config_dep, cmocka]), suite: 'unit')
 test('clock', executable('test_clock', 'test_clock.c', dependencies: [topology_dep, cmocka]), suite: 'unit')
