@@ -55,6 +55,8 @@ endif
 
 inc_public = include_directories('include') # the public API
 inc_wire = include_directories('base', 'protocol/wire') # shared by clients and nodes; the lowest layers
+inc_engine = include_directories('client/engine')
+inc_library = include_directories('client/library')
 threads = dependency('threads')
 
 # libconclave needs only libc. Tests, examples and benchmarks need the server.
@@ -86,6 +88,7 @@ if server
   subdir('storage')
   subdir('dataplane')
 endif
+subdir('cli') # before client/, which links the program
 subdir('client')
 subdir('python')
 gateway = false

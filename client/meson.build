@@ -1,6 +1,4 @@
-# The client: engine (pure), library (sockets, clock), recipes, command line. Below them is only the
-# wire format.
-inc_engine = include_directories('engine')
+# The client: engine (pure), library (sockets, clock), recipes. Below them is only the wire format.
 conclave_engine = static_library('conclave_engine',
   'engine/engine.c', 'engine/operations.c', 'engine/cluster.c', 'engine/writes.c', 'engine/keys.c',
   'engine/common/counters.c', 'engine/common/entry.c', 'engine/common/timers.c',
@@ -94,57 +92,11 @@ if server
     requires: 'conclave = ' + meson.project_version(), description: 'libconclave over a DPDK port')
 endif
 
-# The command line. Only offline/, tune/, qualify/ and the DPDK port need the server's libraries.
-inc_cli = include_directories('cli/base', 'cli/guard', 'cli/verbs', 'cli/shell', 'cli/offline', 'cli/tune',
-  'cli/qualify', 'cli/import')
-# What people write, and how it is answered: unit tests take these too.
-cli_text_sources = files('cli/base/args.c', 'cli/base/lexer.c', 'cli/base/output.c', 'cli/base/suggest.c',
-  'cli/base/values.c', 'cli/verbs/txn_text.c')
-guard_decision_sources = files('cli/guard/decisions.c', 'cli/guard/relay.c')
-# conclave-import takes these too.
-cli_base_sources = cli_text_sources + files(
-  'cli/base/answer.c', 'cli/base/change.c', 'cli/base/command.c', 'cli/base/complete.c', 'cli/base/context.c',
-  'cli/base/dispatch.c', 'cli/base/exit_status.c', 'cli/base/expiry.c', 'cli/base/help.c', 'cli/base/key_name.c',
-  'cli/base/loop.c', 'cli/base/network.c', 'cli/base/verb.c', 'cli/import/import_verb.c')
-cli_without_dpdk_source = files('cli/base/network_without_dpdk.c')
-cli_sources = cli_base_sources + guard_decision_sources + files('cli/main.c', 'cli/import/launch.c',
-  'cli/guard/descendants.c', 'cli/guard/guard.c', 'cli/guard/hold.c', 'cli/guard/hold_acquire.c',
-  'cli/guard/hold_command.c', 'cli/guard/hold_watch.c', 'cli/guard/resignation.c',
-  'cli/verbs/access.c', 'cli/verbs/addresses.c', 'cli/verbs/claims.c', 'cli/verbs/counters.c', 'cli/verbs/decide.c',
-  'cli/verbs/elect.c', 'cli/verbs/fanout.c', 'cli/verbs/get.c', 'cli/verbs/survey.c', 'cli/verbs/survey_status.c',
-  'cli/verbs/top.c', 'cli/verbs/top_screen.c', 'cli/verbs/cards.c', 'cli/verbs/gateways.c',
-  'cli/verbs/holder.c', 'cli/verbs/leader.c', 'cli/verbs/lease.c', 'cli/verbs/listing.c', 'cli/verbs/lock.c',
-  'cli/verbs/member.c', 'cli/verbs/shared_secret.c', 'cli/verbs/places.c', 'cli/verbs/put.c', 'cli/verbs/status.c', 'cli/verbs/trace.c',
-  'cli/verbs/access_change.c', 'cli/verbs/revoke.c',
-  'cli/verbs/upgrade.c', 'cli/verbs/proof.c', 'cli/verbs/del.c', 'cli/verbs/fences.c',
-  'cli/verbs/internal.c', 'cli/verbs/internal_kind.c',
-  'cli/verbs/txn.c', 'cli/verbs/watch.c', 'cli/shell/input.c', 'cli/shell/shell.c', 'cli/shell/worker.c')
-subdir('cli/tune')
-cli_sources += files('cli/offline/snapshot_save.c', 'cli/offline/stored.c', 'cli/offline/stored_backup.c')
-cli_deps = [dependency('jansson', required: server), dependency('libedit', required: server)]
-if server
-  cli_sources += files('cli/base/network_dpdk.c',
-    'cli/offline/cluster.c', 'cli/offline/credentials.c', 'cli/offline/dev_verb.c', 'cli/offline/doctor.c',
-    'cli/offline/credentials_show.c', 'cli/offline/undone.c', 'cli/offline/upgrade_hold.c',
-    'cli/offline/snapshot.c', 'cli/offline/wal.c')
-  cli_sources += files('cli/offline/cluster_files.c', 'cli/offline/gateway_files.c', 'cli/offline/rotate.c')
-  cli_sources += files('cli/offline/capture_pipe.c', 'cli/offline/capture_verb.c')
-  cli_deps += pcapng_dep
-  cli_sources += tune_sources
-  cli_sources += processor_check_source
-  subdir('cli/qualify')
-  cli_deps += [qualify_dep, client_dpdk_dep, dev_dep, salvage_dep]
-else
-  cli_sources += cli_without_dpdk_source + files('cli/offline/without_server.c')
-  foreach name : ['file', 'output', 'plain', 'save']
-    cli_sources += files('../dataplane/salvage/backup_' + name + '.c')
-  endforeach
-  cli_deps += [client_dep, declare_dependency(include_directories: [inc_wire, include_directories('../dataplane/salvage')])]
-endif
+# cli/meson.build describes this program. Meson puts it into the folder that links it.
 if server or (not meson.is_subproject() and cli_deps[0].found() and cli_deps[1].found())
   conclave_cli = executable('conclave', cli_sources, include_directories: inc_cli,
     c_args: '-DCONCLAVE_VERSION="' + meson.project_version() + '"', install: true,
-    dependencies: [cli_deps, names_dep, view_dep, descriptions_dep,
+    dependencies: [cli_deps, server ? client_dpdk_dep : client_dep, names_dep, view_dep, descriptions_dep,
       declare_dependency(link_with: conclave_announce, include_directories: inc_announce)])
   install_data('../scripts/completion.bash', rename: 'conclave',
     install_dir: get_option('datadir') / 'bash-completion/completions')

@@ -23,8 +23,8 @@ def node_parts(names: str) -> str:
 
 
 # A top-level folder may include only those before it, so they can't form a circle.
-TOP_LEVEL = ("base include protocol security monitor consensus storage dataplane client gateway python examples fakes "
-             "bench tests").split()
+TOP_LEVEL = ("base include protocol security monitor consensus storage dataplane client cli gateway python examples "
+             "fakes bench tests").split()
 # Module: (headers that others may include, modules that it may use). It may use only modules above it.
 MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
@@ -104,20 +104,20 @@ MODULES: dict[str, tuple[str, str]] = {
                        "security"),
     "client/dpdk": ("", f"{PUBLIC} protocol/wire dataplane/port client/library"),
     "client/recipes": ("", f"{PUBLIC} client/engine/common client/library"),
-    "client/cli/base": ("cli.h", PUBLIC),
-    "client/cli/guard": ("hold.h", f"{PUBLIC} client/announce client/cli/base"),
-    "client/cli/verbs": ("verbs.h", f"{PUBLIC} protocol/wire protocol/names monitor/counters monitor/health monitor/view "
-                                    "client/announce client/cli/base client/cli/guard"),
-    "client/cli/shell": ("shell.h", "client/cli/base client/cli/verbs"),
-    "client/cli/tune": ("tune.h", "client/cli/base protocol/wire dataplane/port dataplane/daemon"),
-    "client/cli/qualify": ("qualify.h", "client/cli/base protocol/wire security storage dataplane/port dataplane/daemon "
+    "cli/base": ("cli.h", PUBLIC),
+    "cli/guard": ("hold.h", f"{PUBLIC} client/announce cli/base"),
+    "cli/verbs": ("verbs.h", f"{PUBLIC} protocol/wire protocol/names monitor/counters monitor/health monitor/view "
+                                    "client/announce cli/base cli/guard"),
+    "cli/shell": ("shell.h", "cli/base cli/verbs"),
+    "cli/tune": ("tune.h", "cli/base protocol/wire dataplane/port dataplane/daemon"),
+    "cli/qualify": ("qualify.h", "cli/base protocol/wire security storage dataplane/port dataplane/daemon "
                                         "client/library"),
-    "client/cli/offline": ("offline.h", f"{PUBLIC} client/cli/base protocol/wire protocol/names security storage "
-                                        "dataplane/daemon dataplane/salvage dataplane/capture client/cli/tune "
-                                        "client/cli/qualify"),
-    "client/cli/import": ("import.h", "client/cli/base"),
-    "client/cli": ("", "client/cli/base client/cli/verbs client/cli/shell client/cli/tune client/cli/qualify "
-                       "client/cli/offline client/cli/import"),
+    "cli/offline": ("offline.h", f"{PUBLIC} cli/base protocol/wire protocol/names security storage "
+                                        "dataplane/daemon dataplane/salvage dataplane/capture cli/tune "
+                                        "cli/qualify"),
+    "cli/import": ("import.h", "cli/base"),
+    "cli": ("", "cli/base cli/verbs cli/shell cli/tune cli/qualify "
+                       "cli/offline cli/import"),
     "gateway/common": ("arrival.h bytes.h metrics.h metrics.def own_warnings.h tables.h", "protocol/register"),
     "gateway/shares": ("fair_queue.h share.h", "gateway/common"),
     "gateway/serve": ("buffer.h connection.h rpc.h server.h", "protocol/names security gateway/common "
@@ -142,7 +142,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/redis/script": ("", "gateway/common gateway/redis/resp gateway/redis/data"),
     "gateway/redis/service": ("", "gateway/common gateway/serve gateway/mirror gateway/commit gateway/cluster "
                                   "gateway/redis gateway/redis/resp gateway/redis/data"),
-    "gateway/import": ("", f"{PUBLIC} protocol/wire protocol/remote client/cli/base client/cli/import "
+    "gateway/import": ("", f"{PUBLIC} protocol/wire protocol/remote cli/base cli/import "
                            "gateway/common gateway/mirror"),
     "gateway/program": ("", f"{PUBLIC} protocol/names dataplane/settings dataplane/daemon gateway/common "
                             "gateway/serve gateway/register gateway/cluster gateway/loan gateway/etcd "

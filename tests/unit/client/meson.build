@@ -44,7 +44,7 @@ test('client_observer', executable('test_client_observer', 'test_observer.c',
   include_directories: [inc_public, inc_security, include_directories('../../../client/library')],
   dependencies: [cmocka, engine_dep, names_dep]), suite: 'unit')
 
-test('client_listing', executable('test_client_listing', 'test_listing.c', '../../../client/cli/verbs/listing.c',
+test('client_listing', executable('test_client_listing', 'test_listing.c', '../../../cli/verbs/listing.c',
   include_directories: [inc_public, inc_cli],
   dependencies: [wire_dep, cmocka]), suite: 'unit', timeout: 60)
 

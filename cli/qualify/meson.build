@@ -6,8 +6,8 @@ qualify_pure_dep = declare_dependency(include_directories: qualify_includes, dep
     'figures.c', 'judge_hosts.c', 'judge_network.c', 'judge_machines.c', 'judge_locks.c', 'print_words.c',
     'print_text.c', 'print_json.c', 'print_html.c',
     include_directories: qualify_includes, dependencies: qualify_pure_deps))
-qualify_dep = declare_dependency(dependencies: [qualify_pure_dep, host_dep, port_dpdk_dep, client_dep],
+qualify_dep = declare_dependency(dependencies: [qualify_pure_dep, host_dep, port_dpdk_dep],
   link_with: static_library('qualify', 'qualify.c', 'run.c', 'run_open.c', 'steps.c', 'exchange.c', 'locker.c',
     'measure_network.c', 'measure_disk.c', 'measure_cpus.c', 'measure_locks.c', 'temporary.c',
-    include_directories: [inc_public, inc_engine, include_directories('../base', '../../library')],
+    include_directories: [inc_public, inc_engine, inc_cli_base, inc_library],
     dependencies: [qualify_pure_dep, host_dep]))
