@@ -1,4 +1,4 @@
-# The command line. Only offline/, tune/, qualify/ and the DPDK port need the server's libraries.
+# The command line. Only dev/, offline/, tune/, qualify/ and the DPDK port need the server's libraries.
 # client/meson.build links the program, because scripts know it as build/client/conclave.
 inc_cli_base = include_directories('base')
 inc_cli = include_directories('base', 'guard', 'verbs', 'shell', 'offline', 'tune', 'qualify', 'import')
@@ -37,6 +37,7 @@ if server
   cli_deps += pcapng_dep
   cli_sources += tune_sources
   cli_sources += processor_check_source
+  subdir('dev')
   subdir('qualify')
   cli_deps += [qualify_dep, dev_dep, salvage_dep]
 else

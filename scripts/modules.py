@@ -88,7 +88,8 @@ MODULES: dict[str, tuple[str, str]] = {
                                           "monitor/view dataplane/node " + node_parts("reports")),
     "dataplane/salvage": ("salvage.h backup_file.h backup_format.h", "protocol/wire consensus/machine storage"),
     "dataplane/settings": ("settings.h variables.h", ""),
-    "dataplane/daemon": ("addresses.h config.h dev.h groups.h hold_file.h in_use.h log.h placement.h",
+    "dataplane/daemon": ("addresses.h config.h groups.h groups_status.h hold_file.h host_report.h in_use.h log.h "
+                         "placement.h",
                          "protocol/wire protocol/names dataplane/port dataplane/node storage security dataplane/status "
                          "dataplane/settings dataplane/capture"),
     "client/engine/common": ("entry.h layout.h list.h name.h range.h timers.h types.h", f"{PUBLIC} protocol/wire"),
@@ -112,8 +113,9 @@ MODULES: dict[str, tuple[str, str]] = {
     "cli/tune": ("tune.h", "cli/base protocol/wire dataplane/port dataplane/daemon"),
     "cli/qualify": ("qualify.h", "cli/base protocol/wire security storage dataplane/port dataplane/daemon "
                                         "client/library"),
+    "cli/dev": ("dev.h", "security dataplane/daemon"),
     "cli/offline": ("offline.h", f"{PUBLIC} cli/base protocol/wire protocol/names security storage "
-                                        "dataplane/daemon dataplane/salvage dataplane/capture cli/tune "
+                                        "dataplane/daemon dataplane/salvage dataplane/capture cli/dev cli/tune "
                                         "cli/qualify"),
     "cli/import": ("import.h", "cli/base"),
     "cli": ("", "cli/base cli/verbs cli/shell cli/tune cli/qualify "

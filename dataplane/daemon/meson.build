@@ -36,8 +36,3 @@ host_lib = static_library('conclave_host', 'host.c', 'host_hold.c', 'host_memory
     dpdk_dep.partial_dependency(compile_args: true, includes: true)])
 host_dep = declare_dependency(link_with: host_lib,
   dependencies: [config_dep, surroundings_dep, topology_dep, log_dep, node_dep, storage_dep, status_dep])
-
-# `conclave dev`: a whole cluster in one process.
-dev_lib = static_library('conclave_dev', 'dev.c', 'dev_gateway.c', 'dev_keys.c',
-  dependencies: [config_dep, logging_dep, topology_dep, raft_dep, machine_dep, storage_dep, status_dep])
-dev_dep = declare_dependency(link_with: dev_lib, dependencies: host_dep)
