@@ -3,7 +3,6 @@ subdir('port')
 subdir('capture')
 subdir('node')
 subdir('status')
-subdir('settings')
 subdir('daemon')
 subdir('salvage')
 conclaved = executable('conclaved', 'daemon/conclaved.c', processor_check_source,

@@ -34,6 +34,7 @@ MODULES: dict[str, tuple[str, str]] = {
                          "watch.h", "include"),
     "base": ("base.h clocks.h conclave_random.h duration.h histogram.h logging.h program_path.h published.h "
              "standard_files.h yielding.h", ""),
+    "base/settings": ("settings.h variables.h", ""),
     "protocol/wire": ("address.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h path.h "
                       "operations.def node_report.h wire.h commit.h feed.h byzantine.h", ""),
     "protocol/names": ("names.h trains.h", "protocol/wire"),
@@ -87,11 +88,10 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/status": ("status_port.h", "protocol/wire protocol/names monitor/counters monitor/health monitor/http "
                                           "monitor/view dataplane/node " + node_parts("reports")),
     "dataplane/salvage": ("salvage.h backup_file.h backup_format.h", "protocol/wire consensus/machine storage"),
-    "dataplane/settings": ("settings.h variables.h", ""),
     "dataplane/daemon": ("addresses.h config.h groups.h groups_status.h hold_file.h host_report.h in_use.h log.h "
                          "placement.h",
                          "protocol/wire protocol/names dataplane/port dataplane/node storage security dataplane/status "
-                         "dataplane/settings dataplane/capture"),
+                         "base/settings dataplane/capture"),
     "client/engine/common": ("entry.h layout.h list.h name.h range.h timers.h types.h", f"{PUBLIC} protocol/wire"),
     "client/engine/requests": ("requests.h question.h", "protocol/wire client/engine/common"),
     "client/engine/locks": ("locks.h", "protocol/wire client/engine/requests"),
@@ -146,7 +146,7 @@ MODULES: dict[str, tuple[str, str]] = {
                                   "gateway/redis gateway/redis/resp gateway/redis/data"),
     "gateway/import": ("", f"{PUBLIC} protocol/wire protocol/remote cli/base cli/import "
                            "gateway/common gateway/mirror"),
-    "gateway/program": ("", f"{PUBLIC} protocol/names dataplane/settings dataplane/daemon gateway/common "
+    "gateway/program": ("", f"{PUBLIC} protocol/names base/settings dataplane/daemon gateway/common "
                             "gateway/serve gateway/register gateway/cluster gateway/loan gateway/etcd "
                             "gateway/redis gateway/redis/data"),
 }
