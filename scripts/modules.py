@@ -32,8 +32,8 @@ MODULES: dict[str, tuple[str, str]] = {
                          "access.h admin.h call.h commit.h dpdk.h election.h groups.h holders.h kept.h keys.h "
                          "proof.h recipes.h trace.h "
                          "watch.h", "include"),
-    "base": ("base.h clocks.h conclave_random.h duration.h histogram.h logging.h program_path.h published.h "
-             "standard_files.h yielding.h", ""),
+    "base": ("base.h clocks.h conclave_random.h duration.h histogram.h log_output.h logging.h "
+             "program_path.h published.h standard_files.h yielding.h", ""),
     "base/settings": ("settings.h variables.h", ""),
     "protocol/wire": ("address.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h path.h "
                       "operations.def node_report.h wire.h commit.h feed.h byzantine.h", ""),
@@ -88,7 +88,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/status": ("status_port.h", "protocol/wire protocol/names monitor/counters monitor/health monitor/http "
                                           "monitor/view dataplane/node " + node_parts("reports")),
     "dataplane/salvage": ("salvage.h backup_file.h backup_format.h", "protocol/wire consensus/machine storage"),
-    "dataplane/daemon": ("addresses.h config.h groups.h groups_status.h hold_file.h host_report.h in_use.h log.h "
+    "dataplane/daemon": ("addresses.h config.h groups.h groups_status.h hold_file.h host_report.h in_use.h "
                          "placement.h",
                          "protocol/wire protocol/names dataplane/port dataplane/node storage security dataplane/status "
                          "base/settings dataplane/capture"),
@@ -146,7 +146,7 @@ MODULES: dict[str, tuple[str, str]] = {
                                   "gateway/redis gateway/redis/resp gateway/redis/data"),
     "gateway/import": ("", f"{PUBLIC} protocol/wire protocol/remote cli/base cli/import "
                            "gateway/common gateway/mirror"),
-    "gateway/program": ("", f"{PUBLIC} protocol/names base/settings dataplane/daemon gateway/common "
+    "gateway/program": ("", f"{PUBLIC} protocol/names base/settings gateway/common "
                             "gateway/serve gateway/register gateway/cluster gateway/loan gateway/etcd "
                             "gateway/redis gateway/redis/data"),
 }

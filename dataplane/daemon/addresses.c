@@ -8,7 +8,7 @@
 #include "config_routes.h"
 #include "harden.h"
 #include "host_internal.h"
-#include "log.h"
+#include "log_output.h"
 
 #define PATIENCE_NS   SECOND_NS
 #define LEADERLESS_NS SECOND_NS

@@ -20,7 +20,7 @@
 #include "host_security.h"
 #include "in_use.h"
 #include "key_text.h"
-#include "log.h"
+#include "log_output.h"
 #include "placement.h"
 #include "port/dpdk_eal.h"
 #include "standard_files.h"

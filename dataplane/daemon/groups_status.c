@@ -2,7 +2,7 @@
 #include "groups_status.h"
 
 #include "host_internal.h"
-#include "log.h"
+#include "log_output.h"
 
 static void write_counters(const void *context, FILE *out) {
     const struct topology *topology = context;

@@ -7,14 +7,6 @@ config_lib = static_library('conclave_config',
 config_dep = declare_dependency(link_with: config_lib, dependencies: [settings_dep, names_dep],
   include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_security, inc_daemon])
 
-# The allocator of the process. Sanitizers bring their own. With LTO, the linker sees no call of malloc() in time, and
-# would drop the library as not needed.
-jemalloc_dep = dependency('', required: false)
-if get_option('b_sanitize') == 'none'
-  jemalloc_dep = declare_dependency(dependencies: dependency('jemalloc'),
-    link_args: get_option('b_lto') ? ['-Wl,--push-state,--no-as-needed,-ljemalloc,--pop-state'] : [])
-endif
-
 # Where the process runs: its CPUs, their quota, and its memory.
 numa = dependency('numa')
 surroundings_dep = declare_dependency(dependencies: [config_dep, numa],
@@ -24,9 +16,6 @@ topology_lib = static_library('conclave_topology', 'topology.c',
   include_directories: [inc_port, inc_wire], dependencies: threads)
 topology_dep = declare_dependency(link_with: topology_lib, include_directories: [inc_daemon, inc_wire],
   dependencies: [threads, jemalloc_dep])
-
-log_lib = static_library('conclave_log', 'log.c', dependencies: [logging_dep, threads])
-log_dep = declare_dependency(link_with: log_lib, include_directories: inc_daemon, dependencies: [logging_dep, threads])
 
 host_lib = static_library('conclave_host', 'host.c', 'host_hold.c', 'host_memory.c', 'host_stages.c', 'host_status.c',
   'host_report.c', 'host_security.c', 'handshake_log.c', 'keyring_store.c', 'audit_text.c', 'harden.c', 'health_text.c', 'groups.c',

@@ -2,7 +2,7 @@
 #include <getopt.h>
 #include <glib.h>
 
-#include "log.h"
+#include "log_output.h"
 #include "program/gateway.h"
 #include "standard_files.h"
 

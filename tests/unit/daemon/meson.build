@@ -6,7 +6,7 @@ endforeach
 test('config_routes', executable('test_config_routes', 'test_config_routes.c', dependencies: [config_dep, cmocka]),
   suite: 'unit')
 test('harden', executable('test_harden', 'test_harden.c', '../../../dataplane/daemon/harden.c',
-  dependencies: [cmocka, storage_dep, log_dep, dependency('libseccomp')]), suite: 'unit')
+  include_directories: inc_daemon, dependencies: [cmocka, storage_dep, log_dep, dependency('libseccomp')]), suite: 'unit')
 test('knocker', executable('test_knocker', 'test_knocker.c', '../../../dataplane/daemon/knocker.c',
   dependencies: [config_dep, cmocka]), suite: 'unit')
 test('clock', executable('test_clock', 'test_clock.c', dependencies: [topology_dep, cmocka]), suite: 'unit')

@@ -1,4 +1,4 @@
-// The levels and the text of log lines (base/logging.h, dataplane/daemon/log.h).
+// The levels and the text of log lines (base/logging.h, base/log_output.h).
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,7 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "log.h"
+#include "log_output.h"
 #include "suite.h"
 
 // What `program` writes to standard error. It runs in a child, because log_begin() can't be undone.

@@ -1,5 +1,5 @@
-// See log.h.
-#include "log.h"
+// See log_output.h.
+#include "log_output.h"
 
 #include <assert.h>
 #include <fcntl.h>

@@ -5,8 +5,8 @@
 // For the journal of systemd, which adds the time itself, a line begins with its priority instead.
 // Writing never waits for a reader. If it is gone or too slow, lines are dropped, and the next line
 // says how many.
-#ifndef CONCLAVE_LOG_H
-#define CONCLAVE_LOG_H
+#ifndef CONCLAVE_LOG_OUTPUT_H
+#define CONCLAVE_LOG_OUTPUT_H
 
 #include <stdint.h>
 #include <stdio.h>
