@@ -8,16 +8,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "backup_format.h"
 #include "backup_output.h"
+#include "backup_reader.h"
 
 #define COPY_BYTES 65536u
-
-uint64_t backup_stream_offset(const struct backup_header *header, uint32_t group) {
-    uint64_t offset = sizeof *header;
-    for (uint32_t i = 0; i < group; i++) offset += header->streams[i].bytes;
-    return offset;
-}
 
 // ---------------------------------------------------------------- checking
 

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "backup_format.h"
+#include "backup_reader.h"
 #include "disk.h"
 #include "leftovers.h"
 #include "ownership.h"

@@ -1,10 +1,10 @@
-// Loads the snapshots in a backup into a state machine. See backup_format.h.
+// Loads the snapshots in a backup into a state machine. See backup_reader.h.
 #include <stdio.h>
 #include <string.h>
 
 #include <isa-l/crc64.h>
 
-#include "backup_format.h"
+#include "backup_reader.h"
 #include "salvage_state.h"
 
 uint64_t backup_crc(uint64_t crc, const void *bytes, uint64_t length) {

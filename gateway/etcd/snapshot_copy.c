@@ -41,7 +41,7 @@ static struct backup_stream *copied(struct copy *copy) {
 
 static uint64_t file_bytes(struct copy *copy) {
     uint64_t bytes = sizeof copy->header;
-    for (uint32_t i = 0; i < SALVAGE_GROUPS_MAX; i++) bytes += copy->header.streams[i].bytes;
+    for (uint32_t i = 0; i < BACKUP_GROUPS_MAX; i++) bytes += copy->header.streams[i].bytes;
     return bytes;
 }
 

@@ -6,7 +6,7 @@
 
 #include <isa-l/crc64.h>
 
-#include "backup_format.h"
+#include "backup_reader.h"
 #include "fuzz.h"
 
 static void correct_checksums(struct backup_header *header, const uint8_t *data, size_t size) {
