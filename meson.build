@@ -76,6 +76,7 @@ get_option('gateway').require(server, error_message: 'conclave-gateway needs the
 subdir('protocol/wire')
 subdir('protocol/names')
 subdir('protocol/register')
+subdir('protocol/backup')
 if not meson.is_subproject() and not get_option('python')
   subdir('protocol/dissector')
 endif
@@ -88,6 +89,7 @@ if server
   subdir('storage')
   subdir('dataplane')
 endif
+subdir('dataplane/salvage')
 subdir('cli') # before client/, which links the program
 subdir('client')
 subdir('python')

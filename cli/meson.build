@@ -39,11 +39,8 @@ if server
   cli_sources += processor_check_source
   subdir('dev')
   subdir('qualify')
-  cli_deps += [qualify_dep, dev_dep, salvage_dep]
+  cli_deps += [qualify_dep, dev_dep]
 else
   cli_sources += cli_without_dpdk_source + files('offline/without_server.c')
-  foreach name : ['crc_plain', 'file', 'output', 'plain', 'save']
-    cli_sources += files('../dataplane/salvage/backup_' + name + '.c')
-  endforeach
-  cli_deps += [declare_dependency(include_directories: [inc_wire, include_directories('../dataplane/salvage')])]
 endif
+cli_deps += salvage_dep

@@ -4,7 +4,6 @@ subdir('capture')
 subdir('node')
 subdir('status')
 subdir('daemon')
-subdir('salvage')
 conclaved = executable('conclaved', 'daemon/conclaved.c', processor_check_source,
   c_args: '-DCONCLAVE_VERSION_TEXT="' + meson.project_version() + '"',
   dependencies: [host_dep, capture_dep, port_dpdk_dep, dependency('libsystemd')], install: true)

@@ -40,6 +40,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "protocol/names": ("names.h trains.h", "protocol/wire"),
     "protocol/remote": ("grpc.h login.h", "protocol/names"),
     "protocol/register": ("register_format.h register_warnings.h register_warnings.def", "protocol/wire"),
+    "protocol/backup": ("backup_format.h", ""),
     "security": ("acceptor.h authority.h cleanup.h dialer.h gateway_identity.h handshake.h handshake_queue.h "
                  "keeper.h key_file.h key_text.h notary.h renewal.h summary.h tls.h voters.h", "protocol/wire"),
     "monitor/counters": ("descriptions.h", ""),
@@ -87,7 +88,7 @@ MODULES: dict[str, tuple[str, str]] = {
                        + node_parts("core edge persist trace serve reports")),
     "dataplane/status": ("status_port.h", "protocol/wire protocol/names monitor/counters monitor/health monitor/http "
                                           "monitor/view dataplane/node " + node_parts("reports")),
-    "dataplane/salvage": ("salvage.h backup_file.h backup_format.h", "protocol/wire consensus/machine storage"),
+    "dataplane/salvage": ("salvage.h backup_file.h", "protocol/wire protocol/backup consensus/machine storage"),
     "dataplane/daemon": ("addresses.h config.h groups.h groups_status.h hold_file.h host_report.h in_use.h "
                          "placement.h",
                          "protocol/wire protocol/names dataplane/port dataplane/node storage security dataplane/status "
@@ -135,7 +136,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/loan": ("borrower.h lender.h", "protocol/names protocol/register gateway/common gateway/serve "
                                             "gateway/commit gateway/follow gateway/register gateway/cluster"),
     "gateway/users": ("password.h users.h", f"{PUBLIC} security client/library gateway/common gateway/cluster"),
-    "gateway/etcd": ("etcd.h", f"{PUBLIC} protocol/wire dataplane/salvage gateway/common gateway/serve gateway/mirror "
+    "gateway/etcd": ("etcd.h", f"{PUBLIC} protocol/wire protocol/backup gateway/common gateway/serve gateway/mirror "
                                "gateway/commit gateway/register gateway/cluster gateway/users"),
     "gateway/redis": ("commands.def redis.h", "gateway/serve gateway/register gateway/cluster gateway/users"),
     "gateway/redis/resp": ("numbers.h reader.h reply.h", "gateway/common gateway/serve"),

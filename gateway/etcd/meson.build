@@ -15,6 +15,6 @@ gateway_etcd_dep = declare_dependency(dependencies: [gateway_users_dep, gateway_
     'maintenance.c', 'members.c', 'pages.c', 'range_stream.c', 'small_txn.c', 'watch.c',
     'login.c',
     'auth.c', 'auth_rules.c', 'auth_task.c',
-    'snapshot.c', 'snapshot_copy.c', '../../dataplane/salvage/backup_crc_plain.c',
-    include_directories: include_directories('../../dataplane/salvage'),
+    'snapshot.c', 'snapshot_copy.c', backup_crc_plain_source,
+    include_directories: inc_backup,
     dependencies: [gateway_cluster_dep, gateway_register_dep, gateway_txn_dep, gateway_libraries['zlib']]))
