@@ -92,6 +92,7 @@ endif
 subdir('dataplane/salvage')
 subdir('cli') # before client/, which links the program
 subdir('client')
+subdir('bindings/python')
 subdir('python')
 gateway = false
 if server

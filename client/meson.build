@@ -44,10 +44,11 @@ conclave_whole = static_library('conclave_whole',
     + (openssl.found() ? [conclave_security] : []), dependencies: threads,
   # With exceptions, a cancelled thread would end its turn twice.
   c_args: ['-fno-exceptions', '-DCONCLAVE_VERSION="' + meson.project_version() + '"'])
+export_map_argument = '-Wl,--version-script=' + meson.current_source_dir() / 'conclave.map'
 libconclave_shared = shared_library('conclave', link_whole: conclave_whole,
   dependencies: [threads, openssl_linked], version: meson.project_version(), soversion: '0',
   # A thread that waits for the name server can outlive its handle, so dlclose() must not unload the code.
-  link_args: ['-Wl,--version-script=' + meson.current_source_dir() / 'conclave.map', '-Wl,-z,nodelete'],
+  link_args: [export_map_argument, '-Wl,-z,nodelete'],
   link_depends: files('conclave.map'), install: true)
 binutils = {}
 if meson.is_cross_build()
@@ -85,7 +86,7 @@ if server
   client_dpdk_dep = declare_dependency(link_with: conclave_dpdk, dependencies: [client_dep, port_dpdk_dep])
   libconclave_dpdk = shared_library('conclave-dpdk', link_whole: conclave_dpdk, link_with: libconclave_shared,
     dependencies: port_dpdk_dep, version: meson.project_version(), soversion: '0',
-    link_args: '-Wl,--version-script=' + meson.current_source_dir() / 'conclave.map',
+    link_args: export_map_argument,
     link_depends: files('conclave.map'), install: true)
   install_headers('../include/conclave/dpdk.h', subdir: 'conclave')
   import('pkgconfig').generate(name: 'conclave-dpdk', libraries: ['-L${libdir}', '-lconclave-dpdk'],

@@ -23,7 +23,7 @@ def node_parts(names: str) -> str:
 
 
 # A top-level folder may include only those before it, so they can't form a circle.
-TOP_LEVEL = ("base include protocol security monitor consensus storage dataplane client cli gateway python examples "
+TOP_LEVEL = ("base include protocol security monitor consensus storage dataplane client cli gateway bindings examples "
              "fakes bench tests").split()
 # Module: (headers that others may include, modules that it may use). It may use only modules above it.
 MODULES: dict[str, tuple[str, str]] = {

@@ -56,7 +56,7 @@ set_up() { # the arguments of servers_set_up
     credentials new app --split
     openssl pkcs12 -export -inkey app/tls.key -in app/tls.crt -passout pass:door -out app/key.p12
     mkdir conclave # the Python package
-    ln -s "$HERE"/../../python/conclave/*.py "$BUILD/python/_conclave.so" conclave
+    ln -s "$HERE"/../../bindings/python/conclave/*.py "$BUILD/python/_conclave.so" conclave
     servers_set_up "$@"
     settle
 }

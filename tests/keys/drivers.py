@@ -187,7 +187,7 @@ class Python:
     OPERATORS = dict(zip(RELATIONS, [operator.eq, operator.ne, operator.lt, operator.gt]))
 
     def __init__(self, build: str) -> None:
-        sources = Path(__file__).resolve().parents[2] / "python/conclave"
+        sources = Path(__file__).resolve().parents[2] / "bindings/python/conclave"
         with tempfile.TemporaryDirectory() as home:
             Path(home, "conclave").mkdir()
             for file in [*sources.glob("*.py"), Path(build, "python/_conclave.so").resolve()]:

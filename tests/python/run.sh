@@ -25,7 +25,7 @@ fi
 venv=$build/python/venv
 (
     flock 9
-    sha256sum python/conclave/{*.py,py.typed} "$build/python/_conclave.so" scripts/wheel pyproject.toml /usr/bin/python3 > "$work/sums"
+    sha256sum bindings/python/conclave/{*.py,py.typed} "$build/python/_conclave.so" scripts/wheel pyproject.toml /usr/bin/python3 > "$work/sums"
     cmp -s "$work/sums" "$venv/sums" && exit
     /usr/bin/python3 -m venv --clear --system-site-packages --without-pip "$venv" # with Debian's pip, gevent and eventlet
     "$venv/bin/python" -m pip install --quiet --no-index --ignore-installed "$(scripts/wheel "$work" "$build")"
