@@ -117,14 +117,15 @@ if not meson.is_subproject()
   foreach folder : ['docs', 'examples', 'include']
     install_subdir(folder, install_dir: doc_dir, exclude_files: ['meson.build', 'lost.txt'])
   endforeach
-  foreach folder, names : {'scripts': ['conclave.service'], 'tests/mutants': ['README.md'],
+  foreach folder, names : {'packaging/systemd': ['conclave.service'], 'tests/mutants': ['README.md'],
       'monitor/prometheus': ['alerts.yml'], 'monitor/grafana': ['dashboard.json'],
       'protocol/wire': ['conclave_ops.h', 'feature_levels.h', 'operations.def', 'operations.h']}
     foreach name : names
       install_data(folder / name, install_dir: doc_dir / folder)
     endforeach
   endforeach
-  # Where the first release had them.
+  # Where earlier releases had them.
+  install_data('packaging/systemd/conclave.service', install_dir: doc_dir / 'scripts')
   foreach page : ['configuration', 'cli', 'recipes', 'recipes-data', 'semantics', 'dpdk-client']
     install_symlink(page + '.md', pointing_to: 'docs' / page + '.md', install_dir: doc_dir)
   endforeach

@@ -23,7 +23,7 @@ alias_target('installable', installable)
 
 if server
   # The units name the default prefix, so that they also work as they are.
-  units = files('../scripts/conclave.service', 'systemd/conclave-keys.service')
+  units = files('systemd/conclave.service', 'systemd/conclave-keys.service')
   foreach unit : units + (gateway ? files('systemd/conclave-gateway.service') : [])
     configure_file(input: unit, output: '@PLAINNAME@', capture: true, install_dir: 'lib/systemd/system',
       command: ['sed', '-e', '/^#/!s|/usr/local/bin|' + prefix / get_option('bindir') + '|',
