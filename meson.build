@@ -2,7 +2,8 @@
 # wrong direction does not compile:
 #   dataplane -> storage -> consensus -> wire; dataplane -> security -> wire
 #   dataplane -> monitor -> wire; client -> monitor, security, wire, include; client/dpdk -> port
-#   gateway -> client
+#   cli -> client, dataplane; gateway -> client
+# No build file of the product names a path outside its folder. It uses the variables of other folders instead.
 project('conclave', 'c',
   # The only source of the release's number: see docs/versions.md. Scripts read the next line.
   version: '0.6.0',
@@ -73,11 +74,17 @@ endforeach
 
 get_option('gateway').require(server, error_message: 'conclave-gateway needs the libraries of the server')
 
+subdir('include')
 subdir('protocol/wire')
 subdir('protocol/names')
 subdir('protocol/register')
 subdir('protocol/backup')
 if not meson.is_subproject() and not get_option('python')
+  # It also decodes what the layers above protocol/ put into frames.
+  dissector_headers = files('protocol/wire/conclave_wire.h', 'protocol/wire/conclave_ops.h', 'protocol/wire/byzantine.h',
+    'protocol/wire/commit.h', 'protocol/wire/feed.h', 'protocol/wire/node_report.h', 'protocol/wire/operations.def',
+    'security/sealed.h', 'consensus/raft/raft.h')
+  dissector_includes = [inc_wire, include_directories('security', 'consensus/raft')]
   subdir('protocol/dissector')
 endif
 subdir('security')
@@ -92,6 +99,10 @@ endif
 subdir('dataplane/salvage')
 subdir('cli') # before client/, which links the program
 subdir('client')
+if is_variable('conclave_cli')
+  install_data('scripts/completion.bash', rename: 'conclave',
+    install_dir: get_option('datadir') / 'bash-completion/completions')
+endif
 subdir('bindings/python')
 subdir('python')
 gateway = false

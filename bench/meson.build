@@ -40,7 +40,7 @@ configure_file(output: 'load_drivers.h',
   configuration: {'LOAD_DRIVERS': 'X(driver_' + ') X(driver_'.join(load_drivers) + ')'})
 # The load generator without drivers and main(). The tests have a driver of their own.
 load_core = files('load/histogram.c', 'load/schedule.c', 'load/mix.c', 'load/run.c', 'load/usage.c')
-inc_load = include_directories('.', 'load', '../protocol/remote')
+inc_load = [include_directories('.', 'load'), inc_remote]
 load_lib = static_library('load', load_core, load_sources, 'load/comparison.c', 'load/report.c', 'load/show_text.c',
   'load/show_json.c', 'load/show_plot.c', dependencies: load_deps)
 conclave_bench = executable('conclave-bench', 'load/main.c', 'load/arguments.c', 'load/help.c',

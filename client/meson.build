@@ -38,8 +38,8 @@ conclave_whole = static_library('conclave_whole',
     'library/passes.c', 'library/verifier.c'] : 'library/without_openssl.c',
   'recipes/wait.c', 'recipes/guard.c', 'recipes/count.c', 'recipes/barrier.c', 'recipes/group.c',
   'recipes/rate.c', 'recipes/observer.c', 'recipes/follower.c', 'recipes/cache.c',
-  include_directories: [inc_public, inc_wire, inc_engine, inc_security, inc_announce,
-    include_directories('library', 'recipes', '../protocol/names')],
+  include_directories: [inc_public, inc_wire, inc_engine, inc_security, inc_announce, inc_library, inc_names,
+    include_directories('recipes')],
   link_whole: [conclave_engine, conclave_announce, conclave_names, conclave_wire, conclave_operations]
     + (openssl.found() ? [conclave_security] : []), dependencies: threads,
   # With exceptions, a cancelled thread would end its turn twice.
@@ -68,13 +68,6 @@ client_dep = declare_dependency(link_with: libconclave_static, dependencies: [th
 conclave_dep = client_dep # for projects that have this one as a subproject
 meson.override_dependency('conclave', conclave_dep)
 
-install_headers('../include/conclave.h')
-install_headers('../include/conclave/election.h', '../include/conclave/groups.h', '../include/conclave/keys.h',
-  '../include/conclave/watch.h', '../include/conclave/recipes.h', '../include/conclave/access.h',
-  '../include/conclave/trace.h', '../include/conclave/admin.h', '../include/conclave/holders.h',
-  '../include/conclave/kept.h', '../include/conclave/proof.h', '../include/conclave/call.h', '../include/conclave/commit.h',
-  '../include/conclave/compat.h', '../include/conclave/leases.h', '../include/conclave/locks.h',
-  '../include/conclave/nodes.h', '../include/conclave/queue.h', subdir: 'conclave')
 import('pkgconfig').generate(libconclave_shared, name: 'conclave', filebase: 'conclave',
   description: 'Locks, elections, agreed values and watches of a Conclave cluster')
 
@@ -82,13 +75,12 @@ if server
   # libconclave-dpdk adds DPDK ports to libconclave. It is installed only as a shared library, like DPDK's drivers.
   conclave_dpdk = static_library('conclave_dpdk', 'dpdk/dpdk.c', 'dpdk/options.c', 'dpdk/channel.c',
     'dpdk/unsized.c',
-    include_directories: [inc_public, inc_port, inc_engine, include_directories('library', '../protocol/names')])
+    include_directories: [inc_public, inc_port, inc_engine, inc_library, inc_names])
   client_dpdk_dep = declare_dependency(link_with: conclave_dpdk, dependencies: [client_dep, port_dpdk_dep])
   libconclave_dpdk = shared_library('conclave-dpdk', link_whole: conclave_dpdk, link_with: libconclave_shared,
     dependencies: port_dpdk_dep, version: meson.project_version(), soversion: '0',
     link_args: export_map_argument,
     link_depends: files('conclave.map'), install: true)
-  install_headers('../include/conclave/dpdk.h', subdir: 'conclave')
   import('pkgconfig').generate(name: 'conclave-dpdk', libraries: ['-L${libdir}', '-lconclave-dpdk'],
     requires: 'conclave = ' + meson.project_version(), description: 'libconclave over a DPDK port')
 endif
@@ -99,6 +91,4 @@ if server or (not meson.is_subproject() and cli_deps[0].found() and cli_deps[1].
     c_args: '-DCONCLAVE_VERSION="' + meson.project_version() + '"', install: true,
     dependencies: [cli_deps, server ? client_dpdk_dep : client_dep, names_dep, view_dep, descriptions_dep,
       declare_dependency(link_with: conclave_announce, include_directories: inc_announce)])
-  install_data('../scripts/completion.bash', rename: 'conclave',
-    install_dir: get_option('datadir') / 'bash-completion/completions')
 endif

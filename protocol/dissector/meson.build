@@ -1,7 +1,4 @@
-# The dissector for Wireshark. generate.py explains how it is made.
-dissector_headers = files('../wire/conclave_wire.h', '../wire/conclave_ops.h', '../wire/byzantine.h', '../wire/commit.h',
-  '../wire/feed.h', '../wire/node_report.h', '../wire/operations.def', '../../security/sealed.h',
-  '../../consensus/raft/raft.h')
+# The dissector for Wireshark. generate.py explains how it is made. The top meson.build names its headers.
 dissector_modules = files('text.lua', 'span.lua', 'structs.lua', 'values.lua', 'exchanges.lua', 'calls.lua',
   'messages.lua', 'checksum.lua', 'frames.lua', 'plugin.lua')
 dissector = custom_target('dissector', input: [dissector_headers, dissector_modules],
@@ -10,4 +7,4 @@ dissector = custom_target('dissector', input: [dissector_headers, dissector_modu
   install: true, install_dir: [get_option('datadir') / 'conclave/wireshark', false], install_tag: ['runtime', false])
 # It has only assertions.
 dissector_proof = static_library('dissector_proof', dissector[1],
-  include_directories: [inc_wire, include_directories('../../security', '../../consensus/raft')])
+  include_directories: dissector_includes)
