@@ -92,7 +92,7 @@ foreach page, seconds : {'addresses': 1, 'backup': 3, 'disks': 2, 'members': 4, 
 endforeach
 # These also run gateways, and are skipped in a build without them.
 with_gateway = cluster_programs + (gateway ? [conclave_gateway] : [])
-foreach page, seconds : {'security': 30, 'gateway-users': 6, 'first-cluster': 20}
+foreach page, seconds : {'rotating': 30, 'gateway-users': 6, 'first-cluster': 20}
   test('operating_' + page.underscorify(), find_program('operating.sh'), args: [meson.project_build_root(), page],
     depends: with_gateway, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: seconds)
 endforeach

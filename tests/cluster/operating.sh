@@ -2,8 +2,8 @@
 # Runs every command of one page in docs/operating on a cluster of three nodes. Each must succeed, and afterwards the
 # cluster must work and have its data. The page's hosts become loopback addresses, each with its own directory. Small
 # functions stand in for ssh, scp and systemctl. On the pages about security, a client works during all restarts, and must
-# keep its lease and its watch. The pages about roles, revoking and the users of gateways begin with the cluster that the pages
-# before them set up. During the rotations, gateways run as deploying.md installs them, and must serve after each command.
+# keep its lease and its watch. The pages about roles, revoking, rotating and the users of gateways begin with the cluster that
+# security.md sets up. During the rotations, gateways run as gateway.md installs them, and must serve after each command.
 # The first cluster gets a new authority under load.
 #
 #   tests/cluster/operating.sh BUILD PAGE
@@ -11,7 +11,7 @@
 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
 . "$(dirname "$0")/lib.sh"
 . "$(dirname "$0")/lib_gateways.sh"
-[[ ! $2 =~ ^(security|gateway-users|first-cluster)$ ]] || needs_gateways "$1"
+[[ ! $2 =~ ^(rotating|gateway-users|first-cluster)$ ]] || needs_gateways "$1"
 cluster_test_prepare "$1" udp
 STATUS_PATIENCE=10 # the pages ask only once
 page=$PWD/docs/operating/$2.md
@@ -44,7 +44,7 @@ start_witness() {
 }
 systemctl() { # VERB conclave. As with Type=notify, a start returns when the node answers.
     [ "${*: -1}" != conclave-gateway ] || { CONCLAVE_KEY_ACCESS=group gateway_start "host$HOST/gateway.ini" && return; }
-    [[ $1 != restart || ${page##*/} != *secur* || -n $LEDGER ]] || start_witness
+    [[ $1 != restart || $page != */open-to-secure.md || -n $LEDGER ]] || start_witness
     [ "$1" = start ] || cluster_stop "$HOST"
     [ "$1" != stop ] || return 0
     cluster_start "$HOST"
@@ -60,7 +60,7 @@ for host in 1 2 3 4 5 6; do
     cluster_config $host "$founders" | sed "s|^data_dir = .*|data_dir = $CLUSTER_DIR/host$host/data|" > "$(cluster_config_file $host)"
 done
 CONCLAVE_ENDPOINTS=${net}1:7100,${net}2:7100,${net}3:7100
-if [[ ! $2 =~ ^(security|roles|revoking|gateway-users|first-cluster)$ ]]; then # the first of these pages begins without a cluster
+if [[ ! $2 =~ ^(rotating|roles|revoking|gateway-users|first-cluster)$ ]]; then # the first of these pages begins without a cluster
     cluster_start 1 2 3
     conclave put before 1 > /dev/null
     eventually "all nodes to have the same log" logs_are_equal
@@ -71,10 +71,10 @@ first_commands_of() { sed '/^```$/q' "docs/operating/$1.md" | commands_of; }
 commands_below() { sed -n "/^## $2\$/,/^## /p" "docs/operating/$1.md" | commands_of; } # PAGE HEADING
 gateways_serve() { for host in 11 12; do eventually "gateway $host to serve" gateway_serves "$net$host" shop; done; }
 add_gateways() {
-    commands_below gateway-users 'Set up'
+    commands_below gateway 'Make the files'
     echo 'for file in cluster/gateway-*/gateway.ini; do gateway_be_patient $file; done'
     [ "$1" = certificates ] || echo "sed -i '\$a client_certificates = optional' cluster/gateway-*/gateway.ini"
-    commands_below deploying 'Add gateways' | sed 's/|| echo/|| die/'
+    commands_below gateway 'Install the gateways' | sed 's/|| echo/|| die/'
 }
 # Until the file `enough` exists. A connection for each write, and a client's files as a step has left them.
 load_start() { # HOST
@@ -93,7 +93,7 @@ give_to_clients() { cp -r shop "shop$1" && ln -s "shop$1" next && mv -T next in-
 rotation_under_load() {
     echo 'start_witness; give_to_clients 0; touch load${net}{1,2}'
     echo 'load_start ${net}1; load_start ${net}2; load_goes_on'
-    commands_below security Rotate | sed -n '/^hand_out()/,/^}/p; s/^clients=.*/clients=shop/p
+    commands_of < docs/operating/rotating.md | sed -n '/^hand_out()/,/^}/p; s/^clients=.*/clients=shop/p
         s/^conclave cluster rotate \(.\) .*/& || die "step \1"; give_to_clients \1; load_goes_on/p'
     echo 'touch enough; for pid in "${LOAD[@]}"; do wait $pid || die "a client of a gateway has failed"; done'
     echo 'cp shop4/ca.crt shop0; ! gateway_serves "${net}1" shop0 || die "the old certificate is still good"'
@@ -106,21 +106,21 @@ rotation_under_load() {
         first_commands_of security | sed '/cluster new/a sed -i s/^pre_shared.*/pre_shared=on/ cluster/node-*/node.ini'
         echo start_witness
         add_gateways passwords
-        sed '1,/^## Certificates$/d' "$page" | commands_of | sed 's/^.*redis-cli .*/& | grep -xE "OK|me"/'
+        commands_of < "$page" | sed 's/^.*redis-cli .*/& | grep -xE "OK|me"/'
     elif [ "$2" = first-cluster ]; then
         count=$(commands_of < "$page" | grep -vE '^(for .*; do|done)$' | sed -E 's/(&&|[;|]) /\n/g' | wc -l)
         [ "$count" -le 15 ] && ! commands_of < "$page" | grep -q openssl || die "$count commands, or one is openssl"
         commands_of < "$page" | sed '/scripts.package/d; /cluster new/a for file in cluster/gateway-*/gateway.ini; do gateway_be_patient $file; done'
         rotation_under_load
-    elif [ "$2" = security ]; then
-        sed '/^## Rotate$/q' "$page" | commands_of | sed 's/^conclave role set billing/start_witness; &/'
+    elif [ "$2" = rotating ]; then
+        commands_of < docs/operating/security.md | sed 's/^conclave role set billing/start_witness; &/'
         add_gateways certificates
         commands_below gateway-users Certificates
         echo 'cp -r shop former'
-        sed '1,/^## Rotate$/d' "$page" | commands_of | sed 's/ && \(hand_out .*\)/; gateways_serve; \1; gateways_serve/'
+        commands_of < "$page" | sed 's/ && \(hand_out .*\)/; gateways_serve; \1; gateways_serve/'
         echo 'gateways_serve; cp shop/ca.crt former; ! gateway_serves "${net}11" former || die "the old certificate is still good"'
     else
-        commands_of < "$page" | sed 's/^conclave role set billing/start_witness; &/'
+        commands_of < "$page"
     fi
 } | sed "s/10\.0\.0\./$net/g" > "$CLUSTER_DIR/commands"
 cd "$CLUSTER_DIR" || exit

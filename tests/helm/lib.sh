@@ -75,5 +75,6 @@ END
 
 page_block() { # HEADING LANGUAGE
     awk -v heading="$1" -v language="$2" '/^#+ / && !code { here = substr($0, index($0, " ") + 1) == heading }
-        /^```/ { code = $0 == "```" language; next } here && code' "$ROOT/docs/operating/kubernetes.md" | grep .
+        /^```/ { code = $0 == "```" language; next } here && code' \
+        "$ROOT/docs/operating/kubernetes.md" "$ROOT/docs/reference/helm.md" | grep .
 }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs the commands of docs/operating/kubernetes.md. Helm, the API server and the controllers are real, and kubelet.py
+# Runs the commands of docs/operating/kubernetes.md and docs/reference/helm.md.
+# Helm, the API server and the controllers are real, and kubelet.py
 # starts the pods. During the restarts, a client holds a lock and writes with all protocols, and must never fail.
 #
 #   tests/helm/pods.sh BUILD restarts|members|keys|other_modes

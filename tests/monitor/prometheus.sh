@@ -11,10 +11,10 @@ promtool check rules --lint-fatal "$RULES" > /dev/null
 promtool test rules tests/monitor/alerts_test.yml > /dev/null
 sed -n 's/.*- alert: //p' "$RULES" | while read -r alert; do
     grep -q "alertname=\"$alert\"" tests/monitor/alerts_test.yml || die "$alert has no test"
-    grep -q "^| \`$alert\` |" docs/operating/monitoring.md || die "the manual lacks $alert"
+    grep -q "^| \`$alert\` |" docs/reference/alerts.md || die "the manual lacks $alert"
 done
 sed -n 's/^HEALTH_KIND([A-Z_]*, "\([a-z_]*\)".*/\1/p' monitor/health/kinds.def | while read -r kind; do
-    grep -q "\`$kind\`" docs/operating/monitoring.md || die "the manual lacks $kind"
+    grep -q "\`$kind\`" docs/reference/health.md || die "the manual lacks $kind"
     [[ $kind =~ unchecked|names_joined|handshake|no_leader ]] || grep -q "[\"|]${kind}[\"|]" "$RULES" || die "no alert covers $kind"
 done
 

@@ -48,7 +48,7 @@ def drop_ins(*names):
 
 class Table(unittest.TestCase):
     def test_manual(self):
-        page = (SOURCE / "docs/operating/hardware.md").read_text()
+        page = (SOURCE / "docs/reference/dpdk-ports.md").read_text()
         lines = page[page.index("| Card | Driver |") :].split("\n\n")[0].splitlines()[2:]
         rows = [[re.findall("`(.*?)`", cell) for cell in line.split("|")[2:7]] for line in lines]
         wanted = []

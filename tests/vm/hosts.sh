@@ -48,10 +48,11 @@ scp() {
   on "$n" "dd if=/dev/nvme3n1 iflag=direct bs=64K count=$(($(stat -c %s "$dir/post$n.tar") / 65536 + 1)) status=none | tar -xm -C ${target#*:}"
 }
 
-# commands_below HEADING: those of the page, up to the next heading.
+# commands_below HEADING: those of the page or of dpdk.md, up to the next heading.
 commands_below() {
   awk -v heading="$1" '/^#+ / && !code { here = substr($0, index($0, " ") + 1) == heading }
-    /^```/ { code = $0 == "```sh"; next } here && code' "$checkout/docs/operating/deploying.md" | sed 's/10\.0\.0\./10.66.0./g'
+    /^```/ { code = $0 == "```sh"; next } here && code' \
+    "$checkout/docs/operating/deploying.md" "$checkout/docs/operating/dpdk.md" | sed 's/10\.0\.0\./10.66.0./g'
 }
 
 # follow N HEADING...: runs these sections of the page for one host. Only the variables at its top get other values,
@@ -61,6 +62,7 @@ follow() {
   local heading file=$dir/commands${1// /}
   {
     commands_below Deploying
+    commands_below 'Deploying with DPDK'
     echo "ids='$1' disk=/dev/mapper/data card=0000:00:03.0 interface=eth0 port_cpu=0 consensus_cpu=1 wal_cpu=2"
     [ "$1" != 2 ] || echo file_system=ext4
     echo "${variables:-}"

@@ -166,7 +166,7 @@ class Frames(unittest.TestCase):
         self.assertEqual(self.column("sealed", "info"), ["sealed inward id=77 sequence=0 bytes=64"])
 
     def test_the_filters_of_the_manual(self):
-        page = (ROOT / "docs/operating/capturing.md").read_text()
+        page = (ROOT / "docs/reference/wireshark.md").read_text()
         table = page.partition("| Filter |")[2].partition("\n\n")[0]
         filters = [row.split("`")[1] for row in table.splitlines()[2:]]
         self.assertGreater(len(filters), 5)
