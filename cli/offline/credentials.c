@@ -514,7 +514,7 @@ const struct verb verb_credentials_secret = {
     .words = "FILE",
     .summary = "create a new secret for the nodes of a cluster",
     .help =
-        "docs/operating/security.md explains how it replaces the old one while the cluster serves.",
+        "docs/operating/rotating.md explains how it replaces the old one while the cluster serves.",
     .example = "  $ conclave credentials secret new.secret\n  new.secret\n",
     .exits = EXITS,
     .run = run_credentials_secret,

@@ -298,7 +298,7 @@ const struct verb verb_cluster_rotate = {
             "authority. In step 2, clients get new certificates, and in step 3 nodes and "
             "listeners. In step 4, the old authority is no longer trusted. Copy the files to their "
             "hosts after each step. You can repeat the last step for a file that you have "
-            "forgotten. docs/operating/security.md has the commands.",
+            "forgotten. docs/operating/rotating.md has the commands.",
     .example = "  $ conclave cluster rotate 1 billing.pem\n",
     .exits = 1u << EXIT_SYSTEM,
     .run = run_rotate,

@@ -9,7 +9,7 @@
 #define WRITE_GOOD_NS    (2 * MS_NS)
 #define RING_SPARE_NS    (100 * US_NS) // above twice the floor
 #define WRITE_TAIL_TIMES 10u
-#define SNAPSHOTS_BYTES  (14 * MIB) // of a group with a small state: see docs/operating/disks.md
+#define SNAPSHOTS_BYTES  (14 * MIB) // with a small state: see docs/reference/data-directory.md
 #define PAUSE_GOOD_NS    MS_NS
 #define PAUSED_PERCENT   1.0
 

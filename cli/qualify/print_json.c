@@ -1,4 +1,4 @@
-// The report for programs. docs/operating/qualifying.md describes the fields.
+// The report for programs. docs/reference/qualify.md describes the fields.
 #include "print.h"
 
 static json_t *number_or_null(bool known, uint64_t number) {

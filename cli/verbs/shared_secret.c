@@ -48,7 +48,7 @@ void shared_secret_warn(struct cli *cli, const struct conclave_members *members,
         output_error("warning",
                      "The files of node %u are still a key to the cluster, because node %u accepts "
                      "the cluster's secret. Set pre_shared = off on all nodes, or rotate the "
-                     "secret: see docs/operating/security.md.",
+                     "secret: see docs/operating/rotating.md.",
                      leaves, member->id);
         return;
     }

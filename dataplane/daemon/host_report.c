@@ -168,7 +168,7 @@ bool host_log_disk(const struct host *host) {
     else
         log_line(LEVEL_WARNING,
                  "%s: %s %s, so this node stops if the disk becomes full. Keep space free, and see "
-                 "docs/operating/disks.md",
+                 "docs/reference/data-directory.md",
                  directory, found.file_system,
                  found.weakness == DISK_SHARES_BLOCKS
                      ? "has shared the blocks of the log with a copy or a snapshot"

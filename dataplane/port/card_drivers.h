@@ -1,5 +1,5 @@
-// What DPDK's drivers for common cards need. docs/operating/hardware.md shows the same table, and a
-// test compares the two.
+// What DPDK's drivers for common cards need. docs/reference/dpdk-ports.md shows the same table, and
+// a test compares the two.
 #ifndef CONCLAVE_CARD_DRIVERS_H
 #define CONCLAVE_CARD_DRIVERS_H
 

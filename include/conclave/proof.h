@@ -1,5 +1,6 @@
 // Proofs of a lock, for a resource that trusts neither its clients nor any single node. They need a cluster in the
-// Byzantine mode: see docs/operating/byzantine.md. Include conclave.h, which includes this header.
+// Byzantine mode: see docs/reference/byzantine-mode.md. Include conclave.h, which includes this
+// header.
 //
 // A proof says that a token has held a lock, and for whom. It does not say that it still does. So the resource also
 // refuses tokens below the highest one that it has seen for this name. Whoever has a proof can show it, so the resource

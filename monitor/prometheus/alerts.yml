@@ -1,4 +1,5 @@
-# Alert rules for Prometheus. docs/operating/monitoring.md explains them.
+# Alert rules for Prometheus. docs/reference/alerts.md explains them, and docs/operating/monitoring.md
+# shows how to install them.
 #
 # Give the nodes of each cluster their own job, with "conclave" in its name, and its gateways another one, with
 # "conclave" and "gateway".
@@ -27,7 +28,9 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The status port of {{ $labels.instance }} does not answer"
-          description: "Check that the node runs. If it does, its log says why it has no status port."
+          description: >-
+            Check that the node runs. If it does, its log says why it has no status port.
+            (docs/operating/troubleshooting.md)
       - alert: ConclaveNodesMissing
         expr: >-
           (max by (job, namespace) (max_over_time(conclave_info[1d])) unless on (job, namespace) up) or on ()
@@ -48,15 +51,14 @@ groups:
           summary: "{{ $labels.instance }} knows no leader"
           description: >-
             If all nodes report it, the cluster serves nobody: start the nodes that are down, until more than half reach
-            each other. Otherwise check that node's network.
+            each other. Otherwise check that node's network. (docs/operating/troubleshooting.md)
       - alert: ConclaveWritesStuck
         expr: conclave:troubles{kind="writes_stuck"}
         for: 15s
         labels: {severity: critical}
         annotations:
           summary: "The cluster has a leader, but commits no write"
-          description: >-
-            The disks of most nodes hang. Read the logs of their kernels, and see disks. (docs/operating/disks.md)
+          description: "The disks of most nodes hang. Read the logs of their kernels. (docs/operating/disks.md)"
       - alert: ConclaveMemberDown
         expr: conclave:troubles{kind="down"}
         for: 1m
@@ -65,7 +67,7 @@ groups:
           summary: "Node {{ $labels.member }} does not answer"
           description: >-
             If it is a voter, one more failure may stop the cluster. Start the node, repair its network, or replace it.
-            (docs/operating/members.md)
+            (docs/operating/troubleshooting.md)
       - alert: ConclaveMemberBehind
         expr: conclave:troubles{kind="behind"}
         for: 5m
@@ -73,8 +75,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.member }} is behind the others"
           description: >-
-            Check its disk and its network: see why is it slow? A new node needs time to receive a large state.
-            (docs/operating/slow.md)
+            Check its disk and its network. A new node needs time to receive a large state. (docs/operating/slow.md)
       - alert: ConclaveMemberDoesNotVote
         expr: >-
           conclave:troubles{kind=~"first_start|copied_disk|needs_leader|most_disks_lost|other_nodes|other_cluster|not_added|removed|other_address|damaged_entries|release_too_old|quorum_lost|other_log_size"}
@@ -82,16 +83,16 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Node {{ $labels.member }} does not vote ({{ $labels.kind }})"
-          description: >-
-            'conclave status --check' says what it waits for. See disks, members and upgrading.
-            (docs/operating/disks.md, docs/operating/members.md, docs/operating/upgrading.md)
+          description: "'conclave status --check' says what it waits for. (docs/operating/troubleshooting.md)"
       - alert: ConclaveNodeStalled
         expr: conclave:troubles{kind="stalled"}
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: "Node {{ $labels.member }} has stopped working, although its process runs"
-          description: "Check whether another program takes its CPUs, and whether its disk hangs. Then restart it."
+          description: >-
+            Check whether another program takes its CPUs, and whether its disk hangs. Then restart it.
+            (docs/operating/troubleshooting.md)
       - alert: ConclaveNodesContradict
         expr: conclave:troubles{kind=~"state_differs|two_leaders|clusters_differ"}
         labels: {severity: critical}
@@ -134,7 +135,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Writes at {{ $labels.instance }} take more than 100 ms (p99)"
-          description: "See why is it slow? Lower the rule's limit to what your clients need. (docs/operating/slow.md)"
+          description: >-
+            Find the slow step with 'conclave trace'. Lower the rule's limit to what your clients need.
+            (docs/operating/slow.md)
       - alert: ConclaveTableFull
         expr: >-
           conclave:troubles{kind="table_full"} or on (job, namespace)
@@ -206,7 +209,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A link of node {{ $labels.member }} is not up ({{ $labels.kind }})"
-          description: "'conclave status' names the link. See networks. (docs/reference/dpdk-ports.md)"
+          description: "'conclave status' names the link. (docs/reference/dpdk-ports.md)"
       - alert: ConclaveSettingsDiffer
         expr: conclave:troubles{kind="settings_differ"}
         for: 30m
@@ -220,13 +223,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of node {{ $labels.member }} ends soon"
-          description: "Replace it. No restart is needed. (docs/operating/security.md)"
+          description: "Replace it. No restart is needed. (docs/operating/rotating.md)"
       - alert: ConclaveCertificateEnds
         expr: conclave:troubles{kind="certificate_ends",level="problem"}
         labels: {severity: critical}
         annotations:
           summary: "The certificate of node {{ $labels.member }} ends within an hour, or has ended"
-          description: "Replace it now. Otherwise the node gets no new clients, and cannot start again."
+          description: >-
+            Replace it now. Otherwise the node gets no new clients, and cannot start again. (docs/operating/rotating.md)
       - alert: ConclaveCertificateUnusable
         expr: conclave:troubles{kind="certificate_unusable"}
         for: 2m
@@ -243,7 +247,7 @@ groups:
           summary: "Node {{ $labels.member }} and other nodes do not trust the same authority"
           description: >-
             Put its former certificate back, or add the authority on all nodes and clients. Otherwise it soon loses the
-            other nodes. (docs/operating/security.md)
+            other nodes. (docs/operating/rotating.md)
       - alert: ConclaveClockDiffers
         expr: conclave:troubles{kind="clock_differs",level="warning"}
         for: 5m
@@ -311,7 +315,7 @@ groups:
           summary: "Gateway {{ $labels.gateway }} is gone, and has not stopped in good order"
           description: >-
             Check that it runs, its network and its credentials. If it will not return, dismiss it with 'conclave
-            gateway forget'. (docs/operating/gateway-health.md)
+            gateway forget'. (docs/operating/gateway.md)
       - alert: ConclaveGatewayExpiresSoon
         expr: >-
           conclave:troubles{kind="gateway_expires_soon"} or (
@@ -357,7 +361,7 @@ groups:
           summary: >-
             Gateway {{ or $labels.gateway $labels.instance }} has an unsafe setting{{ with $labels.cause }} ({{ . }}){{
             end }}
-          description: "Its log and 'conclave status --check' say what to change. (docs/operating/gateway-health.md)"
+          description: "Its log and 'conclave status --check' say what to change. (docs/reference/health.md)"
       - alert: ConclaveGatewayClockDiffers
         expr: conclave:troubles{kind="gateway_clock_differs"}
         for: 10m
@@ -375,7 +379,7 @@ groups:
           summary: "The register of gateways is too large, so some of their alerts cannot fire"
           description: >-
             'conclave internal list' shows its keys. Forget the gateways that are gone, and delete the keys that no
-            gateway has written. (docs/operating/gateway-health.md)
+            gateway has written. (docs/reference/health.md)
 
       # Gateways, by their own metrics.
       - alert: ConclaveGatewayUnreachable
@@ -441,7 +445,7 @@ groups:
         annotations:
           summary: "Gateway {{ $labels.instance }} is at a limit, and refuses clients ({{ $labels.cause }})"
           description: >-
-            Find the client that causes it, or raise the limit that this metric stands for. (docs/operating/gateway.md)
+            Find the client that causes it, or raise the limit that this metric stands for. (docs/reference/metrics.md)
       - alert: ConclaveGatewayHandshakesFail
         expr: increase(conclave_gateway_tls_failures_total[5m]) > 2
         for: 10m

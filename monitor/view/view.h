@@ -1,5 +1,5 @@
 // A cluster and its health as one JSON document. The status port serves it, and the web page and
-// `conclave top` show it. docs/operating/monitoring.md describes its fields.
+// `conclave top` show it. docs/reference/health.md describes its fields.
 #ifndef CONCLAVE_VIEW_H
 #define CONCLAVE_VIEW_H
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The snapshot files stay within the formula of docs/operating/disks.md, for small keys that pack well and for values that
+# The snapshot files stay within the formula of docs/reference/data-directory.md, for small keys that pack well and for values that
 # do not pack. A backup is as small as the packed state, however often the keys were written.
 #
 #   tests/cluster/disk_space.sh BUILD udp

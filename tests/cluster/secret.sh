@@ -12,7 +12,7 @@ headline "with only a secret, a removal warns"
 first=$(endpoint 1)
 expect 0 conclave member add "9@127.0.0.1:$((${first##*:} + 8))" --learner
 conclave member remove 9 --wait 90s > removed.out 2> removed.log
-grep -q 'still a key to the cluster.*docs/operating/security.md' removed.log || die "it says: $(cat removed.log)"
+grep -q 'still a key to the cluster.*docs/operating/rotating.md' removed.log || die "it says: $(cat removed.log)"
 
 headline "a new secret shuts out the keys of the old one"
 cp keys/authority/cluster.secret old.secret

@@ -42,7 +42,7 @@ static bool fills_disk(const struct model *m, const struct model_key *key, uint3
            (key == NULL || model_pieces(length) > model_pieces(key->value.length));
 }
 
-// As docs/operating/disks.md counts them.
+// As docs/reference/data-directory.md counts them.
 uint64_t model_key_bytes(struct model_text name, uint32_t value_length) {
     return 96 + 64 * (model_pieces(value_length) +
                       model_pieces(name.length > 38 ? name.length - 38 : 0));

@@ -148,7 +148,7 @@ void sim_access_restored(struct sim_access *access) {
 
 // ---------------------------------------------------------------- what a role allows
 
-// As docs/operating/roles.md says. Requests without a name need no more than some role.
+// As docs/reference/permissions.md says. Requests without a name need no more than some role.
 static uint8_t needs_of(uint16_t op) {
     switch (op) {
     case WIRE_OP_GET:

@@ -1,6 +1,6 @@
 // Decides when other nodes must notice that a machine was put back from a snapshot, by the rule in
-// docs/operating/disks.md. It does not look at ticks, so a node that records too little in them, or
-// does not read them, loses data in the simulator.
+// docs/reference/data-directory.md. It does not look at ticks, so a node that records too little in
+// them, or does not read them, loses data in the simulator.
 //
 // The proof has three steps, all under one leader: the machine has a committed entry that its copy
 // lacks; a later entry is applied; and so is one that is PROOF_NS younger than that. Every machine

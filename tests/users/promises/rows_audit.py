@@ -1,4 +1,4 @@
-"""docs/operating/security.md: what the audit log records."""
+"""docs/reference/audit-log.md: what the audit log records."""
 import re
 import time
 

@@ -1,4 +1,4 @@
-"""docs/operating/roles.md: everything that no rule allows is denied."""
+"""docs/reference/permissions.md: everything that no rule allows is denied."""
 from doors import Denied
 from table import is_denied, raises, row
 from world import User

@@ -1,4 +1,4 @@
-"""docs/operating/roles.md: quotas contain an identity, and delay nobody else."""
+"""docs/reference/permissions.md: quotas contain an identity, and delay nobody else."""
 import select
 import time
 

@@ -1,4 +1,4 @@
-"""docs/operating/gateway-users.md: what the users of one gateway share tells them nothing, and harms nobody."""
+"""docs/reference/gateway-access.md: what the users of one gateway share tells them nothing, and harms nobody."""
 import os
 import re
 import shutil
