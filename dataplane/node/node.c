@@ -8,7 +8,7 @@
 
 #include "edge/edge.h"
 #include "persist/persist.h"
-#include "stage_consensus.h"
+#include "stage/stage_consensus.h"
 
 enum node_ring {
     PORT_TO_CONSENSUS,

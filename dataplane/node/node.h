@@ -20,7 +20,7 @@
 #include "reports/member_reports.h"
 #include "reports/scoped_keys.h"
 #include "store.h"
-#include "trace/timings.h"
+#include "core/timings.h"
 
 struct node; // opaque
 
@@ -112,7 +112,7 @@ bool node_take_stranger(struct node *node, uint64_t *endpoint, uint64_t *cluster
 // thread may call this. It returns at once, and does not report whether the transfer succeeds.
 void node_transfer_leadership(struct node *node, uint16_t to);
 
-// Whether this node keeps the cluster's feature level from rising by itself (members/release.c). Any
+// Whether this node keeps the cluster's feature level from rising by itself (raft/members/release.c). Any
 // thread may call this, also before the first poll.
 void node_hold_level(struct node *node, bool holds);
 

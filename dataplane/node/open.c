@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "members.h"
-#include "stage_consensus.h"
+#include "stage/stage_consensus.h"
 
 // ---------------------------------------------------------------- tables
 

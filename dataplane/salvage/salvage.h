@@ -8,7 +8,7 @@
 //   lease ids              new, so that clients of the old cluster learn that they have lost their leases
 //   terms                  a million higher, so that no log of the old cluster is newer
 // The other nodes start with empty directories. They follow the recovered node, which reports
-// itself as the founder (dataplane/node/members/roll_call.c).
+// itself as the founder (dataplane/node/raft/members/roll_call.c).
 //
 // These functions block and allocate memory. They are for command-line tools.
 #ifndef CONCLAVE_SALVAGE_H

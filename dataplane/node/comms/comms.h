@@ -60,7 +60,7 @@ struct peer {
         uint64_t asked_ns;      // 0: not asked yet
         uint64_t heard_ns;      // when its last valid answer arrived from `endpoint`. 0: none yet
         struct wire_hello said; // its last answer
-        bool holds;             // by its last answer, or since then: see members/release.c
+        bool holds;             // by its last answer, or since then: see raft/members/release.c
     } roll;
     struct raft_log_end witnessed; // witness.c: it had this entry, by ticks that were not applied
     struct { // changes.c: a learner has caught up if a round takes at most an election timeout

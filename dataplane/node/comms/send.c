@@ -213,7 +213,7 @@ void comms_send_raft_message(struct comms *comms, const struct raft_message *m, 
         return;
     }
     default:
-        return; // snapshot/send.c sends snapshots
+        return; // raft/snapshot/send.c sends snapshots
     }
 }
 

@@ -7,10 +7,10 @@
 #ifndef CONCLAVE_NODE_SERVE_H
 #define CONCLAVE_NODE_SERVE_H
 
-#include "members/membership.h"
-#include "order/order.h"
-#include "snapshot/checkpoint.h"
-#include "trace/trace.h"
+#include "raft/members/membership.h"
+#include "bft/order/order.h"
+#include "bft/snapshot/checkpoint.h"
+#include "raft/trace/trace.h"
 #include "watch/watch.h"
 
 struct service_parts {

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "serve/space_limit.h"
+#include "raft/serve/space_limit.h"
 #include "suite.h"
 
 #define VOTERS_MAX 7u

@@ -1,4 +1,4 @@
-// Holding the feature level, and confirming an upgrade (dataplane/node/members/release.c).
+// Holding the feature level, and confirming an upgrade (dataplane/node/raft/members/release.c).
 #include "feature_levels.h"
 #include "one_fixture.h"
 #include "suite.h"

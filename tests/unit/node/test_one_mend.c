@@ -1,5 +1,5 @@
 // Repair of a log that damage has cut, and answers to a node that repairs its log
-// (dataplane/node/members/mend.c).
+// (dataplane/node/raft/members/mend.c).
 #include "one_fixture.h"
 #include "suite.h"
 

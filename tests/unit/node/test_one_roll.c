@@ -1,4 +1,4 @@
-// Roll calls (dataplane/node/members/roll_call.c): when a node with a blank, copied or outdated disk
+// Roll calls (dataplane/node/raft/members/roll_call.c): when a node with a blank, copied or outdated disk
 // votes.
 #include <setjmp.h>
 #include <stdarg.h>

@@ -6,7 +6,7 @@
 // requests to this node's own snapshots.
 #include <string.h>
 
-#include "snapshot_internal.h"
+#include "snapshot/snapshot_internal.h"
 
 static uint32_t lowest(uint32_t set) {
     return (uint32_t)__builtin_ctz(set);

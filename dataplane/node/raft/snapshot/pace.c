@@ -3,7 +3,7 @@
 // Only a complete snapshot frees room in the log. If the disk is too slow for the load, the log would
 // be full before that, and all clients would stand still. Instead, the log may grow only as fast as
 // the snapshot advances. Commands that come earlier wait in serve/, in order, for a few milliseconds each.
-#include "snapshot_internal.h"
+#include "snapshot/snapshot_internal.h"
 
 #define SCALE (1u << 20) // a full log, or a complete snapshot
 // Without a log on disk, a snapshot frees nothing. Unless a follower waits for it, requests come first for this long.

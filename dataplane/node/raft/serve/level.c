@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base.h"
-#include "serve_internal.h"
+#include "serve/serve_internal.h"
 
 // The leader proposes the level again after this time, in case the first proposal was lost.
 #define RAISE_AGAIN_NS (200 * MS_NS)

@@ -3,7 +3,7 @@
 #define CONCLAVE_NODE_CHECKPOINT_INTERNAL_H
 
 #include "checkpoint.h"
-#include "snapshot_internal.h"
+#include "snapshot/snapshot_internal.h"
 
 struct checkpoint_transfer { // to this node
     struct bft_checkpoint goal;

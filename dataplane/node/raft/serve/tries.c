@@ -2,7 +2,7 @@
 // when the lock has come back, or after a short time. The client sees nothing but a later answer.
 #include <string.h>
 
-#include "serve_internal.h"
+#include "serve/serve_internal.h"
 
 #define PATIENCE_MIN_NS (50 * MS_NS)
 #define QUIET_NS        (10 * MS_NS)

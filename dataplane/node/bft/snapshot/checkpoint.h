@@ -5,7 +5,7 @@
 #ifndef CONCLAVE_NODE_CHECKPOINT_H
 #define CONCLAVE_NODE_CHECKPOINT_H
 
-#include "snapshot.h"
+#include "snapshot/snapshot.h"
 
 bool checkpoints_open(struct snapshots *snapshots, char error[256]);
 // After snapshots_begin(), with the snapshot that was loaded.

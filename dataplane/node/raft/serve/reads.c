@@ -1,7 +1,7 @@
 // Linearizable reads, in the order in which they arrived.
 #include <string.h>
 
-#include "serve_internal.h"
+#include "serve/serve_internal.h"
 
 // QUEUE and HOLDERS pass over the claims of earlier pages. A round passes over this many (about
 // 150 us), and over those of one more read. The other reads wait for the next round.

@@ -1,6 +1,6 @@
 // Requests in the Byzantine mode. Every node takes each one, and every node answers it. Reads go through the log too,
 // so all correct nodes give the same answer.
-#include "serve_internal.h"
+#include "serve/serve_internal.h"
 
 static void deny_unsupported(struct service *service, uint64_t endpoint,
                              const struct wire_request *request, enum wire_denial denial) {

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "members.h"
-#include "stage_consensus.h"
+#include "stage/stage_consensus.h"
 
 // ---------------------------------------------------------------- opening
 

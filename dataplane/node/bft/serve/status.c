@@ -1,5 +1,5 @@
 // What a node in the Byzantine mode says about itself and the others. It is only its word.
-#include "serve_internal.h"
+#include "serve/serve_internal.h"
 
 static enum wire_wait find_wait(const struct core *core) {
     const struct bft *bft = core->replica.bft;

@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "snapshot_internal.h"
+#include "snapshot/snapshot_internal.h"
 
 #define BLOCK_CHUNKS ((STORE_SNAPSHOT_BYTES + CHUNK_BYTES - 1) / CHUNK_BYTES)
 static_assert(BLOCK_CHUNKS <= 64, "a block has a bit for each of its chunks");

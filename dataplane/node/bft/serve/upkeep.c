@@ -1,5 +1,5 @@
 // The primary's own commands in the Byzantine mode, and how the backups notice that it leaves them out.
-#include "serve_internal.h"
+#include "serve/serve_internal.h"
 
 #define AGAIN_NS (50 * MS_NS) // a command is applied before it is proposed again
 

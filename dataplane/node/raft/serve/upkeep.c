@@ -7,7 +7,7 @@
 
 #include "base.h"
 #include "members.h"
-#include "serve_internal.h"
+#include "serve/serve_internal.h"
 
 // ---------------------------------------------------------------- deadlines
 

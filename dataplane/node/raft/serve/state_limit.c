@@ -2,7 +2,7 @@
 // state to what a majority can store. Snapshots then go on, and so does everything that does not add
 // to the state.
 #include "members.h"
-#include "serve_internal.h"
+#include "serve/serve_internal.h"
 #include "space_limit.h"
 
 static uint32_t unlimited_if_0(uint32_t room_kib) {

@@ -4,7 +4,7 @@
 // keeps the question, and answers it in the round in which it learns of another leader. It also checks whether
 // the leader has crashed (consensus/raft/suspicion.c).
 #include "base.h"
-#include "serve_internal.h"
+#include "serve/serve_internal.h"
 
 // After this time, the client has found a leader in another way and needs no answer.
 #define SEEK_NS_MAX (5 * SECOND_NS)

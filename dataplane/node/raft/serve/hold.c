@@ -1,8 +1,8 @@
-// Commands that wait for their turn while a snapshot is being written (snapshot/pace.c).
+// Commands that wait for their turn while a snapshot is being written (raft/snapshot/pace.c).
 #include <string.h>
 
 #include "base.h"
-#include "serve_internal.h"
+#include "serve/serve_internal.h"
 
 bool service_held_due(const struct service *service) {
     return service->held.first < service->held.end && !snapshots_log_is_ahead(service->snapshots);

@@ -1,5 +1,5 @@
 // Gives each received message to the part that it concerns. Most messages of nodes become Raft events.
-#include "stage_consensus.h"
+#include "stage/stage_consensus.h"
 
 // ---------------------------------------------------------------- from nodes
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base.h"
-#include "serve_internal.h"
+#include "serve/serve_internal.h"
 
 void service_add_proposal(struct service *service, uint64_t endpoint,
                           const struct wire_request *request) {

@@ -4,7 +4,7 @@
 //   NONE --> ASKED --> ALLOWED --> RUNS --> NONE       The consensus stage allows it, and takes that
 //              ^                     |                 back if it needs the files first.
 //              +--- NEEDS_WHOLE <----+                 The newest snapshot itself is too large.
-#include "snapshot_internal.h"
+#include "snapshot/snapshot_internal.h"
 
 #define TOO_LARGE 2u // times the wanted size
 // A whole snapshot during a merge goes behind the parts of that merge. Only the next one begins a file.

@@ -22,7 +22,7 @@
 
 #include "base.h"
 #include "comms/comms.h"
-#include "timings.h"
+#include "core/timings.h"
 
 #define TRACE_EVERY_NS  MS_NS
 #define TRACE_LINGER_NS (2 * SECOND_NS)

@@ -68,7 +68,7 @@ void *order_own_entry(struct order *order, uint8_t type, uint32_t length) {
                                                                          : NULL;
 }
 
-// Tries wait until the keepers have given their locks back, as in serve/tries.c.
+// Tries wait until the keepers have given their locks back, as in raft/serve/tries.c.
 static void release_tries(struct order *order) {
     struct order_primary *primary = &order->primary;
     uint64_t now_ns = order->core->now_ns;
