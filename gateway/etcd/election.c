@@ -1,7 +1,7 @@
 // Unlock, and the methods of elections that do not wait for their turn.
 #include "common/metrics.h"
 #include "kv.h"
-#include "lasting.h"
+#include "long_call.h"
 #include "mirror/watchers.h"
 #include "small_txn.h"
 
@@ -117,7 +117,7 @@ void election_leader(struct rpc_call *call, const ProtobufCMessage *request) {
 // The mirror may be far behind. So a new leader is announced only after a linearizable read has
 // found it. Its values then come from a watcher of its key.
 struct observer {
-    struct lasting lasting;
+    struct long_call long_call;
     struct view view, watched; // the memory of `queue`, and that of the watcher's range
     struct range queue;
     struct small_txn search;
@@ -131,9 +131,9 @@ static struct observer *observer_of(struct watcher *watcher) {
     return OBJECT_OF(watcher, observer, watcher);
 }
 
-static void stop(struct lasting *lasting) {
-    struct observer *observer = (struct observer *)lasting;
-    if (observer->watching) watcher_remove(lasting->etcd->mirror, &observer->watcher);
+static void stop(struct long_call *long_call) {
+    struct observer *observer = (struct observer *)long_call;
+    if (observer->watching) watcher_remove(long_call->etcd->mirror, &observer->watcher);
     observer->watching = false;
     view_clear(&observer->watched);
 }
@@ -141,7 +141,7 @@ static void stop(struct lasting *lasting) {
 static void announce(struct observer *observer, const struct version *leader, uint64_t revision) {
     if (leader != NULL &&
         (leader->created != observer->created || leader->modified != observer->modified))
-        send_leader(observer->lasting.call, leader, revision);
+        send_leader(observer->long_call.call, leader, revision);
     observer->created = leader != NULL ? leader->created : 0;
     observer->modified = leader != NULL ? leader->modified : 0;
 }
@@ -149,18 +149,18 @@ static void announce(struct observer *observer, const struct version *leader, ui
 static txn_done_fn take_look;
 
 static void look(struct observer *observer) {
-    struct lasting *lasting = &observer->lasting;
-    stop(lasting);
+    struct long_call *long_call = &observer->long_call;
+    stop(long_call);
     observer->looking = true;
-    lasting_hold(lasting);
-    txn_start(lasting->etcd, lasting->link,
+    long_call_hold(long_call);
+    txn_start(long_call->etcd, long_call->link,
               small_txn_find_first(&observer->search, observer->queue), take_look, observer);
 }
 
 static bool deliver(struct watcher *watcher, const struct version *const *events, size_t count) {
     struct observer *observer = observer_of(watcher);
-    if (!lasting_can_send(&observer->lasting)) return false;
-    bool may_read = link_may(observer->lasting.link, WIRE_MAY_READ, observer->queue);
+    if (!long_call_can_send(&observer->long_call)) return false;
+    bool may_read = link_may(observer->long_call.link, WIRE_MAY_READ, observer->queue);
     for (size_t i = 0; i < count; i++) {
         if (!may_read || events[i]->number == 0 || events[i]->created != observer->created) {
             observer->since = events[i]->modified;
@@ -180,7 +180,7 @@ static void compacted(struct watcher *watcher) {
 // A new leader may have proclaimed during the look. Its earlier values are sent too.
 static void follow(struct observer *observer, const Etcd__ResponseOp *response) {
     static const struct watcher_hooks hooks = {deliver, compacted};
-    struct mirror *mirror = observer->lasting.etcd->mirror;
+    struct mirror *mirror = observer->long_call.etcd->mirror;
     const Etcd__KeyValue *key = small_txn_key(response);
     uint64_t revision = small_txn_revision(response);
     if (key != NULL && observer->since != 0 && observer->since >= mirror_state(mirror)->horizon)
@@ -190,7 +190,7 @@ static void follow(struct observer *observer, const Etcd__ResponseOp *response) 
                              ? view_range(&observer->watched, key->key, (ProtobufCBinaryData){0})
                              : observer->queue;
     observer->watcher =
-        (struct watcher){&hooks, range, revision + 1, observer->lasting.link->share};
+        (struct watcher){&hooks, range, revision + 1, observer->long_call.link->share};
     observer->watching = observer->has_begun = true;
     watcher_add(mirror, &observer->watcher);
 }
@@ -198,39 +198,39 @@ static void follow(struct observer *observer, const Etcd__ResponseOp *response) 
 static void take_look(void *context, enum etcd_error error, const Etcd__ResponseOp *response) {
     struct observer *observer = context;
     observer->looking = false;
-    if (!lasting_let_go(&observer->lasting)) return;
+    if (!long_call_let_go(&observer->long_call)) return;
     if (error == ETCD_OK)
         follow(observer, response);
     else if (observer->has_begun && small_txn_may_pass(error))
         metrics[COUNT_LOOKS_REPEATED]++; // by the next tick
     else
-        lasting_end(&observer->lasting, error);
+        long_call_end(&observer->long_call, error);
 }
 
-static void resume(struct lasting *lasting) {
-    struct observer *observer = (struct observer *)lasting;
-    if (observer->watching) watcher_resume(lasting->etcd->mirror, &observer->watcher);
+static void resume(struct long_call *long_call) {
+    struct observer *observer = (struct observer *)long_call;
+    if (observer->watching) watcher_resume(long_call->etcd->mirror, &observer->watcher);
 }
 
-static void tick(struct lasting *lasting) {
-    struct observer *observer = (struct observer *)lasting;
+static void tick(struct long_call *long_call) {
+    struct observer *observer = (struct observer *)long_call;
     if (!observer->watching && !observer->looking) look(observer);
 }
 
-static void clear(struct lasting *lasting) {
-    share_hold(lasting->link->share, SHARE_WATCHES, -1);
-    view_clear(&((struct observer *)lasting)->view);
+static void clear(struct long_call *long_call) {
+    share_hold(long_call->link->share, SHARE_WATCHES, -1);
+    view_clear(&((struct observer *)long_call)->view);
 }
 
 void election_observe(struct rpc_call *call, const ProtobufCMessage *request) {
-    static const struct lasting_hooks hooks = {resume, tick, .stop = stop, .clear = clear};
+    static const struct long_call_hooks hooks = {resume, tick, .stop = stop, .clear = clear};
     struct share *share = ((struct link *)rpc_user(call))->share;
     if (!share_may_watch(share, 1)) {
         etcd_finish(call, ETCD_WATCH_QUOTA);
         return;
     }
     share_hold(share, SHARE_WATCHES, 1);
-    struct observer *observer = lasting_begin(call, &hooks, sizeof *observer);
+    struct observer *observer = long_call_begin(call, &hooks, sizeof *observer);
     observer->queue = queue_range(&observer->view, ((const Etcd__LeaderRequest *)request)->name);
     look(observer);
 }

@@ -4,7 +4,7 @@
 #include "auth.pb-c.h"
 #include "check.h"
 #include "cluster/handles.h"
-#include "lasting.h"
+#include "long_call.h"
 #include "txn.h"
 
 #define TICK_US 100000
@@ -174,12 +174,12 @@ void etcd_reply_after_sync(struct rpc_call *call) {
 // ---------------------------------------------------------------- the service
 
 static void tick(evutil_socket_t fd, short what, void *etcd) {
-    lasting_tick(etcd);
-    lasting_retry(etcd, false);
+    long_call_tick(etcd);
+    long_call_retry(etcd, false);
 }
 
 static void sweep(evutil_socket_t fd, short what, void *etcd) {
-    lasting_sweep(etcd);
+    long_call_sweep(etcd);
 }
 
 struct etcd *etcd_create(struct event_base *loop, struct cluster *cluster, struct users *users,
@@ -204,13 +204,13 @@ const struct rpc_service *etcd_service(const struct etcd *etcd) {
 }
 
 void etcd_stop(struct etcd *etcd) {
-    while (etcd->lasting.length > 0) lasting_end(g_queue_peek_head(&etcd->lasting), ETCD_STOPPED);
+    while (etcd->long_call.length > 0) long_call_end(g_queue_peek_head(&etcd->long_call), ETCD_STOPPED);
 }
 
 void etcd_free(struct etcd *etcd) {
     etcd_stop(etcd);
-    lasting_retry(etcd, true);
-    lasting_sweep(etcd);
+    long_call_retry(etcd, true);
+    long_call_sweep(etcd);
     counts_clear(&etcd->counts);
     event_free(etcd->tick);
     event_free(etcd->sweep);

@@ -1,11 +1,11 @@
 // LeaseKeepAlive. A lease is renewed only when its client asks, and the answer comes after the renewal is committed.
-#include "lasting.h"
+#include "long_call.h"
 #include "renewals.h"
 
 #define OPEN_MAX 128u // renewals of a stream. Its further messages wait
 
 struct keepalive_stream {
-    struct lasting lasting;
+    struct long_call long_call;
     struct renewals *renewals;
     uint32_t open;
     bool ended;
@@ -13,41 +13,41 @@ struct keepalive_stream {
 
 static void take_renewal(void *context, enum etcd_error error, int64_t id, int64_t ttl_s) {
     struct keepalive_stream *stream = context;
-    struct lasting *lasting = &stream->lasting;
-    if (error != ETCD_OK && error != ETCD_LEASE_NOT_FOUND) lasting_end(lasting, error);
-    if (!lasting_let_go(lasting)) return;
-    Etcd__ResponseHeader header = etcd_header(lasting->etcd, etcd_revision(lasting->etcd));
+    struct long_call *long_call = &stream->long_call;
+    if (error != ETCD_OK && error != ETCD_LEASE_NOT_FOUND) long_call_end(long_call, error);
+    if (!long_call_let_go(long_call)) return;
+    Etcd__ResponseHeader header = etcd_header(long_call->etcd, etcd_revision(long_call->etcd));
     Etcd__LeaseResponse response = ETCD__LEASE_RESPONSE__INIT;
     response.header = &header;
     response.id = id;
     response.ttl = ttl_s;
-    rpc_send(lasting->call, &response.base);
-    if (stream->open-- == OPEN_MAX) rpc_pause(lasting->call, false);
-    if (stream->ended && stream->open == 0) lasting_end(lasting, ETCD_OK);
+    rpc_send(long_call->call, &response.base);
+    if (stream->open-- == OPEN_MAX) rpc_pause(long_call->call, false);
+    if (stream->ended && stream->open == 0) long_call_end(long_call, ETCD_OK);
 }
 
-static void ended(struct lasting *lasting) {
-    struct keepalive_stream *stream = (struct keepalive_stream *)lasting;
+static void ended(struct long_call *long_call) {
+    struct keepalive_stream *stream = (struct keepalive_stream *)long_call;
     stream->ended = true;
-    if (stream->open == 0) lasting_end(lasting, ETCD_OK);
+    if (stream->open == 0) long_call_end(long_call, ETCD_OK);
 }
 
-static void clear(struct lasting *lasting) {
-    renewals_let_go(lasting->etcd);
+static void clear(struct long_call *long_call) {
+    renewals_let_go(long_call->etcd);
 }
 
 static struct keepalive_stream *begin(struct rpc_call *call) {
-    static const struct lasting_hooks hooks = {.ended = ended, .clear = clear};
-    struct keepalive_stream *stream = lasting_begin(call, &hooks, sizeof *stream);
-    stream->renewals = renewals_hold(stream->lasting.etcd);
+    static const struct long_call_hooks hooks = {.ended = ended, .clear = clear};
+    struct keepalive_stream *stream = long_call_begin(call, &hooks, sizeof *stream);
+    stream->renewals = renewals_hold(stream->long_call.etcd);
     return stream;
 }
 
 void keepalive_take(struct rpc_call *call, const ProtobufCMessage *request) {
     struct keepalive_stream *stream = rpc_state(call) != NULL ? rpc_state(call) : begin(call);
-    if (stream->lasting.over) return;
+    if (stream->long_call.over) return;
     if (++stream->open == OPEN_MAX) rpc_pause(call, true);
-    lasting_hold(&stream->lasting);
-    renewals_start(stream->renewals, stream->lasting.link,
+    long_call_hold(&stream->long_call);
+    renewals_start(stream->renewals, stream->long_call.link,
                    ((const Etcd__LeaseRequest *)request)->id, take_renewal, stream);
 }

@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "common/metrics.h"
-#include "lasting.h"
+#include "long_call.h"
 #include "lease.h"
 #include "mirror/watchers.h"
 #include "small_txn.h"
@@ -20,7 +20,7 @@
 #define REPEATS_MAX 2u
 
 struct claim {
-    struct lasting lasting;
+    struct long_call long_call;
     bool campaigns;
     ProtobufCBinaryData name;
     struct bytes value, key;
@@ -37,18 +37,18 @@ struct claim {
 };
 
 static void stop_watching(struct claim *claim) {
-    if (claim->watching) watcher_remove(claim->lasting.etcd->mirror, &claim->watcher);
+    if (claim->watching) watcher_remove(claim->long_call.etcd->mirror, &claim->watcher);
     claim->watching = false;
     view_clear(&claim->ahead);
 }
 
 static void start_txn(struct claim *claim, Etcd__RequestOp op, txn_done_fn *done) {
-    lasting_hold(&claim->lasting);
-    txn_start(claim->lasting.etcd, claim->lasting.link, op, done, claim);
+    long_call_hold(&claim->long_call);
+    txn_start(claim->long_call.etcd, claim->long_call.link, op, done, claim);
 }
 
 static void grant(struct claim *claim, uint64_t revision) {
-    Etcd__ResponseHeader header = etcd_header(claim->lasting.etcd, revision);
+    Etcd__ResponseHeader header = etcd_header(claim->long_call.etcd, revision);
     Etcd__LockResponse locked = ETCD__LOCK_RESPONSE__INIT;
     Etcd__CampaignResponse elected = ETCD__CAMPAIGN_RESPONSE__INIT;
     Etcd__LeaderKey leader = ETCD__LEADER_KEY__INIT;
@@ -58,14 +58,14 @@ static void grant(struct claim *claim, uint64_t revision) {
     leader.rev = claim->created;
     leader.lease = claim->lease;
     elected.leader = &leader;
-    rpc_send(claim->lasting.call, claim->campaigns ? &elected.base : &locked.base);
+    rpc_send(claim->long_call.call, claim->campaigns ? &elected.base : &locked.base);
     claim->is_pending = false;
-    lasting_end(&claim->lasting, ETCD_OK);
+    long_call_end(&claim->long_call, ETCD_OK);
 }
 
 // ---------------------------------------------------------------- waiting
 
-static void look(struct lasting *lasting);
+static void look(struct long_call *long_call);
 
 static struct claim *claim_of(struct watcher *watcher) {
     return OBJECT_OF(watcher, claim, watcher);
@@ -73,16 +73,16 @@ static struct claim *claim_of(struct watcher *watcher) {
 
 static bool take_events(struct watcher *watcher, const struct version *const *events,
                         size_t count) {
-    look(&claim_of(watcher)->lasting);
+    look(&claim_of(watcher)->long_call);
     return true;
 }
 
 static void take_compaction(struct watcher *watcher) {
-    look(&claim_of(watcher)->lasting);
+    look(&claim_of(watcher)->long_call);
 }
 
 static bool has_lost_key(const struct claim *claim) {
-    const struct mirror *mirror = claim->lasting.etcd->mirror;
+    const struct mirror *mirror = claim->long_call.etcd->mirror;
     const struct version *own = mirror_get(mirror, claim->key, mirror_state(mirror)->revision);
     return own == NULL || (int64_t)own->created != claim->created;
 }
@@ -90,48 +90,48 @@ static bool has_lost_key(const struct claim *claim) {
 static void watch_ahead(struct claim *claim, const Etcd__KeyValue *ahead, uint64_t revision) {
     static const struct watcher_hooks hooks = {take_events, take_compaction};
     struct range range = view_range(&claim->ahead, ahead->key, (ProtobufCBinaryData){0});
-    claim->watcher = (struct watcher){&hooks, range, revision + 1, claim->lasting.link->share};
+    claim->watcher = (struct watcher){&hooks, range, revision + 1, claim->long_call.link->share};
     claim->watching = claim->is_pending = true;
     claim->repeats = 0;
-    watcher_add(claim->lasting.etcd->mirror, &claim->watcher);
+    watcher_add(claim->long_call.etcd->mirror, &claim->watcher);
 }
 
 // While the cluster does not answer, the client keeps its place, and the next tick looks again.
 static void take_look(void *context, enum etcd_error error, const Etcd__ResponseOp *response) {
     struct claim *claim = context;
-    struct lasting *lasting = &claim->lasting;
+    struct long_call *long_call = &claim->long_call;
     claim->looking = false;
-    if (!lasting_let_go(lasting)) return;
+    if (!long_call_let_go(long_call)) return;
     if (small_txn_may_pass(error)) {
         metrics[COUNT_LOOKS_REPEATED]++;
     } else if (error != ETCD_OK || !response->response_txn->succeeded) {
-        lasting_end(lasting, error != ETCD_OK ? error : ETCD_SESSION_EXPIRED);
+        long_call_end(long_call, error != ETCD_OK ? error : ETCD_SESSION_EXPIRED);
     } else if (small_txn_key(response) != NULL) {
         watch_ahead(claim, small_txn_key(response), small_txn_revision(response));
-    } else if (link_now_ns(lasting->link) > claim->look_ns + FRESH_NS &&
+    } else if (link_now_ns(long_call->link) > claim->look_ns + FRESH_NS &&
                claim->repeats++ < REPEATS_MAX) {
         metrics[COUNT_LOOKS_REPEATED]++;
-        look(lasting);
+        look(long_call);
     } else {
         grant(claim, small_txn_revision(response));
     }
 }
 
-static void look(struct lasting *lasting) {
-    struct claim *claim = (struct claim *)lasting;
+static void look(struct long_call *long_call) {
+    struct claim *claim = (struct claim *)long_call;
     stop_watching(claim);
-    if (claim->created == 0 || claim->looking || !mirror_state(lasting->etcd->mirror)->open) return;
+    if (claim->created == 0 || claim->looking || !mirror_state(long_call->etcd->mirror)->open) return;
     claim->looking = true;
-    claim->look_ns = link_now_ns(lasting->link);
+    claim->look_ns = link_now_ns(long_call->link);
     start_txn(claim, small_txn_find_ahead(&claim->search, claim->queue, claim->key, claim->created),
               take_look);
 }
 
-static void tick(struct lasting *lasting) {
-    const struct claim *claim = (struct claim *)lasting;
+static void tick(struct long_call *long_call) {
+    const struct claim *claim = (struct claim *)long_call;
     if (!claim->watching || has_lost_key(claim) ||
-        !link_may(lasting->link, WIRE_MAY_READ, claim->queue))
-        look(lasting);
+        !link_may(long_call->link, WIRE_MAY_READ, claim->queue))
+        look(long_call);
 }
 
 // ---------------------------------------------------------------- the key
@@ -139,12 +139,12 @@ static void tick(struct lasting *lasting) {
 static void take_deleted(void *context, enum etcd_error error, const Etcd__ResponseOp *response) {
     struct claim *claim = context;
     if (small_txn_may_pass(error) && ++claim->deletions < DELETIONS_MAX)
-        lasting_stop_again(&claim->lasting);
-    (void)lasting_let_go(&claim->lasting);
+        long_call_stop_again(&claim->long_call);
+    (void)long_call_let_go(&claim->long_call);
 }
 
-static void stop(struct lasting *lasting) {
-    struct claim *claim = (struct claim *)lasting;
+static void stop(struct long_call *long_call) {
+    struct claim *claim = (struct claim *)long_call;
     stop_watching(claim);
     if (!claim->is_pending) return;
     Etcd__RequestOp op = small_txn_delete(&claim->txn, claim->key, 0);
@@ -155,16 +155,16 @@ static void stop(struct lasting *lasting) {
 // After an error the key stays, as in etcd, since it may be that of a holder.
 static void take_key(void *context, enum etcd_error error, const Etcd__ResponseOp *response) {
     struct claim *claim = context;
-    struct lasting *lasting = &claim->lasting;
+    struct long_call *long_call = &claim->long_call;
     if (error != ETCD_OK) {
-        lasting_end(lasting, error);
+        long_call_end(long_call, error);
     } else {
         claim->created = small_txn_key(response)->create_revision;
         claim->modified = small_txn_key(response)->mod_revision;
         claim->is_pending = claim->created == claim->modified;
-        if (lasting->over) stop(lasting);
+        if (long_call->over) stop(long_call);
     }
-    if (lasting_let_go(lasting)) look(lasting);
+    if (long_call_let_go(long_call)) look(long_call);
 }
 
 static void write_key(struct claim *claim) {
@@ -183,30 +183,30 @@ static void write_key(struct claim *claim) {
 static void take_lease(void *context, enum etcd_error error, int64_t id, int64_t ttl_s) {
     struct claim *claim = context;
     claim->lease = id;
-    if (error != ETCD_OK) lasting_end(&claim->lasting, error);
-    if (lasting_let_go(&claim->lasting)) write_key(claim);
+    if (error != ETCD_OK) long_call_end(&claim->long_call, error);
+    if (long_call_let_go(&claim->long_call)) write_key(claim);
 }
 
-static void clear(struct lasting *lasting) {
-    view_clear(&((struct claim *)lasting)->view);
+static void clear(struct long_call *long_call) {
+    view_clear(&((struct claim *)long_call)->view);
 }
 
 static void begin(struct rpc_call *call, ProtobufCBinaryData name, int64_t lease,
                   const ProtobufCBinaryData *value) {
-    static const struct lasting_hooks hooks = {.tick = tick, .stop = stop, .clear = clear};
-    struct claim *claim = lasting_begin(call, &hooks, sizeof *claim);
+    static const struct long_call_hooks hooks = {.tick = tick, .stop = stop, .clear = clear};
+    struct claim *claim = long_call_begin(call, &hooks, sizeof *claim);
     claim->campaigns = value != NULL;
     claim->name = name;
     claim->lease = lease;
     claim->queue = queue_range(&claim->view, name);
     if (value != NULL) claim->value = etcd_bytes(*value);
     if (rpc_request_bytes(call) + HEX_BYTES > ETCD_REQUEST_BYTES) {
-        lasting_end(&claim->lasting, ETCD_TOO_LARGE);
+        long_call_end(&claim->long_call, ETCD_TOO_LARGE);
     } else if (lease != 0) {
         write_key(claim);
     } else {
-        lasting_hold(&claim->lasting);
-        lease_grant_id(claim->lasting.link, 0, DEFAULT_TTL_S, take_lease, claim);
+        long_call_hold(&claim->long_call);
+        lease_grant_id(claim->long_call.link, 0, DEFAULT_TTL_S, take_lease, claim);
     }
 }
 

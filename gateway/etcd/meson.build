@@ -11,7 +11,7 @@ gateway_txn_dep = declare_dependency(dependencies: [gateway_core_dep, etcd_messa
     dependencies: [gateway_core_dep, etcd_messages_dep]))
 gateway_etcd_dep = declare_dependency(dependencies: [gateway_users_dep, gateway_register_dep, gateway_txn_dep],
   link_with: static_library('gateway_etcd',
-    'compact.c', 'delete.c', 'election.c', 'etcd.c', 'keepalive.c', 'kv.c', 'lasting.c', 'lease_calls.c', 'lock.c',
+    'compact.c', 'delete.c', 'election.c', 'etcd.c', 'keepalive.c', 'kv.c', 'long_call.c', 'lease_calls.c', 'lock.c',
     'maintenance.c', 'members.c', 'pages.c', 'range_stream.c', 'small_txn.c', 'watch.c',
     'login.c',
     'auth.c', 'auth_rules.c', 'auth_task.c',

@@ -3,14 +3,14 @@
 #include "commit/denials.h"
 #include "common/tables.h"
 #include "kv.h"
-#include "lasting.h"
+#include "long_call.h"
 #include "reading.h"
 
 #define CHUNK_KEYS  1000u
 #define CHUNK_BYTES (256 * KIB)
 
 struct range_stream {
-    struct lasting lasting;
+    struct long_call long_call;
     Etcd__RangeRequest counting;
     struct view view;
     struct range range;
@@ -26,7 +26,7 @@ static void send_chunk(struct range_stream *stream) {
     g_autofree Etcd__KeyValue *messages = g_new(Etcd__KeyValue, CHUNK_KEYS);
     Etcd__KeyValue *list[CHUNK_KEYS];
     Etcd__RangeResponse chunk = ETCD__RANGE_RESPONSE__INIT;
-    struct cursor cursor = mirror_cursor(stream->lasting.etcd->mirror,
+    struct cursor cursor = mirror_cursor(stream->long_call.etcd->mirror,
                                          (struct range){*stream->from, stream->range.to}, false);
     const struct version *version = cursor_next(&cursor, stream->revision);
     for (size_t bytes = 0;
@@ -50,18 +50,18 @@ static void send_chunk(struct range_stream *stream) {
     }
     Etcd__RangeStreamResponse response = ETCD__RANGE_STREAM_RESPONSE__INIT;
     response.range_response = &chunk;
-    rpc_send(stream->lasting.call, &response.base);
-    if (last) lasting_end(&stream->lasting, ETCD_OK);
+    rpc_send(stream->long_call.call, &response.base);
+    if (last) long_call_end(&stream->long_call, ETCD_OK);
 }
 
-static void send_chunks(struct lasting *lasting) {
-    struct range_stream *stream = (struct range_stream *)lasting;
-    const struct mirror_state *state = mirror_state(lasting->etcd->mirror);
-    while (stream->from != NULL && lasting_can_send(lasting)) {
+static void send_chunks(struct long_call *long_call) {
+    struct range_stream *stream = (struct range_stream *)long_call;
+    const struct mirror_state *state = mirror_state(long_call->etcd->mirror);
+    while (stream->from != NULL && long_call_can_send(long_call)) {
         if (state->generation != stream->generation || state->horizon > stream->revision)
-            lasting_end(lasting, ETCD_COMPACTED);
-        else if (!denials_check(lasting->link, WIRE_MAY_READ, stream->range))
-            lasting_end(lasting, ETCD_PERMISSION_DENIED);
+            long_call_end(long_call, ETCD_COMPACTED);
+        else if (!denials_check(long_call->link, WIRE_MAY_READ, stream->range))
+            long_call_end(long_call, ETCD_PERMISSION_DENIED);
         else
             send_chunk(stream);
     }
@@ -70,39 +70,39 @@ static void send_chunks(struct lasting *lasting) {
 static void take_count(void *context, enum etcd_error error, const Etcd__ResponseOp *response) {
     struct range_stream *stream = context;
     const Etcd__RangeRequest *request = &stream->counting;
-    if (error != ETCD_OK) lasting_end(&stream->lasting, error);
-    if (!lasting_let_go(&stream->lasting)) return;
+    if (error != ETCD_OK) long_call_end(&stream->long_call, error);
+    if (!long_call_let_go(&stream->long_call)) return;
     stream->header = *response->response_range->header;
     stream->revision =
         (uint64_t)(request->revision > 0 ? request->revision : stream->header.revision);
-    stream->generation = mirror_state(stream->lasting.etcd->mirror)->generation;
+    stream->generation = mirror_state(stream->long_call.etcd->mirror)->generation;
     stream->count = response->response_range->count;
     stream->more = stream->left > 0 && stream->count > stream->left;
     stream->from = bytes_copy(stream->range.from);
-    send_chunks(&stream->lasting);
+    send_chunks(&stream->long_call);
 }
 
-static void clear(struct lasting *lasting) {
-    struct range_stream *stream = (struct range_stream *)lasting;
+static void clear(struct long_call *long_call) {
+    struct range_stream *stream = (struct range_stream *)long_call;
     view_clear(&stream->view);
     g_free(stream->from);
 }
 
 void kv_range_stream(struct rpc_call *call, const ProtobufCMessage *message) {
-    static const struct lasting_hooks hooks = {.resume = send_chunks, .clear = clear};
+    static const struct long_call_hooks hooks = {.resume = send_chunks, .clear = clear};
     const Etcd__RangeRequest *request = (const void *)message;
     if (!kv_accept(call, txn_op_of_range(request))) return;
     if (reading_is_sorted(request) || reading_is_filtered(request)) {
         etcd_finish(call, reading_is_sorted(request) ? ETCD_STREAM_SORTED : ETCD_STREAM_FILTERED);
         return;
     }
-    struct range_stream *stream = lasting_begin(call, &hooks, sizeof *stream);
+    struct range_stream *stream = long_call_begin(call, &hooks, sizeof *stream);
     stream->range = view_range(&stream->view, request->key, request->range_end);
     stream->keys_only = request->keys_only;
     stream->left = request->count_only ? 0 : request->limit > 0 ? request->limit : INT64_MAX;
     stream->counting = *request;
     stream->counting.count_only = true;
-    lasting_hold(&stream->lasting);
-    txn_start(stream->lasting.etcd, stream->lasting.link, txn_op_of_range(&stream->counting),
+    long_call_hold(&stream->long_call);
+    txn_start(stream->long_call.etcd, stream->long_call.link, txn_op_of_range(&stream->counting),
               take_count, stream);
 }

@@ -1,6 +1,6 @@
 // What the files of etcd's service share.
 //
-//   etcd.c          the table of methods          lasting.h    calls that stay open
+//   etcd.c          the table of methods          long_call.h    calls that stay open
 //   kv.c            Range, Put and Txn            watch.c      Watch
 //   txn.h           runs all of these             lease.h      leases; keepalive.c renews them
 //   check.h         is a request valid, allowed?  lock.c       Lock and Campaign
@@ -34,7 +34,7 @@ struct etcd {
     uint64_t member_id;
     struct counts counts;
     struct renewals *renewals;         // see renewals.h
-    GQueue lasting, unfinished, ended; // see lasting.c
+    GQueue long_call, unfinished, ended; // see long_call.c
     struct event *tick, *sweep;
     struct users *users;
     GQueue changes; // of roles and users, which wait for `change`: see auth_task.c

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "common/metrics.h"
-#include "lasting.h"
+#include "long_call.h"
 #include "logging.h"
 #include "snapshot_copy.h"
 
@@ -14,7 +14,7 @@
 #define DIGEST_BYTES 32u
 
 struct snapshot {
-    struct lasting lasting;
+    struct long_call long_call;
     struct snapshot_order order;
     int file;
     uint64_t bytes, sent; // `bytes` is 0 until the file is complete
@@ -22,7 +22,7 @@ struct snapshot {
 };
 
 static const char *directory_of(const struct snapshot *snapshot) {
-    const char *directory = snapshot->lasting.etcd->options->directory;
+    const char *directory = snapshot->long_call.etcd->options->directory;
     return directory != NULL ? directory : g_get_tmp_dir();
 }
 
@@ -30,7 +30,7 @@ static void fail_with_errno(struct snapshot *snapshot) {
     log_line(LEVEL_WARNING,
              "cannot keep a backup in %s: %s. Make room there, or set [mirror] data_dir",
              directory_of(snapshot), g_strerror(errno));
-    lasting_end(&snapshot->lasting, ETCD_SNAPSHOT_FAILED);
+    long_call_end(&snapshot->long_call, ETCD_SNAPSHOT_FAILED);
 }
 
 static void send_blob(struct snapshot *snapshot, struct bytes blob) {
@@ -39,18 +39,18 @@ static void send_blob(struct snapshot *snapshot, struct bytes blob) {
     response.remaining_bytes = snapshot->bytes - snapshot->sent;
     response.blob = etcd_data(blob);
     response.version = version;
-    rpc_send(snapshot->lasting.call, &response.base);
+    rpc_send(snapshot->long_call.call, &response.base);
 }
 
-static void send_more(struct lasting *lasting) {
-    struct snapshot *snapshot = (struct snapshot *)lasting;
+static void send_more(struct long_call *long_call) {
+    struct snapshot *snapshot = (struct snapshot *)long_call;
     uint8_t chunk[CHUNK_BYTES];
-    while (snapshot->bytes != 0 && lasting_can_send(lasting)) {
+    while (snapshot->bytes != 0 && long_call_can_send(long_call)) {
         if (snapshot->sent == snapshot->bytes) {
             g_checksum_get_digest(snapshot->hash, chunk, &(gsize){DIGEST_BYTES});
             send_blob(snapshot, (struct bytes){chunk, DIGEST_BYTES});
             metrics[COUNT_SNAPSHOTS]++;
-            lasting_end(lasting, ETCD_OK);
+            long_call_end(long_call, ETCD_OK);
             return;
         }
         ssize_t got = pread(snapshot->file, chunk, sizeof chunk, (off_t)snapshot->sent);
@@ -67,9 +67,9 @@ static void send_more(struct lasting *lasting) {
 // Only a caller with the permission gets here, so nobody else can keep the others from their backups.
 static int open_file(void *context) {
     struct snapshot *snapshot = context;
-    struct etcd *etcd = snapshot->lasting.etcd;
+    struct etcd *etcd = snapshot->long_call.etcd;
     if (etcd->has_snapshot) {
-        lasting_end(&snapshot->lasting, ETCD_SNAPSHOT_BUSY);
+        long_call_end(&snapshot->long_call, ETCD_SNAPSHOT_BUSY);
         return -1;
     }
     g_autofree char *path = g_build_filename(directory_of(snapshot), "backup-XXXXXX", NULL);
@@ -81,42 +81,42 @@ static int open_file(void *context) {
 
 static void take_copy(void *context, uint16_t status, uint64_t bytes) {
     struct snapshot *snapshot = context;
-    struct lasting *lasting = &snapshot->lasting;
+    struct long_call *long_call = &snapshot->long_call;
     bytes += -bytes % SECTOR_BYTES;
-    if (!lasting_let_go(lasting)) return;
+    if (!long_call_let_go(long_call)) return;
     if (status == CONCLAVE_SYSTEM ||
         (status == WIRE_OK && ftruncate(snapshot->file, (off_t)bytes) != 0)) {
         fail_with_errno(snapshot);
     } else if (status != WIRE_OK) {
-        lasting_end(lasting, status == WIRE_COMPACTED ? ETCD_TIMEOUT : etcd_error_of(status));
+        long_call_end(long_call, status == WIRE_COMPACTED ? ETCD_TIMEOUT : etcd_error_of(status));
     } else {
         snapshot->bytes = bytes;
-        send_more(lasting);
+        send_more(long_call);
     }
 }
 
-static void stop(struct lasting *lasting) {
-    struct snapshot *snapshot = (struct snapshot *)lasting;
+static void stop(struct long_call *long_call) {
+    struct snapshot *snapshot = (struct snapshot *)long_call;
     snapshot->order.is_cancelled = true;
-    metrics[COUNT_SNAPSHOTS_FAILED] += lasting->error != ETCD_OK;
+    metrics[COUNT_SNAPSHOTS_FAILED] += long_call->error != ETCD_OK;
 }
 
-static void clear(struct lasting *lasting) {
-    struct snapshot *snapshot = (struct snapshot *)lasting;
+static void clear(struct long_call *long_call) {
+    struct snapshot *snapshot = (struct snapshot *)long_call;
     g_checksum_free(snapshot->hash);
     if (snapshot->file < 0) return;
     close(snapshot->file);
-    lasting->etcd->has_snapshot = false;
+    long_call->etcd->has_snapshot = false;
 }
 
 void snapshot_call(struct rpc_call *call, const ProtobufCMessage *request) {
-    static const struct lasting_hooks hooks = {send_more, .stop = stop, .clear = clear};
-    struct snapshot *snapshot = lasting_begin(call, &hooks, sizeof *snapshot);
-    struct lasting *lasting = &snapshot->lasting;
-    snapshot->order = (struct snapshot_order){lasting->etcd->users, lasting->link, open_file,
+    static const struct long_call_hooks hooks = {send_more, .stop = stop, .clear = clear};
+    struct snapshot *snapshot = long_call_begin(call, &hooks, sizeof *snapshot);
+    struct long_call *long_call = &snapshot->long_call;
+    snapshot->order = (struct snapshot_order){long_call->etcd->users, long_call->link, open_file,
                                               take_copy, snapshot};
     snapshot->file = -1;
     snapshot->hash = g_checksum_new(G_CHECKSUM_SHA256);
-    lasting_hold(lasting);
+    long_call_hold(long_call);
     snapshot_copy(&snapshot->order);
 }

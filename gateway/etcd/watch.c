@@ -2,7 +2,7 @@
 #include "commit/denials.h"
 #include "common/metrics.h"
 #include "common/tables.h"
-#include "lasting.h"
+#include "long_call.h"
 #include "mirror/watchers.h"
 #include "view.h"
 
@@ -15,7 +15,7 @@
 #define EVENT_BYTES 96u  // at most what an event's encoding adds to names and values
 
 struct watch_stream {
-    struct lasting lasting;
+    struct long_call long_call;
     GHashTable *watches; // by id
     int64_t next_id;
     struct watch *unchecked; // it is created as soon as the rights are current
@@ -39,15 +39,15 @@ struct watch {
 };
 
 static struct mirror *mirror_of(const struct watch_stream *stream) {
-    return stream->lasting.etcd->mirror;
+    return stream->long_call.etcd->mirror;
 }
 
 static void send_response(struct watch_stream *stream, Etcd__WatchResponse *response, int64_t id,
                           uint64_t revision) {
-    Etcd__ResponseHeader header = etcd_header(stream->lasting.etcd, revision);
+    Etcd__ResponseHeader header = etcd_header(stream->long_call.etcd, revision);
     response->header = &header;
     response->watch_id = id;
-    rpc_send(stream->lasting.call, &response->base);
+    rpc_send(stream->long_call.call, &response->base);
     response->header = NULL;
 }
 
@@ -76,7 +76,7 @@ static void cancel(struct watch *watch, uint64_t compacted, const char *reason) 
     response.compact_revision = (int64_t)compacted;
     response.cancel_reason = text;
     send_response(stream, &response, watch->id,
-                  compacted != 0 ? 0 : etcd_revision(stream->lasting.etcd));
+                  compacted != 0 ? 0 : etcd_revision(stream->long_call.etcd));
     g_hash_table_remove(stream->watches, &watch->id);
 }
 
@@ -133,7 +133,7 @@ static void send_events(struct watch *watch, const struct version *const *events
 
 // False: it has cancelled the watch.
 static bool check_permission(struct watch *watch) {
-    if (denials_check(watch->stream->lasting.link, WIRE_MAY_READ, watch->watcher.range))
+    if (denials_check(watch->stream->long_call.link, WIRE_MAY_READ, watch->watcher.range))
         return true;
     metrics[COUNT_WATCHES_REFUSED]++;
     cancel(watch, 0, DENIED_TEXT);
@@ -143,7 +143,7 @@ static bool check_permission(struct watch *watch) {
 static bool deliver(struct watcher *watcher, const struct version *const *events, size_t count) {
     struct watch *watch = (struct watch *)watcher;
     struct watch_stream *stream = watch->stream;
-    if (!lasting_can_send(&stream->lasting)) {
+    if (!long_call_can_send(&stream->long_call)) {
         stream->has_paused = true;
         return false;
     }
@@ -178,7 +178,7 @@ static void send_progress(struct watch_stream *stream, int64_t id) {
 // A restore takes back what was acknowledged.
 static bool has_reached(const struct watch_stream *stream, uint64_t revision) {
     return mirror_state(mirror_of(stream))->revision >=
-           min_u64(revision, stream->lasting.etcd->keyspace->acknowledged);
+           min_u64(revision, stream->long_call.etcd->keyspace->acknowledged);
 }
 
 static void try_progress(struct watch_stream *stream) {
@@ -196,24 +196,24 @@ static void try_progress_now(struct watch_stream *stream) {
 
 static void take_acknowledged(void *context, uint16_t status) {
     struct watch_stream *stream = context;
-    if (!lasting_let_go(&stream->lasting)) return;
-    rpc_pause(stream->lasting.call, false);
+    if (!long_call_let_go(&stream->long_call)) return;
+    rpc_pause(stream->long_call.call, false);
     try_progress_now(stream);
 }
 
 // The stream's further requests wait meanwhile, or they could put the answer off for ever.
 static void ask_for_progress(struct watch_stream *stream) {
-    struct lasting *lasting = &stream->lasting;
+    struct long_call *long_call = &stream->long_call;
     stream->owes_progress = true;
-    stream->asked_revision = lasting->etcd->keyspace->acknowledged;
+    stream->asked_revision = long_call->etcd->keyspace->acknowledged;
     if (has_reached(stream, stream->asked_revision)) {
         try_progress_now(stream);
         return;
     }
-    rpc_pause(lasting->call, true);
-    lasting_hold(lasting);
+    rpc_pause(long_call->call, true);
+    long_call_hold(long_call);
     stream->wait = (struct link_wait){.done = take_acknowledged, .context = stream};
-    link_await(lasting->link, &stream->wait, stream->asked_revision, stream->asked_revision);
+    link_await(long_call->link, &stream->wait, stream->asked_revision, stream->asked_revision);
 }
 
 static void notify(gpointer id, gpointer value, gpointer unused) {
@@ -223,31 +223,31 @@ static void notify(gpointer id, gpointer value, gpointer unused) {
     watch->had_events = false;
 }
 
-static void tick(struct lasting *lasting) {
-    struct watch_stream *stream = (struct watch_stream *)lasting;
-    uint64_t now_ns = link_now_ns(lasting->link);
-    if (stream->checked_ns != lasting->link->rights_ns) {
+static void tick(struct long_call *long_call) {
+    struct watch_stream *stream = (struct watch_stream *)long_call;
+    uint64_t now_ns = link_now_ns(long_call->link);
+    if (stream->checked_ns != long_call->link->rights_ns) {
         g_autoptr(GList) watches = g_hash_table_get_values(stream->watches);
         for (GList *each = watches; each != NULL; each = each->next)
             (void)check_permission(each->data);
-        stream->checked_ns = lasting->link->rights_ns;
+        stream->checked_ns = long_call->link->rights_ns;
     }
     stream->checked_watches = 0;
-    if (rpc_is_congested(lasting->call)) return;
+    if (rpc_is_congested(long_call->call)) return;
     try_progress(stream);
     if (now_ns < stream->notify_ns) return;
-    if (stream->due_revision == 0) stream->due_revision = lasting->etcd->keyspace->acknowledged;
+    if (stream->due_revision == 0) stream->due_revision = long_call->etcd->keyspace->acknowledged;
     if (!has_reached(stream, stream->due_revision)) return;
     stream->due_revision = 0;
     g_hash_table_foreach(stream->watches, notify, NULL);
-    stream->notify_ns = now_ns + lasting->etcd->options->progress_ms * MS_NS;
+    stream->notify_ns = now_ns + long_call->etcd->options->progress_ms * MS_NS;
 }
 
 // ---------------------------------------------------------------- creating
 
 static const char *find_refusal(const struct watch_stream *stream, const struct watch *watch) {
     if (watch->start < 0) return etcd_error_text(ETCD_COMPACTED);
-    if (!denials_check(stream->lasting.link, WIRE_MAY_READ, watch->watcher.range))
+    if (!denials_check(stream->long_call.link, WIRE_MAY_READ, watch->watcher.range))
         return DENIED_TEXT;
     if (range_is_empty(watch->watcher.range)) return "mvcc: watcher range is empty";
     if (watch->id != 0 && g_hash_table_contains(stream->watches, &watch->id))
@@ -260,7 +260,7 @@ static const char *find_refusal(const struct watch_stream *stream, const struct 
 }
 
 static void create(struct watch_stream *stream, struct watch *watch) {
-    uint64_t revision = etcd_revision(stream->lasting.etcd);
+    uint64_t revision = etcd_revision(stream->long_call.etcd);
     g_autofree char *refusal = g_strdup(find_refusal(stream, watch));
     Etcd__WatchResponse response = ETCD__WATCH_RESPONSE__INIT;
     response.created = true;
@@ -299,7 +299,7 @@ static struct watch *read_request(struct watch_stream *stream,
         view_range(&view, request->key.len > 0 ? request->key : (ProtobufCBinaryData){1, &lowest},
                    request->range_end);
     struct watch *watch = g_malloc(sizeof *watch + range.from.length + range.to.length);
-    *watch = (struct watch){.watcher = {&hooks, .share = stream->lasting.link->share},
+    *watch = (struct watch){.watcher = {&hooks, .share = stream->long_call.link->share},
                             .stream = stream,
                             .id = request->watch_id,
                             .start = request->start_revision,
@@ -320,9 +320,9 @@ static struct watch *read_request(struct watch_stream *stream,
 
 static void try_creating(struct watch_stream *stream) {
     if (stream->unchecked == NULL) return;
-    if (!mirror_state(mirror_of(stream))->open) lasting_end(&stream->lasting, ETCD_LOADING);
-    bool can = lasting_has_rights(&stream->lasting);
-    rpc_pause(stream->lasting.call, !can);
+    if (!mirror_state(mirror_of(stream))->open) long_call_end(&stream->long_call, ETCD_LOADING);
+    bool can = long_call_has_rights(&stream->long_call);
+    rpc_pause(stream->long_call.call, !can);
     if (can) create(stream, g_steal_pointer(&stream->unchecked));
 }
 
@@ -330,36 +330,36 @@ static void resume_watch(gpointer id, gpointer watch, gpointer mirror) {
     watcher_resume(mirror, watch);
 }
 
-static void resume(struct lasting *lasting) {
-    struct watch_stream *stream = (struct watch_stream *)lasting;
+static void resume(struct long_call *long_call) {
+    struct watch_stream *stream = (struct watch_stream *)long_call;
     if (stream->has_paused) g_hash_table_foreach(stream->watches, resume_watch, mirror_of(stream));
     stream->has_paused = false;
     try_creating(stream);
 }
 
-static void stop(struct lasting *lasting) {
-    g_hash_table_remove_all(((struct watch_stream *)lasting)->watches);
+static void stop(struct long_call *long_call) {
+    g_hash_table_remove_all(((struct watch_stream *)long_call)->watches);
 }
 
-static void clear(struct lasting *lasting) {
-    struct watch_stream *stream = (struct watch_stream *)lasting;
+static void clear(struct long_call *long_call) {
+    struct watch_stream *stream = (struct watch_stream *)long_call;
     g_hash_table_unref(stream->watches);
     g_free(stream->unchecked);
 }
 
 static struct watch_stream *begin(struct rpc_call *call) {
-    static const struct lasting_hooks hooks = {resume, tick, .stop = stop, .clear = clear};
-    struct watch_stream *stream = lasting_begin(call, &hooks, sizeof *stream);
+    static const struct long_call_hooks hooks = {resume, tick, .stop = stop, .clear = clear};
+    struct watch_stream *stream = long_call_begin(call, &hooks, sizeof *stream);
     stream->watches = table_of_numbers(free_watch);
     stream->notify_ns =
-        link_now_ns(stream->lasting.link) + stream->lasting.etcd->options->progress_ms * MS_NS;
+        link_now_ns(stream->long_call.link) + stream->long_call.etcd->options->progress_ms * MS_NS;
     return stream;
 }
 
 void watch_take(struct rpc_call *call, const ProtobufCMessage *message) {
     const Etcd__WatchRequest *request = (const void *)message;
     struct watch_stream *stream = rpc_state(call) != NULL ? rpc_state(call) : begin(call);
-    if (stream->lasting.over) return;
+    if (stream->long_call.over) return;
     if (request->request_union_case == ETCD__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST) {
         stream->unchecked = read_request(stream, request->create_request);
         try_creating(stream);
