@@ -47,7 +47,7 @@ gateway_core_dep = declare_dependency(include_directories: gateway_core_includes
     'mirror/watchers.c', 'mirror/work.c',
     'commit/backlog.c', 'commit/job.c', 'commit/link.c', 'commit/plan.c', 'commit/range_set.c', 'commit/rights.c',
     'commit/bids.c', 'commit/denials.c', 'commit/turns.c',
-    'follow/follower.c', 'follow/large.c', 'follow/scan.c', 'follow/stream.c',
+    'follow/feeder.c', 'follow/large.c', 'follow/scan.c', 'follow/stream.c',
     include_directories: gateway_core_includes, dependencies: [glib, logging_dep]))
 subdir('register')
 subdir('serve')

@@ -94,17 +94,17 @@ static void update_gauges(struct cluster *cluster) {
     metrics[GAUGE_CREDENTIALS_REFUSED] = cluster_credentials(cluster) != CREDENTIALS_GOOD;
 }
 
-static void tell(void *context, enum follower_news news, uint16_t status) {
+static void tell(void *context, enum feeder_news news, uint16_t status) {
     static const char *const reasons[] = {
-        [FOLLOWER_BEHIND] = "the nodes no longer have the events that it lacks. If that happens "
+        [FEEDER_BEHIND] = "the nodes no longer have the events that it lacks. If that happens "
                             "often, raise their [limits] history",
-        [FOLLOWER_OTHER_CLUSTER] = "the cluster has been restored or set up again",
-        [FOLLOWER_OTHER_RIGHTS] = "roles have changed, and may have hidden keys from the gateway"};
+        [FEEDER_OTHER_CLUSTER] = "the cluster has been restored or set up again",
+        [FEEDER_OTHER_RIGHTS] = "roles have changed, and may have hidden keys from the gateway"};
     struct cluster *cluster = context;
-    if (news == FOLLOWER_OPENED) {
+    if (news == FEEDER_OPENED) {
         update_gauges(cluster);
         tell_opened(cluster);
-    } else if (news == FOLLOWER_FAILED) {
+    } else if (news == FEEDER_FAILED) {
         credentials_note_failure(cluster, status);
         tell_failure(cluster, status);
     } else {
@@ -132,13 +132,13 @@ static void continue_soon(struct cluster *cluster) {
 static void write_file(evutil_socket_t fd, short what, void *context) {
     struct cluster *cluster = context;
     if (cluster->file != NULL &&
-        mirror_file_work(cluster->file, follower_origin(cluster->follower), handle_now_ns()))
+        mirror_file_work(cluster->file, feeder_origin(cluster->feeder), handle_now_ns()))
         continue_soon(cluster);
 }
 
 static void tick(evutil_socket_t fd, short what, void *context) {
     struct cluster *cluster = context;
-    follower_tick(cluster->follower);
+    feeder_tick(cluster->feeder);
     credentials_tick(cluster);
     tell_progress(cluster);
     write_file(fd, what, cluster);
@@ -194,23 +194,23 @@ struct cluster *cluster_open(struct event_base *loop, const struct cluster_optio
 }
 
 struct origin cluster_origin(const struct cluster *cluster) {
-    return follower_origin(cluster->follower);
+    return feeder_origin(cluster->feeder);
 }
 
-void cluster_start(struct cluster *cluster, struct follower_source source,
+void cluster_start(struct cluster *cluster, struct feeder_source source,
                    void (*meanwhile)(void *context)) {
     const struct image_pause pause = {meanwhile, cluster->options->context};
     struct image_content content = {0};
-    g_assert(cluster->follower == NULL);
+    g_assert(cluster->feeder == NULL);
     if (cluster->file != NULL) content = mirror_file_read(cluster->file, &pause);
-    cluster->follower = follower_create(&cluster->keyspace, content, source, tell, cluster);
-    (void)event_add(cluster->tick, &(struct timeval){.tv_usec = FOLLOWER_TICK_NS / US_NS});
-    follower_tick(cluster->follower);
+    cluster->feeder = feeder_create(&cluster->keyspace, content, source, tell, cluster);
+    (void)event_add(cluster->tick, &(struct timeval){.tv_usec = FEEDER_TICK_NS / US_NS});
+    feeder_tick(cluster->feeder);
 }
 
 void cluster_close(struct cluster *cluster) {
     (void)event_del(cluster->tick);
-    if (cluster->follower != NULL) follower_stop(cluster->follower);
+    if (cluster->feeder != NULL) feeder_stop(cluster->feeder);
     handles_close(cluster);
     g_clear_pointer(&cluster->file, mirror_file_close);
 }
@@ -218,7 +218,7 @@ void cluster_close(struct cluster *cluster) {
 void cluster_free(struct cluster *cluster) {
     g_clear_pointer(&cluster->file, mirror_file_close);
     while (cluster->handles.length > 0) cluster_drop(g_queue_peek_head(&cluster->handles));
-    g_clear_pointer(&cluster->follower, follower_free);
+    g_clear_pointer(&cluster->feeder, feeder_free);
     event_free(cluster->tick);
     event_free(cluster->more_work);
     mirror_free(cluster->keyspace.mirror);

@@ -11,14 +11,14 @@ struct standing {   // of the gateway's credentials
     uint64_t inode, look_ns;
     struct timespec changed;
     uint64_t failures; // to use their file, in a row
-    bool was_refused;  // in the follower's last failure
+    bool was_refused;  // in the feeder's last failure
 };
 
 struct cluster {
     const struct cluster_options *options;
     struct event_base *loop;
     struct keyspace keyspace;
-    struct follower *follower;
+    struct feeder *feeder;
     struct mirror_file *file; // NULL: there is none
     struct event *tick, *more_work;
     GQueue handles, woken;

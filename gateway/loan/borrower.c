@@ -36,7 +36,7 @@ struct borrower {
     const struct borrower_options *options;
     struct event *tick;
     enum step step;
-    follower_loan_fn done;
+    feeder_loan_fn done;
     void *context;
     uint64_t deadline_ns;
     struct scan *scan;
@@ -260,7 +260,7 @@ static void take_register(void *context, uint16_t status) {
     ask_next(borrower);
 }
 
-static void borrow(void *context, follower_loan_fn done, void *done_context) {
+static void borrow(void *context, feeder_loan_fn done, void *done_context) {
     struct borrower *borrower = context;
     struct link *link = borrower->keyspace->own;
     g_assert(borrower->step == RESTS);
@@ -287,8 +287,8 @@ struct borrower *borrower_create(struct event_base *loop, struct keyspace *keysp
     return borrower;
 }
 
-struct follower_source borrower_source(struct borrower *borrower) {
-    return (struct follower_source){borrow, cancel, borrower};
+struct feeder_source borrower_source(struct borrower *borrower) {
+    return (struct feeder_source){borrow, cancel, borrower};
 }
 
 void borrower_free(struct borrower *borrower) {

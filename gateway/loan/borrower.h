@@ -1,11 +1,11 @@
-// Fills the mirror from another gateway, as terms.h says. It is the follower's source.
+// Fills the mirror from another gateway, as terms.h says. It is the feeder's source.
 //
 // It reads the register from the cluster, and asks the gateways with the oldest horizons first.
 // Each failure is logged with its cause.
 #ifndef CONCLAVE_GATEWAY_BORROWER_H
 #define CONCLAVE_GATEWAY_BORROWER_H
 
-#include "follow/follower.h"
+#include "follow/feeder.h"
 #include "register/register.h"
 
 #define BORROWER_TRIES 3u // gateways that it asks
@@ -22,7 +22,7 @@ struct borrower;
 
 struct borrower *borrower_create(struct event_base *loop, struct keyspace *keyspace,
                                  const struct borrower_options *options);
-struct follower_source borrower_source(struct borrower *borrower);
-void borrower_free(struct borrower *borrower); // after the follower has stopped
+struct feeder_source borrower_source(struct borrower *borrower);
+void borrower_free(struct borrower *borrower); // after the feeder has stopped
 
 #endif

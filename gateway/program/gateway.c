@@ -400,10 +400,10 @@ static void serve_pages(void *context) {
 }
 
 // Only etcd's clients can ask for old revisions.
-static struct follower_source source_of_history(const struct gateway *gateway) {
+static struct feeder_source source_of_history(const struct gateway *gateway) {
     const struct configuration *configuration = gateway->configuration;
     bool borrows = configuration->etcd.listeners.count > 0 && configuration->service.history_ns > 0;
-    return borrows ? borrower_source(gateway->borrower) : (struct follower_source){0};
+    return borrows ? borrower_source(gateway->borrower) : (struct feeder_source){0};
 }
 
 static void run_loop(struct gateway *gateway) {

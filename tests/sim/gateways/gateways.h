@@ -1,4 +1,4 @@
-// Two gateways on a simulated cluster. Mirror, follower, commits and etcd's transactions are the product's.
+// Two gateways on a simulated cluster. Mirror, feeder, commits and etcd's transactions are the product's.
 //
 // Datagrams get lost, repeated and delayed. Nodes crash or are cut off. Gateways crash or stand still, and their
 // files are lost, cut or damaged. The nodes' history is short, so the gateways often have to load again.
@@ -13,7 +13,7 @@
 #ifndef CONCLAVE_SIM_GATEWAYS_H
 #define CONCLAVE_SIM_GATEWAYS_H
 
-#include "follow/follower.h"
+#include "follow/feeder.h"
 #include "mirror/watchers.h"
 #include "mirror/work.h"
 #include "scenario.h"
@@ -38,7 +38,7 @@ struct state { // all keys with the gateways' prefix
 };
 
 struct loan {              // that a host takes
-    follower_loan_fn done; // NULL: there is none
+    feeder_loan_fn done; // NULL: there is none
     void *context;
     struct host *lender;
     struct image_writer *writer; // NULL: it has not begun, or the lender has crashed
@@ -54,7 +54,7 @@ struct host {
     struct keyspace keyspace;
     struct link link;
     struct etcd etcd;
-    struct follower *follower;
+    struct feeder *feeder;
     struct image_writer *writer;
     uint64_t writer_generation;
     GByteArray *file, *new_file;
@@ -136,7 +136,7 @@ void host_step(struct host *host);
 bool host_serves(const struct host *host);
 
 // loans.c
-struct follower_source loans_source(struct host *host);
+struct feeder_source loans_source(struct host *host);
 void loans_step(struct host *host);
 void loans_forget_lender(struct host *lender); // before its mirror is freed
 

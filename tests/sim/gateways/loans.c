@@ -8,7 +8,7 @@ static void cancel(void *context) {
     *loan = (struct loan){0};
 }
 
-static void borrow(void *context, follower_loan_fn done, void *done_context) {
+static void borrow(void *context, feeder_loan_fn done, void *done_context) {
     struct host *host = context, *hosts = host->world->hosts;
     struct host *lender = &hosts[host == &hosts[0]];
     RULE(host->world, host->loan.done == NULL, "a gateway takes two loans at once");
@@ -20,14 +20,14 @@ static void borrow(void *context, follower_loan_fn done, void *done_context) {
     host->loan = (struct loan){done,
                                done_context,
                                lender,
-                               image_begin(mirror, follower_origin(lender->follower)),
+                               image_begin(mirror, feeder_origin(lender->feeder)),
                                mirror_state(mirror)->generation,
                                {host->keyspace.mirror},
                                g_byte_array_new()};
 }
 
-struct follower_source loans_source(struct host *host) {
-    return (struct follower_source){borrow, cancel, host};
+struct feeder_source loans_source(struct host *host) {
+    return (struct feeder_source){borrow, cancel, host};
 }
 
 static void end(struct host *host, struct image_content content) {
