@@ -45,7 +45,7 @@ gateway_core_dep = declare_dependency(include_directories: gateway_core_includes
   link_with: static_library('gateway_core',
     'mirror/catalog.c', 'mirror/history.c', 'mirror/image.c', 'mirror/mirror.c', 'mirror/names.c', 'mirror/waits.c',
     'mirror/watchers.c', 'mirror/work.c',
-    'commit/backlog.c', 'commit/job.c', 'commit/link.c', 'commit/plan.c', 'commit/range_set.c', 'commit/rights.c',
+    'commit/backlog.c', 'commit/job.c', 'commit/upstream.c', 'commit/plan.c', 'commit/range_set.c', 'commit/rights.c',
     'commit/bids.c', 'commit/denials.c', 'commit/turns.c',
     'follow/feeder.c', 'follow/large.c', 'follow/scan.c', 'follow/stream.c',
     include_directories: gateway_core_includes, dependencies: [glib, logging_dep]))

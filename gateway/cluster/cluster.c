@@ -72,7 +72,7 @@ static void tell_opened(struct cluster *cluster) {
 }
 
 static void tell_failure(struct cluster *cluster, uint16_t status) {
-    const char *problem = conclave_problem(link_handle(cluster->keyspace.own));
+    const char *problem = conclave_problem(upstream_handle(cluster->keyspace.own));
     // A new cluster reaches its level a moment after its first election.
     if (status == WIRE_BAD_REQUEST && handle_now_ns() < cluster->began_ns + TELL_NS) return;
     if (cluster->failed_ns != 0 && handle_now_ns() < cluster->failed_ns + TELL_NS) return;

@@ -51,7 +51,7 @@ static void read_file(struct cluster *cluster) {
 
 static bool is_served(const struct cluster *cluster) {
     return keyspace_has_leader(&cluster->keyspace) &&
-           link_rights_are_current(cluster->keyspace.own);
+           upstream_rights_are_current(cluster->keyspace.own);
 }
 
 void credentials_tick(struct cluster *cluster) {

@@ -6,7 +6,7 @@
 #include "logging.h"
 
 struct driven {
-    struct link link; // first, so that the lists hold links too
+    struct upstream upstream; // first, so that the lists hold upstreams too
     struct cluster *cluster;
     conclave_t *handle;
     char *identity;
@@ -15,8 +15,8 @@ struct driven {
     GList in_all, in_woken;
 };
 
-static void wake(struct link *link) {
-    struct driven *driven = link->owner;
+static void wake(struct upstream *upstream) {
+    struct driven *driven = upstream->owner;
     if (driven->in_woken.data != NULL) return;
     driven->in_woken = (GList){.data = driven};
     g_queue_push_tail_link(&driven->cluster->woken, &driven->in_woken);
@@ -26,7 +26,7 @@ static void process(evutil_socket_t fd, short what, void *context) {
     struct driven *driven = context;
     if (what & EV_TIMEOUT) driven->timer_ns = 0;
     conclave_process(driven->handle);
-    wake(&driven->link);
+    wake(&driven->upstream);
 }
 
 // A timer that ends too early does no harm, so it is moved only when the handle needs it sooner.
@@ -44,7 +44,7 @@ static void set_timer(struct driven *driven) {
 static void tell_full(struct driven *driven) {
     struct cluster *cluster = driven->cluster;
     const char *problem = conclave_problem(driven->handle);
-    driven->link.was_full = false;
+    driven->upstream.was_full = false;
     if (problem == NULL || (cluster->full_ns != 0 && handle_now_ns() < cluster->full_ns + TELL_NS))
         return;
     cluster->full_ns = handle_now_ns();
@@ -55,8 +55,8 @@ static void tell_full(struct driven *driven) {
 
 void handles_flush(struct cluster *cluster) {
     for (struct driven *driven; (driven = g_queue_peek_head(&cluster->woken)) != NULL;) {
-        if (driven->link.was_full) tell_full(driven);
-        link_flush(&driven->link);
+        if (driven->upstream.was_full) tell_full(driven);
+        upstream_flush(&driven->upstream);
         g_queue_unlink(&cluster->woken, &driven->in_woken);
         driven->in_woken.data = NULL;
         if (handle_has_ended_work(driven->handle)) continue;
@@ -65,16 +65,16 @@ void handles_flush(struct cluster *cluster) {
     }
 }
 
-static uint64_t accepted_until_ns(const struct link *link) {
-    return handle_ticket_end_ns(link_handle(link));
+static uint64_t accepted_until_ns(const struct upstream *upstream) {
+    return handle_ticket_end_ns(upstream_handle(upstream));
 }
 
-struct link *cluster_adopt(struct cluster *cluster, conclave_t *handle, const char *identity) {
+struct upstream *cluster_adopt(struct cluster *cluster, conclave_t *handle, const char *identity) {
     struct driven *driven = g_new0(struct driven, 1);
     driven->cluster = cluster;
     driven->handle = handle;
     driven->identity = g_strdup(identity);
-    driven->link = (struct link){.keyspace = &cluster->keyspace,
+    driven->upstream = (struct upstream){.keyspace = &cluster->keyspace,
                                  .engine = handle_engine(handle),
                                  .secure = handle_is_secure(handle),
                                  .identity = driven->identity,
@@ -88,13 +88,13 @@ struct link *cluster_adopt(struct cluster *cluster, conclave_t *handle, const ch
     (void)event_add(driven->readable, NULL);
     driven->in_all.data = driven;
     g_queue_push_tail_link(&cluster->handles, &driven->in_all);
-    wake(&driven->link);
-    return &driven->link;
+    wake(&driven->upstream);
+    return &driven->upstream;
 }
 
 static void end_requests(struct driven *driven) {
     handle_end_work(driven->handle);
-    link_flush(&driven->link);
+    upstream_flush(&driven->upstream);
     (void)event_del(driven->readable);
 }
 
@@ -103,21 +103,21 @@ void handles_close(struct cluster *cluster) {
         end_requests(each->data);
 }
 
-void cluster_drop(struct link *link) {
-    struct driven *driven = link->owner;
+void cluster_drop(struct upstream *upstream) {
+    struct driven *driven = upstream->owner;
     end_requests(driven);
-    g_assert(link->unsent.length + link->sent.length + link->backlog.length == 0);
+    g_assert(upstream->unsent.length + upstream->sent.length + upstream->backlog.length == 0);
     conclave_close(driven->handle);
     event_free(driven->readable);
     event_free(driven->timer);
     g_queue_unlink(&driven->cluster->handles, &driven->in_all);
     if (driven->in_woken.data != NULL) g_queue_unlink(&driven->cluster->woken, &driven->in_woken);
-    link_clear(link);
-    share_close(link->share);
+    upstream_clear(upstream);
+    share_close(upstream->share);
     g_free(driven->identity);
     g_free(driven);
 }
 
-conclave_t *link_handle(const struct link *link) {
-    return ((const struct driven *)link->owner)->handle;
+conclave_t *upstream_handle(const struct upstream *upstream) {
+    return ((const struct driven *)upstream->owner)->handle;
 }

@@ -17,15 +17,15 @@ struct waiting {
 // ---------------------------------------------------------------- waiting
 
 // NULL: the backlog is full.
-static struct waiting *add(struct link *link, size_t bytes, bool comes_first) {
-    if (link->backlog.length >= BACKLOG_MAX && !comes_first) {
+static struct waiting *add(struct upstream *upstream, size_t bytes, bool comes_first) {
+    if (upstream->backlog.length >= BACKLOG_MAX && !comes_first) {
         metrics[COUNT_BACKLOG_REFUSALS]++;
         return NULL;
     }
     struct waiting *waiting = g_malloc(sizeof *waiting + bytes);
     *waiting = (struct waiting){.node.data = waiting,
-                                .deadline_ns = link_now_ns(link) + link->keyspace->timeout_ns};
-    (comes_first ? g_queue_push_head_link : g_queue_push_tail_link)(&link->backlog, &waiting->node);
+                                .deadline_ns = upstream_now_ns(upstream) + upstream->keyspace->timeout_ns};
+    (comes_first ? g_queue_push_head_link : g_queue_push_tail_link)(&upstream->backlog, &waiting->node);
     metrics[GAUGE_BACKLOG]++;
     return waiting;
 }
@@ -37,15 +37,15 @@ static void *copy(uint8_t **next, const void *bytes, size_t length) {
     return place;
 }
 
-uint16_t backlog_call(struct link *link, const struct engine_call *call, engine_done_fn done,
+uint16_t backlog_call(struct upstream *upstream, const struct engine_call *call, engine_done_fn done,
                       void *context) {
     bool comes_first = call->urgent || call->op == WIRE_OP_BARRIER || call->op == WIRE_OP_RIGHTS;
-    if (comes_first || link->backlog.length == 0) {
-        uint16_t status = engine_start(link->engine, link_now_ns(link), call, done, context);
+    if (comes_first || upstream->backlog.length == 0) {
+        uint16_t status = engine_start(upstream->engine, upstream_now_ns(upstream), call, done, context);
         if (status != ENGINE_LIMIT) return status;
     }
     struct waiting *waiting =
-        add(link, PADDED(call->name_length) + PADDED(call->value_length), comes_first);
+        add(upstream, PADDED(call->name_length) + PADDED(call->value_length), comes_first);
     if (waiting == NULL) return ENGINE_LIMIT;
     uint8_t *next = (uint8_t *)waiting->copies;
     waiting->call = *call;
@@ -56,17 +56,17 @@ uint16_t backlog_call(struct link *link, const struct engine_call *call, engine_
     return WIRE_OK;
 }
 
-uint16_t backlog_transact(struct link *link, const struct engine_transaction *transaction,
+uint16_t backlog_transact(struct upstream *upstream, const struct engine_transaction *transaction,
                           const struct engine_task *task) {
-    if (link->backlog.length == 0) {
-        uint16_t status = engine_transact(link->engine, link_now_ns(link), transaction, task);
+    if (upstream->backlog.length == 0) {
+        uint16_t status = engine_transact(upstream->engine, upstream_now_ns(upstream), transaction, task);
         if (status != ENGINE_LIMIT) return status;
     }
     size_t step_bytes = transaction->count * sizeof *transaction->steps, bytes = step_bytes;
     for (size_t i = 0; i < transaction->count; i++)
         bytes +=
             PADDED(transaction->steps[i].name_length) + PADDED(transaction->steps[i].value_length);
-    struct waiting *waiting = add(link, bytes, false);
+    struct waiting *waiting = add(upstream, bytes, false);
     if (waiting == NULL) return ENGINE_LIMIT;
     uint8_t *next = (uint8_t *)waiting->copies;
     struct conclave_step *steps = copy(&next, transaction->steps, step_bytes);
@@ -84,15 +84,15 @@ uint16_t backlog_transact(struct link *link, const struct engine_transaction *tr
 
 // ---------------------------------------------------------------- starting
 
-static uint16_t start(struct link *link, const struct waiting *waiting) {
-    uint64_t now_ns = link_now_ns(link);
+static uint16_t start(struct upstream *upstream, const struct waiting *waiting) {
+    uint64_t now_ns = upstream_now_ns(upstream);
     if (now_ns >= waiting->deadline_ns) {
         metrics[COUNT_BACKLOG_REFUSALS]++;
         return ENGINE_TIMEOUT;
     }
     if (waiting->is_transaction)
-        return engine_transact(link->engine, now_ns, &waiting->transaction, &waiting->task);
-    return engine_start(link->engine, now_ns, &waiting->call, waiting->done, waiting->task.context);
+        return engine_transact(upstream->engine, now_ns, &waiting->transaction, &waiting->task);
+    return engine_start(upstream->engine, now_ns, &waiting->call, waiting->done, waiting->task.context);
 }
 
 static void fail(const struct waiting *waiting, uint16_t status) {
@@ -105,11 +105,11 @@ static void fail(const struct waiting *waiting, uint16_t status) {
                       &(struct engine_result){.op = waiting->call.op, .status = status});
 }
 
-void backlog_flush(struct link *link) {
-    for (struct waiting *waiting; (waiting = g_queue_peek_head(&link->backlog)) != NULL;) {
-        uint16_t status = start(link, waiting);
+void backlog_flush(struct upstream *upstream) {
+    for (struct waiting *waiting; (waiting = g_queue_peek_head(&upstream->backlog)) != NULL;) {
+        uint16_t status = start(upstream, waiting);
         if (status == ENGINE_LIMIT) return;
-        g_queue_unlink(&link->backlog, &waiting->node);
+        g_queue_unlink(&upstream->backlog, &waiting->node);
         metrics[GAUGE_BACKLOG]--;
         if (status != WIRE_OK) fail(waiting, status);
         g_free(waiting);

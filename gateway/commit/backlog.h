@@ -1,20 +1,20 @@
-// Requests that wait for a place in a link's engine. So a burst is served late instead of refused.
+// Requests that wait for a place in an upstream's engine. So a burst is served late instead of refused.
 //
 // They start in their order, except that barriers, reads of rights and urgent calls come first.
 // One that has waited for longer than the keyspace's timeout ends with ENGINE_TIMEOUT, unsent.
 #ifndef CONCLAVE_GATEWAY_BACKLOG_H
 #define CONCLAVE_GATEWAY_BACKLOG_H
 
-#include "link.h"
+#include "upstream.h"
 
-#define BACKLOG_MAX 65536u // of one link
+#define BACKLOG_MAX 65536u // of one upstream
 
 // Like engine_start() and engine_transact(). ENGINE_LIMIT: the backlog is full.
-uint16_t backlog_call(struct link *link, const struct engine_call *call, engine_done_fn done,
+uint16_t backlog_call(struct upstream *upstream, const struct engine_call *call, engine_done_fn done,
                       void *context);
-uint16_t backlog_transact(struct link *link, const struct engine_transaction *transaction,
+uint16_t backlog_transact(struct upstream *upstream, const struct engine_transaction *transaction,
                           const struct engine_task *task);
 // Starts what has a place now. It may run callbacks. After engine_close(), it ends all requests.
-void backlog_flush(struct link *link);
+void backlog_flush(struct upstream *upstream);
 
 #endif

@@ -18,7 +18,7 @@ struct sending {
     void *task;
 };
 
-static struct link *own_link(const struct bids *bids) {
+static struct upstream *own_upstream(const struct bids *bids) {
     return bids->bidder->keyspace->own;
 }
 
@@ -87,19 +87,19 @@ bool bids_are_idle(const struct bids *bids) {
 // ---------------------------------------------------------------- writing
 
 // Every identity could read a bid whose name is that of a shared key.
-bool bids_may_write(const struct bids *bids, const struct link *link) {
+bool bids_may_write(const struct bids *bids, const struct upstream *upstream) {
     struct stored_name stored = own_name(bids);
-    if (link == NULL || stored.data[0] == WIRE_INTERNAL_SHARED) return false;
+    if (upstream == NULL || stored.data[0] == WIRE_INTERNAL_SHARED) return false;
     uint8_t end[WIRE_NAME_MAX];
     struct bytes name =
-        bytes_after(stored_bytes(&stored), mirror_prefix(link->keyspace->mirror).length);
-    return link_may(link, WIRE_MAY_WRITE, range_of_prefix(name, end));
+        bytes_after(stored_bytes(&stored), mirror_prefix(upstream->keyspace->mirror).length);
+    return upstream_may(upstream, WIRE_MAY_WRITE, range_of_prefix(name, end));
 }
 
-static struct link *choose_link(const struct bids *bids, struct link *link) {
+static struct upstream *choose_upstream(const struct bids *bids, struct upstream *upstream) {
     if (bids->refused_ns != 0 && now_ns(bids) < bids->refused_ns + REFUSED_NS) return NULL;
-    if (bids_may_write(bids, own_link(bids))) return own_link(bids);
-    return bids_may_write(bids, link) ? link : NULL;
+    if (bids_may_write(bids, own_upstream(bids))) return own_upstream(bids);
+    return bids_may_write(bids, upstream) ? upstream : NULL;
 }
 
 static void plan_bid(struct bids *bids, struct plan *plan, uint64_t place) {
@@ -142,47 +142,47 @@ static void take_result(void *context, struct conclave_result *result, uint16_t 
     bids->bidder->answered(bids);
 }
 
-// It takes the plan. A bid does not wait in the link's backlog, where it would get too old.
-static void send_plan(struct bids *bids, struct link *link, struct plan plan) {
+// It takes the plan. A bid does not wait in the upstream's backlog, where it would get too old.
+static void send_plan(struct bids *bids, struct upstream *upstream, struct plan plan) {
     struct sending *sending = g_new(struct sending, 1);
     *sending = (struct sending){bids, plan, g_malloc(engine_task_bytes())};
     const struct engine_transaction transaction = {
         .steps = (const void *)plan.steps->data, .count = 1, .needs_no_results = true};
     bids->commits++;
-    link->wake(link);
-    uint16_t status = engine_transact(link->engine, now_ns(bids), &transaction,
+    upstream->wake(upstream);
+    uint16_t status = engine_transact(upstream->engine, now_ns(bids), &transaction,
                                       &(struct engine_task){sending->task, take_result, sending});
     if (status != WIRE_OK) end_sending(sending, status);
 }
 
-bool bids_ask(struct bids *bids, struct link *link) {
-    if ((link = choose_link(bids, link)) == NULL) return false;
-    struct plan plan = {link->keyspace->mirror};
+bool bids_ask(struct bids *bids, struct upstream *upstream) {
+    if ((upstream = choose_upstream(bids, upstream)) == NULL) return false;
+    struct plan plan = {upstream->keyspace->mirror};
     bids_plan_asking(bids, &plan);
     bids->is_asking = true;
-    send_plan(bids, link, plan);
+    send_plan(bids, upstream, plan);
     return bids->is_asking;
 }
 
 // If it can't, the bid expires.
-void bids_withdraw(struct bids *bids, struct link *link) {
+void bids_withdraw(struct bids *bids, struct upstream *upstream) {
     bids->place = 0;
-    if ((link = choose_link(bids, link)) == NULL) return;
-    struct plan plan = {link->keyspace->mirror};
+    if ((upstream = choose_upstream(bids, upstream)) == NULL) return;
+    struct plan plan = {upstream->keyspace->mirror};
     bids_plan_withdrawal(bids, &plan);
-    send_plan(bids, link, plan);
+    send_plan(bids, upstream, plan);
 }
 
-void bids_tick(struct bids *bids, struct link *link) {
+void bids_tick(struct bids *bids, struct upstream *upstream) {
     uint64_t age_ns = now_ns(bids) - bids->written_ns;
     for (guint i = count_others(bids); i-- > 0;)
         if (now_ns(bids) > other_at(bids, i)->heard_ns + TTL_NS_MAX)
             g_array_remove_index_fast(bids->others, i);
     if (bids->is_asking && age_ns > TTL_NS_MAX) note_refusal(bids);
-    if (link == NULL || bids->place == 0 || bids->is_asking || age_ns < ttl_ns(bids) / 2 ||
-        !bids_are_ahead(bids) || (link = choose_link(bids, link)) == NULL)
+    if (upstream == NULL || bids->place == 0 || bids->is_asking || age_ns < ttl_ns(bids) / 2 ||
+        !bids_are_ahead(bids) || (upstream = choose_upstream(bids, upstream)) == NULL)
         return;
-    struct plan plan = {link->keyspace->mirror};
+    struct plan plan = {upstream->keyspace->mirror};
     plan_bid(bids, &plan, bids->place);
-    send_plan(bids, link, plan);
+    send_plan(bids, upstream, plan);
 }

@@ -5,7 +5,7 @@
 #ifndef CONCLAVE_GATEWAY_BIDS_H
 #define CONCLAVE_GATEWAY_BIDS_H
 
-#include "link.h"
+#include "upstream.h"
 #include "mirror/names.h"
 #include "plan.h"
 
@@ -30,19 +30,19 @@ struct bids { // start with zeros, apart from the first two
 // Takes an event of a bid in this queue.
 void bids_hear(struct bids *bids, uint64_t gateway, const struct version *event);
 void bids_forget(struct bids *bids); // all of them. Afterwards, an idle queue may be freed
-// Forgets bids that should have expired. If `link` is not NULL, it keeps the own one alive.
-void bids_tick(struct bids *bids, struct link *link);
+// Forgets bids that should have expired. If `upstream` is not NULL, it keeps the own one alive.
+void bids_tick(struct bids *bids, struct upstream *upstream);
 
 bool bids_have_others(const struct bids *bids);
 bool bids_are_ahead(const struct bids *bids); // of the own one, or of a new one
 bool bids_are_idle(const struct bids *bids);  // there is no bid and no open commit
 
-// These use the gateway's own link if that may write the bid, and otherwise `link` (or NULL).
-bool bids_ask(struct bids *bids, struct link *link); // for the last place. False: it can't
-void bids_withdraw(struct bids *bids, struct link *link);
+// These use the gateway's own upstream if that may write the bid, and otherwise `upstream` (or NULL).
+bool bids_ask(struct bids *bids, struct upstream *upstream); // for the last place. False: it can't
+void bids_withdraw(struct bids *bids, struct upstream *upstream);
 
-bool bids_may_write(const struct bids *bids, const struct link *link);
-// The same two, as an action of a plan whose link may write the bid.
+bool bids_may_write(const struct bids *bids, const struct upstream *upstream);
+// The same two, as an action of a plan whose upstream may write the bid.
 void bids_plan_asking(struct bids *bids, struct plan *plan);
 void bids_plan_withdrawal(const struct bids *bids, struct plan *plan);
 

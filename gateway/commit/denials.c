@@ -11,7 +11,7 @@
 #define UNREACHED_REVISION (UINT64_MAX / 2)
 
 struct report {
-    struct link *link;
+    struct upstream *upstream;
     struct denial denial;
     struct key_task *task; // NULL: it is a read
 };
@@ -37,14 +37,14 @@ static void add_quoted(GString *line, struct bytes name) {
     g_string_append_c(line, '"');
 }
 
-static void log_here(struct link *link, const struct denial *denial) {
-    if (!take_allowance(&link->keyspace->denials_ns, link_now_ns(link))) return;
+static void log_here(struct upstream *upstream, const struct denial *denial) {
+    if (!take_allowance(&upstream->keyspace->denials_ns, upstream_now_ns(upstream))) return;
     const char *permission = denial->permission == WIRE_MAY_READ ? "read" : "write";
     g_autoptr(GString) line = g_string_new("");
-    if (link == link->keyspace->own)
+    if (upstream == upstream->keyspace->own)
         g_string_append(line, "a client with the gateway's identity");
     else
-        add_quoted(line, bytes_of_text(link->identity));
+        add_quoted(line, bytes_of_text(upstream->identity));
     g_string_append_printf(line, " was denied %s ", permission);
     add_quoted(line, stored_bytes(&denial->name));
     log_line(LEVEL_WARNING, "audit: %s: %s lacks the permission %s", line->str,
@@ -54,7 +54,7 @@ static void log_here(struct link *link, const struct denial *denial) {
 // ---------------------------------------------------------------- the cluster's log
 
 static void finish(struct report *report, uint16_t status) {
-    if (status != WIRE_DENIED) log_here(report->link, &report->denial);
+    if (status != WIRE_DENIED) log_here(report->upstream, &report->denial);
     g_free(report->task);
     g_free(report);
 }
@@ -72,7 +72,7 @@ static uint16_t ask_to_read(struct report *report) {
                                      .mode = WIRE_SPACE_KEY,
                                      .name = (const char *)report->denial.name.data,
                                      .name_length = report->denial.name.length};
-    return link_call(report->link, &call, take_read, report);
+    return upstream_call(report->upstream, &call, take_read, report);
 }
 
 // The user may have just got the permission. So there is a condition, which everybody may ask for
@@ -90,28 +90,28 @@ static uint16_t ask_to_write(struct report *report) {
     const struct engine_transaction transaction = {
         .steps = steps, .count = G_N_ELEMENTS(steps), .needs_no_results = true};
     report->task = g_malloc(engine_task_bytes());
-    report->link->wake(report->link);
-    return backlog_transact(report->link, &transaction,
+    report->upstream->wake(report->upstream);
+    return backlog_transact(report->upstream, &transaction,
                             &(struct engine_task){report->task, take_commit, report});
 }
 
-void denials_report(struct link *link, const struct denial *denial) {
+void denials_report(struct upstream *upstream, const struct denial *denial) {
     g_assert(denial->permission == WIRE_MAY_READ || denial->permission == WIRE_MAY_WRITE);
     metrics[COUNT_DENIALS]++;
-    if (!take_allowance(&link->denials_ns, link_now_ns(link))) return;
-    if (denial->is_for_gateway || !keyspace_has_leader(link->keyspace)) {
-        log_here(link, denial);
+    if (!take_allowance(&upstream->denials_ns, upstream_now_ns(upstream))) return;
+    if (denial->is_for_gateway || !keyspace_has_leader(upstream->keyspace)) {
+        log_here(upstream, denial);
         return;
     }
     struct report *report = g_new(struct report, 1);
-    *report = (struct report){link, *denial};
+    *report = (struct report){upstream, *denial};
     uint16_t status = (denial->permission == WIRE_MAY_READ ? ask_to_read : ask_to_write)(report);
     if (status != WIRE_OK) finish(report, status);
 }
 
-bool denials_check(struct link *link, uint8_t permission, struct range range) {
-    if (link_may(link, permission, range)) return true;
-    const struct denial denial = link_denial(link, permission, range);
-    denials_report(link, &denial);
+bool denials_check(struct upstream *upstream, uint8_t permission, struct range range) {
+    if (upstream_may(upstream, permission, range)) return true;
+    const struct denial denial = upstream_denial(upstream, permission, range);
+    denials_report(upstream, &denial);
     return false;
 }

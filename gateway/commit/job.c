@@ -12,7 +12,7 @@ static void attempt(struct job *job);
 static void attempt_later(struct job *job, uint64_t position);
 
 static struct mirror *mirror_of(const struct job *job) {
-    return job->link->keyspace->mirror;
+    return job->upstream->keyspace->mirror;
 }
 
 static void count(const struct job *job, enum metric metric) {
@@ -29,7 +29,7 @@ struct room {
 };
 
 static struct room room_of(const struct job *job) {
-    return (struct room){job->link->keyspace, job->has_own_room ? job->link->share : NULL};
+    return (struct room){job->upstream->keyspace, job->has_own_room ? job->upstream->share : NULL};
 }
 
 static void fill_room(struct room room, int64_t bytes) {
@@ -52,14 +52,14 @@ static struct job *next_uploader(struct room room) {
 }
 
 static GQueue *line_of(const struct job *job) {
-    struct keyspace *keyspace = job->link->keyspace;
+    struct keyspace *keyspace = job->upstream->keyspace;
     return fair_line(job->has_own_room ? &keyspace->paced_uploaders : &keyspace->uploaders,
-                     job->link->share);
+                     job->upstream->share);
 }
 
 // False: it is attempted again when it has its room.
 static bool take_room(struct job *job) {
-    const struct share *share = job->link->share;
+    const struct share *share = job->upstream->share;
     uint64_t bytes = plan_bytes(&job->plan);
     if (job->upload_bytes != 0 || bytes <= SMALL_BYTES) return true;
     job->upload_bytes = bytes;
@@ -133,21 +133,21 @@ static void attempt_after_wait(void *context, uint16_t status) {
 }
 
 static void await_attempt(struct job *job, uint64_t position) {
-    job->wait = (struct link_wait){.done = attempt_after_wait, .context = job};
-    link_await(job->link, &job->wait, position, 0);
+    job->wait = (struct upstream_wait){.done = attempt_after_wait, .context = job};
+    upstream_await(job->upstream, &job->wait, position, 0);
 }
 
 // For a job that another one wakes. If it fails at once, it wakes the next, and so on.
 static void attempt_later(struct job *job, uint64_t position) {
-    job->wait = (struct link_wait){.done = attempt_after_wait, .context = job};
-    link_await_later(job->link, &job->wait, position);
+    job->wait = (struct upstream_wait){.done = attempt_after_wait, .context = job};
+    upstream_await_later(job->upstream, &job->wait, position);
 }
 
 static void sync_and_attempt(struct job *job) {
     turns_release(&job->contender); // it is probably only a read now
     job->synced = true;
-    job->wait = (struct link_wait){.done = attempt_after_wait, .context = job};
-    link_sync(job->link, &job->wait);
+    job->wait = (struct upstream_wait){.done = attempt_after_wait, .context = job};
+    upstream_sync(job->upstream, &job->wait);
 }
 
 static void finish_with_view(void *context, uint16_t status) {
@@ -160,7 +160,7 @@ static void finish_with_view(void *context, uint16_t status) {
 }
 
 static void take_success(struct job *job, const struct conclave_result *result) {
-    struct keyspace *keyspace = job->link->keyspace;
+    struct keyspace *keyspace = job->upstream->keyspace;
     job->committed = true;
     job->changed_keys = result->count;
     job->after = max_u64(result->revision, 1);
@@ -172,8 +172,8 @@ static void take_success(struct job *job, const struct conclave_result *result) 
         finish(job, WIRE_OK);
         return;
     }
-    job->wait = (struct link_wait){.done = finish_with_view, .context = job};
-    link_await(job->link, &job->wait, result->revision, result->revision);
+    job->wait = (struct upstream_wait){.done = finish_with_view, .context = job};
+    upstream_await(job->upstream, &job->wait, result->revision, result->revision);
 }
 
 static void take_conflict(struct job *job, const struct conclave_result *result) {
@@ -210,7 +210,7 @@ static void take_result(void *context, struct conclave_result *result, uint16_t 
         sync_and_attempt(job);
     } else {
         count(job, status == WIRE_UNKNOWN ? COUNT_COMMITS_UNKNOWN : COUNT_COMMITS_REFUSED);
-        job->link->was_full |= status == WIRE_FULL && !job->is_own;
+        job->upstream->was_full |= status == WIRE_FULL && !job->is_own;
         finish(job, status);
     }
 }
@@ -220,19 +220,19 @@ static uint16_t send_plan(struct job *job) {
                                                    .count = job->plan.steps->len,
                                                    .needs_no_results = true};
     if (job->task == NULL) job->task = g_malloc(engine_task_bytes());
-    job->link->wake(job->link);
-    return backlog_transact(job->link, &transaction,
+    job->upstream->wake(job->upstream);
+    return backlog_transact(job->upstream, &transaction,
                             &(struct engine_task){job->task, take_result, job});
 }
 
 static bool fits(const struct job *job) {
-    return plan_fits(&job->plan, wire_barrier_steps_max(&job->link->keyspace->barrier));
+    return plan_fits(&job->plan, wire_barrier_steps_max(&job->upstream->keyspace->barrier));
 }
 
 static void commit(struct job *job) {
-    struct link *link = job->link;
-    uint64_t now_ns = link_now_ns(link);
-    if (job->deadline_ns == 0) job->deadline_ns = now_ns + link->keyspace->timeout_ns;
+    struct upstream *upstream = job->upstream;
+    uint64_t now_ns = upstream_now_ns(upstream);
+    if (job->deadline_ns == 0) job->deadline_ns = now_ns + upstream->keyspace->timeout_ns;
     job->contender.deadline_ns = job->deadline_ns;
     uint16_t status = now_ns >= job->deadline_ns ? ENGINE_TIMEOUT
                       : !fits(job)               ? WIRE_TOO_LARGE
@@ -288,17 +288,17 @@ static void attempt(struct job *job) {
     job->oldest = 0;
     if (job->continue_plan != NULL) {
         job->make_plan(job);
-        job->chore = (struct chore){plan_slice, .share = job->link->share};
+        job->chore = (struct chore){plan_slice, .share = job->upstream->share};
         chore_start(mirror, &job->chore);
         return;
     }
-    uint64_t began_ns = link_now_ns(job->link);
+    uint64_t began_ns = upstream_now_ns(job->upstream);
     job->make_plan(job);
-    mirror_charge(mirror, link_now_ns(job->link) - began_ns);
+    mirror_charge(mirror, upstream_now_ns(job->upstream) - began_ns);
     use_plan(job);
 }
 
 void job_run(struct job *job) {
-    job->contender = (struct contender){job->link, .wake = wake};
-    await_attempt(job, job->serializable ? job->link->keyspace->acknowledged : 0);
+    job->contender = (struct contender){job->upstream, .wake = wake};
+    await_attempt(job, job->serializable ? job->upstream->keyspace->acknowledged : 0);
 }

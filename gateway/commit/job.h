@@ -13,13 +13,13 @@
 #ifndef CONCLAVE_GATEWAY_JOB_H
 #define CONCLAVE_GATEWAY_JOB_H
 
-#include "link.h"
+#include "upstream.h"
 #include "mirror/work.h"
 #include "plan.h"
 #include "turns.h"
 
 struct job { // the caller's memory until `done`. Start with zeros
-    struct link *link;
+    struct upstream *upstream;
     // Fills in job->plan, and may set the next three fields. It can be called several times.
     void (*make_plan)(struct job *job);
     // WIRE_OK, also if the last plan had no actions. Otherwise the cluster's or the engine's status, or WIRE_COMPACTED
@@ -56,7 +56,7 @@ struct job { // the caller's memory until `done`. Start with zeros
     uint64_t deadline_ns;
     struct chore chore;
     struct mirror_pin pin;
-    struct link_wait wait;
+    struct upstream_wait wait;
 };
 
 // The oldest revision that the job reads.

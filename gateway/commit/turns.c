@@ -33,7 +33,7 @@ struct turns {
 };
 
 static uint64_t now_ns(const struct turns *turns) {
-    return link_now_ns(turns->bidder.keyspace->own);
+    return upstream_now_ns(turns->bidder.keyspace->own);
 }
 
 // ---------------------------------------------------------------- the table
@@ -110,13 +110,13 @@ static bool tenure_is_over(const struct turn *turn, uint64_t more_ns) {
 }
 
 // A gateway that can't write a bid does not wait for others, or it would starve.
-static bool waits_for_others(struct turn *turn, struct link *link) {
+static bool waits_for_others(struct turn *turn, struct upstream *upstream) {
     struct bids *bids = &turn->bids;
     if (bids->is_asking) return true;
     if (bids->place != 0 && bids_are_ahead(bids)) return true;
     bool asks =
         bids->place != 0 ? tenure_is_over(turn, 0) : turn->needs_bid || bids_have_others(bids);
-    return asks && bids_ask(bids, link);
+    return asks && bids_ask(bids, upstream);
 }
 
 static void grant(struct turn *turn) {
@@ -130,18 +130,18 @@ static void grant(struct turn *turn) {
     wake_first(&turn->waiting);
 }
 
-// It may free the turn. `link` is one that has just used the turn, or NULL.
-static void review(struct turn *turn, struct link *link) {
+// It may free the turn. `upstream` is one that has just used the turn, or NULL.
+static void review(struct turn *turn, struct upstream *upstream) {
     struct bids *bids = &turn->bids;
     struct contender *first = first_waiter(turn);
     if (turn->holder != NULL || turn->turns->has_stopped) return;
     if (first != NULL) {
-        link = first->link;
-        if (waits_for_others(turn, link)) return;
+        upstream = first->upstream;
+        if (waits_for_others(turn, upstream)) return;
         grant(turn);
         if (turn->holder != NULL) return;
     }
-    if (bids->place != 0 && !bids->is_asking && !bids_are_ahead(bids)) bids_withdraw(bids, link);
+    if (bids->place != 0 && !bids->is_asking && !bids_are_ahead(bids)) bids_withdraw(bids, upstream);
     if (bids_are_idle(bids)) g_hash_table_remove(turn->turns->by_name, turn->name);
 }
 
@@ -156,7 +156,7 @@ static void release_from(struct contender *contender, const struct turn *first) 
         struct turn *turn = g_ptr_array_steal_index(held, held->len - 1);
         g_assert(turn->holder == contender);
         turn->holder = NULL;
-        if (turn != first) review(turn, contender->link);
+        if (turn != first) review(turn, contender->upstream);
     }
     if (held->len == 0) g_clear_pointer(&contender->held, g_ptr_array_unref);
 }
@@ -206,7 +206,7 @@ static GArray *find_needs(const struct turns *turns, const struct plan *plan) {
 }
 
 static struct turns *turns_of(const struct contender *contender) {
-    struct turns *turns = contender->link->keyspace->turns;
+    struct turns *turns = contender->upstream->keyspace->turns;
     return turns != NULL && !turns->has_stopped ? turns : NULL;
 }
 
@@ -259,11 +259,11 @@ static void hand_over(struct turn *turn, bool is_first, struct plan *plan) {
 }
 
 void turns_hand_over(const struct contender *contender, struct plan *plan) {
-    uint32_t steps_max = wire_barrier_steps_max(&contender->link->keyspace->barrier);
+    uint32_t steps_max = wire_barrier_steps_max(&contender->upstream->keyspace->barrier);
     for (guint i = 0; contender->held != NULL && i < contender->held->len; i++) {
         struct turn *turn = contender->held->pdata[i];
         if (turn->bids.place != 0 && plan_fits(plan, steps_max - 1) &&
-            bids_may_write(&turn->bids, contender->link))
+            bids_may_write(&turn->bids, contender->upstream))
             hand_over(turn, i == 0, plan);
     }
 }
@@ -294,11 +294,11 @@ static void wake_late(GQueue *queue, uint64_t time_ns) {
 // Returns whether other identities wait.
 static bool let_others_pass(GQueue *queue, const struct share *share) {
     guint own = 0;
-    GList *link = queue->head;
+    GList *next = queue->head;
     for (guint left = queue->length; left > 0; left--) {
-        GList *node = link;
-        link = link->next;
-        if (((struct contender *)node->data)->link->share != share) continue;
+        GList *node = next;
+        next = next->next;
+        if (((struct contender *)node->data)->upstream->share != share) continue;
         g_queue_unlink(queue, node);
         g_queue_push_tail_link(queue, node);
         own++;
@@ -309,11 +309,11 @@ static bool let_others_pass(GQueue *queue, const struct share *share) {
 // Its quota can make a commit take seconds. The commit goes on without the turn.
 static void hurry_holder(struct turn *turn) {
     struct contender *holder = turn->holder;
-    if (holder == NULL || !share_is_paced(holder->link->share) ||
+    if (holder == NULL || !share_is_paced(holder->upstream->share) ||
         now_ns(turn->turns) < turn->held_ns + PACED_NS)
         return;
-    bool has_rivals = let_others_pass(&turn->waiting, holder->link->share);
-    if (!let_others_pass(&turn->writers, holder->link->share) && !has_rivals) return;
+    bool has_rivals = let_others_pass(&turn->waiting, holder->upstream->share);
+    if (!let_others_pass(&turn->writers, holder->upstream->share) && !has_rivals) return;
     metrics[COUNT_TURNS_YIELDED]++;
     g_ptr_array_remove(holder->held, turn);
     if (holder->held->len == 0) g_clear_pointer(&holder->held, g_ptr_array_unref);
@@ -350,7 +350,7 @@ void turns_tick(struct turns *turns) {
         wake_late(&turn->writers, now_ns(turns));
         hurry_holder(turn);
         const struct contender *first = first_waiter(turn);
-        bids_tick(&turn->bids, first != NULL ? first->link : NULL);
+        bids_tick(&turn->bids, first != NULL ? first->upstream : NULL);
         review(turn, NULL);
     }
 }

@@ -14,7 +14,7 @@
 #ifndef CONCLAVE_GATEWAY_TURNS_H
 #define CONCLAVE_GATEWAY_TURNS_H
 
-#include "link.h"
+#include "upstream.h"
 #include "plan.h"
 
 struct turns *turns_create(struct keyspace *keyspace);
@@ -23,7 +23,7 @@ void turns_stop(struct turns *turns); // wakes all who wait, and gives no more t
 void turns_free(struct turns *turns); // after all engines have been closed
 
 struct contender { // a job's memory. Start with zeros
-    struct link *link;
+    struct upstream *upstream;
     uint64_t deadline_ns;
     // It has its turn, or need not wait any more. This must not call any function here at once.
     void (*wake)(struct contender *contender);

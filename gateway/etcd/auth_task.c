@@ -33,7 +33,7 @@ void task_begin(struct rpc_call *call, const ProtobufCMessage *request, bool cha
     struct task *task = g_new(struct task, 1);
     *task = (struct task){call, request, .names = g_ptr_array_new_with_free_func(g_free),
                           .then = first, .node.data = task};
-    if (changes && link_may(rpc_user(call), WIRE_MAY_ADMIN, (struct range){0})) {
+    if (changes && upstream_may(rpc_user(call), WIRE_MAY_ADMIN, (struct range){0})) {
         g_queue_push_tail_link(&etcd_of(task)->changes, &task->node);
         start_changes(etcd_of(task));
     } else {
@@ -95,7 +95,7 @@ static void read_after(struct task *task, const char *name, size_t length) {
                                      .mode = (uint8_t)task->principal.kind,
                                      .name = name,
                                      .name_length = (uint8_t)length};
-    uint16_t status = link_call(rpc_user(task->call), &call, take_principal, task);
+    uint16_t status = upstream_call(rpc_user(task->call), &call, take_principal, task);
     if (status != WIRE_OK) task_end(task, etcd_error_of(status));
 }
 
@@ -149,9 +149,9 @@ static void take_change(void *context, const struct engine_result *result) {
 
 // Tasks read the gateway's own group. That one is changed last, so a call that has failed can be repeated.
 static void change_next_group(struct task *task) {
-    const conclave_t *handle = link_handle(rpc_user(task->call));
+    const conclave_t *handle = upstream_handle(rpc_user(task->call));
     uint32_t group = (conclave_group(handle) + --task->groups_left) % conclave_groups(handle);
-    struct link *link = users_link_to_group(etcd_of(task)->users, rpc_user(task->call), group);
+    struct upstream *upstream = users_upstream_to_group(etcd_of(task)->users, rpc_user(task->call), group);
     const struct principal *principal = &task->principal;
     const struct engine_call call = {
         .op = WIRE_OP_ACCESS_CHANGE,
@@ -160,14 +160,14 @@ static void change_next_group(struct task *task) {
         .name_length = (uint8_t)strlen(principal->name),
         .value = principal->value,
         .value_length = task->mode == principal->kind ? (uint16_t)principal->length : 0};
-    uint16_t status = link != NULL ? link_call(link, &call, take_change, task) : ENGINE_LIMIT;
+    uint16_t status = upstream != NULL ? upstream_call(upstream, &call, take_change, task) : ENGINE_LIMIT;
     if (status != WIRE_OK) task_end(task, etcd_error_of(status));
 }
 
 static void change(struct task *task, enum wire_access mode, task_step *then) {
     task->mode = mode;
     task->then = then;
-    task->groups_left = conclave_groups(link_handle(rpc_user(task->call)));
+    task->groups_left = conclave_groups(upstream_handle(rpc_user(task->call)));
     change_next_group(task);
 }
 

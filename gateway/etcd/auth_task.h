@@ -1,4 +1,4 @@
-// A call that reads or changes roles and identities, step by step, through its caller's links. The cluster checks
+// A call that reads or changes roles and identities, step by step, through its caller's upstreams. The cluster checks
 // each step, and its audit log names the caller.
 //
 // A step is a function that either starts one of the operations below, or ends the task. If an operation fails,

@@ -165,13 +165,13 @@ enum etcd_error check_form(const Etcd__RequestOp *op, size_t most) {
 // ---------------------------------------------------------------- permissions
 
 struct asker {
-    struct link *link;
+    struct upstream *upstream;
     bool reports; // the first denial
 };
 
 static bool has(struct asker asker, uint8_t permission, struct range range) {
-    return asker.reports ? denials_check(asker.link, permission, range)
-                         : link_may(asker.link, permission, range);
+    return asker.reports ? denials_check(asker.upstream, permission, range)
+                         : upstream_may(asker.upstream, permission, range);
 }
 
 static bool may(struct asker asker, bool reads, bool writes, ProtobufCBinaryData key,
@@ -211,12 +211,12 @@ static bool may_do(struct asker asker, const Etcd__RequestOp *op) {
     }
 }
 
-bool check_permissions(struct link *link, const Etcd__RequestOp *op) {
-    return !link->secure || may_do((struct asker){link}, op);
+bool check_permissions(struct upstream *upstream, const Etcd__RequestOp *op) {
+    return !upstream->secure || may_do((struct asker){upstream}, op);
 }
 
-void check_report_denial(struct link *link, const Etcd__RequestOp *op) {
-    (void)may_do((struct asker){link, .reports = true}, op);
+void check_report_denial(struct upstream *upstream, const Etcd__RequestOp *op) {
+    (void)may_do((struct asker){upstream, .reports = true}, op);
 }
 
 // ---------------------------------------------------------------- kinds of requests

@@ -16,7 +16,7 @@ static void make_plan(struct job *job) {
     struct stored_name name = names_of_compaction(mirror_prefix(job->plan.mirror));
     const struct version *last = plan_read_internal(&job->plan, stored_bytes(&name));
     int64_t before = last != NULL ? (int64_t)names_read_number(version_value(last)) : -1;
-    compaction->error = !link_may(job->link, WIRE_MAY_WRITE, (struct range){0})
+    compaction->error = !upstream_may(job->upstream, WIRE_MAY_WRITE, (struct range){0})
                             ? ETCD_PERMISSION_DENIED
                         : compaction->revision <= before              ? ETCD_COMPACTED
                         : compaction->revision > (int64_t)job->before ? ETCD_FUTURE_REVISION
@@ -32,12 +32,12 @@ static void finish(struct job *job, uint16_t status) {
     g_autofree struct compaction *compaction = (struct compaction *)job;
     // etcd's manual says to compact when there is no space, so this must not fail then.
     if (status == WIRE_FULL) {
-        mirror_compact(job->link->keyspace->mirror, (uint64_t)compaction->revision);
+        mirror_compact(job->upstream->keyspace->mirror, (uint64_t)compaction->revision);
         status = WIRE_OK;
     }
     enum etcd_error error = status != WIRE_OK ? etcd_error_of(status) : compaction->error;
     if (error == ETCD_PERMISSION_DENIED && status == WIRE_OK)
-        (void)denials_check(job->link, WIRE_MAY_WRITE, (struct range){0});
+        (void)denials_check(job->upstream, WIRE_MAY_WRITE, (struct range){0});
     if (error == ETCD_OK)
         etcd_reply_after_sync(compaction->call);
     else

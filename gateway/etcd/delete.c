@@ -20,7 +20,7 @@ struct deletion {
     size_t copied; // of the part's keys
     Etcd__ResponseHeader header;
     Etcd__DeleteRangeResponse response;
-    struct link_wait wait;
+    struct upstream_wait wait;
 };
 
 static void run_part(struct deletion *deletion);
@@ -74,8 +74,8 @@ static void start_part(void *context, uint16_t status) {
 }
 
 static void plan_part(struct deletion *deletion) {
-    deletion->wait = (struct link_wait){.done = start_part, .context = deletion};
-    link_sync(rpc_user(deletion->call), &deletion->wait);
+    deletion->wait = (struct upstream_wait){.done = start_part, .context = deletion};
+    upstream_sync(rpc_user(deletion->call), &deletion->wait);
 }
 
 static size_t copy_bytes(const Etcd__KeyValue *message) {
@@ -140,8 +140,8 @@ void kv_delete(struct rpc_call *call, const ProtobufCMessage *message) {
     const Etcd__DeleteRangeRequest *request = (const void *)message;
     if (!kv_accept(call, txn_op_of_delete(request))) return;
     struct deletion *deletion = g_new(struct deletion, 1);
-    const struct link *link = rpc_user(call);
-    *deletion = (struct deletion){{send_response, .share = link->share}, call, request, *request};
+    const struct upstream *upstream = rpc_user(call);
+    *deletion = (struct deletion){{send_response, .share = upstream->share}, call, request, *request};
     etcd__delete_range_response__init(&deletion->response);
     run_part(deletion);
 }

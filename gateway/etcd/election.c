@@ -153,14 +153,14 @@ static void look(struct observer *observer) {
     stop(long_call);
     observer->looking = true;
     long_call_hold(long_call);
-    txn_start(long_call->etcd, long_call->link,
+    txn_start(long_call->etcd, long_call->upstream,
               small_txn_find_first(&observer->search, observer->queue), take_look, observer);
 }
 
 static bool deliver(struct watcher *watcher, const struct version *const *events, size_t count) {
     struct observer *observer = observer_of(watcher);
     if (!long_call_can_send(&observer->long_call)) return false;
-    bool may_read = link_may(observer->long_call.link, WIRE_MAY_READ, observer->queue);
+    bool may_read = upstream_may(observer->long_call.upstream, WIRE_MAY_READ, observer->queue);
     for (size_t i = 0; i < count; i++) {
         if (!may_read || events[i]->number == 0 || events[i]->created != observer->created) {
             observer->since = events[i]->modified;
@@ -190,7 +190,7 @@ static void follow(struct observer *observer, const Etcd__ResponseOp *response) 
                              ? view_range(&observer->watched, key->key, (ProtobufCBinaryData){0})
                              : observer->queue;
     observer->watcher =
-        (struct watcher){&hooks, range, revision + 1, observer->long_call.link->share};
+        (struct watcher){&hooks, range, revision + 1, observer->long_call.upstream->share};
     observer->watching = observer->has_begun = true;
     watcher_add(mirror, &observer->watcher);
 }
@@ -218,13 +218,13 @@ static void tick(struct long_call *long_call) {
 }
 
 static void clear(struct long_call *long_call) {
-    share_hold(long_call->link->share, SHARE_WATCHES, -1);
+    share_hold(long_call->upstream->share, SHARE_WATCHES, -1);
     view_clear(&((struct observer *)long_call)->view);
 }
 
 void election_observe(struct rpc_call *call, const ProtobufCMessage *request) {
     static const struct long_call_hooks hooks = {resume, tick, .stop = stop, .clear = clear};
-    struct share *share = ((struct link *)rpc_user(call))->share;
+    struct share *share = ((struct upstream *)rpc_user(call))->share;
     if (!share_may_watch(share, 1)) {
         etcd_finish(call, ETCD_WATCH_QUOTA);
         return;

@@ -120,7 +120,7 @@ static void release(void *context, void *user) {
 }
 
 static struct share *share_of(void *user) {
-    return ((struct link *)user)->share;
+    return ((struct upstream *)user)->share;
 }
 
 // ---------------------------------------------------------------- for the handlers
@@ -142,7 +142,7 @@ void etcd_reply_with_header(struct rpc_call *call, const ProtobufCMessage *reque
 }
 
 struct synced_call {
-    struct link_wait wait;
+    struct upstream_wait wait;
     struct rpc_call *call;
     const ProtobufCMessage *request;
     etcd_handler *then;
@@ -159,8 +159,8 @@ static void continue_call(void *context, uint16_t status) {
 
 static void sync_call(struct synced_call given) {
     struct synced_call *synced = g_memdup2(&given, sizeof given);
-    synced->wait = (struct link_wait){continue_call, synced};
-    link_sync(rpc_user(synced->call), &synced->wait);
+    synced->wait = (struct upstream_wait){continue_call, synced};
+    upstream_sync(rpc_user(synced->call), &synced->wait);
 }
 
 void etcd_sync(struct rpc_call *call, const ProtobufCMessage *request, etcd_handler *then) {

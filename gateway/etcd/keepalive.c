@@ -48,6 +48,6 @@ void keepalive_take(struct rpc_call *call, const ProtobufCMessage *request) {
     if (stream->long_call.over) return;
     if (++stream->open == OPEN_MAX) rpc_pause(call, true);
     long_call_hold(&stream->long_call);
-    renewals_start(stream->renewals, stream->long_call.link,
+    renewals_start(stream->renewals, stream->long_call.upstream,
                    ((const Etcd__LeaseRequest *)request)->id, take_renewal, stream);
 }

@@ -18,8 +18,8 @@ uint64_t lease_find_usable(const struct mirror *mirror, int64_t id) {
     return key != NULL && key->lease == names_read_number(version_value(key)) ? key->lease : 0;
 }
 
-uint8_t lease_flags(const struct link *link) {
-    return link->keyspace->barrier.level >= FEATURE_PATIENT_LEASES ? WIRE_LEASE_PATIENT : 0;
+uint8_t lease_flags(const struct upstream *upstream) {
+    return upstream->keyspace->barrier.level >= FEATURE_PATIENT_LEASES ? WIRE_LEASE_PATIENT : 0;
 }
 
 // ---------------------------------------------------------------- granting
@@ -41,7 +41,7 @@ static void plan_grant(struct job *job) {
     uint8_t room[sizeof grant->lease + WIRE_IDENTITY_MAX];
     struct bytes value =
         names_join((struct bytes){(const uint8_t *)&grant->lease, sizeof grant->lease},
-                   bytes_of_text(job->link->identity), room, sizeof room);
+                   bytes_of_text(job->upstream->identity), room, sizeof room);
     plan_put(&job->plan, stored_bytes(&name), value, grant->lease, CONCLAVE_STEP_INTERNAL);
 }
 
@@ -53,13 +53,13 @@ static void finish_grant(struct job *job, uint16_t status) {
                                               : ETCD_OK;
     if (error == ETCD_LEASE_NOT_FOUND) error = ETCD_TIMEOUT; // it has run out already
     const struct engine_call revoke = {.op = WIRE_OP_LEASE_REVOKE, .lease = grant->lease};
-    if (error != ETCD_OK && grant->lease != 0) (void)link_call(job->link, &revoke, NULL, NULL);
+    if (error != ETCD_OK && grant->lease != 0) (void)upstream_call(job->upstream, &revoke, NULL, NULL);
     grant->done(grant->context, error, grant->id, grant->ttl_s);
 }
 
 static void take_lease(void *context, const struct engine_result *result) {
     struct grant *grant = context;
-    grant->job.link->was_full |= result->status == WIRE_FULL;
+    grant->job.upstream->was_full |= result->status == WIRE_FULL;
     if (result->status != WIRE_OK) {
         finish_grant(&grant->job, result->status);
         return;
@@ -74,32 +74,32 @@ static int64_t draw_id(void) {
     return (int64_t)(id >> 1);
 }
 
-void lease_grant_id(struct link *link, int64_t id, int64_t ttl_s, lease_granted_fn *done,
+void lease_grant_id(struct upstream *upstream, int64_t id, int64_t ttl_s, lease_granted_fn *done,
                     void *context) {
     struct grant *grant = g_new(struct grant, 1);
     *grant =
-        (struct grant){{link, plan_grant, finish_grant},
+        (struct grant){{upstream, plan_grant, finish_grant},
                        .id = id != 0 ? id : draw_id(),
                        .ttl_s = CLAMP(ttl_s, TTL_S_MIN, (int64_t)(WIRE_LONG_TTL_MS_MAX / 1000)),
                        .done = done,
                        .context = context};
     const struct engine_call call = {.op = WIRE_OP_LEASE_GRANT,
-                                     .mode = lease_flags(link),
+                                     .mode = lease_flags(upstream),
                                      .ttl_ms = (uint64_t)grant->ttl_s * 1000};
-    uint16_t status = link_call(link, &call, take_lease, grant);
+    uint16_t status = upstream_call(upstream, &call, take_lease, grant);
     if (status != WIRE_OK) finish_grant(&grant->job, status);
 }
 
 // ---------------------------------------------------------------- requests about a lease
 
 struct sending {
-    struct link *link;
+    struct upstream *upstream;
     uint16_t op;
     int64_t id;
     lease_done_fn *done;
     void *context;
     bool synced;
-    struct link_wait wait;
+    struct upstream_wait wait;
 };
 
 static void attempt(void *context, uint16_t status);
@@ -110,8 +110,8 @@ static void finish_sending(struct sending *sending, uint16_t status,
     enum etcd_error error = etcd_error_of(status);
     if (error == ETCD_LEASE_NOT_FOUND && !sending->synced) {
         sending->synced = true;
-        sending->wait = (struct link_wait){.done = attempt, .context = sending};
-        link_sync(sending->link, &sending->wait);
+        sending->wait = (struct upstream_wait){.done = attempt, .context = sending};
+        upstream_sync(sending->upstream, &sending->wait);
         return;
     }
     sending->done(sending->context, error, sending->id, error == ETCD_OK ? result : NULL);
@@ -124,17 +124,17 @@ static void take_answer(void *context, const struct engine_result *result) {
 
 static void attempt(void *context, uint16_t status) {
     struct sending *sending = context;
-    const struct mirror *mirror = sending->link->keyspace->mirror;
+    const struct mirror *mirror = sending->upstream->keyspace->mirror;
     const struct version *key = lease_find_key(mirror, sending->id);
     const struct engine_call call = {.op = sending->op, .lease = key != NULL ? key->lease : 0};
     if (status == WIRE_OK)
         status =
-            call.lease != 0 ? link_call(sending->link, &call, take_answer, sending) : WIRE_NO_LEASE;
+            call.lease != 0 ? upstream_call(sending->upstream, &call, take_answer, sending) : WIRE_NO_LEASE;
     if (status != WIRE_OK) finish_sending(sending, status, NULL);
 }
 
-void lease_send(struct link *link, uint16_t op, int64_t id, lease_done_fn *done, void *context) {
+void lease_send(struct upstream *upstream, uint16_t op, int64_t id, lease_done_fn *done, void *context) {
     struct sending *sending = g_new(struct sending, 1);
-    *sending = (struct sending){link, op, id, done, context};
+    *sending = (struct sending){upstream, op, id, done, context};
     attempt(sending, WIRE_OK);
 }

@@ -11,16 +11,16 @@ const struct version *lease_find_key(const struct mirror *mirror,
 uint64_t lease_find_usable(const struct mirror *mirror, int64_t id);
 
 // The `mode` of a grant or a renewal: patient, if the cluster has such leases.
-uint8_t lease_flags(const struct link *link);
+uint8_t lease_flags(const struct upstream *upstream);
 
 // id 0: a random one. `done` may be called at once, here and below.
 typedef void lease_granted_fn(void *context, enum etcd_error error, int64_t id, int64_t ttl_s);
-void lease_grant_id(struct link *link, int64_t id, int64_t ttl_s, lease_granted_fn *done,
+void lease_grant_id(struct upstream *upstream, int64_t id, int64_t ttl_s, lease_granted_fn *done,
                     void *context);
 
 // Sends WIRE_OP_LEASE_REVOKE or _TTL for the lease with this id. `result` is NULL after an error.
 typedef void lease_done_fn(void *context, enum etcd_error error, int64_t id,
                            const struct engine_result *result);
-void lease_send(struct link *link, uint16_t op, int64_t id, lease_done_fn *done, void *context);
+void lease_send(struct upstream *upstream, uint16_t op, int64_t id, lease_done_fn *done, void *context);
 
 #endif

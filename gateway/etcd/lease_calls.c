@@ -98,8 +98,8 @@ void lease_read_call(struct rpc_call *call, const ProtobufCMessage *request) {
 // Those who may read all keys see all leases. Others see their own.
 static void reply_with_leases(struct rpc_call *call, const ProtobufCMessage *request) {
     const struct etcd *etcd = rpc_context(call);
-    const struct link *link = rpc_user(call);
-    bool all = link_may(link, WIRE_MAY_READ, (struct range){0});
+    const struct upstream *upstream = rpc_user(call);
+    bool all = upstream_may(upstream, WIRE_MAY_READ, (struct range){0});
     g_autoptr(GPtrArray) leases = g_ptr_array_new_with_free_func(g_free);
     struct cursor cursor = mirror_cursor(etcd->mirror, (struct range){0}, true);
     for (const struct version *key; (key = cursor_next(&cursor, UINT64_MAX)) != NULL;) {
@@ -107,7 +107,7 @@ static void reply_with_leases(struct rpc_call *call, const ProtobufCMessage *req
         if (key->length >= sizeof key->lease &&
             names_read_lease(mirror_prefix(etcd->mirror), key->key->name, &status.id) &&
             (all || bytes_equal(bytes_after(version_value(key), sizeof key->lease),
-                                bytes_of_text(link->identity))))
+                                bytes_of_text(upstream->identity))))
             g_ptr_array_add(leases, g_memdup2(&status, sizeof status));
     }
     Etcd__ResponseHeader header = etcd_header(etcd, etcd_revision(etcd));

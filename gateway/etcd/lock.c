@@ -44,7 +44,7 @@ static void stop_watching(struct claim *claim) {
 
 static void start_txn(struct claim *claim, Etcd__RequestOp op, txn_done_fn *done) {
     long_call_hold(&claim->long_call);
-    txn_start(claim->long_call.etcd, claim->long_call.link, op, done, claim);
+    txn_start(claim->long_call.etcd, claim->long_call.upstream, op, done, claim);
 }
 
 static void grant(struct claim *claim, uint64_t revision) {
@@ -90,7 +90,7 @@ static bool has_lost_key(const struct claim *claim) {
 static void watch_ahead(struct claim *claim, const Etcd__KeyValue *ahead, uint64_t revision) {
     static const struct watcher_hooks hooks = {take_events, take_compaction};
     struct range range = view_range(&claim->ahead, ahead->key, (ProtobufCBinaryData){0});
-    claim->watcher = (struct watcher){&hooks, range, revision + 1, claim->long_call.link->share};
+    claim->watcher = (struct watcher){&hooks, range, revision + 1, claim->long_call.upstream->share};
     claim->watching = claim->is_pending = true;
     claim->repeats = 0;
     watcher_add(claim->long_call.etcd->mirror, &claim->watcher);
@@ -108,7 +108,7 @@ static void take_look(void *context, enum etcd_error error, const Etcd__Response
         long_call_end(long_call, error != ETCD_OK ? error : ETCD_SESSION_EXPIRED);
     } else if (small_txn_key(response) != NULL) {
         watch_ahead(claim, small_txn_key(response), small_txn_revision(response));
-    } else if (link_now_ns(long_call->link) > claim->look_ns + FRESH_NS &&
+    } else if (upstream_now_ns(long_call->upstream) > claim->look_ns + FRESH_NS &&
                claim->repeats++ < REPEATS_MAX) {
         metrics[COUNT_LOOKS_REPEATED]++;
         look(long_call);
@@ -122,7 +122,7 @@ static void look(struct long_call *long_call) {
     stop_watching(claim);
     if (claim->created == 0 || claim->looking || !mirror_state(long_call->etcd->mirror)->open) return;
     claim->looking = true;
-    claim->look_ns = link_now_ns(long_call->link);
+    claim->look_ns = upstream_now_ns(long_call->upstream);
     start_txn(claim, small_txn_find_ahead(&claim->search, claim->queue, claim->key, claim->created),
               take_look);
 }
@@ -130,7 +130,7 @@ static void look(struct long_call *long_call) {
 static void tick(struct long_call *long_call) {
     const struct claim *claim = (struct claim *)long_call;
     if (!claim->watching || has_lost_key(claim) ||
-        !link_may(long_call->link, WIRE_MAY_READ, claim->queue))
+        !upstream_may(long_call->upstream, WIRE_MAY_READ, claim->queue))
         look(long_call);
 }
 
@@ -206,7 +206,7 @@ static void begin(struct rpc_call *call, ProtobufCBinaryData name, int64_t lease
         write_key(claim);
     } else {
         long_call_hold(&claim->long_call);
-        lease_grant_id(claim->long_call.link, 0, DEFAULT_TTL_S, take_lease, claim);
+        lease_grant_id(claim->long_call.upstream, 0, DEFAULT_TTL_S, take_lease, claim);
     }
 }
 

@@ -25,19 +25,19 @@ static bool log_in_with(struct rpc_call *call, const char *name, const char *tex
 // ---------------------------------------------------------------- each call
 
 // etcd's clients authenticate again after exactly this error.
-static void take_token(void *call, enum login_result result, struct link *link,
+static void take_token(void *call, enum login_result result, struct upstream *upstream,
                        const char *reason) {
     if (result == LOGIN_ACCEPTED)
-        rpc_admit(call, link);
+        rpc_admit(call, upstream);
     else
         refuse(call, result, ETCD_INVALID_TOKEN);
 }
 
 // The certificate is verified, so its owner may learn what is wrong.
-static void take_certificate(void *call, enum login_result result, struct link *link,
+static void take_certificate(void *call, enum login_result result, struct upstream *upstream,
                              const char *reason) {
     if (result == LOGIN_ACCEPTED) {
-        rpc_admit(call, link);
+        rpc_admit(call, upstream);
     } else if (result == LOGIN_REFUSED) {
         g_autofree char *text = g_strconcat("conclave: ", reason, NULL);
         rpc_finish(call, RPC_PERMISSION_DENIED, text);
@@ -68,7 +68,7 @@ struct authentication {
     const Etcd__AuthenticateRequest *request;
 };
 
-static void take_password(void *context, enum login_result result, struct link *link,
+static void take_password(void *context, enum login_result result, struct upstream *upstream,
                           const char *reason) {
     g_autofree struct authentication *asked = context;
     const struct etcd *etcd = rpc_context(asked->call);
@@ -82,7 +82,7 @@ static void take_password(void *context, enum login_result result, struct link *
     response.header = &header;
     response.token = token;
     rpc_reply(asked->call, &response.base);
-    users_release(etcd->users, link);
+    users_release(etcd->users, upstream);
 }
 
 void login_authenticate(struct rpc_call *call, const ProtobufCMessage *message) {

@@ -94,11 +94,11 @@ static void take_rights(void *context, uint16_t status) {
 
 bool long_call_has_rights(struct long_call *long_call) {
     if (long_call->awaits_rights || long_call->over) return false;
-    if (link_rights_are_current(long_call->link)) return true;
+    if (upstream_rights_are_current(long_call->upstream)) return true;
     long_call->awaits_rights = true;
-    long_call->wait = (struct link_wait){.done = take_rights, .context = long_call};
+    long_call->wait = (struct upstream_wait){.done = take_rights, .context = long_call};
     long_call_hold(long_call);
-    link_await_rights(long_call->link, &long_call->wait);
+    upstream_await_rights(long_call->upstream, &long_call->wait);
     return false;
 }
 

@@ -20,7 +20,7 @@ struct long_call_hooks {                       // each may be NULL. None but `cl
 struct long_call { // the first member of the state of a call
     struct etcd *etcd;
     struct rpc_call *call;
-    struct link *link;
+    struct upstream *upstream;
     bool over;
 
     // Only long_call.c uses these.
@@ -28,7 +28,7 @@ struct long_call { // the first member of the state of a call
     enum etcd_error error;
     uint32_t holds;
     bool awaits_rights, owes_resume;
-    struct link_wait wait;
+    struct upstream_wait wait;
     GList node;
 };
 

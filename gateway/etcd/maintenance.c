@@ -113,7 +113,7 @@ static void reply_with_hash(struct rpc_call *call, const ProtobufCMessage *reque
         return;
     }
     struct hashing *hashing = g_new0(struct hashing, 1);
-    hashing->chore = (struct chore){hash_keys, .share = ((struct link *)rpc_user(call))->share};
+    hashing->chore = (struct chore){hash_keys, .share = ((struct upstream *)rpc_user(call))->share};
     hashing->call = call;
     hashing->generation = state->generation;
     hashing->walk = walk_begin(etcd->mirror, (struct range){0});

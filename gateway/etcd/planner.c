@@ -158,7 +158,7 @@ static enum etcd_error plan_one_put(struct job *job, const Etcd__PutRequest *put
                     (put->ignore_lease ? CONCLAVE_STEP_KEEP_LEASE : 0);
     if (put->lease != 0 && lease == 0) return ETCD_LEASE_NOT_FOUND;
     // Such a key may be a lock, which a client from before the restore still believes to hold.
-    if (lease != 0 && (job->link->keyspace->barrier.flags & WIRE_BARRIER_CLOSED))
+    if (lease != 0 && (job->upstream->keyspace->barrier.flags & WIRE_BARRIER_CLOSED))
         return ETCD_CLOSED;
     if (flags != 0 && plan_read(plan, etcd_bytes(put->key)) == NULL) return ETCD_KEY_NOT_FOUND;
     job->wants_view |= put->prev_kv;
@@ -227,7 +227,7 @@ static bool advance_txn(struct planner *planner, struct slice *slice) {
 
 void planner_begin(struct planner *planner, struct job *job, const Etcd__RequestOp *op) {
     planner_clear(planner);
-    *planner = (struct planner){check_permissions(job->link, op) ? ETCD_OK : ETCD_PERMISSION_DENIED,
+    *planner = (struct planner){check_permissions(job->upstream, op) ? ETCD_OK : ETCD_PERMISSION_DENIED,
                                 .job = job, .root = op, .op = op};
     job->wants_view = false;
 }

@@ -60,7 +60,7 @@ static void send_chunks(struct long_call *long_call) {
     while (stream->from != NULL && long_call_can_send(long_call)) {
         if (state->generation != stream->generation || state->horizon > stream->revision)
             long_call_end(long_call, ETCD_COMPACTED);
-        else if (!denials_check(long_call->link, WIRE_MAY_READ, stream->range))
+        else if (!denials_check(long_call->upstream, WIRE_MAY_READ, stream->range))
             long_call_end(long_call, ETCD_PERMISSION_DENIED);
         else
             send_chunk(stream);
@@ -103,6 +103,6 @@ void kv_range_stream(struct rpc_call *call, const ProtobufCMessage *message) {
     stream->counting = *request;
     stream->counting.count_only = true;
     long_call_hold(&stream->long_call);
-    txn_start(stream->long_call.etcd, stream->long_call.link, txn_op_of_range(&stream->counting),
+    txn_start(stream->long_call.etcd, stream->long_call.upstream, txn_op_of_range(&stream->counting),
               take_count, stream);
 }

@@ -10,14 +10,14 @@
 #include "mirror/names.h"
 
 #define BATCH_LEASES (WIRE_VALUE_MAX / sizeof(uint64_t))
-#define BATCHES_MAX  4u // open requests of a link. Renewals gather while they wait for one
+#define BATCHES_MAX  4u // open requests of an upstream. Renewals gather while they wait for one
 #define SINGLES_MAX  (ENGINE_SPARE_CALLS - BATCHES_MAX)
 #define TTLS_NS      (120 * SECOND_NS) // a TTL is forgotten after one or two such times without use
 
 struct renewals {
     struct keyspace *keyspace;
     uint32_t holds;
-    GHashTable *lanes;           // by link
+    GHashTable *lanes;           // by upstream
     GHashTable *ttls, *old_ttls; // in seconds, by the cluster's lease
     uint64_t ttls_ns;            // when `ttls` was begun ...
     uint64_t birth, level;       // ... and for which cluster
@@ -28,9 +28,9 @@ struct way { // renewals with a request each, or those that share one
     uint32_t open; // requests
 };
 
-struct lane { // the renewals of one link. It exists while there are any
+struct lane { // the renewals of one upstream. It exists while there are any
     struct renewals *renewals;
-    struct link *link;
+    struct upstream *upstream;
     struct way singles, batches;
     bool is_held; // a function further up in the stack will continue its work
 };
@@ -177,7 +177,7 @@ static void send_call(struct lane *lane, struct engine_call call, engine_done_fn
                       void *context) {
     call.urgent = call.spare = true;
     metrics[call.op == WIRE_OP_SCAN ? COUNT_RENEWAL_LOOKUPS : COUNT_RENEWAL_REQUESTS]++;
-    uint16_t status = link_call(lane->link, &call, done, context);
+    uint16_t status = upstream_call(lane->upstream, &call, done, context);
     assert(status != ENGINE_LIMIT && "only this lane uses the spare calls");
     if (status != WIRE_OK) done(context, &(struct engine_result){.status = status});
 }
@@ -186,7 +186,7 @@ static void send_call(struct lane *lane, struct engine_call call, engine_done_fn
 static struct renewal *take_next(struct lane *lane, struct way *way) {
     struct renewal *next;
     while ((next = g_queue_pop_head(&way->waiting)) != NULL &&
-           next->deadline_ns <= link_now_ns(lane->link))
+           next->deadline_ns <= upstream_now_ns(lane->upstream))
         finish(next, ENGINE_TIMEOUT);
     return next;
 }
@@ -201,7 +201,7 @@ static void send_single(struct lane *lane) {
                                      .name = (const char *)name.data,
                                      .name_length = name.length};
     const struct engine_call renew = {
-        .op = WIRE_OP_LEASE_KEEPALIVE, .mode = lease_flags(lane->link), .lease = renewal->lease};
+        .op = WIRE_OP_LEASE_KEEPALIVE, .mode = lease_flags(lane->upstream), .lease = renewal->lease};
     lane->singles.open++;
     send_call(lane, renewal->lease == 0 ? scan : renew, take_single, renewal);
 }
@@ -242,18 +242,18 @@ static void continue_lane(struct lane *lane) {
     }
     lane->is_held = false;
     if (lane->singles.open + lane->batches.open == 0)
-        g_hash_table_remove(lane->renewals->lanes, lane->link);
+        g_hash_table_remove(lane->renewals->lanes, lane->upstream);
 }
 
-void renewals_start(struct renewals *renewals, struct link *link, int64_t id, renewal_done_fn *done,
+void renewals_start(struct renewals *renewals, struct upstream *upstream, int64_t id, renewal_done_fn *done,
                     void *context) {
     const struct keyspace *keyspace = renewals->keyspace;
-    uint64_t now_ns = link_now_ns(link);
-    struct lane *lane = g_hash_table_lookup(renewals->lanes, link);
+    uint64_t now_ns = upstream_now_ns(upstream);
+    struct lane *lane = g_hash_table_lookup(renewals->lanes, upstream);
     if (lane == NULL) {
         lane = g_new(struct lane, 1);
-        *lane = (struct lane){renewals, link};
-        g_hash_table_insert(renewals->lanes, link, lane);
+        *lane = (struct lane){renewals, upstream};
+        g_hash_table_insert(renewals->lanes, upstream, lane);
     }
     struct renewal *renewal = g_new(struct renewal, 1);
     *renewal = (struct renewal){lane, id, .deadline_ns = now_ns + keyspace->timeout_ns,

@@ -8,13 +8,13 @@
 #include "service.h"
 
 // Each call returns the same object, which is in etcd->renewals until all have let go of it. Hold
-// it, and the link, until your renewals are done. Don't let go of it in `done`.
+// it, and the upstream, until your renewals are done. Don't let go of it in `done`.
 struct renewals *renewals_hold(struct etcd *etcd);
 void renewals_let_go(struct etcd *etcd);
 
 // ETCD_OK: the renewal is committed. Otherwise ttl_s is 0. It may be called at once.
 typedef void renewal_done_fn(void *context, enum etcd_error error, int64_t id, int64_t ttl_s);
-void renewals_start(struct renewals *renewals, struct link *link, int64_t id, renewal_done_fn *done,
+void renewals_start(struct renewals *renewals, struct upstream *upstream, int64_t id, renewal_done_fn *done,
                     void *context);
 
 #endif

@@ -10,7 +10,7 @@
 #ifndef CONCLAVE_GATEWAY_ETCD_SERVICE_H
 #define CONCLAVE_GATEWAY_ETCD_SERVICE_H
 
-#include "commit/link.h"
+#include "commit/upstream.h"
 #include "counts.h"
 #include "etcd.h"
 #include "etcd.pb-c.h"
@@ -84,7 +84,7 @@ etcd_handler auth_list_users, auth_get_user, auth_add_user, auth_delete_user, au
     auth_grant_role, auth_revoke_role, auth_list_roles, auth_get_role, auth_add_role,
     auth_delete_role, auth_grant_permission, auth_revoke_permission;
 
-// login.c: admits the call with the link of its token or certificate, or finishes it.
+// login.c: admits the call with the upstream of its token or certificate, or finishes it.
 void login_admit(struct rpc_call *call);
 // members.c
 uint64_t members_leader(const struct rpc_call *call); // the oldest of those that its client knows

@@ -113,7 +113,7 @@ void snapshot_call(struct rpc_call *call, const ProtobufCMessage *request) {
     static const struct long_call_hooks hooks = {send_more, .stop = stop, .clear = clear};
     struct snapshot *snapshot = long_call_begin(call, &hooks, sizeof *snapshot);
     struct long_call *long_call = &snapshot->long_call;
-    snapshot->order = (struct snapshot_order){long_call->etcd->users, long_call->link, open_file,
+    snapshot->order = (struct snapshot_order){long_call->etcd->users, long_call->upstream, open_file,
                                               take_copy, snapshot};
     snapshot->file = -1;
     snapshot->hash = g_checksum_new(G_CHECKSUM_SHA256);

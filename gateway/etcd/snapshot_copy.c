@@ -17,7 +17,7 @@
 
 struct copy {
     struct snapshot_order *order;
-    struct link *link; // to the group header.groups
+    struct upstream *upstream; // to the group header.groups
     int file;
     struct backup_header header; // its last stream grows
     uint32_t repeats;
@@ -70,7 +70,7 @@ static uint16_t write_at(const struct copy *copy, uint64_t offset, const void *b
 }
 
 static void end_group(struct copy *copy) {
-    const conclave_t *handle = link_handle(copy->order->link);
+    const conclave_t *handle = upstream_handle(copy->order->upstream);
     if (++copy->header.groups < conclave_groups(handle)) {
         begin_group(copy);
         return;
@@ -118,7 +118,7 @@ static void read_block(struct copy *copy) {
                                          .stream = copy->stream,
                                          .offset = copied(copy)->bytes + copy->asked};
         *piece = (struct piece){copy, copy->asked};
-        uint16_t status = link_call(copy->link, &call, take_piece, piece);
+        uint16_t status = upstream_call(copy->upstream, &call, take_piece, piece);
         if (status == ENGINE_LIMIT && copy->open > 0) break;
         copy->status = status;
         copy->open += status == WIRE_OK;
@@ -149,15 +149,15 @@ static void take_barrier(void *context, const struct engine_result *result) {
     const struct engine_call call = {
         .op = WIRE_OP_BACKUP, .revision = result->index, .timeout_ns = SNAPSHOT_NS};
     if (!has_failed(copy, result->status))
-        (void)has_failed(copy, link_call(copy->link, &call, take_stream, copy));
+        (void)has_failed(copy, upstream_call(copy->upstream, &call, take_stream, copy));
 }
 
 static void begin_group(struct copy *copy) {
     *copied(copy) = (struct backup_stream){0};
-    copy->link = users_link_to_group(copy->order->users, copy->order->link, copy->header.groups);
-    uint16_t status = copy->link == NULL
+    copy->upstream = users_upstream_to_group(copy->order->users, copy->order->upstream, copy->header.groups);
+    uint16_t status = copy->upstream == NULL
                           ? CONCLAVE_SYSTEM
-                          : link_call(copy->link, &(struct engine_call){.op = WIRE_OP_BARRIER},
+                          : upstream_call(copy->upstream, &(struct engine_call){.op = WIRE_OP_BARRIER},
                                       take_barrier, copy);
     if (status != WIRE_OK) end(copy, status);
 }

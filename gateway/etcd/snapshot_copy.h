@@ -7,7 +7,7 @@
 
 struct snapshot_order { // the caller's memory, until `done`
     struct users *users;
-    struct link *link; // of the caller, who needs the permission `backup`
+    struct upstream *upstream; // of the caller, who needs the permission `backup`
     // Called once, when the cluster has agreed. Returns an empty file, which stays the caller's, or -1.
     int (*open)(void *context);
     // May be called at once. The status is that of the engine, or CONCLAVE_SYSTEM with errno.

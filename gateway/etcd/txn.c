@@ -217,7 +217,7 @@ static void outline(struct run *run, const Etcd__RequestOp *op, struct response 
 static enum etcd_error find_error(const struct run *run, uint16_t status) {
     const struct job *job = &run->job;
     if (!job->committed) return status != WIRE_OK ? etcd_error_of(status) : run->planner.error;
-    return status == WIRE_OK && (!job->wants_view || check_permissions(job->link, &run->op))
+    return status == WIRE_OK && (!job->wants_view || check_permissions(job->upstream, &run->op))
                ? ETCD_OK
                : ETCD_TIMEOUT;
 }
@@ -256,7 +256,7 @@ static void finish_job(struct job *job, uint16_t status) {
     enum etcd_error error = find_error(run, status);
     if (error != ETCD_OK) {
         if (error == ETCD_PERMISSION_DENIED && status == WIRE_OK)
-            check_report_denial(job->link, &run->op);
+            check_report_denial(job->upstream, &run->op);
         end_run(run, error);
         return;
     }
@@ -269,20 +269,20 @@ static void finish_job(struct job *job, uint16_t status) {
     chore_start(run->etcd->mirror, &run->chore);
 }
 
-void txn_start_large(struct etcd *etcd, struct link *link, Etcd__RequestOp op,
+void txn_start_large(struct etcd *etcd, struct upstream *upstream, Etcd__RequestOp op,
                      struct txn_hooks hooks, void *context) {
     struct run *run = g_new(struct run, 1);
-    *run = (struct run){{link, make_plan, finish_job, continue_plan, check_is_serializable(&op)},
+    *run = (struct run){{upstream, make_plan, finish_job, continue_plan, check_is_serializable(&op)},
                         etcd,
                         op,
                         hooks,
                         context,
-                        .chore = {respond, .share = link->share},
+                        .chore = {respond, .share = upstream->share},
                         .view = {etcd->mirror, .counts = &etcd->counts}};
     job_run(&run->job);
 }
 
-void txn_start(struct etcd *etcd, struct link *link, Etcd__RequestOp op, txn_done_fn *done,
+void txn_start(struct etcd *etcd, struct upstream *upstream, Etcd__RequestOp op, txn_done_fn *done,
                void *context) {
-    txn_start_large(etcd, link, op, (struct txn_hooks){done}, context);
+    txn_start_large(etcd, upstream, op, (struct txn_hooks){done}, context);
 }

@@ -13,7 +13,7 @@ typedef void txn_done_fn(void *context, enum etcd_error error, const Etcd__Respo
 
 // The operation must have a valid form (check.h). What it points to must stay until `done`, which may be called
 // at once.
-void txn_start(struct etcd *etcd, struct link *link, Etcd__RequestOp op, txn_done_fn *done,
+void txn_start(struct etcd *etcd, struct upstream *upstream, Etcd__RequestOp op, txn_done_fn *done,
                void *context);
 
 struct txn_hooks {
@@ -24,7 +24,7 @@ struct txn_hooks {
     bool (*is_abandoned)(void *context); // true: long work ends with ETCD_CANCELED
 };
 // The same, for a response that can be large. Only `done` must be set.
-void txn_start_large(struct etcd *etcd, struct link *link, Etcd__RequestOp op,
+void txn_start_large(struct etcd *etcd, struct upstream *upstream, Etcd__RequestOp op,
                      struct txn_hooks hooks, void *context);
 
 // These wrap a request. They do not copy it.

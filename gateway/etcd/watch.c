@@ -23,10 +23,10 @@ struct watch_stream {
     // What the gateway had acknowledged when progress was asked for, and when notifications were
     // due. The mirror can be behind that, and a client must not see the revision go back.
     uint64_t asked_revision, due_revision;
-    struct link_wait wait;    // for `asked_revision`
+    struct upstream_wait wait;    // for `asked_revision`
     uint64_t checked_watches; // for requests for progress since the last tick
     uint64_t notify_ns;       // when watches next get their notifications
-    uint64_t checked_ns;      // link->rights_ns when the permissions were last checked
+    uint64_t checked_ns;      // upstream->rights_ns when the permissions were last checked
 };
 
 struct watch {
@@ -133,7 +133,7 @@ static void send_events(struct watch *watch, const struct version *const *events
 
 // False: it has cancelled the watch.
 static bool check_permission(struct watch *watch) {
-    if (denials_check(watch->stream->long_call.link, WIRE_MAY_READ, watch->watcher.range))
+    if (denials_check(watch->stream->long_call.upstream, WIRE_MAY_READ, watch->watcher.range))
         return true;
     metrics[COUNT_WATCHES_REFUSED]++;
     cancel(watch, 0, DENIED_TEXT);
@@ -212,8 +212,8 @@ static void ask_for_progress(struct watch_stream *stream) {
     }
     rpc_pause(long_call->call, true);
     long_call_hold(long_call);
-    stream->wait = (struct link_wait){.done = take_acknowledged, .context = stream};
-    link_await(long_call->link, &stream->wait, stream->asked_revision, stream->asked_revision);
+    stream->wait = (struct upstream_wait){.done = take_acknowledged, .context = stream};
+    upstream_await(long_call->upstream, &stream->wait, stream->asked_revision, stream->asked_revision);
 }
 
 static void notify(gpointer id, gpointer value, gpointer unused) {
@@ -225,12 +225,12 @@ static void notify(gpointer id, gpointer value, gpointer unused) {
 
 static void tick(struct long_call *long_call) {
     struct watch_stream *stream = (struct watch_stream *)long_call;
-    uint64_t now_ns = link_now_ns(long_call->link);
-    if (stream->checked_ns != long_call->link->rights_ns) {
+    uint64_t now_ns = upstream_now_ns(long_call->upstream);
+    if (stream->checked_ns != long_call->upstream->rights_ns) {
         g_autoptr(GList) watches = g_hash_table_get_values(stream->watches);
         for (GList *each = watches; each != NULL; each = each->next)
             (void)check_permission(each->data);
-        stream->checked_ns = long_call->link->rights_ns;
+        stream->checked_ns = long_call->upstream->rights_ns;
     }
     stream->checked_watches = 0;
     if (rpc_is_congested(long_call->call)) return;
@@ -247,7 +247,7 @@ static void tick(struct long_call *long_call) {
 
 static const char *find_refusal(const struct watch_stream *stream, const struct watch *watch) {
     if (watch->start < 0) return etcd_error_text(ETCD_COMPACTED);
-    if (!denials_check(stream->long_call.link, WIRE_MAY_READ, watch->watcher.range))
+    if (!denials_check(stream->long_call.upstream, WIRE_MAY_READ, watch->watcher.range))
         return DENIED_TEXT;
     if (range_is_empty(watch->watcher.range)) return "mvcc: watcher range is empty";
     if (watch->id != 0 && g_hash_table_contains(stream->watches, &watch->id))
@@ -299,7 +299,7 @@ static struct watch *read_request(struct watch_stream *stream,
         view_range(&view, request->key.len > 0 ? request->key : (ProtobufCBinaryData){1, &lowest},
                    request->range_end);
     struct watch *watch = g_malloc(sizeof *watch + range.from.length + range.to.length);
-    *watch = (struct watch){.watcher = {&hooks, .share = stream->long_call.link->share},
+    *watch = (struct watch){.watcher = {&hooks, .share = stream->long_call.upstream->share},
                             .stream = stream,
                             .id = request->watch_id,
                             .start = request->start_revision,
@@ -352,7 +352,7 @@ static struct watch_stream *begin(struct rpc_call *call) {
     struct watch_stream *stream = long_call_begin(call, &hooks, sizeof *stream);
     stream->watches = table_of_numbers(free_watch);
     stream->notify_ns =
-        link_now_ns(stream->long_call.link) + stream->long_call.etcd->options->progress_ms * MS_NS;
+        upstream_now_ns(stream->long_call.upstream) + stream->long_call.etcd->options->progress_ms * MS_NS;
     return stream;
 }
 

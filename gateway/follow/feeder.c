@@ -37,7 +37,7 @@ struct feeder {
     uint64_t access;            // when the gateway's rights were last compared with the mirror's
     struct wire_barrier target; // while it settles. birth 0: not known yet
     // One barrier is asked for at a time. It is of use only if nothing has happened since.
-    struct link_wait wait;
+    struct upstream_wait wait;
     bool asking, answer_counts;
     uint64_t retry_ns;
 };
@@ -82,7 +82,7 @@ static void note_gap(struct feeder *feeder) {
 
 static void note_failure(struct feeder *feeder, uint16_t status) {
     metrics[COUNT_LOAD_RETRIES]++;
-    feeder->retry_ns = link_now_ns(feeder->keyspace->own) + RETRY_NS;
+    feeder->retry_ns = upstream_now_ns(feeder->keyspace->own) + RETRY_NS;
     feeder->tell(feeder->context, FEEDER_FAILED, status);
 }
 
@@ -227,7 +227,7 @@ static void begin(struct feeder *feeder, struct origin origin) {
 
 static void use_answer(struct feeder *feeder) {
     struct keyspace *keyspace = feeder->keyspace;
-    const struct link *own = keyspace->own;
+    const struct upstream *own = keyspace->own;
     const struct origin had = feeder->content.origin;
     const struct origin origin = {
         keyspace->barrier.birth,
@@ -268,15 +268,15 @@ static void take_barrier(void *context, uint16_t status) {
         take_answer(feeder, status);
         return;
     }
-    feeder->wait = (struct link_wait){.done = take_answer, .context = feeder};
-    link_await_rights(feeder->keyspace->own, &feeder->wait);
+    feeder->wait = (struct upstream_wait){.done = take_answer, .context = feeder};
+    upstream_await_rights(feeder->keyspace->own, &feeder->wait);
 }
 
 static void ask(struct feeder *feeder) {
     if (feeder->asking || feeder->retry_ns != 0) return;
     feeder->asking = feeder->answer_counts = true;
-    feeder->wait = (struct link_wait){.done = take_barrier, .context = feeder};
-    link_await_barrier(feeder->keyspace->own, &feeder->wait);
+    feeder->wait = (struct upstream_wait){.done = take_barrier, .context = feeder};
+    upstream_await_barrier(feeder->keyspace->own, &feeder->wait);
 }
 
 // ---------------------------------------------------------------- driving
@@ -294,14 +294,14 @@ struct feeder *feeder_create(struct keyspace *keyspace, struct image_content con
 
 void feeder_tick(struct feeder *feeder) {
     struct keyspace *keyspace = feeder->keyspace;
-    uint64_t now_ns = link_now_ns(keyspace->own);
+    uint64_t now_ns = upstream_now_ns(keyspace->own);
     if (feeder->phase == STOPPED) return;
     keyspace_tick(keyspace);
     turns_tick(keyspace->turns);
     if (now_ns >= feeder->retry_ns) feeder->retry_ns = 0;
     if (feeder->phase == ASKS || (feeder->phase == SETTLES && feeder->target.birth == 0) ||
         now_ns >= keyspace->barrier_ns + HEARTBEAT_NS ||
-        keyspace->barrier.birth != keyspace->birth || !link_rights_are_current(keyspace->own))
+        keyspace->barrier.birth != keyspace->birth || !upstream_rights_are_current(keyspace->own))
         ask(feeder);
     mirror_end_late_waits(keyspace->mirror, now_ns);
 }

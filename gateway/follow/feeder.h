@@ -10,7 +10,7 @@
 #ifndef CONCLAVE_GATEWAY_FEEDER_H
 #define CONCLAVE_GATEWAY_FEEDER_H
 
-#include "commit/link.h"
+#include "commit/upstream.h"
 #include "mirror/image.h"
 
 #define FEEDER_TICK_NS (50 * MS_NS)

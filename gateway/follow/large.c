@@ -9,12 +9,12 @@ struct wire_large large_of(struct bytes value) {
     return large.length <= WIRE_LARGE_MAX ? large : (struct wire_large){0};
 }
 
-uint16_t large_fetch(struct link *link, struct bytes name, struct wire_large large,
+uint16_t large_fetch(struct upstream *upstream, struct bytes name, struct wire_large large,
                      uint8_t **buffer, engine_done_fn done, void *context) {
     g_free(*buffer);
     *buffer = g_malloc(large.length);
-    link->wake(link);
-    return engine_fetch(link->engine, link_now_ns(link), (const char *)name.data,
+    upstream->wake(upstream);
+    return engine_fetch(upstream->engine, upstream_now_ns(upstream), (const char *)name.data,
                         (uint32_t)name.length, large, *buffer, done, context);
 }
 

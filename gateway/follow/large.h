@@ -2,12 +2,12 @@
 #ifndef CONCLAVE_GATEWAY_LARGE_H
 #define CONCLAVE_GATEWAY_LARGE_H
 
-#include "commit/link.h"
+#include "commit/upstream.h"
 
 // Reads the value of a key or an event with WIRE_FORM_LARGE. All zeros if it is malformed.
 struct wire_large large_of(struct bytes value);
 // engine_fetch() into a new *buffer. It frees the old one.
-uint16_t large_fetch(struct link *link, struct bytes name, struct wire_large large,
+uint16_t large_fetch(struct upstream *upstream, struct bytes name, struct wire_large large,
                      uint8_t **buffer, engine_done_fn done, void *context);
 
 GHashTable *uploads_create(void); // those that no key has yet

@@ -9,7 +9,7 @@
 #define SPLIT_KEYS 64u // a lane with fewer keys keeps them
 
 struct scan {
-    struct link *link;
+    struct upstream *upstream;
     struct scan **handle; // NULL: it has ended, and waits for its lanes
     void (*done)(void *context, uint16_t status);
     void *context;
@@ -87,7 +87,7 @@ static void load_key(struct lane *lane, const struct wire_key *key, struct bytes
                                   .form = key->form & ~WIRE_FORM_LARGE,
                                   .internal = (lane->mode & WIRE_SCAN_INTERNAL) != 0,
                                   .upload = is_large ? large_of(value_of(key)).upload : 0};
-    mirror_load(lane->scan->link->keyspace->mirror, &record);
+    mirror_load(lane->scan->upstream->keyspace->mirror, &record);
     lane->from = names_store((struct bytes){0}, record.name);
     lane->mode |= WIRE_SCAN_AFTER;
     lane->at += PADDED((uint32_t)sizeof *key + key->name_length + key->value_length);
@@ -101,7 +101,7 @@ static void ask(struct lane *lane, struct engine_call call, engine_done_fn done)
     call.name_length = lane->from.length;
     call.value = lane->to.data;
     call.value_length = lane->to.length;
-    uint16_t status = link_call(lane->scan->link, &call, done, lane);
+    uint16_t status = upstream_call(lane->scan->upstream, &call, done, lane);
     if (status != WIRE_OK) end_lane(lane, status);
 }
 
@@ -143,7 +143,7 @@ static void take_large(void *context, const struct engine_result *result) {
 }
 
 static void fetch_large(struct lane *lane, const struct wire_key *key) {
-    uint16_t status = large_fetch(lane->scan->link, name_of(key), large_of(value_of(key)),
+    uint16_t status = large_fetch(lane->scan->upstream, name_of(key), large_of(value_of(key)),
                                   &lane->large, take_large, lane);
     if (status != WIRE_OK) end_lane(lane, status);
 }
@@ -181,28 +181,28 @@ static void read_page(struct lane *lane) {
 
 // ---------------------------------------------------------------- the whole scan
 
-static struct scan *create(struct link *link, struct scan **handle,
+static struct scan *create(struct upstream *upstream, struct scan **handle,
                            void (*done)(void *context, uint16_t status), void *context) {
     struct scan *scan = *handle = g_new(struct scan, 1);
-    *scan = (struct scan){link, handle, done, context, .lanes = 1}; // it lives until leave()
+    *scan = (struct scan){upstream, handle, done, context, .lanes = 1}; // it lives until leave()
     return scan;
 }
 
-void scan_begin_internal(struct link *link, struct bytes head, struct scan **handle,
+void scan_begin_internal(struct upstream *upstream, struct bytes head, struct scan **handle,
                          void (*done)(void *context, uint16_t status), void *context) {
-    struct scan *scan = create(link, handle, done, context);
+    struct scan *scan = create(upstream, handle, done, context);
     uint8_t end[WIRE_NAME_MAX];
     g_assert(head.length <= sizeof end);
     begin_lane(scan, WIRE_SCAN_INTERNAL, range_of_prefix(head, end));
     leave(scan);
 }
 
-void scan_begin(struct link *link, struct scan **handle,
+void scan_begin(struct upstream *upstream, struct scan **handle,
                 void (*done)(void *context, uint16_t status), void *context) {
-    struct scan *scan = create(link, handle, done, context);
+    struct scan *scan = create(upstream, handle, done, context);
     uint8_t end[NAMES_PREFIX_MAX];
     begin_lane(scan, WIRE_SCAN_INTERNAL, (struct range){0});
-    begin_lane(scan, 0, range_of_prefix(mirror_prefix(link->keyspace->mirror), end));
+    begin_lane(scan, 0, range_of_prefix(mirror_prefix(upstream->keyspace->mirror), end));
     leave(scan);
 }
 

@@ -5,15 +5,15 @@
 #ifndef CONCLAVE_GATEWAY_SCAN_H
 #define CONCLAVE_GATEWAY_SCAN_H
 
-#include "commit/link.h"
+#include "commit/upstream.h"
 
 struct scan;
 
 // `done` is called once, perhaps at once, and the scan is gone then. *handle is set before, and NULL afterwards.
-void scan_begin(struct link *link, struct scan **handle,
+void scan_begin(struct upstream *upstream, struct scan **handle,
                 void (*done)(void *context, uint16_t status), void *context);
 // The same for only the internal keys that begin with `head`.
-void scan_begin_internal(struct link *link, struct bytes head, struct scan **handle,
+void scan_begin_internal(struct upstream *upstream, struct bytes head, struct scan **handle,
                          void (*done)(void *context, uint16_t status), void *context);
 void scan_abandon(struct scan **handle); // `done` is not called. *handle may be NULL
 

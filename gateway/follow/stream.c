@@ -19,7 +19,7 @@ static_assert(sizeof(struct wire_happened) >= sizeof(struct engine_progress), "n
 
 struct stream { // a counted box of GLib: a read of a value, and a hook, can outlast stream_close()
     struct chore chore; // first. It drains a long queue
-    struct link *link;
+    struct upstream *upstream;
     const struct stream_hooks *hooks; // NULL: it is closed
     void *context;
     uint64_t watch; // 0: it has ended
@@ -66,12 +66,12 @@ static struct record record_of(const struct wire_happened *event, struct bytes v
 
 static void apply(struct stream *stream, const struct wire_happened *event, struct bytes value) {
     const struct record record = record_of(event, value);
-    mirror_apply(stream->link->keyspace->mirror, &record);
+    mirror_apply(stream->upstream->keyspace->mirror, &record);
 }
 
 // A put that changes only a lease or a TTL has no parts, and the cluster may have freed the value by now.
 static bool take_large(struct stream *stream, const struct wire_happened *event) {
-    struct mirror *mirror = stream->link->keyspace->mirror;
+    struct mirror *mirror = stream->upstream->keyspace->mirror;
     struct wire_large large = large_of(value_of(event));
     g_autofree uint8_t *value = uploads_take(stream->uploads, large);
     const struct record record = record_of(event, (struct bytes){value, large.length});
@@ -98,7 +98,7 @@ static void take_fetched(void *context, const struct engine_result *result);
 
 static void fetch(struct stream *stream, const struct wire_happened *event) {
     metrics[COUNT_VALUES_FETCHED]++;
-    uint16_t status = large_fetch(stream->link, name_of(event), large_of(value_of(event)),
+    uint16_t status = large_fetch(stream->upstream, name_of(event), large_of(value_of(event)),
                                   &stream->fetched, take_fetched, stream);
     stream->fetching = true;
     if (status == WIRE_OK)
@@ -142,7 +142,7 @@ static void drain(struct stream *stream) {
         return;
     }
     stream->has_chore = true;
-    chore_start(stream->link->keyspace->mirror, &stream->chore);
+    chore_start(stream->upstream->keyspace->mirror, &stream->chore);
 }
 
 static void take_fetched(void *context, const struct engine_result *result) {
@@ -201,12 +201,12 @@ static void on_end(void *context, uint16_t status, uint64_t revision) {
     stream->hooks->ended(stream->context, status);
 }
 
-struct stream *stream_open(struct link *link, uint64_t from, bool held,
+struct stream *stream_open(struct upstream *upstream, uint64_t from, bool held,
                            const struct stream_hooks *hooks, void *context) {
     struct stream *stream = g_rc_box_new(struct stream);
-    *stream = (struct stream){{drain_slice}, link, hooks, context, .uploads = uploads_create(),
+    *stream = (struct stream){{drain_slice}, upstream, hooks, context, .uploads = uploads_create(),
                               .held = held};
-    struct bytes prefix = mirror_prefix(link->keyspace->mirror);
+    struct bytes prefix = mirror_prefix(upstream->keyspace->mirror);
     const struct engine_watch_options options = {.space = WIRE_SPACE_KEY,
                                                  .prefix = true,
                                                  .mirrors = true,
@@ -217,8 +217,8 @@ struct stream *stream_open(struct link *link, uint64_t from, bool held,
                                                  .on_progress = on_progress,
                                                  .on_end = on_end,
                                                  .context = stream};
-    link->wake(link);
-    if (engine_watch_open(link->engine, link_now_ns(link), &options, &stream->watch) == WIRE_OK)
+    upstream->wake(upstream);
+    if (engine_watch_open(upstream->engine, upstream_now_ns(upstream), &options, &stream->watch) == WIRE_OK)
         return stream;
     let_go(stream);
     return NULL;
@@ -230,7 +230,7 @@ void stream_release(struct stream *stream) {
 }
 
 void stream_close(struct stream *stream) {
-    if (stream->watch != 0) (void)engine_watch_close(stream->link->engine, stream->watch);
+    if (stream->watch != 0) (void)engine_watch_close(stream->upstream->engine, stream->watch);
     stream->hooks = NULL;
     let_go(stream);
 }

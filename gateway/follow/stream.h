@@ -5,7 +5,7 @@
 #ifndef CONCLAVE_GATEWAY_STREAM_H
 #define CONCLAVE_GATEWAY_STREAM_H
 
-#include "commit/link.h"
+#include "commit/upstream.h"
 
 struct stream_hooks { // they may close the stream
     // In place of mirror_advance(): all events up to progress->complete are in the mirror.
@@ -18,7 +18,7 @@ struct stream_hooks { // they may close the stream
 struct stream;
 
 // NULL: the engine has refused the watch.
-struct stream *stream_open(struct link *link, uint64_t from, bool held,
+struct stream *stream_open(struct upstream *upstream, uint64_t from, bool held,
                            const struct stream_hooks *hooks, void *context);
 void stream_release(struct stream *stream); // it is not held any more
 void stream_close(struct stream *stream);

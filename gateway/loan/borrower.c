@@ -129,7 +129,7 @@ static void take_answer(void *context, struct conclave_result *result, uint16_t 
 
 // Runs the action on the receipt if that has this version.
 static void commit_receipt(struct borrower *borrower, uint64_t version, uint8_t action) {
-    struct link *link = borrower->keyspace->own;
+    struct upstream *upstream = borrower->keyspace->own;
     struct commit *commit = borrower->commit = g_malloc(sizeof *commit + engine_task_bytes());
     *commit = (struct commit){borrower, borrower->receipt};
     const struct conclave_step named = {.flags = CONCLAVE_STEP_INTERNAL,
@@ -147,9 +147,9 @@ static void commit_receipt(struct borrower *borrower, uint64_t version, uint8_t 
     }
     const struct engine_transaction transaction = {
         .steps = commit->steps, .count = G_N_ELEMENTS(commit->steps), .needs_no_results = true};
-    link->wake(link);
+    upstream->wake(upstream);
     uint16_t status = backlog_transact(
-        link, &transaction, &(struct engine_task){(void *)commit->task, take_answer, commit});
+        upstream, &transaction, &(struct engine_task){(void *)commit->task, take_answer, commit});
     if (status != WIRE_OK)
         take_answer(commit, &(struct conclave_result){.status = (enum conclave_status)status}, 0);
 }
@@ -208,7 +208,7 @@ static void work(void *context) {
 }
 
 static bool is_late(const struct borrower *borrower) {
-    return link_now_ns(borrower->keyspace->own) >= borrower->deadline_ns;
+    return upstream_now_ns(borrower->keyspace->own) >= borrower->deadline_ns;
 }
 
 static void ask_next(struct borrower *borrower) {
@@ -255,17 +255,17 @@ static void take_register(void *context, uint16_t status) {
     for (guint i = lenders->len; i-- > 0;)
         if (address_of(borrower, lenders->pdata[i]) == NULL) g_ptr_array_remove_index(lenders, i);
     g_ptr_array_sort(lenders, compare_horizons);
-    borrower->deadline_ns = link_now_ns(borrower->keyspace->own) + borrower->options->timeout_ns;
+    borrower->deadline_ns = upstream_now_ns(borrower->keyspace->own) + borrower->options->timeout_ns;
     borrower->tried = 0;
     ask_next(borrower);
 }
 
 static void borrow(void *context, feeder_loan_fn done, void *done_context) {
     struct borrower *borrower = context;
-    struct link *link = borrower->keyspace->own;
+    struct upstream *upstream = borrower->keyspace->own;
     g_assert(borrower->step == RESTS);
     if (borrower->keyspace->barrier.level < FEATURE_SHARED_KEYS ||
-        !link_may(link, WIRE_MAY_READ, (struct range){0})) {
+        !upstream_may(upstream, WIRE_MAY_READ, (struct range){0})) {
         done(done_context, (struct image_content){0});
         return;
     }
@@ -275,7 +275,7 @@ static void borrow(void *context, feeder_loan_fn done, void *done_context) {
     (void)event_add(borrower->tick, &(struct timeval){.tv_usec = TICK_US});
     struct bytes prefix = mirror_prefix(borrower->keyspace->mirror);
     struct register_name head = register_name_of_entries(prefix.data, prefix.length);
-    scan_begin_internal(link, (struct bytes){head.data, head.length}, &borrower->scan,
+    scan_begin_internal(upstream, (struct bytes){head.data, head.length}, &borrower->scan,
                         take_register, borrower);
 }
 

@@ -16,7 +16,7 @@ static bool is_too_old(const struct keyspace *keyspace) {
 }
 
 static bool may_try(const struct keyspace *keyspace) {
-    return !is_too_old(keyspace) && link_may(keyspace->own, WIRE_MAY_READ, (struct range){0});
+    return !is_too_old(keyspace) && upstream_may(keyspace->own, WIRE_MAY_READ, (struct range){0});
 }
 
 enum register_standing register_standing(const struct registrar *registrar) {
@@ -52,7 +52,7 @@ static void call(struct registrar *registrar, struct engine_call request, engine
     g_assert(!registrar->listing.is_calling);
     registrar->listing.is_calling = true;
     request.urgent = true;
-    uint16_t status = link_call(registrar->keyspace->own, &request, done, registrar);
+    uint16_t status = upstream_call(registrar->keyspace->own, &request, done, registrar);
     if (status != WIRE_OK)
         done(registrar, &(struct engine_result){.status = status, .lease = request.lease});
 }
@@ -128,7 +128,7 @@ static void renew(struct registrar *registrar) {
 // If the request gets lost, the lease runs out.
 void listing_revoke(struct registrar *registrar, uint64_t lease) {
     const struct engine_call revoke = {.op = WIRE_OP_LEASE_REVOKE, .lease = lease};
-    (void)link_call(registrar->keyspace->own, &revoke, NULL, NULL);
+    (void)upstream_call(registrar->keyspace->own, &revoke, NULL, NULL);
 }
 
 // ---------------------------------------------------------------- the entry

@@ -11,7 +11,7 @@
 #ifndef CONCLAVE_GATEWAY_REGISTER_H
 #define CONCLAVE_GATEWAY_REGISTER_H
 
-#include "commit/link.h"
+#include "commit/upstream.h"
 #include "common/arrival.h"
 #include "register_format.h"
 

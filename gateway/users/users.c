@@ -30,13 +30,13 @@ struct user_key {
 struct user {
     struct user_key key;
     struct users *users;
-    struct link *link;                          // NULL: it waits for its trial
-    struct link *in_group[CONCLAVE_GROUPS_MAX]; // the other groups
+    struct upstream *upstream;                          // NULL: it waits for its trial
+    struct upstream *in_group[CONCLAVE_GROUPS_MAX]; // the other groups
     bool is_proved;
-    uint32_t calls;    // that use the link, or wait for it
+    uint32_t calls;    // that use the upstream, or wait for it
     uint64_t since_ns; // when it began to wait, or to be idle
     GArray *logins;    // struct login, without credentials. They wait for `wait`
-    struct link_wait wait;
+    struct upstream_wait wait;
     struct trial trial;
     GList idle_node;
     char name[WIRE_IDENTITY_MAX + 1]; // as the credentials claim
@@ -51,15 +51,15 @@ struct users {
     uint64_t seed; // so that nobody can choose credentials with the same hash
     uint64_t quiet_ns[LINES];
     uint32_t proved;
-    GHashTable *by_key, *by_link;
+    GHashTable *by_key, *by_upstream;
     GQueue idle;      // the oldest first
     GQueue ended;     // their handles cannot be closed in a callback
-    struct user *own; // only for its links to other groups
+    struct user *own; // only for its upstreams to other groups
     struct trials trials;
 };
 
 static uint64_t now_ns(const struct users *users) {
-    return link_now_ns(users->keyspace->own);
+    return upstream_now_ns(users->keyspace->own);
 }
 
 static void tend_soon(struct users *users, bool at_once) {
@@ -102,9 +102,9 @@ void users_note_stranger(struct users *users, uint64_t network) {
 
 // ---------------------------------------------------------------- handles
 
-static struct link *open_link(struct user *user, uint32_t group) {
+static struct upstream *open_upstream(struct user *user, uint32_t group) {
     struct users *users = user->users;
-    const conclave_t *own = link_handle(users->keyspace->own);
+    const conclave_t *own = upstream_handle(users->keyspace->own);
     struct conclave_options options = cluster_handle_options(users->cluster);
     char error[CONCLAVE_ERROR_BYTES];
     conclave_t *handle;
@@ -124,15 +124,15 @@ static struct link *open_link(struct user *user, uint32_t group) {
 }
 
 static uint32_t own_group(const struct users *users) {
-    return conclave_group(link_handle(users->keyspace->own));
+    return conclave_group(upstream_handle(users->keyspace->own));
 }
 
-struct link *users_link_to_group(struct users *users, struct link *link, uint32_t group) {
+struct upstream *users_upstream_to_group(struct users *users, struct upstream *upstream, uint32_t group) {
     struct user *user =
-        link == users->keyspace->own ? users->own : g_hash_table_lookup(users->by_link, link);
+        upstream == users->keyspace->own ? users->own : g_hash_table_lookup(users->by_upstream, upstream);
     g_assert(user != NULL && group < CONCLAVE_GROUPS_MAX);
-    if (group == own_group(users)) return link;
-    if (user->in_group[group] == NULL) user->in_group[group] = open_link(user, group);
+    if (group == own_group(users)) return upstream;
+    if (user->in_group[group] == NULL) user->in_group[group] = open_upstream(user, group);
     return user->in_group[group];
 }
 
@@ -164,7 +164,7 @@ static struct user *create_user(struct users *users, struct user_key key) {
 }
 
 static void free_user(struct user *user) {
-    if (user->link != NULL) cluster_drop(user->link);
+    if (user->upstream != NULL) cluster_drop(user->upstream);
     for (uint32_t i = 0; i < CONCLAVE_GROUPS_MAX; i++)
         if (user->in_group[i] != NULL) cluster_drop(user->in_group[i]);
     g_array_unref(user->logins);
@@ -182,8 +182,8 @@ static void end_user(struct user *user) {
 static void close_oldest(struct users *users) {
     struct user *user = g_queue_pop_head_link(&users->idle)->data;
     g_assert(user->is_proved && user->calls == 0);
-    g_hash_table_remove(users->by_link, user->link);
-    share_hold(user->link->share, SHARE_HANDLES, -1);
+    g_hash_table_remove(users->by_upstream, user->upstream);
+    share_hold(user->upstream->share, SHARE_HANDLES, -1);
     metrics[GAUGE_USERS] = --users->proved;
     end_user(user);
 }
@@ -200,8 +200,8 @@ static void remove_call(struct user *user) {
     tend_soon(user->users, false);
 }
 
-void users_release(struct users *users, struct link *link) {
-    if (link != users->keyspace->own) remove_call(g_hash_table_lookup(users->by_link, link));
+void users_release(struct users *users, struct upstream *upstream) {
+    if (upstream != users->keyspace->own) remove_call(g_hash_table_lookup(users->by_upstream, upstream));
 }
 
 // ---------------------------------------------------------------- logins
@@ -224,7 +224,7 @@ static void answer_logins(struct user *user, enum login_result result, const cha
     for (guint i = 0; i < logins->len; i++) {
         const struct login *login = &g_array_index(logins, struct login, i);
         if (result == LOGIN_ACCEPTED) {
-            login->done(login->context, result, user->link, NULL);
+            login->done(login->context, result, user->upstream, NULL);
         } else {
             remove_call(user);
             refuse(user->users, login, result, reason);
@@ -240,8 +240,8 @@ static void end_trial(struct user *user, enum login_result result, const char *r
         trials_remove_call(&users->trials, g_array_index(user->logins, struct login, i).network);
     if (result == LOGIN_ACCEPTED) {
         user->is_proved = true;
-        g_hash_table_insert(users->by_link, user->link, user);
-        share_hold(user->link->share, SHARE_HANDLES, 1);
+        g_hash_table_insert(users->by_upstream, user->upstream, user);
+        share_hold(user->upstream->share, SHARE_HANDLES, 1);
         metrics[GAUGE_USERS] = ++users->proved;
         metrics[COUNT_USERS_OPENED]++;
         tend_soon(users, true);
@@ -254,9 +254,9 @@ static void end_trial(struct user *user, enum login_result result, const char *r
 static uint32_t count_refused(const struct users *users) {
     uint32_t count = 0;
     GHashTableIter each;
-    g_hash_table_iter_init(&each, users->by_link);
-    for (gpointer link; g_hash_table_iter_next(&each, &link, NULL);)
-        count += ((const struct link *)link)->is_refused;
+    g_hash_table_iter_init(&each, users->by_upstream);
+    for (gpointer upstream; g_hash_table_iter_next(&each, &upstream, NULL);)
+        count += ((const struct upstream *)upstream)->is_refused;
     return count;
 }
 
@@ -271,7 +271,7 @@ static bool make_room(struct users *users) {
 }
 
 static enum login_result judge(const struct user *user, uint16_t status, const char **reason) {
-    const char *problem = status != WIRE_OK ? conclave_problem(link_handle(user->link)) : NULL;
+    const char *problem = status != WIRE_OK ? conclave_problem(upstream_handle(user->upstream)) : NULL;
     *reason = problem != NULL ? problem : conclave_status_sentence((enum conclave_status)status);
     if (status == WIRE_OK) return LOGIN_ACCEPTED;
     if (status == WIRE_DENIED) return LOGIN_DENIED;
@@ -288,7 +288,7 @@ static void take_rights(void *context, uint16_t status) {
     if (user->is_proved)
         answer_logins(user, result, reason);
     else if (result == LOGIN_ACCEPTED && !make_room(user->users) &&
-             !share_has_room(user->link->share, SHARE_HANDLES, 1, user->users->options->limit))
+             !share_has_room(user->upstream->share, SHARE_HANDLES, 1, user->users->options->limit))
         end_trial(user, LOGIN_FULL,
                   "The gateway serves as many users as [users] limit allows: raise it, or use "
                   "another gateway.");
@@ -297,15 +297,15 @@ static void take_rights(void *context, uint16_t status) {
 }
 
 static void await_rights(struct user *user) {
-    user->wait = (struct link_wait){.done = take_rights, .context = user};
-    link_await_rights(user->link, &user->wait);
+    user->wait = (struct upstream_wait){.done = take_rights, .context = user};
+    upstream_await_rights(user->upstream, &user->wait);
 }
 
 static void start_trials(struct users *users) {
     for (struct trial *trial; (trial = trials_start_next(&users->trials, now_ns(users))) != NULL;) {
         struct user *user = trial->node.data;
         handshake_name_user(&user->key.credentials, user->name);
-        if ((user->link = open_link(user, own_group(users))) != NULL)
+        if ((user->upstream = open_upstream(user, own_group(users))) != NULL)
             await_rights(user);
         else
             end_trial(user, LOGIN_UNAVAILABLE,
@@ -343,9 +343,9 @@ void users_log_in(struct users *users, const struct login *login) {
     if (bytes.length > HANDSHAKE_USER_MAX) {
         refuse(users, login, LOGIN_REFUSED,
                "The certificates have more than 8 KiB: use a shorter chain.");
-    } else if (is_proved && link_rights_are_current(user->link)) {
+    } else if (is_proved && upstream_rights_are_current(user->upstream)) {
         add_call(user);
-        login->done(login->context, LOGIN_ACCEPTED, user->link, NULL);
+        login->done(login->context, LOGIN_ACCEPTED, user->upstream, NULL);
     } else if (login->is_impatient && !keyspace_has_leader(users->keyspace)) {
         refuse(users, login, LOGIN_UNAVAILABLE,
                "No leader of the cluster answers this gateway: use another one, or try again.");
@@ -387,15 +387,15 @@ static void expire(struct users *users, uint64_t wait_ns, uint64_t idle_ns) {
     while (users->ended.length > 0) free_user(g_queue_pop_head(&users->ended));
 }
 
-static void refresh_rights(gpointer link, gpointer user, gpointer unused) {
-    if (((const struct user *)user)->calls > 0) link_refresh_rights(link);
+static void refresh_rights(gpointer upstream, gpointer user, gpointer unused) {
+    if (((const struct user *)user)->calls > 0) upstream_refresh_rights(upstream);
 }
 
 static void tend(int fd, short what, void *context) {
     struct users *users = context;
     expire(users, users->keyspace->timeout_ns, users->options->idle_ns);
     start_trials(users);
-    g_hash_table_foreach(users->by_link, refresh_rights, NULL);
+    g_hash_table_foreach(users->by_upstream, refresh_rights, NULL);
     if (users->trials.waiting.length + users->proved > 0) tend_soon(users, false);
 }
 
@@ -408,7 +408,7 @@ struct users *users_create(struct event_base *loop, struct cluster *cluster,
                             evtimer_new(loop, tend, users),
                             .seed = handle_draw_random(NULL),
                             .by_key = g_hash_table_new(hash_key, keys_are_equal),
-                            .by_link = g_hash_table_new(NULL, NULL)};
+                            .by_upstream = g_hash_table_new(NULL, NULL)};
     users->own = create_user(users, (struct user_key){.credentials.bytes = (const uint8_t *)""});
     return users;
 }
@@ -427,7 +427,7 @@ void users_free(struct users *users) {
     free_user(users->own);
     trials_clear(&users->trials);
     g_hash_table_unref(users->by_key);
-    g_hash_table_unref(users->by_link);
+    g_hash_table_unref(users->by_upstream);
     event_free(users->timer);
     g_free(users);
 }

@@ -16,14 +16,14 @@ struct users_options {   // must outlive the users
 };
 
 struct users;
-struct link;
+struct upstream;
 
 struct users *users_create(struct event_base *loop, struct cluster *cluster,
                            const struct users_options *options);
 // Call these after cluster_close(). Free the services between them.
 void users_end_logins(struct users *users); // those that wait
-void users_free(struct users *users);       // all links become invalid
-// False: the cluster is open, or everybody is served with the gateway's own link.
+void users_free(struct users *users);       // all upstreams become invalid
+// False: the cluster is open, or everybody is served with the gateway's own upstream.
 bool users_must_log_in(const struct users *users);
 
 enum login_result {
@@ -39,9 +39,9 @@ struct login {
     bool has_password;        // or else certificates
     struct bytes credentials; // as in struct handshake_user. They are copied
     uint64_t network;         // that the client has come from
-    // May be called at once. With LOGIN_ACCEPTED there is a link with current rights, for users_release().
+    // May be called at once. With LOGIN_ACCEPTED there is an upstream with current rights, for users_release().
     // Otherwise `reason` says why not, and what to do.
-    void (*done)(void *context, enum login_result result, struct link *link, const char *reason);
+    void (*done)(void *context, enum login_result result, struct upstream *upstream, const char *reason);
     void *context;
     bool is_impatient; // if it needs the cluster and that is lost: LOGIN_UNAVAILABLE at once
 };
@@ -51,10 +51,10 @@ void users_log_in(struct users *users, const struct login *login);
 bool users_log_in_with(struct users *users, const char *name, const char *text, struct login login);
 void users_note_stranger(struct users *users, uint64_t network); // it has no credentials at all
 void users_release(struct users *users,
-                   struct link *link); // does nothing for the gateway's own link
+                   struct upstream *upstream); // does nothing for the gateway's own upstream
 
-// The same user's link to any group of the cluster, only for link_call(). It lasts as long as `link`.
+// The same user's upstream to any group of the cluster, only for upstream_call(). It lasts as long as `upstream`.
 // NULL: the system has refused a handle, and the log says why.
-struct link *users_link_to_group(struct users *users, struct link *link, uint32_t group);
+struct upstream *users_upstream_to_group(struct users *users, struct upstream *upstream, uint32_t group);
 
 #endif

@@ -80,8 +80,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct keyspace keyspace = {
         mirror_with(bytes_head(rest, end != NULL ? (size_t)(end - data) : size)), .now_ns = now_ns,
         .barrier.flags = WIRE_BARRIER_ANEW};
-    struct link link = {&keyspace};
-    struct session session = {&redis, .link = &link};
+    struct upstream upstream = {&keyspace};
+    struct session session = {&redis, .upstream = &upstream};
     struct reader reader = {0};
     struct store store;
     struct plan plan = {keyspace.mirror};
@@ -93,13 +93,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     redis.options = &options;
     redis.keyspace = &keyspace;
     redis.registrar = register_create(&keyspace, &register_options);
-    store_init(&store, &link);
+    store_init(&store, &upstream);
     struct run run = {.reply = &(struct reply){2 + size % 2},
                       .place = &session.place,
                       &shared,
                       &session,
                       &store,
-                      &link};
+                      &upstream};
     for (struct reading reading; (reading = reader_read(&reader, &rest)).kind == READ_REQUEST;
          g_free(reading.arguments))
         run_one(run, reading.arguments);

@@ -1,4 +1,4 @@
-// The backlog of a link, with an engine that reaches no node. So requests end only by their time.
+// The backlog of an upstream, with an engine that reaches no node. So requests end only by their time.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,7 +11,7 @@
 
 static uint64_t clock_ns;
 static struct keyspace keyspace;
-static struct link link_;
+static struct upstream upstream_;
 static GString *ended; // the names of the requests, in their order
 static uint16_t last_status;
 
@@ -38,16 +38,16 @@ static int set_up(void **state) {
     *state = memset(aligned_alloc(64, bytes), 0, bytes);
     clock_ns = SECOND_NS;
     keyspace = (struct keyspace){.timeout_ns = TIMEOUT_NS, .now_ns = now_ns};
-    link_ =
-        (struct link){.keyspace = &keyspace, .engine = engine_create(*state, &options, clock_ns)};
+    upstream_ =
+        (struct upstream){.keyspace = &keyspace, .engine = engine_create(*state, &options, clock_ns)};
     ended = g_string_new("");
     return 0;
 }
 
 static int tear_down(void **state) {
-    engine_close(link_.engine);
-    backlog_flush(&link_);
-    assert_int_equal(link_.backlog.length, 0);
+    engine_close(upstream_.engine);
+    backlog_flush(&upstream_);
+    assert_int_equal(upstream_.backlog.length, 0);
     g_string_free(ended, true);
     free(*state);
     return 0;
@@ -57,18 +57,18 @@ static int tear_down(void **state) {
 static uint16_t start(char name, bool urgent) {
     const struct engine_call call = {
         .op = WIRE_OP_LEASE_REVOKE, .lease = 1, .urgent = urgent, .timeout_ns = MS_NS};
-    return backlog_call(&link_, &call, on_done, GINT_TO_POINTER(name));
+    return backlog_call(&upstream_, &call, on_done, GINT_TO_POINTER(name));
 }
 
 static void pass(uint64_t time_ns) {
-    engine_tick(link_.engine, clock_ns += time_ns);
-    backlog_flush(&link_);
+    engine_tick(upstream_.engine, clock_ns += time_ns);
+    backlog_flush(&upstream_);
 }
 
 static void requests_start_in_their_order_after_urgent_ones(void **state) {
     for (const char *name = "abUc"; *name != 0; name++)
         assert_int_equal(start(*name, *name == 'U'), WIRE_OK);
-    engine_tick(link_.engine, clock_ns += 10 * MS_NS);
+    engine_tick(upstream_.engine, clock_ns += 10 * MS_NS);
     assert_int_equal(start('d', false), WIRE_OK); // the free place is not for this one
     for (unsigned i = 0; i < 5; i++) pass(10 * MS_NS);
     assert_string_equal(ended->str, "aUbcd");
@@ -85,8 +85,8 @@ static void a_full_backlog_takes_only_urgent_requests(void **state) {
     for (unsigned i = 0; i <= BACKLOG_MAX; i++) assert_int_equal(start('a', false), WIRE_OK);
     assert_int_equal(start('b', false), ENGINE_LIMIT);
     assert_int_equal(start('U', true), WIRE_OK);
-    engine_close(link_.engine);
-    backlog_flush(&link_);
+    engine_close(upstream_.engine);
+    backlog_flush(&upstream_);
     assert_int_equal(ended->len, BACKLOG_MAX + 2);
     assert_int_equal(last_status, ENGINE_CLOSED);
 }

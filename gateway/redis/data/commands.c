@@ -82,7 +82,7 @@ char *command_explain(const struct bytes *args, uint32_t count) {
 
 static bool may_use(const struct run *run, struct place place, struct bytes key, bool writes) {
     g_autofree struct bytes *name = layout_name(place, key);
-    return store_may(run->store->link, writes ? WIRE_MAY_WRITE : WIRE_MAY_READ, *name);
+    return store_may(run->store->upstream, writes ? WIRE_MAY_WRITE : WIRE_MAY_READ, *name);
 }
 
 bool command_is_permitted(const struct run *outer, const struct command *command,

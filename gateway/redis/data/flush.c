@@ -26,7 +26,7 @@ static const struct bytes *count_keys(const struct mirror *mirror, struct range 
 
 // These two return false if only the last commit is left.
 static bool count_slice(struct run *run, const struct ranges *ranges) {
-    const struct mirror *mirror = run->store->link->keyspace->mirror;
+    const struct mirror *mirror = run->store->upstream->keyspace->mirror;
     const struct bytes *end = NULL;
     uint64_t count = run->progress->count;
     uint32_t work = STORE_SLICE_KEYS;
@@ -40,7 +40,7 @@ static bool count_slice(struct run *run, const struct ranges *ranges) {
 }
 
 static bool delete_slice(struct run *run, const struct ranges *ranges) {
-    const struct mirror *mirror = run->store->link->keyspace->mirror;
+    const struct mirror *mirror = run->store->upstream->keyspace->mirror;
     for (uint32_t i = 0; i < ranges->count; i++) {
         struct range part = rest_of(ranges->items[i], run->progress->next);
         const struct bytes *end =

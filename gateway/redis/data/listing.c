@@ -64,7 +64,7 @@ static GPtrArray *sorted_changes(const struct store *store, struct range range) 
 static bool visit_readable(struct store *store, struct range range, struct store_walk *walk) {
     if (range_is_empty(range)) return true;
     g_autoptr(GPtrArray) changes = sorted_changes(store, range);
-    struct cursor cursor = mirror_cursor(store->link->keyspace->mirror, range, false);
+    struct cursor cursor = mirror_cursor(store->upstream->keyspace->mirror, range, false);
     const struct key *key = cursor_next_key(&cursor);
     for (guint i = 0; (i < changes->len || key != NULL) && store_may_go_on(store);) {
         const struct slot *slot = i < changes->len ? changes->pdata[i] : NULL;
@@ -92,10 +92,10 @@ static struct range overlap(struct range a, struct range b) {
 
 // It never looks at other keys. So neither a cursor nor the number of pages tells anything of them.
 bool store_visit(struct store *store, struct range range, struct store_walk *walk) {
-    const struct link *link = store->link;
-    if (link_may(link, WIRE_MAY_READ, range)) return visit_readable(store, range, walk);
-    struct bytes common = mirror_prefix(link->keyspace->mirror);
-    g_autoptr(GArray) prefixes = rights_both_read(&link->rights, &link->keyspace->own->rights);
+    const struct upstream *upstream = store->upstream;
+    if (upstream_may(upstream, WIRE_MAY_READ, range)) return visit_readable(store, range, walk);
+    struct bytes common = mirror_prefix(upstream->keyspace->mirror);
+    g_autoptr(GArray) prefixes = rights_both_read(&upstream->rights, &upstream->keyspace->own->rights);
     for (guint i = 0; i < prefixes->len; i++) {
         uint8_t end[WIRE_NAME_MAX];
         struct bytes prefix = g_array_index(prefixes, struct bytes, i);

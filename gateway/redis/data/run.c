@@ -118,7 +118,7 @@ void run_refuse_access(struct run *run, struct denial denial) {
     g_autofree char *name = g_strndup((const char *)denial.name.data, denial.name.length);
     g_autofree char *shown = g_strescape(name, NULL);
     metrics[COUNT_REDIS_DENIED]++;
-    denials_report(run->link, &denial);
+    denials_report(run->upstream, &denial);
     reply_error(run->reply,
                 "NOPERM this user has no permissions to %s %s\"%s\". `conclave role` changes that",
                 denial.permission == WIRE_MAY_READ ? "read" : "write",
@@ -165,6 +165,6 @@ void run_refuse_failure(struct run *run, enum store_failure failure) {
     }
     metrics[refusals[failure].counter]++;
     if (run->store != NULL)
-        warn_about_refusal(run->store->link, run->command->name, refusals[failure].text);
+        warn_about_refusal(run->store->upstream, run->command->name, refusals[failure].text);
     reply_error(run->reply, "%s", refusals[failure].text);
 }

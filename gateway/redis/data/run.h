@@ -44,7 +44,7 @@ struct run {
     struct shared *shared;
     struct session *session;
     struct store *store; // NULL unless it, or what it is part of, has keys
-    struct link *link;   // of its user. NULL before a login
+    struct upstream *upstream;   // of its user. NULL before a login
     bool is_nested;      // in a transaction or a script, where the outcome must be RUN_DONE
     bool is_in_script;
     bool has_waited;                 // an earlier run has blocked

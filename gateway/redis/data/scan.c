@@ -40,12 +40,12 @@ static struct bytes key_of(const uint64_t *number) {
 static uint64_t add_cursor(const struct run *run, struct bytes name) {
     struct cursors *cursors = run->shared->cursors;
     uint64_t number = ++cursors->last;
-    (void)shelves_add(cursors->names, run->link, key_of(&number), bytes_copy(name), name.length);
+    (void)shelves_add(cursors->names, run->upstream, key_of(&number), bytes_copy(name), name.length);
     return number;
 }
 
 static const struct bytes *find_cursor(const struct run *run, uint64_t number) {
-    return shelves_find(run->shared->cursors->names, run->link, key_of(&number));
+    return shelves_find(run->shared->cursors->names, run->upstream, key_of(&number));
 }
 
 // ---------------------------------------------------------------- keys
@@ -77,7 +77,7 @@ static bool visit(void *context, struct bytes name, enum value_type type) {
 }
 
 static struct store_walk slice_of(struct scan *scan) {
-    const struct mirror *mirror = scan->run->store->link->keyspace->mirror;
+    const struct mirror *mirror = scan->run->store->upstream->keyspace->mirror;
     return (struct store_walk){visit, scan, mirror_state(mirror)->revision, STORE_SLICE_KEYS,
                                1 + SEARCH_WORK * pattern_search_bytes(scan->pattern)};
 }

@@ -27,11 +27,11 @@ struct shelves {
     GDestroyNotify release;
 };
 
-static const char *owner_of(const struct link *user) {
+static const char *owner_of(const struct upstream *user) {
     return user->identity != NULL ? user->identity : "";
 }
 
-static struct bytes name_of(const struct link *user, struct bytes key, uint8_t room[NAME_BYTES]) {
+static struct bytes name_of(const struct upstream *user, struct bytes key, uint8_t room[NAME_BYTES]) {
     g_assert(key.length <= SHELVES_KEY_BYTES);
     return names_join(key, bytes_of_text(owner_of(user)), room, NAME_BYTES);
 }
@@ -73,14 +73,14 @@ static uint32_t make_room(struct shelves *shelves, size_t bytes) {
     return count;
 }
 
-void shelves_clear(struct shelves *shelves, const struct link *user) {
+void shelves_clear(struct shelves *shelves, const struct upstream *user) {
     struct shelf *shelf = g_hash_table_lookup(shelves->by_owner, owner_of(user));
     if (shelf != NULL) (void)forget(shelves, shelf, SIZE_MAX);
 }
 
 // ---------------------------------------------------------------- finding and adding
 
-void *shelves_find(struct shelves *shelves, const struct link *user, struct bytes key) {
+void *shelves_find(struct shelves *shelves, const struct upstream *user, struct bytes key) {
     uint8_t room[NAME_BYTES];
     struct bytes name = name_of(user, key, room);
     struct item *item = g_hash_table_lookup(shelves->by_name, &name);
@@ -99,7 +99,7 @@ static struct shelf *find_or_add_shelf(struct shelves *shelves, const char *owne
     return shelf;
 }
 
-uint32_t shelves_add(struct shelves *shelves, const struct link *user, struct bytes key,
+uint32_t shelves_add(struct shelves *shelves, const struct upstream *user, struct bytes key,
                      void *value, size_t bytes) {
     uint8_t room[NAME_BYTES];
     struct bytes name = name_of(user, key, room);

@@ -5,7 +5,7 @@
 #ifndef CONCLAVE_GATEWAY_REDIS_SHELVES_H
 #define CONCLAVE_GATEWAY_REDIS_SHELVES_H
 
-#include "commit/link.h"
+#include "commit/upstream.h"
 
 #define SHELVES_KEY_BYTES 40u // at most. All keys of the same shelves have the same length
 
@@ -16,10 +16,10 @@ struct shelves *shelves_create(size_t bytes_max, GDestroyNotify release);
 void shelves_free(struct shelves *shelves);
 
 // NULL: this user's identity has no such key. Otherwise it counts as used.
-void *shelves_find(struct shelves *shelves, const struct link *user, struct bytes key);
+void *shelves_find(struct shelves *shelves, const struct upstream *user, struct bytes key);
 // The key must be new, and is copied. Returns how many others it has pushed out.
-uint32_t shelves_add(struct shelves *shelves, const struct link *user, struct bytes key,
+uint32_t shelves_add(struct shelves *shelves, const struct upstream *user, struct bytes key,
                      void *value, size_t bytes);
-void shelves_clear(struct shelves *shelves, const struct link *user);
+void shelves_clear(struct shelves *shelves, const struct upstream *user);
 
 #endif

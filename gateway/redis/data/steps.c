@@ -24,7 +24,7 @@ struct neighbour { // a key that was read, and the gap before it
 };
 
 static const struct mirror *mirror_of(const struct store *store) {
-    return store->link->keyspace->mirror;
+    return store->upstream->keyspace->mirror;
 }
 
 static bool is_deletion(const struct slot *slot) {
@@ -60,7 +60,7 @@ static void measure_gap(const struct store *store, const struct slot *before,
     const struct slot *slot = neighbour->slot;
     struct range both = range_between(before, slot);
     if (!can_be_bound(store, before) || !can_be_bound(store, slot) ||
-        !link_may(store->link, WIRE_MAY_READ, both))
+        !upstream_may(store->upstream, WIRE_MAY_READ, both))
         return;
     unsigned strangers = count_strangers(
         mirror_of(store), (struct range){range_of_name(*before->name).to, *slot->name});
@@ -71,7 +71,7 @@ static void measure_gap(const struct store *store, const struct slot *before,
     neighbour->closeness = (uint16_t)(1 + shared + (strangers == 0 ? ADJACENT : 0));
     neighbour->strangers = (uint8_t)strangers;
     neighbour->may_delete = strangers == 0 && !before->now.exists && !slot->now.exists &&
-                            link_may(store->link, WIRE_MAY_WRITE, both);
+                            upstream_may(store->upstream, WIRE_MAY_WRITE, both);
 }
 
 static gint compare_names(gconstpointer a, gconstpointer b) {
@@ -136,7 +136,7 @@ static struct cost cost_of(const struct store *store, const struct joining *join
 }
 
 uint32_t store_steps_max(const struct store *store) {
-    return wire_barrier_steps_max(&store->link->keyspace->barrier);
+    return wire_barrier_steps_max(&store->upstream->keyspace->barrier);
 }
 
 bool store_join(struct store *store) {
@@ -211,8 +211,8 @@ void store_plan(struct store *store, struct plan *plan) {
         (range->is_deleted ? plan_delete : plan_guard_range)(plan, range->range);
     }
     for (guint i = 0, parts = 0; i < store->messages->len; i++) {
-        if (store->link->secure && message_is_shared(plan->mirror, store->messages->pdata[i]))
-            warn_about_shared_channel(store->link);
+        if (store->upstream->secure && message_is_shared(plan->mirror, store->messages->pdata[i]))
+            warn_about_shared_channel(store->upstream);
         message_plan(plan, store->messages->pdata[i], parts);
         parts += message_parts(store->messages->pdata[i]);
     }

@@ -27,9 +27,9 @@ static void free_slot(gpointer pointer) {
     g_free(slot);
 }
 
-void store_init(struct store *store, struct link *link) {
+void store_init(struct store *store, struct upstream *upstream) {
     *store =
-        (struct store){.link = link,
+        (struct store){.upstream = upstream,
                        .by_name = table_of_bytes(NULL),
                        .slots = g_ptr_array_new_with_free_func(free_slot),
                        .touched = g_ptr_array_new(),
@@ -39,7 +39,7 @@ void store_init(struct store *store, struct link *link) {
 }
 
 void store_clear(struct store *store) {
-    if (store->link == NULL) return;
+    if (store->upstream == NULL) return;
     g_hash_table_unref(store->by_name);
     g_ptr_array_unref(store->slots);
     g_ptr_array_unref(store->touched);
@@ -66,7 +66,7 @@ bool store_is_collection(const struct version *version) {
 }
 
 static struct slot *add_slot(struct store *store, struct bytes *name) {
-    const struct mirror *mirror = store->link->keyspace->mirror;
+    const struct mirror *mirror = store->upstream->keyspace->mirror;
     const struct version *base = mirror_get(mirror, *name, mirror_state(mirror)->revision);
     struct slot *slot = g_new(struct slot, 1);
     *slot = (struct slot){name, base};
@@ -99,14 +99,14 @@ struct slot *store_find(struct store *store, struct bytes *name) {
     return slot;
 }
 
-bool store_may(const struct link *link, uint8_t permission, struct bytes name) {
-    return link_may(link, permission, range_of_name(name));
+bool store_may(const struct upstream *upstream, uint8_t permission, struct bytes name) {
+    return upstream_may(upstream, permission, range_of_name(name));
 }
 
 void store_require_range(struct store *store, uint8_t permission, struct range range) {
-    if (store->failure != STORE_GOOD || link_may(store->link, permission, range)) return;
+    if (store->failure != STORE_GOOD || upstream_may(store->upstream, permission, range)) return;
     store->failure = STORE_DENIED;
-    store->denial = link_denial(store->link, permission, range);
+    store->denial = upstream_denial(store->upstream, permission, range);
 }
 
 void store_require(struct store *store, uint8_t permission, struct bytes name) {
@@ -151,7 +151,7 @@ struct bytes store_value(struct slot *slot) {
 int64_t store_ttl_ms(const struct store *store, const struct slot *slot) {
     if (slot->now.has_new_ttl) return slot->now.ttl_ms != 0 ? (int64_t)slot->now.ttl_ms : -1;
     if (slot->base == NULL || !(slot->base->form & WIRE_FORM_EXPIRES)) return -1;
-    uint64_t now_ns = keyspace_time_ns(store->link->keyspace), deadline_ns = slot->base->lease;
+    uint64_t now_ns = keyspace_time_ns(store->upstream->keyspace), deadline_ns = slot->base->lease;
     return deadline_ns > now_ns ? (int64_t)((deadline_ns - now_ns + TTL_MS_NS - 1) / TTL_MS_NS) : 0;
 }
 
@@ -160,7 +160,7 @@ uint64_t store_token(const struct slot *slot) {
 }
 
 bool store_has_tokens(const struct store *store) {
-    return store->link->keyspace->barrier.flags & WIRE_BARRIER_ANEW;
+    return store->upstream->keyspace->barrier.flags & WIRE_BARRIER_ANEW;
 }
 
 // ---------------------------------------------------------------- writing
@@ -189,7 +189,7 @@ static void drop_value(struct store *store, struct slot *slot, size_t new_length
 // False: the command has failed.
 static bool begin_put(struct store *store, struct slot *slot, size_t length, enum value_type type) {
     // The value has the rest of a long name.
-    bool is_long = names_is_long(mirror_prefix(store->link->keyspace->mirror), *slot->name);
+    bool is_long = names_is_long(mirror_prefix(store->upstream->keyspace->mirror), *slot->name);
     if (length + (is_long ? slot->name->length : 0) > CONCLAVE_LARGE_MAX)
         store_fail(store, STORE_VALUE_TOO_LARGE);
     if (store->totals.bytes > STORE_CHANGE_BYTES) store_fail(store, STORE_TOO_MANY_CHANGES);
@@ -270,7 +270,7 @@ static bool fits_a_commit(struct store *store) {
 
 void store_check(struct store *store) {
     if (store->totals.actions == 0) return;
-    if ((store->link->keyspace->barrier.flags & WIRE_BARRIER_CLOSED) && may_take_lock(store))
+    if ((store->upstream->keyspace->barrier.flags & WIRE_BARRIER_CLOSED) && may_take_lock(store))
         store_fail(store, STORE_LOCK_DELAY);
     if (store->failure == STORE_GOOD && !fits_a_commit(store))
         store_fail(store, STORE_TOO_MANY_CHANGES);

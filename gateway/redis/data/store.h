@@ -6,7 +6,7 @@
 #ifndef CONCLAVE_GATEWAY_REDIS_STORE_H
 #define CONCLAVE_GATEWAY_REDIS_STORE_H
 
-#include "commit/link.h"
+#include "commit/upstream.h"
 #include "commit/plan.h"
 #include "items.h"
 #include "mirror/names.h"
@@ -77,7 +77,7 @@ struct joining {        // see steps.c
 struct store {
     bool wants_barrier; // a reply depends on something that no guard covers
     enum store_failure failure;
-    struct link *link;
+    struct upstream *upstream;
     struct denial denial;  // of STORE_DENIED
     struct bytes *unknown; // the first unknown command that the current one has called, or NULL
     struct store_totals totals;
@@ -98,7 +98,7 @@ struct store_range {
     bool is_deleted; // or else it was read
 };
 
-void store_init(struct store *store, struct link *link);
+void store_init(struct store *store, struct upstream *upstream);
 void store_clear(struct store *store);
 void store_fail(struct store *store, enum store_failure failure); // the first one counts
 
@@ -127,7 +127,7 @@ void store_show(struct slot *slot, uint8_t database);
 // command has failed.
 struct items *store_items(struct store *store, struct slot *slot);
 struct bytes store_value(struct slot *slot); // encodes a collection if that is necessary
-bool store_may(const struct link *link, uint8_t permission, struct bytes name); // from layout.h
+bool store_may(const struct upstream *upstream, uint8_t permission, struct bytes name); // from layout.h
 void store_require(struct store *store, uint8_t permission, struct bytes name);
 void store_require_range(struct store *store, uint8_t permission, struct range range);
 // After store_read(). -1: the key has no TTL, or does not exist.

@@ -55,7 +55,7 @@ void scripts_free(struct scripts *scripts) {
 static void shelve(const struct run *run, struct script *script) {
     script->shelves++;
     metrics[COUNT_REDIS_SCRIPTS_FORGOTTEN] +=
-        shelves_add(script->all->shelves, run->link, bytes_of_text(script->sha), script,
+        shelves_add(script->all->shelves, run->upstream, bytes_of_text(script->sha), script,
                     sizeof *script + script->length);
 }
 
@@ -64,7 +64,7 @@ static const struct script *find(const struct run *run, struct bytes sha) {
     char lower[SHA_BYTES] = "";
     if (sha.length != SHA_BYTES - 1) return NULL;
     for (size_t i = 0; i < sha.length; i++) lower[i] = g_ascii_tolower((char)sha.data[i]);
-    struct script *script = shelves_find(scripts->shelves, run->link,
+    struct script *script = shelves_find(scripts->shelves, run->upstream,
                                          (struct bytes){(const uint8_t *)lower, sha.length});
     if (script == NULL && (script = g_hash_table_lookup(scripts->by_sha, lower)) != NULL)
         shelve(run, script);
@@ -164,7 +164,7 @@ void script_flush(struct run *run) {
         reply_error(run->reply, "ERR SCRIPT FLUSH only support SYNC|ASYNC option");
         return;
     }
-    shelves_clear(run->shared->scripts->shelves, run->link);
+    shelves_clear(run->shared->scripts->shelves, run->upstream);
     reply_ok(run->reply);
 }
 

@@ -230,7 +230,7 @@ static void yield_to_slow_scripts(struct batch *batch) {
     session_head(member->session)->is_paid = false;
     if (++session_head(member->session)->slow_turns == SLOW_TURNS_MAX) {
         session_refuse(&member->reply, ENGINE_TIMEOUT);
-        warn_about_refusal(batch->job.link, session_head(member->session)->command->name,
+        warn_about_refusal(batch->job.upstream, session_head(member->session)->command->name,
                            "it is slow, and others have changed its keys during each run");
         session_finish_head(member->session);
         session_send(member->session, &member->reply, 0);
@@ -250,7 +250,7 @@ static void take_in_waiting(struct batch *batch) {
          link = next) {
         struct session *session = link->data;
         next = link->next;
-        if (session->link != batch->job.link || session_head(session)->is_alone) continue;
+        if (session->upstream != batch->job.upstream || session_head(session)->is_alone) continue;
         add_member(batch, session);
         batch->job.synced = false;
     }
@@ -268,7 +268,7 @@ static void plan_members(struct batch *batch) {
     struct planning planning = {.began_ns = node_clock_ns(), .most = batch->requests};
     if (++batch->plans > PLANS_UNHALVED) planning.most = (planning.most + 1) / 2;
     release_keys(batch);
-    store_init(&batch->store, job->link);
+    store_init(&batch->store, job->upstream);
     batch->requests = 0;
     guint kept = 0;
     for (guint i = 0; i < batch->members->len; i++) {
@@ -313,7 +313,7 @@ static void answer(const struct batch *batch, struct member *member) {
     if (member->outcome == RUN_UNFINISHED) slices_add(session, &member->slice);
     for (GSList *link = member->unknown; link != NULL; link = link->next) {
         metrics[COUNT_REDIS_SCRIPTS_LACKING]++;
-        warn_about_unknown_command(batch->job.link, *(const struct bytes *)link->data);
+        warn_about_unknown_command(batch->job.upstream, *(const struct bytes *)link->data);
     }
     tracking_take(session, member->accesses, batch->job.before, batch->job.after);
     clear_member(member);
@@ -348,7 +348,7 @@ static void fail(const struct batch *batch, struct member *member, uint16_t stat
         for (uint32_t i = 0; i < member->count; i++) {
             session_refuse(&member->reply, status);
             if (status == WIRE_TOO_LARGE)
-                warn_about_refusal(batch->job.link, session_head(session)->command->name,
+                warn_about_refusal(batch->job.upstream, session_head(session)->command->name,
                                    "it concerns more keys than one commit can have");
             session_finish_head(session);
         }
@@ -381,7 +381,7 @@ static void finish(struct job *job, uint16_t status) {
     bool waits = position > mirror_state(keyspace->mirror)->complete;
     batch->catch_up = (struct mirror_wait){
         .position = position,
-        .deadline_ns = waits ? link_now_ns(keyspace->own) + keyspace->timeout_ns : 0,
+        .deadline_ns = waits ? upstream_now_ns(keyspace->own) + keyspace->timeout_ns : 0,
         .done = free_batch,
         .context = batch};
     mirror_await(keyspace->mirror, &batch->catch_up);
@@ -418,7 +418,7 @@ static void add_member(struct batch *batch, struct session *session) {
 void batch_begin(struct redis *redis, struct lane *lane, GQueue *sessions) {
     struct session *first = sessions->head->data;
     struct batch *batch = g_new(struct batch, 1);
-    *batch = (struct batch){{first->link, make_plan, finish},
+    *batch = (struct batch){{first->upstream, make_plan, finish},
                             redis,
                             lane,
                             session_share(first),

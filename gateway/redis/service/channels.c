@@ -284,7 +284,7 @@ static bool knows_all_subscribers(struct run *run) {
 
 static void add_if_visible(GArray *texts, const struct session *session, struct bytes pattern,
                            struct bytes name, struct bytes text) {
-    if (pattern_matches(pattern, text) && store_may(session->link, WIRE_MAY_READ, name))
+    if (pattern_matches(pattern, text) && store_may(session->upstream, WIRE_MAY_READ, name))
         g_array_append_val(texts, text);
 }
 
@@ -339,7 +339,7 @@ void channels_count_subscribers(struct run *run) {
                          remote_subscribers(session->redis, *name);
         reply_string(run->reply, run->args[i]);
         reply_integer(run->reply,
-                      store_may(session->link, WIRE_MAY_READ, *name) ? (int64_t)count : 0);
+                      store_may(session->upstream, WIRE_MAY_READ, *name) ? (int64_t)count : 0);
     }
 }
 

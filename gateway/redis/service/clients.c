@@ -15,7 +15,7 @@ static const char *text_or(const char *text, const char *otherwise) {
 }
 
 static const char *user_of(const struct session *session) {
-    return text_or(session->link != NULL ? session->link->identity : NULL, "default");
+    return text_or(session->upstream != NULL ? session->upstream->identity : NULL, "default");
 }
 
 static const char *address_of(struct session *session, enum address which) {
@@ -89,7 +89,7 @@ static bool read_type(struct run *run, uint32_t at, enum client_type *type) {
 
 static bool is_visible(const struct session *session, const struct session *asker,
                        enum client_type type) {
-    return session->connection != NULL && !session->is_over && session->link != NULL &&
+    return session->connection != NULL && !session->is_over && session->upstream != NULL &&
            strcmp(user_of(session), user_of(asker)) == 0 &&
            session->place.instance == asker->place.instance &&
            (type == CLIENT_ANY ||

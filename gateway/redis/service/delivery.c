@@ -62,10 +62,10 @@ static void write_message(struct session *session, const struct topic *topic, en
     g_autofree struct bytes *name = layout_copy(&message.channel);
     (void)layout_key(topic->place, *name, &message.channel);
     if (sentinel_owns_channel(message.channel)) return;
-    if (store_may(session->link, WIRE_MAY_READ, *name))
+    if (store_may(session->upstream, WIRE_MAY_READ, *name))
         delivery_write(session, topic, kind, message);
     else if (kind == TOPIC_CHANNEL &&
-             !denials_check(session->link, WIRE_MAY_READ, range_of_name(*name)))
+             !denials_check(session->upstream, WIRE_MAY_READ, range_of_name(*name)))
         delivery_drop(session); // its roles have changed
 }
 
@@ -78,7 +78,7 @@ static void take_rights(void *context, uint16_t status) {
     struct subscriber *subscriber = &session->subscriber;
     subscriber->awaits_rights = false;
     if (subscriber->inbox.length > 0 && status == WIRE_OK &&
-        subscriber->wait.link != session->link && !link_rights_are_current(session->link)) {
+        subscriber->wait.upstream != session->upstream && !upstream_rights_are_current(session->upstream)) {
         await_rights(session); // another user has logged in meanwhile
         return;
     }
@@ -100,8 +100,8 @@ static void await_rights(struct session *session) {
     struct subscriber *subscriber = &session->subscriber;
     if (subscriber->awaits_rights) return;
     subscriber->awaits_rights = true;
-    subscriber->wait = (struct link_wait){take_rights, session};
-    link_await_rights(session->link, &subscriber->wait);
+    subscriber->wait = (struct upstream_wait){take_rights, session};
+    upstream_await_rights(session->upstream, &subscriber->wait);
 }
 
 // ---------------------------------------------------------------- what the mirror tells
@@ -114,7 +114,7 @@ static void offer(void *context, struct session *session, const struct topic *to
     if (session->connection->held.output > UNREAD_BYTES_MAX ||
         !budget_has_room(session->connection, OUTPUT, g_bytes_get_size(packed))) {
         delivery_drop(session);
-    } else if (subscriber->inbox.length == 0 && link_rights_are_current(session->link)) {
+    } else if (subscriber->inbox.length == 0 && upstream_rights_are_current(session->upstream)) {
         write_message(session, topic, kind, packed);
     } else {
         const struct letter letter = {g_bytes_ref(packed), kind, bytes_copy(*topic->name)};

@@ -85,7 +85,7 @@ static void take(struct session *session, const struct reading *reading) {
 // Before a login it reads one request at a time, because that may raise the limits for the next.
 static bool wants_requests(const struct session *session) {
     return !session->has_read_all && session->request_bytes < AHEAD_BYTES &&
-           session->requests.length < (session->link != NULL ? AHEAD_REQUESTS : 1);
+           session->requests.length < (session->upstream != NULL ? AHEAD_REQUESTS : 1);
 }
 
 static void check_budget(struct session *session) {
@@ -104,7 +104,7 @@ static size_t receive(struct connection *connection, struct bytes bytes) {
     struct session *session = connection->session;
     struct bytes rest = bytes;
     guint before = session->requests.length;
-    session->reader.is_wary = session->link == NULL && !login_has_certificate(session);
+    session->reader.is_wary = session->upstream == NULL && !login_has_certificate(session);
     while (rest.length > 0 && wants_requests(session)) {
         struct reading reading = reader_read(&session->reader, &rest);
         if (reading.kind == READ_INCOMPLETE) break;
@@ -112,7 +112,7 @@ static size_t receive(struct connection *connection, struct bytes bytes) {
     }
     check_budget(session);
     // The time for a handshake also limits a login, and each request that has begun to arrive.
-    if (session->link != NULL && session->requests.length > before)
+    if (session->upstream != NULL && session->requests.length > before)
         connection_set_waiting(connection, false);
     if (session->reader.strings > 0) connection_set_waiting(connection, true);
     if (session->requests.length > before) session_poke(session);
@@ -129,7 +129,7 @@ void input_resume(struct session *session) {
 
 static void open_session(struct connection *connection) {
     struct session *session = connection->session = session_create(connection->context, connection);
-    if (session->link != NULL && connection->tls == NULL) connection_set_waiting(connection, false);
+    if (session->upstream != NULL && connection->tls == NULL) connection_set_waiting(connection, false);
 }
 
 static void written(struct connection *connection) {

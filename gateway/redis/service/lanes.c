@@ -18,15 +18,15 @@ static void end_pause(int fd, short what, void *context) {
 }
 
 void lanes_open(struct redis *redis) {
-    redis->lanes = (struct lanes){.by_link = {g_hash_table_new_full(NULL, NULL, NULL, g_free),
+    redis->lanes = (struct lanes){.by_upstream = {g_hash_table_new_full(NULL, NULL, NULL, g_free),
                                               g_hash_table_new_full(NULL, NULL, NULL, g_free)},
                                   .slow_owners = g_hash_table_new(NULL, NULL),
                                   .pause = evtimer_new(redis->loop, end_pause, &redis->lanes)};
 }
 
 void lanes_close(struct redis *redis) {
-    for (size_t i = 0; i < G_N_ELEMENTS(redis->lanes.by_link); i++)
-        g_hash_table_unref(redis->lanes.by_link[i]);
+    for (size_t i = 0; i < G_N_ELEMENTS(redis->lanes.by_upstream); i++)
+        g_hash_table_unref(redis->lanes.by_upstream[i]);
     fair_clear(&redis->lanes.due);
     fair_clear(&redis->lanes.slow);
     g_hash_table_unref(redis->lanes.slow_owners);
@@ -39,9 +39,9 @@ static void review(struct lane *lane) {
     if (lane->is_due) return;
     lane->is_due = lane->sessions.length > 0 && lane->batches < BATCHES_MAX;
     if (lane->is_due)
-        g_queue_push_tail_link(fair_line(&lanes->due, lane->link->share), &lane->in_due);
+        g_queue_push_tail_link(fair_line(&lanes->due, lane->upstream->share), &lane->in_due);
     else if (lane->batches == 0)
-        g_hash_table_remove(lanes->by_link[lane->is_reading], lane->link);
+        g_hash_table_remove(lanes->by_upstream[lane->is_reading], lane->upstream);
 }
 
 void lanes_add(struct session *session) {
@@ -52,11 +52,11 @@ void lanes_add(struct session *session) {
         return;
     }
     bool is_reading = request->command->flags & COMMAND_READS;
-    struct lane *lane = g_hash_table_lookup(lanes->by_link[is_reading], session->link);
+    struct lane *lane = g_hash_table_lookup(lanes->by_upstream[is_reading], session->upstream);
     if (lane == NULL) {
         lane = g_new(struct lane, 1);
-        *lane = (struct lane){session->redis, session->link, is_reading, .in_due = {lane}};
-        g_hash_table_insert(lanes->by_link[is_reading], session->link, lane);
+        *lane = (struct lane){session->redis, session->upstream, is_reading, .in_due = {lane}};
+        g_hash_table_insert(lanes->by_upstream[is_reading], session->upstream, lane);
     }
     session_wait_in(session, &lane->sessions);
     review(lane);

@@ -4,14 +4,14 @@
 #define WRONG_PASSWORD "WRONGPASS invalid username-password pair or user is disabled."
 
 void login_end(struct session *session) {
-    if (session->link != NULL)
-        users_release(session->redis->users, g_steal_pointer(&session->link));
+    if (session->upstream != NULL)
+        users_release(session->redis->users, g_steal_pointer(&session->upstream));
     g_clear_pointer(&session->login.error, g_free);
 }
 
 void login_reset(struct session *session) {
     login_end(session);
-    if (!users_must_log_in(session->redis->users)) session->link = session->redis->keyspace->own;
+    if (!users_must_log_in(session->redis->users)) session->upstream = session->redis->keyspace->own;
 }
 
 static uint64_t network_of(const struct session *session) {
@@ -27,22 +27,22 @@ bool login_has_certificate(const struct session *session) {
 }
 
 bool login_needs_certificate(const struct session *session) {
-    return session->login.has_answer || (session->link == NULL && login_has_certificate(session));
+    return session->login.has_answer || (session->upstream == NULL && login_has_certificate(session));
 }
 
 // ---------------------------------------------------------------- asking the cluster
 
 // After a refusal the session keeps its former user, as in Redis.
-static void take_answer(struct session *session, struct link *link, char *error) {
-    if (link != NULL && session->connection != NULL &&
-        !seats_identify(session->connection, link->share)) {
+static void take_answer(struct session *session, struct upstream *upstream, char *error) {
+    if (upstream != NULL && session->connection != NULL &&
+        !seats_identify(session->connection, upstream->share)) {
         metrics[COUNT_CONNECTIONS_REFUSED]++;
-        users_release(session->redis->users, link);
+        users_release(session->redis->users, upstream);
         error = g_strdup("ERR max number of clients reached");
         session_head(session)->is_last = true;
-    } else if (link != NULL) {
+    } else if (upstream != NULL) {
         login_end(session);
-        session->link = link;
+        session->upstream = upstream;
         channels_change_user(session);
         if (session->connection != NULL && session->connection->stage == CONNECTION_OPEN)
             connection_set_waiting(session->connection, false);
@@ -62,15 +62,15 @@ static char *explain(const struct session *session, enum login_result result, co
                        reason, NULL);
 }
 
-static void take_certificate(void *session, enum login_result result, struct link *link,
+static void take_certificate(void *session, enum login_result result, struct upstream *upstream,
                              const char *reason) {
-    take_answer(session, link, explain(session, result, reason));
+    take_answer(session, upstream, explain(session, result, reason));
 }
 
 // Whoever guesses passwords must not learn why one is wrong.
-static void take_password(void *session, enum login_result result, struct link *link,
+static void take_password(void *session, enum login_result result, struct upstream *upstream,
                           const char *reason) {
-    take_answer(session, link,
+    take_answer(session, upstream,
                 result == LOGIN_REFUSED || result == LOGIN_DENIED
                     ? g_strdup(WRONG_PASSWORD)
                     : explain(session, result, reason));

@@ -29,7 +29,7 @@ static bool may_stay_subscribed(struct session *session) {
     for (gpointer value; g_hash_table_iter_next(&each, NULL, &value);) {
         const struct topic *topic = ((const struct subscription *)value)->topic;
         if (!sentinel_owns_channel(topic->text) &&
-            !denials_check(session->link, WIRE_MAY_READ, range_of_name(*topic->name)))
+            !denials_check(session->upstream, WIRE_MAY_READ, range_of_name(*topic->name)))
             return false;
     }
     return true;
@@ -42,7 +42,7 @@ static void apply_roles(struct session *session) {
 }
 
 bool review_refuses(const struct session *session) {
-    return session->link->is_refused && session->link != session->redis->keyspace->own;
+    return session->upstream->is_refused && session->upstream != session->redis->keyspace->own;
 }
 
 static void review(int fd, short what, void *context) {
@@ -53,10 +53,10 @@ static void review(int fd, short what, void *context) {
     state->is_unfinished = false;
     for (GList *node = redis->sessions.head; node != NULL; node = node->next) {
         struct session *session = node->data;
-        if (session->link == NULL) continue;
+        if (session->upstream == NULL) continue;
         if (review_refuses(session))
             state->is_unfinished |= !dismiss(session);
-        else if (session->link->rights_change > state->changes)
+        else if (session->upstream->rights_change > state->changes)
             apply_roles(session);
     }
     state->changes = changes;

@@ -21,7 +21,7 @@ struct instance {
 };
 
 struct lanes {
-    GHashTable *by_link[2];  // for writing, and for reading
+    GHashTable *by_upstream[2];  // for writing, and for reading
     struct fair_queue due;   // lanes that can begin a batch
     struct fair_queue slow;  // sessions whose script needs more than a trial
     GHashTable *slow_owners; // of the places in which such a script runs
@@ -123,7 +123,7 @@ struct subscriber {
     // Confirmations wait until the other gateways can count this change, and messages behind them.
     uint64_t held_change; // 0: nothing is held
     struct reply held;
-    struct link_wait wait;
+    struct upstream_wait wait;
 };
 
 struct slices { // of a session's first request
@@ -138,7 +138,7 @@ struct session {
     uint64_t id;
     struct place place;
     uint8_t version;
-    struct link *link;          // NULL: it has not logged in
+    struct upstream *upstream;          // NULL: it has not logged in
     char *labels[LABELS];       // NULL: it has none
     char *addresses[ADDRESSES]; // NULL until clients.c needs them
     uint64_t opened_ns, active_ns;
@@ -153,7 +153,7 @@ struct session {
     bool is_busy;    // a batch, a barrier or a login will call back
     bool is_stalled; // until the client has read more
     bool is_over;    // it runs no further requests
-    struct link_wait wait;
+    struct upstream_wait wait;
     struct share_wait pace;
     struct blocking *blocking; // NULL: it is not blocked
     uint32_t blocked_keys;     // that its first request holds as SHARE_WATCHES
@@ -191,7 +191,7 @@ static inline struct request *session_head(const struct session *session) {
     return session->requests.head != NULL ? session->requests.head->data : NULL;
 }
 static inline struct share *session_share(const struct session *session) {
-    return session->link != NULL ? session->link->share : NULL;
+    return session->upstream != NULL ? session->upstream->share : NULL;
 }
 // For share_charge(). It stands still while the machine runs other programs. 0 without a quota.
 uint64_t work_clock_ns(const struct share *share);
@@ -213,7 +213,7 @@ bool session_may_watch(struct session *session, uint32_t more, struct reply *rep
 
 struct lane { // the sessions of one user that wait to read, or to write
     struct redis *redis;
-    struct link *link;
+    struct upstream *upstream;
     bool is_reading, is_due;
     uint32_t batches; // that have not ended
     GQueue sessions;
@@ -300,7 +300,7 @@ void channels_close(struct redis *redis);
 uint32_t channels_count(const struct session *session); // of its subscriptions
 uint32_t channels_count_kind(const struct session *session, enum topic_kind kind);
 void channels_leave_all(struct session *session);
-void channels_change_user(struct session *session); // after it has got another link
+void channels_change_user(struct session *session); // after it has got another upstream
 struct subscription *channels_find(const struct session *session, enum topic_kind kind,
                                    const struct bytes *name);
 // Visits each subscription that gets the messages of this channel, and returns their number. `visit` may be NULL.

@@ -164,19 +164,19 @@ struct run session_run(struct session *session, const struct request *request,
                         &session->place,
                         &session->redis->shared,
                         session,
-                        .link = session->link};
+                        .upstream = session->upstream};
 }
 
 bool session_may_read(struct run *run, struct place place, size_t name_bytes_max) {
     for (uint32_t i = 1; i < run->count; i++) {
         g_autofree struct bytes *name = layout_name(place, run->args[i]);
         bool is_too_long = name->length > name_bytes_max;
-        if (!is_too_long && store_may(run->session->link, WIRE_MAY_READ, *name)) continue;
+        if (!is_too_long && store_may(run->session->upstream, WIRE_MAY_READ, *name)) continue;
         if (is_too_long)
             run_refuse_failure(run, STORE_NAME_TOO_LONG);
         else
             run_refuse_access(run,
-                              link_denial(run->session->link, WIRE_MAY_READ, range_of_name(*name)));
+                              upstream_denial(run->session->upstream, WIRE_MAY_READ, range_of_name(*name)));
         return false;
     }
     return true;
@@ -207,8 +207,8 @@ static bool run_command(struct session *session, struct request *request, struct
     }
     if ((request->command->flags & COMMAND_SYNCED) && !request->is_synced) {
         session->is_busy = true;
-        session->wait = (struct link_wait){take_barrier, session};
-        link_sync(session->link, &session->wait);
+        session->wait = (struct upstream_wait){take_barrier, session};
+        upstream_sync(session->upstream, &session->wait);
         return false;
     }
     struct run run = session_run(session, request, reply);
@@ -232,7 +232,7 @@ static bool run_command(struct session *session, struct request *request, struct
 static char *find_obstacle(const struct session *session, const struct request *request) {
     const struct command *command = request->command;
     if (command == NULL) return g_strconcat("ERR ", request->error, NULL);
-    if (session->link == NULL && !(command->flags & COMMAND_NO_LOGIN)) {
+    if (session->upstream == NULL && !(command->flags & COMMAND_NO_LOGIN)) {
         login_note_missing(session);
         return g_strdup("NOAUTH Authentication required.");
     }
@@ -271,7 +271,7 @@ static bool needs_certificate(const struct session *session, const struct comman
 // False: it waits. The buffers no longer count what a closed connection has left, so that ends.
 // Revoked credentials must not use up the quota of their successors.
 static bool pay(struct session *session, struct request *request) {
-    if (session->link != NULL && review_refuses(session)) {
+    if (session->upstream != NULL && review_refuses(session)) {
         share_cancel(&session->pace);
         request->is_paid = true;
     }

@@ -188,7 +188,7 @@ void tracking_drop_unreadable(struct session *session) {
     g_autoptr(GList) keys = g_hash_table_get_values(session->tracking.keys);
     for (GList *link = keys; link != NULL; link = link->next) {
         struct tracked *key = link->data;
-        if (store_may(session->link, WIRE_MAY_READ, *key->name)) continue;
+        if (store_may(session->upstream, WIRE_MAY_READ, *key->name)) continue;
         note_change(key, UINT64_MAX);
         if (!session->is_busy) invalidate(key);
     }

@@ -15,7 +15,7 @@
 struct client {
     struct job job; // first, so that a job is a client
     struct contest *contest;
-    struct link *link;
+    struct upstream *upstream;
     // 'a' and 'b' raise that counter, and '2' both. 'p' puts to "a" without reading it. 'r' guards
     // the range with both, and writes elsewhere. 'o' raises a counter of its own.
     char kind;
@@ -104,7 +104,7 @@ static void finish(struct job *job, uint16_t status) {
          status);
     score->writes++;
     for (uint32_t i = 0; i < HOSTS_MAX; i++)
-        score->writes_at[i] += job->link->keyspace == &world->hosts[i].keyspace;
+        score->writes_at[i] += job->upstream->keyspace == &world->hosts[i].keyspace;
     score->longest_ms =
         max_u64(score->longest_ms, (world->sim->now_ns - client->began_ns) / SIM_MS);
 }
@@ -116,10 +116,10 @@ static void step(struct contest *contest, bool begins) {
     end_travels(contest);
     for (struct client *each = contest->clients; begins && each < contest->clients + contest->count;
          each++) {
-        if (each->is_busy || each->link == NULL) continue;
+        if (each->is_busy || each->upstream == NULL) continue;
         each->is_busy = true;
         each->began_ns = world->sim->now_ns;
-        each->job = (struct job){each->link, make_plan, finish};
+        each->job = (struct job){each->upstream, make_plan, finish};
         job_run(&each->job);
     }
     for (uint32_t i = 0; i < HOSTS_MAX; i++) host_step(&world->hosts[i]);
@@ -153,7 +153,7 @@ static void enter(struct contest *contest, const char *kinds) {
             continue;
         }
         contest->clients[contest->count] = (struct client){.contest = contest,
-                                                           .link = &host->link,
+                                                           .upstream = &host->upstream,
                                                            .kind = *kinds,
                                                            .name = {(char)('A' + contest->count)}};
         contest->count++;
@@ -216,29 +216,29 @@ static void compete_from_afar(struct contest *contest) {
         expect_fairness(contest, compete(contest, kinds[i], 2 * WAIT_MS_MAX));
 }
 
-static void give_rights(struct link *link, uint8_t permissions, const char *name) {
+static void give_rights(struct upstream *upstream, uint8_t permissions, const char *name) {
     uint8_t rule[sizeof(struct wire_rule) + WIRE_NAME_MAX];
-    struct bytes prefix = names_join(mirror_prefix(link->keyspace->mirror), bytes_of_text(name),
+    struct bytes prefix = names_join(mirror_prefix(upstream->keyspace->mirror), bytes_of_text(name),
                                      rule + sizeof(struct wire_rule), WIRE_NAME_MAX);
     memcpy(rule, &(struct wire_rule){.permissions = permissions, .length = (uint8_t)prefix.length},
            sizeof(struct wire_rule));
-    link->secure = true;
-    link->rights_access = UINT64_MAX;
-    link->rights_end_ns = UINT64_MAX;
-    (void)rights_add(&link->rights, (struct bytes){rule, sizeof(struct wire_rule) + prefix.length});
+    upstream->secure = true;
+    upstream->rights_access = UINT64_MAX;
+    upstream->rights_end_ns = UINT64_MAX;
+    (void)rights_add(&upstream->rights, (struct bytes){rule, sizeof(struct wire_rule) + prefix.length});
 }
 
 // The far gateway may only read, and its user may write only the busy key.
 static void compete_with_narrow_roles(struct contest *contest) {
-    struct link *own = &contest->world->hosts[2].link;
-    struct link user = {own->keyspace, own->engine, .identity = "user", .wake = own->wake};
+    struct upstream *own = &contest->world->hosts[2].upstream;
+    struct upstream user = {own->keyspace, own->engine, .identity = "user", .wake = own->wake};
     give_rights(own, WIRE_MAY_READ, "");
     give_rights(&user, WIRE_MAY_READ | WIRE_MAY_WRITE, "ka");
     enter(contest, "aaaa||a");
-    contest->clients[4].link = &user;
+    contest->clients[4].upstream = &user;
     go_on(contest, 2 * WAIT_MS_MAX);
     expect_fairness(contest, leave(contest, "with narrow roles"));
-    link_clear(&user);
+    upstream_clear(&user);
     own->secure = false;
 }
 

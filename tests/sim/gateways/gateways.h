@@ -52,7 +52,7 @@ struct host {
     uint64_t endpoint;
     struct engine *engine; // NULL: it is down
     struct keyspace keyspace;
-    struct link link;
+    struct upstream upstream;
     struct etcd etcd;
     struct feeder *feeder;
     struct image_writer *writer;

@@ -10,7 +10,7 @@ static uint64_t now_ns(void *world) {
     return ((struct world *)world)->sim->now_ns;
 }
 
-static void wake(struct link *link) {}
+static void wake(struct upstream *upstream) {}
 
 static void tell(void *context, enum feeder_news news, uint16_t status) {
     struct host *host = context;
@@ -46,9 +46,9 @@ void host_begin(struct host *host) {
     host->engine = create_engine(world);
     struct mirror *mirror = mirror_create(world->prefix, DRAW(world, 2) ? 20 * KIB : 64 * MIB);
     mirror_set_slice(mirror, DRAW(world, 2) ? 8 + (uint32_t)DRAW(world, 100) : SLICE_UNITS);
-    host->keyspace = (struct keyspace){mirror, &host->link, TIMEOUT_NS, now_ns, world};
+    host->keyspace = (struct keyspace){mirror, &host->upstream, TIMEOUT_NS, now_ns, world};
     host->keyspace.id = 1 + DRAW(world, UINT64_MAX - 1);
-    host->link = (struct link){&host->keyspace, host->engine, false, "", wake};
+    host->upstream = (struct upstream){&host->keyspace, host->engine, false, "", wake};
     host->etcd = (struct etcd){.keyspace = &host->keyspace, .mirror = mirror};
     struct image_content content =
         image_read(mirror, (struct bytes){host->file->data, host->file->len}, NULL);
@@ -74,13 +74,13 @@ void host_crash(struct host *host) {
         if (world->watchings[i].host == host) watching_disconnect(&world->watchings[i]);
     feeder_stop(host->feeder);
     engine_close(host->engine);
-    link_flush(&host->link);
+    upstream_flush(&host->upstream);
     for (uint32_t i = 0; i < USERS; i++)
         RULE(world, world->users[i].host != host, "a request outlives its gateway");
     end_writing(host);
     loans_forget_lender(host);
     feeder_free(host->feeder);
-    link_clear(&host->link);
+    upstream_clear(&host->upstream);
     counts_clear(&host->etcd.counts);
     mirror_free(host->keyspace.mirror);
     g_clear_pointer(&host->engine, free);
@@ -137,7 +137,7 @@ void host_step(struct host *host) {
     }
     loans_step(host);
     (void)mirror_work(host->keyspace.mirror);
-    link_flush(&host->link);
+    upstream_flush(&host->upstream);
     engine_tick(host->engine, sim->now_ns);
     for (struct engine_datagram out; engine_send(host->engine, sim->now_ns, &out);)
         sim_net_send(sim->net, host->endpoint, out.endpoint, out.bytes, out.length);

@@ -70,24 +70,24 @@ static void take_revoked(void *world, enum etcd_error error, int64_t id,
 
 static void grant_id(struct host *host, int64_t id) {
     told.open++;
-    lease_grant_id(&host->link, id, TTL_S + id % 2, take_answer, host->world);
+    lease_grant_id(&host->upstream, id, TTL_S + id % 2, take_answer, host->world);
     await_answers(host->world);
 }
 
 static void revoke_id(struct host *host, int64_t id) {
     told.open++;
-    lease_send(&host->link, WIRE_OP_LEASE_REVOKE, id, take_revoked, NULL);
+    lease_send(&host->upstream, WIRE_OP_LEASE_REVOKE, id, take_revoked, NULL);
     await_answers(host->world);
 }
 
 // Renews the first `leases`, and returns the number of requests for that.
 static uint64_t renew(struct host *host, uint32_t leases, uint32_t copies) {
     uint64_t before = metrics[COUNT_RENEWAL_REQUESTS] + metrics[COUNT_RENEWAL_LOOKUPS];
-    guint waiting = host->link.backlog.length;
+    guint waiting = host->upstream.backlog.length;
     told = (__typeof__(told)){.open = leases * copies};
     for (uint32_t i = 0; i < leases * copies; i++)
-        renewals_start(host->etcd.renewals, &host->link, 1 + i % leases, take_answer, host->world);
-    RULE(host->world, host->link.backlog.length <= waiting, "a renewal waits behind other work");
+        renewals_start(host->etcd.renewals, &host->upstream, 1 + i % leases, take_answer, host->world);
+    RULE(host->world, host->upstream.backlog.length <= waiting, "a renewal waits behind other work");
     await_answers(host->world);
     return metrics[COUNT_RENEWAL_REQUESTS] + metrics[COUNT_RENEWAL_LOOKUPS] - before;
 }

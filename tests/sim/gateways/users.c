@@ -186,7 +186,7 @@ static void send_txn(struct user *user) {
     user->txn.n_success = 1 + (writes && DRAW(world, 3) == 0);
     user->txn.failure = user->list + 1;
     user->txn.n_failure = 1;
-    txn_start(&user->host->etcd, &user->host->link, txn_op_of_txn(&user->txn), take_txn, user);
+    txn_start(&user->host->etcd, &user->host->upstream, txn_op_of_txn(&user->txn), take_txn, user);
 }
 
 void user_step(struct user *user) {
@@ -198,9 +198,9 @@ void user_step(struct user *user) {
     user->least = world->newest_seen;
     uint64_t what = DRAW(world, 100);
     if (what == 0)
-        lease_grant_id(&host->link, -1 - (int64_t)DRAW(world, 3), 2, take_lease, user);
+        lease_grant_id(&host->upstream, -1 - (int64_t)DRAW(world, 3), 2, take_lease, user);
     else if (what == 1)
-        lease_send(&host->link, WIRE_OP_LEASE_REVOKE, -1 - (int64_t)DRAW(world, 3), take_revoked,
+        lease_send(&host->upstream, WIRE_OP_LEASE_REVOKE, -1 - (int64_t)DRAW(world, 3), take_revoked,
                    user);
     else
         send_txn(user);

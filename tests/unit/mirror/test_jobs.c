@@ -1,4 +1,4 @@
-// Jobs and links without a cluster. The simulator of gateways has the rest.
+// Jobs and upstreams without a cluster. The simulator of gateways has the rest.
 #include "commit/job.h"
 #include "filling.h"
 
@@ -39,18 +39,18 @@ static void note_frame(struct job *job, uint16_t status) {
 static void queued_commits_that_time_out_need_no_deep_stack(void **state) {
     uint64_t now_ns = 1;
     struct keyspace keyspace = {open_mirror(MIB), NULL, SECOND_NS, read_clock, &now_ns};
-    struct link link = {&keyspace};
+    struct upstream upstream = {&keyspace};
     g_autofree struct job *jobs = g_new(struct job, 1 + JOBS);
     keyspace.upload_bytes = MIB;
     for (uint32_t i = 0; i < JOBS; i++) {
-        jobs[i] = (struct job){&link, plan_large_put, note_frame};
+        jobs[i] = (struct job){&upstream, plan_large_put, note_frame};
         job_run(&jobs[i]);
     }
     work(keyspace.mirror);
     assert_int_equal(fair_length(&keyspace.uploaders), JOBS);
     now_ns += 2 * SECOND_NS;
     jobs[JOBS] =
-        (struct job){&link, plan_large_put, note_frame, .upload_bytes = MIB, .deadline_ns = 1};
+        (struct job){&upstream, plan_large_put, note_frame, .upload_bytes = MIB, .deadline_ns = 1};
     job_run(&jobs[JOBS]);
     work(keyspace.mirror);
     assert_int_equal(jobs_ended, 1 + JOBS);

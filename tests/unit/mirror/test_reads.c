@@ -8,7 +8,7 @@
 
 static struct {
     struct keyspace keyspace;
-    struct link link;
+    struct upstream upstream;
     struct etcd etcd;
     struct mirror *mirror;
     GString *answer; // NULL: there is none yet
@@ -40,8 +40,8 @@ static int set_up(void **state) {
     size_t bytes = ROUND_UP(engine_bytes(&options), 64);
     memset(&the, 0, sizeof the);
     the.mirror = open_mirror(MIB);
-    the.keyspace = (struct keyspace){the.mirror, &the.link, 1, now_ns};
-    the.link = (struct link){
+    the.keyspace = (struct keyspace){the.mirror, &the.upstream, 1, now_ns};
+    the.upstream = (struct upstream){
         &the.keyspace, engine_create(memset(aligned_alloc(64, bytes), 0, bytes), &options, 1)};
     the.etcd = (struct etcd){.keyspace = &the.keyspace, .mirror = the.mirror};
     g_autoptr(GRand) random = g_rand_new_with_seed(1);
@@ -56,8 +56,8 @@ static int set_up(void **state) {
 static int tear_down(void **state) {
     mirror_free(the.mirror);
     counts_clear(&the.etcd.counts);
-    engine_close(the.link.engine);
-    free(the.link.engine);
+    engine_close(the.upstream.engine);
+    free(the.upstream.engine);
     return 0;
 }
 
@@ -85,7 +85,7 @@ static bool is_abandoned(void *context) {
 }
 
 static void start(Etcd__RequestOp op) {
-    txn_start_large(&the.etcd, &the.link, op, (struct txn_hooks){take_answer, NULL, is_abandoned},
+    txn_start_large(&the.etcd, &the.upstream, op, (struct txn_hooks){take_answer, NULL, is_abandoned},
                     NULL);
     assert_null(the.answer);
 }

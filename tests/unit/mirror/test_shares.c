@@ -298,7 +298,7 @@ static void the_events_of_each_line_stay_until_they_are_delivered(void **state) 
 // Its engine reaches no node, so each commit that is sent ends after a second.
 static struct {
     struct keyspace keyspace;
-    struct link hog, other;
+    struct upstream hog, other;
     void *memory;
 } the;
 
@@ -306,7 +306,7 @@ static uint64_t read_clock(void *context) {
     return clock_ns;
 }
 
-static void wake_link(struct link *link) {}
+static void wake_upstream(struct upstream *upstream) {}
 
 static void open_keyspace(void) {
     const struct engine_options options = {.endpoints = {1},
@@ -320,8 +320,8 @@ static void open_keyspace(void) {
     size_t bytes = ROUND_UP(engine_bytes(&options), 64);
     the.memory = memset(aligned_alloc(64, bytes), 0, bytes);
     the.keyspace = (struct keyspace){open_mirror(MIB), &the.other, 3600 * SECOND_NS, read_clock};
-    the.hog = the.other = (struct link){
-        &the.keyspace, engine_create(the.memory, &options, clock_ns), .wake = wake_link};
+    the.hog = the.other = (struct upstream){
+        &the.keyspace, engine_create(the.memory, &options, clock_ns), .wake = wake_upstream};
     the.hog.share = hog;
     the.other.share = other;
 }
@@ -348,12 +348,12 @@ static void plan_large_put(struct job *job) {
 }
 
 static void end_put(struct job *job, uint16_t status) {
-    note(letter_of(job->link->share));
+    note(letter_of(job->upstream->share));
 }
 
-static bool is_sent_at_once(struct put *put, struct link *link, size_t bytes) {
+static bool is_sent_at_once(struct put *put, struct upstream *upstream, size_t bytes) {
     uint64_t commits = metrics[COUNT_COMMITS];
-    *put = (struct put){{link, plan_large_put, end_put}, bytes};
+    *put = (struct put){{upstream, plan_large_put, end_put}, bytes};
     job_run(&put->job);
     work(the.keyspace.mirror);
     return metrics[COUNT_COMMITS] > commits;
@@ -392,7 +392,7 @@ static void identities_take_turns_with_large_commits(void **state) {
 }
 
 static void wake_contender(struct contender *contender) {
-    note(letter_of(contender->link->share));
+    note(letter_of(contender->upstream->share));
 }
 
 static void a_paced_identity_loses_a_turn_that_others_wait_for(void **state) {

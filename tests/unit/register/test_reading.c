@@ -8,7 +8,7 @@
 #define NOON (1800000000 * S)
 
 static struct keyspace keyspace;
-static struct link own = {&keyspace};
+static struct upstream own = {&keyspace};
 static struct registrar *registrar;
 static uint64_t clock_ns, revision;
 
@@ -20,7 +20,7 @@ static int64_t wall_ns(void) {
     return 7;
 }
 
-static void wake(struct link *link) {}
+static void wake(struct upstream *upstream) {}
 
 static int set_up(void **state) {
     static const struct register_options options = {.wall_ns = wall_ns};
@@ -62,7 +62,7 @@ static uint64_t revoked;
 
 // Takes the place of the cluster.
 __typeof__(backlog_call) __wrap_backlog_call;
-uint16_t __wrap_backlog_call(struct link *link, const struct engine_call *call, engine_done_fn done,
+uint16_t __wrap_backlog_call(struct upstream *upstream, const struct engine_call *call, engine_done_fn done,
                              void *context) {
     if (call->op == WIRE_OP_LEASE_REVOKE) {
         revoked = call->lease;
@@ -78,15 +78,15 @@ static void expect_success(void *context, uint16_t status) {
 }
 
 static void answer_barrier(uint64_t term, int64_t cluster_ns) {
-    struct link_wait wait = {expect_success};
+    struct upstream_wait wait = {expect_success};
     answer = (struct wire_barrier){.touched = revision,
                                    .birth = 1,
                                    .term = term,
                                    .time_ns = (uint64_t)cluster_ns,
                                    .level = FEATURE_SHARED_KEYS};
     clock_ns++;
-    link_await_barrier(&own, &wait);
-    link_flush(&own);
+    upstream_await_barrier(&own, &wait);
+    upstream_flush(&own);
 }
 
 static void planted_and_restored_entries_do_not_count(void **state) {

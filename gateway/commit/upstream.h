@@ -1,9 +1,9 @@
-// A link is the way of one identity to the cluster: its engine, its barriers, and what it may do.
+// An upstream is the way of one identity to the cluster: its engine, its barriers, and what it may do.
 //
 // A barrier is a linearizable read of the newest change. All who wait before it is sent share it. When the mirror
 // has that change, whatever they read from the mirror is linearizable. No sockets and no clock are used here.
-#ifndef CONCLAVE_GATEWAY_LINK_H
-#define CONCLAVE_GATEWAY_LINK_H
+#ifndef CONCLAVE_GATEWAY_UPSTREAM_H
+#define CONCLAVE_GATEWAY_UPSTREAM_H
 
 #include "engine.h"
 #include "feed.h"
@@ -12,9 +12,9 @@
 #include "rights.h"
 #include "shares/fair_queue.h"
 
-struct keyspace { // what all links of a gateway share
+struct keyspace { // what all upstreams of a gateway share
     struct mirror *mirror;
-    struct link *own;    // with the gateway's own credentials. It feeds the mirror
+    struct upstream *own;    // with the gateway's own credentials. It feeds the mirror
     uint64_t timeout_ns; // of a request
     uint64_t (*now_ns)(void *context);
     void *context;
@@ -27,7 +27,7 @@ struct keyspace { // what all links of a gateway share
     uint64_t silent_ns, awake_ns; // how long the gateway has listened in vain, up to that time
     uint64_t refusals;            // times that the cluster has refused the gateway's credentials
     uint64_t denials_ns;          // of denials.c
-    uint64_t rights_changes;      // times that a link has got other rules, or was first refused
+    uint64_t rights_changes;      // times that an upstream has got other rules, or was first refused
     uint64_t acknowledged;        // the newest revision of this gateway's commits
     struct turns *turns;          // see turns.h. The feeder makes them. NULL: there are none
     uint64_t id;                  // of this run of the gateway. turns_create() draws it if it is 0
@@ -43,20 +43,20 @@ bool keyspace_has_leader(const struct keyspace *keyspace);
 uint64_t keyspace_time_ns(
     const struct keyspace *keyspace); // cluster time, estimated from the newest barrier
 
-struct link {
+struct upstream {
     struct keyspace *keyspace;
     struct engine *engine;
     bool secure;          // false: it may do everything
     const char *identity; // its name, or ""
     // Called when the engine has something to send. It must not call back.
-    void (*wake)(struct link *link);
+    void (*wake)(struct upstream *upstream);
     void *owner;
     // Until when the cluster has accepted its credentials. May be NULL.
-    uint64_t (*accepted_until_ns)(const struct link *link);
+    uint64_t (*accepted_until_ns)(const struct upstream *upstream);
     bool was_full; // a request has ended with WIRE_FULL. Its owner reports that, and clears it
-    struct share *share; // of its identity. NULL for the gateway's own links
+    struct share *share; // of its identity. NULL for the gateway's own upstreams
 
-    // Only link.c changes these.
+    // Only upstream.c changes these.
     GQueue unsent, sent; // waits for the next barrier, and for the one that is on its way
     GQueue lack_rights;
     GQueue backlog;      // of backlog.c
@@ -72,53 +72,53 @@ struct link {
     bool is_refused; // the cluster's last answer was that the credentials are of no use
 };
 // Call this after the engine has been closed.
-void link_clear(struct link *link);
+void upstream_clear(struct upstream *upstream);
 
-static inline uint64_t link_now_ns(const struct link *link) {
-    return link->keyspace->now_ns(link->keyspace->context);
+static inline uint64_t upstream_now_ns(const struct upstream *upstream) {
+    return upstream->keyspace->now_ns(upstream->keyspace->context);
 }
-// engine_start() for this link. If the engine is full, the call waits (backlog.h).
-uint16_t link_call(struct link *link, const struct engine_call *call, engine_done_fn done,
+// engine_start() for this upstream. If the engine is full, the call waits (backlog.h).
+uint16_t upstream_call(struct upstream *upstream, const struct engine_call *call, engine_done_fn done,
                    void *context);
 
-struct link_wait { // the caller's memory, until `done`. That may be called at once
+struct upstream_wait { // the caller's memory, until `done`. That may be called at once
     void (*done)(void *context, uint16_t status); // WIRE_OK, or why not
     void *context;
-    struct link *link;
+    struct upstream *upstream;
     bool only_barrier, only_rights;
     struct mirror_wait mirror;
     GList node;
 };
-// Waits for a barrier, and then as link_await() does for its answer.
-void link_sync(struct link *link, struct link_wait *wait);
-// Waits until the mirror has all events up to `position`, and the link's rights are current. `changed` is as in
-// struct mirror_wait. A link whose credentials are not valid any more gets WIRE_DENIED or WIRE_UNAUTHENTICATED.
-void link_await(struct link *link, struct link_wait *wait, uint64_t position, uint64_t changed);
+// Waits for a barrier, and then as upstream_await() does for its answer.
+void upstream_sync(struct upstream *upstream, struct upstream_wait *wait);
+// Waits until the mirror has all events up to `position`, and the upstream's rights are current. `changed` is as in
+// struct mirror_wait. An upstream whose credentials are not valid any more gets WIRE_DENIED or WIRE_UNAUTHENTICATED.
+void upstream_await(struct upstream *upstream, struct upstream_wait *wait, uint64_t position, uint64_t changed);
 // The same, but `done` is not called at once: see mirror_await_later().
-void link_await_later(struct link *link, struct link_wait *wait, uint64_t position);
+void upstream_await_later(struct upstream *upstream, struct upstream_wait *wait, uint64_t position);
 // Waits only for a barrier, whose answer is then in the keyspace. The mirror need not be open.
-void link_await_barrier(struct link *link, struct link_wait *wait);
+void upstream_await_barrier(struct upstream *upstream, struct upstream_wait *wait);
 // Waits only for current rights. The mirror need not be open.
-void link_await_rights(struct link *link, struct link_wait *wait);
+void upstream_await_rights(struct upstream *upstream, struct upstream_wait *wait);
 // Sends the barrier for those who wait. Call this before the engine's datagrams are sent.
-void link_flush(struct link *link);
+void upstream_flush(struct upstream *upstream);
 
 // False after a change of roles, after some seconds, and at the end of the credentials. Also after
 // a refusal of the gateway's own, because the gateway then hears of no changes.
-bool link_rights_are_current(const struct link *link);
-// Begins to read them if they are not current, unless the link is refused. It calls nobody back.
-void link_refresh_rights(struct link *link);
+bool upstream_rights_are_current(const struct upstream *upstream);
+// Begins to read them if they are not current, unless the upstream is refused. It calls nobody back.
+void upstream_refresh_rights(struct upstream *upstream);
 // May it do this (enum wire_permission) with all names of a range of the mirror? What the gateway itself may not
 // read is not in the mirror, so nobody may read it here.
-bool link_may(const struct link *link, uint8_t permission, struct range range);
+bool upstream_may(const struct upstream *upstream, uint8_t permission, struct range range);
 
 struct denial {
     uint8_t permission;
     bool is_range;
-    bool is_for_gateway;     // the link's own roles would allow it
+    bool is_for_gateway;     // the upstream's own roles would allow it
     struct stored_name name; // the first that is not allowed, as rules see it, or its first bytes
 };
-// After link_may() has returned false. denials.h reports it.
-struct denial link_denial(const struct link *link, uint8_t permission, struct range range);
+// After upstream_may() has returned false. denials.h reports it.
+struct denial upstream_denial(const struct upstream *upstream, uint8_t permission, struct range range);
 
 #endif
