@@ -58,7 +58,7 @@ void import_fail(enum exit_status status, const char *kind, const char *format, 
     va_end(arguments);
     output_error(kind, "%s", message);
     (void)fflush(stdout);
-    _exit((int)status); // the thread of keeper.c may still use libraries that exit() would end
+    _exit((int)status); // the thread of renewer.c may still use libraries that exit() would end
 }
 
 char *shown_name(struct bytes name) {

@@ -2,13 +2,13 @@
 //
 //   1. copy.h     reads etcd at one revision into a temporary file
 //   2. survey.h   compares the cluster with that copy. Conflicts or a lack of room end the import
-//   3. grants.h   grants the leases, and keeper.h renews them
+//   3. grants.h   grants the leases, and renewer.h renews them
 //   4. writer.h   writes the keys that are not in place yet, in the order of etcd's revisions
 //   5. survey.h   compares again, and copy.h finds out whether etcd has changed meanwhile
 #include "accounts.h"
 #include "extras.h"
 #include "grants.h"
-#include "keeper.h"
+#include "renewer.h"
 #include "report.h"
 #include "survey.h"
 
@@ -152,15 +152,15 @@ int import_run(struct cli *cli, const struct import_options *options, char *cons
         import_warn("etcd has no keys to import. If it should, check the URLs and --prefix.");
     import.report.accounts = accounts_read(source, import.target.mirror_prefix);
     grants_find(&import.target, &import.copy.leases, &import.need);
-    struct keeper *keeper = writes && import.copy.leases.wanted->len > 0
-                                ? keeper_start(&import.target, &import.copy.leases)
+    struct renewer *renewer = writes && import.copy.leases.wanted->len > 0
+                                ? renewer_start(&import.target, &import.copy.leases)
                                 : NULL;
     look(&import, options->compare ? "comparing" : "checking");
     int status = writes             ? move_in(&import)
                  : options->compare ? only_compare(&import)
                                     : only_check(&import);
-    if (keeper != NULL && status == EXIT_DONE) keep_leases(options->keep_leases_ms);
-    if (keeper != NULL) keeper_stop(keeper);
+    if (renewer != NULL && status == EXIT_DONE) keep_leases(options->keep_leases_ms);
+    if (renewer != NULL) renewer_stop(renewer);
     for (size_t kind = 0; kind < DIFFERENCE_KINDS; kind++)
         differences_forget(&import.report.differences, (enum difference)kind);
     json_decref(import.report.accounts);

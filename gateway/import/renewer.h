@@ -1,15 +1,15 @@
 // Renews the imported leases, whose clients are stopped. It has a thread and a handle of its own,
 // because the import can wait for etcd for longer than a lease lasts.
-#ifndef CONCLAVE_IMPORT_KEEPER_H
-#define CONCLAVE_IMPORT_KEEPER_H
+#ifndef CONCLAVE_IMPORT_RENEWER_H
+#define CONCLAVE_IMPORT_RENEWER_H
 
 #include "target.h"
 
-struct keeper;
+struct renewer;
 
 // It renews each wanted lease once that has `native`. No lease may become wanted from now on.
-struct keeper *keeper_start(const struct target *target, const struct leases *leases);
+struct renewer *renewer_start(const struct target *target, const struct leases *leases);
 // Renews all of them once more, so that their clients have a whole TTL. Warns if that has failed.
-void keeper_stop(struct keeper *keeper);
+void renewer_stop(struct renewer *renewer);
 
 #endif
