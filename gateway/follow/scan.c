@@ -5,18 +5,18 @@
 #include "large.h"
 #include "mirror/names.h"
 
-#define LANES_MAX  32u
-#define SPLIT_KEYS 64u // a lane with fewer keys keeps them
+#define SCANNERS_MAX  32u
+#define SPLIT_KEYS 64u // a scanner with fewer keys keeps them
 
 struct scan {
     struct upstream *upstream;
-    struct scan **handle; // NULL: it has ended, and waits for its lanes
+    struct scan **handle; // NULL: it has ended, and waits for its scanners
     void (*done)(void *context, uint16_t status);
     void *context;
-    uint32_t lanes;
+    uint32_t scanners;
 };
 
-struct lane {
+struct scanner {
     struct scan *scan;
     uint8_t mode;
     struct stored_name from, to;
@@ -26,7 +26,7 @@ struct lane {
     uint8_t *large; // the value of the key at `at`
 };
 
-static void read_page(struct lane *lane);
+static void read_page(struct scanner *scanner);
 
 static void end_scan(struct scan *scan, uint16_t status) {
     if (scan->handle == NULL) return;
@@ -35,27 +35,27 @@ static void end_scan(struct scan *scan, uint16_t status) {
 }
 
 static void leave(struct scan *scan) {
-    g_assert(scan->lanes > 0);
-    if (scan->lanes == 1) end_scan(scan, WIRE_OK);
-    if (--scan->lanes == 0) g_free(scan);
+    g_assert(scan->scanners > 0);
+    if (scan->scanners == 1) end_scan(scan, WIRE_OK);
+    if (--scan->scanners == 0) g_free(scan);
 }
 
-static void end_lane(struct lane *lane, uint16_t status) {
-    struct scan *scan = lane->scan;
-    g_free(lane->large);
-    g_free(lane);
+static void end_scanner(struct scanner *scanner, uint16_t status) {
+    struct scan *scan = scanner->scan;
+    g_free(scanner->large);
+    g_free(scanner);
     if (status != WIRE_OK) end_scan(scan, status);
     leave(scan);
 }
 
-static void begin_lane(struct scan *scan, uint8_t mode, struct range range) {
-    struct lane *lane = g_new0(struct lane, 1);
-    lane->scan = scan;
-    lane->mode = mode;
-    lane->from = names_store((struct bytes){0}, range.from);
-    lane->to = names_store((struct bytes){0}, range.to);
-    scan->lanes++;
-    read_page(lane);
+static void begin_scanner(struct scan *scan, uint8_t mode, struct range range) {
+    struct scanner *scanner = g_new0(struct scanner, 1);
+    scanner->scan = scan;
+    scanner->mode = mode;
+    scanner->from = names_store((struct bytes){0}, range.from);
+    scanner->to = names_store((struct bytes){0}, range.to);
+    scan->scanners++;
+    read_page(scanner);
 }
 
 // ---------------------------------------------------------------- pages
@@ -76,7 +76,7 @@ static struct bytes value_of(const struct wire_key *key) {
     return (struct bytes){(const uint8_t *)(key + 1) + key->name_length, key->value_length};
 }
 
-static void load_key(struct lane *lane, const struct wire_key *key, struct bytes value) {
+static void load_key(struct scanner *scanner, const struct wire_key *key, struct bytes value) {
     bool is_large = (key->form & WIRE_FORM_LARGE) && value.length > 0; // and not gone
     const struct record record = {.name = name_of(key),
                                   .value = value,
@@ -85,98 +85,98 @@ static void load_key(struct lane *lane, const struct wire_key *key, struct bytes
                                   .number = key->version,
                                   .lease = key->lease,
                                   .form = key->form & ~WIRE_FORM_LARGE,
-                                  .internal = (lane->mode & WIRE_SCAN_INTERNAL) != 0,
+                                  .internal = (scanner->mode & WIRE_SCAN_INTERNAL) != 0,
                                   .upload = is_large ? large_of(value_of(key)).upload : 0};
-    mirror_load(lane->scan->upstream->keyspace->mirror, &record);
-    lane->from = names_store((struct bytes){0}, record.name);
-    lane->mode |= WIRE_SCAN_AFTER;
-    lane->at += PADDED((uint32_t)sizeof *key + key->name_length + key->value_length);
-    lane->left--;
+    mirror_load(scanner->scan->upstream->keyspace->mirror, &record);
+    scanner->from = names_store((struct bytes){0}, record.name);
+    scanner->mode |= WIRE_SCAN_AFTER;
+    scanner->at += PADDED((uint32_t)sizeof *key + key->name_length + key->value_length);
+    scanner->left--;
 }
 
-static void ask(struct lane *lane, struct engine_call call, engine_done_fn done) {
+static void ask(struct scanner *scanner, struct engine_call call, engine_done_fn done) {
     call.op = WIRE_OP_SCAN;
-    call.mode |= lane->mode;
-    call.name = (const char *)lane->from.data;
-    call.name_length = lane->from.length;
-    call.value = lane->to.data;
-    call.value_length = lane->to.length;
-    uint16_t status = upstream_call(lane->scan->upstream, &call, done, lane);
-    if (status != WIRE_OK) end_lane(lane, status);
+    call.mode |= scanner->mode;
+    call.name = (const char *)scanner->from.data;
+    call.name_length = scanner->from.length;
+    call.value = scanner->to.data;
+    call.value_length = scanner->to.length;
+    uint16_t status = upstream_call(scanner->scan->upstream, &call, done, scanner);
+    if (status != WIRE_OK) end_scanner(scanner, status);
 }
 
-// False: the lane has ended, or asks for its page again.
-static bool accept_result(struct lane *lane, uint16_t status) {
-    if (lane->scan->handle != NULL && status == WIRE_OK) return true;
-    if (lane->scan->handle == NULL || status != ENGINE_TIMEOUT) {
-        end_lane(lane, status);
+// False: the scanner has ended, or asks for its page again.
+static bool accept_result(struct scanner *scanner, uint16_t status) {
+    if (scanner->scan->handle != NULL && status == WIRE_OK) return true;
+    if (scanner->scan->handle == NULL || status != ENGINE_TIMEOUT) {
+        end_scanner(scanner, status);
         return false;
     }
     metrics[COUNT_LOAD_RETRIES]++;
-    read_page(lane);
+    read_page(scanner);
     return false;
 }
 
 static void take_middle(void *context, const struct engine_result *result) {
-    struct lane *lane = context;
-    if (!accept_result(lane, result->status)) return;
+    struct scanner *scanner = context;
+    if (!accept_result(scanner, result->status)) return;
     const struct wire_key *middle = key_at(result->value, 0, result->value_length);
     if (middle != NULL) {
-        struct stored_name end = lane->to;
-        lane->to = names_store((struct bytes){0}, name_of(middle));
-        begin_lane(lane->scan, lane->mode & WIRE_SCAN_INTERNAL,
-                   (struct range){stored_bytes(&lane->to), stored_bytes(&end)});
+        struct stored_name end = scanner->to;
+        scanner->to = names_store((struct bytes){0}, name_of(middle));
+        begin_scanner(scanner->scan, scanner->mode & WIRE_SCAN_INTERNAL,
+                   (struct range){stored_bytes(&scanner->to), stored_bytes(&end)});
     }
-    read_page(lane);
+    read_page(scanner);
 }
 
-static void load_page(struct lane *lane);
+static void load_page(struct scanner *scanner);
 
 // A value that is gone has been replaced, and the feed brings that change.
 static void take_large(void *context, const struct engine_result *result) {
-    struct lane *lane = context;
+    struct scanner *scanner = context;
     bool gone = result->status == WIRE_NOT_FOUND;
-    if (!accept_result(lane, gone ? WIRE_OK : result->status)) return;
-    const struct wire_key *key = key_at(lane->page, lane->at, lane->length);
-    load_key(lane, key, (struct bytes){lane->large, gone ? 0 : large_of(value_of(key)).length});
-    load_page(lane);
+    if (!accept_result(scanner, gone ? WIRE_OK : result->status)) return;
+    const struct wire_key *key = key_at(scanner->page, scanner->at, scanner->length);
+    load_key(scanner, key, (struct bytes){scanner->large, gone ? 0 : large_of(value_of(key)).length});
+    load_page(scanner);
 }
 
-static void fetch_large(struct lane *lane, const struct wire_key *key) {
-    uint16_t status = large_fetch(lane->scan->upstream, name_of(key), large_of(value_of(key)),
-                                  &lane->large, take_large, lane);
-    if (status != WIRE_OK) end_lane(lane, status);
+static void fetch_large(struct scanner *scanner, const struct wire_key *key) {
+    uint16_t status = large_fetch(scanner->scan->upstream, name_of(key), large_of(value_of(key)),
+                                  &scanner->large, take_large, scanner);
+    if (status != WIRE_OK) end_scanner(scanner, status);
 }
 
-static void load_page(struct lane *lane) {
-    for (const struct wire_key *key; (key = key_at(lane->page, lane->at, lane->length)) != NULL;) {
+static void load_page(struct scanner *scanner) {
+    for (const struct wire_key *key; (key = key_at(scanner->page, scanner->at, scanner->length)) != NULL;) {
         if (key->form & WIRE_FORM_LARGE) {
-            fetch_large(lane, key);
+            fetch_large(scanner, key);
             return;
         }
-        load_key(lane, key, value_of(key));
+        load_key(scanner, key, value_of(key));
     }
-    if (lane->left == 0 || lane->at == 0)
-        end_lane(lane, WIRE_OK);
-    else if (lane->left >= SPLIT_KEYS && lane->scan->lanes < LANES_MAX)
-        ask(lane, (struct engine_call){.mode = WIRE_SCAN_NAMES, .count = 1, .skip = lane->left / 2},
+    if (scanner->left == 0 || scanner->at == 0)
+        end_scanner(scanner, WIRE_OK);
+    else if (scanner->left >= SPLIT_KEYS && scanner->scan->scanners < SCANNERS_MAX)
+        ask(scanner, (struct engine_call){.mode = WIRE_SCAN_NAMES, .count = 1, .skip = scanner->left / 2},
             take_middle);
     else
-        read_page(lane);
+        read_page(scanner);
 }
 
 static void take_page(void *context, const struct engine_result *result) {
-    struct lane *lane = context;
-    if (!accept_result(lane, result->status)) return;
-    lane->at = 0;
-    lane->length = min_u32(result->value_length, sizeof lane->page);
-    lane->left = result->total;
-    if (lane->length > 0) memcpy(lane->page, result->value, lane->length);
-    load_page(lane);
+    struct scanner *scanner = context;
+    if (!accept_result(scanner, result->status)) return;
+    scanner->at = 0;
+    scanner->length = min_u32(result->value_length, sizeof scanner->page);
+    scanner->left = result->total;
+    if (scanner->length > 0) memcpy(scanner->page, result->value, scanner->length);
+    load_page(scanner);
 }
 
-static void read_page(struct lane *lane) {
-    ask(lane, (struct engine_call){0}, take_page);
+static void read_page(struct scanner *scanner) {
+    ask(scanner, (struct engine_call){0}, take_page);
 }
 
 // ---------------------------------------------------------------- the whole scan
@@ -184,7 +184,7 @@ static void read_page(struct lane *lane) {
 static struct scan *create(struct upstream *upstream, struct scan **handle,
                            void (*done)(void *context, uint16_t status), void *context) {
     struct scan *scan = *handle = g_new(struct scan, 1);
-    *scan = (struct scan){upstream, handle, done, context, .lanes = 1}; // it lives until leave()
+    *scan = (struct scan){upstream, handle, done, context, .scanners = 1}; // it lives until leave()
     return scan;
 }
 
@@ -193,7 +193,7 @@ void scan_begin_internal(struct upstream *upstream, struct bytes head, struct sc
     struct scan *scan = create(upstream, handle, done, context);
     uint8_t end[WIRE_NAME_MAX];
     g_assert(head.length <= sizeof end);
-    begin_lane(scan, WIRE_SCAN_INTERNAL, range_of_prefix(head, end));
+    begin_scanner(scan, WIRE_SCAN_INTERNAL, range_of_prefix(head, end));
     leave(scan);
 }
 
@@ -201,8 +201,8 @@ void scan_begin(struct upstream *upstream, struct scan **handle,
                 void (*done)(void *context, uint16_t status), void *context) {
     struct scan *scan = create(upstream, handle, done, context);
     uint8_t end[NAMES_PREFIX_MAX];
-    begin_lane(scan, WIRE_SCAN_INTERNAL, (struct range){0});
-    begin_lane(scan, 0, range_of_prefix(mirror_prefix(upstream->keyspace->mirror), end));
+    begin_scanner(scan, WIRE_SCAN_INTERNAL, (struct range){0});
+    begin_scanner(scan, 0, range_of_prefix(mirror_prefix(upstream->keyspace->mirror), end));
     leave(scan);
 }
 
