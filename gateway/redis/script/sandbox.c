@@ -33,7 +33,7 @@ static int call_original(lua_State *lua) {
     return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
 }
 
-static int guard_pattern(lua_State *lua) {
+static int checked_pattern(lua_State *lua) {
     struct bytes pattern = string_at(lua, 2);
     size_t items = 0;
     for (size_t i = 0; i < pattern.length; i++)
@@ -42,13 +42,13 @@ static int guard_pattern(lua_State *lua) {
     return call_original(lua);
 }
 
-static int guard_find(lua_State *lua) {
+static int checked_find(lua_State *lua) {
     bool is_plain = lua_toboolean(lua, 4);
-    return is_plain ? call_original(lua) : guard_pattern(lua);
+    return is_plain ? call_original(lua) : checked_pattern(lua);
 }
 
 // The original's own check of the length overflows.
-static int guard_unpack(lua_State *lua) {
+static int checked_unpack(lua_State *lua) {
     luaL_checktype(lua, 1, LUA_TTABLE);
     int64_t first = luaL_optint(lua, 2, 1), last = luaL_optint(lua, 3, (int)lua_objlen(lua, 1));
     if (last - first >= LUAI_MAXCSTACK) return luaL_error(lua, "too many results to unpack");
@@ -56,7 +56,7 @@ static int guard_unpack(lua_State *lua) {
 }
 
 // As in Redis, it gives the error of a command as a string.
-static int guard_pcall(lua_State *lua) {
+static int checked_pcall(lua_State *lua) {
     int results = call_original(lua);
     if (!lua_toboolean(lua, 1) && lua_istable(lua, -1) && push_field(lua, "err", LUA_TSTRING))
         lua_replace(lua, -2);
@@ -94,13 +94,13 @@ static void replace_functions(lua_State *lua) {
     static const struct {
         const char *library, *name;
         lua_CFunction function;
-    } replacements[] = {{"_G", "unpack", guard_unpack},
-                        {"_G", "pcall", guard_pcall},
-                        {LUA_STRLIBNAME, "find", guard_find},
-                        {LUA_STRLIBNAME, "match", guard_pattern},
-                        {LUA_STRLIBNAME, "gsub", guard_pattern},
-                        {LUA_STRLIBNAME, "gmatch", guard_pattern},
-                        {LUA_STRLIBNAME, "gfind", guard_pattern},
+    } replacements[] = {{"_G", "unpack", checked_unpack},
+                        {"_G", "pcall", checked_pcall},
+                        {LUA_STRLIBNAME, "find", checked_find},
+                        {LUA_STRLIBNAME, "match", checked_pattern},
+                        {LUA_STRLIBNAME, "gsub", checked_pattern},
+                        {LUA_STRLIBNAME, "gmatch", checked_pattern},
+                        {LUA_STRLIBNAME, "gfind", checked_pattern},
                         {LUA_MATHLIBNAME, "random", draw_random},
                         {LUA_MATHLIBNAME, "randomseed", seed_random}};
     for (size_t i = 0; i < G_N_ELEMENTS(replacements); i++) {
