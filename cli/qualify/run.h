@@ -20,7 +20,7 @@ struct run {
 
     struct config first;                   // of the first group
     char directory[CONFIG_DATA_DIR_BYTES]; // that exists, on the file system of data_dir
-    int claim;                             // see in_use.h
+    int reservation;                       // see in_use.h
     uint64_t started_ns;
     struct exchange exchange;
 

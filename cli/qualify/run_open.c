@@ -60,7 +60,7 @@ static bool find_directory(struct run *run, char error[256]) {
 }
 
 // A second process on a card can take frames from the first one, so this comes before the port.
-// Nodes of release 0.6.0 claim no port, but they lock their directory.
+// Nodes of release 0.6.0 reserve no port, but they lock their directory.
 static bool is_in_use(struct run *run, char error[256]) {
     char text[ENDPOINT_TEXT_BYTES];
     uint64_t endpoint = config_bound_endpoint(&run->config);
@@ -70,8 +70,8 @@ static bool is_in_use(struct run *run, char error[256]) {
                        run->config.data_dir);
         return true;
     }
-    run->claim = in_use_claim_port(endpoint);
-    if (run->claim >= 0 || errno != EADDRINUSE) return false;
+    run->reservation = in_use_reserve_port(endpoint);
+    if (run->reservation >= 0 || errno != EADDRINUSE) return false;
     (void)snprintf(error, 256,
                    "a node or another 'conclave qualify' is running on port %s: stop it first",
                    endpoint_text(endpoint, text));
@@ -127,7 +127,7 @@ void run_close_port(struct run *run) {
         port->ops->close(port);
     }
     dpdk_eal_stop();
-    if (run->claim >= 0) (void)close(run->claim);
+    if (run->reservation >= 0) (void)close(run->reservation);
 }
 
 static void describe_host(struct run *run) {
@@ -183,7 +183,7 @@ static void prepare_meeting(struct run *run) {
 
 enum run_opening run_open(struct run *run, char error[256]) {
     run->started_ns = node_clock_ns();
-    run->claim = -1;
+    run->reservation = -1;
     (void)cpus_leave_to_stages(&run->config);
     if (run->config.topology.idle == CONFIG_IDLE_AUTO &&
         !groups_plan(&run->config, cpus_quota("")).may_poll)

@@ -349,7 +349,7 @@ static int run_node(struct config *config, struct addresses *addresses) {
     if (code >= 0) return code;
     if (!await_predecessor(config->data_dir, &signals)) return EXIT_OK;
     // Until the process ends. A node does not depend on it, so a failure does not matter.
-    if (config->port.type == CONFIG_DPDK) (void)in_use_claim_port(config_bound_endpoint(config));
+    if (config->port.type == CONFIG_DPDK) (void)in_use_reserve_port(config_bound_endpoint(config));
     struct groups groups;
     if (!groups_open(&groups, config, port_dpdk_open, error)) {
         log_line(LEVEL_ERROR, "cannot start: %s", error);

@@ -19,7 +19,7 @@ bool in_use_directory(const char *data_dir) {
 }
 
 // The socket never listens, so nobody can send it anything.
-int in_use_claim_port(uint64_t endpoint) {
+int in_use_reserve_port(uint64_t endpoint) {
     struct sockaddr_un name = {.sun_family = AF_UNIX};
     int length = snprintf(name.sun_path + 1, sizeof name.sun_path - 1, "conclave/port/%s",
                           endpoint_text(endpoint, (char[ENDPOINT_TEXT_BYTES]){0}));

@@ -5,8 +5,8 @@
 // its lane. Requests join later only after a wait for a turn. The job's barrier is older than they
 // are, so it no longer counts.
 //
-// A batch *claims* the keys that it writes, until the mirror has its commit. A request that reads such a key waits for
-// that, since its guard would fail. So the commands for a busy key gather, and share the next commit. Claims are only
+// A batch *reserves* the keys that it writes, until the mirror has its commit. A request that reads such a key waits for
+// that, since its guard would fail. So the commands for a busy key gather, and share the next commit. Reservations are only
 // for speed: the guards make it correct.
 #include "clocks.h"
 #include "commit/job.h"
@@ -22,7 +22,7 @@
 #define BYTES_MAX      MIB // of changes, or of replies
 #define PLAN_NS        MS_NS
 #define TRIAL_MS       2u
-#define DEFERRALS_MAX  8u // then a request ignores claims, or one with several keys could starve
+#define DEFERRALS_MAX  8u // then a request ignores reservations, or one with several keys could starve
 #define PLANS_UNHALVED 3u // after more conflicts, the requests that have none should get through
 #define SLOW_PLANS_MAX 3u // in one turn. The third usually has no rivals at this gateway
 #define SLOW_TURNS_MAX 8u
@@ -50,7 +50,7 @@ struct batch {
     GArray *members;
     uint32_t requests, plans;
     uint64_t busy_ns;
-    GQueue waiting; // sessions, for its claims
+    GQueue waiting; // sessions, for its reservations
     struct mirror_wait catch_up;
 };
 
@@ -70,13 +70,13 @@ static void clear_member(struct member *member) {
     g_clear_slist(&member->unknown, g_free);
 }
 
-// ---------------------------------------------------------------- claims
+// ---------------------------------------------------------------- reservations
 
-static void claim_keys(struct batch *batch) {
+static void reserve_keys(struct batch *batch) {
     for (guint i = 0; i < batch->store.slots->len; i++) {
         struct slot *slot = batch->store.slots->pdata[i];
         if (content_is_changed(&slot->now))
-            g_hash_table_replace(batch->redis->claims, slot->name, batch);
+            g_hash_table_replace(batch->redis->reservations, slot->name, batch);
     }
 }
 
@@ -84,20 +84,20 @@ static void release_keys(struct batch *batch) {
     for (guint i = 0; batch->store.slots != NULL && i < batch->store.slots->len; i++) {
         const struct slot *slot = batch->store.slots->pdata[i];
         if (content_is_changed(&slot->now) &&
-            g_hash_table_lookup(batch->redis->claims, slot->name) == batch)
-            g_hash_table_remove(batch->redis->claims, slot->name);
+            g_hash_table_lookup(batch->redis->reservations, slot->name) == batch)
+            g_hash_table_remove(batch->redis->reservations, slot->name);
     }
     store_clear(&batch->store);
 }
 
-// The batch that has claimed a key which the current request has read, or NULL. Nobody waits for
+// The batch that has reserved a key which the current request has read, or NULL. Nobody waits for
 // the quota of another identity.
 static struct batch *find_rival(const struct batch *batch, const struct request *request) {
     if (is_reading(batch) || request->is_slow || request->deferrals >= DEFERRALS_MAX) return NULL;
     for (guint i = 0; i < batch->store.touched->len; i++) {
         const struct slot *slot = batch->store.touched->pdata[i];
         struct batch *rival =
-            slot->now.is_guarded ? g_hash_table_lookup(batch->redis->claims, slot->name) : NULL;
+            slot->now.is_guarded ? g_hash_table_lookup(batch->redis->reservations, slot->name) : NULL;
         if (rival != NULL && (rival->share == batch->share || !rival->is_paced)) return rival;
     }
     return NULL;
@@ -283,7 +283,7 @@ static void plan_members(struct batch *batch) {
     job->serializable = kept == 0; // it needs no barrier for nobody
     if (job->synced || !batch->store.wants_barrier) {
         store_plan(&batch->store, &job->plan);
-        claim_keys(batch);
+        reserve_keys(batch);
     }
     if (batch->lane == NULL) batch->busy_ns += node_clock_ns() - planning.began_ns;
 }

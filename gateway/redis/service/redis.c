@@ -14,7 +14,7 @@ struct redis *redis_create(struct event_base *loop, const struct redis_options *
     *redis = (struct redis){
         options, loop,
         .shared = {cursors_create(), scripts, options->script_bytes, options->allows_flush},
-        .started_ns = node_clock_ns(), .claims = table_of_bytes(NULL)};
+        .started_ns = node_clock_ns(), .reservations = table_of_bytes(NULL)};
     // Behind a balancer, CLIENT KILL with an id from another gateway must not end a stranger.
     redis->first_id = redis->last_id = (uint64_t)g_random_int_range(1, 1 << 20) << 32;
     for (uint8_t i = 0; i < LAYOUT_INSTANCES; i++)
@@ -80,7 +80,7 @@ void redis_free(struct redis *redis) {
     lanes_close(redis);
     fair_clear(&redis->ready);
     fair_clear(&redis->tracked);
-    g_hash_table_unref(redis->claims);
+    g_hash_table_unref(redis->reservations);
     scripts_free(redis->shared.scripts);
     cursors_free(redis->shared.cursors);
     g_free(redis);

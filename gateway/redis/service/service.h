@@ -63,7 +63,7 @@ struct redis {
     struct fair_queue ready;
     uint64_t first_id, last_id, last_ticket, started_ns;
     struct lanes lanes;
-    GHashTable *claims; // see batch.c
+    GHashTable *reservations; // see batch.c
     struct channels channels;
     struct census *census;
     struct remote remote;
