@@ -37,7 +37,7 @@ enum config_submit { CONFIG_SUBMIT_DIRECT, CONFIG_SUBMIT_WORKER };
 enum config_threads { CONFIG_SHARED, CONFIG_SEPARATE };
 enum config_idle { CONFIG_IDLE_AUTO, CONFIG_IDLE_SPIN, CONFIG_IDLE_YIELD, CONFIG_IDLE_SLEEP };
 
-struct config_beacons { // see knocker.h
+struct config_beacons { // see beacon_probe.h
     bool are_off;
     uint32_t count;
     struct node_peer list[WIRE_MEMBERS_MAX];

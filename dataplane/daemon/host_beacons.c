@@ -1,4 +1,4 @@
-// Connects knocker.h to a node. The consensus thread makes its system calls only when the leader is new or missed.
+// Connects beacon_probe.h to a node. The consensus thread makes its system calls only when the leader is new or missed.
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -27,7 +27,7 @@ void host_open_beacon(struct host *host) {
 
 void host_close_beacons(struct host *host) {
     if (host->beacon >= 0) close(host->beacon);
-    knocker_close(&host->knocker);
+    beacon_probe_close(&host->beacon_probe);
 }
 
 static uint64_t beacon_of(const struct host *host, uint16_t id) {
@@ -39,7 +39,7 @@ static uint64_t beacon_of(const struct host *host, uint16_t id) {
 // The route to a beacon may appear later than the route to its node. The log gets one line in a term.
 static void aim_at(struct host *host, const struct node_leader *leader, uint64_t now_ns) {
     uint64_t beacon = beacon_of(host, leader->id);
-    bool is_aimed = knocker_aim(&host->knocker, now_ns, leader->id, beacon);
+    bool is_aimed = beacon_probe_aim(&host->beacon_probe, now_ns, leader->id, beacon);
     if (!is_aimed && leader->term != host->knocked_term) {
         atomic_store(&host->unreachable_errno, errno);
         atomic_store(&host->unreachable_beacon, beacon);
@@ -55,8 +55,8 @@ void host_watch_leader(struct host *host, uint64_t now_ns) {
     if (leader.id == 0) return;
     if (leader.term != host->knocked_term || now_ns >= host->aim_again_ns)
         aim_at(host, &leader, now_ns);
-    if (now_ns >= knocker_due_ns(&host->knocker, leader.overdue_ns) &&
-        knocker_step(&host->knocker, now_ns, leader.overdue_ns))
+    if (now_ns >= beacon_probe_due_ns(&host->beacon_probe, leader.overdue_ns) &&
+        beacon_probe_step(&host->beacon_probe, now_ns, leader.overdue_ns))
         node_tell_leader_gone(host->node, leader.term);
 }
 
@@ -72,7 +72,7 @@ static enum log_level report_unreachable(struct host *host, char text[HOST_REPOR
 }
 
 enum log_level host_report_beacon(struct host *host, char text[HOST_REPORT_BYTES]) {
-    uint64_t beacon = atomic_exchange(&host->knocker.distrusted, 0);
+    uint64_t beacon = atomic_exchange(&host->beacon_probe.distrusted, 0);
     if (beacon == 0) return report_unreachable(host, text);
     snprintf(text, HOST_REPORT_BYTES,
              "%s: UDP port %s was reported as closed while its node was leading. So this node "

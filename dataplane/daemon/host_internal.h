@@ -11,7 +11,7 @@
 #include "host.h"
 #include "host_report.h"
 #include "host_security.h"
-#include "knocker.h"
+#include "beacon_probe.h"
 #include "published.h"
 
 struct host_snapshot { // of the consensus thread, for other threads
@@ -78,11 +78,11 @@ struct host {
     uint64_t lacking_bytes;           // on its disk, at that time
     bool has_hold;                    // see host_follow_hold()
     int beacon;                       // -1: it has none beside its port
-    struct knocker_refusals refusals; // all groups use those of the first
+    struct beacon_probe_refusals refusals; // all groups use those of the first
     struct host_reported reported;
     _Alignas(64) struct host_published published;
     _Alignas(64) struct activity activity; // of the consensus thread, as is the rest
-    struct knocker knocker;
+    struct beacon_probe beacon_probe;
     uint64_t knocked_term, aim_again_ns;
     _Atomic uint64_t unreachable_beacon; // for host_report_beacon(); 0: none
     _Atomic int unreachable_errno;

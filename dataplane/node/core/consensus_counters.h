@@ -40,7 +40,7 @@ enum consensus_counter {
     CONSENSUS_COUNT_FORCED_UNTOLD,  // those missing in the node's log: there were too many at once
     CONSENSUS_COUNT_FOREIGN_RELEASES, // by another identity, or by another session with only the token
     CONSENSUS_COUNT_SEEKERS_FORGOTTEN,  // clients that missed a leader, replaced by newer ones
-    CONSENSUS_COUNT_BEACON_UNREACHABLE, // see daemon/knocker.h
+    CONSENSUS_COUNT_BEACON_UNREACHABLE, // see daemon/beacon_probe.h
     CONSENSUS_COUNT_TRACES,             // finished ones
     CONSENSUS_COUNT_TRACES_LOST,       // refused, cut from the log, or without a reply for a second
     CONSENSUS_COUNT_HELLOS,            // received in roll calls

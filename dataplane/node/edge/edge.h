@@ -30,7 +30,7 @@ enum stage_port_counter {
     STAGE_PORT_COUNT_CUT,            // frames that were sent in two halves
     STAGE_PORT_COUNT_JOINED,         // frames that arrived in two halves
     STAGE_PORT_COUNT_MISDELIVERED,   // frames that name another node
-    STAGE_PORT_COUNT_KNOCKS,         // empty datagrams: see daemon/knocker.h
+    STAGE_PORT_COUNT_KNOCKS,         // empty datagrams: see daemon/beacon_probe.h
     STAGE_PORT_COUNT_VERDICTS,       // from here on, one per enum wire_verdict except WIRE_VALID
     STAGE_PORT_COUNTERS = STAGE_PORT_COUNT_VERDICTS + WIRE_VERDICTS - 1
 };

@@ -7,7 +7,7 @@ test('config_routes', executable('test_config_routes', 'test_config_routes.c', d
   suite: 'unit')
 test('harden', executable('test_harden', 'test_harden.c', '../../../dataplane/daemon/harden.c',
   include_directories: inc_daemon, dependencies: [cmocka, storage_dep, log_dep, dependency('libseccomp')]), suite: 'unit')
-test('knocker', executable('test_knocker', 'test_knocker.c', '../../../dataplane/daemon/knocker.c',
+test('beacon_probe', executable('test_beacon_probe', 'test_beacon_probe.c', '../../../dataplane/daemon/beacon_probe.c',
   dependencies: [config_dep, cmocka]), suite: 'unit')
 test('clock', executable('test_clock', 'test_clock.c', dependencies: [topology_dep, cmocka]), suite: 'unit')
 test('cpus', executable('test_cpus', 'test_cpus.c', '../../disk/durable_names.c', include_directories: inc_test_disk,

@@ -1,4 +1,4 @@
-// Which refusals a knocker believes. This program has a send() and a recv() of its own, so no datagram leaves it.
+// Which refusals a beacon probe believes. This program has a send() and a recv() of its own, so no datagram leaves it.
 #undef _FORTIFY_SOURCE
 #include <errno.h>
 #include <setjmp.h>
@@ -9,14 +9,14 @@
 #include <cmocka.h>
 
 #include "base.h"
-#include "knocker.h"
+#include "beacon_probe.h"
 
 #define BEACON   (0x7f000001ull << 16 | 7101)
 #define LEADER   3u
 #define VALID_MS 150u
 
-static struct knocker_refusals refusals;
-static struct knocker one, other; // of two groups
+static struct beacon_probe_refusals refusals;
+static struct beacon_probe one, other; // of two groups
 static int refused_fd;            // the socket at which a refusal waits
 
 ssize_t send(int fd, const void *data, size_t bytes, int flags) {
@@ -30,21 +30,21 @@ ssize_t recv(int fd, void *data, size_t bytes, int flags) {
 }
 
 static int aim_both(void **state) {
-    refusals = (struct knocker_refusals){0};
+    refusals = (struct beacon_probe_refusals){0};
     refused_fd = -1;
-    knocker_init(&one, &refusals, VALID_MS * MS_NS);
-    knocker_init(&other, &refusals, VALID_MS * MS_NS);
-    return !knocker_aim(&one, MS_NS, LEADER, BEACON) || !knocker_aim(&other, MS_NS, LEADER, BEACON);
+    beacon_probe_init(&one, &refusals, VALID_MS * MS_NS);
+    beacon_probe_init(&other, &refusals, VALID_MS * MS_NS);
+    return !beacon_probe_aim(&one, MS_NS, LEADER, BEACON) || !beacon_probe_aim(&other, MS_NS, LEADER, BEACON);
 }
 
-static bool is_gone_when_missed(struct knocker *knocker, uint64_t now_ms) {
-    return knocker_step(knocker, now_ms * MS_NS, now_ms * MS_NS);
+static bool is_gone_when_missed(struct beacon_probe *probe, uint64_t now_ms) {
+    return beacon_probe_step(probe, now_ms * MS_NS, now_ms * MS_NS);
 }
 
 static void refuse_one_at_11_ms(void) {
     assert_false(is_gone_when_missed(&one, 10));
     refused_fd = one.fd;
-    assert_true(knocker_step(&one, 11 * MS_NS, 10 * MS_NS));
+    assert_true(beacon_probe_step(&one, 11 * MS_NS, 10 * MS_NS));
 }
 
 static void one_refusal_counts_for_all_groups_for_a_while(void **state) {
@@ -54,10 +54,10 @@ static void one_refusal_counts_for_all_groups_for_a_while(void **state) {
 }
 
 static void it_does_not_count_for_another_node_or_a_later_term(void **state) {
-    assert_true(knocker_aim(&other, MS_NS, LEADER + KNOCKER_SLOTS, BEACON));
+    assert_true(beacon_probe_aim(&other, MS_NS, LEADER + BEACON_PROBE_SLOTS, BEACON));
     refuse_one_at_11_ms();
     assert_false(is_gone_when_missed(&other, 20));
-    assert_true(knocker_aim(&other, 30 * MS_NS, LEADER, BEACON));
+    assert_true(beacon_probe_aim(&other, 30 * MS_NS, LEADER, BEACON));
     assert_false(is_gone_when_missed(&other, 40));
 }
 
@@ -78,7 +78,7 @@ static void a_leader_that_outlives_a_refusal_makes_it_false(void **state) {
 static void a_refused_test_counts_for_no_group(void **state) {
     refused_fd = one.fd;
     assert_false(is_gone_when_missed(&one, 10));
-    assert_int_equal(knocker_due_ns(&one, 0), UINT64_MAX);
+    assert_int_equal(beacon_probe_due_ns(&one, 0), UINT64_MAX);
     assert_false(is_gone_when_missed(&other, 11));
 }
 

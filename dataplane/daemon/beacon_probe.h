@@ -7,21 +7,21 @@
 // refusal comes while the leader is not missed, none counts for the rest of the term.
 //
 // Kernels limit the rate of their refusals. So one refusal counts for all groups that follow the same node, and for a while.
-#ifndef CONCLAVE_KNOCKER_H
-#define CONCLAVE_KNOCKER_H
+#ifndef CONCLAVE_BEACON_PROBE_H
+#define CONCLAVE_BEACON_PROBE_H
 
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
-#define KNOCKER_SLOTS 64u
+#define BEACON_PROBE_SLOTS 64u
 
-struct knocker_refusals { // shared by the knockers of a process. It starts with zeros
-    _Atomic uint64_t last[KNOCKER_SLOTS]; // a time in ns, with the node's id as its low 16 bits
+struct beacon_probe_refusals { // shared by the probes of a process. It starts with zeros
+    _Atomic uint64_t last[BEACON_PROBE_SLOTS]; // a time in ns, with the node's id as its low 16 bits
 };
 
-struct knocker { // for one thread
-    struct knocker_refusals *refusals;
+struct beacon_probe { // for one thread
+    struct beacon_probe_refusals *refusals;
     uint64_t valid_ns; // for how long a refusal counts
     int fd;            // -1: there is no beacon that can be trusted
     uint16_t leader;
@@ -31,14 +31,14 @@ struct knocker { // for one thread
     _Atomic uint64_t distrusted;
 };
 
-void knocker_init(struct knocker *knocker, struct knocker_refusals *refusals, uint64_t valid_ns);
-void knocker_close(struct knocker *knocker);
+void beacon_probe_init(struct beacon_probe *probe, struct beacon_probe_refusals *refusals, uint64_t valid_ns);
+void beacon_probe_close(struct beacon_probe *probe);
 // A leader has just been heard. beacon 0: it has none. False, with errno: this host cannot send to the beacon.
-bool knocker_aim(struct knocker *knocker, uint64_t now_ns, uint16_t leader, uint64_t beacon);
+bool beacon_probe_aim(struct beacon_probe *probe, uint64_t now_ns, uint16_t leader, uint64_t beacon);
 // `missed_ns`: the time from which the leader's answer is overdue, or UINT64_MAX.
-uint64_t knocker_due_ns(const struct knocker *knocker, uint64_t missed_ns);
+uint64_t beacon_probe_due_ns(const struct beacon_probe *probe, uint64_t missed_ns);
 // Call it when it is due. True: the leader's process has ended.
-bool knocker_step(struct knocker *knocker, uint64_t now_ns, uint64_t missed_ns);
+bool beacon_probe_step(struct beacon_probe *probe, uint64_t now_ns, uint64_t missed_ns);
 
 // For a node whose own port is not the kernel's. Returns a socket, or -1 with errno.
 int beacon_open(uint64_t endpoint);
