@@ -33,38 +33,38 @@ static void count(struct dialer *dialer, enum dialer_counter counter) {
 
 // ---------------------------------------------------------------- links
 
-static inline struct link *find_link(struct dialer *dialer, struct dialer_peer peer) {
+static inline struct dialer_link *find_link(struct dialer *dialer, struct dialer_peer peer) {
     for (uint32_t i = 0; i < dialer->link_count; i++)
         if (dialer->peers[i].address == peer.address && dialer->peers[i].node == peer.node)
             return &dialer->links[i];
     return NULL;
 }
 
-static struct dialer_peer peer_of(const struct dialer *dialer, const struct link *link) {
+static struct dialer_peer peer_of(const struct dialer *dialer, const struct dialer_link *link) {
     return dialer->peers[link - dialer->links];
 }
 
-static struct link *add_link(struct dialer *dialer, struct dialer_peer peer) {
+static struct dialer_link *add_link(struct dialer *dialer, struct dialer_peer peer) {
     uint32_t at = dialer->link_count < DIALER_LINKS ? dialer->link_count++ : 0;
     for (uint32_t i = 0; i < dialer->link_count; i++)
         if (dialer->links[i].used_ns < dialer->links[at].used_ns) at = i;
     dialer->peers[at] = peer;
-    return memset(&dialer->links[at], 0, offsetof(struct link, channels));
+    return memset(&dialer->links[at], 0, offsetof(struct dialer_link, channels));
 }
 
 // The channel can still receive.
-static void stop_sending(struct link *link) {
+static void stop_sending(struct dialer_link *link) {
     if (link->id[link->newest] == 0) return;
     link->newest ^= 1;
     link->id[link->newest] = 0;
 }
 
-static const struct pass *pass_of(const struct dialer *dialer, const struct link *link) {
+static const struct pass *pass_of(const struct dialer *dialer, const struct dialer_link *link) {
     return link->has_pass ? &link->pass : dialer->has_pass ? &dialer->pass : NULL;
 }
 
 // A repeated OPEN is the same one, so a late answer counts too.
-static void send_open(struct dialer *dialer, struct link *link, uint64_t now_ns) {
+static void send_open(struct dialer *dialer, struct dialer_link *link, uint64_t now_ns) {
     struct sealed_open *open = &link->open;
     const struct pass *pass = pass_of(dialer, link);
     if ((pass == NULL && dialer->want_pass == NULL) || now_ns < link->next_open_ns) return;
@@ -87,7 +87,7 @@ static void send_open(struct dialer *dialer, struct link *link, uint64_t now_ns)
     dialer->send(dialer->context, peer_of(dialer, link).address, open, sizeof *open);
 }
 
-static void use_new_pass(struct dialer *dialer, struct link *link, uint64_t now_ns) {
+static void use_new_pass(struct dialer *dialer, struct dialer_link *link, uint64_t now_ns) {
     link->doubted = true; // it ends with the old ticket
     link->open.head.id = link->next_open_ns = link->pause_ns = 0;
     if (link->held_count > 0) send_open(dialer, link, now_ns);
@@ -103,7 +103,7 @@ void dialer_set_pass(struct dialer *dialer, uint64_t now_ns, const struct pass *
 
 void dialer_set_link_pass(struct dialer *dialer, uint64_t now_ns, struct dialer_peer peer,
                           const struct pass *pass) {
-    struct link *link = find_link(dialer, peer);
+    struct dialer_link *link = find_link(dialer, peer);
     if (link == NULL) return;
     link->pass = *pass;
     link->has_pass = true;
@@ -119,7 +119,7 @@ bool dialer_has_link_to(const struct dialer *dialer, uint64_t address) {
 // ---------------------------------------------------------------- sending
 
 // The newest frames are kept.
-static void hold(struct dialer *dialer, struct link *link, uint64_t now_ns, const void *frame,
+static void hold(struct dialer *dialer, struct dialer_link *link, uint64_t now_ns, const void *frame,
                  uint32_t length) {
     if (link->held_count >= DIALER_HELD) count(dialer, DIALER_COUNT_DROP_WAITING);
     uint32_t at = link->held_count++ % DIALER_HELD;
@@ -129,7 +129,7 @@ static void hold(struct dialer *dialer, struct link *link, uint64_t now_ns, cons
 
 // The node may have restarted during a pause. The first frame after it is then sent again: some requests are
 // otherwise repeated only after seconds. The same goes for an unsealed frame that the node refuses.
-static void keep_copy(struct link *link, uint64_t now_ns, const void *frame, uint32_t length) {
+static void keep_copy(struct dialer_link *link, uint64_t now_ns, const void *frame, uint32_t length) {
     link->has_copy = true;
     link->copy_was_plain = link->id[link->newest] == 0;
     link->held[0].since_ns = now_ns;
@@ -138,7 +138,7 @@ static void keep_copy(struct link *link, uint64_t now_ns, const void *frame, uin
 
 // A sealed frame does not name its cluster and group, so the node could not refuse it. If only the
 // OPEN went astray, the next channel is the right one.
-static inline bool seal_for(struct dialer *dialer, struct link *link, const void *frame,
+static inline bool seal_for(struct dialer *dialer, struct dialer_link *link, const void *frame,
                             uint32_t length, void *sealed) {
     const struct wire_frame *plain = frame;
     struct channel *channel = &link->channels[link->newest];
@@ -152,20 +152,20 @@ static inline bool seal_for(struct dialer *dialer, struct link *link, const void
     return true;
 }
 
-static inline bool is_worn(const struct link *link, uint64_t now_ns, uint32_t times) {
+static inline bool is_worn(const struct dialer_link *link, uint64_t now_ns, uint32_t times) {
     const struct channel *channel = &link->channels[link->newest];
     return now_ns - link->opened_ns >= times * CHANNEL_NS ||
            (channel->sent | channel->highest) >= times * CHANNEL_FRAMES;
 }
 
-static bool sends_plain(const struct dialer *dialer, const struct link *link, uint64_t now_ns) {
+static bool sends_plain(const struct dialer *dialer, const struct dialer_link *link, uint64_t now_ns) {
     return dialer->accepts_open &&
            (now_ns >= dialer->sealed_until_ns || pass_of(dialer, link) == NULL || dialer->refused);
 }
 
 enum dialer_way dialer_seal(struct dialer *dialer, uint64_t now_ns, struct dialer_peer to,
                             const void *frame, uint32_t length, void *sealed) {
-    struct link *link = find_link(dialer, to);
+    struct dialer_link *link = find_link(dialer, to);
     if (link == NULL) link = add_link(dialer, to);
     bool was_idle = now_ns - link->used_ns >= IDLE_NS;
     link->used_ns = now_ns;
@@ -181,7 +181,7 @@ enum dialer_way dialer_seal(struct dialer *dialer, uint64_t now_ns, struct diale
     return DIALER_TAKEN;
 }
 
-static void send_held(struct dialer *dialer, struct link *link, uint64_t now_ns) {
+static void send_held(struct dialer *dialer, struct dialer_link *link, uint64_t now_ns) {
     uint32_t end = link->held_count;
     link->held_count = 0;
     link->has_copy &= end == 0 && link->copy_was_plain; // its refusal comes after the ACCEPT
@@ -197,7 +197,7 @@ static void send_held(struct dialer *dialer, struct link *link, uint64_t now_ns)
 
 // ---------------------------------------------------------------- receiving
 
-static void on_accept(struct dialer *dialer, struct link *link, uint64_t now_ns,
+static void on_accept(struct dialer *dialer, struct dialer_link *link, uint64_t now_ns,
                       const struct sealed_accept *accept) {
     const struct pass *pass = pass_of(dialer, link);
     uint8_t proof[16];
@@ -242,7 +242,7 @@ static bool is_only_for_leader(const void *frame) {
 }
 
 // After a pause, a client does not open a channel only to hear that another node leads.
-static void on_reset(struct dialer *dialer, struct link *link, uint64_t now_ns,
+static void on_reset(struct dialer *dialer, struct dialer_link *link, uint64_t now_ns,
                      const struct sealed_reset *reset) {
     bool first = !link->doubted, resends = link->held_count == 0 && link->has_copy;
     count(dialer, first ? DIALER_COUNT_RESETS : DIALER_COUNT_DROP_REPLAYED);
@@ -259,7 +259,7 @@ static void on_reset(struct dialer *dialer, struct link *link, uint64_t now_ns,
     send_open(dialer, link, now_ns);
 }
 
-static inline bool is_expected(const struct link *link, const struct sealed_head *head) {
+static inline bool is_expected(const struct dialer_link *link, const struct sealed_head *head) {
     switch (head->kind) {
     case SEALED_OUTWARD:
         return head->id == link->id[0] || head->id == link->id[1];
@@ -274,7 +274,7 @@ static inline bool is_expected(const struct link *link, const struct sealed_head
 }
 
 // An address has several links while a node that it had before is still a member.
-static inline struct link *find_expecting(struct dialer *dialer, uint64_t from, const void *data,
+static inline struct dialer_link *find_expecting(struct dialer *dialer, uint64_t from, const void *data,
                                           uint32_t length) {
     const struct sealed_head *head = data;
     if (sealed_kind_of(data, length) == 0 || head->id == 0) return NULL;
@@ -287,7 +287,7 @@ static inline struct link *find_expecting(struct dialer *dialer, uint64_t from, 
 bool dialer_receive(struct dialer *dialer, uint64_t now_ns, uint64_t from, void *data,
                     uint32_t length) {
     const struct sealed_head *head = data;
-    struct link *link = find_expecting(dialer, from, data, length);
+    struct dialer_link *link = find_expecting(dialer, from, data, length);
     if (link == NULL) {
         count(dialer, DIALER_COUNT_DROP_UNKNOWN);
     } else if (head->kind == SEALED_OUTWARD) {
@@ -305,14 +305,14 @@ bool dialer_receive(struct dialer *dialer, uint64_t now_ns, uint64_t from, void 
 }
 
 void dialer_note_node(struct dialer *dialer, struct dialer_peer peer, uint64_t incarnation) {
-    struct link *link = find_link(dialer, peer);
+    struct dialer_link *link = find_link(dialer, peer);
     if (link == NULL || link->incarnation == incarnation) return;
     stop_sending(link);
     link->next_open_ns = link->pause_ns = 0;
 }
 
 void dialer_note_sealed_only(struct dialer *dialer, uint64_t now_ns, struct dialer_peer peer) {
-    struct link *link = find_link(dialer, peer);
+    struct dialer_link *link = find_link(dialer, peer);
     if (link == NULL) return;
     dialer->sealed_until_ns = now_ns + SEALED_ONLY_NS;
     link->next_open_ns = link->pause_ns = 0;
@@ -325,14 +325,14 @@ void dialer_note_sealed_only(struct dialer *dialer, uint64_t now_ns, struct dial
 }
 
 void dialer_note_plain(struct dialer *dialer, uint64_t now_ns, struct dialer_peer peer) {
-    struct link *link = find_link(dialer, peer);
+    struct dialer_link *link = find_link(dialer, peer);
     if (link != NULL && now_ns - link->opened_ns > SETTLE_NS) stop_sending(link);
 }
 
 // ---------------------------------------------------------------- the end
 
 void dialer_close_channels(struct dialer *dialer) {
-    for (struct link *link = dialer->links; link < dialer->links + dialer->link_count; link++) {
+    for (struct dialer_link *link = dialer->links; link < dialer->links + dialer->link_count; link++) {
         struct wire_frame frame = {0};
         if (link->id[link->newest] == 0) continue;
         channel_seal(&link->channels[link->newest], dialer->cipher, SEALED_CLOSE, &frame,
@@ -343,6 +343,6 @@ void dialer_close_channels(struct dialer *dialer) {
 
 void dialer_forget_links(struct dialer *dialer) {
     for (uint32_t i = 0; i < dialer->link_count; i++)
-        explicit_bzero(&dialer->links[i], offsetof(struct link, held));
+        explicit_bzero(&dialer->links[i], offsetof(struct dialer_link, held));
     dialer->link_count = 0;
 }

@@ -38,7 +38,7 @@ struct dialer_peer {
         node; // 0: any. A client can use every node, and each frame tells it which one has answered
 };
 
-struct link {
+struct dialer_link {
     uint64_t id[2];  // own ids of the channels. 0: none
     uint32_t newest; // of the two; the other one only receives
     bool doubted;    // the newest channel may be gone, or is due to be replaced
@@ -78,7 +78,7 @@ struct dialer { // the caller zeroes it, and sets the first fields
     _Atomic uint64_t counters[DIALER_COUNTERS];
     uint32_t link_count;
     struct dialer_peer peers[DIALER_LINKS];
-    struct link links[DIALER_LINKS];
+    struct dialer_link links[DIALER_LINKS];
 };
 
 // Opens the channels that frames wait for. The others are replaced when they are next used.

@@ -19,7 +19,7 @@
 
 struct process {
     long id, parent;
-    struct job job;
+    struct posix_job job;
 };
 struct processes {
     struct process *list;
@@ -41,7 +41,7 @@ static bool read_process(const char *name, struct process *process) {
                           &process->job.session) == 3;
 }
 
-struct job job_of_this_process(void) {
+struct posix_job job_of_this_process(void) {
     struct process self = {0};
     (void)read_process("self", &self);
     return self.job;
@@ -132,13 +132,13 @@ static void send_signal(long id, int number, bool same_namespace) {
     (void)close(fd);
 }
 
-static bool is_reached(const struct job *its, enum descendants_reach reach, const struct job *job) {
+static bool is_reached(const struct posix_job *its, enum descendants_reach reach, const struct posix_job *job) {
     if (reach == REACH_ALL) return true;
     return its->session == job->session && (reach == REACH_SESSION || its->group != job->group);
 }
 
 // All are found first, because the children of a process move to this one when it ends.
-bool descendants_signal(int number, enum descendants_reach reach, const struct job *job) {
+bool descendants_signal(int number, enum descendants_reach reach, const struct posix_job *job) {
     struct processes found = {0}, all = {0};
     struct process self;
     if (!read_process("self", &self)) return false;

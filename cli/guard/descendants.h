@@ -6,10 +6,10 @@
 
 #include <stdbool.h>
 
-struct job { // the session and the process group of a process, as /proc shows them
+struct posix_job { // the session and the process group of a process, as /proc shows them
     long session, group;
 };
-struct job job_of_this_process(void);
+struct posix_job job_of_this_process(void);
 
 enum descendants_reach {
     REACH_ALL,
@@ -18,7 +18,7 @@ enum descendants_reach {
 };
 // Parents get the signal before their children. `job` may be NULL for REACH_ALL. False: /proc is not
 // available.
-bool descendants_signal(int number, enum descendants_reach reach, const struct job *job);
+bool descendants_signal(int number, enum descendants_reach reach, const struct posix_job *job);
 // Is this process one of them? If /proc cannot tell, every process of our PID namespace counts.
 bool descendants_include(long id);
 // Has this process started ours, directly or not? 0, a process outside our PID namespace, counts too.

@@ -33,7 +33,7 @@ static struct {
     sigset_t mask;      // that conclave was started with
     pid_t conclave, reaper;
     pid_t session;
-    struct job job;
+    struct posix_job job;
     enum guard_phase phase;
     struct relay relay;
     bool has_timer;

@@ -5,7 +5,7 @@
 
 #include "report.h"
 
-static struct figure *add(struct report *report, enum figure_kind kind, uint16_t node,
+static struct figure *add(struct qualify_report *report, enum figure_kind kind, uint16_t node,
                           const char *what, const struct spread *spread, uint64_t floor_ns) {
     struct figure *figure = &report->figures[report->figure_count++];
     *figure = (struct figure){.kind = kind, .node = node, .spread = *spread, .floor_ns = floor_ns};
@@ -21,7 +21,7 @@ uint64_t figures_lost(const struct gathered *gathered, uint16_t node,
 }
 
 // The floor is the fastest one: what the path can do if nobody has to wait or to wake up.
-static void add_round_trips(struct report *report, uint16_t node, const struct results *results) {
+static void add_round_trips(struct qualify_report *report, uint16_t node, const struct results *results) {
     static const char *const kinds[PROBE_TIMED] = {"short", "full", "train"};
     for (uint32_t i = 0; i < results->is.link_count; i++) {
         const struct link_results *link = &results->is.links[i];
@@ -36,14 +36,14 @@ static void add_round_trips(struct report *report, uint16_t node, const struct r
     }
 }
 
-static void add_writes(struct report *report, uint16_t node, const struct results *results) {
+static void add_writes(struct qualify_report *report, uint16_t node, const struct results *results) {
     const struct disk_results *disk = &results->is.disk;
     // The two ways are measured one after the other, so on a busy host the ring can be faster.
     uint64_t floor_ns = min_u64(disk->plain.ns[POINT_P50], disk->ring.ns[POINT_P50]);
     if (disk->ring.count > 0) (void)add(report, FIGURE_WRITE, node, "4 KiB", &disk->ring, floor_ns);
 }
 
-static void add_pauses(struct report *report, uint16_t node, const struct results *results) {
+static void add_pauses(struct qualify_report *report, uint16_t node, const struct results *results) {
     for (uint32_t i = 0; i < results->is.cpu_count; i++) {
         const struct cpu_results *cpu = &results->is.cpus[i];
         char what[24] = "any cpu";
@@ -79,7 +79,7 @@ static uint64_t lock_floor_ns(const struct gathered *gathered, const struct resu
     return round_trip_ns(client, leader) + stored_ns[gathered->count / 2];
 }
 
-static void add_locks(struct report *report, uint16_t node, const struct results *results) {
+static void add_locks(struct qualify_report *report, uint16_t node, const struct results *results) {
     const struct lock_results *locks = &results->is.locks;
     if (locks->acquires.count == 0) return;
     uint64_t floor_ns = lock_floor_ns(report->gathered, results);
@@ -89,8 +89,8 @@ static void add_locks(struct report *report, uint16_t node, const struct results
         (uint16_t)locks->leader;
 }
 
-void figures_add_all(struct report *report) {
-    static void (*const adders[FIGURE_KINDS])(struct report *, uint16_t, const struct results *) = {
+void figures_add_all(struct qualify_report *report) {
+    static void (*const adders[FIGURE_KINDS])(struct qualify_report *, uint16_t, const struct results *) = {
         add_round_trips, add_writes, add_pauses, add_locks};
     const struct gathered *gathered = report->gathered;
     for (enum figure_kind kind = 0; kind < FIGURE_KINDS; kind++)

@@ -7,7 +7,7 @@
 #define TAIL_TIMES    10u
 #define SOLID_SAMPLES 10u // above a percentile
 
-static void judge_absence(struct report *report) {
+static void judge_absence(struct qualify_report *report) {
     const struct gathered *gathered = report->gathered;
     if (gathered->hosts[gathered->own].results->is.is_byzantine)
         report_find(
@@ -25,7 +25,7 @@ static void judge_absence(struct report *report) {
                     "The temporary cluster granted no lock in time.");
 }
 
-static void judge_latency(struct report *report, const struct figure *acquire) {
+static void judge_latency(struct qualify_report *report, const struct figure *acquire) {
     const uint64_t *ns = acquire->spread.ns;
     if (acquire->floor_ns > 0 && ns[POINT_P50] > 2 * acquire->floor_ns + NODE_SPARE_NS)
         report_find(report, GRADE_IMPROVABLE, "locks.median", 0,
@@ -41,7 +41,7 @@ static void judge_latency(struct report *report, const struct figure *acquire) {
                     TIME(ns[POINT_P999]), TIME(ns[POINT_P50]));
 }
 
-static void judge_samples(struct report *report, const struct spread *spread) {
+static void judge_samples(struct qualify_report *report, const struct spread *spread) {
     uint64_t rarity = point_rarity(POINT_P9999), wanted = SOLID_SAMPLES * rarity;
     const char *advice = "For a solid figure, raise --time on all hosts.";
     if (spread->count < rarity)
@@ -56,7 +56,7 @@ static void judge_samples(struct report *report, const struct spread *spread) {
                     spread->count / rarity, spread->count, wanted);
 }
 
-void judge_locks(struct report *report) {
+void judge_locks(struct qualify_report *report) {
     const struct figure *acquire = report->figures, *end = acquire + report->figure_count;
     while (acquire < end && acquire->kind != FIGURE_LOCK) acquire++;
     if (acquire == end) return judge_absence(report);

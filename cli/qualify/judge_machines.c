@@ -24,7 +24,7 @@ static uint64_t longest_pause_ns(const struct results *results) {
     return longest_ns;
 }
 
-static void judge_drive(struct report *report, uint16_t node, const struct results *results) {
+static void judge_drive(struct qualify_report *report, uint16_t node, const struct results *results) {
     const struct disk_results *disk = &results->is.disk;
     const char *directory = results->says.directory;
     // The faster way shows what the drive can do.
@@ -54,7 +54,7 @@ static void judge_drive(struct report *report, uint16_t node, const struct resul
                     point_rarity(tail), directory, TIME(tail_ns));
 }
 
-static void judge_space(struct report *report, uint16_t node, const struct results *results) {
+static void judge_space(struct qualify_report *report, uint16_t node, const struct results *results) {
     const struct disk_results *disk = &results->is.disk;
     uint64_t snapshots_bytes = results->is.groups * SNAPSHOTS_BYTES;
     if (!results->is.is_durable || !disk->knows_space ||
@@ -70,7 +70,7 @@ static void judge_space(struct report *report, uint16_t node, const struct resul
                 (double)disk->log_bytes / MIB, (double)snapshots_bytes / MIB);
 }
 
-void judge_disks_of_hosts(struct report *report) {
+void judge_disks_of_hosts(struct qualify_report *report) {
     for (uint32_t i = 0; i < report->gathered->count; i++) {
         const struct results *results = report->gathered->hosts[i].results;
         uint16_t node = report->gathered->hosts[i].node;
@@ -121,7 +121,7 @@ static const char *advice_for(const struct results *results, const struct cpu_re
            "tick: 'conclave tune' says how. In a virtual machine, ask for dedicated cores.";
 }
 
-static void judge_cpus_of(struct report *report, uint16_t node, const struct results *results) {
+static void judge_cpus_of(struct qualify_report *report, uint16_t node, const struct results *results) {
     const struct cpu_results *worst = NULL;
     uint32_t disturbed = 0;
     char name[48] = "a thread on any CPU", others[64] = "";
@@ -143,7 +143,7 @@ static void judge_cpus_of(struct report *report, uint16_t node, const struct res
                 deposes ? " The longest pause would cause an election." : "");
 }
 
-void judge_cpus_of_hosts(struct report *report) {
+void judge_cpus_of_hosts(struct qualify_report *report) {
     for (uint32_t i = 0; i < report->gathered->count; i++) {
         const struct gathered_host *host = &report->gathered->hosts[i];
         if (host->results != NULL) judge_cpus_of(report, host->node, host->results);

@@ -25,7 +25,7 @@ struct path {
 
 struct verdict {
     double badness; // 0: the path is good
-    enum grade grade;
+    enum qualify_grade grade;
     char text[256];
 };
 
@@ -183,7 +183,7 @@ static uint16_t common_host(const struct gathered *gathered, const struct tally 
     return count == 1 ? node : 0;
 }
 
-static void report_tally(struct report *report, const struct check *check,
+static void report_tally(struct qualify_report *report, const struct check *check,
                          const struct tally *tally) {
     const struct path *worst = &tally->worst;
     const struct results *receiver = gathered_results(report->gathered, worst->link->peer);
@@ -205,7 +205,7 @@ static void report_tally(struct report *report, const struct check *check,
                 tally->verdict.text, others, drops);
 }
 
-void judge_network(struct report *report) {
+void judge_network(struct qualify_report *report) {
     const struct gathered *gathered = report->gathered;
     for (size_t c = 0; c < sizeof checks / sizeof *checks; c++) {
         struct tally tally = {0};

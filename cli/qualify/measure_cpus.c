@@ -62,7 +62,7 @@ static uint32_t poll_nothing(void *context, uint64_t now_ns) {
     return 0;
 }
 
-bool measure_cpus_check(const struct run *run, char error[256]) {
+bool measure_cpus_check(const struct qualify_run *run, char error[256]) {
     struct topology_stage stages[CPUS_MAX];
     int cpus[CPUS_MAX];
     uint32_t count = list_cpus(&run->config, cpus);
@@ -73,7 +73,7 @@ bool measure_cpus_check(const struct run *run, char error[256]) {
     return started;
 }
 
-void measure_cpus(struct run *run) {
+void measure_cpus(struct qualify_run *run) {
     struct watcher watchers[CPUS_MAX] = {0};
     struct topology_stage stages[CPUS_MAX];
     int cpus[CPUS_MAX];

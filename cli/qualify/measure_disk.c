@@ -65,7 +65,7 @@ static bool writer_waits(void *context) {
     return disk_uring_is_busy(((struct writer *)context)->disk);
 }
 
-static struct spread write_plainly(const struct run *run, struct writer *writer) {
+static struct spread write_plainly(const struct qualify_run *run, struct writer *writer) {
     struct disk *disk = writer->disk;
     do writer->submitted_ns = node_clock_ns();
     while (note_write(writer,
@@ -75,7 +75,7 @@ static struct spread write_plainly(const struct run *run, struct writer *writer)
     return samples_spread(&writer->times);
 }
 
-static struct spread write_as_stage(struct run *run, struct writer *writer) {
+static struct spread write_as_stage(struct qualify_run *run, struct writer *writer) {
     const struct topology_stage stage = {.name = "wal",
                                          .context = writer,
                                          .poll = poll_writer,
@@ -110,7 +110,7 @@ static uint64_t missing_log_bytes(const struct config *config) {
     return bytes;
 }
 
-static void note_space(const struct run *run, struct disk_results *results) {
+static void note_space(const struct qualify_run *run, struct disk_results *results) {
     struct statvfs space;
     if (statvfs(run->directory, &space) != 0 || space.f_blocks == 0) return;
     results->knows_space = true;
@@ -124,7 +124,7 @@ static uint64_t log_room_bytes(const struct disk_results *results, uint64_t file
     return results->knows_space ? min_u64(bytes, results->free_bytes / 2) : bytes;
 }
 
-static void write_both_ways(struct run *run, struct writer *writer, uint64_t duration_ns) {
+static void write_both_ways(struct qualify_run *run, struct writer *writer, uint64_t duration_ns) {
     struct disk_results *results = &run->results.is.disk;
     char error[256];
     bool created;
@@ -140,7 +140,7 @@ static void write_both_ways(struct run *run, struct writer *writer, uint64_t dur
     run_fail(run, error);
 }
 
-void measure_disk(struct run *run) {
+void measure_disk(struct qualify_run *run) {
     static struct writer writer; // the kernel may still read its block after a signal
     char error[256] = "not enough memory to measure the disk";
     uint64_t duration_ns = run_begin_step(run, STEP_DISK, 3);

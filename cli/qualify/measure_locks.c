@@ -13,7 +13,7 @@
 #define LAST_PAIR_NS   (3 * SECOND_NS)
 
 struct trial {
-    struct run *run;
+    struct qualify_run *run;
     struct temporary temporary;
     struct host *host;
     struct locker *locker;
@@ -44,7 +44,7 @@ static bool open_locker(struct trial *trial, char error[256]) {
 }
 
 static bool open_node(struct trial *trial, char error[256]) {
-    struct run *run = trial->run;
+    struct qualify_run *run = trial->run;
     if (!temporary_open(&trial->temporary, &run->first, cluster_id(&run->exchange),
                         run->log_room_bytes, error))
         return false;
@@ -55,7 +55,7 @@ static bool open_node(struct trial *trial, char error[256]) {
 }
 
 static bool start_node(struct trial *trial, char error[256]) {
-    struct run *run = trial->run;
+    struct qualify_run *run = trial->run;
     trial->topology = topology_create();
     (void)snprintf(error, 256, "not enough memory for threads");
     if (trial->topology == NULL || !host_register(trial->host, trial->topology, error))
@@ -68,7 +68,7 @@ static bool start_node(struct trial *trial, char error[256]) {
 }
 
 static void stop_node(struct trial *trial) {
-    struct run *run = trial->run;
+    struct qualify_run *run = trial->run;
     char error[256];
     run_stop_stages(&trial->topology);
     run_stop_stages(&run->poller);
@@ -90,7 +90,7 @@ static bool goes_on(struct trial *trial, uint64_t until_ns) {
 }
 
 static bool await_leader(struct trial *trial) {
-    struct run *run = trial->run;
+    struct qualify_run *run = trial->run;
     uint64_t until_ns = min_u64(node_clock_ns() + LEADER_WAIT_NS, run->end_ns);
     bool alone = run->config.node.node_count == 1;
     run->due_ns = until_ns + SECOND_NS;
@@ -106,7 +106,7 @@ static bool await_leader(struct trial *trial) {
 }
 
 static void drive_locker(struct trial *trial) {
-    struct run *run = trial->run;
+    struct qualify_run *run = trial->run;
     struct wire_status before, after;
     if (!await_leader(trial)) return;
     uint64_t duration_ns = run_begin_step(run, STEP_LOCKS, 20);
@@ -133,7 +133,7 @@ static bool has_client_finished(struct exchange *exchange) {
 
 // The last step makes the results final, and the client's are known only when its node has stopped.
 // So the other nodes run until then.
-void measure_locks(struct run *run) {
+void measure_locks(struct qualify_run *run) {
     static struct trial trial;
     char error[256];
     if (!run_allows_cluster(run)) return;

@@ -21,7 +21,7 @@ static uint64_t route_mtu(uint64_t endpoint) {
     return (uint64_t)mtu;
 }
 
-static void note_port(const struct exchange *exchange, struct texts *says) {
+static void note_port(const struct exchange *exchange, struct qualify_texts *says) {
     const struct port *port = exchange->groups[0];
     static const enum port_counter telling[] = {
         PORT_COUNT_TX_ERRORS,        PORT_COUNT_TX_DROP_FULL,      PORT_COUNT_TX_TRAINS_REFUSED,
@@ -46,7 +46,7 @@ static void note_port(const struct exchange *exchange, struct texts *says) {
 }
 
 // All hosts poll as stages from before the first probe until after the last answer.
-void measure_network(struct run *run) {
+void measure_network(struct qualify_run *run) {
     struct exchange *exchange = &run->exchange;
     uint64_t duration_ns = run_begin_step(run, STEP_NETWORK, 4);
     run_stop_stages(&run->poller);

@@ -60,7 +60,7 @@ struct message_probe { // zeros follow. An answer has the same fields, and nothi
 };
 static_assert(sizeof(struct message_probe) == 48, "no padding");
 
-union message {
+union qualify_message {
     struct message_head head;
     struct message_state state;
     struct message_piece piece;

@@ -7,9 +7,9 @@
 
 #include "report.h"
 
-void print_text(const struct report *report, FILE *out);
-void print_html(const struct report *report, FILE *out); // one file that loads nothing
-json_t *print_json(const struct report *report);         // the caller owns it
+void print_text(const struct qualify_report *report, FILE *out);
+void print_html(const struct qualify_report *report, FILE *out); // one file that loads nothing
+json_t *print_json(const struct qualify_report *report);         // the caller owns it
 
 // ---------------------------------------------------------------- the words that they share
 
@@ -29,8 +29,8 @@ const char *print_subject(const struct figure *figure, char text[PRINT_BYTES]); 
 const char *print_point(const struct figure *figure, enum point point, char text[PRINT_BYTES]);
 const char *print_floor(const struct figure *figure, char text[PRINT_BYTES]);
 const char *print_lost(const struct figure *figure, char text[PRINT_BYTES]);
-const char *print_summary(const struct report *report, char text[PRINT_BYTES]);
-const char *print_cluster(const struct report *report,
+const char *print_summary(const struct qualify_report *report, char text[PRINT_BYTES]);
+const char *print_cluster(const struct qualify_report *report,
                           char text[PRINT_BYTES]); // "3 nodes, durable"
 
 #endif

@@ -200,8 +200,8 @@ static void put_curve(const struct figure *first, const struct figure *end, FILE
 
 // ---------------------------------------------------------------- the page
 
-static void put_findings(const struct report *report, FILE *out) {
-    enum grade grade = report_grade(report);
+static void put_findings(const struct qualify_report *report, FILE *out) {
+    enum qualify_grade grade = report_grade(report);
     char text[PRINT_BYTES];
     put_text("<section>\n<h2 class=\"", grade == GRADE_NOTE ? "ok" : print_grades[grade], "\">",
              out);
@@ -216,7 +216,7 @@ static void put_findings(const struct report *report, FILE *out) {
     (void)fputs("</section>\n", out);
 }
 
-static void put_hosts(const struct report *report, FILE *out) {
+static void put_hosts(const struct qualify_report *report, FILE *out) {
     char text[PRINT_BYTES];
     put_text("<section>\n<h2>Hosts</h2>\n<p class=\"dim\">", print_cluster(report, text),
              "</p>\n<table class=\"hosts\">\n"
@@ -224,7 +224,7 @@ static void put_hosts(const struct report *report, FILE *out) {
              out);
     for (uint32_t i = 0; i < report->gathered->count; i++) {
         const struct gathered_host *host = &report->gathered->hosts[i];
-        const struct texts *says = host->results != NULL ? &host->results->says : NULL;
+        const struct qualify_texts *says = host->results != NULL ? &host->results->says : NULL;
         (void)fprintf(out, "<tr><td>%u</td>", host->node);
         put_text("<td>", host->address, "</td>", out);
         put_text("<td>", says != NULL ? says->setup : "no results", "</td>", out);
@@ -233,7 +233,7 @@ static void put_hosts(const struct report *report, FILE *out) {
     (void)fputs("</table>\n</section>\n", out);
 }
 
-void print_html(const struct report *report, FILE *out) {
+void print_html(const struct qualify_report *report, FILE *out) {
     (void)fputs(head, out);
     put_findings(report, out);
     // The locks come first, and then what explains them.

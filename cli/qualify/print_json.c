@@ -6,7 +6,7 @@ static json_t *number_or_null(bool known, uint64_t number) {
 }
 
 static json_t *json_of_host(const struct gathered_host *host) {
-    const struct texts *says = host->results != NULL ? &host->results->says : NULL;
+    const struct qualify_texts *says = host->results != NULL ? &host->results->says : NULL;
     return json_pack("{s:i, s:s, s:b, s:s?, s:s?, s:s?}", "node", host->node, "address",
                      host->address, "reported", says != NULL, "setup", says ? says->setup : NULL,
                      "directory", says ? says->directory : NULL, "drops",
@@ -40,10 +40,10 @@ static json_t *json_of_finding(const struct finding *finding) {
                      "text", finding->text, "advice", finding->advice);
 }
 
-json_t *print_json(const struct report *report) {
+json_t *print_json(const struct qualify_report *report) {
     const struct gathered *gathered = report->gathered;
     json_t *hosts = json_array(), *figures = json_array(), *findings = json_array();
-    enum grade grade = report_grade(report);
+    enum qualify_grade grade = report_grade(report);
     for (uint32_t i = 0; i < gathered->count; i++)
         (void)json_array_append_new(hosts, json_of_host(&gathered->hosts[i]));
     for (uint32_t i = 0; i < report->figure_count; i++)

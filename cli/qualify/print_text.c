@@ -19,7 +19,7 @@ static void print_wrapped(const char *text, FILE *out) {
     }
 }
 
-static void print_hosts(const struct report *report, FILE *out) {
+static void print_hosts(const struct qualify_report *report, FILE *out) {
     char text[PRINT_BYTES];
     (void)fprintf(out, "Hosts: %s\n", print_cluster(report, text));
     for (uint32_t i = 0; i < report->gathered->count; i++) {
@@ -53,13 +53,13 @@ static void print_figure(const struct figure *figure, FILE *out) {
     (void)fputc('\n', out);
 }
 
-static bool repeats_advice(const struct report *report, const struct finding *finding) {
+static bool repeats_advice(const struct qualify_report *report, const struct finding *finding) {
     for (const struct finding *earlier = report->findings; earlier < finding; earlier++)
         if (strcmp(earlier->advice, finding->advice) == 0) return true;
     return false;
 }
 
-void print_text(const struct report *report, FILE *out) {
+void print_text(const struct qualify_report *report, FILE *out) {
     const struct figure *end = report->figures + report->figure_count;
     char text[PRINT_BYTES];
     print_hosts(report, out);

@@ -44,7 +44,7 @@ const char *print_lost(const struct figure *figure, char text[PRINT_BYTES]) {
     return text;
 }
 
-const char *print_summary(const struct report *report, char text[PRINT_BYTES]) {
+const char *print_summary(const struct qualify_report *report, char text[PRINT_BYTES]) {
     uint32_t counts[GRADES] = {0};
     for (uint32_t i = 0; i < report->finding_count; i++) counts[report->findings[i].grade]++;
     if (report_grade(report) == GRADE_NOTE) return "These hosts are ready.";
@@ -57,7 +57,7 @@ const char *print_summary(const struct report *report, char text[PRINT_BYTES]) {
     return text;
 }
 
-const char *print_cluster(const struct report *report, char text[PRINT_BYTES]) {
+const char *print_cluster(const struct qualify_report *report, char text[PRINT_BYTES]) {
     const struct gathered *gathered = report->gathered;
     const struct numbers *own = &gathered->hosts[gathered->own].results->is;
     (void)snprintf(text, PRINT_BYTES, "%u node%s, %s, durability %s", gathered->count,

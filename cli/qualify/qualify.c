@@ -69,7 +69,7 @@ static bool can_write_page(const char *path) {
     return refuse_page(path);
 }
 
-static bool write_page(const struct report *report, const char *path) {
+static bool write_page(const struct qualify_report *report, const char *path) {
     FILE *file = fopen(path, "we");
     if (file == NULL) return refuse_page(path);
     print_html(report, file);
@@ -78,13 +78,13 @@ static bool write_page(const struct report *report, const char *path) {
 }
 
 // The temporary node would complain that it cannot store its keyring, and announce its files.
-static const struct run *logging_run;
+static const struct qualify_run *logging_run;
 static void write_log(enum log_level level, const char *text) {
     if (level == LEVEL_ERROR || (level == LEVEL_WARNING && logging_run->step < STEP_CLUSTER))
         output_error("warning", "%s", text);
 }
 
-static int measure(struct run *run, struct gathered *gathered) {
+static int measure(struct qualify_run *run, struct gathered *gathered) {
     char error[256];
     logging_run = run;
     log_set_writer(write_log);
@@ -102,8 +102,8 @@ static int measure(struct run *run, struct gathered *gathered) {
 }
 
 static int run_qualify(struct cli *cli, struct args *args) {
-    static struct run run;
-    static struct report report;
+    static struct qualify_run run;
+    static struct qualify_report report;
     static struct gathered gathered;
     struct qualify_options given = {.wait_ms = WAIT_MS, .time_ms = TIME_MS};
     struct words words;

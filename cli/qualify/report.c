@@ -17,7 +17,7 @@ const char *report_time(uint64_t ns, char text[24]) {
     return text;
 }
 
-void report_find(struct report *report, enum grade grade, const char *check, uint16_t node,
+void report_find(struct qualify_report *report, enum qualify_grade grade, const char *check, uint16_t node,
                  const char *advice, const char *format, ...) {
     assert(report->finding_count < FINDINGS_MAX && "no check finds more than one for each host");
     struct finding *end = &report->findings[report->finding_count++], *at = end;
@@ -31,7 +31,7 @@ void report_find(struct report *report, enum grade grade, const char *check, uin
     va_end(list);
 }
 
-void report_make(struct report *report, const struct gathered *gathered) {
+void report_make(struct qualify_report *report, const struct gathered *gathered) {
     report->gathered = gathered;
     report->figure_count = report->finding_count = 0;
     figures_add_all(report);
@@ -42,6 +42,6 @@ void report_make(struct report *report, const struct gathered *gathered) {
     judge_locks(report);
 }
 
-enum grade report_grade(const struct report *report) {
+enum qualify_grade report_grade(const struct qualify_report *report) {
     return report->finding_count > 0 ? report->findings[0].grade : GRADE_NOTE;
 }

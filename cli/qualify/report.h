@@ -16,10 +16,10 @@ struct figure {
     uint64_t lost, total; // of datagrams, or of a CPU's nanoseconds. total 0: nothing can be lost
 };
 
-enum grade { GRADE_NOTE, GRADE_IMPROVABLE, GRADE_BROKEN, GRADES };
+enum qualify_grade { GRADE_NOTE, GRADE_IMPROVABLE, GRADE_BROKEN, GRADES };
 
 struct finding {
-    enum grade grade;
+    enum qualify_grade grade;
     const char *check; // "network.loss"
     uint16_t node;     // whose host is the likely cause. 0: none in particular
     char text[768], advice[512];
@@ -28,32 +28,32 @@ struct finding {
 #define FIGURES_MAX  (HOSTS_MAX * ((HOSTS_MAX - 1) * PROBE_TIMED + 1 + CPUS_MAX + 2))
 #define FINDINGS_MAX (16 * HOSTS_MAX)
 
-struct report {
+struct qualify_report {
     const struct gathered *gathered;
     uint32_t figure_count, finding_count;
     struct figure figures[FIGURES_MAX];    // ordered by kind
     struct finding findings[FINDINGS_MAX]; // the worst first
 };
 
-void report_make(struct report *report, const struct gathered *gathered);
-enum grade report_grade(const struct report *report); // the worst. GRADE_NOTE: all is well
+void report_make(struct qualify_report *report, const struct gathered *gathered);
+enum qualify_grade report_grade(const struct qualify_report *report); // the worst. GRADE_NOTE: all is well
 
 // ---------------------------------------------------------------- for its parts
 
-void figures_add_all(struct report *report);
+void figures_add_all(struct qualify_report *report);
 // Datagrams of this kind that did not arrive. If the other end has not told, also those whose
 // answers did not.
 uint64_t figures_lost(const struct gathered *gathered, uint16_t node,
                       const struct link_results *link, enum probe_kind kind);
 
-__attribute__((format(printf, 6, 7))) void report_find(struct report *report, enum grade grade,
+__attribute__((format(printf, 6, 7))) void report_find(struct qualify_report *report, enum qualify_grade grade,
                                                        const char *check, uint16_t node,
                                                        const char *advice, const char *format, ...);
-void judge_hosts(struct report *report);
-void judge_network(struct report *report);
-void judge_disks_of_hosts(struct report *report);
-void judge_cpus_of_hosts(struct report *report);
-void judge_locks(struct report *report);
+void judge_hosts(struct qualify_report *report);
+void judge_network(struct qualify_report *report);
+void judge_disks_of_hosts(struct qualify_report *report);
+void judge_cpus_of_hosts(struct qualify_report *report);
+void judge_locks(struct qualify_report *report);
 
 // "85 us", "4.2 ms". Valid until the end of the block.
 #define TIME(ns) report_time((ns), (char[24]){0})

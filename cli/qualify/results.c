@@ -18,7 +18,7 @@ static void clean_text(char *text, size_t bytes, bool has_lines) {
 
 void results_clean(struct results *results) {
     struct numbers *is = &results->is;
-    struct texts *says = &results->says;
+    struct qualify_texts *says = &results->says;
     for (uint64_t *word = (uint64_t *)is; word < (uint64_t *)(is + 1); word++)
         *word = min_u64(*word, NUMBER_MAX);
     is->link_count = min_u64(is->link_count, HOSTS_MAX - 1);

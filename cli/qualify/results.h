@@ -82,7 +82,7 @@ struct results {
         struct cpu_results cpus[CPUS_MAX];
         struct lock_results locks;
     } is;
-    struct texts {
+    struct qualify_texts {
         char setup[192];     // port and idle policies
         char directory[256]; // whose file system was measured
         char drops[256];     // the port's counters of drops and errors

@@ -23,7 +23,7 @@ static bool has_begun(struct exchange *exchange) {
     return begun;
 }
 
-static void agree_on_time(struct run *run) {
+static void agree_on_time(struct qualify_run *run) {
     pthread_mutex_lock(&run->exchange.lock);
     uint64_t shortest_ns = meeting_measure_ns(&run->exchange.meeting);
     pthread_mutex_unlock(&run->exchange.lock);
@@ -35,7 +35,7 @@ static void agree_on_time(struct run *run) {
 }
 
 static void *do_steps(void *context) {
-    struct run *run = context;
+    struct qualify_run *run = context;
     run_poll_exchange(run, false);
     while (run->poller != NULL && !has_begun(&run->exchange) && run_pause(run, UINT64_MAX))
         continue;
@@ -53,7 +53,7 @@ static void *do_steps(void *context) {
 // ---------------------------------------------------------------- the main thread
 
 struct watch {
-    struct run *run;
+    struct qualify_run *run;
     sigset_t signals;
     int signal; // the first one that has arrived
     uint32_t shown_step;
@@ -61,7 +61,7 @@ struct watch {
 };
 
 static void show_progress(struct watch *watch, uint64_t now_ns) {
-    struct run *run = watch->run;
+    struct qualify_run *run = watch->run;
     const struct meeting *meeting = &run->exchange.meeting;
     uint32_t step = run->step;
     char missing[HOSTS_MAX * 8] = "", *end = missing;
@@ -93,7 +93,7 @@ static uint64_t watch_a_moment(struct watch *watch) {
 
 // False: it is stuck.
 static bool await_worker(struct watch *watch, pthread_t worker) {
-    struct run *run = watch->run;
+    struct qualify_run *run = watch->run;
     uint64_t stopping_ns = UINT64_MAX;
     while (pthread_tryjoin_np(worker, NULL) != 0) {
         uint64_t now_ns = watch_a_moment(watch);
@@ -108,7 +108,7 @@ static bool await_worker(struct watch *watch, pthread_t worker) {
 }
 
 // The results of the finished steps become the final ones.
-static void give_up(struct run *run, const char *why) {
+static void give_up(struct qualify_run *run, const char *why) {
     static struct results results;
     pthread_mutex_lock(&run->exchange.lock);
     results = run->exchange.meeting.own.results;
@@ -131,7 +131,7 @@ static void exchange_results(struct watch *watch, uint64_t limit_ns) {
 
 // The port may have to stay open for a worker that is stuck. Its poller then says farewell, if it
 // can.
-static void leave(struct run *run, bool has_port) {
+static void leave(struct qualify_run *run, bool has_port) {
     struct exchange *exchange = &run->exchange;
     pthread_mutex_lock(&exchange->lock);
     exchange->meeting.flags |= STATE_LEAVES;
@@ -148,7 +148,7 @@ static int compare_hosts(const void *a, const void *b) {
     return ((const struct gathered_host *)a)->node - ((const struct gathered_host *)b)->node;
 }
 
-static void gather(struct run *run, struct gathered *gathered) {
+static void gather(struct qualify_run *run, struct gathered *gathered) {
     const struct node_options *node = &run->config.node;
     const struct meeting *meeting = &run->exchange.meeting;
     *gathered = (struct gathered){.count = node->node_count};
@@ -167,7 +167,7 @@ static void gather(struct run *run, struct gathered *gathered) {
     qsort(gathered->hosts, gathered->count, sizeof *gathered->hosts, compare_hosts);
 }
 
-int run_all(struct run *run, struct gathered *gathered) {
+int run_all(struct qualify_run *run, struct gathered *gathered) {
     struct watch watch = {.run = run, .shown_step = UINT32_MAX};
     sigset_t before;
     pthread_t worker;

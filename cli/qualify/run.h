@@ -12,7 +12,7 @@
 // Beyond the time for measuring: for starting the cluster, for slow hosts, and for the results.
 #define RUN_SPARE_NS (20 * SECOND_NS)
 
-struct run {
+struct qualify_run {
     // The caller sets these three, and the rest starts with zeros. The worker may outlive
     // run_all(), so this memory must stay.
     struct config config;
@@ -39,35 +39,35 @@ struct run {
 enum run_opening { RUN_OPEN, RUN_IN_USE, RUN_FAILED };
 // Checks the host, and opens the port. Unless that works, `error` has a sentence, and nothing is
 // open. Call it before any thread is created.
-enum run_opening run_open(struct run *run, char error[256]);
+enum run_opening run_open(struct qualify_run *run, char error[256]);
 // Does all steps and closes the port. Returns 0, or the number of the signal that has stopped it.
-int run_all(struct run *run, struct gathered *gathered);
-void run_close_port(struct run *run);
+int run_all(struct qualify_run *run, struct gathered *gathered);
+void run_close_port(struct qualify_run *run);
 
 // ---------------------------------------------------------------- for the steps, on the worker
 
 // Begins a step that should take this many thirtieths of the time for measuring. Returns its
 // duration, which is shorter if the run is late.
-uint64_t run_begin_step(struct run *run, enum step step, uint32_t thirtieths);
+uint64_t run_begin_step(struct qualify_run *run, enum step step, uint32_t thirtieths);
 // Tells the others that this host has done the step, and waits for them.
-void run_finish_step(struct run *run, enum step step);
+void run_finish_step(struct qualify_run *run, enum step step);
 // Sleeps for a moment. False, at once: the time has come, or the run stops.
-bool run_pause(const struct run *run, uint64_t until_ns);
-void run_fail(struct run *run, const char *why); // keeps the first reason
-bool run_allows_cluster(struct run *run);
+bool run_pause(const struct qualify_run *run, uint64_t until_ns);
+void run_fail(struct qualify_run *run, const char *why); // keeps the first reason
+bool run_allows_cluster(struct qualify_run *run);
 
 // Starts a thread for each stage, as a node would. cpus[i] is -1 for any CPU. NULL: see `error`.
-struct topology *run_start_stages(const struct run *run, const struct topology_stage *stages,
+struct topology *run_start_stages(const struct qualify_run *run, const struct topology_stage *stages,
                                   const int *cpus, uint32_t count, bool sleeps, char error[256]);
 void run_stop_stages(struct topology **topology); // *topology may be NULL, and then is
 int run_cpu(const struct config_cpus *cpus);      // of a stage of the first group, or -1
 // Replaces the thread that polls the exchange: by one like the port stage's, or by one that sleeps.
-void run_poll_exchange(struct run *run, bool as_stage);
+void run_poll_exchange(struct qualify_run *run, bool as_stage);
 
-void measure_network(struct run *run);
-void measure_disk(struct run *run);
-void measure_cpus(struct run *run);
-bool measure_cpus_check(const struct run *run, char error[256]); // may threads run on them?
-void measure_locks(struct run *run);
+void measure_network(struct qualify_run *run);
+void measure_disk(struct qualify_run *run);
+void measure_cpus(struct qualify_run *run);
+bool measure_cpus_check(const struct qualify_run *run, char error[256]); // may threads run on them?
+void measure_locks(struct qualify_run *run);
 
 #endif

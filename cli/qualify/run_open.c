@@ -22,7 +22,7 @@ static_assert(HOSTS_MAX == RAFT_NODES_MAX && CPUS_MAX == STAGES * WIRE_GROUPS_MA
                   CPU_ANY > CONFIG_CPU_MAX,
               "every configuration fits");
 
-static bool resolve_addresses(struct run *run, char error[256]) {
+static bool resolve_addresses(struct qualify_run *run, char error[256]) {
     struct addresses addresses = {0};
     uint64_t until_ns = run->started_ns + min_u64(run->wait_ns, NAMES_WAIT_NS);
     bool usable, pending;
@@ -43,7 +43,7 @@ static bool resolve_addresses(struct run *run, char error[256]) {
 }
 
 // data_dir may not exist yet. It will then be on the file system of the nearest directory above it.
-static bool find_directory(struct run *run, char error[256]) {
+static bool find_directory(struct qualify_run *run, char error[256]) {
     char *path = strcpy(run->directory, run->config.data_dir);
     struct stat ignored;
     while (lstat(path, &ignored) != 0 && errno == ENOENT && strcmp(path, ".") != 0) {
@@ -61,7 +61,7 @@ static bool find_directory(struct run *run, char error[256]) {
 
 // A second process on a card can take frames from the first one, so this comes before the port.
 // Nodes of release 0.6.0 reserve no port, but they lock their directory.
-static bool is_in_use(struct run *run, char error[256]) {
+static bool is_in_use(struct qualify_run *run, char error[256]) {
     char text[ENDPOINT_TEXT_BYTES];
     uint64_t endpoint = config_bound_endpoint(&run->config);
     if (in_use_directory(run->config.data_dir)) {
@@ -79,7 +79,7 @@ static bool is_in_use(struct run *run, char error[256]) {
 }
 
 // After a wrong argument, DPDK prints its usage to standard output, which is for the report.
-static bool open_ports(struct run *run, char error[256]) {
+static bool open_ports(struct qualify_run *run, char error[256]) {
     struct exchange *exchange = &run->exchange;
     int output = dup(STDOUT_FILENO);
     (void)dup2(STDERR_FILENO, STDOUT_FILENO);
@@ -98,7 +98,7 @@ static bool open_ports(struct run *run, char error[256]) {
 
 // A DPDK port asks whether another machine has its address. Our datagrams must wait for the answer:
 // the neighbours would learn from them to send that machine's frames here.
-static bool has_rival(struct run *run, char error[256]) {
+static bool has_rival(struct qualify_run *run, char error[256]) {
     struct exchange *exchange = &run->exchange;
     struct port *first = exchange->groups[0];
     char text[PORT_TEXT_BYTES];
@@ -120,7 +120,7 @@ static bool has_rival(struct run *run, char error[256]) {
     return false;
 }
 
-void run_close_port(struct run *run) {
+void run_close_port(struct qualify_run *run) {
     struct exchange *exchange = &run->exchange;
     while (exchange->group_count > 0) {
         struct port *port = exchange->groups[--exchange->group_count];
@@ -130,7 +130,7 @@ void run_close_port(struct run *run) {
     if (run->reservation >= 0) (void)close(run->reservation);
 }
 
-static void describe_host(struct run *run) {
+static void describe_host(struct qualify_run *run) {
     const struct config *config = &run->config;
     struct results *results = &run->results;
     char shared[WIRE_VALUE_MAX];
@@ -160,7 +160,7 @@ static void describe_host(struct run *run) {
                    run->directory);
 }
 
-static void prepare_meeting(struct run *run) {
+static void prepare_meeting(struct qualify_run *run) {
     const struct node_options *node = &run->config.node;
     const char *settings = run->results.says.settings;
     struct meeting *meeting = &run->exchange.meeting;
@@ -181,7 +181,7 @@ static void prepare_meeting(struct run *run) {
     exchange_begin(&run->exchange);
 }
 
-enum run_opening run_open(struct run *run, char error[256]) {
+enum run_opening run_open(struct qualify_run *run, char error[256]) {
     run->started_ns = node_clock_ns();
     run->reservation = -1;
     (void)cpus_leave_to_stages(&run->config);

@@ -10,13 +10,13 @@
 // write.
 #define LATE_NS (8 * SECOND_NS)
 
-bool run_pause(const struct run *run, uint64_t until_ns) {
+bool run_pause(const struct qualify_run *run, uint64_t until_ns) {
     if (run->stops || node_clock_ns() >= until_ns) return false;
     (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_NS}, NULL);
     return true;
 }
 
-uint64_t run_begin_step(struct run *run, enum step step, uint32_t thirtieths) {
+uint64_t run_begin_step(struct qualify_run *run, enum step step, uint32_t thirtieths) {
     uint64_t now_ns = node_clock_ns(), left_ns = run->end_ns - min_u64(run->end_ns, now_ns);
     uint64_t duration_ns =
         min_u64(run->measure_ns / 30 * thirtieths, left_ns - min_u64(left_ns, SECOND_NS));
@@ -25,7 +25,7 @@ uint64_t run_begin_step(struct run *run, enum step step, uint32_t thirtieths) {
     return duration_ns;
 }
 
-void run_finish_step(struct run *run, enum step step) {
+void run_finish_step(struct qualify_run *run, enum step step) {
     struct exchange *exchange = &run->exchange;
     bool finished = false;
     pthread_mutex_lock(&exchange->lock);
@@ -39,12 +39,12 @@ void run_finish_step(struct run *run, enum step step) {
     }
 }
 
-void run_fail(struct run *run, const char *why) {
+void run_fail(struct qualify_run *run, const char *why) {
     char *failure = run->results.says.failure;
     if (failure[0] == 0) (void)snprintf(failure, sizeof run->results.says.failure, "%s", why);
 }
 
-bool run_allows_cluster(struct run *run) {
+bool run_allows_cluster(struct qualify_run *run) {
     pthread_mutex_lock(&run->exchange.lock);
     bool allows = meeting_allows_cluster(&run->exchange.meeting);
     pthread_mutex_unlock(&run->exchange.lock);
@@ -61,7 +61,7 @@ int run_cpu(const struct config_cpus *cpus) {
     return cpus->count > 0 ? cpus->cpu[0] : -1;
 }
 
-struct topology *run_start_stages(const struct run *run, const struct topology_stage *stages,
+struct topology *run_start_stages(const struct qualify_run *run, const struct topology_stage *stages,
                                   const int *cpus, uint32_t count, bool sleeps, char error[256]) {
     struct topology *topology = topology_create();
     (void)snprintf(error, 256, "not enough memory for threads");
@@ -91,7 +91,7 @@ static int exchange_fd(void *context) {
     return port->ops->wait_fd(port);
 }
 
-void run_poll_exchange(struct run *run, bool as_stage) {
+void run_poll_exchange(struct qualify_run *run, bool as_stage) {
     const struct topology_stage stage = {
         .name = "port", .context = &run->exchange, .poll = poll_exchange, .wait_fd = exchange_fd};
     int cpu = as_stage ? run_cpu(&run->first.topology.port) : -1;

@@ -163,7 +163,7 @@ static const char *apply_setting(struct changes *changes, const struct setting *
     return strerror(error);
 }
 
-void changes_apply(struct changes *changes, const struct report *report) {
+void changes_apply(struct changes *changes, const struct tune_report *report) {
     for (const struct check *check = report->first; check; check = check->next) {
         if (check->refusal) {
             changes->refused = true;

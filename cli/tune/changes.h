@@ -19,7 +19,7 @@ struct changes {
 
 // Locks the record and reads it. Returns EXIT_DONE, or prints an error. Call changes_close() in both cases.
 enum exit_status changes_open(struct changes *changes, const char *root);
-void changes_apply(struct changes *changes, const struct report *report);
+void changes_apply(struct changes *changes, const struct tune_report *report);
 // What cannot be restored stays in the record.
 void changes_undo(struct changes *changes);
 void changes_close(struct changes *changes);

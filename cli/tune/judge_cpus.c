@@ -19,7 +19,7 @@ static cpu_set_t without(const cpu_set_t *set, const cpu_set_t *others) {
 
 static void judge_pinning(const struct config *config, const cpu_set_t *pinned,
                           const cpu_set_t *usable, struct check *check,
-                          const struct report *report) {
+                          const struct tune_report *report) {
     cpu_set_t missing = without(pinned, usable);
     if (CPU_COUNT(&missing) > 0) {
         check->current =
@@ -37,7 +37,7 @@ static void judge_pinning(const struct config *config, const cpu_set_t *pinned,
 }
 
 static void judge_isolation(const struct cpu_facts *cpus, const cpu_set_t *pinned,
-                            const cpu_set_t *others, struct report *report) {
+                            const cpu_set_t *others, struct tune_report *report) {
     struct check *check = report_add(report, "cpu.isolation", NULL, text_cpus(pinned));
     cpu_set_t isolated;
     if (!check_cpus(check, cpus->isolated, &isolated)) return;
@@ -59,7 +59,7 @@ static void judge_isolation(const struct cpu_facts *cpus, const cpu_set_t *pinne
 }
 
 static void judge_siblings(const struct cpu_facts *cpus, const cpu_set_t *pinned,
-                           struct report *report) {
+                           struct tune_report *report) {
     struct check *check = report_add(report, "cpu.siblings", NULL, "one thread on each core");
     check->current = check->wanted;
     for (int cpu = 0; cpu < CPU_SETSIZE; cpu++) {
@@ -75,7 +75,7 @@ static void judge_siblings(const struct cpu_facts *cpus, const cpu_set_t *pinned
 }
 
 static void judge_governor(const struct cpu_facts *cpus, const cpu_set_t *used,
-                           struct report *report) {
+                           struct tune_report *report) {
     struct check *check = report_add(report, "cpu.governor", NULL, "performance");
     const char *slow = NULL, *numbers = NULL;
     check->current = "none: the kernel does not set the frequency";
@@ -99,7 +99,7 @@ static void judge_governor(const struct cpu_facts *cpus, const cpu_set_t *used,
 }
 
 static void judge_irqs(const struct cpu_facts *cpus, const cpu_set_t *pinned,
-                       const cpu_set_t *others, struct report *report) {
+                       const cpu_set_t *others, struct tune_report *report) {
     struct check *check = report_add(report, "cpu.interrupts", NULL, "none on the node's CPUs");
     cpu_set_t isolated, set;
     format_cpus(cpus->isolated.text, &isolated);
@@ -124,7 +124,7 @@ static void judge_irqs(const struct cpu_facts *cpus, const cpu_set_t *pinned,
 }
 
 // The main thread needs some time too, so the quota must be above the number of polling threads.
-static void judge_quota(const struct cpu_facts *cpus, uint32_t threads, struct report *report) {
+static void judge_quota(const struct cpu_facts *cpus, uint32_t threads, struct tune_report *report) {
     struct check *check =
         report_add(report, "cpu.quota", NULL, text_of("none, or above %u%%", 100 * threads));
     uint64_t lowest = UINT64_MAX;
@@ -174,7 +174,7 @@ static void judge_numa(struct check *check, struct fact numa, const struct cpu_f
 }
 
 static void judge_places(const struct config *config, const struct facts *facts,
-                         const cpu_set_t *pinned, struct report *report) {
+                         const cpu_set_t *pinned, struct tune_report *report) {
     static const char wanted[] = "the same NUMA node";
     cpu_set_t at_card = {0}, at_disk = {0};
     add_cpus(&at_card, &config->topology.port);
@@ -191,7 +191,7 @@ static void judge_places(const struct config *config, const struct facts *facts,
                    facts->disk.drives[i].numa, &facts->cpus, &at_disk);
 }
 
-void judge_cpus(const struct config *config, const struct facts *facts, struct report *report) {
+void judge_cpus(const struct config *config, const struct facts *facts, struct tune_report *report) {
     const struct cpu_facts *cpus = &facts->cpus;
     struct check *check = report_add(report, "cpu.pinning", NULL, "cores of its own");
     cpu_set_t pinned = {0}, online, usable;

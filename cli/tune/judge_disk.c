@@ -13,7 +13,7 @@ static bool is_in_memory(const struct mount *mount) {
 }
 
 // With durability = memory, only the term and the vote are at stake.
-static enum grade grade_of_loss(const struct config *config) {
+static enum tune_grade grade_of_loss(const struct config *config) {
     return config->durability == CONFIG_DISK ? GRADE_BROKEN : GRADE_IMPROVABLE;
 }
 
@@ -44,7 +44,7 @@ static void judge_file_system(const struct config *config, const struct mount *m
 
 // "write through" only means that the kernel sends no flushes. It does not turn the cache off.
 static void judge_cache(const struct config *config, const struct drive *drive,
-                        struct report *report) {
+                        struct tune_report *report) {
     struct check *check =
         report_add(report, "disk.write_cache", drive->name, "flushed, or not volatile");
     const char *assumed = drive->write_cache.text, *reported = drive->cache_type.text;
@@ -64,7 +64,7 @@ static void judge_cache(const struct config *config, const struct drive *drive,
 }
 
 static void judge_space(const struct config *config, const struct disk_facts *disk,
-                        struct report *report) {
+                        struct tune_report *report) {
     uint64_t log =
         (uint64_t)config->node.segment_bytes * config->node.segment_count * config->groups;
     uint64_t missing = config->durability == CONFIG_DISK ? log - min_u64(log, disk->log_bytes) : 0;
@@ -78,7 +78,7 @@ static void judge_space(const struct config *config, const struct disk_facts *di
 }
 
 static void judge_sharing(const struct config *config, const struct disk_facts *disk,
-                          struct report *report) {
+                          struct tune_report *report) {
     struct check *check = report_add(report, "disk.shared_blocks", NULL, "none");
     if (disk->shared_files) {
         bool xfs = strcmp(disk->mount.type, "xfs") == 0;
@@ -97,7 +97,7 @@ static void judge_sharing(const struct config *config, const struct disk_facts *
 }
 
 static void judge_writes(const struct config *config, const struct disk_facts *disk,
-                         struct report *report) {
+                         struct tune_report *report) {
     struct check *check =
         report_add(report, "disk.synced_write", NULL,
                    text_of("a median below %u ms", (unsigned)(WRITE_GOOD_NS / MS_NS)));
@@ -116,7 +116,7 @@ static void judge_writes(const struct config *config, const struct disk_facts *d
                    NULL);
 }
 
-void judge_disk(const struct config *config, const struct disk_facts *disk, struct report *report) {
+void judge_disk(const struct config *config, const struct disk_facts *disk, struct tune_report *report) {
     struct check *check = report_add(report, "disk.file_system", NULL, "ext4 or xfs");
     if (!disk->mount.type)
         return check_unknown(check, disk->directory.text ? disk->mounts : disk->directory);

@@ -30,7 +30,7 @@ static const char *missing_packages(const struct net_facts *net, const char *ven
 }
 
 static void judge_pci_driver(const struct net_facts *net, const struct card *card,
-                             struct report *report) {
+                             struct tune_report *report) {
     struct check *check = report_add(report, "net.dpdk_driver", card->name, "installed");
     if (!check_word(check, card->model)) return;
     check->current = card->dpdk_driver;
@@ -45,7 +45,7 @@ static void judge_pci_driver(const struct net_facts *net, const struct card *car
 }
 
 static void judge_virtual_driver(const struct net_facts *net, const struct card *card,
-                                 const char *name, struct report *report) {
+                                 const char *name, struct tune_report *report) {
     struct check *check = report_add(report, "net.dpdk_driver", card->name, "installed");
     check->current = name;
     if (is_installed(net, name)) return;
@@ -62,7 +62,7 @@ static const char *firmware_package(const struct driver *driver, unsigned abi) {
 
 static void judge_firmware(const struct net_facts *net, const struct card *card,
                            const struct driver *driver, const char *arguments,
-                           struct report *report) {
+                           struct tune_report *report) {
     const char *named = format_argument(arguments, "ddp_pkg_file");
     const char *safe_mode = format_argument(arguments, "safe-mode-support");
     const char *packed = card->packed_firmware, *package = firmware_package(driver, net->abi);
@@ -71,7 +71,7 @@ static void judge_firmware(const struct net_facts *net, const struct card *card,
                    named ? text_shown(named) : text_of("/lib/firmware/%s", driver->firmware));
     check->current = card->firmware ? card->firmware : packed ? packed : "missing";
     if (card->firmware) return;
-    enum grade grade = safe_mode && strcmp(safe_mode, "1") == 0 ? GRADE_IMPROVABLE : GRADE_BROKEN;
+    enum tune_grade grade = safe_mode && strcmp(safe_mode, "1") == 0 ? GRADE_IMPROVABLE : GRADE_BROKEN;
     if (packed)
         check_fail(
             check, grade, "This build of DPDK cannot read compressed firmware.",
@@ -91,7 +91,7 @@ static void judge_firmware(const struct net_facts *net, const struct card *card,
 }
 
 static void judge_latency(const struct card *card, const struct driver *driver,
-                          const char *arguments, struct report *report) {
+                          const char *arguments, struct tune_report *report) {
     struct check *check = report_add(report, "net.latency", card->name, driver->latency);
     const char *key = text_split(driver->latency, "=").at[0];
     const char *value = format_argument(arguments, key);
@@ -124,7 +124,7 @@ bool allows_physical_addresses(const struct service_facts *service) {
 
 // The operator's own drop-ins count too, so this looks for a setting instead of a file's name.
 static void judge_drop_in(const struct service_facts *service, const struct card *card,
-                          const char *virtual, struct report *report) {
+                          const char *virtual, struct tune_report *report) {
     const char *name = virtual ? text_of("%s.conf", virtual)
                        : card_driver_beside_kernel(card->vendor.text, NULL) ? "mlx5.conf"
                                                                             : "vfio-pci.conf";
@@ -140,7 +140,7 @@ static void judge_drop_in(const struct service_facts *service, const struct card
                drop_in_command(service, name));
 }
 
-void judge_drivers(const struct net_facts *net, uint32_t index, struct report *report) {
+void judge_drivers(const struct net_facts *net, uint32_t index, struct tune_report *report) {
     const struct card *card = &net->cards[index];
     const struct eal_card *given = &net->eal.cards[index];
     const struct driver *driver = card_driver_named(card->dpdk_driver);

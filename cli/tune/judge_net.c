@@ -19,7 +19,7 @@ static bool is(struct fact fact, const char *words) {
 
 // ---------------------------------------------------------------- interfaces
 
-static void judge_link(const struct interface *interface, struct report *report) {
+static void judge_link(const struct interface *interface, struct tune_report *report) {
     struct check *check = report_add(report, "net.link", interface->name, "up");
     uint64_t flags, carrier;
     if (!format_hex(interface->flags.text, &flags)) return check_unknown(check, interface->flags);
@@ -35,7 +35,7 @@ static void judge_link(const struct interface *interface, struct report *report)
     }
 }
 
-static void judge_mtu(const struct interface *interface, bool xdp, struct report *report) {
+static void judge_mtu(const struct interface *interface, bool xdp, struct tune_report *report) {
     struct check *check =
         report_add(report, "net.mtu", interface->name, text_of("%u or more", MTU_WHOLE));
     uint64_t mtu;
@@ -56,7 +56,7 @@ static void judge_mtu(const struct interface *interface, bool xdp, struct report
 }
 
 static void judge_shared(const struct config *config, const struct card *card,
-                         struct report *report) {
+                         struct tune_report *report) {
     const struct interface *interface = &card->interface;
     struct check *check = report_add(report, "net.shared", interface->name, "only for the node");
     if (!interface->flags.text) return check_unknown(check, interface->flags);
@@ -74,7 +74,7 @@ static void judge_shared(const struct config *config, const struct card *card,
 }
 
 static void judge_xdp(const struct config *config, const struct interface *interface,
-                      struct report *report) {
+                      struct tune_report *report) {
     struct check *check =
         report_add(report, "net.queues", interface->name, text_of("%u", config->groups));
     if (interface->receive_queues == 0)
@@ -94,7 +94,7 @@ static void judge_xdp(const struct config *config, const struct interface *inter
 
 // af_packet spreads the frames over all its queues. af_xdp leaves its further queues unused.
 static void judge_vdev(const struct config *config, const struct eal_card *card,
-                       struct report *report) {
+                       struct tune_report *report) {
     if (card->queues == config->groups || (card->xdp && card->queues > config->groups)) return;
     const char *wanted = text_of("%s=%u", card->queue_key, config->groups);
     struct check *check = report_add(report, "net.vdev", card->interface, wanted);
@@ -108,7 +108,7 @@ static void judge_vdev(const struct config *config, const struct eal_card *card,
 }
 
 static void judge_buffer(const char *name, struct fact limit, uint32_t bytes,
-                         struct report *report) {
+                         struct tune_report *report) {
     struct check *check = report_add(report, name, NULL, text_of("%u or more", bytes));
     uint64_t allowed;
     if (!check_number(check, limit, &allowed)) return;
@@ -156,7 +156,7 @@ static bool lacks_addresses(const struct net_facts *net) {
 
 // Returns whether vfio-pci can use the card.
 static bool judge_iommu(const struct net_facts *net, const struct card *card,
-                        struct report *report) {
+                        struct tune_report *report) {
     struct check *check = report_add(report, "net.iommu", card->name, "a group of its own");
     if (!card->group.text && card->group.error != ENOENT) {
         check_unknown(check, card->group);
@@ -180,7 +180,7 @@ static bool judge_iommu(const struct net_facts *net, const struct card *card,
 }
 
 static void judge_modules(const struct net_facts *net, const struct card *card,
-                          struct report *report) {
+                          struct tune_report *report) {
     struct check *check = report_add(report, "net.modules", card->name, "loaded");
     const char *missing = net->has_vfio_pci ? NULL : "vfio-pci";
     if (!net->has_vfio_iommu && !is(net->no_iommu_mode, "Y"))
@@ -190,7 +190,7 @@ static void judge_modules(const struct net_facts *net, const struct card *card,
 }
 
 static void judge_binding(const struct net_facts *net, const struct card *card, struct check *check,
-                          struct report *report) {
+                          struct tune_report *report) {
     const char *bind = text_of("dpdk-devbind.py --bind=vfio-pci %s", card->name);
     bool has_iommu = judge_iommu(net, card, report);
     if (is(card->driver, "igb_uio uio_pci_generic"))
@@ -214,7 +214,7 @@ static void judge_binding(const struct net_facts *net, const struct card *card, 
 
 // The service loads the modules of ConnectX by itself, so their absence need not stop a node.
 static void judge_verbs(const struct card *card, const struct driver *driver,
-                        struct report *report) {
+                        struct tune_report *report) {
     struct check *check = report_add(report, "net.modules", card->name, "loaded");
     check->current = card->has_verbs ? "loaded" : text_of("not loaded: %s", driver->verbs);
     if (!card->has_verbs)
@@ -224,7 +224,7 @@ static void judge_verbs(const struct card *card, const struct driver *driver,
 
 // Returns whether the kernel keeps the card's interface. Otherwise only DPDK can see the link.
 static bool judge_pci(const struct net_facts *net, const struct card *card, struct check *check,
-                      struct report *report) {
+                      struct tune_report *report) {
     if (!check_word(check, card->class) || !check_word(check, card->vendor) ||
         (card->driver.error != ENOENT && !check_word(check, card->driver)))
         return false;
@@ -247,7 +247,7 @@ static bool judge_pci(const struct net_facts *net, const struct card *card, stru
 }
 
 static void judge_card(const struct config *config, const struct net_facts *net,
-                       const struct card *card, struct report *report) {
+                       const struct card *card, struct tune_report *report) {
     struct check *check =
         report_add(report, card->pci ? "net.driver" : "net.card", card->name, "present");
     struct fact all = card->pci ? net->pci_bus : net->classes;
@@ -269,7 +269,7 @@ static void judge_card(const struct config *config, const struct net_facts *net,
 }
 
 // Returns whether an earlier virtual device has the interface of this one.
-static bool judge_twin(const struct net_facts *net, uint32_t index, struct report *report) {
+static bool judge_twin(const struct net_facts *net, uint32_t index, struct tune_report *report) {
     const struct card *card = &net->cards[index];
     uint32_t first = 0;
     while (first < index && strcmp(net->cards[first].name, card->name) != 0) first++;
@@ -281,7 +281,7 @@ static bool judge_twin(const struct net_facts *net, uint32_t index, struct repor
     return true;
 }
 
-void judge_net(const struct config *config, const struct net_facts *net, struct report *report) {
+void judge_net(const struct config *config, const struct net_facts *net, struct tune_report *report) {
     if (net->lost) {
         struct check *check = report_add(report, "net.card", NULL, "present");
         check->grade = GRADE_UNKNOWN;

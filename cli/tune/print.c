@@ -52,10 +52,10 @@ static void print_stage(const char *name, const struct config_cpus *cpus) {
     (void)putchar('\n');
 }
 
-static void print_report(const struct report *report) {
+static void print_report(const struct tune_report *report) {
     for (const struct check *check = report->first; check; check = check->next) print_check(check);
     for (uint32_t i = 0; i < report->suggestion_count; i++) {
-        const struct suggestion *line = &report->suggestions[i];
+        const struct tune_suggestion *line = &report->suggestions[i];
         (void)printf("\n; %s\n[%s]\n%s = %s\n", line->why, line->section, line->key, line->value);
     }
     if (report->proposes) {
@@ -66,7 +66,7 @@ static void print_report(const struct report *report) {
     } else if (!report->partial) {
         (void)puts("\nNo [topology] is proposed: too few spare cores were found.");
     }
-    for (enum grade grade = 0; grade < GRADES; grade++)
+    for (enum tune_grade grade = 0; grade < GRADES; grade++)
         (void)printf("%s%u %s", grade ? ", " : "\n", report_count(report, grade),
                      grades[grade].words);
     (void)puts(".");
@@ -81,10 +81,10 @@ static json_t *stage_json(const struct config_cpus *cpus) {
     return list;
 }
 
-static json_t *suggestions_json(const struct report *report) {
+static json_t *suggestions_json(const struct tune_report *report) {
     json_t *list = json_array();
     for (uint32_t i = 0; i < report->suggestion_count; i++) {
-        const struct suggestion *line = &report->suggestions[i];
+        const struct tune_suggestion *line = &report->suggestions[i];
         json_array_append_new(list,
                               json_pack("{s:s, s:s, s:s, s:s}", "section", line->section, "key",
                                         line->key, "value", line->value, "advice", line->why));
@@ -92,7 +92,7 @@ static json_t *suggestions_json(const struct report *report) {
     return list;
 }
 
-static json_t *report_json(const struct report *report) {
+static json_t *report_json(const struct tune_report *report) {
     json_t *checks = json_array();
     for (const struct check *check = report->first; check; check = check->next)
         json_array_append_new(
@@ -110,7 +110,7 @@ static json_t *report_json(const struct report *report) {
                      suggestions_json(report));
 }
 
-void print_result(const struct report *report, json_t *changes) {
+void print_result(const struct tune_report *report, json_t *changes) {
     if (output_manner.format == OUTPUT_JSON) {
         json_t *result = report ? report_json(report) : json_object();
         if (changes) json_object_set(result, "changes", changes);

@@ -6,6 +6,6 @@
 #include "report.h"
 
 // `report` is NULL after --undo. `changes` is NULL, or `done` of struct changes.
-void print_result(const struct report *report, json_t *changes);
+void print_result(const struct tune_report *report, json_t *changes);
 
 #endif

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-struct check *report_add(struct report *report, const char *name, const char *subject,
+struct check *report_add(struct tune_report *report, const char *name, const char *subject,
                          const char *wanted) {
     struct check *check = text_allocate(1, sizeof *check);
     *check = (struct check){.name = name, .subject = subject, .current = "", .wanted = wanted};
@@ -11,7 +11,7 @@ struct check *report_add(struct report *report, const char *name, const char *su
     return report->last = check;
 }
 
-void report_keep(struct report *report, const char *name) {
+void report_keep(struct tune_report *report, const char *name) {
     struct check **at = &report->first;
     report->last = NULL;
     while (*at) {
@@ -27,14 +27,14 @@ void report_keep(struct report *report, const char *name) {
     report->suggestion_count = 0;
 }
 
-uint32_t report_count(const struct report *report, enum grade grade) {
+uint32_t report_count(const struct tune_report *report, enum tune_grade grade) {
     uint32_t count = 0;
     for (const struct check *check = report->first; check; check = check->next)
         count += check->grade == grade;
     return count;
 }
 
-void check_fail(struct check *check, enum grade grade, const char *advice, const char *command) {
+void check_fail(struct check *check, enum tune_grade grade, const char *advice, const char *command) {
     check->grade = grade;
     check->advice = advice;
     if (command) check->command = command;

@@ -6,7 +6,7 @@
 
 #include "facts.h"
 
-enum grade { GRADE_OK, GRADE_IMPROVABLE, GRADE_BROKEN, GRADE_UNKNOWN, GRADES };
+enum tune_grade { GRADE_OK, GRADE_IMPROVABLE, GRADE_BROKEN, GRADE_UNKNOWN, GRADES };
 
 // What --apply does: it writes a value to a file, or gives a PCI device to a driver.
 struct setting {
@@ -21,7 +21,7 @@ struct check {
     struct check *next;
     const char *name;    // never changes: "net.mtu"
     const char *subject; // "eth0". NULL: the host
-    enum grade grade;
+    enum tune_grade grade;
     const char *current, *wanted;
     const char *advice;  // sentences, or NULL
     const char *command; // for a shell of root, or NULL
@@ -29,25 +29,25 @@ struct check {
     const char *refusal; // why --apply does not run the command. NULL: it does, or never would
 };
 
-struct report {
+struct tune_report {
     struct check *first, *last;
     bool partial;  // it has only some checks, and no proposal
     bool proposes; // false: the host has no cores to spare, or they are not known
     struct config_cpus port, consensus, wal;
     uint32_t suggestion_count;
-    struct suggestion { // a line for the configuration
+    struct tune_suggestion { // a line for the configuration
         const char *section, *key, *value, *why;
     } suggestions[2];
 };
 
 // Adds a check whose grade is ok.
-struct check *report_add(struct report *report, const char *name, const char *subject,
+struct check *report_add(struct tune_report *report, const char *name, const char *subject,
                          const char *wanted);
 // Removes the checks that do not have this name, or are not in this family ("net").
-void report_keep(struct report *report, const char *name);
-uint32_t report_count(const struct report *report, enum grade grade);
+void report_keep(struct tune_report *report, const char *name);
+uint32_t report_count(const struct tune_report *report, enum tune_grade grade);
 
-void check_fail(struct check *check, enum grade grade, const char *advice, const char *command);
+void check_fail(struct check *check, enum tune_grade grade, const char *advice, const char *command);
 // The fact could not be read, or not be understood.
 void check_unknown(struct check *check, struct fact fact);
 // These make the check unknown and return false if the fact does not have this form.
@@ -58,16 +58,16 @@ bool check_word(struct check *check, struct fact fact);
 struct setting *check_set(struct check *check, const char *path, const char *from, const char *to);
 void check_write(struct check *check, const char *path, const char *from, const char *to);
 
-void layout_propose(const struct config *config, const struct facts *facts, struct report *report);
-void layout_suggest(const struct config *config, const struct facts *facts, struct report *report);
+void layout_propose(const struct config *config, const struct facts *facts, struct tune_report *report);
+void layout_suggest(const struct config *config, const struct facts *facts, struct tune_report *report);
 // These come after the proposal.
-void judge_cpus(const struct config *config, const struct facts *facts, struct report *report);
-void judge_net(const struct config *config, const struct net_facts *net, struct report *report);
+void judge_cpus(const struct config *config, const struct facts *facts, struct tune_report *report);
+void judge_net(const struct config *config, const struct net_facts *net, struct tune_report *report);
 // These belong to judge_net().
-void judge_drivers(const struct net_facts *net, uint32_t index, struct report *report);
+void judge_drivers(const struct net_facts *net, uint32_t index, struct tune_report *report);
 bool allows_physical_addresses(const struct service_facts *service);
 const char *drop_in_command(const struct service_facts *service, const char *name); // installs it
-void judge_disk(const struct config *config, const struct disk_facts *disk, struct report *report);
-void judge_system(const struct config *config, const struct facts *facts, struct report *report);
+void judge_disk(const struct config *config, const struct disk_facts *disk, struct tune_report *report);
+void judge_system(const struct config *config, const struct facts *facts, struct tune_report *report);
 
 #endif

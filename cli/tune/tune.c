@@ -34,13 +34,13 @@ static const struct option_spec options[] = {
     {0},
 };
 
-static struct report examine(const struct source *source, const char *only) {
+static struct tune_report examine(const struct source *source, const char *only) {
     struct facts *facts = text_allocate(1, sizeof *facts);
     read_cpus(source, &facts->cpus);
     read_net(source, &facts->net);
     read_disk(source, &facts->disk);
     read_system(source, &facts->net, &facts->system);
-    struct report report = {0};
+    struct tune_report report = {0};
     layout_propose(source->config, facts, &report);
     layout_suggest(source->config, facts, &report);
     judge_cpus(source->config, facts, &report);
@@ -51,7 +51,7 @@ static struct report examine(const struct source *source, const char *only) {
     return report;
 }
 
-static enum exit_status status_of_report(const struct report *report, bool strict) {
+static enum exit_status status_of_report(const struct tune_report *report, bool strict) {
     if (report_count(report, GRADE_BROKEN) > 0 ||
         (strict && report_count(report, GRADE_IMPROVABLE) > 0))
         return EXIT_UNHEALTHY;
@@ -68,7 +68,7 @@ static enum exit_status no_such_check(const char *only) {
 
 static enum exit_status apply(const struct source *source, const struct tune_options *given,
                               struct changes *changes) {
-    struct report report = examine(source, given->only);
+    struct tune_report report = examine(source, given->only);
     if (!report.first) return no_such_check(given->only);
     changes_apply(changes, &report);
     report = examine(source, given->only);
@@ -122,7 +122,7 @@ static enum exit_status tune(const struct tune_options *given) {
     if (mistake || (!given->undo && !(source.config = read_config(given->config))))
         return EXIT_USAGE;
     if (given->apply || given->undo) return change_host(&source, given);
-    struct report report = examine(&source, given->only);
+    struct tune_report report = examine(&source, given->only);
     if (!report.first) return no_such_check(given->only);
     print_result(&report, NULL);
     return status_of_report(&report, given->strict);

@@ -18,7 +18,7 @@ static void ask_page(struct node_cards *node) {
 }
 
 // True: the card has more counters.
-static bool take_counters(struct card *card, const struct wire_card_page *page, uint32_t count) {
+static bool take_counters(struct node_card *card, const struct wire_card_page *page, uint32_t count) {
     if (!card->counters) card->counters = calloc(WIRE_CARD_COUNTERS_MAX, sizeof *card->counters);
     if (!card->counters) output_no_memory();
     count = min_u32(count, WIRE_CARD_COUNTERS_MAX - card->counter_count);
@@ -29,7 +29,7 @@ static bool take_counters(struct card *card, const struct wire_card_page *page, 
 
 static void on_page(void *context, const struct conclave_result *result) {
     struct node_cards *node = context;
-    struct card *card = &node->list[node->asked];
+    struct node_card *card = &node->list[node->asked];
     struct wire_card_page page;
     node->from->open = false;
     node->status = result->status;
@@ -97,7 +97,7 @@ void cards_summarize(const struct node_cards *node, struct cell cells[4]) {
     }
 }
 
-static json_t *counters_json(const struct card *card) {
+static json_t *counters_json(const struct node_card *card) {
     json_t *object = json_object();
     for (uint32_t i = 0; i < card->counter_count; i++) {
         json_t *value = json_integer((json_int_t)min_u64(card->counters[i].value, INT64_MAX));
@@ -106,7 +106,7 @@ static json_t *counters_json(const struct card *card) {
     return object;
 }
 
-static json_t *card_json(const struct node_cards *node, const struct card *card) {
+static json_t *card_json(const struct node_cards *node, const struct node_card *card) {
     const struct wire_card *facts = &card->facts;
     // clang-format off
     return json_pack("{si ss ss so ss? ss? ss? so*}",
@@ -124,7 +124,7 @@ static json_t *card_json(const struct node_cards *node, const struct card *card)
 #define EACH_CARD(cards, all, node, card)                                                          \
     for (const struct node_cards *node = (cards)->nodes; node < (cards)->nodes + (cards)->count;   \
          node++)                                                                                   \
-        for (const struct card *card = node->list;                                                 \
+        for (const struct node_card *card = node->list;                                                 \
              ((all) || node->from->named) && card < node->list + node->count; card++)
 
 json_t *cards_json(const struct cards *cards, bool all) {

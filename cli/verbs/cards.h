@@ -12,7 +12,7 @@ struct node_cards {
     bool wants_counters;
     enum conclave_status status; // of the last answer
     uint32_t count;
-    struct card {
+    struct node_card {
         struct wire_card facts;
         uint32_t counter_count;
         struct wire_card_counter *counters; // owned

@@ -98,7 +98,7 @@ static int run_for(struct watch *watch, const struct cell *cells, const struct c
         int came = loop_signal(&watch->loop);
         if (!came || came == SIGCHLD) continue;
         ending = came;
-        struct job job = job_of_this_process();
+        struct posix_job job = job_of_this_process();
         if (!descendants_signal(came, watch->loop.typed ? REACH_OTHER_GROUPS : REACH_SESSION, &job))
             (void)kill(process, came);
     }

@@ -10,7 +10,7 @@
 
 struct fenced_write {
     struct engine_writes *writes;
-    struct link link; // in writes.open or writes.free
+    struct list_link link; // in writes.open or writes.free
     engine_done_fn done;
     void *context;
     uint32_t count;

@@ -28,7 +28,7 @@
 #define SLEEPER_BUCKETS 256u
 
 struct sleeper {      // a thread in background_await()
-    struct link link; // in background.sleepers or .woken
+    struct list_link link; // in background.sleepers or .woken
     pthread_t thread;
     pthread_cond_t woken;
 };
@@ -200,7 +200,7 @@ void background_wake(struct background *background, pthread_t thread) {
 }
 
 static void announce_progress(struct background *background) {
-    for (struct link *link; (link = list_pop(&background->woken)) != NULL;)
+    for (struct list_link *link; (link = list_pop(&background->woken)) != NULL;)
         (void)pthread_cond_signal(&OBJECT_OF(link, sleeper, link)->woken);
     (void)pthread_cond_broadcast(&background->processed);
 }

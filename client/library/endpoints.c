@@ -76,7 +76,7 @@ bool endpoints_parse_one(const char *text, uint64_t timeout_ns, uint64_t *endpoi
            set_error(error, "is not the address of one machine", text, EXAMPLE);
 }
 
-static bool parse_one(struct endpoints *endpoints, const char *text, size_t length, char *error) {
+static bool parse_one(struct handle_endpoints *endpoints, const char *text, size_t length, char *error) {
     uint32_t index = endpoints->count;
     if (index == ENGINE_ENDPOINTS_MAX) {
         (void)snprintf(
@@ -94,7 +94,7 @@ static bool parse_one(struct endpoints *endpoints, const char *text, size_t leng
     return check_form(name, &endpoints->parsed[index], error);
 }
 
-static bool take_address(struct endpoints *endpoints, uint32_t index, char *error) {
+static bool take_address(struct handle_endpoints *endpoints, uint32_t index, char *error) {
     const char *name = endpoints->name[index];
     const struct host_port *parsed = &endpoints->parsed[index];
     uint64_t *address = &endpoints->address[index];
@@ -109,7 +109,7 @@ static bool take_address(struct endpoints *endpoints, uint32_t index, char *erro
     return true;
 }
 
-static bool resolve_all(struct endpoints *endpoints, char *error) {
+static bool resolve_all(struct handle_endpoints *endpoints, char *error) {
     struct names_patience patience = {.limit_ns = endpoints->timeout_ns,
                                       .others_ns =
                                           min_u64(OTHER_NAMES_NS, endpoints->timeout_ns / 4)};
@@ -124,9 +124,9 @@ static bool resolve_all(struct endpoints *endpoints, char *error) {
     return any;
 }
 
-bool endpoints_parse(struct endpoints *endpoints, const char *text, uint64_t timeout_ns,
+bool endpoints_parse(struct handle_endpoints *endpoints, const char *text, uint64_t timeout_ns,
                      char error[CONCLAVE_ERROR_BYTES]) {
-    *endpoints = (struct endpoints){.timeout_ns = timeout_ns};
+    *endpoints = (struct handle_endpoints){.timeout_ns = timeout_ns};
     if (!text || !*text) {
         (void)snprintf(error, CONCLAVE_ERROR_BYTES,
                        "The list of endpoints is empty: list the nodes as HOST:PORT,HOST:PORT,...");
@@ -150,12 +150,12 @@ bool endpoints_parse(struct endpoints *endpoints, const char *text, uint64_t tim
     }
 }
 
-void endpoints_copy(struct endpoints *endpoints, const struct endpoints *model) {
+void endpoints_copy(struct handle_endpoints *endpoints, const struct handle_endpoints *model) {
     *endpoints = *model;
     endpoints->lookup = (struct names_lookup){0};
 }
 
-void endpoints_refresh(struct endpoints *endpoints, struct engine *engine, uint64_t now_ns) {
+void endpoints_refresh(struct handle_endpoints *endpoints, struct engine *engine, uint64_t now_ns) {
     struct resolved result;
     for (uint32_t i = 0; i < endpoints->count; i++)
         if (endpoints->lookup.jobs[i] && names_take(&endpoints->lookup, i, &result) &&

@@ -7,7 +7,7 @@
 
 #define ENDPOINT_NAME_BYTES 262 // a DNS name has at most 253, then ":65535"
 
-struct endpoints {
+struct handle_endpoints {
     uint32_t count;
     bool unresolved; // endpoints_parse() failed only because no name resolves
     bool has_names;
@@ -24,14 +24,14 @@ struct endpoints {
 
 // Waits at most timeout_ns for host names, and only briefly once one endpoint has an address. At least one
 // must have one. False: `error` contains a sentence. In both cases, call names_end() later.
-bool endpoints_parse(struct endpoints *endpoints, const char *text, uint64_t timeout_ns,
+bool endpoints_parse(struct handle_endpoints *endpoints, const char *text, uint64_t timeout_ns,
                      char error[CONCLAVE_ERROR_BYTES]);
 // Takes the names of another handle, with the addresses that it has found. Never blocks.
-void endpoints_copy(struct endpoints *endpoints, const struct endpoints *model);
+void endpoints_copy(struct handle_endpoints *endpoints, const struct handle_endpoints *model);
 // Like endpoints_parse(), for a single node.
 bool endpoints_parse_one(const char *text, uint64_t timeout_ns, uint64_t *endpoint,
                          char error[CONCLAVE_ERROR_BYTES]);
 // Gives the results of finished lookups to the engine. While no node answers, begins new ones. Never blocks.
-void endpoints_refresh(struct endpoints *endpoints, struct engine *engine, uint64_t now_ns);
+void endpoints_refresh(struct handle_endpoints *endpoints, struct engine *engine, uint64_t now_ns);
 
 #endif

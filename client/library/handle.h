@@ -68,7 +68,7 @@ struct conclave {
     atomic_bool has_kept; // an acquire has had keep_ms
     bool closing; // conclave_close() gives back locks, and callbacks hear only CONCLAVE_CLOSED
     bool closed;
-    struct owner owner; // the process that uses this handle
+    struct handle_owner owner; // the process that uses this handle
     bool borrowed;      // the transport still belongs to the parent process: don't use it
     bool calling_back;  // inside conclave_process(), which sends at its end
     bool batching;      // after conclave_batch_begin()
@@ -91,7 +91,7 @@ struct conclave {
     void (*on_taken)(void *context, const char *name, uint64_t token, enum conclave_status reason);
     void *context;          // for both
     uint64_t guarded_token; // see announce.h
-    struct endpoints endpoints;
+    struct handle_endpoints endpoints;
     char user_name[HANDLE_USER_BYTES];
 };
 

@@ -5,7 +5,7 @@
 
 #define PAGE_BYTES 4096u // less than a page would do; the kernel rounds up
 
-void owner_take(struct owner *owner) {
+void owner_take(struct handle_owner *owner) {
     owner->process = getpid();
     if (!owner->mark) {
         void *page =
@@ -20,7 +20,7 @@ void owner_take(struct owner *owner) {
     atomic_store(owner->mark, 1);
 }
 
-void owner_end(struct owner *owner) {
+void owner_end(struct handle_owner *owner) {
     if (owner->mark) (void)munmap(owner->mark, PAGE_BYTES);
     owner->mark = NULL;
 }

@@ -11,16 +11,16 @@
 #include <sys/types.h>
 #include <unistd.h>
 
-struct owner {
+struct handle_owner {
     atomic_uint *mark; // 1, or 0 in a child; NULL: the kernel does not support this
     pid_t process;
 };
 
 // This process becomes the owner.
-void owner_take(struct owner *owner);
-void owner_end(struct owner *owner);
+void owner_take(struct handle_owner *owner);
+void owner_end(struct handle_owner *owner);
 
-static inline bool owner_is_here(const struct owner *owner) {
+static inline bool owner_is_here(const struct handle_owner *owner) {
     if (owner->mark) return atomic_load_explicit(owner->mark, memory_order_relaxed) != 0;
     return owner->process == getpid();
 }

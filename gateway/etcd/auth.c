@@ -193,7 +193,7 @@ static void visit_user(struct task *task) {
 }
 
 static void visit_first_user(struct task *task) {
-    task->principal = (struct principal){USER};
+    task->principal = (struct auth_principal){USER};
     visit_next_user(task);
 }
 

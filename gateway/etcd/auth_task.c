@@ -152,7 +152,7 @@ static void change_next_group(struct task *task) {
     const conclave_t *handle = upstream_handle(rpc_user(task->call));
     uint32_t group = (conclave_group(handle) + --task->groups_left) % conclave_groups(handle);
     struct upstream *upstream = users_upstream_to_group(etcd_of(task)->users, rpc_user(task->call), group);
-    const struct principal *principal = &task->principal;
+    const struct auth_principal *principal = &task->principal;
     const struct engine_call call = {
         .op = WIRE_OP_ACCESS_CHANGE,
         .mode = (uint8_t)task->mode,

@@ -15,7 +15,7 @@ typedef void task_step(struct task *task);
 struct task {
     struct rpc_call *call;
     const void *request;
-    struct principal principal; // that the last operation has read, or the next one writes
+    struct auth_principal principal; // that the last operation has read, or the next one writes
     GPtrArray *names;           // for the steps. It frees them
 
     // Only auth_task.c uses these.

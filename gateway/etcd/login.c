@@ -17,7 +17,7 @@ static struct users *users_of(const struct rpc_call *call) {
 
 // False: the text is no password, or not that of this name. `name` may be NULL.
 static bool log_in_with(struct rpc_call *call, const char *name, const char *text,
-                        struct login login) {
+                        struct user_login login) {
     login.network = rpc_network(call);
     return users_log_in_with(users_of(call), name, text, login);
 }
@@ -50,10 +50,10 @@ void login_admit(struct rpc_call *call) {
     const char *token = rpc_token(call);
     if (token != NULL && token[0] != 0) {
         if (g_str_has_prefix(token, "Bearer ")) token += strlen("Bearer ");
-        if (!log_in_with(call, NULL, token, (struct login){.done = take_token, .context = call}))
+        if (!log_in_with(call, NULL, token, (struct user_login){.done = take_token, .context = call}))
             etcd_finish(call, ETCD_INVALID_TOKEN);
     } else if (rpc_certificates(call).length > 0) {
-        users_log_in(users_of(call), &(struct login){false, rpc_certificates(call),
+        users_log_in(users_of(call), &(struct user_login){false, rpc_certificates(call),
                                                      rpc_network(call), take_certificate, call});
     } else {
         users_note_stranger(users_of(call), rpc_network(call));
@@ -94,7 +94,7 @@ void login_authenticate(struct rpc_call *call, const ProtobufCMessage *message) 
     struct authentication *asked = g_new(struct authentication, 1);
     *asked = (struct authentication){call, request};
     if (!log_in_with(call, request->name, request->password,
-                     (struct login){.done = take_password, .context = asked}))
+                     (struct user_login){.done = take_password, .context = asked}))
         take_password(asked, LOGIN_REFUSED, NULL, NULL);
 }
 

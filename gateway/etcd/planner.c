@@ -21,13 +21,13 @@ static const struct mirror *mirror_of(const struct planner *planner) {
 
 static void end_survey(struct planner *planner) {
     walk_clear(&planner->survey.walk);
-    planner->survey = (struct survey){0};
+    planner->survey = (struct planner_survey){0};
 }
 
 // One range alone is never refused, and few are not even counted.
 static bool charge_range(struct planner *planner, ProtobufCBinaryData key, ProtobufCBinaryData end,
                          struct slice *slice) {
-    struct survey *survey = &planner->survey;
+    struct planner_survey *survey = &planner->survey;
     if (end.len == 0 || survey->stage >= SURVEY_CHARGED) return true;
     uint64_t all = mirror_key_count(mirror_of(planner));
     if (survey->stage == SURVEY_NEW &&
@@ -90,7 +90,7 @@ static bool holds_for(const Etcd__Compare *compare, const struct version *versio
     }
 }
 
-static void compare_key(struct survey *survey, const Etcd__Compare *compare,
+static void compare_key(struct planner_survey *survey, const Etcd__Compare *compare,
                         const struct version *version, struct slice *slice) {
     if (survey->has_failed) return;
     survey->has_compared = true;
@@ -100,12 +100,12 @@ static void compare_key(struct survey *survey, const Etcd__Compare *compare,
 
 static bool compare_range(struct planner *planner, const Etcd__Compare *compare,
                           struct slice *slice) {
-    struct survey *survey = &planner->survey;
+    struct planner_survey *survey = &planner->survey;
     struct plan *plan = &planner->job->plan;
     if (survey->stage != SURVEY_COMPARES)
         survey->walk = walk_begin(plan->mirror, plan_widen(plan, survey->range));
     survey->stage = SURVEY_COMPARES;
-    for (const struct key *key; (key = walk_next(&survey->walk, slice)) != NULL;) {
+    for (const struct mirror_key *key; (key = walk_next(&survey->walk, slice)) != NULL;) {
         const struct version *version = key_version(key, plan->revision);
         survey->keys += version != NULL;
         if (version != NULL && range_contains(survey->range, key->name))
@@ -118,7 +118,7 @@ static bool compare_range(struct planner *planner, const Etcd__Compare *compare,
 static bool plan_compare(struct planner *planner, const Etcd__Compare *compare, guint8 *holds,
                          struct slice *slice) {
     static const struct version missing;
-    struct survey *survey = &planner->survey;
+    struct planner_survey *survey = &planner->survey;
     if (!charge_range(planner, compare->key, compare->range_end, slice)) return false;
     if (planner->error != ETCD_OK) return true;
     if (survey->stage != SURVEY_COMPARES)

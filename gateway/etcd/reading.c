@@ -111,7 +111,7 @@ static bool passes_filters(const Etcd__RangeRequest *request, const struct versi
 // NULL: the range has ended, or the slice is over.
 static const struct version *see_next(struct reading *reading, struct slice *slice) {
     int64_t revision = reading->request->revision;
-    for (const struct key *key; (key = walk_next(&reading->walk, slice)) != NULL;) {
+    for (const struct mirror_key *key; (key = walk_next(&reading->walk, slice)) != NULL;) {
         const struct version *version =
             revision > 0 ? key_version(key, (uint64_t)revision) : view_see(reading->view, key);
         if (version != NULL) return version;

@@ -22,7 +22,7 @@ struct range view_range(struct view *view, ProtobufCBinaryData key, ProtobufCBin
     return (struct range){{next, key.len}, {next, key.len + 1}};
 }
 
-const struct version *view_see(const struct view *view, const struct key *key) {
+const struct version *view_see(const struct view *view, const struct mirror_key *key) {
     bool is_written =
         key->newest->modified > view->before && range_set_contains(&view->written, key->name);
     return key_version(key, is_written ? view->after : view->before);

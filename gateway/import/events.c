@@ -14,7 +14,7 @@ struct run { // the numbers count events from the beginning of the file
 };
 
 struct events {
-    struct scratch file;
+    struct import_scratch file;
     uint32_t run_length;
     uint64_t count;
     GArray *unsorted; // struct event

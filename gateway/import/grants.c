@@ -7,7 +7,7 @@
 
 struct grant {
     struct target *target;
-    struct lease *lease;
+    struct import_lease *lease;
     uint64_t native;
     struct stored_name name;
     uint8_t value[sizeof(uint64_t) + CONCLAVE_IDENTITY_MAX];
@@ -23,7 +23,7 @@ struct batch {
 // Takes the next leases that have no counterpart. False: there are none.
 static bool fill(struct batch *batch, struct target *target, const struct leases *leases) {
     for (batch->count = 0; batch->count < AT_ONCE && batch->next < leases->wanted->len;) {
-        struct lease *lease = leases->wanted->pdata[batch->next++];
+        struct import_lease *lease = leases->wanted->pdata[batch->next++];
         if (lease->native != 0) continue;
         batch->grants[batch->count++] =
             (struct grant){target, lease, 0, names_of_lease(target->mirror_prefix, lease->id)};

@@ -19,8 +19,8 @@ struct import {
     struct target target;
     struct copy copy;
     struct room_need need;
-    struct survey survey;
-    struct report report;
+    struct import_survey survey;
+    struct import_report report;
 };
 
 static uint64_t count_of(const struct import *import, enum difference kind) {
@@ -95,7 +95,7 @@ static int only_check(struct import *import) {
 
 static void write_all(struct import *import) {
     struct target *target = &import->target;
-    struct report *report = &import->report;
+    struct import_report *report = &import->report;
     if (import->options->delete_others && import->survey.extras > 0)
         report->deleted = extras_delete(target, &import->copy);
     grants_make(target, &import->copy.leases);

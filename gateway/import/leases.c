@@ -31,7 +31,7 @@ static void learn(struct leases *leases, struct source *source, const int64_t *i
     read_ttls(source, ids, ttls_s, count);
     for (size_t i = 0; i < count; i++) {
         if (leases_find(leases, ids[i]) != NULL) continue;
-        struct lease *lease = g_new0(struct lease, 1);
+        struct import_lease *lease = g_new0(struct import_lease, 1);
         lease->id = ids[i];
         lease->ttl_s = ttls_s[i];
         g_hash_table_insert(leases->by_id, &lease->id, lease);
@@ -69,20 +69,20 @@ void leases_free(struct leases *leases) {
     g_hash_table_unref(leases->by_id);
 }
 
-struct lease *leases_find(const struct leases *leases, int64_t id) {
+struct import_lease *leases_find(const struct leases *leases, int64_t id) {
     return g_hash_table_lookup(leases->by_id, &id);
 }
 
 bool leases_want(struct leases *leases, struct source *source, int64_t id) {
     if (leases_find(leases, id) == NULL) learn(leases, source, &id, 1);
-    struct lease *lease = leases_find(leases, id);
+    struct import_lease *lease = leases_find(leases, id);
     if (lease->ttl_s == 0) return false;
     if (!lease->is_wanted) g_ptr_array_add(leases->wanted, lease);
     lease->is_wanted = true;
     return true;
 }
 
-bool lease_has_ended(struct lease *lease, struct source *source) {
+bool lease_has_ended(struct import_lease *lease, struct source *source) {
     int64_t ttl_s = 0;
     if (!lease->has_ended) read_ttls(source, &lease->id, &ttl_s, 1);
     lease->has_ended = ttl_s == 0;

@@ -6,7 +6,7 @@
 
 #include "source.h"
 
-struct lease {
+struct import_lease {
     int64_t id;
     int64_t ttl_s;           // as it was granted. 0: it had ended when etcd was first asked
     _Atomic uint64_t native; // its lease in the cluster. 0: there is none yet
@@ -25,8 +25,8 @@ struct leases leases_read(struct source *source, bool wants_all);
 void leases_free(struct leases *leases);
 // For the lease of a key. False: etcd does not know it, usually because it has just ended.
 bool leases_want(struct leases *leases, struct source *source, int64_t id);
-struct lease *leases_find(const struct leases *leases, int64_t id); // NULL: unknown
+struct import_lease *leases_find(const struct leases *leases, int64_t id); // NULL: unknown
 // Asks etcd again, unless the lease is known to have ended.
-bool lease_has_ended(struct lease *lease, struct source *source);
+bool lease_has_ended(struct import_lease *lease, struct source *source);
 
 #endif

@@ -14,7 +14,7 @@ struct order_event {
     } cluster;
 };
 
-struct order {         // all zeros at the beginning
+struct import_order {         // all zeros at the beginning
     int64_t broken_at; // the revision in etcd of the first event that is not in place. 0: none
     int64_t last_in_etcd;
     uint64_t last_in_cluster;
@@ -26,6 +26,6 @@ struct order {         // all zeros at the beginning
 // one revision need not share one, because a commit may have had no room for all of them. The
 // content of a key counts only at its last event, so a key that has changed since an earlier run
 // need not be created again.
-bool order_take(struct order *order, const struct order_event *event);
+bool order_take(struct import_order *order, const struct order_event *event);
 
 #endif

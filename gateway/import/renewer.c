@@ -41,7 +41,7 @@ static void run_round(struct renewer *renewer, bool renews_all) {
     uint32_t count = 0;
     renewer->failures = 0;
     for (guint i = 0; i < renewer->leases->len; i++) {
-        const struct lease *lease = renewer->leases->pdata[i];
+        const struct import_lease *lease = renewer->leases->pdata[i];
         if (lease->native == 0 || (!renews_all && now_ms < renewer->due_ms[i])) continue;
         renewer->due_ms[i] = now_ms + (uint64_t)lease->ttl_s * 1000 / 4;
         natives[count++] = lease->native;

@@ -27,7 +27,7 @@ static const struct column columns[] = {
     {0},
 };
 
-static void add_summary(struct records *records, const struct report *report) {
+static void add_summary(struct records *records, const struct import_report *report) {
     const struct copy *copy = report->copy;
     const uint64_t numbers[] = {copy->spool.keys,
                                 copy->spool.bytes,
@@ -69,7 +69,7 @@ static void print_differences(const struct differences *all) {
     }
 }
 
-void report_print(const struct report *report) {
+void report_print(const struct import_report *report) {
     struct records records;
     records_begin(&records, columns);
     add_summary(&records, report);

@@ -5,7 +5,7 @@
 #include "copy.h"
 #include "writer.h"
 
-struct report {
+struct import_report {
     const char *result;
     const struct copy *copy;
     struct written written;
@@ -14,6 +14,6 @@ struct report {
     json_t *accounts;
 };
 
-void report_print(const struct report *report);
+void report_print(const struct import_report *report);
 
 #endif

@@ -18,24 +18,24 @@ static _Noreturn void fail(void) {
                 directory(), strerror(errno));
 }
 
-struct scratch scratch_open(void) {
+struct import_scratch scratch_open(void) {
     g_autofree char *path = g_build_filename(directory(), "conclave-import-XXXXXX", NULL);
     int fd = mkstemp(path);
     FILE *file = fd >= 0 && unlink(path) == 0 ? fdopen(fd, "w") : NULL;
     if (file == NULL) fail();
-    return (struct scratch){file};
+    return (struct import_scratch){file};
 }
 
-void scratch_close(struct scratch *scratch) {
+void scratch_close(struct import_scratch *scratch) {
     (void)fclose(scratch->file);
 }
 
-void scratch_append(struct scratch *scratch, const void *data, size_t length) {
+void scratch_append(struct import_scratch *scratch, const void *data, size_t length) {
     if (length > 0 && fwrite(data, length, 1, scratch->file) != 1) fail();
     scratch->length += length;
 }
 
-void scratch_read(struct scratch *scratch, uint64_t offset, void *data, size_t length) {
+void scratch_read(struct import_scratch *scratch, uint64_t offset, void *data, size_t length) {
     g_assert(offset + length <= scratch->length);
     if (scratch->flushed < scratch->length && fflush(scratch->file) != 0) fail();
     scratch->flushed = scratch->length;

@@ -6,14 +6,14 @@
 #include <stdint.h>
 #include <stdio.h>
 
-struct scratch {
+struct import_scratch {
     FILE *file;
     uint64_t length, flushed;
 };
 
-struct scratch scratch_open(void);
-void scratch_close(struct scratch *scratch);
-void scratch_append(struct scratch *scratch, const void *data, size_t length);
-void scratch_read(struct scratch *scratch, uint64_t offset, void *data, size_t length);
+struct import_scratch scratch_open(void);
+void scratch_close(struct import_scratch *scratch);
+void scratch_append(struct import_scratch *scratch, const void *data, size_t length);
+void scratch_read(struct import_scratch *scratch, uint64_t offset, void *data, size_t length);
 
 #endif

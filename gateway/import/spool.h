@@ -14,7 +14,7 @@ struct etcd_key {
 };
 
 struct spool {           // only spool.c changes the fields
-    struct scratch file; // the first key has the place 0, and the last one ends at file.length
+    struct import_scratch file; // the first key has the place 0, and the last one ends at file.length
     struct events *events;
     uint64_t keys, bytes; // of names and values
 };

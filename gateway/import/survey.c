@@ -17,7 +17,7 @@ struct surveyor {
     struct target *target;
     struct differences *differences;
     struct room_need *need;
-    struct order order;
+    struct import_order order;
     uint64_t found;      // keys
     bool source_is_ours; // it is a gateway of the cluster, which must then have another prefix
 };
@@ -97,7 +97,7 @@ static uint32_t fill(struct look *looks, struct target *target, struct copy *cop
     return count;
 }
 
-struct survey survey_run(struct target *target, struct copy *copy, const char *phase,
+struct import_survey survey_run(struct target *target, struct copy *copy, const char *phase,
                          struct differences *differences, struct room_need *need) {
     static const enum difference kinds[] = {DIFFERENCE_MISSING, DIFFERENCE_CONTENT,
                                             DIFFERENCE_ORDER, DIFFERENCE_TOO_LARGE};
@@ -120,5 +120,5 @@ struct survey survey_run(struct target *target, struct copy *copy, const char *p
         progress_tell(done += count, events_count(copy->spool.events));
     }
     progress_end();
-    return (struct survey){surveyor.order.broken_at, keys - MIN(keys, surveyor.found)};
+    return (struct import_survey){surveyor.order.broken_at, keys - MIN(keys, surveyor.found)};
 }

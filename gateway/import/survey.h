@@ -6,14 +6,14 @@
 #include "room.h"
 #include "target.h"
 
-struct survey {
+struct import_survey {
     int64_t write_from; // all events from this revision of etcd on must be written. 0: none
     uint64_t extras;    // keys with the prefix that only the cluster has
 };
 
 // Replaces the differences of the kinds MISSING, CONTENT, ORDER and TOO_LARGE, and adds what the
 // writes would take to `need`.
-struct survey survey_run(struct target *target, struct copy *copy, const char *phase,
+struct import_survey survey_run(struct target *target, struct copy *copy, const char *phase,
                          struct differences *differences, struct room_need *need);
 
 #endif

@@ -100,7 +100,7 @@ static void write_record(struct image_writer *writer, GByteArray *out, enum kind
 
 // The feed also brings the internal keys of other prefixes, such as their published messages, and
 // who has their leases. A gateway that gets the image may have no right to read those.
-static bool is_foreign(const struct mirror *mirror, const struct key *key) {
+static bool is_foreign(const struct mirror *mirror, const struct mirror_key *key) {
     struct bytes name = key->name;
     int64_t id;
     if (!key->internal) return false;
@@ -128,7 +128,7 @@ static void write_version(struct image_writer *writer, GByteArray *out, enum kin
 }
 
 // An internal key that was loaded can be newer than the base, although it has no event.
-static const struct version *version_before_events(const struct key *key, uint64_t base) {
+static const struct version *version_before_events(const struct mirror_key *key, uint64_t base) {
     const struct version *version = key->newest;
     while (version != NULL && version->in_history && version->modified > base)
         version = version->older;
@@ -138,7 +138,7 @@ static const struct version *version_before_events(const struct key *key, uint64
 static void write_keys(struct image_writer *writer, GByteArray *out) {
     struct cursor cursor = mirror_cursor(writer->mirror, (struct range){*writer->from},
                                          writer->phase == WRITES_INTERNAL);
-    const struct key *key;
+    const struct mirror_key *key;
     while ((key = cursor_next_key(&cursor)) != NULL && out->len < writer->end) {
         const struct version *version = version_before_events(key, writer->base);
         write_version(writer, out, KEY, version != NULL && version->number != 0 ? version : NULL);

@@ -32,7 +32,7 @@ void mirror_free_versions(struct version *version) {
 }
 
 static void free_key(gpointer value) {
-    struct key *key = value;
+    struct mirror_key *key = value;
     mirror_free_versions(key->newest);
     g_free(key);
 }
@@ -109,14 +109,14 @@ static struct catalog *keys_of(struct mirror *mirror, bool internal) {
     return internal ? &mirror->internal : &mirror->keys;
 }
 
-static bool has_long_name(const struct mirror *mirror, const struct key *key) {
+static bool has_long_name(const struct mirror *mirror, const struct mirror_key *key) {
     return !key->internal && names_is_long(mirror->prefix, key->name);
 }
 
-static struct key *add_key(struct mirror *mirror, struct bytes name, bool internal) {
-    struct key *key = g_malloc(sizeof *key + name.length);
+static struct mirror_key *add_key(struct mirror *mirror, struct bytes name, bool internal) {
+    struct mirror_key *key = g_malloc(sizeof *key + name.length);
     if (name.length > 0) memcpy(key + 1, name.data, name.length);
-    *key = (struct key){.name = {(const uint8_t *)(key + 1), name.length}, .internal = internal};
+    *key = (struct mirror_key){.name = {(const uint8_t *)(key + 1), name.length}, .internal = internal};
     catalog_add(keys_of(mirror, internal), &key->name);
     if (has_long_name(mirror, key)) {
         struct stored_name stored = names_store(mirror->prefix, name);
@@ -125,7 +125,7 @@ static struct key *add_key(struct mirror *mirror, struct bytes name, bool intern
     return key;
 }
 
-void mirror_remove_key(struct mirror *mirror, struct key *key) {
+void mirror_remove_key(struct mirror *mirror, struct mirror_key *key) {
     if (has_long_name(mirror, key)) {
         struct stored_name stored = names_store(mirror->prefix, key->name);
         struct bytes name = stored_bytes(&stored);
@@ -184,7 +184,7 @@ static void unindex_version(struct mirror *mirror, const struct version *version
     }
 }
 
-static void add_version(struct mirror *mirror, struct key *key, const struct record *record) {
+static void add_version(struct mirror *mirror, struct mirror_key *key, const struct record *record) {
     struct version *version = g_malloc(sizeof *version + record->value.length);
     *version = (struct version){
         .key = key, .older = key->newest, .modified = record->modified, .form = record->form};
@@ -204,7 +204,7 @@ static void add_version(struct mirror *mirror, struct key *key, const struct rec
 }
 
 void mirror_store(struct mirror *mirror, const struct record *record, bool is_event) {
-    struct key *key = catalog_find(keys_of(mirror, record->internal), record->name);
+    struct mirror_key *key = catalog_find(keys_of(mirror, record->internal), record->name);
     if (key != NULL && key->newest->modified > record->modified) return;
     if (key != NULL && !is_event && key->newest->in_history) return;
     if (key == NULL) key = add_key(mirror, record->name, record->internal);
@@ -216,9 +216,9 @@ void mirror_store(struct mirror *mirror, const struct record *record, bool is_ev
 // ---------------------------------------------------------------- stored names
 
 // The key that has this stored name now. It may have a long name, or this one.
-static const struct key *find_stored(const struct mirror *mirror, struct bytes stored) {
+static const struct mirror_key *find_stored(const struct mirror *mirror, struct bytes stored) {
     struct bytes plain = bytes_after(stored, mirror->prefix.length);
-    const struct key *a = g_hash_table_lookup(mirror->long_names, &stored),
+    const struct mirror_key *a = g_hash_table_lookup(mirror->long_names, &stored),
                      *b = catalog_find(&mirror->keys, plain);
     if (a == NULL || b == NULL) return a != NULL ? a : b;
     if (a->newest->modified == b->newest->modified) return a->newest->number != 0 ? a : b;
@@ -236,7 +236,7 @@ static void withdraw(struct mirror *mirror, struct version *version) {
 // one key is then deleted and another one written.
 static void store_maybe_long(struct mirror *mirror, struct bytes stored, struct record record,
                              bool is_event) {
-    const struct key *known = find_stored(mirror, stored);
+    const struct mirror_key *known = find_stored(mirror, stored);
     if (known != NULL && known->newest->modified > record.modified) return;
     // The key was deleted before a load could read its whole name, so no watcher can be told of it.
     if (known == NULL && record.number == 0)
@@ -283,7 +283,7 @@ void mirror_apply(struct mirror *mirror, const struct record *record) {
 
 bool mirror_apply_kept(struct mirror *mirror, const struct record *record) {
     if (record->upload == 0 || !bytes_begin_with(record->name, mirror->prefix)) return false;
-    const struct key *key = find_stored(mirror, record->name);
+    const struct mirror_key *key = find_stored(mirror, record->name);
     if (key == NULL || key->newest->upload != record->upload) return false;
     struct record whole = *record;
     whole.name = key->name;
@@ -350,7 +350,7 @@ uint64_t mirror_key_count(const struct mirror *mirror) {
     return mirror->keys.count;
 }
 
-const struct version *key_version(const struct key *key, uint64_t revision) {
+const struct version *key_version(const struct mirror_key *key, uint64_t revision) {
     const struct version *version = key->newest;
     while (version != NULL && version->modified > revision) version = version->older;
     return version != NULL && version->number != 0 ? version : NULL;
@@ -358,23 +358,23 @@ const struct version *key_version(const struct key *key, uint64_t revision) {
 
 const struct version *mirror_get(const struct mirror *mirror, struct bytes name,
                                  uint64_t revision) {
-    const struct key *key = catalog_find(&mirror->keys, name);
+    const struct mirror_key *key = catalog_find(&mirror->keys, name);
     return key != NULL ? key_version(key, revision) : NULL;
 }
 
 const struct version *mirror_get_internal(const struct mirror *mirror, struct bytes name) {
-    const struct key *key = catalog_find(&mirror->internal, name);
+    const struct mirror_key *key = catalog_find(&mirror->internal, name);
     return key != NULL ? key_version(key, UINT64_MAX) : NULL;
 }
 
 uint64_t mirror_last_change(const struct mirror *mirror, struct bytes name) {
-    const struct key *key = catalog_find(&mirror->keys, name);
+    const struct mirror_key *key = catalog_find(&mirror->keys, name);
     return key != NULL ? key->newest->modified : mirror->state.horizon;
 }
 
 const struct version *mirror_expired_after(const struct mirror *mirror, struct bytes name,
                                            uint64_t revision) {
-    const struct key *key = catalog_find(&mirror->keys, name);
+    const struct mirror_key *key = catalog_find(&mirror->keys, name);
     for (const struct version *version = key != NULL ? key->newest : NULL;
          version != NULL && version->modified > revision; version = version->older)
         if (version->number == 0 && (version->form & WIRE_FORM_EXPIRES))
@@ -387,13 +387,13 @@ struct cursor mirror_cursor(const struct mirror *mirror, struct range range, boo
                            range};
 }
 
-const struct key *cursor_next_key(struct cursor *cursor) {
-    const struct key *key = catalog_next(&cursor->place);
+const struct mirror_key *cursor_next_key(struct cursor *cursor) {
+    const struct mirror_key *key = catalog_next(&cursor->place);
     return key != NULL && range_ends_after(cursor->range, key->name) ? key : NULL;
 }
 
 const struct version *cursor_next(struct cursor *cursor, uint64_t revision) {
-    for (const struct key *key; (key = cursor_next_key(cursor)) != NULL;) {
+    for (const struct mirror_key *key; (key = cursor_next_key(cursor)) != NULL;) {
         const struct version *version = key_version(key, revision);
         if (version != NULL) return version;
     }
@@ -402,7 +402,7 @@ const struct version *cursor_next(struct cursor *cursor, uint64_t revision) {
 
 GPtrArray *mirror_keys_of_lease(const struct mirror *mirror, uint64_t lease) {
     GPtrArray *found = g_ptr_array_new();
-    struct key lowest = {0};
+    struct mirror_key lowest = {0};
     const struct version first = {.key = &lowest, .lease = lease};
     for (GTreeNode *node = g_tree_lower_bound(mirror->bound, &first); node != NULL;
          node = g_tree_node_next(node)) {

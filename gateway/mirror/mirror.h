@@ -21,14 +21,14 @@
 struct mirror;
 struct share;
 
-struct key {
+struct mirror_key {
     struct bytes name; // first, for catalog.h
     struct version *newest;
     bool internal;
 };
 
 struct version { // of a key. It is also the event that made it
-    struct key *key;
+    struct mirror_key *key;
     struct version *older; // NULL: there was none, or it is forgotten
     uint64_t created, modified;
     uint64_t number;  // 1 after creation. 0: this is a deletion
@@ -101,7 +101,7 @@ uint64_t mirror_key_count(const struct mirror *mirror); // with deleted ones tha
 // NULL: there is no such key at this revision.
 const struct version *mirror_get(const struct mirror *mirror, struct bytes name, uint64_t revision);
 const struct version *mirror_get_internal(const struct mirror *mirror, struct bytes name);
-const struct version *key_version(const struct key *key, uint64_t revision);
+const struct version *key_version(const struct mirror_key *key, uint64_t revision);
 // The revision of the last change of a key before this revision. 0: the history does not have it.
 uint64_t mirror_change_before(const struct mirror *mirror, uint64_t revision);
 
@@ -117,7 +117,7 @@ struct cursor {
     struct range range;
 };
 struct cursor mirror_cursor(const struct mirror *mirror, struct range range, bool internal);
-const struct key *cursor_next_key(struct cursor *cursor);                    // NULL at the end
+const struct mirror_key *cursor_next_key(struct cursor *cursor);                    // NULL at the end
 const struct version *cursor_next(struct cursor *cursor, uint64_t revision); // skips deleted keys
 
 // The newest versions of the keys that are bound to this lease of the cluster, sorted. The caller frees the array.

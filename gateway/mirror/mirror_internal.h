@@ -41,8 +41,8 @@ struct work {
 struct mirror {
     struct mirror_state state;
     struct bytes prefix;
-    struct catalog keys, internal; // struct key
-    GHashTable *long_names;        // struct key, by stored name
+    struct catalog keys, internal; // struct mirror_key
+    GHashTable *long_names;        // struct mirror_key, by stored name
     GHashTable *lease_keys;        // the version that gives a lease its id, by the cluster's lease
     GTree *bound;                  // newest versions that have a lease, by lease and name
     struct history history;
@@ -60,7 +60,7 @@ static inline struct slice work_slice(const struct mirror *mirror) {
 // Like mirror_load() and mirror_apply(), for a record that has its whole name, without the prefix.
 void mirror_store(struct mirror *mirror, const struct record *record, bool is_event);
 void mirror_free_versions(struct version *version); // and all older ones
-void mirror_remove_key(struct mirror *mirror, struct key *key);
+void mirror_remove_key(struct mirror *mirror, struct mirror_key *key);
 
 // history.c
 static inline uint64_t history_end(const struct history *history) {

@@ -67,7 +67,7 @@ static bool lacks_nothing(const struct mirror *mirror, const struct watcher *wat
     if (!mirror->state.open || watcher->next < mirror->state.floor) return false;
     if (watcher->next > mirror->state.revision) return true;
     if (!range_is_one_name(watcher->range)) return false;
-    const struct key *key = catalog_find(&mirror->keys, watcher->range.from);
+    const struct mirror_key *key = catalog_find(&mirror->keys, watcher->range.from);
     return key == NULL || key->newest->modified < watcher->next;
 }
 

@@ -108,13 +108,13 @@ struct walk walk_begin(const struct mirror *mirror, struct range range) {
     return (struct walk){mirror, mirror_cursor(mirror, range, false)};
 }
 
-const struct key *walk_next(struct walk *walk, struct slice *slice) {
+const struct mirror_key *walk_next(struct walk *walk, struct slice *slice) {
     if (walk->has_ended) return NULL;
     if (walk->next != NULL) {
         walk->cursor.place = catalog_seek(&walk->mirror->keys, *walk->next);
         walk_clear(walk);
     }
-    const struct key *key = cursor_next_key(&walk->cursor);
+    const struct mirror_key *key = cursor_next_key(&walk->cursor);
     walk->has_ended = key == NULL;
     if (key != NULL && slice_is_over(slice)) {
         walk->next = bytes_copy(key->name);

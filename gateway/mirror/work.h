@@ -57,7 +57,7 @@ struct walk { // a cursor that lasts for several slices. The caller keeps the by
 };
 struct walk walk_begin(const struct mirror *mirror, struct range range);
 // NULL: the range has ended, or the slice is over. The mirror may change only after a NULL.
-const struct key *walk_next(struct walk *walk, struct slice *slice);
+const struct mirror_key *walk_next(struct walk *walk, struct slice *slice);
 void walk_clear(struct walk *walk); // also for one that is all zeros
 
 #endif

@@ -10,10 +10,10 @@
 #define DELAY_NS  (200 * MS_NS) // streams that have asked for a leader get their own error first
 #define REPEAT_NS (3 * SECOND_NS)
 
-uint64_t contact_check(struct contact *contact, bool has_leader, uint64_t ttl_ns, uint64_t now_ns) {
+uint64_t contact_check(struct gateway_contact *contact, bool has_leader, uint64_t ttl_ns, uint64_t now_ns) {
     if (has_leader) {
         if (contact->last_ns != 0) log_line(LEVEL_INFO, "a leader answers again");
-        *contact = (struct contact){0};
+        *contact = (struct gateway_contact){0};
         return 0;
     }
     if (contact->due_ns == 0)
@@ -28,6 +28,6 @@ uint64_t contact_check(struct contact *contact, bool has_leader, uint64_t ttl_ns
                        "identity a role"
                      : "no leader answers, so the gateway sends its clients away. Check the "
                        "network and `conclave status`");
-    *contact = (struct contact){now_ns + REPEAT_NS, now_ns};
+    *contact = (struct gateway_contact){now_ns + REPEAT_NS, now_ns};
     return before_ns;
 }

@@ -56,9 +56,9 @@ struct gateway {
     char *default_name; // several gateways on a host are different members
     bool is_reading_file;
     uint64_t loaded_ns, stopped_ns, next_look_ns;
-    struct contact contact;
+    struct gateway_contact contact;
     enum { LOADING, LOADED, SERVING, STOPPING, OVER } stage;
-    enum exit_status status;
+    enum gateway_exit status;
 };
 
 // ---------------------------------------------------------------- events
@@ -442,7 +442,7 @@ static void close_parts(struct gateway *gateway) {
     event_free(gateway->grace);
 }
 
-enum exit_status gateway_run(const struct configuration *configuration) {
+enum gateway_exit gateway_run(const struct configuration *configuration) {
     char error[SERVER_ERROR_BYTES];
     signal(SIGXFSZ, SIG_IGN); // the write fails instead
     // No core dumps with keys or passwords, and no debugger without privileges.

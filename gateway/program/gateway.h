@@ -5,10 +5,10 @@
 #include "program/configuration.h"
 
 // They are also in --help and docs/reference/statuses.md.
-enum exit_status { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2, EXIT_FAILED = 3 };
+enum gateway_exit { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2, EXIT_FAILED = 3 };
 
 // Runs until a signal stops it, or until it fails.
-enum exit_status gateway_run(const struct configuration *configuration);
+enum gateway_exit gateway_run(const struct configuration *configuration);
 // Reads the credentials and the files of [tls]. False: it has printed the reason.
 bool gateway_check_files(const struct configuration *configuration);
 

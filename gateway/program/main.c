@@ -88,7 +88,7 @@ static const struct option options[] = {
     {"help", no_argument, NULL, 'h'},
     {0}};
 
-static enum exit_status run(const struct configuration_source *source, bool only_check) {
+static enum gateway_exit run(const struct configuration_source *source, bool only_check) {
     static struct configuration configuration;
     static struct config_errors errors;
     if (!configuration_read(&configuration, source, &errors)) {

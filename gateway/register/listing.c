@@ -20,21 +20,21 @@ static bool may_try(const struct keyspace *keyspace) {
 }
 
 enum register_standing register_standing(const struct registrar *registrar) {
-    const struct listing *listing = &registrar->listing;
+    const struct register_listing *listing = &registrar->listing;
     if (listing->is_refused || !may_try(registrar->keyspace)) return REGISTER_APART;
     if (register_lease(registrar) != 0) return REGISTER_LISTED;
     return listing->has_no_room ? REGISTER_NO_ROOM : REGISTER_JOINING;
 }
 
 uint64_t register_lease(const struct registrar *registrar) {
-    const struct listing *listing = &registrar->listing;
+    const struct register_listing *listing = &registrar->listing;
     bool is_certain = listing->is_written && listing->leave_ns == 0 &&
                       registrar_now_ns(registrar) < listing->certain_ns;
     return is_certain ? listing->lease : 0;
 }
 
 static void note_failure(struct registrar *registrar, uint16_t status) {
-    struct listing *listing = &registrar->listing;
+    struct register_listing *listing = &registrar->listing;
     bool is_refusal = status == WIRE_FULL || status == WIRE_DENIED || status == WIRE_BAD_REQUEST;
     metrics[COUNT_REGISTER_FAILURES]++;
     listing->retry_ns = registrar_now_ns(registrar) + (is_refusal ? PAUSE_NS : RETRY_NS);
@@ -63,7 +63,7 @@ static void end_call(struct registrar *registrar) {
 }
 
 static void forget_lease(struct registrar *registrar) {
-    struct listing *listing = &registrar->listing;
+    struct register_listing *listing = &registrar->listing;
     listing->lease = listing->certain_ns = 0;
     listing->is_created = listing->is_written = false;
     registrar->roster.is_stale = true;
@@ -101,7 +101,7 @@ static void grant(struct registrar *registrar) {
 
 static void take_renewal(void *context, const struct engine_result *result) {
     struct registrar *registrar = context;
-    struct listing *listing = &registrar->listing;
+    struct register_listing *listing = &registrar->listing;
     end_call(registrar);
     if (result->status == WIRE_OK) {
         extend(registrar, result->first_sent_ns);
@@ -134,7 +134,7 @@ void listing_revoke(struct registrar *registrar, uint64_t lease) {
 // ---------------------------------------------------------------- the entry
 
 static void plan_entry(struct job *job) {
-    const struct listing *listing = OBJECT_OF(job, listing, job);
+    const struct register_listing *listing = OBJECT_OF(job, listing, job);
     struct bytes prefix = mirror_prefix(job->plan.mirror);
     struct register_name name =
         register_name_of_entry(prefix.data, prefix.length, listing->planned_lease);
@@ -145,7 +145,7 @@ static void plan_entry(struct job *job) {
 }
 
 static void note_refusal(struct registrar *registrar) {
-    struct listing *listing = &registrar->listing;
+    struct register_listing *listing = &registrar->listing;
     if (!listing->is_refused)
         log_line(LEVEL_WARNING,
                  "the nodes do not let this identity register, so the gateway works as if it were "
@@ -157,7 +157,7 @@ static void note_refusal(struct registrar *registrar) {
 
 static void finish_entry(struct job *job, uint16_t status) {
     struct registrar *registrar = OBJECT_OF(job, registrar, listing.job);
-    struct listing *listing = &registrar->listing;
+    struct register_listing *listing = &registrar->listing;
     listing->is_writing = false;
     listing->written_ns = status == WIRE_OK ? registrar_now_ns(registrar) : 0;
     registrar->work_ns = 0;
@@ -174,13 +174,13 @@ static void finish_entry(struct job *job, uint16_t status) {
 
 // An operator can revoke the lease. The other gateways then stop counting this one at once.
 void listing_note_deletion(struct registrar *registrar, uint64_t lease) {
-    struct listing *listing = &registrar->listing;
+    struct register_listing *listing = &registrar->listing;
     if (lease == listing->lease) listing->is_created = listing->is_written = false;
 }
 
 // False: the entry in the cluster is good enough.
 static bool update_entry(struct registrar *registrar, uint64_t now_ns) {
-    struct listing *listing = &registrar->listing;
+    struct register_listing *listing = &registrar->listing;
     struct register_entry *entry = &listing->entry;
     uint64_t horizon = mirror_state(registrar->keyspace->mirror)->horizon;
     int64_t skew_ms = clock_skew_ns(registrar) / (int64_t)MS_NS;
@@ -206,7 +206,7 @@ static bool update_entry(struct registrar *registrar, uint64_t now_ns) {
 }
 
 static void write_entry(struct registrar *registrar) {
-    struct listing *listing = &registrar->listing;
+    struct register_listing *listing = &registrar->listing;
     g_assert(listing->lease != 0 && !listing->is_writing);
     listing->is_writing = true;
     listing->planned_lease = listing->lease;
@@ -229,7 +229,7 @@ void register_leave(struct registrar *registrar) {
 }
 
 bool register_has_left(const struct registrar *registrar) {
-    const struct listing *listing = &registrar->listing;
+    const struct register_listing *listing = &registrar->listing;
     bool has_marker = !registrar->marker.is_given_up || registrar->marker.is_writing;
     return (listing->lease == 0 && !listing->is_calling && !has_marker) ||
            !keyspace_has_leader(registrar->keyspace) ||
@@ -237,7 +237,7 @@ bool register_has_left(const struct registrar *registrar) {
 }
 
 static void leave(struct registrar *registrar, uint64_t now_ns) {
-    const struct listing *listing = &registrar->listing;
+    const struct register_listing *listing = &registrar->listing;
     registrar->work_ns = 0;
     if (now_ns >= listing->leave_ns && listing->lease != 0 && !listing->is_calling)
         call(registrar, (struct engine_call){.op = WIRE_OP_LEASE_REVOKE, .lease = listing->lease},
@@ -256,7 +256,7 @@ static void tell_apart(struct registrar *registrar) {
 }
 
 // A denial that came from bad credentials says nothing about good ones.
-static void notice_good_credentials(struct listing *listing) {
+static void notice_good_credentials(struct register_listing *listing) {
     bool is_shut_out = metrics[GAUGE_CREDENTIALS_REFUSED] != 0;
     if (listing->was_shut_out && !is_shut_out) listing->retry_ns = 0;
     listing->was_shut_out = is_shut_out;
@@ -264,7 +264,7 @@ static void notice_good_credentials(struct listing *listing) {
 
 // A gateway that loads its keys again cannot serve. So it leaves, and comes back as the youngest.
 void listing_work(struct registrar *registrar, uint64_t now_ns) {
-    struct listing *listing = &registrar->listing;
+    struct register_listing *listing = &registrar->listing;
     const struct keyspace *keyspace = registrar->keyspace;
     notice_good_credentials(listing);
     bool is_open = mirror_state(keyspace->mirror)->open;

@@ -9,7 +9,7 @@
 #define RETRY_NS (200 * MS_NS)   // after a request without an answer
 #define PAUSE_NS (5 * SECOND_NS) // after a refusal
 
-struct listing {
+struct register_listing {
     uint64_t lease, birth; // 0: it has none
     uint64_t certain_ns;   // until then, the lease lives
     uint64_t renew_ns, retry_ns;
@@ -59,7 +59,7 @@ struct registrar {
     struct keyspace *keyspace;
     struct mirror_listener listener;
     uint64_t work_ns; // when register_work() looks again. 0: at once
-    struct listing listing;
+    struct register_listing listing;
     struct roster roster;
     struct timekeeper time;
     struct marker marker;

@@ -72,7 +72,7 @@ bool register_has_others(struct registrar *registrar, enum register_protocol pro
 // otherwise revoke each other's leases for ever. A gateway can register in a restored cluster
 // before it learns of the restore. It gives up that lease, and is then its own predecessor.
 static bool should_look(const struct registrar *registrar) {
-    const struct listing *listing = &registrar->listing;
+    const struct register_listing *listing = &registrar->listing;
     uint64_t birth = registrar->keyspace->birth;
     return registrar->roster.looked_birth != birth &&
            (listing->lease == 0 || listing->birth == birth);

@@ -59,7 +59,7 @@ struct rpc_call {
     // The request
     struct request_head head;
     const struct form *form; // NULL: it asks for a page
-    struct route *route;
+    struct rpc_route *route;
     struct buffer input;
     struct json_scan scan;
     bool input_has_ended;

@@ -58,7 +58,7 @@ static void report_tls_failure(struct connection *connection) {
 }
 
 static void finish_input(struct connection *connection) {
-    const struct protocol *protocol = connection->protocol;
+    const struct connection_protocol *protocol = connection->protocol;
     if (connection->stage != CONNECTION_OPEN || protocol == NULL ||
         protocol->finish_input == NULL) {
         connection_break(connection);
@@ -214,7 +214,7 @@ static size_t write_some(struct connection *connection, struct bytes bytes) {
 
 static void write_output(struct connection *connection) {
     struct buffer *output = &connection->output;
-    const struct protocol *protocol = connection->protocol;
+    const struct connection_protocol *protocol = connection->protocol;
     if (protocol != NULL && protocol->produce != NULL && !connection->is_ending)
         protocol->produce(connection);
     if (buffer_length(output) >= CONNECTION_WRITE_BYTES) connection_touch(connection);

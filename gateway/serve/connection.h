@@ -28,7 +28,7 @@ enum seat {
 
 struct connection {
     struct server *server;
-    const struct protocol *protocol;      // NULL: not known yet
+    const struct connection_protocol *protocol;      // NULL: not known yet
     void *context;                        // of its listener
     void *session;                        // of the protocol
     struct session_memory session_memory; // of HTTP/2
@@ -59,7 +59,7 @@ struct connection {
     uint64_t network; // of the client
 };
 
-struct protocol {
+struct connection_protocol {
     void (*open)(struct connection *connection);
     // Returns how many bytes it has taken. It gets the others again after connection_parse().
     size_t (*receive)(struct connection *connection, struct bytes bytes);
@@ -73,7 +73,7 @@ struct protocol {
     // The client will send no more, and is_deaf is set. Without this function, the connection is closed instead.
     void (*finish_input)(struct connection *connection);
 };
-extern const struct protocol http1, http2;
+extern const struct connection_protocol http1, http2;
 
 void connection_open(struct server *server, int fd, struct listener_kind kind); // owns the socket
 void connection_parse(struct connection *connection); // the input that is left over

@@ -313,5 +313,5 @@ static void close_session(struct connection *connection) {
     nghttp2_session_del(connection->session);
 }
 
-const struct protocol http2 = {open_session, receive, produce,      announce,
+const struct connection_protocol http2 = {open_session, receive, produce,      announce,
                                invite,       stop,    close_session};

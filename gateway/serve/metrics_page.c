@@ -34,14 +34,14 @@ static void add_metric(GString *page, const char *name, const char *type, const 
     g_string_append_printf(page, "%s %" PRIu64 "\n", name, value);
 }
 
-static void add_answers(GString *page, const struct route *route) {
+static void add_answers(GString *page, const struct rpc_route *route) {
     for (size_t code = 0; code < RPC_CODES; code++)
         if (route->answers[code] > 0 || code == RPC_OK)
             g_string_append_printf(page, CALLS "{method=\"%s\",code=\"%s\"} %" PRIu64 "\n",
                                    route->method->path + 1, code_names[code], route->answers[code]);
 }
 
-static void add_durations(GString *page, const struct route *route) {
+static void add_durations(GString *page, const struct rpc_route *route) {
     const struct histogram_copy copy = histogram_copy(&route->durations);
     const char *method = route->method->path + 1;
     if (copy.count == 0) return;

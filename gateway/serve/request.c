@@ -181,7 +181,7 @@ static void refuse_origin(struct rpc_call *call) {
 // of the origin, and "origin" stays free as a name of gRPC's metadata.
 static void route_json(struct rpc_call *call, char *name) {
     cut_query(name);
-    struct route *route = g_hash_table_lookup(call->connection->server->json_paths, name);
+    struct rpc_route *route = g_hash_table_lookup(call->connection->server->json_paths, name);
     call->form = &form_json;
     call->content_type = "application/json";
     if (route == NULL)

@@ -28,12 +28,12 @@ struct server *server_create(struct event_base *loop, const struct server_option
     return server;
 }
 
-void server_admit_peers(struct server *server, const struct protocol *protocol, void *context) {
+void server_admit_peers(struct server *server, const struct connection_protocol *protocol, void *context) {
     server->for_peers = protocol;
     server->peers_context = context;
 }
 
-static void add_path(GHashTable *paths, const char *path, struct route *route) {
+static void add_path(GHashTable *paths, const char *path, struct rpc_route *route) {
     if (path != NULL) g_hash_table_insert(paths, (void *)(uintptr_t)path, route);
 }
 
@@ -56,7 +56,7 @@ bool server_open(struct server *server, const struct rpc_service *service,
                  char error[SERVER_ERROR_BYTES]) {
     g_assert(server->service == NULL);
     server->service = service;
-    server->routes = g_new0(struct route, service->method_count);
+    server->routes = g_new0(struct rpc_route, service->method_count);
     for (size_t i = 0; i < service->method_count; i++) {
         const struct rpc_method *method = &service->methods[i];
         server->routes[i].method = method;
@@ -149,7 +149,7 @@ void server_stop(struct server *server) {
 
 // Clients of the JSON form cannot be told to go elsewhere, and few would resume a stream.
 static bool can_move(const struct connection *connection, bool with_grpc) {
-    const struct protocol *protocol = connection->protocol;
+    const struct connection_protocol *protocol = connection->protocol;
     return connection->stage == CONNECTION_OPEN && !connection->is_for_status &&
            !connection->is_stopping && protocol != NULL && protocol != &http1 &&
            (protocol != &http2 || with_grpc);

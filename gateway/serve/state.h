@@ -13,7 +13,7 @@
 
 #define RPC_CODES (RPC_UNAUTHENTICATED + 1)
 
-struct route {
+struct rpc_route {
     const struct rpc_method *method;
     uint64_t answers[RPC_CODES];
     struct histogram durations; // of unary calls
@@ -32,11 +32,11 @@ struct server {
     struct event_base *loop;
     const struct server_options *options;
     const struct rpc_service *service;
-    const struct protocol *for_peers; // NULL: none are admitted
+    const struct connection_protocol *for_peers; // NULL: none are admitted
     void *peers_context;
     struct tls *tls; // NULL: no listener has TLS
     GPtrArray *listeners;
-    struct route *routes;                // one for each method of the service
+    struct rpc_route *routes;                // one for each method of the service
     GHashTable *grpc_paths, *json_paths; // to routes
     GQueue connections;                  // also closed ones, until their last call is over
     GQueue dirty;                        // connections for connection_flush()

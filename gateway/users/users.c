@@ -35,7 +35,7 @@ struct user {
     bool is_proved;
     uint32_t calls;    // that use the upstream, or wait for it
     uint64_t since_ns; // when it began to wait, or to be idle
-    GArray *logins;    // struct login, without credentials. They wait for `wait`
+    GArray *logins;    // struct user_login, without credentials. They wait for `wait`
     struct upstream_wait wait;
     struct trial trial;
     GList idle_node;
@@ -86,7 +86,7 @@ static char *network_text(uint64_t network) {
     return g_strconcat(text, is_v4 ? "" : "/64", NULL);
 }
 
-static void log_refusal(struct users *users, const struct login *login, const char *reason) {
+static void log_refusal(struct users *users, const struct user_login *login, const char *reason) {
     if (!may_log(users, login->has_password ? LINE_PASSWORD : LINE_CERTIFICATE)) return;
     g_autofree char *from = network_text(login->network);
     log_line(LEVEL_WARNING, "audit: refused a %s from %s: %s",
@@ -158,7 +158,7 @@ static struct user *create_user(struct users *users, struct user_key key) {
         memcpy(user->bytes, key.credentials.bytes, key.credentials.length);
     user->users = users;
     user->since_ns = now_ns(users);
-    user->logins = g_array_new(false, false, sizeof(struct login));
+    user->logins = g_array_new(false, false, sizeof(struct user_login));
     user->idle_node.data = user->trial.node.data = user;
     return user;
 }
@@ -206,7 +206,7 @@ void users_release(struct users *users, struct upstream *upstream) {
 
 // ---------------------------------------------------------------- logins
 
-static void refuse(struct users *users, const struct login *login, enum login_result result,
+static void refuse(struct users *users, const struct user_login *login, enum login_result result,
                    const char *reason) {
     metrics[result == LOGIN_FULL          ? COUNT_LOGINS_OVER_LIMIT
             : result == LOGIN_UNAVAILABLE ? COUNT_LOGINS_UNAVAILABLE
@@ -220,9 +220,9 @@ static void refuse(struct users *users, const struct login *login, enum login_re
 
 static void answer_logins(struct user *user, enum login_result result, const char *reason) {
     g_autoptr(GArray) logins = user->logins;
-    user->logins = g_array_new(false, false, sizeof(struct login));
+    user->logins = g_array_new(false, false, sizeof(struct user_login));
     for (guint i = 0; i < logins->len; i++) {
-        const struct login *login = &g_array_index(logins, struct login, i);
+        const struct user_login *login = &g_array_index(logins, struct user_login, i);
         if (result == LOGIN_ACCEPTED) {
             login->done(login->context, result, user->upstream, NULL);
         } else {
@@ -237,7 +237,7 @@ static void end_trial(struct user *user, enum login_result result, const char *r
     g_assert(!user->is_proved && user->calls == user->logins->len);
     trials_end(&users->trials, &user->trial, now_ns(users), result != LOGIN_ACCEPTED);
     for (guint i = 0; i < user->logins->len; i++)
-        trials_remove_call(&users->trials, g_array_index(user->logins, struct login, i).network);
+        trials_remove_call(&users->trials, g_array_index(user->logins, struct user_login, i).network);
     if (result == LOGIN_ACCEPTED) {
         user->is_proved = true;
         g_hash_table_insert(users->by_upstream, user->upstream, user);
@@ -316,7 +316,7 @@ static void start_trials(struct users *users) {
 #define CROWDED "Too many logins are waiting at this gateway: try again."
 
 static void wait_for_trial(struct users *users, struct user *user, struct user_key key,
-                           const struct login *login) {
+                           const struct user_login *login) {
     if (!trials_add_call(&users->trials, login->network)) {
         refuse(users, login, LOGIN_UNAVAILABLE, CROWDED);
         return;
@@ -332,7 +332,7 @@ static void wait_for_trial(struct users *users, struct user *user, struct user_k
     g_array_append_vals(user->logins, login, 1);
 }
 
-void users_log_in(struct users *users, const struct login *login) {
+void users_log_in(struct users *users, const struct user_login *login) {
     const struct bytes bytes = login->credentials;
     const struct user_key key = {
         (guint)XXH3_64bits_withSeed(bytes.data, bytes.length, users->seed),
@@ -358,7 +358,7 @@ void users_log_in(struct users *users, const struct login *login) {
 }
 
 bool users_log_in_with(struct users *users, const char *name, const char *text,
-                       struct login login) {
+                       struct user_login login) {
     struct password password;
     bool fits = password_read(text, &password) &&
                 (name == NULL || bytes_equal(password_name(&password), bytes_of_text(name)));

@@ -35,7 +35,7 @@ enum login_result {
     LOGIN_UNAVAILABLE,
 };
 
-struct login {
+struct user_login {
     bool has_password;        // or else certificates
     struct bytes credentials; // as in struct handshake_user. They are copied
     uint64_t network;         // that the client has come from
@@ -45,10 +45,10 @@ struct login {
     void *context;
     bool is_impatient; // if it needs the cluster and that is lost: LOGIN_UNAVAILABLE at once
 };
-void users_log_in(struct users *users, const struct login *login);
+void users_log_in(struct users *users, const struct user_login *login);
 // With a password as password.h describes it. Unless `name` is NULL, it must be that identity's. False: it is no such
 // password, and `done` is not called.
-bool users_log_in_with(struct users *users, const char *name, const char *text, struct login login);
+bool users_log_in_with(struct users *users, const char *name, const char *text, struct user_login login);
 void users_note_stranger(struct users *users, uint64_t network); // it has no credentials at all
 void users_release(struct users *users,
                    struct upstream *upstream); // does nothing for the gateway's own upstream

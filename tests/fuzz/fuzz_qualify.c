@@ -41,8 +41,8 @@ static void take_datagram(const uint8_t *data, size_t size, struct results *own)
     meeting_tick(&meeting, SECOND_NS, check_sent, NULL);
 }
 
-static void check_printed(void (*print)(const struct report *, FILE *),
-                          const struct report *report) {
+static void check_printed(void (*print)(const struct qualify_report *, FILE *),
+                          const struct qualify_report *report) {
     char *text;
     size_t bytes;
     FILE *out = open_memstream(&text, &bytes);
@@ -55,7 +55,7 @@ static void check_printed(void (*print)(const struct report *, FILE *),
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static struct results own, told;
-    static struct report report;
+    static struct qualify_report report;
     if (size == 0) return 0;
     take_datagram(data, size, &own);
     for (size_t i = 0; i < sizeof told; i++) ((uint8_t *)&told)[i] = data[i % size];

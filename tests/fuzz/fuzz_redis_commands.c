@@ -48,7 +48,7 @@ static void run_one(struct run run, const struct arguments *arguments) {
 }
 
 // After all changes and all undoing, its items are still what its value says.
-static void check_collection(struct slot *slot) {
+static void check_collection(struct redis_slot *slot) {
     if (slot->now.items == NULL) return;
     struct bytes value = store_value(slot);
     g_autofree uint8_t *again = g_malloc(slot->now.items->bytes);
@@ -81,9 +81,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         mirror_with(bytes_head(rest, end != NULL ? (size_t)(end - data) : size)), .now_ns = now_ns,
         .barrier.flags = WIRE_BARRIER_ANEW};
     struct upstream upstream = {&keyspace};
-    struct session session = {&redis, .upstream = &upstream};
+    struct redis_session session = {&redis, .upstream = &upstream};
     struct reader reader = {0};
-    struct store store;
+    struct redis_store store;
     struct plan plan = {keyspace.mirror};
     if (shared.scripts == NULL) {
         shared =
@@ -100,7 +100,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
                       &session,
                       &store,
                       &upstream};
-    for (struct reading reading; (reading = reader_read(&reader, &rest)).kind == READ_REQUEST;
+    for (struct resp_reading reading; (reading = reader_read(&reader, &rest)).kind == READ_REQUEST;
          g_free(reading.arguments))
         run_one(run, reading.arguments);
     store_plan(&store, &plan);

@@ -4,7 +4,7 @@
 #include "fuzz.h"
 #include "redis/resp/reader.h"
 
-static void note(GByteArray *log, const struct reading *reading) {
+static void note(GByteArray *log, const struct resp_reading *reading) {
     const struct arguments *arguments = reading->arguments;
     g_byte_array_append(log, &(uint8_t){(uint8_t)reading->kind}, 1);
     MUST((reading->kind == READ_REQUEST) == (arguments != NULL));
@@ -19,7 +19,7 @@ static void note(GByteArray *log, const struct reading *reading) {
 static GByteArray *read_in_pieces(struct bytes all, size_t piece, bool is_wary) {
     GByteArray *log = g_byte_array_new();
     struct reader reader = {is_wary};
-    struct reading reading = {READ_INCOMPLETE};
+    struct resp_reading reading = {READ_INCOMPLETE};
     for (struct bytes rest = {all.data, 0}; all.length > 0 && reading.kind != READ_MALFORMED;) {
         rest.length += MIN(piece, all.length);
         all = bytes_after(all, MIN(piece, all.length));

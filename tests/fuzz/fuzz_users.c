@@ -17,9 +17,9 @@ static void read_as_password(struct bytes input) {
 }
 
 static void read_as_principal(enum wire_access kind, struct bytes input) {
-    struct principal principal = {kind};
+    struct auth_principal principal = {kind};
     if (!principal_read(&principal, input)) return;
-    const struct principal old = principal;
+    const struct auth_principal old = principal;
     for (const struct wire_rule *rule = NULL; (rule = rules_next(&old, rule)) != NULL;) {
         (void)rules_remove(&principal, rule_text(rule));
         MUST(!rules_remove(&principal, rule_text(rule)) && principal.length <= old.length);

@@ -26,7 +26,7 @@ static int set_up(void **state) {
 }
 
 static int grade_of(const char *name) {
-    struct report report = {0};
+    struct tune_report report = {0};
     int grade = -1;
     judge_disk(&config, &facts.disk, &report);
     judge_system(&config, &facts, &report);

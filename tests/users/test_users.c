@@ -118,7 +118,7 @@ static void only_whole_prefixes_become_rules(void **state) {
 }
 
 static void a_rule_keeps_the_permissions_that_etcd_lacks(void **state) {
-    struct principal role;
+    struct auth_principal role;
     assert_true(principal_begin(&role, WIRE_ACCESS_ROLE, "role"));
     assert_true(rules_add(&role, TEXT("a/"), WIRE_MAY_READ | WIRE_MAY_LOCK));
     assert_true(rules_add(&role, TEXT("a/"), WIRE_MAY_WRITE));

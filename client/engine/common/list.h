@@ -8,15 +8,15 @@
 
 #include "base.h"
 
-struct link {
+struct list_link {
     struct list *list; // NULL: in none
-    struct link *next;
-    struct link *previous;
+    struct list_link *next;
+    struct list_link *previous;
 };
 
 struct list {
-    struct link *first;
-    struct link *last;
+    struct list_link *first;
+    struct list_link *last;
     uint32_t count;
 };
 
@@ -27,7 +27,7 @@ struct list {
          object = following)
 
 // Does nothing if the link is in no list.
-static inline void list_remove(struct link *link) {
+static inline void list_remove(struct list_link *link) {
     struct list *list = link->list;
     if (!list) return;
     *(link->previous ? &link->previous->next : &list->first) = link->next;
@@ -37,22 +37,22 @@ static inline void list_remove(struct link *link) {
 }
 
 // Moves the link from the list that it is in, if any, to the place before `next`. NULL: to the end.
-static inline void list_insert(struct list *list, struct link *link, struct link *next) {
+static inline void list_insert(struct list *list, struct list_link *link, struct list_link *next) {
     list_remove(link);
-    struct link *previous = next ? next->previous : list->last;
-    *link = (struct link){.list = list, .next = next, .previous = previous};
+    struct list_link *previous = next ? next->previous : list->last;
+    *link = (struct list_link){.list = list, .next = next, .previous = previous};
     *(previous ? &previous->next : &list->first) = link;
     *(next ? &next->previous : &list->last) = link;
     list->count++;
 }
 
-static inline void list_append(struct list *list, struct link *link) {
+static inline void list_append(struct list *list, struct list_link *link) {
     list_insert(list, link, NULL);
 }
 
 // Removes the last link and returns it. NULL: the list is empty.
-static inline struct link *list_pop(struct list *list) {
-    struct link *link = list->last;
+static inline struct list_link *list_pop(struct list *list) {
+    struct list_link *link = list->last;
     if (link) list_remove(link);
     return link;
 }

@@ -58,10 +58,10 @@ struct engine_claim {
     uint64_t poll_ns;
     uint64_t poll_interval_ns;
     struct timer timer;
-    struct link by_name; // or in locks.free_claims
-    struct link by_lease;
-    struct link by_id;     // once it is queued
-    struct link held_poll; // in locks.held_polls
+    struct list_link by_name; // or in locks.free_claims
+    struct list_link by_lease;
+    struct list_link by_id;     // once it is queued
+    struct list_link held_poll; // in locks.held_polls
     engine_done_fn done;
     void *context;
     struct engine_locks *locks;
@@ -98,8 +98,8 @@ struct engine_orphan { // a claim that the cluster may have, although its acquir
     uint64_t next_ns;               // the step does not start before this time
     struct engine_request *request; // NULL while it is in locks.due_orphans
     struct list blocked;            // the requests that acquire one of its names again
-    struct link link;               // in locks.orphans or locks.free_orphans
-    struct link due;
+    struct list_link link;               // in locks.orphans or locks.free_orphans
+    struct list_link due;
     struct engine_locks *locks;
     struct engine_name name; // several locks: one of them
 };
@@ -136,10 +136,10 @@ struct engine_grant {             // a lock or leadership that the caller holds
     uint64_t lease;
     uint64_t claim;
     uint64_t token;
-    struct link by_name; // or in locks.free_grants
-    struct link by_lease;
+    struct list_link by_name; // or in locks.free_grants
+    struct list_link by_lease;
     struct list uses;    // the parts of those among its `depth` users that have an id
-    struct link suspect; // in locks.suspects
+    struct list_link suspect; // in locks.suspects
     struct engine_locks *locks;
     struct engine_wishes wishes;
     struct engine_name name;
@@ -147,9 +147,9 @@ struct engine_grant {             // a lock or leadership that the caller holds
     uint64_t return_ns;               // if it is unused; NEVER: not set yet
     struct engine_request *returning; // or NULL
     struct timer timer;
-    struct link unused; // in engine_kept.unused or .due
-    struct link by_token;
-    struct link recalled;
+    struct list_link unused; // in engine_kept.unused or .due
+    struct list_link by_token;
+    struct list_link recalled;
 };
 
 enum use_state {
@@ -164,7 +164,7 @@ enum use_state {
 struct engine_use {
     struct engine_use *first, *next;
     struct engine_grant *grant; // NULL: not yet, or no longer
-    struct link link;           // in grant.uses or locks.free_uses
+    struct list_link link;           // in grant.uses or locks.free_uses
     uint32_t generation;        // a part of its id
     // Only in the first one.
     uint8_t state; // enum use_state
@@ -173,7 +173,7 @@ struct engine_use {
     uint8_t failed_part; // of the release
     uint16_t status;     // of the loss or the release
     uint64_t token;
-    struct link untold; // in locks.untold_uses
+    struct list_link untold; // in locks.untold_uses
     struct engine_user user;
     engine_done_fn done; // of the release
     struct engine_locks *locks;
@@ -223,7 +223,7 @@ struct engine_lease {
     uint64_t taken_index;           // log index at which that count is last known to have risen
     struct engine_request *renewal; // the open keepalive, or NULL
     struct timer timer;
-    struct link by_id; // or in locks.free_leases
+    struct list_link by_id; // or in locks.free_leases
     conclave_lost_fn lost;
     void *lost_context;
     engine_done_fn done; // while LEASE_OPENING

@@ -35,12 +35,12 @@ static inline bool request_acquires(const struct engine_request *request) {
 static inline bool request_needs_session(const struct engine_request *request) {
     return (wire_operation(request->wire.op)->must & WIRE_FIELD_SESSION) != 0;
 }
-static inline struct engine_request *request_in_queue(struct link *link) {
+static inline struct engine_request *request_in_queue(struct list_link *link) {
     return OBJECT_OF(link, engine_request, queue);
 }
 // Moves the request to this queue, before the requests that were started after it.
 static inline void request_enqueue(struct list *queue, struct engine_request *request) {
-    struct link *next = NULL;
+    struct list_link *next = NULL;
     if (queue->last && request_in_queue(queue->last)->order > request->order) {
         next = queue->first;
         while (request_in_queue(next)->order < request->order) next = next->next;

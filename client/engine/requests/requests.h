@@ -192,7 +192,7 @@ void requests_begin(struct engine_requests *requests, const struct requests_hook
                     uint64_t now_ns);
 void requests_tick(struct engine_requests *requests, bool renews_leases);
 static inline uint64_t request_young_ns(const struct engine_requests *requests) {
-    struct link *oldest = requests->young_requests.first;
+    struct list_link *oldest = requests->young_requests.first;
     return oldest ? OBJECT_OF(oldest, engine_request, young)->young_ns : NEVER;
 }
 static inline uint64_t requests_next_ns(const struct engine_requests *requests) {

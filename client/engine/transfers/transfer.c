@@ -18,8 +18,8 @@ void transfers_place(struct engine_transfers *transfers, struct layout *layout,
 
 // The search is short, because most transfers have the whole timeout.
 static void insert_by_deadline(struct engine_transfers *transfers, struct transfer *transfer) {
-    struct link *next = NULL;
-    for (struct link *before = transfers->all.last;
+    struct list_link *next = NULL;
+    for (struct list_link *before = transfers->all.last;
          before && OBJECT_OF(before, transfer, by_age)->deadline_ns > transfer->deadline_ns;
          before = before->previous)
         next = before;
@@ -150,7 +150,7 @@ void transfer_abandon_changes(struct engine_transfers *transfers) {
 // Few transfers are older than one that has had a slot, so the search is short.
 static void make_ready(struct engine_transfers *transfers, struct transfer *transfer) {
     if (transfer->ready.list) return;
-    struct link *next = transfers->ready.first;
+    struct list_link *next = transfers->ready.first;
     while (next && OBJECT_OF(next, transfer, ready)->order < transfer->order) next = next->next;
     list_insert(&transfers->ready, &transfer->ready, next);
 }

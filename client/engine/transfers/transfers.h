@@ -14,7 +14,7 @@
 #define TRANSFER_SLOTS_MAX 512u
 
 struct engine_slot {  // for one request of a transfer
-    struct link link; // in its transfer, or in engine_transfers.free_slots
+    struct list_link link; // in its transfer, or in engine_transfers.free_slots
     struct engine_request *request;
     uint32_t label;
 };

@@ -15,20 +15,20 @@ static const char *digest_of(struct bytes value, char room[DIGEST_DIGITS + 1]) {
     return room;
 }
 
-bool condition_read(const struct run *run, uint32_t at, struct condition *condition) {
+bool condition_read(const struct run *run, uint32_t at, struct redis_condition *condition) {
     static const struct {
         const char *word;
         bool is_negated, is_of_digest;
     } kinds[] = {{"ifeq"}, {"ifne", true}, {"ifdeq", false, true}, {"ifdne", true, true}};
     for (size_t i = 0; at + 1 < run->count && i < G_N_ELEMENTS(kinds); i++) {
         if (!run_has_word(run, at, kinds[i].word)) continue;
-        *condition = (struct condition){at + 1, kinds[i].is_negated, kinds[i].is_of_digest};
+        *condition = (struct redis_condition){at + 1, kinds[i].is_negated, kinds[i].is_of_digest};
         return true;
     }
     return false;
 }
 
-bool condition_check(struct run *run, struct condition condition, const struct slot *slot,
+bool condition_check(struct run *run, struct redis_condition condition, const struct redis_slot *slot,
                      bool *holds) {
     char room[DIGEST_DIGITS + 1];
     bool is_equal = slot->now.exists;
@@ -48,14 +48,14 @@ bool condition_check(struct run *run, struct condition condition, const struct s
 // ---------------------------------------------------------------- commands
 
 void condition_digest(struct run *run) {
-    const struct slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
+    const struct redis_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
     if (slot != NULL && slot->now.exists)
         reply_text(run->reply, digest_of(slot->now.value, (char[DIGEST_DIGITS + 1]){0}));
     else if (slot != NULL)
         reply_null(run->reply);
 }
 
-static void delete_if(struct run *run, struct slot *slot, struct condition condition) {
+static void delete_if(struct run *run, struct redis_slot *slot, struct redis_condition condition) {
     bool holds;
     if (!condition_check(run, condition, slot, &holds)) return;
     if (holds) store_delete(run->store, slot);
@@ -63,12 +63,12 @@ static void delete_if(struct run *run, struct slot *slot, struct condition condi
 }
 
 void condition_delete(struct run *run) {
-    struct condition condition;
+    struct redis_condition condition;
     if (run->count != 4) {
         (run->count == 2 ? key_delete : run_refuse_arity)(run);
         return;
     }
-    struct slot *slot = run_read(run, run->args[1]);
+    struct redis_slot *slot = run_read(run, run->args[1]);
     if (!slot->now.exists)
         reply_integer(run->reply, 0);
     else if (slot->now.type != TYPE_STRING)
@@ -80,6 +80,6 @@ void condition_delete(struct run *run) {
 }
 
 void condition_delete_if_equal(struct run *run) {
-    struct slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
-    if (slot != NULL) delete_if(run, slot, (struct condition){2});
+    struct redis_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
+    if (slot != NULL) delete_if(run, slot, (struct redis_condition){2});
 }

@@ -5,15 +5,15 @@
 
 #include "run.h"
 
-struct condition {
+struct redis_condition {
     uint32_t at; // the argument that it compares with. 0: there is no condition
     bool is_negated, is_of_digest;
 };
 
 // Reads the word at `at`, which its operand must follow. False: it is no condition.
-bool condition_read(const struct run *run, uint32_t at, struct condition *condition);
+bool condition_read(const struct run *run, uint32_t at, struct redis_condition *condition);
 // For a string that was read, or a missing key. False: it has replied with an error.
-bool condition_check(struct run *run, struct condition condition, const struct slot *slot,
+bool condition_check(struct run *run, struct redis_condition condition, const struct redis_slot *slot,
                      bool *holds);
 
 #endif

@@ -17,7 +17,7 @@ static const struct bytes *count_keys(const struct mirror *mirror, struct range 
                                       uint32_t *work, uint64_t *count) {
     if (range_is_empty(range)) return NULL;
     struct cursor cursor = mirror_cursor(mirror, range, false);
-    for (const struct key *key; (key = cursor_next_key(&cursor)) != NULL; --*work) {
+    for (const struct mirror_key *key; (key = cursor_next_key(&cursor)) != NULL; --*work) {
         if (*work == 0) return &key->name;
         *count += key_version(key, mirror_state(mirror)->revision) != NULL;
     }
@@ -56,7 +56,7 @@ static bool delete_slice(struct run *run, const struct ranges *ranges) {
 }
 
 // Before the first slice, so that a denial has changed nothing, and names no key.
-static bool may_delete(struct store *store, const struct ranges *ranges) {
+static bool may_delete(struct redis_store *store, const struct ranges *ranges) {
     for (uint32_t i = 0; i < ranges->count; i++)
         store_require_range(store, WIRE_MAY_WRITE, ranges->items[i]);
     return store->failure == STORE_GOOD;

@@ -3,7 +3,7 @@
 #include "mirror/names.h"
 #include "store.h"
 
-static void add_range(struct store *store, struct range range, bool is_deleted) {
+static void add_range(struct redis_store *store, struct range range, bool is_deleted) {
     struct store_range *copy = g_malloc(sizeof *copy + range.from.length + range.to.length);
     struct bytes both = names_join(range.from, range.to, (uint8_t *)(copy + 1), SIZE_MAX);
     *copy = (struct store_range){
@@ -12,9 +12,9 @@ static void add_range(struct store *store, struct range range, bool is_deleted) 
     ++*(is_deleted ? &store->totals.actions : &store->totals.guards);
 }
 
-void store_delete_range(struct store *store, struct range range) {
+void store_delete_range(struct redis_store *store, struct range range) {
     for (guint i = 0; i < store->slots->len; i++) {
-        const struct slot *slot = store->slots->pdata[i];
+        const struct redis_slot *slot = store->slots->pdata[i];
         if (range_contains(range, *slot->name))
             store_delete(store, store_find(store, layout_copy(slot->name)));
     }
@@ -22,7 +22,7 @@ void store_delete_range(struct store *store, struct range range) {
     store->has_deleted_range = true;
 }
 
-bool store_range_is_deleted(const struct store *store, struct bytes name) {
+bool store_range_is_deleted(const struct redis_store *store, struct bytes name) {
     if (!store->has_deleted_range) return false;
     for (guint i = 0; i < store->ranges->len; i++) {
         const struct store_range *range = store->ranges->pdata[i];
@@ -33,12 +33,12 @@ bool store_range_is_deleted(const struct store *store, struct bytes name) {
 
 // ---------------------------------------------------------------- visiting
 
-static bool visit_slot(const struct store_walk *walk, const struct slot *slot) {
+static bool visit_slot(const struct store_walk *walk, const struct redis_slot *slot) {
     return !slot->now.exists || walk->visit(walk->context, *slot->name, slot->now.type);
 }
 
-static bool visit_key(const struct store *store, const struct store_walk *walk,
-                      const struct key *key) {
+static bool visit_key(const struct redis_store *store, const struct store_walk *walk,
+                      const struct mirror_key *key) {
     const struct version *version = key_version(key, walk->revision);
     return version == NULL || store_range_is_deleted(store, key->name) ||
            walk->visit(walk->context, key->name,
@@ -46,14 +46,14 @@ static bool visit_key(const struct store *store, const struct store_walk *walk,
 }
 
 static gint compare_slots(gconstpointer a, gconstpointer b) {
-    return bytes_compare(*(*(const struct slot *const *)a)->name,
-                         *(*(const struct slot *const *)b)->name);
+    return bytes_compare(*(*(const struct redis_slot *const *)a)->name,
+                         *(*(const struct redis_slot *const *)b)->name);
 }
 
-static GPtrArray *sorted_changes(const struct store *store, struct range range) {
+static GPtrArray *sorted_changes(const struct redis_store *store, struct range range) {
     GPtrArray *slots = g_ptr_array_new();
     for (guint i = 0; i < store->slots->len; i++) {
-        struct slot *slot = store->slots->pdata[i];
+        struct redis_slot *slot = store->slots->pdata[i];
         if (slot->now.has_new_value && range_contains(range, *slot->name))
             g_ptr_array_add(slots, slot);
     }
@@ -61,13 +61,13 @@ static GPtrArray *sorted_changes(const struct store *store, struct range range) 
     return slots;
 }
 
-static bool visit_readable(struct store *store, struct range range, struct store_walk *walk) {
+static bool visit_readable(struct redis_store *store, struct range range, struct store_walk *walk) {
     if (range_is_empty(range)) return true;
     g_autoptr(GPtrArray) changes = sorted_changes(store, range);
     struct cursor cursor = mirror_cursor(store->upstream->keyspace->mirror, range, false);
-    const struct key *key = cursor_next_key(&cursor);
+    const struct mirror_key *key = cursor_next_key(&cursor);
     for (guint i = 0; (i < changes->len || key != NULL) && store_may_go_on(store);) {
-        const struct slot *slot = i < changes->len ? changes->pdata[i] : NULL;
+        const struct redis_slot *slot = i < changes->len ? changes->pdata[i] : NULL;
         int order = slot == NULL ? 1 : key == NULL ? -1 : bytes_compare(*slot->name, key->name);
         struct bytes name = order <= 0 ? *slot->name : key->name;
         if (walk->work <= 0 ||
@@ -91,7 +91,7 @@ static struct range overlap(struct range a, struct range b) {
 }
 
 // It never looks at other keys. So neither a cursor nor the number of pages tells anything of them.
-bool store_visit(struct store *store, struct range range, struct store_walk *walk) {
+bool store_visit(struct redis_store *store, struct range range, struct store_walk *walk) {
     const struct upstream *upstream = store->upstream;
     if (upstream_may(upstream, WIRE_MAY_READ, range)) return visit_readable(store, range, walk);
     struct bytes common = mirror_prefix(upstream->keyspace->mirror);

@@ -42,8 +42,8 @@ struct run {
     struct reply *reply;
     struct place *place;
     struct shared *shared;
-    struct session *session;
-    struct store *store; // NULL unless it, or what it is part of, has keys
+    struct redis_session *session;
+    struct redis_store *store; // NULL unless it, or what it is part of, has keys
     struct upstream *upstream;   // of its user. NULL before a login
     bool is_nested;      // in a transaction or a script, where the outcome must be RUN_DONE
     bool is_in_script;
@@ -110,12 +110,12 @@ void command_run_inside(const struct run *outer, const struct command *command,
 
 bool run_has_word(const struct run *run, uint32_t at,
                   const char *word); // in any case. False beyond the last argument
-struct slot *run_find(struct run *run, struct bytes key); // only to overwrite it
-struct slot *run_read(struct run *run, struct bytes key);
-struct slot *run_read_source(struct run *run, struct bytes key); // which it never writes
+struct redis_slot *run_find(struct run *run, struct bytes key); // only to overwrite it
+struct redis_slot *run_read(struct run *run, struct bytes key);
+struct redis_slot *run_read_source(struct run *run, struct bytes key); // which it never writes
 
 // After false or NULL, these have replied with an error.
-struct slot *run_read_as(struct run *run, struct bytes key,
+struct redis_slot *run_read_as(struct run *run, struct bytes key,
                          enum value_type type); // it may be missing
 bool run_read_integer(struct run *run, uint32_t at, int64_t *number);
 bool run_read_count(struct run *run, uint32_t at, int64_t *number); // not negative
@@ -144,7 +144,7 @@ struct span span_of(int64_t first, int64_t last, size_t length);
 enum ttl_form { TTL_SECONDS, TTL_MS, TTL_AT_SECONDS, TTL_AT_MS };
 // Reads the TTL of SET and its relatives. 0: that time has passed. False: it has replied with an error.
 bool expiry_read(struct run *run, uint32_t at, enum ttl_form form, uint64_t *ttl_ms);
-void expiry_set(struct run *run, struct slot *slot, uint64_t ttl_ms); // 0 deletes the key
+void expiry_set(struct run *run, struct redis_slot *slot, uint64_t ttl_ms); // 0 deletes the key
 
 // ---------------------------------------------------------------- scan.c
 

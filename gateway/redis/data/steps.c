@@ -17,28 +17,28 @@
 #define NEVER_JOINED  (2 * ADJACENT)
 
 struct neighbour { // a key that was read, and the gap before it
-    struct slot *slot;
+    struct redis_slot *slot;
     uint16_t closeness; // 0: the gap cannot be joined
     uint8_t strangers;
     bool may_delete; // all of the gap
 };
 
-static const struct mirror *mirror_of(const struct store *store) {
+static const struct mirror *mirror_of(const struct redis_store *store) {
     return store->upstream->keyspace->mirror;
 }
 
-static bool is_deletion(const struct slot *slot) {
+static bool is_deletion(const struct redis_slot *slot) {
     return !slot->now.exists && content_is_changed(&slot->now);
 }
 
-static struct range range_between(const struct slot *first, const struct slot *last) {
+static struct range range_between(const struct redis_slot *first, const struct redis_slot *last) {
     return (struct range){*first->name, range_of_name(*last->name).to};
 }
 
 // ---------------------------------------------------------------- gaps
 
 // The cluster knows only the beginning of a long name, so that cannot be a bound.
-static bool can_be_bound(const struct store *store, const struct slot *slot) {
+static bool can_be_bound(const struct redis_store *store, const struct redis_slot *slot) {
     return mirror_prefix(mirror_of(store)).length + slot->name->length < NAMES_LONG_HEAD;
 }
 
@@ -46,7 +46,7 @@ static bool can_be_bound(const struct store *store, const struct slot *slot) {
 static unsigned count_strangers(const struct mirror *mirror, struct range gap) {
     struct cursor cursor = mirror_cursor(mirror, gap, false);
     unsigned count = 0, skipped = 0;
-    for (const struct key *key;
+    for (const struct mirror_key *key;
          count <= STRANGERS_MAX && (key = cursor_next_key(&cursor)) != NULL;) {
         if (++skipped > SKIPPED_MAX) return STRANGERS_MAX + 1;
         count += key_version(key, mirror_state(mirror)->revision) != NULL;
@@ -55,9 +55,9 @@ static unsigned count_strangers(const struct mirror *mirror, struct range gap) {
 }
 
 // The longer the prefix that two names share, the less likely is a new key between them.
-static void measure_gap(const struct store *store, const struct slot *before,
+static void measure_gap(const struct redis_store *store, const struct redis_slot *before,
                         struct neighbour *neighbour) {
-    const struct slot *slot = neighbour->slot;
+    const struct redis_slot *slot = neighbour->slot;
     struct range both = range_between(before, slot);
     if (!can_be_bound(store, before) || !can_be_bound(store, slot) ||
         !upstream_may(store->upstream, WIRE_MAY_READ, both))
@@ -79,7 +79,7 @@ static gint compare_names(gconstpointer a, gconstpointer b) {
                          *((const struct neighbour *)b)->slot->name);
 }
 
-static GArray *find_neighbours(const struct store *store) {
+static GArray *find_neighbours(const struct redis_store *store) {
     GArray *all = g_array_sized_new(false, false, sizeof(struct neighbour), store->totals.guards);
     for (guint i = 0; i < store->slots->len; i++) {
         const struct neighbour neighbour = {store->slots->pdata[i]};
@@ -96,7 +96,7 @@ static GArray *find_neighbours(const struct store *store) {
 
 struct series { // of neighbours that one step covers
     guint end;  // the first one after it
-    const struct slot *first, *last;
+    const struct redis_slot *first, *last;
     uint32_t keys;      // that exist in its range
     uint32_t deletions; // among its slots
 };
@@ -120,7 +120,7 @@ struct cost {
     uint32_t steps, keys_in_ranges;
 };
 
-static struct cost cost_of(const struct store *store, const struct joining *joining) {
+static struct cost cost_of(const struct redis_store *store, const struct joining *joining) {
     struct cost cost = {store->totals.guards + store->totals.actions};
     struct series series;
     for (guint at = 0; at < joining->neighbours->len; at = series.end) {
@@ -135,11 +135,11 @@ static struct cost cost_of(const struct store *store, const struct joining *join
     return cost;
 }
 
-uint32_t store_steps_max(const struct store *store) {
+uint32_t store_steps_max(const struct redis_store *store) {
     return wire_barrier_steps_max(&store->upstream->keyspace->barrier);
 }
 
-bool store_join(struct store *store) {
+bool store_join(struct redis_store *store) {
     struct joining *joining = &store->joining;
     unsigned fits = 1, is_too_high = NEVER_JOINED;
     if (store->totals.guards > CONCLAVE_RANGE_KEYS_MAX) return false;
@@ -157,7 +157,7 @@ bool store_join(struct store *store) {
 
 // ---------------------------------------------------------------- the plan
 
-static void plan_guards(const struct store *store, struct plan *plan) {
+static void plan_guards(const struct redis_store *store, struct plan *plan) {
     const struct joining *joining = &store->joining;
     struct series series;
     for (guint at = 0; joining->neighbours != NULL && at < joining->neighbours->len;
@@ -166,12 +166,12 @@ static void plan_guards(const struct store *store, struct plan *plan) {
         plan_guard_range(plan, range_between(series.first, series.last));
     }
     for (guint i = 0; joining->neighbours == NULL && i < store->slots->len; i++) {
-        const struct slot *slot = store->slots->pdata[i];
+        const struct redis_slot *slot = store->slots->pdata[i];
         if (slot->now.is_guarded) plan_guard(plan, *slot->name, slot->base);
     }
 }
 
-static void plan_deletions(const struct store *store, struct plan *plan) {
+static void plan_deletions(const struct redis_store *store, struct plan *plan) {
     const struct joining *joining = &store->joining;
     struct series series;
     for (guint at = 0; joining->neighbours != NULL && at < joining->neighbours->len;
@@ -180,13 +180,13 @@ static void plan_deletions(const struct store *store, struct plan *plan) {
         if (series.deletions > 0) plan_delete(plan, range_between(series.first, series.last));
     }
     for (guint i = 0; i < store->slots->len; i++) {
-        const struct slot *slot = store->slots->pdata[i];
+        const struct redis_slot *slot = store->slots->pdata[i];
         if (is_deletion(slot) && (joining->neighbours == NULL || !slot->now.is_guarded))
             plan_delete(plan, range_of_name(*slot->name));
     }
 }
 
-static void plan_write(const struct store *store, struct slot *slot, struct plan *plan) {
+static void plan_write(const struct redis_store *store, struct redis_slot *slot, struct plan *plan) {
     const struct content *now = &slot->now;
     if (!now->exists || !content_is_changed(now)) return;
     const struct conclave_step step = {
@@ -200,7 +200,7 @@ static void plan_write(const struct store *store, struct slot *slot, struct plan
 }
 
 // Deletions come first, so that the writes can use their room in a full cluster or quota.
-void store_plan(struct store *store, struct plan *plan) {
+void store_plan(struct redis_store *store, struct plan *plan) {
     if (store->totals.actions == 0) return;
     metrics[COUNT_REDIS_JOINED] += store->joining.neighbours != NULL;
     plan_guards(store, plan);

@@ -20,16 +20,16 @@ static void release_content(const struct content *content) {
 }
 
 static void free_slot(gpointer pointer) {
-    struct slot *slot = pointer;
+    struct redis_slot *slot = pointer;
     release_content(&slot->now);
     if (slot->is_touched) release_content(&slot->before);
     g_free(slot->name);
     g_free(slot);
 }
 
-void store_init(struct store *store, struct upstream *upstream) {
+void store_init(struct redis_store *store, struct upstream *upstream) {
     *store =
-        (struct store){.upstream = upstream,
+        (struct redis_store){.upstream = upstream,
                        .by_name = table_of_bytes(NULL),
                        .slots = g_ptr_array_new_with_free_func(free_slot),
                        .touched = g_ptr_array_new(),
@@ -38,7 +38,7 @@ void store_init(struct store *store, struct upstream *upstream) {
                        .garbage = g_ptr_array_new_with_free_func(release)};
 }
 
-void store_clear(struct store *store) {
+void store_clear(struct redis_store *store) {
     if (store->upstream == NULL) return;
     g_hash_table_unref(store->by_name);
     g_ptr_array_unref(store->slots);
@@ -47,14 +47,14 @@ void store_clear(struct store *store) {
     g_ptr_array_unref(store->ranges);
     g_ptr_array_unref(store->garbage);
     g_clear_pointer(&store->joining.neighbours, g_array_unref);
-    *store = (struct store){0};
+    *store = (struct redis_store){0};
 }
 
-void store_fail(struct store *store, enum store_failure failure) {
+void store_fail(struct redis_store *store, enum store_failure failure) {
     if (store->failure == STORE_GOOD) store->failure = failure;
 }
 
-bool store_may_go_on(struct store *store) {
+bool store_may_go_on(struct redis_store *store) {
     if (watchdog_is_late()) store_fail(store, STORE_OUT_OF_TIME);
     return store->failure == STORE_GOOD;
 }
@@ -65,11 +65,11 @@ bool store_is_collection(const struct version *version) {
     return (version->form & WIRE_FORM_TAG & ~NAMES_TAG_LONG) == NAMES_TAG_COLLECTION;
 }
 
-static struct slot *add_slot(struct store *store, struct bytes *name) {
+static struct redis_slot *add_slot(struct redis_store *store, struct bytes *name) {
     const struct mirror *mirror = store->upstream->keyspace->mirror;
     const struct version *base = mirror_get(mirror, *name, mirror_state(mirror)->revision);
-    struct slot *slot = g_new(struct slot, 1);
-    *slot = (struct slot){name, base};
+    struct redis_slot *slot = g_new(struct redis_slot, 1);
+    *slot = (struct redis_slot){name, base};
     if (base != NULL)
         slot->now =
             (struct content){.type = type_of(version_value(base), store_is_collection(base)),
@@ -80,8 +80,8 @@ static struct slot *add_slot(struct store *store, struct bytes *name) {
     return slot;
 }
 
-struct slot *store_find(struct store *store, struct bytes *name) {
-    struct slot *slot = g_hash_table_lookup(store->by_name, name);
+struct redis_slot *store_find(struct redis_store *store, struct bytes *name) {
+    struct redis_slot *slot = g_hash_table_lookup(store->by_name, name);
     bool is_new = slot == NULL;
     if (name->length > STORE_NAME_BYTES) store_fail(store, STORE_NAME_TOO_LONG);
     if (is_new)
@@ -103,17 +103,17 @@ bool store_may(const struct upstream *upstream, uint8_t permission, struct bytes
     return upstream_may(upstream, permission, range_of_name(name));
 }
 
-void store_require_range(struct store *store, uint8_t permission, struct range range) {
+void store_require_range(struct redis_store *store, uint8_t permission, struct range range) {
     if (store->failure != STORE_GOOD || upstream_may(store->upstream, permission, range)) return;
     store->failure = STORE_DENIED;
     store->denial = upstream_denial(store->upstream, permission, range);
 }
 
-void store_require(struct store *store, uint8_t permission, struct bytes name) {
+void store_require(struct redis_store *store, uint8_t permission, struct bytes name) {
     store_require_range(store, permission, range_of_name(name));
 }
 
-void store_read(struct store *store, struct slot *slot) {
+void store_read(struct redis_store *store, struct redis_slot *slot) {
     struct content *now = &slot->now;
     store_require(store, WIRE_MAY_READ, *slot->name);
     if (now->is_guarded) return;
@@ -121,14 +121,14 @@ void store_read(struct store *store, struct slot *slot) {
     store->totals.guards++;
 }
 
-void store_show(struct slot *slot, uint8_t database) {
+void store_show(struct redis_slot *slot, uint8_t database) {
     if (!slot->shown.was) slot->shown.first = slot->now.writes;
     slot->shown.was = true;
     slot->shown.database = database;
     slot->shown.last = slot->now.writes;
 }
 
-struct items *store_items(struct store *store, struct slot *slot) {
+struct items *store_items(struct redis_store *store, struct redis_slot *slot) {
     struct content *now = &slot->now;
     assert(slot->is_touched && now->type >= TYPE_HASH);
     if (now->items != NULL) return now->items;
@@ -139,7 +139,7 @@ struct items *store_items(struct store *store, struct slot *slot) {
     return store_may_go_on(store) ? now->items : NULL;
 }
 
-struct bytes store_value(struct slot *slot) {
+struct bytes store_value(struct redis_slot *slot) {
     struct content *now = &slot->now;
     if (now->items == NULL || now->value.data != NULL) return now->value;
     assert(now->memory == NULL && now->value.length == now->items->bytes);
@@ -148,24 +148,24 @@ struct bytes store_value(struct slot *slot) {
     return now->value;
 }
 
-int64_t store_ttl_ms(const struct store *store, const struct slot *slot) {
+int64_t store_ttl_ms(const struct redis_store *store, const struct redis_slot *slot) {
     if (slot->now.has_new_ttl) return slot->now.ttl_ms != 0 ? (int64_t)slot->now.ttl_ms : -1;
     if (slot->base == NULL || !(slot->base->form & WIRE_FORM_EXPIRES)) return -1;
     uint64_t now_ns = keyspace_time_ns(store->upstream->keyspace), deadline_ns = slot->base->lease;
     return deadline_ns > now_ns ? (int64_t)((deadline_ns - now_ns + TTL_MS_NS - 1) / TTL_MS_NS) : 0;
 }
 
-uint64_t store_token(const struct slot *slot) {
+uint64_t store_token(const struct redis_slot *slot) {
     return slot->now.flips > 0 ? 0 : slot->base->created;
 }
 
-bool store_has_tokens(const struct store *store) {
+bool store_has_tokens(const struct redis_store *store) {
     return store->upstream->keyspace->barrier.flags & WIRE_BARRIER_ANEW;
 }
 
 // ---------------------------------------------------------------- writing
 
-static void begin_change(struct store *store, struct slot *slot) {
+static void begin_change(struct redis_store *store, struct redis_slot *slot) {
     store_require(store, WIRE_MAY_WRITE, *slot->name);
     slot->now.writes++;
     if (content_is_changed(&slot->now)) return;
@@ -175,7 +175,7 @@ static void begin_change(struct store *store, struct slot *slot) {
 }
 
 // The caller fills in the new value.
-static void drop_value(struct store *store, struct slot *slot, size_t new_length) {
+static void drop_value(struct redis_store *store, struct redis_slot *slot, size_t new_length) {
     struct content *now = &slot->now;
     begin_change(store, slot);
     store->totals.bytes += new_length - (now->has_new_value ? now->value.length : 0);
@@ -187,7 +187,7 @@ static void drop_value(struct store *store, struct slot *slot, size_t new_length
 }
 
 // False: the command has failed.
-static bool begin_put(struct store *store, struct slot *slot, size_t length, enum value_type type) {
+static bool begin_put(struct redis_store *store, struct redis_slot *slot, size_t length, enum value_type type) {
     // The value has the rest of a long name.
     bool is_long = names_is_long(mirror_prefix(store->upstream->keyspace->mirror), *slot->name);
     if (length + (is_long ? slot->name->length : 0) > CONCLAVE_LARGE_MAX)
@@ -201,14 +201,14 @@ static bool begin_put(struct store *store, struct slot *slot, size_t length, enu
     return true;
 }
 
-void store_put(struct store *store, struct slot *slot, struct bytes value, enum value_type type) {
+void store_put(struct redis_store *store, struct redis_slot *slot, struct bytes value, enum value_type type) {
     if (!begin_put(store, slot, value.length, type) || value.length == 0) return;
     slot->now.value.data = slot->now.memory =
         memcpy(g_rc_box_alloc(value.length), value.data, value.length);
 }
 
 // The caller has a reference of its own.
-void store_put_items(struct store *store, struct slot *slot, struct items *items) {
+void store_put_items(struct redis_store *store, struct redis_slot *slot, struct items *items) {
     if (!begin_put(store, slot, items->bytes, items->type)) return;
     slot->now.items = items_acquire(items);
     if (!items_are_wasteful(items)) return;
@@ -216,13 +216,13 @@ void store_put_items(struct store *store, struct slot *slot, struct items *items
     items_release(g_steal_pointer(&slot->now.items));
 }
 
-void store_set_ttl(struct store *store, struct slot *slot, uint64_t ttl_ms) {
+void store_set_ttl(struct redis_store *store, struct redis_slot *slot, uint64_t ttl_ms) {
     begin_change(store, slot);
     slot->now.has_new_ttl = true;
     slot->now.ttl_ms = min_u64(ttl_ms, CONCLAVE_LONG_TTL_MS_MAX);
 }
 
-void store_delete(struct store *store, struct slot *slot) {
+void store_delete(struct redis_store *store, struct redis_slot *slot) {
     drop_value(store, slot, 0);
     store_set_ttl(store, slot, 0);
     slot->now.was_deleted = true;
@@ -231,7 +231,7 @@ void store_delete(struct store *store, struct slot *slot) {
     slot->now.type = TYPE_NONE;
 }
 
-void store_publish(struct store *store, struct bytes channel, struct bytes text) {
+void store_publish(struct redis_store *store, struct bytes channel, struct bytes text) {
     store_require(store, WIRE_MAY_WRITE, channel);
     if (channel.length > MESSAGE_CHANNEL_BYTES) store_fail(store, STORE_NAME_TOO_LONG);
     if (channel.length + text.length > MESSAGE_BYTES_MAX) store_fail(store, STORE_VALUE_TOO_LARGE);
@@ -244,16 +244,16 @@ void store_publish(struct store *store, struct bytes channel, struct bytes text)
     store->totals.bytes += g_bytes_get_size(packed);
 }
 
-void store_sweep(struct store *store) {
+void store_sweep(struct redis_store *store) {
     g_ptr_array_set_size(store->garbage, 0);
 }
 
 // ---------------------------------------------------------------- the end of a command
 
 // A client from before a restore may still believe that it holds such a lock.
-static bool may_take_lock(const struct store *store) {
+static bool may_take_lock(const struct redis_store *store) {
     for (guint i = 0; i < store->touched->len; i++) {
-        const struct content *now = &((const struct slot *)store->touched->pdata[i])->now;
+        const struct content *now = &((const struct redis_slot *)store->touched->pdata[i])->now;
         if (now->exists && now->has_new_value && (store->totals.guards > 0 || now->ttl_ms != 0))
             return true;
     }
@@ -261,14 +261,14 @@ static bool may_take_lock(const struct store *store) {
 }
 
 // A command that needs joined steps gets a commit of its own.
-static bool fits_a_commit(struct store *store) {
+static bool fits_a_commit(struct redis_store *store) {
     const struct store_totals *totals = &store->totals;
     return totals->bytes <= STORE_CHANGE_BYTES &&
            (totals->guards + totals->actions <= store_steps_max(store) ||
             (store_was_unused(store) && store_join(store)));
 }
 
-void store_check(struct store *store) {
+void store_check(struct redis_store *store) {
     if (store->totals.actions == 0) return;
     if ((store->upstream->keyspace->barrier.flags & WIRE_BARRIER_CLOSED) && may_take_lock(store))
         store_fail(store, STORE_LOCK_DELAY);
@@ -281,22 +281,22 @@ void store_check(struct store *store) {
     }
 }
 
-bool store_was_unused(const struct store *store) {
+bool store_was_unused(const struct redis_store *store) {
     return store->totals_before.guards + store->totals_before.actions == 0;
 }
 
-bool store_can_share(const struct store *store) {
+bool store_can_share(const struct redis_store *store) {
     if (store->ranges->len > 0 && store->totals.actions > 0) return false;
     for (guint i = 0; i < store->touched->len; i++) {
-        const struct slot *slot = store->touched->pdata[i];
+        const struct redis_slot *slot = store->touched->pdata[i];
         if (slot->before.flips > 0 && slot->now.flips > slot->before.flips) return false;
     }
     return true;
 }
 
-void store_keep(struct store *store) {
+void store_keep(struct redis_store *store) {
     for (guint i = 0; i < store->touched->len; i++) {
-        struct slot *slot = store->touched->pdata[i];
+        struct redis_slot *slot = store->touched->pdata[i];
         slot->is_touched = false;
         if (slot->now.items != NULL) items_keep(slot->now.items);
         release_content(&slot->before);
@@ -308,9 +308,9 @@ void store_keep(struct store *store) {
     store->ranges_before = store->ranges->len;
 }
 
-void store_undo(struct store *store) {
+void store_undo(struct redis_store *store) {
     for (guint i = 0; i < store->touched->len; i++) {
-        struct slot *slot = store->touched->pdata[i];
+        struct redis_slot *slot = store->touched->pdata[i];
         release_content(&slot->now);
         slot->now = slot->before;
         if (slot->now.items != NULL) items_undo(slot->now.items);

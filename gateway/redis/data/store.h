@@ -50,7 +50,7 @@ static inline bool content_is_changed(const struct content *content) {
     return content->has_new_value || content->has_new_ttl;
 }
 
-struct slot {
+struct redis_slot {
     struct bytes *name;
     const struct version *base; // in the mirror. NULL: the key is not there
     struct content now;
@@ -74,7 +74,7 @@ struct joining {        // see steps.c
 };
 
 // Only store.c, listing.c and steps.c change it, apart from its first two fields and `unknown`.
-struct store {
+struct redis_store {
     bool wants_barrier; // a reply depends on something that no guard covers
     enum store_failure failure;
     struct upstream *upstream;
@@ -98,59 +98,59 @@ struct store_range {
     bool is_deleted; // or else it was read
 };
 
-void store_init(struct store *store, struct upstream *upstream);
-void store_clear(struct store *store);
-void store_fail(struct store *store, enum store_failure failure); // the first one counts
+void store_init(struct redis_store *store, struct upstream *upstream);
+void store_clear(struct redis_store *store);
+void store_fail(struct redis_store *store, enum store_failure failure); // the first one counts
 
 // ---------------------------------------------------------------- for the caller of a command
 
 // Each command, with all that it calls, ends with store_keep() or store_undo(). Before that, store_check() may fail it.
-void store_check(struct store *store);
+void store_check(struct redis_store *store);
 // False: the command needs a commit of its own. A key that is deleted and created again must get a new fencing token,
 // and others must be able to watch a key that exists only briefly.
-bool store_can_share(const struct store *store);
-bool store_was_unused(const struct store *store); // before the current command
-void store_keep(struct store *store);
-void store_undo(struct store *store);
+bool store_can_share(const struct redis_store *store);
+bool store_was_unused(const struct redis_store *store); // before the current command
+void store_keep(struct redis_store *store);
+void store_undo(struct redis_store *store);
 
 // ---------------------------------------------------------------- for commands
 
 // For long loops. False: the command has failed, or fails now because its script has no time left.
-bool store_may_go_on(struct store *store);
+bool store_may_go_on(struct redis_store *store);
 
 // It takes the name, which is from layout.h. Look at the slot's content only after store_read().
-struct slot *store_find(struct store *store, struct bytes *name);
+struct redis_slot *store_find(struct redis_store *store, struct bytes *name);
 bool store_is_collection(const struct version *version);
-void store_read(struct store *store, struct slot *slot);
-void store_show(struct slot *slot, uint8_t database);
+void store_read(struct redis_store *store, struct redis_slot *slot);
+void store_show(struct redis_slot *slot, uint8_t database);
 // After store_read(), for a collection. It is decoded only once. NULL: it is malformed, or the
 // command has failed.
-struct items *store_items(struct store *store, struct slot *slot);
-struct bytes store_value(struct slot *slot); // encodes a collection if that is necessary
+struct items *store_items(struct redis_store *store, struct redis_slot *slot);
+struct bytes store_value(struct redis_slot *slot); // encodes a collection if that is necessary
 bool store_may(const struct upstream *upstream, uint8_t permission, struct bytes name); // from layout.h
-void store_require(struct store *store, uint8_t permission, struct bytes name);
-void store_require_range(struct store *store, uint8_t permission, struct range range);
+void store_require(struct redis_store *store, uint8_t permission, struct bytes name);
+void store_require_range(struct redis_store *store, uint8_t permission, struct range range);
 // After store_read(). -1: the key has no TTL, or does not exist.
-int64_t store_ttl_ms(const struct store *store, const struct slot *slot);
+int64_t store_ttl_ms(const struct redis_store *store, const struct redis_slot *slot);
 // After store_read(), for a key that exists: its fencing token. 0: that will be the revision of this commit.
-uint64_t store_token(const struct slot *slot);
+uint64_t store_token(const struct redis_slot *slot);
 // False: the cluster is too old. A key that one commit deletes and creates again would keep its token.
-bool store_has_tokens(const struct store *store);
+bool store_has_tokens(const struct redis_store *store);
 
 // This copies the value, and keeps the TTL. The former value stays valid until store_sweep().
-void store_put(struct store *store, struct slot *slot, struct bytes value, enum value_type type);
+void store_put(struct redis_store *store, struct redis_slot *slot, struct bytes value, enum value_type type);
 // Call this after each change of store_items(), or with new ones. They are encoded for the plan.
-void store_put_items(struct store *store, struct slot *slot, struct items *items);
-void store_set_ttl(struct store *store, struct slot *slot, uint64_t ttl_ms); // 0: none
-void store_delete(struct store *store, struct slot *slot);
-void store_publish(struct store *store, struct bytes channel, struct bytes text);
-void store_sweep(struct store *store);
+void store_put_items(struct redis_store *store, struct redis_slot *slot, struct items *items);
+void store_set_ttl(struct redis_store *store, struct redis_slot *slot, uint64_t ttl_ms); // 0: none
+void store_delete(struct redis_store *store, struct redis_slot *slot);
+void store_publish(struct redis_store *store, struct bytes channel, struct bytes text);
+void store_sweep(struct redis_store *store);
 
 // ---------------------------------------------------------------- the commit (steps.c)
 
-uint32_t store_steps_max(const struct store *store); // that the cluster accepts at present
-bool store_join(struct store *store); // for store_check(). False: the steps are still too many
-void store_plan(struct store *store, struct plan *plan); // it points into the store
+uint32_t store_steps_max(const struct redis_store *store); // that the cluster accepts at present
+bool store_join(struct redis_store *store); // for store_check(). False: the steps are still too many
+void store_plan(struct redis_store *store, struct plan *plan); // it points into the store
 
 // ---------------------------------------------------------------- ranges (listing.c)
 
@@ -166,8 +166,8 @@ struct store_walk {
 };
 // Visits the keys in the order of their names, apart from those that may not be read. False: it
 // has stopped.
-bool store_visit(struct store *store, struct range range, struct store_walk *walk);
-void store_delete_range(struct store *store, struct range range);
-bool store_range_is_deleted(const struct store *store, struct bytes name);
+bool store_visit(struct redis_store *store, struct range range, struct store_walk *walk);
+void store_delete_range(struct redis_store *store, struct range range);
+bool store_range_is_deleted(const struct redis_store *store, struct bytes name);
 
 #endif

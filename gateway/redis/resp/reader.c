@@ -17,7 +17,7 @@ void reader_clear(struct reader *reader) {
     *reader = (struct reader){.is_wary = reader->is_wary};
 }
 
-static void refuse(struct reading *reading, const char *error) {
+static void refuse(struct resp_reading *reading, const char *error) {
     reading->kind = READ_MALFORMED;
     g_strlcpy(reading->error, error, sizeof reading->error);
 }
@@ -54,12 +54,12 @@ static struct arguments *make_arguments(const struct reader *reader) {
     return arguments;
 }
 
-static void finish(struct reader *reader, struct reading *reading) {
+static void finish(struct reader *reader, struct resp_reading *reading) {
     g_assert(reader->strings == 0 && reader->lacking == 0);
     if (reader->is_skipping)
         reading->kind = READ_TOO_LARGE;
     else if (reader->count > 0)
-        *reading = (struct reading){READ_REQUEST, make_arguments(reader)};
+        *reading = (struct resp_reading){READ_REQUEST, make_arguments(reader)};
     reader_clear(reader);
 }
 
@@ -98,7 +98,7 @@ static bool take_word(struct bytes *line, GByteArray *word) {
     return quote == 0;
 }
 
-static void read_inline(struct reader *reader, struct bytes line, struct reading *reading) {
+static void read_inline(struct reader *reader, struct bytes line, struct resp_reading *reading) {
     g_autoptr(GByteArray) word = g_byte_array_new();
     while (line.length > 0) {
         if (g_ascii_isspace(line.data[0])) {
@@ -121,7 +121,7 @@ static bool read_length(struct bytes line, int64_t *length) {
            number_read_integer((struct bytes){line.data + 1, line.length - 2}, length);
 }
 
-static void read_array_head(struct reader *reader, struct bytes line, struct reading *reading) {
+static void read_array_head(struct reader *reader, struct bytes line, struct resp_reading *reading) {
     int64_t count;
     if (!read_length(line, &count) || count > INT32_MAX)
         refuse(reading, "invalid multibulk length");
@@ -131,7 +131,7 @@ static void read_array_head(struct reader *reader, struct bytes line, struct rea
         reader->strings = (uint32_t)MAX(count, 0);
 }
 
-static void read_string_head(struct reader *reader, struct bytes line, struct reading *reading) {
+static void read_string_head(struct reader *reader, struct bytes line, struct resp_reading *reading) {
     int64_t length;
     if (line.length == 0 || line.data[0] != '$') {
         reading->kind = READ_MALFORMED;
@@ -148,7 +148,7 @@ static void read_string_head(struct reader *reader, struct bytes line, struct re
 }
 
 // Redis skips the two last bytes unseen. With a wrong length, it would run a command that nobody has meant.
-static void read_string(struct reader *reader, struct bytes *input, struct reading *reading) {
+static void read_string(struct reader *reader, struct bytes *input, struct resp_reading *reading) {
     struct bytes piece =
         bytes_head(*input, reader->lacking > END_BYTES ? reader->lacking - END_BYTES : 1);
     if (reader->lacking <= END_BYTES &&
@@ -163,7 +163,7 @@ static void read_string(struct reader *reader, struct bytes *input, struct readi
 }
 
 // False: the line is incomplete.
-static bool read_line(struct reader *reader, struct bytes *input, struct reading *reading) {
+static bool read_line(struct reader *reader, struct bytes *input, struct resp_reading *reading) {
     const uint8_t *end = memchr(input->data, '\n', MIN(input->length, READER_LINE_BYTES));
     bool is_array = input->data[0] == '*';
     if (end == NULL) {
@@ -184,8 +184,8 @@ static bool read_line(struct reader *reader, struct bytes *input, struct reading
     return true;
 }
 
-struct reading reader_read(struct reader *reader, struct bytes *input) {
-    struct reading reading = {READ_INCOMPLETE};
+struct resp_reading reader_read(struct reader *reader, struct bytes *input) {
+    struct resp_reading reading = {READ_INCOMPLETE};
     while (reading.kind == READ_INCOMPLETE && input->length > 0) {
         if (reader->lacking > 0)
             read_string(reader, input, &reading);

@@ -33,14 +33,14 @@ enum reading_kind {
     READ_MALFORMED, // the connection must end
 };
 
-struct reading {
+struct resp_reading {
     enum reading_kind kind;
     struct arguments *arguments; // of READ_REQUEST
     char error[48];              // of READ_MALFORMED, in Redis' words
 };
 
 // Takes bytes from *input, up to the end of one request. It leaves an incomplete line there.
-struct reading reader_read(struct reader *reader, struct bytes *input);
+struct resp_reading reader_read(struct reader *reader, struct bytes *input);
 void reader_clear(struct reader *reader);
 
 #endif

@@ -28,7 +28,7 @@
 #define SLOW_TURNS_MAX 8u
 
 struct member {
-    struct session *session;
+    struct redis_session *session;
     uint32_t count; // of its requests
     struct reply reply;
     struct place place;       // after them
@@ -46,7 +46,7 @@ struct batch {
     struct lane *lane; // NULL: it is a slow script
     struct share *share;
     bool is_paced;
-    struct store store;
+    struct redis_store store;
     GArray *members;
     uint32_t requests, plans;
     uint64_t busy_ns;
@@ -74,7 +74,7 @@ static void clear_member(struct member *member) {
 
 static void reserve_keys(struct batch *batch) {
     for (guint i = 0; i < batch->store.slots->len; i++) {
-        struct slot *slot = batch->store.slots->pdata[i];
+        struct redis_slot *slot = batch->store.slots->pdata[i];
         if (content_is_changed(&slot->now))
             g_hash_table_replace(batch->redis->reservations, slot->name, batch);
     }
@@ -82,7 +82,7 @@ static void reserve_keys(struct batch *batch) {
 
 static void release_keys(struct batch *batch) {
     for (guint i = 0; batch->store.slots != NULL && i < batch->store.slots->len; i++) {
-        const struct slot *slot = batch->store.slots->pdata[i];
+        const struct redis_slot *slot = batch->store.slots->pdata[i];
         if (content_is_changed(&slot->now) &&
             g_hash_table_lookup(batch->redis->reservations, slot->name) == batch)
             g_hash_table_remove(batch->redis->reservations, slot->name);
@@ -95,7 +95,7 @@ static void release_keys(struct batch *batch) {
 static struct batch *find_rival(const struct batch *batch, const struct request *request) {
     if (is_reading(batch) || request->is_slow || request->deferrals >= DEFERRALS_MAX) return NULL;
     for (guint i = 0; i < batch->store.touched->len; i++) {
-        const struct slot *slot = batch->store.touched->pdata[i];
+        const struct redis_slot *slot = batch->store.touched->pdata[i];
         struct batch *rival =
             slot->now.is_guarded ? g_hash_table_lookup(batch->redis->reservations, slot->name) : NULL;
         if (rival != NULL && (rival->share == batch->share || !rival->is_paced)) return rival;
@@ -117,7 +117,7 @@ struct planning {
 
 // Decides about a request that has run. False: it leaves the batch.
 static bool may_stay(struct batch *batch, struct planning *planning, struct request *request) {
-    struct store *store = &batch->store;
+    struct redis_store *store = &batch->store;
     struct batch *rival = find_rival(batch, request);
     if (store->failure == STORE_OUT_OF_TIME && !request->is_slow) {
         metrics[COUNT_REDIS_SCRIPTS_SLOW]++;
@@ -153,7 +153,7 @@ static void execute(struct run *run, const struct request *request, uint32_t scr
 
 static bool run_request(struct batch *batch, struct planning *planning, struct member *member,
                         struct request *request) {
-    struct store *store = &batch->store;
+    struct redis_store *store = &batch->store;
     struct place place = member->place;
     struct run run = session_run(member->session, request, &member->reply);
     size_t length = reply_length(run.reply);
@@ -239,7 +239,7 @@ static void yield_to_slow_scripts(struct batch *batch) {
     g_array_set_size(batch->members, 0);
 }
 
-static void add_member(struct batch *batch, struct session *session);
+static void add_member(struct batch *batch, struct redis_session *session);
 
 // A gateway gets only some of the turns on a busy key, so each must serve all who wait.
 static void take_in_waiting(struct batch *batch) {
@@ -248,7 +248,7 @@ static void take_in_waiting(struct batch *batch) {
     for (GList *link = batch->waiting.head, *next;
          link != NULL && batch->members->len < MEMBERS_MAX && batch->requests < REQUESTS_MAX;
          link = next) {
-        struct session *session = link->data;
+        struct redis_session *session = link->data;
         next = link->next;
         if (session->upstream != batch->job.upstream || session_head(session)->is_alone) continue;
         add_member(batch, session);
@@ -298,7 +298,7 @@ static void make_plan(struct job *job) {
 // ---------------------------------------------------------------- the end
 
 static void answer(const struct batch *batch, struct member *member) {
-    struct session *session = member->session;
+    struct redis_session *session = member->session;
     session->place = member->place;
     for (uint32_t i = member->outcome != RUN_DONE; i < member->count; i++)
         session_finish_head(session);
@@ -334,7 +334,7 @@ static bool depends_on_content(uint16_t status) {
 
 // Redis has no error for a command that may have run. Its clients know that this is so when a connection ends.
 static void fail(const struct batch *batch, struct member *member, uint16_t status) {
-    struct session *session = member->session;
+    struct redis_session *session = member->session;
     GList *link = session->requests.head;
     clear_member(member);
     transaction_rewind(session);
@@ -402,7 +402,7 @@ static bool pay_now(const struct batch *batch, struct request *request) {
     return request->is_paid;
 }
 
-static void add_member(struct batch *batch, struct session *session) {
+static void add_member(struct batch *batch, struct redis_session *session) {
     struct member member = {session, 1, {session->version}};
     for (GList *link = session->requests.head;
          link->next != NULL && batch->requests + member.count < REQUESTS_MAX &&
@@ -416,7 +416,7 @@ static void add_member(struct batch *batch, struct session *session) {
 }
 
 void batch_begin(struct redis *redis, struct lane *lane, GQueue *sessions) {
-    struct session *first = sessions->head->data;
+    struct redis_session *first = sessions->head->data;
     struct batch *batch = g_new(struct batch, 1);
     *batch = (struct batch){{first->upstream, make_plan, finish},
                             redis,

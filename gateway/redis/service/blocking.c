@@ -5,7 +5,7 @@
 
 struct key_watcher {
     struct watcher watcher;
-    struct session *session;
+    struct redis_session *session;
     struct bytes *name;
     bool is_removed;
 };
@@ -16,13 +16,13 @@ struct blocking {
     struct key_watcher keys[];
 };
 
-static bool waits_behind(const struct session *other, const struct session *session) {
+static bool waits_behind(const struct redis_session *other, const struct redis_session *session) {
     return other->blocking != NULL && session_head(other)->ticket > session_head(session)->ticket;
 }
 
 // A waiter that was once woken in vain has newer watchers, but keeps its place. Identities can
 // wait for the same list, so all use one line.
-static void wake(struct session *session) {
+static void wake(struct redis_session *session) {
     GQueue *ready = fair_line(&session->redis->ready, NULL);
     session_wait_in(session, ready);
     g_queue_unlink(ready, &session->in_queue);
@@ -47,7 +47,7 @@ static void compacted(struct watcher *watcher) {
 
 // The loop's clock is coarser, so its timer can fire early.
 static void check_deadline(int fd, short what, void *context) {
-    struct session *session = context;
+    struct redis_session *session = context;
     uint64_t deadline_ns = session_head(session)->deadline_ns, now_ns = node_clock_ns();
     if (now_ns >= deadline_ns)
         session_resume(session);
@@ -56,20 +56,20 @@ static void check_deadline(int fd, short what, void *context) {
 }
 
 // A waiter that is woken in vain keeps its count, or it could lose it to a newer one.
-bool blocking_admit(struct session *session, uint32_t keys, struct reply *reply) {
+bool blocking_admit(struct redis_session *session, uint32_t keys, struct reply *reply) {
     if (session->blocked_keys != 0) return true;
     if (!session_may_watch(session, keys, reply)) return false;
     share_hold(session_share(session), SHARE_WATCHES, session->blocked_keys = keys);
     return true;
 }
 
-void blocking_release(struct session *session) {
+void blocking_release(struct redis_session *session) {
     if (session->blocked_keys == 0) return;
     share_hold(session_share(session), SHARE_WATCHES, -(int64_t)session->blocked_keys);
     session->blocked_keys = 0;
 }
 
-void blocking_begin(struct session *session, uint32_t keys, uint64_t revision) {
+void blocking_begin(struct redis_session *session, uint32_t keys, uint64_t revision) {
     static const struct watcher_hooks hooks = {deliver, compacted};
     struct request *request = session_head(session);
     if (request->ticket == 0) request->ticket = ++session->redis->last_ticket;
@@ -95,7 +95,7 @@ void blocking_begin(struct session *session, uint32_t keys, uint64_t revision) {
 }
 
 // Lock libraries wake their waiters with a list that expires soon. Such a waiter must not sleep on beside a free lock.
-bool blocking_has_missed(const struct session *session, const struct request *request,
+bool blocking_has_missed(const struct redis_session *session, const struct request *request,
                          uint32_t keys) {
     const struct mirror *mirror = session->redis->keyspace->mirror;
     bool has_missed = request->blocked_generation != mirror_state(mirror)->generation;
@@ -109,7 +109,7 @@ bool blocking_has_missed(const struct session *session, const struct request *re
     return has_missed;
 }
 
-void blocking_end(struct session *session) {
+void blocking_end(struct redis_session *session) {
     g_autofree struct blocking *blocking = g_steal_pointer(&session->blocking);
     if (blocking == NULL) return;
     for (struct key_watcher *key = blocking->keys; key < blocking->keys + blocking->count; key++) {

@@ -321,7 +321,7 @@ bool census_is_complete(const struct census *census) {
 }
 
 bool census_wait(struct run *run) {
-    struct session *session = run->session;
+    struct redis_session *session = run->session;
     struct request *request = session_head(session);
     if (request->patience_ns == 0)
         request->patience_ns = node_clock_ns() + session->redis->keyspace->timeout_ns;

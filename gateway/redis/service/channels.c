@@ -24,16 +24,16 @@ void channels_close(struct redis *redis) {
     message_reader_clear(&redis->channels.reader);
 }
 
-static struct place place_of_channels(const struct session *session) {
+static struct place place_of_channels(const struct redis_session *session) {
     return (struct place){session->place.prefix, session->place.instance};
 }
 
-uint32_t channels_count_kind(const struct session *session, enum topic_kind kind) {
+uint32_t channels_count_kind(const struct redis_session *session, enum topic_kind kind) {
     GHashTable *subscriptions = session->subscriber.subscriptions[kind];
     return subscriptions != NULL ? g_hash_table_size(subscriptions) : 0;
 }
 
-uint32_t channels_count(const struct session *session) {
+uint32_t channels_count(const struct redis_session *session) {
     return channels_count_kind(session, TOPIC_CHANNEL) +
            channels_count_kind(session, TOPIC_PATTERN);
 }
@@ -52,7 +52,7 @@ static void confirm(struct run *run, const struct bytes *text, uint32_t count) {
 
 // So it need not wait for the changes of others. The last argument is the last to be committed.
 static bool has_told_all(const struct run *run, enum topic_kind kind) {
-    const struct session *session = run->session;
+    const struct redis_session *session = run->session;
     for (uint32_t i = run->count - 1; i > 0; i--) {
         g_autofree struct bytes *name = layout_name(place_of_channels(session), run->args[i]);
         if (!census_has_told(session->redis->census, kind, name, session->subscriber.held_change))
@@ -86,7 +86,7 @@ static void change_and_confirm(struct run *run,
     subscriber->held_change = 0;
 }
 
-static struct topic *find_or_add_topic(struct session *session, enum topic_kind kind,
+static struct topic *find_or_add_topic(struct redis_session *session, enum topic_kind kind,
                                        struct bytes text) {
     GHashTable *topics = session->redis->channels.topics[kind];
     g_autofree struct bytes *name = layout_name(place_of_channels(session), text);
@@ -99,7 +99,7 @@ static struct topic *find_or_add_topic(struct session *session, enum topic_kind 
     return topic;
 }
 
-static void join(struct session *session, enum topic_kind kind, struct bytes text) {
+static void join(struct redis_session *session, enum topic_kind kind, struct bytes text) {
     struct subscriber *subscriber = &session->subscriber;
     struct topic *topic = find_or_add_topic(session, kind, text);
     if (subscriber->subscriptions[kind] == NULL)
@@ -153,7 +153,7 @@ void channels_subscribe_patterns(struct run *run) {
 }
 
 // The new user keeps them all, even beyond its quota.
-void channels_change_user(struct session *session) {
+void channels_change_user(struct redis_session *session) {
     struct subscriber *subscriber = &session->subscriber;
     GHashTable *table = subscriber->subscriptions[TOPIC_PATTERN];
     if (channels_count(session) == 0 || subscriber->share == session_share(session)) return;
@@ -168,7 +168,7 @@ void channels_change_user(struct session *session) {
 
 // ---------------------------------------------------------------- unsubscribing
 
-static void leave(struct session *session, enum topic_kind kind,
+static void leave(struct redis_session *session, enum topic_kind kind,
                   struct subscription *subscription) {
     struct subscriber *subscriber = &session->subscriber;
     struct topic *topic = subscription->topic;
@@ -189,7 +189,7 @@ static void leave(struct session *session, enum topic_kind kind,
 }
 
 // `run` confirms each, unless it is NULL.
-static void leave_all_of_kind(struct session *session, enum topic_kind kind, struct run *run) {
+static void leave_all_of_kind(struct redis_session *session, enum topic_kind kind, struct run *run) {
     if (channels_count_kind(session, kind) == 0) return;
     g_autoptr(GList) all = g_hash_table_get_values(session->subscriber.subscriptions[kind]);
     for (GList *link = all; link != NULL; link = link->next) {
@@ -199,7 +199,7 @@ static void leave_all_of_kind(struct session *session, enum topic_kind kind, str
     }
 }
 
-void channels_leave_all(struct session *session) {
+void channels_leave_all(struct redis_session *session) {
     leave_all_of_kind(session, TOPIC_CHANNEL, NULL);
     leave_all_of_kind(session, TOPIC_PATTERN, NULL);
     delivery_clear(&session->subscriber);
@@ -208,7 +208,7 @@ void channels_leave_all(struct session *session) {
 }
 
 static void unsubscribe(struct run *run, enum topic_kind kind) {
-    struct session *session = run->session;
+    struct redis_session *session = run->session;
     if (run->count == 1 && channels_count_kind(session, kind) == 0)
         confirm(run, NULL, channels_count(session));
     if (run->count == 1) leave_all_of_kind(session, kind, run);
@@ -230,7 +230,7 @@ void channels_unsubscribe_patterns(struct run *run) {
 
 // ---------------------------------------------------------------- publishing
 
-struct subscription *channels_find(const struct session *session, enum topic_kind kind,
+struct subscription *channels_find(const struct redis_session *session, enum topic_kind kind,
                                    const struct bytes *name) {
     return channels_count_kind(session, kind) > 0
                ? g_hash_table_lookup(session->subscriber.subscriptions[kind], name)
@@ -282,14 +282,14 @@ static bool knows_all_subscribers(struct run *run) {
     return false;
 }
 
-static void add_if_visible(GArray *texts, const struct session *session, struct bytes pattern,
+static void add_if_visible(GArray *texts, const struct redis_session *session, struct bytes pattern,
                            struct bytes name, struct bytes text) {
     if (pattern_matches(pattern, text) && store_may(session->upstream, WIRE_MAY_READ, name))
         g_array_append_val(texts, text);
 }
 
 // The texts of the topics of the session's instance whose names its user may read.
-static GArray *visible_topics(const struct session *session, enum topic_kind kind,
+static GArray *visible_topics(const struct redis_session *session, enum topic_kind kind,
                               struct bytes pattern) {
     GHashTable *own = session->redis->channels.topics[kind];
     GArray *texts = g_array_new(false, false, sizeof(struct bytes));
@@ -328,7 +328,7 @@ void channels_list(struct run *run) {
 }
 
 void channels_count_subscribers(struct run *run) {
-    const struct session *session = run->session;
+    const struct redis_session *session = run->session;
     if (!knows_all_subscribers(run)) return;
     reply_array(run->reply, 2 * (size_t)(run->count - 2));
     for (uint32_t i = 2; i < run->count; i++) {

@@ -14,11 +14,11 @@ static const char *text_or(const char *text, const char *otherwise) {
     return text != NULL && text[0] != 0 ? text : otherwise;
 }
 
-static const char *user_of(const struct session *session) {
+static const char *user_of(const struct redis_session *session) {
     return text_or(session->upstream != NULL ? session->upstream->identity : NULL, "default");
 }
 
-static const char *address_of(struct session *session, enum address which) {
+static const char *address_of(struct redis_session *session, enum address which) {
     struct sockaddr_storage address;
     socklen_t length = sizeof address;
     char host[NI_MAXHOST], port[NI_MAXSERV];
@@ -35,7 +35,7 @@ static const char *address_of(struct session *session, enum address which) {
                g_strdup_printf(address.ss_family == AF_INET6 ? "[%s]:%s" : "%s:%s", host, port);
 }
 
-static void add_flags(GString *text, const struct session *session) {
+static void add_flags(GString *text, const struct redis_session *session) {
     size_t before = text->len;
     if (channels_count(session) > 0) g_string_append_c(text, 'P');
     if (session->transaction.is_open) g_string_append_c(text, 'x');
@@ -44,7 +44,7 @@ static void add_flags(GString *text, const struct session *session) {
     if (text->len == before) g_string_append_c(text, 'N');
 }
 
-static void describe(GString *text, struct session *session, uint8_t database) {
+static void describe(GString *text, struct redis_session *session, uint8_t database) {
     const struct transaction *transaction = &session->transaction;
     uint64_t now_ns = node_clock_ns();
     g_string_append_printf(
@@ -87,7 +87,7 @@ static bool read_type(struct run *run, uint32_t at, enum client_type *type) {
     return *type != CLIENT_ANY;
 }
 
-static bool is_visible(const struct session *session, const struct session *asker,
+static bool is_visible(const struct redis_session *session, const struct redis_session *asker,
                        enum client_type type) {
     return session->connection != NULL && !session->is_over && session->upstream != NULL &&
            strcmp(user_of(session), user_of(asker)) == 0 &&
@@ -122,7 +122,7 @@ void clients_list(struct run *run) {
         return;
     }
     for (GList *link = run->session->redis->sessions.head; link != NULL; link = link->next) {
-        struct session *session = link->data;
+        struct redis_session *session = link->data;
         if (is_visible(session, run->session, type) &&
             (ids == NULL || g_hash_table_contains(ids, GSIZE_TO_POINTER(session->id))))
             describe(text, session, session->place.database);
@@ -164,7 +164,7 @@ static bool read_condition(struct run *run, uint32_t at, struct filter *filter) 
     return true;
 }
 
-static bool is_chosen(struct session *session, const struct session *asker,
+static bool is_chosen(struct redis_session *session, const struct redis_session *asker,
                       const struct filter *filter) {
     bool is = is_visible(session, asker, filter->type) &&
               !(session == asker && filter->spares_asker) &&
@@ -185,7 +185,7 @@ void clients_kill(struct run *run) {
     for (uint32_t at = 3; !is_old && at <= run->count; at += 2)
         if (!read_condition(run, at, &filter)) return;
     for (GList *link = run->session->redis->sessions.head; link != NULL; link = link->next) {
-        struct session *session = link->data;
+        struct redis_session *session = link->data;
         if (!is_chosen(session, run->session, &filter)) continue;
         metrics[COUNT_REDIS_KILLED]++;
         count++;

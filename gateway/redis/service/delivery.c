@@ -25,19 +25,19 @@ void delivery_clear(struct subscriber *subscriber) {
     subscriber->inbox_bytes = 0;
 }
 
-bool delivery_is_listening(const struct session *session) {
+bool delivery_is_listening(const struct redis_session *session) {
     return !session->is_over && session->connection != NULL &&
            session->connection->stage == CONNECTION_OPEN;
 }
 
 // Also if its session is over. That may still wait for a command, and its client cannot tell.
-void delivery_drop(struct session *session) {
+void delivery_drop(struct redis_session *session) {
     if (session->connection == NULL || session->connection->stage != CONNECTION_OPEN) return;
     metrics[COUNT_REDIS_SUBSCRIBERS_DROPPED]++;
     connection_break(session->connection);
 }
 
-void delivery_write(struct session *session, const struct topic *topic, enum topic_kind kind,
+void delivery_write(struct redis_session *session, const struct topic *topic, enum topic_kind kind,
                     struct message message) {
     struct reply reply = {session->version};
     reply_push(&reply, kind == TOPIC_PATTERN ? 4 : 3);
@@ -56,7 +56,7 @@ void delivery_write(struct session *session, const struct topic *topic, enum top
 }
 
 // A native client or an older gateway can write a message for one of Sentinel's channels.
-static void write_message(struct session *session, const struct topic *topic, enum topic_kind kind,
+static void write_message(struct redis_session *session, const struct topic *topic, enum topic_kind kind,
                           GBytes *packed) {
     struct message message = message_unpack(packed);
     g_autofree struct bytes *name = layout_copy(&message.channel);
@@ -71,10 +71,10 @@ static void write_message(struct session *session, const struct topic *topic, en
 
 // ---------------------------------------------------------------- waiting for rights
 
-static void await_rights(struct session *session);
+static void await_rights(struct redis_session *session);
 
 static void take_rights(void *context, uint16_t status) {
-    struct session *session = context;
+    struct redis_session *session = context;
     struct subscriber *subscriber = &session->subscriber;
     subscriber->awaits_rights = false;
     if (subscriber->inbox.length > 0 && status == WIRE_OK &&
@@ -96,7 +96,7 @@ static void take_rights(void *context, uint16_t status) {
     session_poke(session); // it may be closed
 }
 
-static void await_rights(struct session *session) {
+static void await_rights(struct redis_session *session) {
     struct subscriber *subscriber = &session->subscriber;
     if (subscriber->awaits_rights) return;
     subscriber->awaits_rights = true;
@@ -106,7 +106,7 @@ static void await_rights(struct session *session) {
 
 // ---------------------------------------------------------------- what the mirror tells
 
-static void offer(void *context, struct session *session, const struct topic *topic,
+static void offer(void *context, struct redis_session *session, const struct topic *topic,
                   enum topic_kind kind) {
     struct subscriber *subscriber = &session->subscriber;
     GBytes *packed = context;

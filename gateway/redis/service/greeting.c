@@ -43,7 +43,7 @@ void greeting_get_name(struct run *run) {
 }
 
 void greeting_set_info(struct run *run) {
-    struct session *session = run->session;
+    struct redis_session *session = run->session;
     bool is_name = run_has_word(run, 2, "lib-name");
     if (!is_name && !run_has_word(run, 2, "lib-ver"))
         reply_error(run->reply, "ERR Unrecognized option '%.*s'", TEXT_OF(run->args[2], KIB));
@@ -106,7 +106,7 @@ static bool read_hello(struct run *run, struct hello *hello) {
     return true;
 }
 
-static void describe_server(struct reply *reply, const struct session *session) {
+static void describe_server(struct reply *reply, const struct redis_session *session) {
     static const char *const texts[] = {"server",     "redis", "version", REDIS_VERSION, "mode",
                                         "standalone", "role",  "master",  "modules"};
     reply_map(reply, 7);
@@ -132,7 +132,7 @@ static bool sends_elsewhere(struct run *run) {
 }
 
 void greeting_hello(struct run *run) {
-    struct session *session = run->session;
+    struct redis_session *session = run->session;
     struct hello hello = {session->version};
     if (!read_hello(run, &hello) || sends_elsewhere(run)) return;
     if (hello.password_at != 0
@@ -155,7 +155,7 @@ void greeting_hello(struct run *run) {
 // ---------------------------------------------------------------- the rest
 
 void greeting_reset(struct run *run) {
-    struct session *session = run->session;
+    struct redis_session *session = run->session;
     transaction_clear(&session->transaction);
     channels_leave_all(session);
     tracking_end(session);

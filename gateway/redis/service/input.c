@@ -18,7 +18,7 @@ size_t request_bytes(const struct request *request) {
     return sizeof *request + (request->arguments != NULL ? request->arguments->bytes : 0);
 }
 
-void input_account(struct session *session) {
+void input_account(struct redis_session *session) {
     const struct transaction *transaction = &session->transaction;
     if (session->connection == NULL) return;
     budget_hold(session->connection,
@@ -33,7 +33,7 @@ void input_account(struct session *session) {
 
 // ---------------------------------------------------------------- reading
 
-static void add(struct session *session, struct request given) {
+static void add(struct redis_session *session, struct request given) {
     struct request *request = g_memdup2(&given, sizeof given);
     request->link.data = request;
     g_queue_push_tail_link(&session->requests, &request->link);
@@ -51,7 +51,7 @@ static bool looks_like_http(const struct arguments *arguments) {
     return is_word(arguments->items[0], "post") || is_word(arguments->items[0], "host:");
 }
 
-static void add_command(struct session *session, struct arguments *arguments) {
+static void add_command(struct redis_session *session, struct arguments *arguments) {
     const struct command *command = command_find(arguments->items, arguments->count);
     if (command != NULL && command_accepts(command, arguments->count)) {
         add(session, (struct request){.arguments = arguments, command});
@@ -67,7 +67,7 @@ static void add_command(struct session *session, struct arguments *arguments) {
             .is_last = is_http});
 }
 
-static void take(struct session *session, const struct reading *reading) {
+static void take(struct redis_session *session, const struct resp_reading *reading) {
     if (reading->kind == READ_REQUEST) {
         add_command(session, reading->arguments);
     } else if (reading->kind == READ_TOO_LARGE) {
@@ -83,12 +83,12 @@ static void take(struct session *session, const struct reading *reading) {
 }
 
 // Before a login it reads one request at a time, because that may raise the limits for the next.
-static bool wants_requests(const struct session *session) {
+static bool wants_requests(const struct redis_session *session) {
     return !session->has_read_all && session->request_bytes < AHEAD_BYTES &&
            session->requests.length < (session->upstream != NULL ? AHEAD_REQUESTS : 1);
 }
 
-static void check_budget(struct session *session) {
+static void check_budget(struct redis_session *session) {
     input_account(session);
     if (session->has_read_all ||
         budget_has_room(session->connection, INPUT, session->connection->held.input))
@@ -101,12 +101,12 @@ static void check_budget(struct session *session) {
 }
 
 static size_t receive(struct connection *connection, struct bytes bytes) {
-    struct session *session = connection->session;
+    struct redis_session *session = connection->session;
     struct bytes rest = bytes;
     guint before = session->requests.length;
     session->reader.is_wary = session->upstream == NULL && !login_has_certificate(session);
     while (rest.length > 0 && wants_requests(session)) {
-        struct reading reading = reader_read(&session->reader, &rest);
+        struct resp_reading reading = reader_read(&session->reader, &rest);
         if (reading.kind == READ_INCOMPLETE) break;
         take(session, &reading);
     }
@@ -119,7 +119,7 @@ static size_t receive(struct connection *connection, struct bytes bytes) {
     return session->has_read_all ? bytes.length : bytes.length - rest.length;
 }
 
-void input_resume(struct session *session) {
+void input_resume(struct redis_session *session) {
     struct connection *connection = session->connection;
     if (connection != NULL && connection->stage == CONNECTION_OPEN && wants_requests(session))
         connection_parse(connection);
@@ -128,12 +128,12 @@ void input_resume(struct session *session) {
 // ---------------------------------------------------------------- the connection's other events
 
 static void open_session(struct connection *connection) {
-    struct session *session = connection->session = session_create(connection->context, connection);
+    struct redis_session *session = connection->session = session_create(connection->context, connection);
     if (session->upstream != NULL && connection->tls == NULL) connection_set_waiting(connection, false);
 }
 
 static void written(struct connection *connection) {
-    struct session *session = connection->session;
+    struct redis_session *session = connection->session;
     input_account(session);
     if (session->is_stalled && buffer_length(&connection->output) == 0) {
         session->is_stalled = false;
@@ -143,7 +143,7 @@ static void written(struct connection *connection) {
 
 // A client that has left must not take an element from a list.
 static void finish_input(struct connection *connection) {
-    struct session *session = connection->session;
+    struct redis_session *session = connection->session;
     const struct request *request = session_head(session);
     if (request != NULL && request->deadline_ns != 0) session_end(session);
     session_poke(session);
@@ -154,7 +154,7 @@ static void stop(struct connection *connection) {
 }
 
 static void close_session(struct connection *connection) {
-    struct session *session = connection->session;
+    struct redis_session *session = connection->session;
     finish_input(connection);
     reader_clear(&session->reader);
     budget_hold(connection, (struct held){0});
@@ -162,7 +162,7 @@ static void close_session(struct connection *connection) {
     session->is_stalled = false;
 }
 
-const struct protocol redis_protocol = {.open = open_session,
+const struct connection_protocol redis_protocol = {.open = open_session,
                                         .receive = receive,
                                         .stop = stop,
                                         .close = close_session,

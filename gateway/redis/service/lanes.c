@@ -44,7 +44,7 @@ static void review(struct lane *lane) {
         g_hash_table_remove(lanes->by_upstream[lane->is_reading], lane->upstream);
 }
 
-void lanes_add(struct session *session) {
+void lanes_add(struct redis_session *session) {
     struct lanes *lanes = &session->redis->lanes;
     const struct request *request = session_head(session);
     if (request->is_slow) {

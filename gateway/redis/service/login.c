@@ -3,37 +3,37 @@
 
 #define WRONG_PASSWORD "WRONGPASS invalid username-password pair or user is disabled."
 
-void login_end(struct session *session) {
+void login_end(struct redis_session *session) {
     if (session->upstream != NULL)
         users_release(session->redis->users, g_steal_pointer(&session->upstream));
     g_clear_pointer(&session->login.error, g_free);
 }
 
-void login_reset(struct session *session) {
+void login_reset(struct redis_session *session) {
     login_end(session);
     if (!users_must_log_in(session->redis->users)) session->upstream = session->redis->keyspace->own;
 }
 
-static uint64_t network_of(const struct session *session) {
+static uint64_t network_of(const struct redis_session *session) {
     return session->connection != NULL ? session->connection->network : 0;
 }
 
-void login_note_missing(const struct session *session) {
+void login_note_missing(const struct redis_session *session) {
     users_note_stranger(session->redis->users, network_of(session));
 }
 
-bool login_has_certificate(const struct session *session) {
+bool login_has_certificate(const struct redis_session *session) {
     return session->connection != NULL && connection_certificates(session->connection).length > 0;
 }
 
-bool login_needs_certificate(const struct session *session) {
+bool login_needs_certificate(const struct redis_session *session) {
     return session->login.has_answer || (session->upstream == NULL && login_has_certificate(session));
 }
 
 // ---------------------------------------------------------------- asking the cluster
 
 // After a refusal the session keeps its former user, as in Redis.
-static void take_answer(struct session *session, struct upstream *upstream, char *error) {
+static void take_answer(struct redis_session *session, struct upstream *upstream, char *error) {
     if (upstream != NULL && session->connection != NULL &&
         !seats_identify(session->connection, upstream->share)) {
         metrics[COUNT_CONNECTIONS_REFUSED]++;
@@ -53,7 +53,7 @@ static void take_answer(struct session *session, struct upstream *upstream, char
 }
 
 // After LOADING, all clients of Sentinel go on to their next one.
-static char *explain(const struct session *session, enum login_result result, const char *reason) {
+static char *explain(const struct redis_session *session, enum login_result result, const char *reason) {
     if (result == LOGIN_ACCEPTED) return NULL;
     const char *later = keyspace_has_leader(session->redis->keyspace) ? "TRYAGAIN " : "LOADING ";
     return g_strconcat(result == LOGIN_UNAVAILABLE                         ? later
@@ -76,7 +76,7 @@ static void take_password(void *session, enum login_result result, struct upstre
                     : explain(session, result, reason));
 }
 
-static bool collect_answer(struct session *session, char **error) {
+static bool collect_answer(struct redis_session *session, char **error) {
     bool has_answer = session->login.has_answer;
     *error = g_steal_pointer(&session->login.error);
     session->login.has_answer = false;
@@ -84,13 +84,13 @@ static bool collect_answer(struct session *session, char **error) {
     return has_answer;
 }
 
-static struct login login_of(struct session *session) {
-    return (struct login){.network = network_of(session), .context = session, .is_impatient = true};
+static struct user_login login_of(struct redis_session *session) {
+    return (struct user_login){.network = network_of(session), .context = session, .is_impatient = true};
 }
 
-bool login_with_certificate(struct session *session, char **error) {
+bool login_with_certificate(struct redis_session *session, char **error) {
     if (collect_answer(session, error)) return true;
-    struct login login = login_of(session);
+    struct user_login login = login_of(session);
     login.credentials = connection_certificates(session->connection);
     login.done = take_certificate;
     users_log_in(session->redis->users, &login);
@@ -98,7 +98,7 @@ bool login_with_certificate(struct session *session, char **error) {
 }
 
 // A password names its identity itself. So the user "default", which clients send if they know none, fits all.
-bool login_with_password(struct session *session, struct bytes user, struct bytes password,
+bool login_with_password(struct redis_session *session, struct bytes user, struct bytes password,
                          char **error) {
     bool is_default = bytes_equal(user, bytes_of_text("default"));
     if (!users_must_log_in(session->redis->users)) {
@@ -108,7 +108,7 @@ bool login_with_password(struct session *session, struct bytes user, struct byte
     if (collect_answer(session, error)) return true;
     g_autofree char *name = g_strndup((const char *)user.data, user.length);
     g_autofree char *text = g_strndup((const char *)password.data, password.length);
-    struct login login = login_of(session);
+    struct user_login login = login_of(session);
     login.done = take_password;
     if (!users_log_in_with(session->redis->users, is_default ? NULL : name, text, login))
         take_password(session, LOGIN_REFUSED, NULL, NULL);

@@ -43,7 +43,7 @@ static void charge(const struct topic *topic, int64_t sign) {
     share_hold(topic->payer, SHARE_SEARCH_BYTES, sign * (int64_t)pattern_search_bytes(topic->text));
 }
 
-static struct audience *audience_of(const struct session *session) {
+static struct audience *audience_of(const struct redis_session *session) {
     GHashTable *audiences = session->redis->channels.audiences;
     struct audience *audience = g_hash_table_lookup(audiences, session->subscriber.share);
     if (audience != NULL) return audience;
@@ -53,7 +53,7 @@ static struct audience *audience_of(const struct session *session) {
     return audience;
 }
 
-void patterns_add(struct session *session, struct subscription *subscription) {
+void patterns_add(struct redis_session *session, struct subscription *subscription) {
     struct audience *audience = audience_of(session);
     struct topic *topic = subscription->topic;
     struct interest *interest = g_hash_table_lookup(audience->interests, topic);
@@ -73,7 +73,7 @@ void patterns_add(struct session *session, struct subscription *subscription) {
     g_queue_push_tail_link(&interest->sessions, &subscription->in_interest);
 }
 
-void patterns_remove(struct session *session, struct subscription *subscription) {
+void patterns_remove(struct redis_session *session, struct subscription *subscription) {
     struct audience *audience = audience_of(session);
     struct interest *interest = g_steal_pointer(&subscription->interest);
     struct topic *topic = subscription->topic;
@@ -123,7 +123,7 @@ static void visit_interest(void *context, void *data) {
 // All credentials of an identity have the same roles, so any of its sessions can tell.
 static bool is_shut_out(const struct audience *audience, struct bytes name) {
     const struct interest *interest = audience->in_order.head->data;
-    const struct session *session = interest->sessions.head->data;
+    const struct redis_session *session = interest->sessions.head->data;
     return !store_may(session->upstream, WIRE_MAY_READ, name) && upstream_rights_are_current(session->upstream);
 }
 

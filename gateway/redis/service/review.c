@@ -6,7 +6,7 @@
 #define REVIEW_US 100000
 
 // A request that waits gets its error first. False: the session must be looked at again.
-static bool dismiss(struct session *session) {
+static bool dismiss(struct redis_session *session) {
     struct request *request = session_head(session);
     if (request != NULL && !session->is_stalled && !session->is_over) {
         request->is_last = true;
@@ -22,7 +22,7 @@ static bool dismiss(struct session *session) {
 }
 
 // A pattern needs no permission.
-static bool may_stay_subscribed(struct session *session) {
+static bool may_stay_subscribed(struct redis_session *session) {
     if (channels_count_kind(session, TOPIC_CHANNEL) == 0) return true;
     GHashTableIter each;
     g_hash_table_iter_init(&each, session->subscriber.subscriptions[TOPIC_CHANNEL]);
@@ -35,13 +35,13 @@ static bool may_stay_subscribed(struct session *session) {
     return true;
 }
 
-static void apply_roles(struct session *session) {
+static void apply_roles(struct redis_session *session) {
     if (!may_stay_subscribed(session)) delivery_drop(session);
     tracking_drop_unreadable(session);
     if (session->blocking != NULL && session->queue == NULL) session_resume(session);
 }
 
-bool review_refuses(const struct session *session) {
+bool review_refuses(const struct redis_session *session) {
     return session->upstream->is_refused && session->upstream != session->redis->keyspace->own;
 }
 
@@ -52,7 +52,7 @@ static void review(int fd, short what, void *context) {
     if (state->changes == changes && !state->is_unfinished) return;
     state->is_unfinished = false;
     for (GList *node = redis->sessions.head; node != NULL; node = node->next) {
-        struct session *session = node->data;
+        struct redis_session *session = node->data;
         if (session->upstream == NULL) continue;
         if (review_refuses(session))
             state->is_unfinished |= !dismiss(session);

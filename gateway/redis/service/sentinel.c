@@ -43,14 +43,14 @@ static bool is_same(const struct spot *a, const struct spot *b) {
     return a->port == b->port && strcmp(a->host, b->host) == 0;
 }
 
-static struct spot spot_of(const struct session *session, const struct register_member *member) {
+static struct spot spot_of(const struct redis_session *session, const struct register_member *member) {
     const struct register_client client = {REGISTER_REDIS, session->place.instance,
                                            session->connection->arrival};
     struct register_offer offer = register_offer(session->redis->registrar, member, client);
     return spot_at(offer.host, offer.port, member->lease);
 }
 
-static struct spot own_spot(const struct session *session) {
+static struct spot own_spot(const struct redis_session *session) {
     const struct redis_options *options = session->redis->options;
     uint64_t lease = register_lease(session->redis->registrar);
     g_autofree char *host = NULL;
@@ -64,7 +64,7 @@ static struct spot own_spot(const struct session *session) {
     return spot_at(host, port, lease);
 }
 
-static struct spot find_master(const struct session *session, const GPtrArray *roster) {
+static struct spot find_master(const struct redis_session *session, const GPtrArray *roster) {
     for (guint i = 0; i < roster->len; i++) {
         struct spot spot = spot_of(session, roster->pdata[i]);
         if (spot.port != 0) return spot;
@@ -73,7 +73,7 @@ static struct spot find_master(const struct session *session, const GPtrArray *r
 }
 
 // Without this gateway. Those behind one balancer count as one.
-static GArray *find_sentinels(const struct session *session) {
+static GArray *find_sentinels(const struct redis_session *session) {
     const GPtrArray *roster = register_roster(session->redis->registrar);
     GArray *spots = g_array_new(false, false, sizeof(struct spot));
     const struct spot own = own_spot(session);
@@ -212,7 +212,7 @@ void sentinel_own_id(struct run *run) {
 
 // ---------------------------------------------------------------- news
 
-static void tell_switch(void *former_roster, struct session *session, const struct topic *topic,
+static void tell_switch(void *former_roster, struct redis_session *session, const struct topic *topic,
                         enum topic_kind kind) {
     if (!delivery_is_listening(session)) return;
     const struct spot old = find_master(session, former_roster),

@@ -89,7 +89,7 @@ struct request {
     uint64_t blocked_revision, blocked_generation; // of the mirror, when it last blocked
 };
 
-enum label { LABEL_NAME, LABEL_LIBRARY, LABEL_LIBRARY_VERSION, LABELS };
+enum session_label { LABEL_NAME, LABEL_LIBRARY, LABEL_LIBRARY_VERSION, LABELS };
 enum address { ADDRESS_PEER, ADDRESS_OWN, ADDRESSES };
 
 struct tracking_mode {
@@ -132,7 +132,7 @@ struct slices { // of a session's first request
     uint64_t generation;   // of the mirror
 };
 
-struct session {
+struct redis_session {
     struct redis *redis;
     struct connection *connection; // NULL: it is closed. What has arrived completely still runs
     uint64_t id;
@@ -169,45 +169,45 @@ struct session {
 
 // ---------------------------------------------------------------- input.c
 
-extern const struct protocol redis_protocol;
+extern const struct connection_protocol redis_protocol;
 
 void request_free(struct request *request);
 size_t request_bytes(const struct request *request);
-void input_resume(struct session *session);  // requests have left its queue
-void input_account(struct session *session); // tells the server's budget what it holds
+void input_resume(struct redis_session *session);  // requests have left its queue
+void input_account(struct redis_session *session); // tells the server's budget what it holds
 
 // ---------------------------------------------------------------- session.c
 
-struct session *session_create(const struct instance *instance, struct connection *connection);
+struct redis_session *session_create(const struct instance *instance, struct connection *connection);
 // Only for redis_flush(). It may free the session. False: it has taken little time.
-bool session_advance(struct session *session, uint64_t now_ns);
+bool session_advance(struct redis_session *session, uint64_t now_ns);
 
-void session_wait_in(struct session *session, GQueue *queue); // NULL: in none
-void session_poke(struct session *session);   // it goes on, unless it waits for something
-void session_resume(struct session *session); // what it has waited for is over
-void session_end(struct session *session);    // after the requests that have begun
+void session_wait_in(struct redis_session *session, GQueue *queue); // NULL: in none
+void session_poke(struct redis_session *session);   // it goes on, unless it waits for something
+void session_resume(struct redis_session *session); // what it has waited for is over
+void session_end(struct redis_session *session);    // after the requests that have begun
 
-static inline struct request *session_head(const struct session *session) {
+static inline struct request *session_head(const struct redis_session *session) {
     return session->requests.head != NULL ? session->requests.head->data : NULL;
 }
-static inline struct share *session_share(const struct session *session) {
+static inline struct share *session_share(const struct redis_session *session) {
     return session->upstream != NULL ? session->upstream->share : NULL;
 }
 // For share_charge(). It stands still while the machine runs other programs. 0 without a quota.
 uint64_t work_clock_ns(const struct share *share);
-struct run session_run(struct session *session, const struct request *request, struct reply *reply);
-void session_send(struct session *session, struct reply *reply,
+struct run session_run(struct redis_session *session, const struct request *request, struct reply *reply);
+void session_send(struct redis_session *session, struct reply *reply,
                   uint64_t revision); // as reply_move()
 // May it get this reply? Its first `from` bytes are those of earlier commands.
-enum store_failure session_check_reply(struct session *session, const struct reply *reply,
+enum store_failure session_check_reply(struct redis_session *session, const struct reply *reply,
                                        size_t from);
-void session_finish_head(struct session *session);
+void session_finish_head(struct redis_session *session);
 // May its user read all keys or channels among the arguments? False: it has replied with an error.
 bool session_may_read(struct run *run, struct place place, size_t name_bytes_max);
 // The error for a status of the cluster with which nothing has changed.
 void session_refuse(struct reply *reply, uint16_t status);
 // Does the quota `watches` allow so many more? False: it has replied with an error.
-bool session_may_watch(struct session *session, uint32_t more, struct reply *reply);
+bool session_may_watch(struct redis_session *session, uint32_t more, struct reply *reply);
 
 // ---------------------------------------------------------------- lanes.c and batch.c
 
@@ -222,7 +222,7 @@ struct lane { // the sessions of one user that wait to read, or to write
 
 void lanes_open(struct redis *redis);
 void lanes_close(struct redis *redis);
-void lanes_add(struct session *session); // its first request has keys
+void lanes_add(struct redis_session *session); // its first request has keys
 bool lanes_have_work(const struct lanes *lanes);
 void lanes_begin_batch(struct redis *redis);
 void lanes_end_batch(struct lane *lane);
@@ -235,43 +235,43 @@ void batch_begin(struct redis *redis, struct lane *lane, GQueue *sessions);
 // ---------------------------------------------------------------- blocking.c
 
 // Counts the keys until its first request ends. False: it has replied with an error.
-bool blocking_admit(struct session *session, uint32_t keys, struct reply *reply);
-void blocking_release(struct session *session); // it need not be admitted
+bool blocking_admit(struct redis_session *session, uint32_t keys, struct reply *reply);
+void blocking_release(struct redis_session *session); // it need not be admitted
 // Resumes the session when one of the first `keys` keys of its first request is written after `revision`, or at the
 // request's deadline.
-void blocking_begin(struct session *session, uint32_t keys, uint64_t revision);
+void blocking_begin(struct redis_session *session, uint32_t keys, uint64_t revision);
 // Has it missed an element that a waiter of Redis would have got? Ask when a woken request finds none.
-bool blocking_has_missed(const struct session *session, const struct request *request,
+bool blocking_has_missed(const struct redis_session *session, const struct request *request,
                          uint32_t keys);
-void blocking_end(struct session *session); // it need not be blocked
+void blocking_end(struct redis_session *session); // it need not be blocked
 
 // ---------------------------------------------------------------- slices.c
 
 // Where the session's first request goes on. After a reset of the mirror it begins again.
-const struct progress *slices_progress(struct session *session);
-void slices_add(struct session *session, struct progress *slice); // clears the slice
-void slices_end(struct session *session);                         // it need not have any
+const struct progress *slices_progress(struct redis_session *session);
+void slices_add(struct redis_session *session, struct progress *slice); // clears the slice
+void slices_end(struct redis_session *session);                         // it need not have any
 
 // ---------------------------------------------------------------- tracking.c
 
 // Adds what the store's current request has done to *accesses, which it may create. They point
 // into the store. `is_first`: among the session's requests.
-void tracking_note(const struct session *session, const struct store *store, bool is_first,
+void tracking_note(const struct redis_session *session, const struct redis_store *store, bool is_first,
                    GArray **accesses);
 // After the replies of a batch, with the revisions of its job. `accesses` may be NULL.
-void tracking_take(struct session *session, const GArray *accesses, uint64_t before,
+void tracking_take(struct redis_session *session, const GArray *accesses, uint64_t before,
                    uint64_t after);
-void tracking_flush(struct session *session);           // it is not busy any more
-void tracking_drop_unreadable(struct session *session); // invalidates them
-void tracking_end(struct session *session);
+void tracking_flush(struct redis_session *session);           // it is not busy any more
+void tracking_drop_unreadable(struct redis_session *session); // invalidates them
+void tracking_end(struct redis_session *session);
 
 // ---------------------------------------------------------------- transaction.c
 
-void transaction_add(struct session *session, struct request *request,
+void transaction_add(struct redis_session *session, struct request *request,
                      struct reply *reply);                        // takes the request
 bool transaction_is_ready(const struct transaction *transaction); // EXEC would run commands
 void transaction_rewind(
-    struct session *session); // undoes what a run of EXEC has done to the session
+    struct redis_session *session); // undoes what a run of EXEC has done to the session
 void transaction_clear(struct transaction *transaction);
 
 // ---------------------------------------------------------------- channels.c and delivery.c
@@ -297,25 +297,25 @@ struct subscription {
 
 void channels_open(struct redis *redis);
 void channels_close(struct redis *redis);
-uint32_t channels_count(const struct session *session); // of its subscriptions
-uint32_t channels_count_kind(const struct session *session, enum topic_kind kind);
-void channels_leave_all(struct session *session);
-void channels_change_user(struct session *session); // after it has got another upstream
-struct subscription *channels_find(const struct session *session, enum topic_kind kind,
+uint32_t channels_count(const struct redis_session *session); // of its subscriptions
+uint32_t channels_count_kind(const struct redis_session *session, enum topic_kind kind);
+void channels_leave_all(struct redis_session *session);
+void channels_change_user(struct redis_session *session); // after it has got another upstream
+struct subscription *channels_find(const struct redis_session *session, enum topic_kind kind,
                                    const struct bytes *name);
 // Visits each subscription that gets the messages of this channel, and returns their number. `visit` may be NULL.
-typedef void subscription_visitor(void *context, struct session *session, const struct topic *topic,
+typedef void subscription_visitor(void *context, struct redis_session *session, const struct topic *topic,
                                   enum topic_kind kind);
 uint64_t channels_visit(struct redis *redis, struct bytes name, subscription_visitor *visit,
                         void *context);
 
 void delivery_hear(void *redis, const struct version *event);
 void delivery_miss(void *redis);
-void delivery_drop(struct session *session);
+void delivery_drop(struct redis_session *session);
 void delivery_drop_all(struct redis *redis);
-bool delivery_is_listening(const struct session *session);
+bool delivery_is_listening(const struct redis_session *session);
 // The message has the channel as the client knows it. The permission is not checked.
-void delivery_write(struct session *session, const struct topic *topic, enum topic_kind kind,
+void delivery_write(struct redis_session *session, const struct topic *topic, enum topic_kind kind,
                     struct message message);
 void delivery_clear(struct subscriber *subscriber);
 
@@ -324,8 +324,8 @@ void delivery_clear(struct subscriber *subscriber);
 // May its user subscribe to the patterns among the arguments? False: it has replied with an error.
 bool patterns_check(struct run *run, struct place place);
 // While the subscription is among those of its topic. It belongs to subscriber.share.
-void patterns_add(struct session *session, struct subscription *subscription);
-void patterns_remove(struct session *session, struct subscription *subscription);
+void patterns_add(struct redis_session *session, struct subscription *subscription);
+void patterns_remove(struct redis_session *session, struct subscription *subscription);
 // The part of channels_visit() for patterns. It leaves out users who certainly may not read it.
 uint64_t patterns_visit(struct redis *redis, struct bytes name, subscription_visitor *visit,
                         void *context);
@@ -383,19 +383,19 @@ void about_follow_others(struct run *run);
 void review_open(struct redis *redis);
 void review_close(struct redis *redis);
 // Has its user been revoked or removed, or have its credentials ended? It must have logged in.
-bool review_refuses(const struct session *session);
+bool review_refuses(const struct redis_session *session);
 
 // ---------------------------------------------------------------- login.c
 
-bool login_has_certificate(const struct session *session);
+bool login_has_certificate(const struct redis_session *session);
 bool login_needs_certificate(
-    const struct session *session); // it has no user yet, or an answer to collect
+    const struct redis_session *session); // it has no user yet, or an answer to collect
 // False: the session waits, and must ask again afterwards. Otherwise *error is NULL, or a whole error for g_free().
-bool login_with_certificate(struct session *session, char **error);
-bool login_with_password(struct session *session, struct bytes user, struct bytes password,
+bool login_with_certificate(struct redis_session *session, char **error);
+bool login_with_password(struct redis_session *session, struct bytes user, struct bytes password,
                          char **error);
-void login_note_missing(const struct session *session); // a command has needed one
-void login_reset(struct session *session);              // as for a new connection
-void login_end(struct session *session);
+void login_note_missing(const struct redis_session *session); // a command has needed one
+void login_reset(struct redis_session *session);              // as for a new connection
+void login_end(struct redis_session *session);
 
 #endif

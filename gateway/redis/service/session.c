@@ -10,10 +10,10 @@ static void take_payment(void *session) {
     session_poke(session);
 }
 
-struct session *session_create(const struct instance *instance, struct connection *connection) {
+struct redis_session *session_create(const struct instance *instance, struct connection *connection) {
     struct redis *redis = instance->redis;
-    struct session *session = g_new(struct session, 1);
-    *session = (struct session){redis,
+    struct redis_session *session = g_new(struct redis_session, 1);
+    *session = (struct redis_session){redis,
                                 connection,
                                 ++redis->last_id,
                                 {redis->options->prefix, instance->number},
@@ -28,41 +28,41 @@ struct session *session_create(const struct instance *instance, struct connectio
     return session;
 }
 
-static void free_session(struct session *session) {
+static void free_session(struct redis_session *session) {
     g_queue_unlink(&session->redis->sessions, &session->in_all);
     metrics[GAUGE_REDIS_CONNECTIONS] = session->redis->sessions.length;
     login_end(session);
-    for (enum label label = 0; label < LABELS; label++) g_free(session->labels[label]);
+    for (enum session_label label = 0; label < LABELS; label++) g_free(session->labels[label]);
     for (enum address which = 0; which < ADDRESSES; which++) g_free(session->addresses[which]);
     g_free(session);
 }
 
 // ---------------------------------------------------------------- waiting
 
-void session_wait_in(struct session *session, GQueue *queue) {
+void session_wait_in(struct redis_session *session, GQueue *queue) {
     if (session->queue != NULL) g_queue_unlink(session->queue, &session->in_queue);
     session->queue = queue;
     if (queue != NULL) g_queue_push_tail_link(queue, &session->in_queue);
 }
 
-void session_poke(struct session *session) {
+void session_poke(struct redis_session *session) {
     if (!session->is_busy && session->queue == NULL && session->blocking == NULL)
         session_resume(session);
 }
 
-void session_resume(struct session *session) {
+void session_resume(struct redis_session *session) {
     session->is_busy = false;
     session_wait_in(session, fair_line(&session->redis->ready, session_share(session)));
 }
 
-void session_end(struct session *session) {
+void session_end(struct redis_session *session) {
     session->is_over = session->has_read_all = true;
     if (!session->is_busy) session_resume(session);
 }
 
 // ---------------------------------------------------------------- replies
 
-void session_send(struct session *session, struct reply *reply, uint64_t revision) {
+void session_send(struct redis_session *session, struct reply *reply, uint64_t revision) {
     struct connection *connection = session->connection;
     if (connection == NULL || connection->is_ending || reply_length(reply) == 0) {
         reply_clear(reply);
@@ -73,7 +73,7 @@ void session_send(struct session *session, struct reply *reply, uint64_t revisio
     connection_touch(connection);
 }
 
-enum store_failure session_check_reply(struct session *session, const struct reply *reply,
+enum store_failure session_check_reply(struct redis_session *session, const struct reply *reply,
                                        size_t from) {
     if (reply_is_too_long(reply)) return STORE_REPLY_TOO_LONG;
     return session->connection == NULL ||
@@ -82,7 +82,7 @@ enum store_failure session_check_reply(struct session *session, const struct rep
                : STORE_BUFFERS_FULL;
 }
 
-static struct request *take_head(struct session *session) {
+static struct request *take_head(struct redis_session *session) {
     struct request *request = g_queue_pop_head_link(&session->requests)->data;
     session->request_bytes -= request_bytes(request);
     share_charge(session_share(session), request_bytes(request) * SHARE_BYTE_NS);
@@ -104,7 +104,7 @@ static bool keeps_exception(const struct request *request) {
            command_find(arguments->items, arguments->count) != NULL;
 }
 
-void session_finish_head(struct session *session) {
+void session_finish_head(struct redis_session *session) {
     struct request *request = take_head(session);
     slices_end(session);
     blocking_release(session);
@@ -141,7 +141,7 @@ void session_refuse(struct reply *reply, uint16_t status) {
             : "TRYAGAIN the cluster has not run the command in time, and nothing has changed");
 }
 
-bool session_may_watch(struct session *session, uint32_t more, struct reply *reply) {
+bool session_may_watch(struct redis_session *session, uint32_t more, struct reply *reply) {
     if (share_may_watch(session_share(session), more)) return true;
     metrics[COUNT_REDIS_OVERSIZED]++;
     reply_error(reply, "OOM the subscriptions, blocked keys and watches of this user at this "
@@ -155,7 +155,7 @@ uint64_t work_clock_ns(const struct share *share) {
     return share_is_paced(share) ? clock_read_ns(CLOCK_THREAD_CPUTIME_ID) : 0;
 }
 
-struct run session_run(struct session *session, const struct request *request,
+struct run session_run(struct redis_session *session, const struct request *request,
                        struct reply *reply) {
     return (struct run){request->command,
                         request->arguments->items,
@@ -183,7 +183,7 @@ bool session_may_read(struct run *run, struct place place, size_t name_bytes_max
 }
 
 static void take_barrier(void *context, uint16_t status) {
-    struct session *session = context;
+    struct redis_session *session = context;
     struct reply reply = {session->version};
     session_head(session)->is_synced = true;
     if (status != WIRE_OK) {
@@ -194,13 +194,13 @@ static void take_barrier(void *context, uint16_t status) {
     session_resume(session);
 }
 
-static bool needs_keys(const struct session *session, const struct command *command) {
+static bool needs_keys(const struct redis_session *session, const struct command *command) {
     return command->run == transaction_run ? transaction_is_ready(&session->transaction)
                                            : command->flags & COMMAND_KEYS;
 }
 
 // False: the request waits.
-static bool run_command(struct session *session, struct request *request, struct reply *reply) {
+static bool run_command(struct redis_session *session, struct request *request, struct reply *reply) {
     if (needs_keys(session, request->command)) {
         lanes_add(session);
         return false;
@@ -229,7 +229,7 @@ static bool run_command(struct session *session, struct request *request, struct
 }
 
 // Returns the error for a request that cannot run in the session's present state, or NULL.
-static char *find_obstacle(const struct session *session, const struct request *request) {
+static char *find_obstacle(const struct redis_session *session, const struct request *request) {
     const struct command *command = request->command;
     if (command == NULL) return g_strconcat("ERR ", request->error, NULL);
     if (session->upstream == NULL && !(command->flags & COMMAND_NO_LOGIN)) {
@@ -251,7 +251,7 @@ static char *find_obstacle(const struct session *session, const struct request *
 }
 
 // A rejected command spoils its transaction, and a rejected EXEC ends it.
-static void reject(struct session *session, const struct request *request, struct reply *reply,
+static void reject(struct redis_session *session, const struct request *request, struct reply *reply,
                    const char *error) {
     if (is_named(request, "exec")) {
         reply_error(reply, "EXECABORT Transaction discarded because of: %s",
@@ -263,14 +263,14 @@ static void reject(struct session *session, const struct request *request, struc
     }
 }
 
-static bool needs_certificate(const struct session *session, const struct command *command) {
+static bool needs_certificate(const struct redis_session *session, const struct command *command) {
     return command != NULL && !(command->flags & COMMAND_NO_LOGIN) &&
            login_needs_certificate(session);
 }
 
 // False: it waits. The buffers no longer count what a closed connection has left, so that ends.
 // Revoked credentials must not use up the quota of their successors.
-static bool pay(struct session *session, struct request *request) {
+static bool pay(struct redis_session *session, struct request *request) {
     if (session->upstream != NULL && review_refuses(session)) {
         share_cancel(&session->pace);
         request->is_paid = true;
@@ -283,7 +283,7 @@ static bool pay(struct session *session, struct request *request) {
 }
 
 // False: the request waits.
-static bool serve(struct session *session, struct request *request, struct reply *reply) {
+static bool serve(struct redis_session *session, struct request *request, struct reply *reply) {
     g_autofree char *error = NULL;
     if (needs_certificate(session, request->command) && !login_with_certificate(session, &error))
         return false;
@@ -305,7 +305,7 @@ static bool serve(struct session *session, struct request *request, struct reply
 
 // Some clients read nothing before they have sent their whole pipeline, so this limit is high.
 // A command that has pinned a revision goes on, or else the mirror could forget nothing meanwhile.
-static bool must_stall(struct session *session) {
+static bool must_stall(struct redis_session *session) {
     struct connection *connection = session->connection;
     if (session->slices.progress.revision != 0) return false;
     session->is_stalled = connection != NULL && buffer_length(&connection->output) > 0 &&
@@ -315,7 +315,7 @@ static bool must_stall(struct session *session) {
     return session->is_stalled;
 }
 
-static void wind_up(struct session *session) {
+static void wind_up(struct redis_session *session) {
     for (GList *link; (link = g_queue_pop_head_link(&session->requests)) != NULL;)
         request_free(link->data);
     session->request_bytes = 0;
@@ -336,7 +336,7 @@ static void wind_up(struct session *session) {
     }
 }
 
-bool session_advance(struct session *session, uint64_t now_ns) {
+bool session_advance(struct redis_session *session, uint64_t now_ns) {
     uint64_t end_ns = now_ns + shares_slice(TURN_NS);
     bool has_worked = false;
     session->active_ns = now_ns;

@@ -3,17 +3,17 @@
 
 #include "service.h"
 
-static struct mirror *mirror_of(const struct session *session) {
+static struct mirror *mirror_of(const struct redis_session *session) {
     return session->redis->keyspace->mirror;
 }
 
-const struct progress *slices_progress(struct session *session) {
+const struct progress *slices_progress(struct redis_session *session) {
     struct slices *slices = &session->slices;
     if (slices->generation != mirror_state(mirror_of(session))->generation) slices_end(session);
     return &slices->progress;
 }
 
-void slices_add(struct session *session, struct progress *slice) {
+void slices_add(struct redis_session *session, struct progress *slice) {
     struct slices *slices = &session->slices;
     struct progress *all = &slices->progress;
     metrics[COUNT_REDIS_SLICES]++;
@@ -31,7 +31,7 @@ void slices_add(struct session *session, struct progress *slice) {
     input_account(session);
 }
 
-void slices_end(struct session *session) {
+void slices_end(struct redis_session *session) {
     struct slices *slices = &session->slices;
     if (slices->progress.revision != 0) mirror_unpin(mirror_of(session), &slices->pin);
     progress_clear(&slices->progress);

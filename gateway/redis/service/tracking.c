@@ -13,7 +13,7 @@
 
 struct tracked {
     struct watcher watcher;
-    struct session *session;
+    struct redis_session *session;
     struct bytes *name;
     struct place place;
     uint64_t known;   // the revision of a change that needs no invalidation, or 0
@@ -23,7 +23,7 @@ struct tracked {
 };
 
 struct access { // of one request to one key
-    const struct slot *slot;
+    const struct redis_slot *slot;
     uint8_t database;
     bool has_new_value;
     bool was_read_early, was_read_last; // before and after the last change of the request
@@ -51,7 +51,7 @@ static void forget(struct tracked *key) {
 }
 
 // RESP 2 has no way to tell it.
-static void tell(struct session *session, struct place place, struct bytes name) {
+static void tell(struct redis_session *session, struct place place, struct bytes name) {
     struct reply reply = {session->version};
     struct bytes key;
     if (session->version != 3 || !layout_key(place, name, &key)) return;
@@ -87,12 +87,12 @@ static void compacted(struct watcher *watcher) {
     invalidate((struct tracked *)watcher);
 }
 
-static struct tracked *find(const struct session *session, const struct bytes *name) {
+static struct tracked *find(const struct redis_session *session, const struct bytes *name) {
     GHashTable *keys = session->tracking.keys;
     return keys != NULL ? g_hash_table_lookup(keys, name) : NULL;
 }
 
-static struct tracked *add(struct session *session, const struct access *access,
+static struct tracked *add(struct redis_session *session, const struct access *access,
                            uint64_t revision) {
     static const struct watcher_hooks hooks = {deliver, compacted};
     struct redis *redis = session->redis;
@@ -120,11 +120,11 @@ static bool tracks_reads(const struct tracking_mode *mode, bool is_first) {
     return mode->is_opt_in ? has_exception : !(mode->is_opt_out && has_exception);
 }
 
-void tracking_note(const struct session *session, const struct store *store, bool is_first,
+void tracking_note(const struct redis_session *session, const struct redis_store *store, bool is_first,
                    GArray **accesses) {
     const struct tracking_mode *mode = &session->tracking.mode;
     for (guint i = 0; mode->is_on && i < store->touched->len; i++) {
-        const struct slot *slot = store->touched->pdata[i];
+        const struct redis_slot *slot = store->touched->pdata[i];
         bool was_read = slot->shown.was && tracks_reads(mode, is_first);
         const struct access access = {
             .slot = slot,
@@ -141,13 +141,13 @@ void tracking_note(const struct session *session, const struct store *store, boo
 
 // A holder of rueidislock extends its lock after each invalidation, and reads it again. If it were
 // told of its own extension, it would commit without a pause.
-static bool needs_no_news(const struct session *session, const struct access *access) {
+static bool needs_no_news(const struct redis_session *session, const struct access *access) {
     return session->tracking.mode.skips_own || (!access->has_new_value && access->was_read_last);
 }
 
-static void take_access(struct session *session, const struct access *access, uint64_t before,
+static void take_access(struct redis_session *session, const struct access *access, uint64_t before,
                         uint64_t after) {
-    const struct slot *slot = access->slot;
+    const struct redis_slot *slot = access->slot;
     struct tracked *key = find(session, slot->name);
     bool has_written = access->writes != access->writes_before;
     bool is_last = access->writes == slot->now.writes; // no later request has written it
@@ -166,7 +166,7 @@ static void take_access(struct session *session, const struct access *access, ui
     }
 }
 
-void tracking_take(struct session *session, const GArray *accesses, uint64_t before,
+void tracking_take(struct redis_session *session, const GArray *accesses, uint64_t before,
                    uint64_t after) {
     struct redis *redis = session->redis;
     assert(before <= after);
@@ -177,13 +177,13 @@ void tracking_take(struct session *session, const GArray *accesses, uint64_t bef
         invalidate(fair_line(&redis->tracked, shares_largest(SHARE_TRACKED_BYTES))->head->data);
 }
 
-void tracking_flush(struct session *session) {
+void tracking_flush(struct redis_session *session) {
     struct tracking *tracking = &session->tracking;
     if (!tracking->mode.is_on) tracking_end(session);
     while (tracking->changed.length > 0) invalidate(tracking->changed.head->data);
 }
 
-void tracking_drop_unreadable(struct session *session) {
+void tracking_drop_unreadable(struct redis_session *session) {
     if (session->tracking.keys == NULL) return;
     g_autoptr(GList) keys = g_hash_table_get_values(session->tracking.keys);
     for (GList *link = keys; link != NULL; link = link->next) {
@@ -194,7 +194,7 @@ void tracking_drop_unreadable(struct session *session) {
     }
 }
 
-void tracking_end(struct session *session) {
+void tracking_end(struct redis_session *session) {
     struct tracking *tracking = &session->tracking;
     tracking->mode = (struct tracking_mode){0};
     if (tracking->keys == NULL) return;

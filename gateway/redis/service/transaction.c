@@ -15,7 +15,7 @@ static void unwatch(struct transaction *transaction) {
 }
 
 static void copy_labels(char *to[LABELS], char *const from[LABELS]) {
-    for (enum label label = 0; label < LABELS; label++) {
+    for (enum session_label label = 0; label < LABELS; label++) {
         g_free(to[label]);
         to[label] = g_strdup(from[label]);
     }
@@ -29,7 +29,7 @@ void transaction_clear(struct transaction *transaction) {
     *transaction = (struct transaction){0};
 }
 
-void transaction_rewind(struct session *session) {
+void transaction_rewind(struct redis_session *session) {
     if (!session->transaction.is_open) return;
     copy_labels(session->labels, session->transaction.labels);
     session->tracking.mode = session->transaction.tracking_mode;
@@ -52,7 +52,7 @@ void transaction_begin(struct run *run) {
     transaction->tracking_mode = run->session->tracking.mode;
 }
 
-void transaction_add(struct session *session, struct request *request, struct reply *reply) {
+void transaction_add(struct redis_session *session, struct request *request, struct reply *reply) {
     struct transaction *transaction = &session->transaction;
     if (transaction->queued_bytes + request_bytes(request) > QUEUED_BYTES_MAX) {
         metrics[COUNT_REDIS_OVERSIZED]++;
@@ -77,7 +77,7 @@ void transaction_discard(struct run *run) {
 
 // ---------------------------------------------------------------- watching
 
-static void watch_key(struct session *session, struct bytes key) {
+static void watch_key(struct redis_session *session, struct bytes key) {
     struct transaction *transaction = &session->transaction;
     const struct mirror_state *state = mirror_state(session->redis->keyspace->mirror);
     g_autofree struct bytes *name = layout_name(session->place, key);
@@ -115,7 +115,7 @@ static bool watched_key_has_changed(struct run *run) {
     for (gpointer name, value;
          store_may_go_on(run->store) && g_hash_table_iter_next(&each, &name, &value);) {
         const struct watch *watch = value;
-        struct slot *slot = store_find(run->store, layout_copy(name));
+        struct redis_slot *slot = store_find(run->store, layout_copy(name));
         store_read(run->store, slot);
         if (content_is_changed(&slot->now) ||
             watch->generation != mirror_state(mirror)->generation ||

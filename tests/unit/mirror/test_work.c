@@ -99,7 +99,7 @@ static void a_walk_sees_its_revision_while_the_keys_change(void **state) {
     uint32_t next = 100;
     for (uint64_t revision = 3; !walk.has_ended; revision++) {
         struct slice slice = {7};
-        for (const struct key *key; (key = walk_next(&walk, &slice)) != NULL;) {
+        for (const struct mirror_key *key; (key = walk_next(&walk, &slice)) != NULL;) {
             if (key_version(key, 2) == NULL) continue;
             g_snprintf(name, sizeof name, "k%04u", next++);
             assert_true(bytes_equal(key->name, TEXT(name)));

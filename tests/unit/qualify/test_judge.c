@@ -15,7 +15,7 @@
 
 static struct results hosts[3];
 static struct gathered gathered;
-static struct report report;
+static struct qualify_report report;
 
 static struct spread flat(uint64_t count, uint64_t ns) {
     struct spread spread = {.count = count};
@@ -66,7 +66,7 @@ static void finds_nothing(void) {
 }
 
 // It is the worst finding, and the only one except for notes.
-static void finds(enum grade grade, const char *check, uint16_t node, const char *words) {
+static void finds(enum qualify_grade grade, const char *check, uint16_t node, const char *words) {
     report_make(&report, &gathered);
     const struct finding *finding = report.findings;
     assert_true(report.finding_count > 0);

@@ -105,11 +105,11 @@ static void an_own_entry_from_before_the_news_of_a_restore_is_revoked(void **sta
     answer_barrier(1, 0);
     roster_work(registrar);
     put_entry(9, 9, 2);
-    registrar->listing = (struct listing){.lease = 9, .birth = 1};
+    registrar->listing = (struct register_listing){.lease = 9, .birth = 1};
     keyspace.birth = 2;
     roster_work(registrar); // a renewal is open, so it still has the lease
     assert_int_equal(revoked, 0);
-    registrar->listing = (struct listing){.lease = 10, .birth = 2};
+    registrar->listing = (struct register_listing){.lease = 10, .birth = 2};
     registrar->roster.is_stale = true;
     roster_work(registrar);
     assert_int_equal(revoked, 9);

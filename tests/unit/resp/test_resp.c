@@ -12,7 +12,7 @@
 #include "suite.h"
 
 static enum reading_kind read_next(struct reader *reader, struct bytes *input) {
-    struct reading reading = reader_read(reader, input);
+    struct resp_reading reading = reader_read(reader, input);
     g_free(reading.arguments);
     return reading.kind;
 }
