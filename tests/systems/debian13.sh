@@ -1,35 +1,33 @@
 #!/usr/bin/env bash
-# Runs the commands of the README as they are printed, with the compilers and libraries of Debian 13.
+# Runs the commands of the README, the tutorial and the C guide's installation as they are printed, with the compilers
+# and libraries of Debian 13.
 #
 #   tests/systems/debian13.sh [OPTION...]    options for the README's ./scripts/test; by default --quick
 . tests/systems/lib.sh
 export CLUSTER_HUGEPAGES=0 # they belong to the machine outside
 [ $# != 0 ] || set -- --quick
 
-run_commands() { # FIRST LAST: the README's lines from one pattern to another
+run_commands() { # PAGE FIRST [LAST]: the page's lines from one pattern to another
     local lines line
-    mapfile -t lines < <(readme_blocks sh | awk -v first="$1" -v last="${2:-$1}" '$0 ~ first { on = 1 } on; on && $0 ~ last { exit }')
-    [ ${#lines[@]} != 0 ] || die "the README has no command '$1'"
+    mapfile -t lines < <(code_blocks "$1" sh | awk -v first="$2" -v last="${3:-$2}" '$0 ~ first { on = 1 } on; on && $0 ~ last { exit }')
+    [ ${#lines[@]} != 0 ] || die "$1 has no command '$2'"
     for line in "${lines[@]}"; do
         headline "\$ $line"
         eval "$line"
     done
 }
 
-run_commands '^./scripts/demo'
+run_commands README.md '^./scripts/demo'
 ./scripts/test "$@"
-run_commands '^./scripts/setup' '^ninja'
-readme_blocks c > example.c
-run_commands '^ninja -C build installable' '^cc '
+run_commands docs/tutorial.md '^./scripts/setup' '^ninja'
+run_commands docs/guides/c.md '^ninja -C build installable' '^cc '
 
-# In a network of its own, because the ports are fixed.
+# In a network of its own, because the ports are fixed. The tests above have run the blocks that show output.
 use_cluster() {
-    run_commands 'conclave dev' &
-    build/client/conclave lock ready --wait 60s --timeout 60s -- true
-    run_commands '^export PATH' '^conclave status'
-    (cd "$(mktemp -d)" && ln -s /conclave/README.md . && run_commands '^conclave cluster new')
-    prints_token eval "$(readme_blocks sh | grep -F ./example)"
-    prints_token build/venv/bin/python -c "$(readme_blocks python)"
+    run_commands README.md '^export PATH' '^conclave dev'
+    conclave lock ready --wait 60s --timeout 60s -- true
+    prints_token eval "$(code_blocks docs/guides/c.md sh | grep -m1 -F ./example)"
+    prints_token build/venv/bin/python -c "$(code_blocks README.md python)"
 }
 python3 -m venv --clear build/venv
 build/venv/bin/pip install --quiet .

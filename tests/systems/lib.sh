@@ -11,8 +11,8 @@ need() { # PACKAGE...: installs them
     DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@" > /dev/null
 }
 
-# Prints the code blocks of the README in that language.
-readme_blocks() { sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/ {/^\`\`\`/d; p}" README.md; } # LANGUAGE
+# Prints the code blocks of a page in that language.
+code_blocks() { sed -n "/^\`\`\`$2\$/,/^\`\`\`\$/ {/^\`\`\`/d; p}" "$1"; } # PAGE LANGUAGE
 
 prints_token() { [[ $("$@") =~ ^token\ [0-9]+$ ]] || die "$* did not print its token"; } # COMMAND...
 

@@ -14,6 +14,10 @@ test('transcript_manual', transcript_runner, args: [conclave_cli, files('../../d
   suite: 'transcript', timeout: 180, priority: 5)
 test('transcript_keys_guide', transcript_runner, args: [conclave_cli, files('../../docs/guides/keys.md')],
   suite: 'transcript', timeout: 180, priority: 5)
+foreach name, page : {'readme': '../../README.md', 'tutorial': '../../docs/tutorial.md'}
+  test('transcript_' + name, transcript_runner, args: [conclave_cli, files(page)],
+    suite: 'transcript', timeout: 180, priority: 5)
+endforeach
 # The daemon by itself.
 test('transcript_conclaved', transcript_runner, args: [conclaved, files('conclaved.txt')],
   depends: conclave_cli, suite: 'transcript', timeout: 180, priority: 5)
