@@ -124,7 +124,7 @@ endif
 if not meson.is_subproject()
   # With the same layout as here, so that the links between them work.
   doc_dir = get_option('datadir') / 'doc' / 'conclave'
-  install_data('README.md', install_dir: doc_dir)
+  install_data('README.md', 'CONTRIBUTING.md', 'SECURITY.md', install_dir: doc_dir)
   foreach folder : ['docs', 'examples', 'include']
     install_subdir(folder, install_dir: doc_dir, exclude_files: ['meson.build', 'lost.txt'])
   endforeach
@@ -135,10 +135,8 @@ if not meson.is_subproject()
       install_data(folder / name, install_dir: doc_dir / folder)
     endforeach
   endforeach
-  # Where earlier releases had them.
+  # Where earlier releases had the unit and the pages.
   install_data('packaging/systemd/conclave.service', install_dir: doc_dir / 'scripts')
-  foreach page : ['configuration', 'cli', 'recipes', 'recipes-data', 'semantics', 'dpdk-client']
-    install_symlink(page + '.md', pointing_to: 'docs' / page + '.md', install_dir: doc_dir)
-  endforeach
+  subdir('packaging/manual')
   subdir('packaging')
 endif

@@ -17,12 +17,14 @@ run_example() { [[ $("$@") =~ ^token\ [0-9]+$ ]] || die "$* did not print its to
 headline "everything, installed"
 quietly meson install -C "$build" --no-rebuild --destdir "$work/all"
 prefix=$work/all$(meson introspect "$build" --buildoptions | jq -r '.[] | select(.name == "prefix").value')
-for file in bin/conclave{d,-gateway,-bench} lib/systemd/system/conclave{,-gateway}.service share/doc/conclave/{configuration.md,examples/leader.c}; do
+for file in bin/conclave{d,-gateway,-bench} lib/systemd/system/conclave{,-gateway}.service share/doc/conclave/{configuration.md,docs/{README,cli}.md,examples/leader.c}; do
     [ -e "$prefix/$file" ] || die "$file is not installed"
 done
 while IFS=: read -r page link; do
     [ -e "$(dirname "$page")/$link" ] || die "$page links to $link, which is not installed"
 done < <(cd "$work" && grep -roP --include='*.md' '\]\(\K(?!\w+://)[^)#]+' "$prefix/share/doc/conclave")
+dangling=$(find "$prefix/share/doc/conclave" -xtype l)
+[ -z "$dangling" ] || die "these links lead nowhere: $dangling"
 port=$((20000 + RANDOM % 12000))
 export CONCLAVE_ENDPOINTS=127.0.0.1:$port
 (cd / && exec "$prefix/bin/conclave" dev --nodes 1 --base-port $port > "$work/dev.log" 2>&1) &
@@ -33,7 +35,7 @@ run_example "$prefix/bin/conclave" lock backup --wait 30s -- sh -c "$token"
 
 # A repository with the files of this checkout, even if they are not committed.
 mkdir "$work/repository"
-tar -c README.md meson.build meson_options.txt base bindings cli client dataplane docs examples gateway include monitor packaging protocol python scripts security |
+tar -c ./*.md meson.build meson_options.txt base bindings cli client dataplane docs examples gateway include monitor packaging protocol python scripts security |
     tar -x -C "$work/repository"
 git -C "$work/repository" init -q -b main
 git -C "$work/repository" add .
