@@ -119,8 +119,8 @@ bool dialer_has_link_to(const struct dialer *dialer, uint64_t address) {
 // ---------------------------------------------------------------- sending
 
 // The newest frames are kept.
-static void hold(struct dialer *dialer, struct dialer_link *link, uint64_t now_ns, const void *frame,
-                 uint32_t length) {
+static void hold(struct dialer *dialer, struct dialer_link *link, uint64_t now_ns,
+                 const void *frame, uint32_t length) {
     if (link->held_count >= DIALER_HELD) count(dialer, DIALER_COUNT_DROP_WAITING);
     uint32_t at = link->held_count++ % DIALER_HELD;
     link->held[at].since_ns = now_ns;
@@ -129,7 +129,8 @@ static void hold(struct dialer *dialer, struct dialer_link *link, uint64_t now_n
 
 // The node may have restarted during a pause. The first frame after it is then sent again: some requests are
 // otherwise repeated only after seconds. The same goes for an unsealed frame that the node refuses.
-static void keep_copy(struct dialer_link *link, uint64_t now_ns, const void *frame, uint32_t length) {
+static void keep_copy(struct dialer_link *link, uint64_t now_ns, const void *frame,
+                      uint32_t length) {
     link->has_copy = true;
     link->copy_was_plain = link->id[link->newest] == 0;
     link->held[0].since_ns = now_ns;
@@ -158,7 +159,8 @@ static inline bool is_worn(const struct dialer_link *link, uint64_t now_ns, uint
            (channel->sent | channel->highest) >= times * CHANNEL_FRAMES;
 }
 
-static bool sends_plain(const struct dialer *dialer, const struct dialer_link *link, uint64_t now_ns) {
+static bool sends_plain(const struct dialer *dialer, const struct dialer_link *link,
+                        uint64_t now_ns) {
     return dialer->accepts_open &&
            (now_ns >= dialer->sealed_until_ns || pass_of(dialer, link) == NULL || dialer->refused);
 }
@@ -274,8 +276,8 @@ static inline bool is_expected(const struct dialer_link *link, const struct seal
 }
 
 // An address has several links while a node that it had before is still a member.
-static inline struct dialer_link *find_expecting(struct dialer *dialer, uint64_t from, const void *data,
-                                          uint32_t length) {
+static inline struct dialer_link *find_expecting(struct dialer *dialer, uint64_t from,
+                                                 const void *data, uint32_t length) {
     const struct sealed_head *head = data;
     if (sealed_kind_of(data, length) == 0 || head->id == 0) return NULL;
     for (uint32_t i = 0; i < dialer->link_count; i++)
@@ -332,7 +334,8 @@ void dialer_note_plain(struct dialer *dialer, uint64_t now_ns, struct dialer_pee
 // ---------------------------------------------------------------- the end
 
 void dialer_close_channels(struct dialer *dialer) {
-    for (struct dialer_link *link = dialer->links; link < dialer->links + dialer->link_count; link++) {
+    for (struct dialer_link *link = dialer->links; link < dialer->links + dialer->link_count;
+         link++) {
         struct wire_frame frame = {0};
         if (link->id[link->newest] == 0) continue;
         channel_seal(&link->channels[link->newest], dialer->cipher, SEALED_CLOSE, &frame,

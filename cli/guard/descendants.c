@@ -132,7 +132,8 @@ static void send_signal(long id, int number, bool same_namespace) {
     (void)close(fd);
 }
 
-static bool is_reached(const struct posix_job *its, enum descendants_reach reach, const struct posix_job *job) {
+static bool is_reached(const struct posix_job *its, enum descendants_reach reach,
+                       const struct posix_job *job) {
     if (reach == REACH_ALL) return true;
     return its->session == job->session && (reach == REACH_SESSION || its->group != job->group);
 }

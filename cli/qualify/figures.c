@@ -21,7 +21,8 @@ uint64_t figures_lost(const struct gathered *gathered, uint16_t node,
 }
 
 // The floor is the fastest one: what the path can do if nobody has to wait or to wake up.
-static void add_round_trips(struct qualify_report *report, uint16_t node, const struct results *results) {
+static void add_round_trips(struct qualify_report *report, uint16_t node,
+                            const struct results *results) {
     static const char *const kinds[PROBE_TIMED] = {"short", "full", "train"};
     for (uint32_t i = 0; i < results->is.link_count; i++) {
         const struct link_results *link = &results->is.links[i];
@@ -36,14 +37,16 @@ static void add_round_trips(struct qualify_report *report, uint16_t node, const 
     }
 }
 
-static void add_writes(struct qualify_report *report, uint16_t node, const struct results *results) {
+static void add_writes(struct qualify_report *report, uint16_t node,
+                       const struct results *results) {
     const struct disk_results *disk = &results->is.disk;
     // The two ways are measured one after the other, so on a busy host the ring can be faster.
     uint64_t floor_ns = min_u64(disk->plain.ns[POINT_P50], disk->ring.ns[POINT_P50]);
     if (disk->ring.count > 0) (void)add(report, FIGURE_WRITE, node, "4 KiB", &disk->ring, floor_ns);
 }
 
-static void add_pauses(struct qualify_report *report, uint16_t node, const struct results *results) {
+static void add_pauses(struct qualify_report *report, uint16_t node,
+                       const struct results *results) {
     for (uint32_t i = 0; i < results->is.cpu_count; i++) {
         const struct cpu_results *cpu = &results->is.cpus[i];
         char what[24] = "any cpu";
@@ -90,8 +93,9 @@ static void add_locks(struct qualify_report *report, uint16_t node, const struct
 }
 
 void figures_add_all(struct qualify_report *report) {
-    static void (*const adders[FIGURE_KINDS])(struct qualify_report *, uint16_t, const struct results *) = {
-        add_round_trips, add_writes, add_pauses, add_locks};
+    static void (*const adders[FIGURE_KINDS])(
+        struct qualify_report *, uint16_t, const struct results *) = {add_round_trips, add_writes,
+                                                                      add_pauses, add_locks};
     const struct gathered *gathered = report->gathered;
     for (enum figure_kind kind = 0; kind < FIGURE_KINDS; kind++)
         for (uint32_t i = 0; i < gathered->count; i++)

@@ -24,7 +24,8 @@ static uint64_t longest_pause_ns(const struct results *results) {
     return longest_ns;
 }
 
-static void judge_drive(struct qualify_report *report, uint16_t node, const struct results *results) {
+static void judge_drive(struct qualify_report *report, uint16_t node,
+                        const struct results *results) {
     const struct disk_results *disk = &results->is.disk;
     const char *directory = results->says.directory;
     // The faster way shows what the drive can do.
@@ -54,7 +55,8 @@ static void judge_drive(struct qualify_report *report, uint16_t node, const stru
                     point_rarity(tail), directory, TIME(tail_ns));
 }
 
-static void judge_space(struct qualify_report *report, uint16_t node, const struct results *results) {
+static void judge_space(struct qualify_report *report, uint16_t node,
+                        const struct results *results) {
     const struct disk_results *disk = &results->is.disk;
     uint64_t snapshots_bytes = results->is.groups * SNAPSHOTS_BYTES;
     if (!results->is.is_durable || !disk->knows_space ||
@@ -121,7 +123,8 @@ static const char *advice_for(const struct results *results, const struct cpu_re
            "tick: 'conclave tune' says how. In a virtual machine, ask for dedicated cores.";
 }
 
-static void judge_cpus_of(struct qualify_report *report, uint16_t node, const struct results *results) {
+static void judge_cpus_of(struct qualify_report *report, uint16_t node,
+                          const struct results *results) {
     const struct cpu_results *worst = NULL;
     uint32_t disturbed = 0;
     char name[48] = "a thread on any CPU", others[64] = "";

@@ -17,8 +17,8 @@ const char *report_time(uint64_t ns, char text[24]) {
     return text;
 }
 
-void report_find(struct qualify_report *report, enum qualify_grade grade, const char *check, uint16_t node,
-                 const char *advice, const char *format, ...) {
+void report_find(struct qualify_report *report, enum qualify_grade grade, const char *check,
+                 uint16_t node, const char *advice, const char *format, ...) {
     assert(report->finding_count < FINDINGS_MAX && "no check finds more than one for each host");
     struct finding *end = &report->findings[report->finding_count++], *at = end;
     while (at > report->findings && at[-1].grade < grade) at--;

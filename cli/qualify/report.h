@@ -36,7 +36,8 @@ struct qualify_report {
 };
 
 void report_make(struct qualify_report *report, const struct gathered *gathered);
-enum qualify_grade report_grade(const struct qualify_report *report); // the worst. GRADE_NOTE: all is well
+enum qualify_grade
+report_grade(const struct qualify_report *report); // the worst. GRADE_NOTE: all is well
 
 // ---------------------------------------------------------------- for its parts
 
@@ -46,9 +47,10 @@ void figures_add_all(struct qualify_report *report);
 uint64_t figures_lost(const struct gathered *gathered, uint16_t node,
                       const struct link_results *link, enum probe_kind kind);
 
-__attribute__((format(printf, 6, 7))) void report_find(struct qualify_report *report, enum qualify_grade grade,
-                                                       const char *check, uint16_t node,
-                                                       const char *advice, const char *format, ...);
+__attribute__((format(printf, 6, 7))) void report_find(struct qualify_report *report,
+                                                       enum qualify_grade grade, const char *check,
+                                                       uint16_t node, const char *advice,
+                                                       const char *format, ...);
 void judge_hosts(struct qualify_report *report);
 void judge_network(struct qualify_report *report);
 void judge_disks_of_hosts(struct qualify_report *report);

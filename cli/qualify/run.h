@@ -57,8 +57,9 @@ void run_fail(struct qualify_run *run, const char *why); // keeps the first reas
 bool run_allows_cluster(struct qualify_run *run);
 
 // Starts a thread for each stage, as a node would. cpus[i] is -1 for any CPU. NULL: see `error`.
-struct topology *run_start_stages(const struct qualify_run *run, const struct topology_stage *stages,
-                                  const int *cpus, uint32_t count, bool sleeps, char error[256]);
+struct topology *run_start_stages(const struct qualify_run *run,
+                                  const struct topology_stage *stages, const int *cpus,
+                                  uint32_t count, bool sleeps, char error[256]);
 void run_stop_stages(struct topology **topology); // *topology may be NULL, and then is
 int run_cpu(const struct config_cpus *cpus);      // of a stage of the first group, or -1
 // Replaces the thread that polls the exchange: by one like the port stage's, or by one that sleeps.

@@ -61,8 +61,9 @@ int run_cpu(const struct config_cpus *cpus) {
     return cpus->count > 0 ? cpus->cpu[0] : -1;
 }
 
-struct topology *run_start_stages(const struct qualify_run *run, const struct topology_stage *stages,
-                                  const int *cpus, uint32_t count, bool sleeps, char error[256]) {
+struct topology *run_start_stages(const struct qualify_run *run,
+                                  const struct topology_stage *stages, const int *cpus,
+                                  uint32_t count, bool sleeps, char error[256]) {
     struct topology *topology = topology_create();
     (void)snprintf(error, 256, "not enough memory for threads");
     if (topology == NULL) return NULL;

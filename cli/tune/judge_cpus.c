@@ -124,7 +124,8 @@ static void judge_irqs(const struct cpu_facts *cpus, const cpu_set_t *pinned,
 }
 
 // The main thread needs some time too, so the quota must be above the number of polling threads.
-static void judge_quota(const struct cpu_facts *cpus, uint32_t threads, struct tune_report *report) {
+static void judge_quota(const struct cpu_facts *cpus, uint32_t threads,
+                        struct tune_report *report) {
     struct check *check =
         report_add(report, "cpu.quota", NULL, text_of("none, or above %u%%", 100 * threads));
     uint64_t lowest = UINT64_MAX;
@@ -191,7 +192,8 @@ static void judge_places(const struct config *config, const struct facts *facts,
                    facts->disk.drives[i].numa, &facts->cpus, &at_disk);
 }
 
-void judge_cpus(const struct config *config, const struct facts *facts, struct tune_report *report) {
+void judge_cpus(const struct config *config, const struct facts *facts,
+                struct tune_report *report) {
     const struct cpu_facts *cpus = &facts->cpus;
     struct check *check = report_add(report, "cpu.pinning", NULL, "cores of its own");
     cpu_set_t pinned = {0}, online, usable;

@@ -116,7 +116,8 @@ static void judge_writes(const struct config *config, const struct disk_facts *d
                    NULL);
 }
 
-void judge_disk(const struct config *config, const struct disk_facts *disk, struct tune_report *report) {
+void judge_disk(const struct config *config, const struct disk_facts *disk,
+                struct tune_report *report) {
     struct check *check = report_add(report, "disk.file_system", NULL, "ext4 or xfs");
     if (!disk->mount.type)
         return check_unknown(check, disk->directory.text ? disk->mounts : disk->directory);

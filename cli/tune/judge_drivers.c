@@ -71,7 +71,8 @@ static void judge_firmware(const struct net_facts *net, const struct card *card,
                    named ? text_shown(named) : text_of("/lib/firmware/%s", driver->firmware));
     check->current = card->firmware ? card->firmware : packed ? packed : "missing";
     if (card->firmware) return;
-    enum tune_grade grade = safe_mode && strcmp(safe_mode, "1") == 0 ? GRADE_IMPROVABLE : GRADE_BROKEN;
+    enum tune_grade grade =
+        safe_mode && strcmp(safe_mode, "1") == 0 ? GRADE_IMPROVABLE : GRADE_BROKEN;
     if (packed)
         check_fail(
             check, grade, "This build of DPDK cannot read compressed firmware.",

@@ -281,7 +281,8 @@ static bool judge_twin(const struct net_facts *net, uint32_t index, struct tune_
     return true;
 }
 
-void judge_net(const struct config *config, const struct net_facts *net, struct tune_report *report) {
+void judge_net(const struct config *config, const struct net_facts *net,
+               struct tune_report *report) {
     if (net->lost) {
         struct check *check = report_add(report, "net.card", NULL, "present");
         check->grade = GRADE_UNKNOWN;

@@ -162,7 +162,8 @@ static void judge_limits(const struct config *config, const struct facts *facts,
         judge_limit(system->limits, limits[i], report);
 }
 
-void judge_system(const struct config *config, const struct facts *facts, struct tune_report *report) {
+void judge_system(const struct config *config, const struct facts *facts,
+                  struct tune_report *report) {
     if (config->port.type == CONFIG_DPDK && !facts->net.eal.no_huge) {
         judge_hugepages(&facts->system, dpdk_bytes(config, &facts->net), report);
         if (!facts->net.eal.in_memory) judge_hugetlbfs(facts->disk.mounts, report);

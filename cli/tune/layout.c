@@ -58,7 +58,8 @@ static struct config_cpus slice(const struct cores *cores, uint32_t first, uint3
     return cpus;
 }
 
-void layout_propose(const struct config *config, const struct facts *facts, struct tune_report *report) {
+void layout_propose(const struct config *config, const struct facts *facts,
+                    struct tune_report *report) {
     uint32_t groups = config->groups;
     struct cores cores = best_cores(facts, groups);
     report->proposes = cores.count >= groups;
@@ -88,13 +89,14 @@ static bool wal_shares_thread(const struct config *config) {
     return shares && config->topology.threads == CONFIG_SHARED;
 }
 
-void layout_suggest(const struct config *config, const struct facts *facts, struct tune_report *report) {
+void layout_suggest(const struct config *config, const struct facts *facts,
+                    struct tune_report *report) {
     bool has_card = false;
     for (uint32_t i = 0; i < facts->net.count; i++) has_card |= facts->net.cards[i].pci;
     if (has_card && config->port.rx_descriptors < RX_DESCRIPTORS)
         report->suggestions[report->suggestion_count++] =
             (struct tune_suggestion){"port", "rx_descriptors", text_of("%d", RX_DESCRIPTORS),
-                                "With fewer, the card drops frames during a short pause."};
+                                     "With fewer, the card drops frames during a short pause."};
     if (config->submit == CONFIG_SUBMIT_DIRECT && wal_shares_thread(config))
         report->suggestions[report->suggestion_count++] = (struct tune_suggestion){
             "wal", "submit", "worker",

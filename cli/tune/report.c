@@ -34,7 +34,8 @@ uint32_t report_count(const struct tune_report *report, enum tune_grade grade) {
     return count;
 }
 
-void check_fail(struct check *check, enum tune_grade grade, const char *advice, const char *command) {
+void check_fail(struct check *check, enum tune_grade grade, const char *advice,
+                const char *command) {
     check->grade = grade;
     check->advice = advice;
     if (command) check->command = command;

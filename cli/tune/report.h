@@ -47,7 +47,8 @@ struct check *report_add(struct tune_report *report, const char *name, const cha
 void report_keep(struct tune_report *report, const char *name);
 uint32_t report_count(const struct tune_report *report, enum tune_grade grade);
 
-void check_fail(struct check *check, enum tune_grade grade, const char *advice, const char *command);
+void check_fail(struct check *check, enum tune_grade grade, const char *advice,
+                const char *command);
 // The fact could not be read, or not be understood.
 void check_unknown(struct check *check, struct fact fact);
 // These make the check unknown and return false if the fact does not have this form.
@@ -58,16 +59,21 @@ bool check_word(struct check *check, struct fact fact);
 struct setting *check_set(struct check *check, const char *path, const char *from, const char *to);
 void check_write(struct check *check, const char *path, const char *from, const char *to);
 
-void layout_propose(const struct config *config, const struct facts *facts, struct tune_report *report);
-void layout_suggest(const struct config *config, const struct facts *facts, struct tune_report *report);
+void layout_propose(const struct config *config, const struct facts *facts,
+                    struct tune_report *report);
+void layout_suggest(const struct config *config, const struct facts *facts,
+                    struct tune_report *report);
 // These come after the proposal.
 void judge_cpus(const struct config *config, const struct facts *facts, struct tune_report *report);
-void judge_net(const struct config *config, const struct net_facts *net, struct tune_report *report);
+void judge_net(const struct config *config, const struct net_facts *net,
+               struct tune_report *report);
 // These belong to judge_net().
 void judge_drivers(const struct net_facts *net, uint32_t index, struct tune_report *report);
 bool allows_physical_addresses(const struct service_facts *service);
 const char *drop_in_command(const struct service_facts *service, const char *name); // installs it
-void judge_disk(const struct config *config, const struct disk_facts *disk, struct tune_report *report);
-void judge_system(const struct config *config, const struct facts *facts, struct tune_report *report);
+void judge_disk(const struct config *config, const struct disk_facts *disk,
+                struct tune_report *report);
+void judge_system(const struct config *config, const struct facts *facts,
+                  struct tune_report *report);
 
 #endif

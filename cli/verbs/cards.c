@@ -18,7 +18,8 @@ static void ask_page(struct node_cards *node) {
 }
 
 // True: the card has more counters.
-static bool take_counters(struct node_card *card, const struct wire_card_page *page, uint32_t count) {
+static bool take_counters(struct node_card *card, const struct wire_card_page *page,
+                          uint32_t count) {
     if (!card->counters) card->counters = calloc(WIRE_CARD_COUNTERS_MAX, sizeof *card->counters);
     if (!card->counters) output_no_memory();
     count = min_u32(count, WIRE_CARD_COUNTERS_MAX - card->counter_count);
@@ -124,7 +125,7 @@ static json_t *card_json(const struct node_cards *node, const struct node_card *
 #define EACH_CARD(cards, all, node, card)                                                          \
     for (const struct node_cards *node = (cards)->nodes; node < (cards)->nodes + (cards)->count;   \
          node++)                                                                                   \
-        for (const struct node_card *card = node->list;                                                 \
+        for (const struct node_card *card = node->list;                                            \
              ((all) || node->from->named) && card < node->list + node->count; card++)
 
 json_t *cards_json(const struct cards *cards, bool all) {

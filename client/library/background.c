@@ -27,7 +27,7 @@
 
 #define SLEEPER_BUCKETS 256u
 
-struct sleeper {      // a thread in background_await()
+struct sleeper {           // a thread in background_await()
     struct list_link link; // in background.sleepers or .woken
     pthread_t thread;
     pthread_cond_t woken;

@@ -76,7 +76,8 @@ bool endpoints_parse_one(const char *text, uint64_t timeout_ns, uint64_t *endpoi
            set_error(error, "is not the address of one machine", text, EXAMPLE);
 }
 
-static bool parse_one(struct handle_endpoints *endpoints, const char *text, size_t length, char *error) {
+static bool parse_one(struct handle_endpoints *endpoints, const char *text, size_t length,
+                      char *error) {
     uint32_t index = endpoints->count;
     if (index == ENGINE_ENDPOINTS_MAX) {
         (void)snprintf(

@@ -69,9 +69,9 @@ struct conclave {
     bool closing; // conclave_close() gives back locks, and callbacks hear only CONCLAVE_CLOSED
     bool closed;
     struct handle_owner owner; // the process that uses this handle
-    bool borrowed;      // the transport still belongs to the parent process: don't use it
-    bool calling_back;  // inside conclave_process(), which sends at its end
-    bool batching;      // after conclave_batch_begin()
+    bool borrowed;             // the transport still belongs to the parent process: don't use it
+    bool calling_back;         // inside conclave_process(), which sends at its end
+    bool batching;             // after conclave_batch_begin()
     // A blocking call is starting its operation or watch, so the context is on its thread's stack.
     bool starts_blocking;
     bool refused;      // operations have failed because no node gives a ticket

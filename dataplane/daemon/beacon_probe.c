@@ -35,7 +35,8 @@ static bool take_refusal(const struct beacon_probe *probe) {
     return recv(probe->fd, &(char){0}, 1, 0) < 0 && errno == ECONNREFUSED;
 }
 
-void beacon_probe_init(struct beacon_probe *probe, struct beacon_probe_refusals *refusals, uint64_t valid_ns) {
+void beacon_probe_init(struct beacon_probe *probe, struct beacon_probe_refusals *refusals,
+                       uint64_t valid_ns) {
     *probe = (struct beacon_probe){.refusals = refusals, .valid_ns = valid_ns, .fd = -1};
 }
 
@@ -45,7 +46,8 @@ void beacon_probe_close(struct beacon_probe *probe) {
 }
 
 // A new socket gets no late refusals from the former leader.
-bool beacon_probe_aim(struct beacon_probe *probe, uint64_t now_ns, uint16_t leader, uint64_t beacon) {
+bool beacon_probe_aim(struct beacon_probe *probe, uint64_t now_ns, uint16_t leader,
+                      uint64_t beacon) {
     beacon_probe_close(probe);
     probe->leader = leader;
     probe->beacon = beacon;

@@ -17,7 +17,8 @@
 #define BEACON_PROBE_SLOTS 64u
 
 struct beacon_probe_refusals { // shared by the probes of a process. It starts with zeros
-    _Atomic uint64_t last[BEACON_PROBE_SLOTS]; // a time in ns, with the node's id as its low 16 bits
+    _Atomic uint64_t
+        last[BEACON_PROBE_SLOTS]; // a time in ns, with the node's id as its low 16 bits
 };
 
 struct beacon_probe { // for one thread
@@ -31,10 +32,12 @@ struct beacon_probe { // for one thread
     _Atomic uint64_t distrusted;
 };
 
-void beacon_probe_init(struct beacon_probe *probe, struct beacon_probe_refusals *refusals, uint64_t valid_ns);
+void beacon_probe_init(struct beacon_probe *probe, struct beacon_probe_refusals *refusals,
+                       uint64_t valid_ns);
 void beacon_probe_close(struct beacon_probe *probe);
 // A leader has just been heard. beacon 0: it has none. False, with errno: this host cannot send to the beacon.
-bool beacon_probe_aim(struct beacon_probe *probe, uint64_t now_ns, uint16_t leader, uint64_t beacon);
+bool beacon_probe_aim(struct beacon_probe *probe, uint64_t now_ns, uint16_t leader,
+                      uint64_t beacon);
 // `missed_ns`: the time from which the leader's answer is overdue, or UINT64_MAX.
 uint64_t beacon_probe_due_ns(const struct beacon_probe *probe, uint64_t missed_ns);
 // Call it when it is due. True: the leader's process has ended.

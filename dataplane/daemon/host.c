@@ -177,8 +177,9 @@ static struct host *create_host(const struct config *config, const struct host *
     host->config = *config;
     host->activity.heartbeat_ns = config->node.heartbeat_ns;
     host->beacon = -1;
-    beacon_probe_init(&host->beacon_probe, first != NULL ? first->beacon_probe.refusals : &host->refusals,
-                 config->node.election_ns);
+    beacon_probe_init(&host->beacon_probe,
+                      first != NULL ? first->beacon_probe.refusals : &host->refusals,
+                      config->node.election_ns);
     set_names(host);
     host_find_numa_nodes(host);
     return host;

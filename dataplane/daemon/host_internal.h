@@ -8,10 +8,10 @@
 #include <stdatomic.h>
 
 #include "activity.h"
+#include "beacon_probe.h"
 #include "host.h"
 #include "host_report.h"
 #include "host_security.h"
-#include "beacon_probe.h"
 #include "published.h"
 
 struct host_snapshot { // of the consensus thread, for other threads
@@ -69,15 +69,15 @@ struct host {
     struct port *port;
     struct disk *disk;
     struct node *node;
-    struct host_security *security;   // NULL: the node is open
-    char name[32];                    // see host_name()
-    char stage_names[STAGES][24];     // "port", or "port 2" for group 2
-    int numa_nodes[STAGES];           // that have the stages' memory. -1: the kernel chooses
-    char settings[WIRE_VALUE_MAX];    // see config_shared_settings()
-    struct host_snapshot seen;        // by the last host_tend()
-    uint64_t lacking_bytes;           // on its disk, at that time
-    bool has_hold;                    // see host_follow_hold()
-    int beacon;                       // -1: it has none beside its port
+    struct host_security *security;        // NULL: the node is open
+    char name[32];                         // see host_name()
+    char stage_names[STAGES][24];          // "port", or "port 2" for group 2
+    int numa_nodes[STAGES];                // that have the stages' memory. -1: the kernel chooses
+    char settings[WIRE_VALUE_MAX];         // see config_shared_settings()
+    struct host_snapshot seen;             // by the last host_tend()
+    uint64_t lacking_bytes;                // on its disk, at that time
+    bool has_hold;                         // see host_follow_hold()
+    int beacon;                            // -1: it has none beside its port
     struct beacon_probe_refusals refusals; // all groups use those of the first
     struct host_reported reported;
     _Alignas(64) struct host_published published;

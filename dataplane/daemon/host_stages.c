@@ -44,8 +44,9 @@ static uint64_t port_quiet(void *context, uint64_t now_ns) {
 }
 static uint64_t consensus_quiet(void *context, uint64_t now_ns) {
     const struct host *host = context;
-    return min_u64(node_wake_consensus(host->node),
-                   beacon_probe_due_ns(&host->beacon_probe, node_followed_leader(host->node).overdue_ns));
+    return min_u64(
+        node_wake_consensus(host->node),
+        beacon_probe_due_ns(&host->beacon_probe, node_followed_leader(host->node).overdue_ns));
 }
 static uint64_t wal_quiet(void *context, uint64_t now_ns) {
     const struct host *host = context;

@@ -97,7 +97,7 @@ static void update_gauges(struct cluster *cluster) {
 static void tell(void *context, enum feeder_news news, uint16_t status) {
     static const char *const reasons[] = {
         [FEEDER_BEHIND] = "the nodes no longer have the events that it lacks. If that happens "
-                            "often, raise their [limits] history",
+                          "often, raise their [limits] history",
         [FEEDER_OTHER_CLUSTER] = "the cluster has been restored or set up again",
         [FEEDER_OTHER_RIGHTS] = "roles have changed, and may have hidden keys from the gateway"};
     struct cluster *cluster = context;

@@ -75,13 +75,13 @@ struct upstream *cluster_adopt(struct cluster *cluster, conclave_t *handle, cons
     driven->handle = handle;
     driven->identity = g_strdup(identity);
     driven->upstream = (struct upstream){.keyspace = &cluster->keyspace,
-                                 .engine = handle_engine(handle),
-                                 .secure = handle_is_secure(handle),
-                                 .identity = driven->identity,
-                                 .wake = wake,
-                                 .owner = driven,
-                                 .accepted_until_ns = accepted_until_ns,
-                                 .share = identity[0] != 0 ? share_open(identity) : NULL};
+                                         .engine = handle_engine(handle),
+                                         .secure = handle_is_secure(handle),
+                                         .identity = driven->identity,
+                                         .wake = wake,
+                                         .owner = driven,
+                                         .accepted_until_ns = accepted_until_ns,
+                                         .share = identity[0] != 0 ? share_open(identity) : NULL};
     driven->readable =
         event_new(cluster->loop, conclave_fd(handle), EV_READ | EV_PERSIST, process, driven);
     driven->timer = evtimer_new(cluster->loop, process, driven);

@@ -23,9 +23,11 @@ static struct waiting *add(struct upstream *upstream, size_t bytes, bool comes_f
         return NULL;
     }
     struct waiting *waiting = g_malloc(sizeof *waiting + bytes);
-    *waiting = (struct waiting){.node.data = waiting,
-                                .deadline_ns = upstream_now_ns(upstream) + upstream->keyspace->timeout_ns};
-    (comes_first ? g_queue_push_head_link : g_queue_push_tail_link)(&upstream->backlog, &waiting->node);
+    *waiting =
+        (struct waiting){.node.data = waiting,
+                         .deadline_ns = upstream_now_ns(upstream) + upstream->keyspace->timeout_ns};
+    (comes_first ? g_queue_push_head_link : g_queue_push_tail_link)(&upstream->backlog,
+                                                                    &waiting->node);
     metrics[GAUGE_BACKLOG]++;
     return waiting;
 }
@@ -37,11 +39,12 @@ static void *copy(uint8_t **next, const void *bytes, size_t length) {
     return place;
 }
 
-uint16_t backlog_call(struct upstream *upstream, const struct engine_call *call, engine_done_fn done,
-                      void *context) {
+uint16_t backlog_call(struct upstream *upstream, const struct engine_call *call,
+                      engine_done_fn done, void *context) {
     bool comes_first = call->urgent || call->op == WIRE_OP_BARRIER || call->op == WIRE_OP_RIGHTS;
     if (comes_first || upstream->backlog.length == 0) {
-        uint16_t status = engine_start(upstream->engine, upstream_now_ns(upstream), call, done, context);
+        uint16_t status =
+            engine_start(upstream->engine, upstream_now_ns(upstream), call, done, context);
         if (status != ENGINE_LIMIT) return status;
     }
     struct waiting *waiting =
@@ -59,7 +62,8 @@ uint16_t backlog_call(struct upstream *upstream, const struct engine_call *call,
 uint16_t backlog_transact(struct upstream *upstream, const struct engine_transaction *transaction,
                           const struct engine_task *task) {
     if (upstream->backlog.length == 0) {
-        uint16_t status = engine_transact(upstream->engine, upstream_now_ns(upstream), transaction, task);
+        uint16_t status =
+            engine_transact(upstream->engine, upstream_now_ns(upstream), transaction, task);
         if (status != ENGINE_LIMIT) return status;
     }
     size_t step_bytes = transaction->count * sizeof *transaction->steps, bytes = step_bytes;
@@ -92,7 +96,8 @@ static uint16_t start(struct upstream *upstream, const struct waiting *waiting) 
     }
     if (waiting->is_transaction)
         return engine_transact(upstream->engine, now_ns, &waiting->transaction, &waiting->task);
-    return engine_start(upstream->engine, now_ns, &waiting->call, waiting->done, waiting->task.context);
+    return engine_start(upstream->engine, now_ns, &waiting->call, waiting->done,
+                        waiting->task.context);
 }
 
 static void fail(const struct waiting *waiting, uint16_t status) {

@@ -5,9 +5,9 @@
 #ifndef CONCLAVE_GATEWAY_BIDS_H
 #define CONCLAVE_GATEWAY_BIDS_H
 
-#include "upstream.h"
 #include "mirror/names.h"
 #include "plan.h"
+#include "upstream.h"
 
 struct bidder { // what the queues of a gateway share
     struct keyspace *keyspace;

@@ -13,6 +13,7 @@
 
 // These call nobody back. Use them only if the client gets the denial, and not for a filter.
 void denials_report(struct upstream *upstream, const struct denial *denial);
-bool denials_check(struct upstream *upstream, uint8_t permission, struct range range); // upstream_may(), too
+bool denials_check(struct upstream *upstream, uint8_t permission,
+                   struct range range); // upstream_may(), too
 
 #endif

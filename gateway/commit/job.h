@@ -13,10 +13,10 @@
 #ifndef CONCLAVE_GATEWAY_JOB_H
 #define CONCLAVE_GATEWAY_JOB_H
 
-#include "upstream.h"
 #include "mirror/work.h"
 #include "plan.h"
 #include "turns.h"
+#include "upstream.h"
 
 struct job { // the caller's memory until `done`. Start with zeros
     struct upstream *upstream;

@@ -141,7 +141,8 @@ static void review(struct turn *turn, struct upstream *upstream) {
         grant(turn);
         if (turn->holder != NULL) return;
     }
-    if (bids->place != 0 && !bids->is_asking && !bids_are_ahead(bids)) bids_withdraw(bids, upstream);
+    if (bids->place != 0 && !bids->is_asking && !bids_are_ahead(bids))
+        bids_withdraw(bids, upstream);
     if (bids_are_idle(bids)) g_hash_table_remove(turn->turns->by_name, turn->name);
 }
 

@@ -14,8 +14,8 @@
 #ifndef CONCLAVE_GATEWAY_TURNS_H
 #define CONCLAVE_GATEWAY_TURNS_H
 
-#include "upstream.h"
 #include "plan.h"
+#include "upstream.h"
 
 struct turns *turns_create(struct keyspace *keyspace);
 void turns_tick(struct turns *turns); // at least 20 times a second

@@ -39,8 +39,8 @@ void upstream_clear(struct upstream *upstream) {
     rights_clear(&upstream->reading);
 }
 
-uint16_t upstream_call(struct upstream *upstream, const struct engine_call *call, engine_done_fn done,
-                   void *context) {
+uint16_t upstream_call(struct upstream *upstream, const struct engine_call *call,
+                       engine_done_fn done, void *context) {
     upstream->wake(upstream);
     return backlog_call(upstream, call, done, context);
 }
@@ -75,8 +75,8 @@ static bool rights_are_new_enough(const struct upstream *upstream) {
 
 bool upstream_rights_are_current(const struct upstream *upstream) {
     return !upstream->secure ||
-           (upstream->rights_refusals == upstream->keyspace->refusals && rights_are_new_enough(upstream) &&
-            upstream_now_ns(upstream) < upstream->rights_end_ns);
+           (upstream->rights_refusals == upstream->keyspace->refusals &&
+            rights_are_new_enough(upstream) && upstream_now_ns(upstream) < upstream->rights_end_ns);
 }
 
 static bool is_refusal(uint16_t status) {
@@ -95,7 +95,8 @@ static void trust_rights(struct upstream *upstream) {
     upstream->rights_ns = max_u64(upstream_now_ns(upstream), 1);
     upstream->rights_end_ns = upstream->rights_ns + RIGHTS_NS;
     if (upstream->accepted_until_ns != NULL)
-        upstream->rights_end_ns = min_u64(upstream->rights_end_ns, upstream->accepted_until_ns(upstream));
+        upstream->rights_end_ns =
+            min_u64(upstream->rights_end_ns, upstream->accepted_until_ns(upstream));
     upstream->rights_refusals = upstream->keyspace->refusals;
     upstream->is_refused = false;
 }
@@ -117,7 +118,8 @@ static void end_reading_rights(struct upstream *upstream, uint16_t status) {
 static void take_rights(void *context, const struct engine_result *result);
 
 static void ask_for_rights(struct upstream *upstream) {
-    const struct engine_call call = {.op = WIRE_OP_RIGHTS, .skip = rights_count(&upstream->reading)};
+    const struct engine_call call = {.op = WIRE_OP_RIGHTS,
+                                     .skip = rights_count(&upstream->reading)};
     upstream->reads_rights = true;
     metrics[COUNT_RIGHTS_READ]++;
     uint16_t status = upstream_call(upstream, &call, take_rights, upstream);
@@ -205,7 +207,8 @@ bool upstream_may(const struct upstream *upstream, uint8_t permission, struct ra
             rights_cover(&upstream->keyspace->own->rights, permission, whole));
 }
 
-struct denial upstream_denial(const struct upstream *upstream, uint8_t permission, struct range range) {
+struct denial upstream_denial(const struct upstream *upstream, uint8_t permission,
+                              struct range range) {
     struct denial denial = {permission, !range_is_one_name(range)};
     struct whole_bounds room;
     uint8_t gap[WIRE_NAME_MAX];
@@ -244,12 +247,14 @@ static void prepare(struct upstream *upstream, struct upstream_wait *wait, uint6
         .share = upstream->share};
 }
 
-void upstream_await(struct upstream *upstream, struct upstream_wait *wait, uint64_t position, uint64_t changed) {
+void upstream_await(struct upstream *upstream, struct upstream_wait *wait, uint64_t position,
+                    uint64_t changed) {
     prepare(upstream, wait, position, changed);
     mirror_await(upstream->keyspace->mirror, &wait->mirror);
 }
 
-void upstream_await_later(struct upstream *upstream, struct upstream_wait *wait, uint64_t position) {
+void upstream_await_later(struct upstream *upstream, struct upstream_wait *wait,
+                          uint64_t position) {
     prepare(upstream, wait, position, 0);
     mirror_await_later(upstream->keyspace->mirror, &wait->mirror);
 }
@@ -301,13 +306,14 @@ void upstream_flush(struct upstream *upstream) {
     while (upstream->unsent.length > 0 && upstream->sent.length == 0) {
         upstream->sent = take_all(&upstream->unsent);
         metrics[COUNT_BARRIERS]++;
-        uint16_t status =
-            upstream_call(upstream, &(struct engine_call){.op = WIRE_OP_BARRIER}, take_barrier, upstream);
+        uint16_t status = upstream_call(upstream, &(struct engine_call){.op = WIRE_OP_BARRIER},
+                                        take_barrier, upstream);
         if (status != WIRE_OK) end_all(&upstream->sent, status);
     }
 }
 
-static void await_barrier(struct upstream *upstream, struct upstream_wait *wait, bool only_barrier) {
+static void await_barrier(struct upstream *upstream, struct upstream_wait *wait,
+                          bool only_barrier) {
     wait->only_barrier = only_barrier;
     enqueue(&upstream->unsent, upstream, wait);
     upstream->wake(upstream);

@@ -14,8 +14,8 @@
 
 struct keyspace { // what all upstreams of a gateway share
     struct mirror *mirror;
-    struct upstream *own;    // with the gateway's own credentials. It feeds the mirror
-    uint64_t timeout_ns; // of a request
+    struct upstream *own; // with the gateway's own credentials. It feeds the mirror
+    uint64_t timeout_ns;  // of a request
     uint64_t (*now_ns)(void *context);
     void *context;
 
@@ -27,12 +27,12 @@ struct keyspace { // what all upstreams of a gateway share
     uint64_t silent_ns, awake_ns; // how long the gateway has listened in vain, up to that time
     uint64_t refusals;            // times that the cluster has refused the gateway's credentials
     uint64_t denials_ns;          // of denials.c
-    uint64_t rights_changes;      // times that an upstream has got other rules, or was first refused
-    uint64_t acknowledged;        // the newest revision of this gateway's commits
-    struct turns *turns;          // see turns.h. The feeder makes them. NULL: there are none
-    uint64_t id;                  // of this run of the gateway. turns_create() draws it if it is 0
-    uint64_t upload_bytes;        // of large commits that the mirror does not have yet
-    struct fair_queue uploaders;  // jobs that wait until that is less
+    uint64_t rights_changes;     // times that an upstream has got other rules, or was first refused
+    uint64_t acknowledged;       // the newest revision of this gateway's commits
+    struct turns *turns;         // see turns.h. The feeder makes them. NULL: there are none
+    uint64_t id;                 // of this run of the gateway. turns_create() draws it if it is 0
+    uint64_t upload_bytes;       // of large commits that the mirror does not have yet
+    struct fair_queue uploaders; // jobs that wait until that is less
     struct fair_queue paced_uploaders; // those that wait for their identity's own room
 };
 
@@ -78,8 +78,8 @@ static inline uint64_t upstream_now_ns(const struct upstream *upstream) {
     return upstream->keyspace->now_ns(upstream->keyspace->context);
 }
 // engine_start() for this upstream. If the engine is full, the call waits (backlog.h).
-uint16_t upstream_call(struct upstream *upstream, const struct engine_call *call, engine_done_fn done,
-                   void *context);
+uint16_t upstream_call(struct upstream *upstream, const struct engine_call *call,
+                       engine_done_fn done, void *context);
 
 struct upstream_wait { // the caller's memory, until `done`. That may be called at once
     void (*done)(void *context, uint16_t status); // WIRE_OK, or why not
@@ -93,7 +93,8 @@ struct upstream_wait { // the caller's memory, until `done`. That may be called 
 void upstream_sync(struct upstream *upstream, struct upstream_wait *wait);
 // Waits until the mirror has all events up to `position`, and the upstream's rights are current. `changed` is as in
 // struct mirror_wait. An upstream whose credentials are not valid any more gets WIRE_DENIED or WIRE_UNAUTHENTICATED.
-void upstream_await(struct upstream *upstream, struct upstream_wait *wait, uint64_t position, uint64_t changed);
+void upstream_await(struct upstream *upstream, struct upstream_wait *wait, uint64_t position,
+                    uint64_t changed);
 // The same, but `done` is not called at once: see mirror_await_later().
 void upstream_await_later(struct upstream *upstream, struct upstream_wait *wait, uint64_t position);
 // Waits only for a barrier, whose answer is then in the keyspace. The mirror need not be open.
@@ -119,6 +120,7 @@ struct denial {
     struct stored_name name; // the first that is not allowed, as rules see it, or its first bytes
 };
 // After upstream_may() has returned false. denials.h reports it.
-struct denial upstream_denial(const struct upstream *upstream, uint8_t permission, struct range range);
+struct denial upstream_denial(const struct upstream *upstream, uint8_t permission,
+                              struct range range);
 
 #endif

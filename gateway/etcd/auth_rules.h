@@ -7,7 +7,7 @@
 
 #define RULES_OF_ETCD (WIRE_MAY_READ | WIRE_MAY_WRITE) // the permissions that it knows
 
-struct auth_principal {         // a role or an identity
+struct auth_principal {    // a role or an identity
     enum wire_access kind; // WIRE_ACCESS_ROLE or WIRE_ACCESS_IDENTITY
     char name[WIRE_IDENTITY_MAX + 1];
     uint32_t length;
@@ -19,7 +19,8 @@ bool principal_begin(struct auth_principal *principal, enum wire_access kind, co
 bool principal_read(struct auth_principal *principal, struct bytes answer);
 
 // Visits the rules of a role, or the roles of an identity. Begin with NULL. NULL: there are no more.
-const struct wire_rule *rules_next(const struct auth_principal *principal, const struct wire_rule *rule);
+const struct wire_rule *rules_next(const struct auth_principal *principal,
+                                   const struct wire_rule *rule);
 static inline struct bytes rule_text(const struct wire_rule *rule) {
     return (struct bytes){(const uint8_t *)(rule + 1), rule->length};
 }

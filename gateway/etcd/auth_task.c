@@ -151,7 +151,8 @@ static void take_change(void *context, const struct engine_result *result) {
 static void change_next_group(struct task *task) {
     const conclave_t *handle = upstream_handle(rpc_user(task->call));
     uint32_t group = (conclave_group(handle) + --task->groups_left) % conclave_groups(handle);
-    struct upstream *upstream = users_upstream_to_group(etcd_of(task)->users, rpc_user(task->call), group);
+    struct upstream *upstream =
+        users_upstream_to_group(etcd_of(task)->users, rpc_user(task->call), group);
     const struct auth_principal *principal = &task->principal;
     const struct engine_call call = {
         .op = WIRE_OP_ACCESS_CHANGE,
@@ -160,7 +161,8 @@ static void change_next_group(struct task *task) {
         .name_length = (uint8_t)strlen(principal->name),
         .value = principal->value,
         .value_length = task->mode == principal->kind ? (uint16_t)principal->length : 0};
-    uint16_t status = upstream != NULL ? upstream_call(upstream, &call, take_change, task) : ENGINE_LIMIT;
+    uint16_t status =
+        upstream != NULL ? upstream_call(upstream, &call, take_change, task) : ENGINE_LIMIT;
     if (status != WIRE_OK) task_end(task, etcd_error_of(status));
 }
 

@@ -16,7 +16,7 @@ struct task {
     struct rpc_call *call;
     const void *request;
     struct auth_principal principal; // that the last operation has read, or the next one writes
-    GPtrArray *names;           // for the steps. It frees them
+    GPtrArray *names;                // for the steps. It frees them
 
     // Only auth_task.c uses these.
     task_step *then, *otherwise;

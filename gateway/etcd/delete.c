@@ -141,7 +141,8 @@ void kv_delete(struct rpc_call *call, const ProtobufCMessage *message) {
     if (!kv_accept(call, txn_op_of_delete(request))) return;
     struct deletion *deletion = g_new(struct deletion, 1);
     const struct upstream *upstream = rpc_user(call);
-    *deletion = (struct deletion){{send_response, .share = upstream->share}, call, request, *request};
+    *deletion =
+        (struct deletion){{send_response, .share = upstream->share}, call, request, *request};
     etcd__delete_range_response__init(&deletion->response);
     run_part(deletion);
 }

@@ -53,7 +53,8 @@ static void finish_grant(struct job *job, uint16_t status) {
                                               : ETCD_OK;
     if (error == ETCD_LEASE_NOT_FOUND) error = ETCD_TIMEOUT; // it has run out already
     const struct engine_call revoke = {.op = WIRE_OP_LEASE_REVOKE, .lease = grant->lease};
-    if (error != ETCD_OK && grant->lease != 0) (void)upstream_call(job->upstream, &revoke, NULL, NULL);
+    if (error != ETCD_OK && grant->lease != 0)
+        (void)upstream_call(job->upstream, &revoke, NULL, NULL);
     grant->done(grant->context, error, grant->id, grant->ttl_s);
 }
 
@@ -128,12 +129,13 @@ static void attempt(void *context, uint16_t status) {
     const struct version *key = lease_find_key(mirror, sending->id);
     const struct engine_call call = {.op = sending->op, .lease = key != NULL ? key->lease : 0};
     if (status == WIRE_OK)
-        status =
-            call.lease != 0 ? upstream_call(sending->upstream, &call, take_answer, sending) : WIRE_NO_LEASE;
+        status = call.lease != 0 ? upstream_call(sending->upstream, &call, take_answer, sending)
+                                 : WIRE_NO_LEASE;
     if (status != WIRE_OK) finish_sending(sending, status, NULL);
 }
 
-void lease_send(struct upstream *upstream, uint16_t op, int64_t id, lease_done_fn *done, void *context) {
+void lease_send(struct upstream *upstream, uint16_t op, int64_t id, lease_done_fn *done,
+                void *context) {
     struct sending *sending = g_new(struct sending, 1);
     *sending = (struct sending){upstream, op, id, done, context};
     attempt(sending, WIRE_OK);

@@ -21,6 +21,7 @@ void lease_grant_id(struct upstream *upstream, int64_t id, int64_t ttl_s, lease_
 // Sends WIRE_OP_LEASE_REVOKE or _TTL for the lease with this id. `result` is NULL after an error.
 typedef void lease_done_fn(void *context, enum etcd_error error, int64_t id,
                            const struct engine_result *result);
-void lease_send(struct upstream *upstream, uint16_t op, int64_t id, lease_done_fn *done, void *context);
+void lease_send(struct upstream *upstream, uint16_t op, int64_t id, lease_done_fn *done,
+                void *context);
 
 #endif

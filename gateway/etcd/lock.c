@@ -7,8 +7,8 @@
 #include <stdio.h>
 
 #include "common/metrics.h"
-#include "long_call.h"
 #include "lease.h"
+#include "long_call.h"
 #include "mirror/watchers.h"
 #include "small_txn.h"
 
@@ -90,7 +90,8 @@ static bool has_lost_key(const struct claim *claim) {
 static void watch_ahead(struct claim *claim, const Etcd__KeyValue *ahead, uint64_t revision) {
     static const struct watcher_hooks hooks = {take_events, take_compaction};
     struct range range = view_range(&claim->ahead, ahead->key, (ProtobufCBinaryData){0});
-    claim->watcher = (struct watcher){&hooks, range, revision + 1, claim->long_call.upstream->share};
+    claim->watcher =
+        (struct watcher){&hooks, range, revision + 1, claim->long_call.upstream->share};
     claim->watching = claim->is_pending = true;
     claim->repeats = 0;
     watcher_add(claim->long_call.etcd->mirror, &claim->watcher);
@@ -120,7 +121,8 @@ static void take_look(void *context, enum etcd_error error, const Etcd__Response
 static void look(struct long_call *long_call) {
     struct claim *claim = (struct claim *)long_call;
     stop_watching(claim);
-    if (claim->created == 0 || claim->looking || !mirror_state(long_call->etcd->mirror)->open) return;
+    if (claim->created == 0 || claim->looking || !mirror_state(long_call->etcd->mirror)->open)
+        return;
     claim->looking = true;
     claim->look_ns = upstream_now_ns(long_call->upstream);
     start_txn(claim, small_txn_find_ahead(&claim->search, claim->queue, claim->key, claim->created),

@@ -50,11 +50,13 @@ void login_admit(struct rpc_call *call) {
     const char *token = rpc_token(call);
     if (token != NULL && token[0] != 0) {
         if (g_str_has_prefix(token, "Bearer ")) token += strlen("Bearer ");
-        if (!log_in_with(call, NULL, token, (struct user_login){.done = take_token, .context = call}))
+        if (!log_in_with(call, NULL, token,
+                         (struct user_login){.done = take_token, .context = call}))
             etcd_finish(call, ETCD_INVALID_TOKEN);
     } else if (rpc_certificates(call).length > 0) {
-        users_log_in(users_of(call), &(struct user_login){false, rpc_certificates(call),
-                                                     rpc_network(call), take_certificate, call});
+        users_log_in(users_of(call),
+                     &(struct user_login){false, rpc_certificates(call), rpc_network(call),
+                                          take_certificate, call});
     } else {
         users_note_stranger(users_of(call), rpc_network(call));
         etcd_finish(call, ETCD_USER_EMPTY);

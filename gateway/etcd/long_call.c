@@ -25,7 +25,7 @@ void *long_call_begin(struct rpc_call *call, const struct long_call_hooks *hooks
     static const struct rpc_hooks rpc_hooks = {on_drained, on_ended, on_gone};
     struct long_call *long_call = g_malloc0(bytes);
     *long_call = (struct long_call){rpc_context(call), call, rpc_user(call), .hooks = hooks,
-                                .node.data = long_call};
+                                    .node.data = long_call};
     g_queue_push_tail_link(&long_call->etcd->long_call, &long_call->node);
     rpc_set_state(call, &rpc_hooks, long_call);
     return long_call;

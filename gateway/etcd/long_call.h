@@ -9,7 +9,7 @@
 
 struct long_call;
 
-struct long_call_hooks {                       // each may be NULL. None but `clear` runs after `stop`
+struct long_call_hooks { // each may be NULL. None but `clear` runs after `stop`
     void (*resume)(struct long_call *long_call); // long_call_can_send() may be true again
     void (*tick)(struct long_call *long_call);   // ten times a second, while its rights are current
     void (*ended)(struct long_call *long_call);  // the client will send no more messages
@@ -34,7 +34,8 @@ struct long_call { // the first member of the state of a call
 
 // Returns zeroed memory of this size, with a struct long_call at its beginning.
 void *long_call_begin(struct rpc_call *call, const struct long_call_hooks *hooks, size_t bytes);
-void long_call_end(struct long_call *long_call, enum etcd_error error); // only the first call counts
+void long_call_end(struct long_call *long_call,
+                   enum etcd_error error); // only the first call counts
 
 // For a call that is over and held: the next tick runs `stop` again.
 void long_call_stop_again(struct long_call *long_call);

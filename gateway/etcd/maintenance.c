@@ -86,7 +86,8 @@ static bool hash_keys(struct chore *chore, struct slice *slice) {
     enum etcd_error error = rpc_is_abandoned(hashing->call)
                                 ? ETCD_CANCELED
                                 : etcd_error_of(mirror_check(mirror, hashing->generation));
-    for (const struct mirror_key *key; error == ETCD_OK && (key = walk_next(&hashing->walk, slice));) {
+    for (const struct mirror_key *key;
+         error == ETCD_OK && (key = walk_next(&hashing->walk, slice));) {
         const struct version *version = key_version(key, hashing->pin.revision);
         if (version == NULL) continue;
         hashing->response.hash = add_to_hash(hashing->response.hash, version);

@@ -227,8 +227,9 @@ static bool advance_txn(struct planner *planner, struct slice *slice) {
 
 void planner_begin(struct planner *planner, struct job *job, const Etcd__RequestOp *op) {
     planner_clear(planner);
-    *planner = (struct planner){check_permissions(job->upstream, op) ? ETCD_OK : ETCD_PERMISSION_DENIED,
-                                .job = job, .root = op, .op = op};
+    *planner =
+        (struct planner){check_permissions(job->upstream, op) ? ETCD_OK : ETCD_PERMISSION_DENIED,
+                         .job = job, .root = op, .op = op};
     job->wants_view = false;
 }
 

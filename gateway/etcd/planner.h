@@ -16,7 +16,7 @@ struct planner { // start with zeros
     GArray *frames;                   // transactions that have begun
     uint64_t keys;                    // in all ranges, or more
     struct view view;                 // only for its memory
-    struct planner_survey {                   // of the range of a comparison or an operation
+    struct planner_survey {           // of the range of a comparison or an operation
         enum { SURVEY_NEW, SURVEY_CHARGES, SURVEY_CHARGED, SURVEY_COMPARES } stage;
         struct range range;
         struct walk walk;

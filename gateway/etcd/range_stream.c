@@ -103,6 +103,6 @@ void kv_range_stream(struct rpc_call *call, const ProtobufCMessage *message) {
     stream->counting = *request;
     stream->counting.count_only = true;
     long_call_hold(&stream->long_call);
-    txn_start(stream->long_call.etcd, stream->long_call.upstream, txn_op_of_range(&stream->counting),
-              take_count, stream);
+    txn_start(stream->long_call.etcd, stream->long_call.upstream,
+              txn_op_of_range(&stream->counting), take_count, stream);
 }

@@ -200,8 +200,9 @@ static void send_single(struct lane *lane) {
                                      .count = 1,
                                      .name = (const char *)name.data,
                                      .name_length = name.length};
-    const struct engine_call renew = {
-        .op = WIRE_OP_LEASE_KEEPALIVE, .mode = lease_flags(lane->upstream), .lease = renewal->lease};
+    const struct engine_call renew = {.op = WIRE_OP_LEASE_KEEPALIVE,
+                                      .mode = lease_flags(lane->upstream),
+                                      .lease = renewal->lease};
     lane->singles.open++;
     send_call(lane, renewal->lease == 0 ? scan : renew, take_single, renewal);
 }
@@ -245,8 +246,8 @@ static void continue_lane(struct lane *lane) {
         g_hash_table_remove(lane->renewals->lanes, lane->upstream);
 }
 
-void renewals_start(struct renewals *renewals, struct upstream *upstream, int64_t id, renewal_done_fn *done,
-                    void *context) {
+void renewals_start(struct renewals *renewals, struct upstream *upstream, int64_t id,
+                    renewal_done_fn *done, void *context) {
     const struct keyspace *keyspace = renewals->keyspace;
     uint64_t now_ns = upstream_now_ns(upstream);
     struct lane *lane = g_hash_table_lookup(renewals->lanes, upstream);

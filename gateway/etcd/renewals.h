@@ -14,7 +14,7 @@ void renewals_let_go(struct etcd *etcd);
 
 // ETCD_OK: the renewal is committed. Otherwise ttl_s is 0. It may be called at once.
 typedef void renewal_done_fn(void *context, enum etcd_error error, int64_t id, int64_t ttl_s);
-void renewals_start(struct renewals *renewals, struct upstream *upstream, int64_t id, renewal_done_fn *done,
-                    void *context);
+void renewals_start(struct renewals *renewals, struct upstream *upstream, int64_t id,
+                    renewal_done_fn *done, void *context);
 
 #endif

@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "common/metrics.h"
-#include "long_call.h"
 #include "logging.h"
+#include "long_call.h"
 #include "snapshot_copy.h"
 
 #define CHUNK_BYTES  (32 * KIB) // as in etcd
@@ -113,8 +113,8 @@ void snapshot_call(struct rpc_call *call, const ProtobufCMessage *request) {
     static const struct long_call_hooks hooks = {send_more, .stop = stop, .clear = clear};
     struct snapshot *snapshot = long_call_begin(call, &hooks, sizeof *snapshot);
     struct long_call *long_call = &snapshot->long_call;
-    snapshot->order = (struct snapshot_order){long_call->etcd->users, long_call->upstream, open_file,
-                                              take_copy, snapshot};
+    snapshot->order = (struct snapshot_order){long_call->etcd->users, long_call->upstream,
+                                              open_file, take_copy, snapshot};
     snapshot->file = -1;
     snapshot->hash = g_checksum_new(G_CHECKSUM_SHA256);
     long_call_hold(long_call);

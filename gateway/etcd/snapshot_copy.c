@@ -154,11 +154,13 @@ static void take_barrier(void *context, const struct engine_result *result) {
 
 static void begin_group(struct copy *copy) {
     *copied(copy) = (struct backup_stream){0};
-    copy->upstream = users_upstream_to_group(copy->order->users, copy->order->upstream, copy->header.groups);
-    uint16_t status = copy->upstream == NULL
-                          ? CONCLAVE_SYSTEM
-                          : upstream_call(copy->upstream, &(struct engine_call){.op = WIRE_OP_BARRIER},
-                                      take_barrier, copy);
+    copy->upstream =
+        users_upstream_to_group(copy->order->users, copy->order->upstream, copy->header.groups);
+    uint16_t status =
+        copy->upstream == NULL
+            ? CONCLAVE_SYSTEM
+            : upstream_call(copy->upstream, &(struct engine_call){.op = WIRE_OP_BARRIER},
+                            take_barrier, copy);
     if (status != WIRE_OK) end(copy, status);
 }
 

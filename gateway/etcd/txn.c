@@ -272,13 +272,14 @@ static void finish_job(struct job *job, uint16_t status) {
 void txn_start_large(struct etcd *etcd, struct upstream *upstream, Etcd__RequestOp op,
                      struct txn_hooks hooks, void *context) {
     struct run *run = g_new(struct run, 1);
-    *run = (struct run){{upstream, make_plan, finish_job, continue_plan, check_is_serializable(&op)},
-                        etcd,
-                        op,
-                        hooks,
-                        context,
-                        .chore = {respond, .share = upstream->share},
-                        .view = {etcd->mirror, .counts = &etcd->counts}};
+    *run =
+        (struct run){{upstream, make_plan, finish_job, continue_plan, check_is_serializable(&op)},
+                     etcd,
+                     op,
+                     hooks,
+                     context,
+                     .chore = {respond, .share = upstream->share},
+                     .view = {etcd->mirror, .counts = &etcd->counts}};
     job_run(&run->job);
 }
 

@@ -22,7 +22,8 @@ void *view_take(struct view *view, size_t bytes); // memory until view_clear()
 // The names that etcd's `key` and `range_end` stand for.
 struct range view_range(struct view *view, ProtobufCBinaryData key, ProtobufCBinaryData end);
 
-const struct version *view_see(const struct view *view, const struct mirror_key *key); // NULL: missing
+const struct version *view_see(const struct view *view,
+                               const struct mirror_key *key); // NULL: missing
 Etcd__KeyValue view_key_value(const struct version *version);
 
 // Can the mirror be read at this revision of a request? 0 and below mean the newest.

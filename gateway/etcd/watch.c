@@ -23,10 +23,10 @@ struct watch_stream {
     // What the gateway had acknowledged when progress was asked for, and when notifications were
     // due. The mirror can be behind that, and a client must not see the revision go back.
     uint64_t asked_revision, due_revision;
-    struct upstream_wait wait;    // for `asked_revision`
-    uint64_t checked_watches; // for requests for progress since the last tick
-    uint64_t notify_ns;       // when watches next get their notifications
-    uint64_t checked_ns;      // upstream->rights_ns when the permissions were last checked
+    struct upstream_wait wait; // for `asked_revision`
+    uint64_t checked_watches;  // for requests for progress since the last tick
+    uint64_t notify_ns;        // when watches next get their notifications
+    uint64_t checked_ns;       // upstream->rights_ns when the permissions were last checked
 };
 
 struct watch {
@@ -213,7 +213,8 @@ static void ask_for_progress(struct watch_stream *stream) {
     rpc_pause(long_call->call, true);
     long_call_hold(long_call);
     stream->wait = (struct upstream_wait){.done = take_acknowledged, .context = stream};
-    upstream_await(long_call->upstream, &stream->wait, stream->asked_revision, stream->asked_revision);
+    upstream_await(long_call->upstream, &stream->wait, stream->asked_revision,
+                   stream->asked_revision);
 }
 
 static void notify(gpointer id, gpointer value, gpointer unused) {
@@ -351,8 +352,8 @@ static struct watch_stream *begin(struct rpc_call *call) {
     static const struct long_call_hooks hooks = {resume, tick, .stop = stop, .clear = clear};
     struct watch_stream *stream = long_call_begin(call, &hooks, sizeof *stream);
     stream->watches = table_of_numbers(free_watch);
-    stream->notify_ns =
-        upstream_now_ns(stream->long_call.upstream) + stream->long_call.etcd->options->progress_ms * MS_NS;
+    stream->notify_ns = upstream_now_ns(stream->long_call.upstream) +
+                        stream->long_call.etcd->options->progress_ms * MS_NS;
     return stream;
 }
 

@@ -110,7 +110,7 @@ static void try_opening(struct feeder *feeder) {
 // only a part of its prefix.
 static bool may_lack_keys(const struct feeder *feeder, const struct engine_progress *progress) {
     return feeder->content.origin.rights == 0 ? progress->has_hidden
-                                                : progress->access > feeder->access;
+                                              : progress->access > feeder->access;
 }
 
 static void on_progress(void *context, const struct engine_progress *progress) {
@@ -282,8 +282,7 @@ static void ask(struct feeder *feeder) {
 // ---------------------------------------------------------------- driving
 
 struct feeder *feeder_create(struct keyspace *keyspace, struct image_content content,
-                                 struct feeder_source source, feeder_news_fn tell,
-                                 void *context) {
+                             struct feeder_source source, feeder_news_fn tell, void *context) {
     struct feeder *feeder = g_new(struct feeder, 1);
     enum way way = content.origin.birth != 0 ? CONTINUE : REPLAY;
     *feeder = (struct feeder){keyspace, tell, context, ASKS, way, content, source};

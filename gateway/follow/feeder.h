@@ -38,8 +38,7 @@ struct feeder_source { // of the images of other gateways
 // `content` is what the mirror has been filled with, or zeros. `source` may be all zeros. Nothing
 // happens before the first tick.
 struct feeder *feeder_create(struct keyspace *keyspace, struct image_content content,
-                                 struct feeder_source source, feeder_news_fn tell,
-                                 void *context);
+                             struct feeder_source source, feeder_news_fn tell, void *context);
 void feeder_tick(struct feeder *feeder); // at least every FEEDER_TICK_NS
 struct origin feeder_origin(const struct feeder *feeder);
 void feeder_stop(struct feeder *feeder); // before the engine is closed

@@ -5,8 +5,8 @@
 #include "large.h"
 #include "mirror/names.h"
 
-#define SCANNERS_MAX  32u
-#define SPLIT_KEYS 64u // a scanner with fewer keys keeps them
+#define SCANNERS_MAX 32u
+#define SPLIT_KEYS   64u // a scanner with fewer keys keeps them
 
 struct scan {
     struct upstream *upstream;
@@ -125,7 +125,7 @@ static void take_middle(void *context, const struct engine_result *result) {
         struct stored_name end = scanner->to;
         scanner->to = names_store((struct bytes){0}, name_of(middle));
         begin_scanner(scanner->scan, scanner->mode & WIRE_SCAN_INTERNAL,
-                   (struct range){stored_bytes(&scanner->to), stored_bytes(&end)});
+                      (struct range){stored_bytes(&scanner->to), stored_bytes(&end)});
     }
     read_page(scanner);
 }
@@ -138,7 +138,8 @@ static void take_large(void *context, const struct engine_result *result) {
     bool gone = result->status == WIRE_NOT_FOUND;
     if (!accept_result(scanner, gone ? WIRE_OK : result->status)) return;
     const struct wire_key *key = key_at(scanner->page, scanner->at, scanner->length);
-    load_key(scanner, key, (struct bytes){scanner->large, gone ? 0 : large_of(value_of(key)).length});
+    load_key(scanner, key,
+             (struct bytes){scanner->large, gone ? 0 : large_of(value_of(key)).length});
     load_page(scanner);
 }
 
@@ -149,7 +150,8 @@ static void fetch_large(struct scanner *scanner, const struct wire_key *key) {
 }
 
 static void load_page(struct scanner *scanner) {
-    for (const struct wire_key *key; (key = key_at(scanner->page, scanner->at, scanner->length)) != NULL;) {
+    for (const struct wire_key *key;
+         (key = key_at(scanner->page, scanner->at, scanner->length)) != NULL;) {
         if (key->form & WIRE_FORM_LARGE) {
             fetch_large(scanner, key);
             return;
@@ -159,7 +161,8 @@ static void load_page(struct scanner *scanner) {
     if (scanner->left == 0 || scanner->at == 0)
         end_scanner(scanner, WIRE_OK);
     else if (scanner->left >= SPLIT_KEYS && scanner->scan->scanners < SCANNERS_MAX)
-        ask(scanner, (struct engine_call){.mode = WIRE_SCAN_NAMES, .count = 1, .skip = scanner->left / 2},
+        ask(scanner,
+            (struct engine_call){.mode = WIRE_SCAN_NAMES, .count = 1, .skip = scanner->left / 2},
             take_middle);
     else
         read_page(scanner);

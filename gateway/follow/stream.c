@@ -218,7 +218,8 @@ struct stream *stream_open(struct upstream *upstream, uint64_t from, bool held,
                                                  .on_end = on_end,
                                                  .context = stream};
     upstream->wake(upstream);
-    if (engine_watch_open(upstream->engine, upstream_now_ns(upstream), &options, &stream->watch) == WIRE_OK)
+    if (engine_watch_open(upstream->engine, upstream_now_ns(upstream), &options, &stream->watch) ==
+        WIRE_OK)
         return stream;
     let_go(stream);
     return NULL;

@@ -153,8 +153,8 @@ int import_run(struct cli *cli, const struct import_options *options, char *cons
     import.report.accounts = accounts_read(source, import.target.mirror_prefix);
     grants_find(&import.target, &import.copy.leases, &import.need);
     struct renewer *renewer = writes && import.copy.leases.wanted->len > 0
-                                ? renewer_start(&import.target, &import.copy.leases)
-                                : NULL;
+                                  ? renewer_start(&import.target, &import.copy.leases)
+                                  : NULL;
     look(&import, options->compare ? "comparing" : "checking");
     int status = writes             ? move_in(&import)
                  : options->compare ? only_compare(&import)

@@ -14,7 +14,7 @@ struct order_event {
     } cluster;
 };
 
-struct import_order {         // all zeros at the beginning
+struct import_order {  // all zeros at the beginning
     int64_t broken_at; // the revision in etcd of the first event that is not in place. 0: none
     int64_t last_in_etcd;
     uint64_t last_in_cluster;

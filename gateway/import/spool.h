@@ -13,8 +13,9 @@ struct etcd_key {
     uint64_t next; // from spool_read(): the place of the following key
 };
 
-struct spool {           // only spool.c changes the fields
-    struct import_scratch file; // the first key has the place 0, and the last one ends at file.length
+struct spool { // only spool.c changes the fields
+    struct import_scratch
+        file; // the first key has the place 0, and the last one ends at file.length
     struct events *events;
     uint64_t keys, bytes; // of names and values
 };

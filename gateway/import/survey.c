@@ -98,7 +98,7 @@ static uint32_t fill(struct look *looks, struct target *target, struct copy *cop
 }
 
 struct import_survey survey_run(struct target *target, struct copy *copy, const char *phase,
-                         struct differences *differences, struct room_need *need) {
+                                struct differences *differences, struct room_need *need) {
     static const enum difference kinds[] = {DIFFERENCE_MISSING, DIFFERENCE_CONTENT,
                                             DIFFERENCE_ORDER, DIFFERENCE_TOO_LARGE};
     for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++) differences_forget(differences, kinds[i]);

@@ -14,6 +14,6 @@ struct import_survey {
 // Replaces the differences of the kinds MISSING, CONTENT, ORDER and TOO_LARGE, and adds what the
 // writes would take to `need`.
 struct import_survey survey_run(struct target *target, struct copy *copy, const char *phase,
-                         struct differences *differences, struct room_need *need);
+                                struct differences *differences, struct room_need *need);
 
 #endif

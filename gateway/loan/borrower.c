@@ -255,7 +255,8 @@ static void take_register(void *context, uint16_t status) {
     for (guint i = lenders->len; i-- > 0;)
         if (address_of(borrower, lenders->pdata[i]) == NULL) g_ptr_array_remove_index(lenders, i);
     g_ptr_array_sort(lenders, compare_horizons);
-    borrower->deadline_ns = upstream_now_ns(borrower->keyspace->own) + borrower->options->timeout_ns;
+    borrower->deadline_ns =
+        upstream_now_ns(borrower->keyspace->own) + borrower->options->timeout_ns;
     borrower->tried = 0;
     ask_next(borrower);
 }

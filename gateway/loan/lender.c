@@ -190,7 +190,7 @@ static void close_loan(struct connection *connection) {
 struct lender *lender_create(struct server *server, struct cluster *cluster,
                              struct registrar *registrar) {
     static const struct connection_protocol protocol = {open_loan, receive, produce, .stop = stop,
-                                             .close = close_loan};
+                                                        .close = close_loan};
     struct lender *lender = g_new(struct lender, 1);
     *lender = (struct lender){
         cluster, cluster_keyspace(cluster), registrar, {hear, miss, lender}, table_of_bytes(NULL)};

@@ -116,7 +116,8 @@ static bool has_long_name(const struct mirror *mirror, const struct mirror_key *
 static struct mirror_key *add_key(struct mirror *mirror, struct bytes name, bool internal) {
     struct mirror_key *key = g_malloc(sizeof *key + name.length);
     if (name.length > 0) memcpy(key + 1, name.data, name.length);
-    *key = (struct mirror_key){.name = {(const uint8_t *)(key + 1), name.length}, .internal = internal};
+    *key = (struct mirror_key){.name = {(const uint8_t *)(key + 1), name.length},
+                               .internal = internal};
     catalog_add(keys_of(mirror, internal), &key->name);
     if (has_long_name(mirror, key)) {
         struct stored_name stored = names_store(mirror->prefix, name);
@@ -184,7 +185,8 @@ static void unindex_version(struct mirror *mirror, const struct version *version
     }
 }
 
-static void add_version(struct mirror *mirror, struct mirror_key *key, const struct record *record) {
+static void add_version(struct mirror *mirror, struct mirror_key *key,
+                        const struct record *record) {
     struct version *version = g_malloc(sizeof *version + record->value.length);
     *version = (struct version){
         .key = key, .older = key->newest, .modified = record->modified, .form = record->form};
@@ -219,7 +221,7 @@ void mirror_store(struct mirror *mirror, const struct record *record, bool is_ev
 static const struct mirror_key *find_stored(const struct mirror *mirror, struct bytes stored) {
     struct bytes plain = bytes_after(stored, mirror->prefix.length);
     const struct mirror_key *a = g_hash_table_lookup(mirror->long_names, &stored),
-                     *b = catalog_find(&mirror->keys, plain);
+                            *b = catalog_find(&mirror->keys, plain);
     if (a == NULL || b == NULL) return a != NULL ? a : b;
     if (a->newest->modified == b->newest->modified) return a->newest->number != 0 ? a : b;
     return a->newest->modified > b->newest->modified ? a : b;

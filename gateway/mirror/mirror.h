@@ -117,7 +117,7 @@ struct cursor {
     struct range range;
 };
 struct cursor mirror_cursor(const struct mirror *mirror, struct range range, bool internal);
-const struct mirror_key *cursor_next_key(struct cursor *cursor);                    // NULL at the end
+const struct mirror_key *cursor_next_key(struct cursor *cursor);             // NULL at the end
 const struct version *cursor_next(struct cursor *cursor, uint64_t revision); // skips deleted keys
 
 // The newest versions of the keys that are bound to this lease of the cluster, sorted. The caller frees the array.

@@ -10,7 +10,8 @@
 #define DELAY_NS  (200 * MS_NS) // streams that have asked for a leader get their own error first
 #define REPEAT_NS (3 * SECOND_NS)
 
-uint64_t contact_check(struct gateway_contact *contact, bool has_leader, uint64_t ttl_ns, uint64_t now_ns) {
+uint64_t contact_check(struct gateway_contact *contact, bool has_leader, uint64_t ttl_ns,
+                       uint64_t now_ns) {
     if (has_leader) {
         if (contact->last_ns != 0) log_line(LEVEL_INFO, "a leader answers again");
         *contact = (struct gateway_contact){0};

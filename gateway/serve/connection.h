@@ -28,10 +28,10 @@ enum seat {
 
 struct connection {
     struct server *server;
-    const struct connection_protocol *protocol;      // NULL: not known yet
-    void *context;                        // of its listener
-    void *session;                        // of the protocol
-    struct session_memory session_memory; // of HTTP/2
+    const struct connection_protocol *protocol; // NULL: not known yet
+    void *context;                              // of its listener
+    void *session;                              // of the protocol
+    struct session_memory session_memory;       // of HTTP/2
     struct ssl_st *tls;
     enum connection_stage stage;
     struct share *share; // of the identity that has used it last. That holds its seat and buffers

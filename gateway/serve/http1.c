@@ -267,4 +267,5 @@ static void close_session(struct connection *connection) {
     g_free(session);
 }
 
-const struct connection_protocol http1 = {open_session, receive, produce, NULL, invite, stop, close_session};
+const struct connection_protocol http1 = {open_session, receive, produce,      NULL,
+                                          invite,       stop,    close_session};

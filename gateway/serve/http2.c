@@ -314,4 +314,4 @@ static void close_session(struct connection *connection) {
 }
 
 const struct connection_protocol http2 = {open_session, receive, produce,      announce,
-                               invite,       stop,    close_session};
+                                          invite,       stop,    close_session};

@@ -28,7 +28,8 @@ struct server *server_create(struct event_base *loop, const struct server_option
     return server;
 }
 
-void server_admit_peers(struct server *server, const struct connection_protocol *protocol, void *context) {
+void server_admit_peers(struct server *server, const struct connection_protocol *protocol,
+                        void *context) {
     server->for_peers = protocol;
     server->peers_context = context;
 }

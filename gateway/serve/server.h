@@ -35,8 +35,9 @@ struct server_options { // must outlive the server
 
 struct listener_kind {
     bool with_tls;
-    const struct connection_protocol *protocol; // see connection.h. NULL: HTTP, for the calls of server_open()
-    void *context;                   // for the protocol
+    const struct connection_protocol
+        *protocol; // see connection.h. NULL: HTTP, for the calls of server_open()
+    void *context; // for the protocol
     // It serves only pages, asks for no certificate, and has connections of its own.
     bool is_for_status;
     // For HTTP: it serves pages from server_open() on. Other clients are sent away until
@@ -51,7 +52,8 @@ struct server;
 #define SERVER_PEER_NAME "conclave-peer/1"
 #define SERVER_PEER_ALPN "\17" SERVER_PEER_NAME
 _Static_assert(sizeof SERVER_PEER_NAME - 1 == 017, "in ALPN, the first byte is the length");
-void server_admit_peers(struct server *server, const struct connection_protocol *protocol, void *context);
+void server_admit_peers(struct server *server, const struct connection_protocol *protocol,
+                        void *context);
 
 // Makes the process ignore SIGPIPE. NULL: the files for TLS cannot be used.
 struct server *server_create(struct event_base *loop, const struct server_options *options,

@@ -36,7 +36,7 @@ struct server {
     void *peers_context;
     struct tls *tls; // NULL: no listener has TLS
     GPtrArray *listeners;
-    struct rpc_route *routes;                // one for each method of the service
+    struct rpc_route *routes;            // one for each method of the service
     GHashTable *grpc_paths, *json_paths; // to routes
     GQueue connections;                  // also closed ones, until their last call is over
     GQueue dirty;                        // connections for connection_flush()

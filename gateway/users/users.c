@@ -30,7 +30,7 @@ struct user_key {
 struct user {
     struct user_key key;
     struct users *users;
-    struct upstream *upstream;                          // NULL: it waits for its trial
+    struct upstream *upstream;                      // NULL: it waits for its trial
     struct upstream *in_group[CONCLAVE_GROUPS_MAX]; // the other groups
     bool is_proved;
     uint32_t calls;    // that use the upstream, or wait for it
@@ -127,9 +127,11 @@ static uint32_t own_group(const struct users *users) {
     return conclave_group(upstream_handle(users->keyspace->own));
 }
 
-struct upstream *users_upstream_to_group(struct users *users, struct upstream *upstream, uint32_t group) {
-    struct user *user =
-        upstream == users->keyspace->own ? users->own : g_hash_table_lookup(users->by_upstream, upstream);
+struct upstream *users_upstream_to_group(struct users *users, struct upstream *upstream,
+                                         uint32_t group) {
+    struct user *user = upstream == users->keyspace->own
+                            ? users->own
+                            : g_hash_table_lookup(users->by_upstream, upstream);
     g_assert(user != NULL && group < CONCLAVE_GROUPS_MAX);
     if (group == own_group(users)) return upstream;
     if (user->in_group[group] == NULL) user->in_group[group] = open_upstream(user, group);
@@ -201,7 +203,8 @@ static void remove_call(struct user *user) {
 }
 
 void users_release(struct users *users, struct upstream *upstream) {
-    if (upstream != users->keyspace->own) remove_call(g_hash_table_lookup(users->by_upstream, upstream));
+    if (upstream != users->keyspace->own)
+        remove_call(g_hash_table_lookup(users->by_upstream, upstream));
 }
 
 // ---------------------------------------------------------------- logins
@@ -237,7 +240,8 @@ static void end_trial(struct user *user, enum login_result result, const char *r
     g_assert(!user->is_proved && user->calls == user->logins->len);
     trials_end(&users->trials, &user->trial, now_ns(users), result != LOGIN_ACCEPTED);
     for (guint i = 0; i < user->logins->len; i++)
-        trials_remove_call(&users->trials, g_array_index(user->logins, struct user_login, i).network);
+        trials_remove_call(&users->trials,
+                           g_array_index(user->logins, struct user_login, i).network);
     if (result == LOGIN_ACCEPTED) {
         user->is_proved = true;
         g_hash_table_insert(users->by_upstream, user->upstream, user);
@@ -271,7 +275,8 @@ static bool make_room(struct users *users) {
 }
 
 static enum login_result judge(const struct user *user, uint16_t status, const char **reason) {
-    const char *problem = status != WIRE_OK ? conclave_problem(upstream_handle(user->upstream)) : NULL;
+    const char *problem =
+        status != WIRE_OK ? conclave_problem(upstream_handle(user->upstream)) : NULL;
     *reason = problem != NULL ? problem : conclave_status_sentence((enum conclave_status)status);
     if (status == WIRE_OK) return LOGIN_ACCEPTED;
     if (status == WIRE_DENIED) return LOGIN_DENIED;

@@ -41,20 +41,23 @@ struct user_login {
     uint64_t network;         // that the client has come from
     // May be called at once. With LOGIN_ACCEPTED there is an upstream with current rights, for users_release().
     // Otherwise `reason` says why not, and what to do.
-    void (*done)(void *context, enum login_result result, struct upstream *upstream, const char *reason);
+    void (*done)(void *context, enum login_result result, struct upstream *upstream,
+                 const char *reason);
     void *context;
     bool is_impatient; // if it needs the cluster and that is lost: LOGIN_UNAVAILABLE at once
 };
 void users_log_in(struct users *users, const struct user_login *login);
 // With a password as password.h describes it. Unless `name` is NULL, it must be that identity's. False: it is no such
 // password, and `done` is not called.
-bool users_log_in_with(struct users *users, const char *name, const char *text, struct user_login login);
+bool users_log_in_with(struct users *users, const char *name, const char *text,
+                       struct user_login login);
 void users_note_stranger(struct users *users, uint64_t network); // it has no credentials at all
 void users_release(struct users *users,
                    struct upstream *upstream); // does nothing for the gateway's own upstream
 
 // The same user's upstream to any group of the cluster, only for upstream_call(). It lasts as long as `upstream`.
 // NULL: the system has refused a handle, and the log says why.
-struct upstream *users_upstream_to_group(struct users *users, struct upstream *upstream, uint32_t group);
+struct upstream *users_upstream_to_group(struct users *users, struct upstream *upstream,
+                                         uint32_t group);
 
 #endif

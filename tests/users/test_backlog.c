@@ -38,8 +38,8 @@ static int set_up(void **state) {
     *state = memset(aligned_alloc(64, bytes), 0, bytes);
     clock_ns = SECOND_NS;
     keyspace = (struct keyspace){.timeout_ns = TIMEOUT_NS, .now_ns = now_ns};
-    upstream_ =
-        (struct upstream){.keyspace = &keyspace, .engine = engine_create(*state, &options, clock_ns)};
+    upstream_ = (struct upstream){.keyspace = &keyspace,
+                                  .engine = engine_create(*state, &options, clock_ns)};
     ended = g_string_new("");
     return 0;
 }

@@ -98,7 +98,7 @@ struct engine_orphan { // a claim that the cluster may have, although its acquir
     uint64_t next_ns;               // the step does not start before this time
     struct engine_request *request; // NULL while it is in locks.due_orphans
     struct list blocked;            // the requests that acquire one of its names again
-    struct list_link link;               // in locks.orphans or locks.free_orphans
+    struct list_link link;          // in locks.orphans or locks.free_orphans
     struct list_link due;
     struct engine_locks *locks;
     struct engine_name name; // several locks: one of them
@@ -138,7 +138,7 @@ struct engine_grant {             // a lock or leadership that the caller holds
     uint64_t token;
     struct list_link by_name; // or in locks.free_grants
     struct list_link by_lease;
-    struct list uses;    // the parts of those among its `depth` users that have an id
+    struct list uses;         // the parts of those among its `depth` users that have an id
     struct list_link suspect; // in locks.suspects
     struct engine_locks *locks;
     struct engine_wishes wishes;
@@ -164,7 +164,7 @@ enum use_state {
 struct engine_use {
     struct engine_use *first, *next;
     struct engine_grant *grant; // NULL: not yet, or no longer
-    struct list_link link;           // in grant.uses or locks.free_uses
+    struct list_link link;      // in grant.uses or locks.free_uses
     uint32_t generation;        // a part of its id
     // Only in the first one.
     uint8_t state; // enum use_state

@@ -137,14 +137,14 @@ struct engine_request {
     const void *value;              // wire.value_length bytes
     void *block;                    // contains the value; NULL: no value, or not the request's own
     struct engine_session *session; // NULL: it has none, or that session was given up
-    struct list_link queue;              // in the queue for its next step, or in requests.free_requests
-    struct list_link young;              // in requests.young_requests
-    struct list_link by_sequence;        // in requests.open_requests
-    struct list_link for_leader;         // in requests.for_leader
-    struct list_link in_session;         // in engine_session.open
-    struct list_link silence;            // in requests.silences
-    struct list_link probe;              // in engine_retry.probes
-    struct list_link by_name;            // in requests.releases
+    struct list_link queue;         // in the queue for its next step, or in requests.free_requests
+    struct list_link young;         // in requests.young_requests
+    struct list_link by_sequence;   // in requests.open_requests
+    struct list_link for_leader;    // in requests.for_leader
+    struct list_link in_session;    // in engine_session.open
+    struct list_link silence;       // in requests.silences
+    struct list_link probe;         // in engine_retry.probes
+    struct list_link by_name;       // in requests.releases
     struct list blocked;            // of a release: the requests that follow it
     struct wire_request wire;       // without its `head`
     char name[WIRE_NAME_MAX];       // followed by the value, if that fits

@@ -21,7 +21,7 @@ struct transfer { // the beginning of a block. The rest belongs to its kind
     struct engine_transfers *transfers;
     struct list_link by_age; // in engine_transfers.all
     struct list_link ready;  // in engine_transfers.ready
-    struct list slots;  // its open requests
+    struct list slots;       // its open requests
     uint64_t order;
     uint64_t deadline_ns;
     engine_done_fn done;

@@ -13,7 +13,7 @@
 #define TRANSFER_SLOTS_MIN 8u
 #define TRANSFER_SLOTS_MAX 512u
 
-struct engine_slot {  // for one request of a transfer
+struct engine_slot {       // for one request of a transfer
     struct list_link link; // in its transfer, or in engine_transfers.free_slots
     struct engine_request *request;
     uint32_t label;

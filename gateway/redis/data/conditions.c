@@ -28,8 +28,8 @@ bool condition_read(const struct run *run, uint32_t at, struct redis_condition *
     return false;
 }
 
-bool condition_check(struct run *run, struct redis_condition condition, const struct redis_slot *slot,
-                     bool *holds) {
+bool condition_check(struct run *run, struct redis_condition condition,
+                     const struct redis_slot *slot, bool *holds) {
     char room[DIGEST_DIGITS + 1];
     bool is_equal = slot->now.exists;
     assert(condition.at != 0 && slot->now.is_guarded && slot->now.type <= TYPE_STRING);

@@ -95,7 +95,8 @@ bool store_visit(struct redis_store *store, struct range range, struct store_wal
     const struct upstream *upstream = store->upstream;
     if (upstream_may(upstream, WIRE_MAY_READ, range)) return visit_readable(store, range, walk);
     struct bytes common = mirror_prefix(upstream->keyspace->mirror);
-    g_autoptr(GArray) prefixes = rights_both_read(&upstream->rights, &upstream->keyspace->own->rights);
+    g_autoptr(GArray) prefixes =
+        rights_both_read(&upstream->rights, &upstream->keyspace->own->rights);
     for (guint i = 0; i < prefixes->len; i++) {
         uint8_t end[WIRE_NAME_MAX];
         struct bytes prefix = g_array_index(prefixes, struct bytes, i);

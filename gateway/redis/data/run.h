@@ -44,8 +44,8 @@ struct run {
     struct shared *shared;
     struct redis_session *session;
     struct redis_store *store; // NULL unless it, or what it is part of, has keys
-    struct upstream *upstream;   // of its user. NULL before a login
-    bool is_nested;      // in a transaction or a script, where the outcome must be RUN_DONE
+    struct upstream *upstream; // of its user. NULL before a login
+    bool is_nested;            // in a transaction or a script, where the outcome must be RUN_DONE
     bool is_in_script;
     bool has_waited;                 // an earlier run has blocked
     const struct progress *progress; // of its earlier slices. Not for a nested one
@@ -116,7 +116,7 @@ struct redis_slot *run_read_source(struct run *run, struct bytes key); // which 
 
 // After false or NULL, these have replied with an error.
 struct redis_slot *run_read_as(struct run *run, struct bytes key,
-                         enum value_type type); // it may be missing
+                               enum value_type type); // it may be missing
 bool run_read_integer(struct run *run, uint32_t at, int64_t *number);
 bool run_read_count(struct run *run, uint32_t at, int64_t *number); // not negative
 bool run_read_amount(struct run *run, uint32_t at, const char *option, int64_t *number); // likewise

@@ -40,7 +40,8 @@ static struct bytes key_of(const uint64_t *number) {
 static uint64_t add_cursor(const struct run *run, struct bytes name) {
     struct cursors *cursors = run->shared->cursors;
     uint64_t number = ++cursors->last;
-    (void)shelves_add(cursors->names, run->upstream, key_of(&number), bytes_copy(name), name.length);
+    (void)shelves_add(cursors->names, run->upstream, key_of(&number), bytes_copy(name),
+                      name.length);
     return number;
 }
 

@@ -31,7 +31,8 @@ static const char *owner_of(const struct upstream *user) {
     return user->identity != NULL ? user->identity : "";
 }
 
-static struct bytes name_of(const struct upstream *user, struct bytes key, uint8_t room[NAME_BYTES]) {
+static struct bytes name_of(const struct upstream *user, struct bytes key,
+                            uint8_t room[NAME_BYTES]) {
     g_assert(key.length <= SHELVES_KEY_BYTES);
     return names_join(key, bytes_of_text(owner_of(user)), room, NAME_BYTES);
 }

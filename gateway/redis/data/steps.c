@@ -186,7 +186,8 @@ static void plan_deletions(const struct redis_store *store, struct plan *plan) {
     }
 }
 
-static void plan_write(const struct redis_store *store, struct redis_slot *slot, struct plan *plan) {
+static void plan_write(const struct redis_store *store, struct redis_slot *slot,
+                       struct plan *plan) {
     const struct content *now = &slot->now;
     if (!now->exists || !content_is_changed(now)) return;
     const struct conclave_step step = {

@@ -28,14 +28,14 @@ static void free_slot(gpointer pointer) {
 }
 
 void store_init(struct redis_store *store, struct upstream *upstream) {
-    *store =
-        (struct redis_store){.upstream = upstream,
-                       .by_name = table_of_bytes(NULL),
-                       .slots = g_ptr_array_new_with_free_func(free_slot),
-                       .touched = g_ptr_array_new(),
-                       .messages = g_ptr_array_new_with_free_func((GDestroyNotify)g_bytes_unref),
-                       .ranges = g_ptr_array_new_with_free_func(g_free),
-                       .garbage = g_ptr_array_new_with_free_func(release)};
+    *store = (struct redis_store){.upstream = upstream,
+                                  .by_name = table_of_bytes(NULL),
+                                  .slots = g_ptr_array_new_with_free_func(free_slot),
+                                  .touched = g_ptr_array_new(),
+                                  .messages =
+                                      g_ptr_array_new_with_free_func((GDestroyNotify)g_bytes_unref),
+                                  .ranges = g_ptr_array_new_with_free_func(g_free),
+                                  .garbage = g_ptr_array_new_with_free_func(release)};
 }
 
 void store_clear(struct redis_store *store) {
@@ -187,7 +187,8 @@ static void drop_value(struct redis_store *store, struct redis_slot *slot, size_
 }
 
 // False: the command has failed.
-static bool begin_put(struct redis_store *store, struct redis_slot *slot, size_t length, enum value_type type) {
+static bool begin_put(struct redis_store *store, struct redis_slot *slot, size_t length,
+                      enum value_type type) {
     // The value has the rest of a long name.
     bool is_long = names_is_long(mirror_prefix(store->upstream->keyspace->mirror), *slot->name);
     if (length + (is_long ? slot->name->length : 0) > CONCLAVE_LARGE_MAX)
@@ -201,7 +202,8 @@ static bool begin_put(struct redis_store *store, struct redis_slot *slot, size_t
     return true;
 }
 
-void store_put(struct redis_store *store, struct redis_slot *slot, struct bytes value, enum value_type type) {
+void store_put(struct redis_store *store, struct redis_slot *slot, struct bytes value,
+               enum value_type type) {
     if (!begin_put(store, slot, value.length, type) || value.length == 0) return;
     slot->now.value.data = slot->now.memory =
         memcpy(g_rc_box_alloc(value.length), value.data, value.length);

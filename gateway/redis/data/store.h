@@ -6,8 +6,8 @@
 #ifndef CONCLAVE_GATEWAY_REDIS_STORE_H
 #define CONCLAVE_GATEWAY_REDIS_STORE_H
 
-#include "commit/upstream.h"
 #include "commit/plan.h"
+#include "commit/upstream.h"
 #include "items.h"
 #include "mirror/names.h"
 
@@ -127,7 +127,8 @@ void store_show(struct redis_slot *slot, uint8_t database);
 // command has failed.
 struct items *store_items(struct redis_store *store, struct redis_slot *slot);
 struct bytes store_value(struct redis_slot *slot); // encodes a collection if that is necessary
-bool store_may(const struct upstream *upstream, uint8_t permission, struct bytes name); // from layout.h
+bool store_may(const struct upstream *upstream, uint8_t permission,
+               struct bytes name); // from layout.h
 void store_require(struct redis_store *store, uint8_t permission, struct bytes name);
 void store_require_range(struct redis_store *store, uint8_t permission, struct range range);
 // After store_read(). -1: the key has no TTL, or does not exist.
@@ -138,7 +139,8 @@ uint64_t store_token(const struct redis_slot *slot);
 bool store_has_tokens(const struct redis_store *store);
 
 // This copies the value, and keeps the TTL. The former value stays valid until store_sweep().
-void store_put(struct redis_store *store, struct redis_slot *slot, struct bytes value, enum value_type type);
+void store_put(struct redis_store *store, struct redis_slot *slot, struct bytes value,
+               enum value_type type);
 // Call this after each change of store_items(), or with new ones. They are encoded for the plan.
 void store_put_items(struct redis_store *store, struct redis_slot *slot, struct items *items);
 void store_set_ttl(struct redis_store *store, struct redis_slot *slot, uint64_t ttl_ms); // 0: none
@@ -149,7 +151,8 @@ void store_sweep(struct redis_store *store);
 // ---------------------------------------------------------------- the commit (steps.c)
 
 uint32_t store_steps_max(const struct redis_store *store); // that the cluster accepts at present
-bool store_join(struct redis_store *store); // for store_check(). False: the steps are still too many
+bool store_join(
+    struct redis_store *store); // for store_check(). False: the steps are still too many
 void store_plan(struct redis_store *store, struct plan *plan); // it points into the store
 
 // ---------------------------------------------------------------- ranges (listing.c)

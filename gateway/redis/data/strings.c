@@ -74,7 +74,8 @@ static bool read_ttl_option(const struct run *run, uint32_t at, struct options *
 }
 
 // A condition can be repeated, but not combined with another.
-static bool add_condition(struct redis_condition *old, struct redis_condition condition, uint32_t *at) {
+static bool add_condition(struct redis_condition *old, struct redis_condition condition,
+                          uint32_t *at) {
     bool fits = old->at == 0 || (old->is_negated == condition.is_negated &&
                                  old->is_of_digest == condition.is_of_digest);
     *old = condition;
@@ -112,7 +113,7 @@ static void set(struct run *run, struct bytes value, struct options options) {
     if (options.ttl_at != 0 && !expiry_read(run, options.ttl_at, options.ttl_form, &ttl_ms)) return;
     bool compares = options.condition.at != 0, holds = true;
     struct redis_slot *slot = options.gets || compares ? run_read_as(run, run->args[1], TYPE_STRING)
-                                                 : run_find(run, run->args[1]);
+                                                       : run_find(run, run->args[1]);
     if (slot == NULL || (compares && !condition_check(run, options.condition, slot, &holds)))
         return;
     if (options.gets) reply_value(run, slot);

@@ -24,8 +24,9 @@ static void warn(const char *line) {
 }
 
 static const char *user_of(const struct upstream *upstream) {
-    return upstream != NULL && upstream->identity != NULL && upstream->identity[0] != 0 ? upstream->identity
-                                                                            : "default";
+    return upstream != NULL && upstream->identity != NULL && upstream->identity[0] != 0
+               ? upstream->identity
+               : "default";
 }
 
 void warn_about_refusal(const struct upstream *upstream, const char *command, const char *error) {

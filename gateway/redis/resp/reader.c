@@ -121,7 +121,8 @@ static bool read_length(struct bytes line, int64_t *length) {
            number_read_integer((struct bytes){line.data + 1, line.length - 2}, length);
 }
 
-static void read_array_head(struct reader *reader, struct bytes line, struct resp_reading *reading) {
+static void read_array_head(struct reader *reader, struct bytes line,
+                            struct resp_reading *reading) {
     int64_t count;
     if (!read_length(line, &count) || count > INT32_MAX)
         refuse(reading, "invalid multibulk length");
@@ -131,7 +132,8 @@ static void read_array_head(struct reader *reader, struct bytes line, struct res
         reader->strings = (uint32_t)MAX(count, 0);
 }
 
-static void read_string_head(struct reader *reader, struct bytes line, struct resp_reading *reading) {
+static void read_string_head(struct reader *reader, struct bytes line,
+                             struct resp_reading *reading) {
     int64_t length;
     if (line.length == 0 || line.data[0] != '$') {
         reading->kind = READ_MALFORMED;

@@ -18,11 +18,12 @@
 #define REQUESTS_MAX 256u
 // No further request runs after one of these three. The first request does not count, so that the
 // commands for a large collection share its decoding and its commit.
-#define STEPS_MAX      512u
-#define BYTES_MAX      MIB // of changes, or of replies
-#define PLAN_NS        MS_NS
-#define TRIAL_MS       2u
-#define DEFERRALS_MAX  8u // then a request ignores reservations, or one with several keys could starve
+#define STEPS_MAX 512u
+#define BYTES_MAX MIB // of changes, or of replies
+#define PLAN_NS   MS_NS
+#define TRIAL_MS  2u
+#define DEFERRALS_MAX                                                                              \
+    8u // then a request ignores reservations, or one with several keys could starve
 #define PLANS_UNHALVED 3u // after more conflicts, the requests that have none should get through
 #define SLOW_PLANS_MAX 3u // in one turn. The third usually has no rivals at this gateway
 #define SLOW_TURNS_MAX 8u
@@ -96,8 +97,9 @@ static struct batch *find_rival(const struct batch *batch, const struct request 
     if (is_reading(batch) || request->is_slow || request->deferrals >= DEFERRALS_MAX) return NULL;
     for (guint i = 0; i < batch->store.touched->len; i++) {
         const struct redis_slot *slot = batch->store.touched->pdata[i];
-        struct batch *rival =
-            slot->now.is_guarded ? g_hash_table_lookup(batch->redis->reservations, slot->name) : NULL;
+        struct batch *rival = slot->now.is_guarded
+                                  ? g_hash_table_lookup(batch->redis->reservations, slot->name)
+                                  : NULL;
         if (rival != NULL && (rival->share == batch->share || !rival->is_paced)) return rival;
     }
     return NULL;

@@ -189,7 +189,8 @@ static void leave(struct redis_session *session, enum topic_kind kind,
 }
 
 // `run` confirms each, unless it is NULL.
-static void leave_all_of_kind(struct redis_session *session, enum topic_kind kind, struct run *run) {
+static void leave_all_of_kind(struct redis_session *session, enum topic_kind kind,
+                              struct run *run) {
     if (channels_count_kind(session, kind) == 0) return;
     g_autoptr(GList) all = g_hash_table_get_values(session->subscriber.subscriptions[kind]);
     for (GList *link = all; link != NULL; link = link->next) {

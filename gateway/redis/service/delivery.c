@@ -56,8 +56,8 @@ void delivery_write(struct redis_session *session, const struct topic *topic, en
 }
 
 // A native client or an older gateway can write a message for one of Sentinel's channels.
-static void write_message(struct redis_session *session, const struct topic *topic, enum topic_kind kind,
-                          GBytes *packed) {
+static void write_message(struct redis_session *session, const struct topic *topic,
+                          enum topic_kind kind, GBytes *packed) {
     struct message message = message_unpack(packed);
     g_autofree struct bytes *name = layout_copy(&message.channel);
     (void)layout_key(topic->place, *name, &message.channel);
@@ -78,7 +78,8 @@ static void take_rights(void *context, uint16_t status) {
     struct subscriber *subscriber = &session->subscriber;
     subscriber->awaits_rights = false;
     if (subscriber->inbox.length > 0 && status == WIRE_OK &&
-        subscriber->wait.upstream != session->upstream && !upstream_rights_are_current(session->upstream)) {
+        subscriber->wait.upstream != session->upstream &&
+        !upstream_rights_are_current(session->upstream)) {
         await_rights(session); // another user has logged in meanwhile
         return;
     }

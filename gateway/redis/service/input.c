@@ -128,8 +128,10 @@ void input_resume(struct redis_session *session) {
 // ---------------------------------------------------------------- the connection's other events
 
 static void open_session(struct connection *connection) {
-    struct redis_session *session = connection->session = session_create(connection->context, connection);
-    if (session->upstream != NULL && connection->tls == NULL) connection_set_waiting(connection, false);
+    struct redis_session *session = connection->session =
+        session_create(connection->context, connection);
+    if (session->upstream != NULL && connection->tls == NULL)
+        connection_set_waiting(connection, false);
 }
 
 static void written(struct connection *connection) {
@@ -163,8 +165,8 @@ static void close_session(struct connection *connection) {
 }
 
 const struct connection_protocol redis_protocol = {.open = open_session,
-                                        .receive = receive,
-                                        .stop = stop,
-                                        .close = close_session,
-                                        .written = written,
-                                        .finish_input = finish_input};
+                                                   .receive = receive,
+                                                   .stop = stop,
+                                                   .close = close_session,
+                                                   .written = written,
+                                                   .finish_input = finish_input};

@@ -19,7 +19,7 @@ static void end_pause(int fd, short what, void *context) {
 
 void lanes_open(struct redis *redis) {
     redis->lanes = (struct lanes){.by_upstream = {g_hash_table_new_full(NULL, NULL, NULL, g_free),
-                                              g_hash_table_new_full(NULL, NULL, NULL, g_free)},
+                                                  g_hash_table_new_full(NULL, NULL, NULL, g_free)},
                                   .slow_owners = g_hash_table_new(NULL, NULL),
                                   .pause = evtimer_new(redis->loop, end_pause, &redis->lanes)};
 }

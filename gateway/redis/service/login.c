@@ -11,7 +11,8 @@ void login_end(struct redis_session *session) {
 
 void login_reset(struct redis_session *session) {
     login_end(session);
-    if (!users_must_log_in(session->redis->users)) session->upstream = session->redis->keyspace->own;
+    if (!users_must_log_in(session->redis->users))
+        session->upstream = session->redis->keyspace->own;
 }
 
 static uint64_t network_of(const struct redis_session *session) {
@@ -27,7 +28,8 @@ bool login_has_certificate(const struct redis_session *session) {
 }
 
 bool login_needs_certificate(const struct redis_session *session) {
-    return session->login.has_answer || (session->upstream == NULL && login_has_certificate(session));
+    return session->login.has_answer ||
+           (session->upstream == NULL && login_has_certificate(session));
 }
 
 // ---------------------------------------------------------------- asking the cluster
@@ -53,7 +55,8 @@ static void take_answer(struct redis_session *session, struct upstream *upstream
 }
 
 // After LOADING, all clients of Sentinel go on to their next one.
-static char *explain(const struct redis_session *session, enum login_result result, const char *reason) {
+static char *explain(const struct redis_session *session, enum login_result result,
+                     const char *reason) {
     if (result == LOGIN_ACCEPTED) return NULL;
     const char *later = keyspace_has_leader(session->redis->keyspace) ? "TRYAGAIN " : "LOADING ";
     return g_strconcat(result == LOGIN_UNAVAILABLE                         ? later
@@ -85,7 +88,8 @@ static bool collect_answer(struct redis_session *session, char **error) {
 }
 
 static struct user_login login_of(struct redis_session *session) {
-    return (struct user_login){.network = network_of(session), .context = session, .is_impatient = true};
+    return (struct user_login){
+        .network = network_of(session), .context = session, .is_impatient = true};
 }
 
 bool login_with_certificate(struct redis_session *session, char **error) {

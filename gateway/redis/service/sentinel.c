@@ -43,7 +43,8 @@ static bool is_same(const struct spot *a, const struct spot *b) {
     return a->port == b->port && strcmp(a->host, b->host) == 0;
 }
 
-static struct spot spot_of(const struct redis_session *session, const struct register_member *member) {
+static struct spot spot_of(const struct redis_session *session,
+                           const struct register_member *member) {
     const struct register_client client = {REGISTER_REDIS, session->place.instance,
                                            session->connection->arrival};
     struct register_offer offer = register_offer(session->redis->registrar, member, client);
@@ -212,8 +213,8 @@ void sentinel_own_id(struct run *run) {
 
 // ---------------------------------------------------------------- news
 
-static void tell_switch(void *former_roster, struct redis_session *session, const struct topic *topic,
-                        enum topic_kind kind) {
+static void tell_switch(void *former_roster, struct redis_session *session,
+                        const struct topic *topic, enum topic_kind kind) {
     if (!delivery_is_listening(session)) return;
     const struct spot old = find_master(session, former_roster),
                       new = find_master(session, session->redis->roster);

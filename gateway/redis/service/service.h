@@ -21,11 +21,11 @@ struct instance {
 };
 
 struct lanes {
-    GHashTable *by_upstream[2];  // for writing, and for reading
-    struct fair_queue due;   // lanes that can begin a batch
-    struct fair_queue slow;  // sessions whose script needs more than a trial
-    GHashTable *slow_owners; // of the places in which such a script runs
-    uint64_t pause_end_ns;   // 0: there is no pause
+    GHashTable *by_upstream[2]; // for writing, and for reading
+    struct fair_queue due;      // lanes that can begin a batch
+    struct fair_queue slow;     // sessions whose script needs more than a trial
+    GHashTable *slow_owners;    // of the places in which such a script runs
+    uint64_t pause_end_ns;      // 0: there is no pause
     struct event *pause;
 };
 
@@ -138,7 +138,7 @@ struct redis_session {
     uint64_t id;
     struct place place;
     uint8_t version;
-    struct upstream *upstream;          // NULL: it has not logged in
+    struct upstream *upstream;  // NULL: it has not logged in
     char *labels[LABELS];       // NULL: it has none
     char *addresses[ADDRESSES]; // NULL until clients.c needs them
     uint64_t opened_ns, active_ns;
@@ -178,7 +178,8 @@ void input_account(struct redis_session *session); // tells the server's budget 
 
 // ---------------------------------------------------------------- session.c
 
-struct redis_session *session_create(const struct instance *instance, struct connection *connection);
+struct redis_session *session_create(const struct instance *instance,
+                                     struct connection *connection);
 // Only for redis_flush(). It may free the session. False: it has taken little time.
 bool session_advance(struct redis_session *session, uint64_t now_ns);
 
@@ -195,7 +196,8 @@ static inline struct share *session_share(const struct redis_session *session) {
 }
 // For share_charge(). It stands still while the machine runs other programs. 0 without a quota.
 uint64_t work_clock_ns(const struct share *share);
-struct run session_run(struct redis_session *session, const struct request *request, struct reply *reply);
+struct run session_run(struct redis_session *session, const struct request *request,
+                       struct reply *reply);
 void session_send(struct redis_session *session, struct reply *reply,
                   uint64_t revision); // as reply_move()
 // May it get this reply? Its first `from` bytes are those of earlier commands.
@@ -256,8 +258,8 @@ void slices_end(struct redis_session *session);                         // it ne
 
 // Adds what the store's current request has done to *accesses, which it may create. They point
 // into the store. `is_first`: among the session's requests.
-void tracking_note(const struct redis_session *session, const struct redis_store *store, bool is_first,
-                   GArray **accesses);
+void tracking_note(const struct redis_session *session, const struct redis_store *store,
+                   bool is_first, GArray **accesses);
 // After the replies of a batch, with the revisions of its job. `accesses` may be NULL.
 void tracking_take(struct redis_session *session, const GArray *accesses, uint64_t before,
                    uint64_t after);
@@ -304,8 +306,8 @@ void channels_change_user(struct redis_session *session); // after it has got an
 struct subscription *channels_find(const struct redis_session *session, enum topic_kind kind,
                                    const struct bytes *name);
 // Visits each subscription that gets the messages of this channel, and returns their number. `visit` may be NULL.
-typedef void subscription_visitor(void *context, struct redis_session *session, const struct topic *topic,
-                                  enum topic_kind kind);
+typedef void subscription_visitor(void *context, struct redis_session *session,
+                                  const struct topic *topic, enum topic_kind kind);
 uint64_t channels_visit(struct redis *redis, struct bytes name, subscription_visitor *visit,
                         void *context);
 

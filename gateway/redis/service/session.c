@@ -10,17 +10,18 @@ static void take_payment(void *session) {
     session_poke(session);
 }
 
-struct redis_session *session_create(const struct instance *instance, struct connection *connection) {
+struct redis_session *session_create(const struct instance *instance,
+                                     struct connection *connection) {
     struct redis *redis = instance->redis;
     struct redis_session *session = g_new(struct redis_session, 1);
     *session = (struct redis_session){redis,
-                                connection,
-                                ++redis->last_id,
-                                {redis->options->prefix, instance->number},
-                                .version = 2,
-                                .in_queue = {session},
-                                .in_all = {session},
-                                .pace = {take_payment, session}};
+                                      connection,
+                                      ++redis->last_id,
+                                      {redis->options->prefix, instance->number},
+                                      .version = 2,
+                                      .in_queue = {session},
+                                      .in_all = {session},
+                                      .pace = {take_payment, session}};
     session->opened_ns = session->active_ns = node_clock_ns();
     g_queue_push_tail_link(&redis->sessions, &session->in_all);
     metrics[GAUGE_REDIS_CONNECTIONS] = redis->sessions.length;
@@ -175,8 +176,8 @@ bool session_may_read(struct run *run, struct place place, size_t name_bytes_max
         if (is_too_long)
             run_refuse_failure(run, STORE_NAME_TOO_LONG);
         else
-            run_refuse_access(run,
-                              upstream_denial(run->session->upstream, WIRE_MAY_READ, range_of_name(*name)));
+            run_refuse_access(
+                run, upstream_denial(run->session->upstream, WIRE_MAY_READ, range_of_name(*name)));
         return false;
     }
     return true;
@@ -200,7 +201,8 @@ static bool needs_keys(const struct redis_session *session, const struct command
 }
 
 // False: the request waits.
-static bool run_command(struct redis_session *session, struct request *request, struct reply *reply) {
+static bool run_command(struct redis_session *session, struct request *request,
+                        struct reply *reply) {
     if (needs_keys(session, request->command)) {
         lanes_add(session);
         return false;
@@ -251,8 +253,8 @@ static char *find_obstacle(const struct redis_session *session, const struct req
 }
 
 // A rejected command spoils its transaction, and a rejected EXEC ends it.
-static void reject(struct redis_session *session, const struct request *request, struct reply *reply,
-                   const char *error) {
+static void reject(struct redis_session *session, const struct request *request,
+                   struct reply *reply, const char *error) {
     if (is_named(request, "exec")) {
         reply_error(reply, "EXECABORT Transaction discarded because of: %s",
                     error + (g_str_has_prefix(error, "ERR ") ? strlen("ERR ") : 0));

@@ -120,8 +120,8 @@ static bool tracks_reads(const struct tracking_mode *mode, bool is_first) {
     return mode->is_opt_in ? has_exception : !(mode->is_opt_out && has_exception);
 }
 
-void tracking_note(const struct redis_session *session, const struct redis_store *store, bool is_first,
-                   GArray **accesses) {
+void tracking_note(const struct redis_session *session, const struct redis_store *store,
+                   bool is_first, GArray **accesses) {
     const struct tracking_mode *mode = &session->tracking.mode;
     for (guint i = 0; mode->is_on && i < store->touched->len; i++) {
         const struct redis_slot *slot = store->touched->pdata[i];

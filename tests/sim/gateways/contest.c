@@ -225,7 +225,8 @@ static void give_rights(struct upstream *upstream, uint8_t permissions, const ch
     upstream->secure = true;
     upstream->rights_access = UINT64_MAX;
     upstream->rights_end_ns = UINT64_MAX;
-    (void)rights_add(&upstream->rights, (struct bytes){rule, sizeof(struct wire_rule) + prefix.length});
+    (void)rights_add(&upstream->rights,
+                     (struct bytes){rule, sizeof(struct wire_rule) + prefix.length});
 }
 
 // The far gateway may only read, and its user may write only the busy key.

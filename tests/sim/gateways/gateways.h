@@ -37,7 +37,7 @@ struct state { // all keys with the gateways' prefix
     GTree *facts; // by name
 };
 
-struct loan {              // that a host takes
+struct loan {            // that a host takes
     feeder_loan_fn done; // NULL: there is none
     void *context;
     struct host *lender;

@@ -86,8 +86,10 @@ static uint64_t renew(struct host *host, uint32_t leases, uint32_t copies) {
     guint waiting = host->upstream.backlog.length;
     told = (__typeof__(told)){.open = leases * copies};
     for (uint32_t i = 0; i < leases * copies; i++)
-        renewals_start(host->etcd.renewals, &host->upstream, 1 + i % leases, take_answer, host->world);
-    RULE(host->world, host->upstream.backlog.length <= waiting, "a renewal waits behind other work");
+        renewals_start(host->etcd.renewals, &host->upstream, 1 + i % leases, take_answer,
+                       host->world);
+    RULE(host->world, host->upstream.backlog.length <= waiting,
+         "a renewal waits behind other work");
     await_answers(host->world);
     return metrics[COUNT_RENEWAL_REQUESTS] + metrics[COUNT_RENEWAL_LOOKUPS] - before;
 }

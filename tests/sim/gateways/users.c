@@ -200,8 +200,8 @@ void user_step(struct user *user) {
     if (what == 0)
         lease_grant_id(&host->upstream, -1 - (int64_t)DRAW(world, 3), 2, take_lease, user);
     else if (what == 1)
-        lease_send(&host->upstream, WIRE_OP_LEASE_REVOKE, -1 - (int64_t)DRAW(world, 3), take_revoked,
-                   user);
+        lease_send(&host->upstream, WIRE_OP_LEASE_REVOKE, -1 - (int64_t)DRAW(world, 3),
+                   take_revoked, user);
     else
         send_txn(user);
 }

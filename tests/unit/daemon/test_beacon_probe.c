@@ -17,7 +17,7 @@
 
 static struct beacon_probe_refusals refusals;
 static struct beacon_probe one, other; // of two groups
-static int refused_fd;            // the socket at which a refusal waits
+static int refused_fd;                 // the socket at which a refusal waits
 
 ssize_t send(int fd, const void *data, size_t bytes, int flags) {
     return 0;
@@ -34,7 +34,8 @@ static int aim_both(void **state) {
     refused_fd = -1;
     beacon_probe_init(&one, &refusals, VALID_MS * MS_NS);
     beacon_probe_init(&other, &refusals, VALID_MS * MS_NS);
-    return !beacon_probe_aim(&one, MS_NS, LEADER, BEACON) || !beacon_probe_aim(&other, MS_NS, LEADER, BEACON);
+    return !beacon_probe_aim(&one, MS_NS, LEADER, BEACON) ||
+           !beacon_probe_aim(&other, MS_NS, LEADER, BEACON);
 }
 
 static bool is_gone_when_missed(struct beacon_probe *probe, uint64_t now_ms) {

@@ -85,8 +85,8 @@ static bool is_abandoned(void *context) {
 }
 
 static void start(Etcd__RequestOp op) {
-    txn_start_large(&the.etcd, &the.upstream, op, (struct txn_hooks){take_answer, NULL, is_abandoned},
-                    NULL);
+    txn_start_large(&the.etcd, &the.upstream, op,
+                    (struct txn_hooks){take_answer, NULL, is_abandoned}, NULL);
     assert_null(the.answer);
 }
 
