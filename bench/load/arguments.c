@@ -242,7 +242,7 @@ static bool take_other_option(struct arguments *a, int option, const char *value
     case PLOT:
         parse_plot(a, value);
         return true;
-    case PASSWORD: // getopt would take it for the start of -password-file, and errors name that file
+    case PASSWORD: // else getopt takes it for -password-file, and errors would name that file
         REFUSE("other users of this machine can see a password in an argument. Put it in a file, "
                "and add -file to the option");
     case DRIVERS:

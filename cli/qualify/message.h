@@ -21,8 +21,8 @@ struct message_head { // the same in all versions
     uint16_t version, type;
     uint16_t from, to; // node ids
     uint64_t run;      // the sender's random number for this run, not 0
-    uint64_t
-        your_run; // the receiver's, as far as the sender knows. 0: it does not count the receiver in
+    // The receiver's, as far as the sender knows. 0: it does not count the receiver in.
+    uint64_t your_run;
 };
 static_assert(sizeof(struct message_head) == 32, "no padding");
 

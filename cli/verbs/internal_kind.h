@@ -1,4 +1,5 @@
-// Tells from an internal key what gateways use it for. docs/internals/gateway-design.md lists their formats.
+// Tells from an internal key what gateways use it for. docs/internals/gateway-design.md lists their
+// formats.
 //
 // Every writer can imitate these names. So a kind says only that a gateway may need the key.
 #ifndef CONCLAVE_CLI_INTERNAL_KIND_H

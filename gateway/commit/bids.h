@@ -37,7 +37,8 @@ bool bids_have_others(const struct bids *bids);
 bool bids_are_ahead(const struct bids *bids); // of the own one, or of a new one
 bool bids_are_idle(const struct bids *bids);  // there is no bid and no open commit
 
-// These use the gateway's own upstream if that may write the bid, and otherwise `upstream` (or NULL).
+// These use the gateway's own upstream if that may write the bid, and otherwise `upstream` (or
+// NULL).
 bool bids_ask(struct bids *bids, struct upstream *upstream); // for the last place. False: it can't
 void bids_withdraw(struct bids *bids, struct upstream *upstream);
 

@@ -1,9 +1,10 @@
 // Brings what a gateway denies into the audit log of the cluster.
 //
-// The gateway asks the cluster for the same name with the user's upstream, in a way that cannot change
-// anything. The leader denies that and logs it, as it does for a native client. So this needs no
-// operation of its own, works with nodes of each release, and lets no gateway invent a line. If the
-// cluster does not deny the request, or does not answer, the gateway's own log gets the line.
+// The gateway asks the cluster for the same name with the user's upstream, in a way that cannot
+// change anything. The leader denies that and logs it, as it does for a native client. So this
+// needs no operation of its own, works with nodes of each release, and lets no gateway invent a
+// line. If the cluster does not deny the request, or does not answer, the gateway's own log gets
+// the line.
 //
 // Each upstream has the allowance that a node has for all its denials. The rest is only counted.
 #ifndef CONCLAVE_GATEWAY_DENIALS_H

@@ -188,7 +188,8 @@ struct whole_bounds {
     uint8_t from[NAMES_PREFIX_MAX + WIRE_NAME_MAX + 1], to[NAMES_PREFIX_MAX + WIRE_NAME_MAX + 1];
 };
 
-// Rules have at most WIRE_NAME_MAX bytes. Longer bounds can only be covered by the same rules as their first bytes.
+// Rules have at most WIRE_NAME_MAX bytes. Longer bounds can only be covered by the same rules as
+// their first bytes.
 static struct range whole_range(const struct upstream *upstream, struct range range,
                                 struct whole_bounds *room) {
     struct bytes prefix = mirror_prefix(upstream->keyspace->mirror);

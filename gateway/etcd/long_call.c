@@ -1,4 +1,5 @@
-// See long_call.h. A call is in etcd->long_call until it is over, and in etcd->ended when nothing holds it any more.
+// See long_call.h. A call is in etcd->long_call until it is over, and in etcd->ended when nothing
+// holds it any more.
 #include "long_call.h"
 
 #include <event2/event.h>

@@ -1,7 +1,7 @@
 // Calls that stay open: streams, and locks that are waited for.
 //
-// Such a call can end at any time, also in the middle of its own work. So it is freed only in a later step of the
-// event loop, and only when nothing holds it.
+// Such a call can end at any time, also in the middle of its own work. So it is freed only in a
+// later step of the event loop, and only when nothing holds it.
 #ifndef CONCLAVE_GATEWAY_ETCD_LONG_CALL_H
 #define CONCLAVE_GATEWAY_ETCD_LONG_CALL_H
 

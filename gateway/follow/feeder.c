@@ -105,9 +105,9 @@ static void try_opening(struct feeder *feeder) {
 
 // ---------------------------------------------------------------- the stream and the scan
 
-// The cluster leaves out what the gateway may not read. A change of roles can so have hidden keys, even if it was
-// undone at once. The feed says when it has left something out, but that tells nothing new to a gateway that may read
-// only a part of its prefix.
+// The cluster leaves out what the gateway may not read. A change of roles can so have hidden keys,
+// even if it was undone at once. The feed says when it has left something out, but that tells
+// nothing new to a gateway that may read only a part of its prefix.
 static bool may_lack_keys(const struct feeder *feeder, const struct engine_progress *progress) {
     return feeder->content.origin.rights == 0 ? progress->has_hidden
                                               : progress->access > feeder->access;
@@ -124,7 +124,8 @@ static void on_progress(void *context, const struct engine_progress *progress) {
     if (progress->access > feeder->access && feeder->retry_ns == 0) ask(feeder);
 }
 
-// After a scan, only the versions at the horizon and later ones are ever shown. So it must move past this one.
+// After a scan, only the versions at the horizon and later ones are ever shown. So it must move
+// past this one.
 static void on_missed(void *context) {
     struct feeder *feeder = context;
     if (feeder->way == CONTINUE) {

@@ -1,4 +1,5 @@
-// The backlog of an upstream, with an engine that reaches no node. So requests end only by their time.
+// The backlog of an upstream, with an engine that reaches no node. So requests end only by their
+// time.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
