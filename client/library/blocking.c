@@ -9,7 +9,7 @@
 #include "result_copy.h"
 
 // Copies a text with its final zero to the caller's room.
-static const void *move_to_room(struct waiter *waiter, const void *text, uint32_t length) {
+static const void *move_to_room(struct blocking_waiter *waiter, const void *text, uint32_t length) {
     if (waiter->room_bytes < length + 1u) {
         waiter->too_small = true;
         return NULL;
@@ -20,7 +20,7 @@ static const void *move_to_room(struct waiter *waiter, const void *text, uint32_
     return to;
 }
 
-static void move_texts(struct waiter *waiter, uint32_t listed) {
+static void move_texts(struct blocking_waiter *waiter, uint32_t listed) {
     struct conclave_entry *entries = waiter->result.entries ? waiter->entries : NULL;
     for (uint32_t i = 0; entries && i < listed; i++) {
         entries[i] = waiter->result.entries[i];
@@ -39,7 +39,7 @@ static void move_texts(struct waiter *waiter, uint32_t listed) {
     }
 }
 
-static void move_value(struct waiter *waiter, const struct conclave_result *result) {
+static void move_value(struct blocking_waiter *waiter, const struct conclave_result *result) {
     uint32_t bytes = result->value_length;
     if (bytes > waiter->room_bytes) bytes = (uint32_t)waiter->room_bytes;
     if (bytes) memcpy(waiter->room, result->value, bytes);
@@ -64,7 +64,7 @@ enum conclave_status blocking_explain(enum conclave_status status, const char *s
 }
 
 void waiter_done(void *context, const struct conclave_result *result) {
-    struct waiter *waiter = context;
+    struct blocking_waiter *waiter = context;
     waiter->done = true;
     waiter->result = *result;
     if (result->reason && waiter->reason)
@@ -115,7 +115,7 @@ static uint64_t patience_ns(const conclave_t *handle) {
     return recipe.end_ns > now_ns ? recipe.end_ns - now_ns : 0;
 }
 
-static bool wait_interrupted(conclave_t *handle, const struct waiter *waiter) {
+static bool wait_interrupted(conclave_t *handle, const struct blocking_waiter *waiter) {
     handle_give_up(handle, false);
     for (uint64_t wait_ns; !waiter->done && (wait_ns = patience_ns(handle)) != 0;)
         handle_await(handle, wait_ns);
@@ -125,7 +125,7 @@ static bool wait_interrupted(conclave_t *handle, const struct waiter *waiter) {
     return false;
 }
 
-enum conclave_status waiter_wait(conclave_t *handle, struct waiter *waiter,
+enum conclave_status waiter_wait(conclave_t *handle, struct blocking_waiter *waiter,
                                  enum conclave_status status) {
     handle->starts_blocking = false;
     waiter->reason = reason;
@@ -139,7 +139,7 @@ enum conclave_status waiter_wait(conclave_t *handle, struct waiter *waiter,
 // ---------------------------------------------------------------- plain requests
 
 struct plain_waiter {
-    struct waiter waiter; // first, so that both have the same address
+    struct blocking_waiter waiter; // first, so that both have the same address
     struct engine_result result;
 };
 
@@ -172,7 +172,7 @@ struct engine_result blocking_request(conclave_t *handle, const struct engine_ca
 // ---------------------------------------------------------------- leases
 
 enum conclave_status conclave_lease_grant(conclave_t *handle, uint64_t ttl_ms, uint64_t *lease) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lease_grant_start, handle, ttl_ms);
     if (status == CONCLAVE_OK) store(lease, waiter.result.lease);
     return status;
@@ -181,7 +181,7 @@ enum conclave_status conclave_lease_grant(conclave_t *handle, uint64_t ttl_ms, u
 enum conclave_status conclave_lease_grant_with(conclave_t *handle,
                                                const struct conclave_lease_options *options,
                                                uint64_t *lease) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_lease_grant_with_start, handle, options);
     if (status == CONCLAVE_OK) store(lease, waiter.result.lease);
@@ -190,20 +190,20 @@ enum conclave_status conclave_lease_grant_with(conclave_t *handle,
 
 enum conclave_status conclave_lease_keepalive(conclave_t *handle, uint64_t lease,
                                               uint64_t *ttl_ms) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lease_keepalive_start, handle, lease);
     if (status == CONCLAVE_OK) store(ttl_ms, waiter.result.ttl_ms);
     return status;
 }
 
 enum conclave_status conclave_lease_revoke(conclave_t *handle, uint64_t lease) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     return WAIT_FOR(&waiter, conclave_lease_revoke_start, handle, lease);
 }
 
 enum conclave_status conclave_lease_ttl(conclave_t *handle, uint64_t lease, uint64_t *remaining_ms,
                                         uint64_t *ttl_ms) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lease_ttl_start, handle, lease);
     if (status != CONCLAVE_OK) return status;
     store(remaining_ms, waiter.result.remaining_ms);
@@ -215,7 +215,7 @@ enum conclave_status conclave_lease_open(conclave_t *handle,
                                          const struct conclave_lease_options *options,
                                          uint64_t *lease) {
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     // A lease that was lost while the program was busy frees its slot first.
     if (!handle_calls_back(handle)) conclave_process(handle);
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lease_open_start, handle, options);
@@ -226,7 +226,7 @@ enum conclave_status conclave_lease_open(conclave_t *handle,
 enum conclave_status conclave_lease_adopt(conclave_t *handle, uint64_t lease,
                                           const struct conclave_lease_options *options,
                                           uint64_t *ttl_ms) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_lease_adopt_start, handle, lease, options);
     if (status == CONCLAVE_OK) store(ttl_ms, waiter.result.ttl_ms);
@@ -234,13 +234,13 @@ enum conclave_status conclave_lease_adopt(conclave_t *handle, uint64_t lease,
 }
 
 enum conclave_status conclave_lease_close(conclave_t *handle, uint64_t lease) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     return WAIT_FOR(&waiter, conclave_lease_close_start, handle, lease);
 }
 
 enum conclave_status conclave_lease_keepalive_many(conclave_t *handle, const uint64_t *leases,
                                                    uint32_t count, uint64_t renewed[2]) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_lease_keepalive_many_start, handle, leases, count);
     if (status == CONCLAVE_OK) memcpy(renewed, waiter.result.renewed, sizeof waiter.result.renewed);
@@ -250,7 +250,7 @@ enum conclave_status conclave_lease_keepalive_many(conclave_t *handle, const uin
 enum conclave_status conclave_lease_list(conclave_t *handle, uint64_t *next,
                                          struct conclave_lease *leases, uint32_t max,
                                          uint32_t *listed, uint64_t *count) {
-    struct waiter waiter = {.list = leases, .max = max};
+    struct blocking_waiter waiter = {.list = leases, .max = max};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lease_list_start, handle, *next);
     if (status != CONCLAVE_OK) return status;
     *next = waiter.result.next;
@@ -260,21 +260,22 @@ enum conclave_status conclave_lease_list(conclave_t *handle, uint64_t *next,
 
 // ---------------------------------------------------------------- locks and elections
 
-static enum conclave_status store_count(const struct waiter *waiter, enum conclave_status status,
-                                        uint64_t *count) {
+static enum conclave_status store_count(const struct blocking_waiter *waiter,
+                                        enum conclave_status status, uint64_t *count) {
     if (status == CONCLAVE_OK) store(count, waiter->result.count);
     return status;
 }
 
-static enum conclave_status store_claims(const struct waiter *waiter, enum conclave_status status,
-                                         uint32_t *listed, uint64_t *count) {
+static enum conclave_status store_claims(const struct blocking_waiter *waiter,
+                                         enum conclave_status status, uint32_t *listed,
+                                         uint64_t *count) {
     if (status == CONCLAVE_OK) store_list(waiter, listed, count);
     return status;
 }
 
 enum conclave_status conclave_lock_acquire(conclave_t *handle, const char *name, uint64_t lease,
                                            uint64_t wait_ms, uint64_t *token) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_lock_acquire_start, handle, name, lease, wait_ms);
     return store_token(&waiter, status, token);
@@ -282,7 +283,7 @@ enum conclave_status conclave_lock_acquire(conclave_t *handle, const char *name,
 
 enum conclave_status conclave_lock_share(conclave_t *handle, const char *name, uint64_t lease,
                                          uint64_t wait_ms, uint64_t *token) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_lock_share_start, handle, name, lease, wait_ms);
     return store_token(&waiter, status, token);
@@ -291,7 +292,7 @@ enum conclave_status conclave_lock_share(conclave_t *handle, const char *name, u
 enum conclave_status conclave_semaphore_acquire(conclave_t *handle, const char *name,
                                                 uint32_t permits, uint64_t lease, uint64_t wait_ms,
                                                 uint64_t *token) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_semaphore_acquire_start, handle, name, permits, lease, wait_ms);
     return store_token(&waiter, status, token);
@@ -300,7 +301,7 @@ enum conclave_status conclave_semaphore_acquire(conclave_t *handle, const char *
 enum conclave_status conclave_lock_acquire_all(conclave_t *handle, const char *const *names,
                                                uint32_t count, uint64_t lease, uint64_t wait_ms,
                                                uint64_t *token, uint32_t *blocking) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_lock_acquire_all_start, handle, names, count, lease, wait_ms);
     bool blocked = status == CONCLAVE_WOULD_BLOCK || status == CONCLAVE_WAIT_TIMEOUT;
@@ -315,20 +316,20 @@ enum conclave_status conclave_lock_release(conclave_t *handle, const char *name,
 enum conclave_status conclave_lock_release_under(conclave_t *handle, const char *name,
                                                  uint64_t token, uint64_t lease) {
     if (handle_release_kept(handle, name, token, lease)) return CONCLAVE_OK;
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     return WAIT_FOR(&waiter, conclave_lock_release_under_start, handle, name, token, lease);
 }
 
 enum conclave_status conclave_lock_check(conclave_t *handle, const char *name, uint64_t token,
                                          uint64_t *newest) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lock_check_start, handle, name, token);
     return store_token(&waiter, status, newest);
 }
 
 enum conclave_status conclave_lock_force_release(conclave_t *handle, const char *name,
                                                  uint64_t token, uint64_t *lost) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_lock_force_release_start, handle, name, token);
     return store_count(&waiter, status, lost);
@@ -337,7 +338,7 @@ enum conclave_status conclave_lock_force_release(conclave_t *handle, const char 
 enum conclave_status conclave_lock_holders(conclave_t *handle, const char *name,
                                            struct conclave_claim *claims, uint32_t max,
                                            uint32_t *listed, uint64_t *count) {
-    struct waiter waiter = {.list = claims, .max = claims ? max : 0};
+    struct blocking_waiter waiter = {.list = claims, .max = claims ? max : 0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lock_holders_start, handle, name);
     return store_claims(&waiter, status, listed, count);
 }
@@ -345,14 +346,14 @@ enum conclave_status conclave_lock_holders(conclave_t *handle, const char *name,
 enum conclave_status conclave_lock_queue(conclave_t *handle, const char *name, uint64_t skip,
                                          struct conclave_claim *claims, uint32_t max,
                                          uint32_t *listed, uint64_t *count) {
-    struct waiter waiter = {.list = claims, .max = claims ? max : 0};
+    struct blocking_waiter waiter = {.list = claims, .max = claims ? max : 0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lock_queue_start, handle, name, skip);
     return store_claims(&waiter, status, listed, count);
 }
 
 enum conclave_status conclave_election_check(conclave_t *handle, const char *name, uint64_t token,
                                              uint64_t *newest) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_election_check_start, handle, name, token);
     return store_token(&waiter, status, newest);
@@ -360,7 +361,7 @@ enum conclave_status conclave_election_check(conclave_t *handle, const char *nam
 
 enum conclave_status conclave_election_force_release(conclave_t *handle, const char *name,
                                                      uint64_t token, uint64_t *lost) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_election_force_release_start, handle, name, token);
     return store_count(&waiter, status, lost);
@@ -369,7 +370,7 @@ enum conclave_status conclave_election_force_release(conclave_t *handle, const c
 enum conclave_status conclave_election_holders(conclave_t *handle, const char *name,
                                                struct conclave_claim *claims, uint32_t max,
                                                uint32_t *listed, uint64_t *count) {
-    struct waiter waiter = {.list = claims, .max = claims ? max : 0};
+    struct blocking_waiter waiter = {.list = claims, .max = claims ? max : 0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_election_holders_start, handle, name);
     return store_claims(&waiter, status, listed, count);
 }
@@ -377,7 +378,7 @@ enum conclave_status conclave_election_holders(conclave_t *handle, const char *n
 enum conclave_status conclave_election_queue(conclave_t *handle, const char *name, uint64_t skip,
                                              struct conclave_claim *claims, uint32_t max,
                                              uint32_t *listed, uint64_t *count) {
-    struct waiter waiter = {.list = claims, .max = claims ? max : 0};
+    struct blocking_waiter waiter = {.list = claims, .max = claims ? max : 0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_election_queue_start, handle, name, skip);
     return store_claims(&waiter, status, listed, count);
@@ -386,7 +387,7 @@ enum conclave_status conclave_election_queue(conclave_t *handle, const char *nam
 enum conclave_status conclave_campaign(conclave_t *handle, const char *name, uint64_t lease,
                                        const struct conclave_campaign_options *options,
                                        uint64_t *token) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_campaign_start, handle, name, lease, options);
     return store_token(&waiter, status, token);
@@ -394,18 +395,18 @@ enum conclave_status conclave_campaign(conclave_t *handle, const char *name, uin
 
 enum conclave_status conclave_proclaim(conclave_t *handle, const char *name, uint64_t token,
                                        const void *value, uint32_t value_length) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     return WAIT_FOR(&waiter, conclave_proclaim_start, handle, name, token, value, value_length);
 }
 
 enum conclave_status conclave_resign(conclave_t *handle, const char *name, uint64_t token) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     return WAIT_FOR(&waiter, conclave_resign_start, handle, name, token);
 }
 
 enum conclave_status conclave_leader(conclave_t *handle, const char *name, uint64_t *token,
                                      uint64_t *lease, void *value, uint32_t *value_length) {
-    struct waiter waiter = {.room = value, .room_bytes = value_length ? *value_length : 0};
+    struct blocking_waiter waiter = {.room = value, .room_bytes = value_length ? *value_length : 0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_leader_start, handle, name);
     if (status != CONCLAVE_OK) return status;
     store(token, waiter.result.token);
@@ -418,7 +419,7 @@ enum conclave_status conclave_leader(conclave_t *handle, const char *name, uint6
 
 enum conclave_status conclave_node_status(conclave_t *handle, uint32_t endpoint,
                                           struct conclave_node *node) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_node_status_start, handle, endpoint);
     if (status == CONCLAVE_OK && node) *node = waiter.node;
     return status;
@@ -427,7 +428,7 @@ enum conclave_status conclave_node_status(conclave_t *handle, uint32_t endpoint,
 enum conclave_status conclave_node_counters(conclave_t *handle, uint32_t endpoint, uint64_t skip,
                                             struct conclave_counter *counters, uint32_t max,
                                             uint32_t *listed, uint64_t *count) {
-    struct waiter waiter = {.list = counters, .max = counters ? max : 0};
+    struct blocking_waiter waiter = {.list = counters, .max = counters ? max : 0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_node_counters_start, handle, endpoint, skip);
     if (status == CONCLAVE_OK) store_list(&waiter, listed, count);
@@ -437,7 +438,7 @@ enum conclave_status conclave_node_counters(conclave_t *handle, uint32_t endpoin
 enum conclave_status conclave_node_traces(conclave_t *handle, uint32_t endpoint, uint64_t from,
                                           struct conclave_trace *traces, uint32_t max,
                                           uint32_t *listed, uint64_t *next) {
-    struct waiter waiter = {.list = traces, .max = traces ? max : 0};
+    struct blocking_waiter waiter = {.list = traces, .max = traces ? max : 0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_node_traces_start, handle, endpoint, from);
     if (status != CONCLAVE_OK) return status;

@@ -5,7 +5,7 @@
 
 #include "handle.h"
 
-struct waiter {
+struct blocking_waiter {
     // Set by the caller: where to copy what is valid only during the callback.
     void *list; // room for at most `max` records
     uint32_t max;
@@ -25,7 +25,7 @@ struct waiter {
 };
 
 void waiter_done(void *context, const struct conclave_result *result);
-enum conclave_status waiter_wait(conclave_t *handle, struct waiter *waiter,
+enum conclave_status waiter_wait(conclave_t *handle, struct blocking_waiter *waiter,
                                  enum conclave_status status);
 // Every blocking call is built from this macro. It calls the _start function with the handle, the further
 // arguments and a callback that fills the waiter. Then it waits, and returns the status. Inside a callback
@@ -56,7 +56,8 @@ enum conclave_status blocking_refuse(enum conclave_status status);
 // Sets the reason unless the call has one already, and returns the status. NULL is allowed.
 enum conclave_status blocking_explain(enum conclave_status status, const char *sentence);
 // Only a call that did not start has no result that could have given a reason.
-static inline bool waiter_was_refused(const struct waiter *waiter, enum conclave_status status) {
+static inline bool waiter_was_refused(const struct blocking_waiter *waiter,
+                                      enum conclave_status status) {
     return status == CONCLAVE_BAD_REQUEST && !waiter->done;
 }
 #define BLOCKING_BAD_NAME "A name must have 1 to 255 bytes."
@@ -67,14 +68,15 @@ static inline void store(uint64_t *to, uint64_t value) {
     if (to) *to = value;
 }
 // If the lock is held, this is the token of a holder.
-static inline enum conclave_status store_token(const struct waiter *waiter,
+static inline enum conclave_status store_token(const struct blocking_waiter *waiter,
                                                enum conclave_status status, uint64_t *token) {
     bool tells =
         status == CONCLAVE_OK || status == CONCLAVE_WOULD_BLOCK || status == CONCLAVE_STALE_TOKEN;
     if (tells) store(token, waiter->result.token);
     return status;
 }
-static inline void store_list(const struct waiter *waiter, uint32_t *listed, uint64_t *count) {
+static inline void store_list(const struct blocking_waiter *waiter, uint32_t *listed,
+                              uint64_t *count) {
     if (listed) *listed = waiter->result.listed;
     store(count, waiter->result.count);
 }

@@ -67,7 +67,7 @@ enum conclave_status conclave_time_start(conclave_t *handle, conclave_done_fn do
 
 enum conclave_status conclave_commit(conclave_t *handle, const struct conclave_step *steps,
                                      uint32_t count, uint64_t *revision, uint64_t *changed) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_commit_start, handle, steps, count);
     if (status == CONCLAVE_OK) store(revision, waiter.result.revision);
     store(changed, waiter.result.count);
@@ -78,10 +78,10 @@ enum conclave_status conclave_scan_run(conclave_t *handle, const struct conclave
                                        struct conclave_entry *entries, void *room,
                                        size_t room_bytes, uint32_t *listed, uint64_t *count,
                                        uint64_t *revision) {
-    struct waiter waiter = {.entries = entries,
-                            .max = scan->max ? scan->max : CONCLAVE_LIST_MAX,
-                            .room = room,
-                            .room_bytes = room_bytes};
+    struct blocking_waiter waiter = {.entries = entries,
+                                     .max = scan->max ? scan->max : CONCLAVE_LIST_MAX,
+                                     .room = room,
+                                     .room_bytes = room_bytes};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_scan_start, handle, scan);
     if (status != CONCLAVE_OK) return status;
     store_list(&waiter, listed, count);
@@ -90,7 +90,7 @@ enum conclave_status conclave_scan_run(conclave_t *handle, const struct conclave
 }
 
 enum conclave_status conclave_time(conclave_t *handle, uint64_t *time_ms) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     const struct engine_call call = {.op = WIRE_OP_BARRIER};
     enum conclave_status status = WAIT_FOR(&waiter, handle_start, handle, &call);
     if (status == CONCLAVE_OK) store(time_ms, waiter.result.time_ms);

@@ -36,7 +36,7 @@ enum conclave_status conclave_lock_acquire_with(conclave_t *handle, const char *
         store(token, kept);
         return CONCLAVE_OK;
     }
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status = WAIT_FOR(&waiter, handle_acquire, handle, &acquire);
     return store_token(&waiter, status, token);
 }
@@ -73,7 +73,7 @@ enum conclave_status conclave_lock_downgrade_start(conclave_t *handle, const cha
 
 enum conclave_status conclave_lock_downgrade(conclave_t *handle, const char *name, uint64_t lease,
                                              uint64_t token) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     return WAIT_FOR(&waiter, conclave_lock_downgrade_start, handle, name, lease, token);
 }
 
@@ -87,7 +87,7 @@ enum conclave_status conclave_lock_upgrade_start(conclave_t *handle, const char 
 
 enum conclave_status conclave_lock_upgrade(conclave_t *handle, const char *name, uint64_t lease,
                                            uint64_t token, uint64_t wait_ms, uint64_t *new_token) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_lock_upgrade_start, handle, name, lease, token, wait_ms);
     if (status == CONCLAVE_OK) store(new_token, waiter.result.token);

@@ -95,7 +95,7 @@ enum conclave_status conclave_grant_acquire(conclave_t *handle, const char *name
     if (options->more_count == 0 && options->kind <= CONCLAVE_SHARED)
         grant->token = handle_reuse_kept(handle, &acquire.options, &grant->id);
     if (grant->token != 0) return CONCLAVE_OK;
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     status = WAIT_FOR(&waiter, start_acquire, handle, &acquire);
     if (status == CONCLAVE_OK) *grant = waiter.result.grant;
     if (waiter_was_refused(&waiter, status) && !conclave_lease_remaining_ms(handle, options->lease))
@@ -136,7 +136,7 @@ enum conclave_status conclave_grant_release_start(const struct conclave_grant *g
 enum conclave_status conclave_grant_release(const struct conclave_grant *grant) {
     if (!grant->id) return blocking_refuse(CONCLAVE_NOT_HOLDER);
     if (handle_release_kept_use(grant->handle, grant->id)) return CONCLAVE_OK;
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status = WAIT_FOR(&waiter, start_release, grant->handle, grant->id);
     if (status != CONCLAVE_LIMIT) return status;
     status = start_release(grant->handle, grant->id, NULL, NULL);

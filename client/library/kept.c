@@ -118,7 +118,7 @@ enum conclave_status conclave_grant_downgrade_start(const struct conclave_grant 
 }
 
 enum conclave_status conclave_grant_downgrade(const struct conclave_grant *grant) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     if (!grant->id) return blocking_refuse(CONCLAVE_NOT_HOLDER);
     return WAIT_FOR(&waiter, start_conversion, grant->handle, grant->id, WIRE_MODE_SHARED, 0);
 }
@@ -130,7 +130,7 @@ enum conclave_status conclave_grant_upgrade_start(const struct conclave_grant *g
 }
 
 enum conclave_status conclave_grant_upgrade(struct conclave_grant *grant, uint64_t wait_ms) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     if (!grant->id) return blocking_refuse(CONCLAVE_NOT_HOLDER);
     enum conclave_status status =
         WAIT_FOR(&waiter, start_conversion, grant->handle, grant->id, WIRE_MODE_EXCLUSIVE, wait_ms);

@@ -219,7 +219,8 @@ static const char *explain_steps(const conclave_t *handle, const struct conclave
 
 // ---------------------------------------------------------------- blocking calls
 
-static enum conclave_status store_written(const struct waiter *waiter, enum conclave_status status,
+static enum conclave_status store_written(const struct blocking_waiter *waiter,
+                                          enum conclave_status status,
                                           struct conclave_written *written) {
     if (written && (status == CONCLAVE_OK || status == CONCLAVE_CONFLICT))
         *written = (struct conclave_written){waiter->result.revision, waiter->result.version};
@@ -230,7 +231,7 @@ enum conclave_status conclave_key_put(conclave_t *handle, const void *name, size
                                       const void *value, size_t value_length,
                                       const struct conclave_write_options *options,
                                       struct conclave_written *written) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_key_put_start, handle, name,
                                            name_length, value, value_length, options);
     if (waiter_was_refused(&waiter, status))
@@ -242,7 +243,7 @@ enum conclave_status conclave_key_put(conclave_t *handle, const void *name, size
 enum conclave_status conclave_key_delete(conclave_t *handle, const void *name, size_t name_length,
                                          const struct conclave_write_options *options,
                                          struct conclave_written *written) {
-    struct waiter waiter = {0};
+    struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_key_delete_start, handle, name, name_length, options);
     if (waiter_was_refused(&waiter, status))
@@ -253,7 +254,7 @@ enum conclave_status conclave_key_delete(conclave_t *handle, const void *name, s
 
 enum conclave_status conclave_key_get(conclave_t *handle, const void *name, size_t name_length,
                                       uint32_t flags, const struct conclave_entry **key) {
-    struct waiter waiter = {.key_copy = key};
+    struct blocking_waiter waiter = {.key_copy = key};
     if (key) *key = NULL;
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_key_get_start, handle, name, name_length, flags);
@@ -266,7 +267,7 @@ enum conclave_status conclave_key_get(conclave_t *handle, const void *name, size
 enum conclave_status conclave_keys_list(conclave_t *handle,
                                         const struct conclave_list_options *options,
                                         const struct conclave_result **page) {
-    struct waiter waiter = {.copy = page};
+    struct blocking_waiter waiter = {.copy = page};
     if (!page) return blocking_explain(blocking_refuse(CONCLAVE_BAD_REQUEST), "`page` is NULL.");
     *page = NULL;
     enum conclave_status status = WAIT_FOR(&waiter, conclave_keys_list_start, handle, options);
@@ -276,7 +277,7 @@ enum conclave_status conclave_keys_list(conclave_t *handle,
 // Without its result, the caller does not know which actions were executed.
 enum conclave_status conclave_transact(conclave_t *handle, const struct conclave_step *steps,
                                        size_t count, const struct conclave_result **result) {
-    struct waiter waiter = {.copy = result};
+    struct blocking_waiter waiter = {.copy = result};
     if (!result)
         return blocking_explain(blocking_refuse(CONCLAVE_BAD_REQUEST), "`result` is NULL.");
     *result = NULL;

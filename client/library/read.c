@@ -41,7 +41,7 @@ enum conclave_status conclave_read_start(conclave_t *handle, const void *name, s
 enum conclave_status conclave_read(conclave_t *handle, const void *name, size_t name_length,
                                    void *buffer, size_t buffer_bytes,
                                    struct conclave_entry *entry) {
-    struct waiter waiter = {.entry = entry};
+    struct blocking_waiter waiter = {.entry = entry};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_read_start, handle, name, name_length, buffer, buffer_bytes);
     if (entry && waiter.result.entries) entry->name = name;
