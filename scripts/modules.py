@@ -1,9 +1,13 @@
 #!/usr/bin/env python3
-"""Checks which headers each module includes. Exit status 1 if one breaks the rules below.
+"""Checks the layout of the product. Exit status 1 if something breaks the rules below.
 
 A module is a folder. Others may include only its interface: the headers named here. All other
 headers are internal. Every module may use base/. Tests and benchmarks may include any header of the product.
+
+No build file of the product names a path outside its folder, and no two of its headers define a struct, union or
+enum of the same name.
 """
+import functools
 import posixpath
 import re
 import subprocess
@@ -12,6 +16,7 @@ from pathlib import Path, PurePosixPath
 
 ROOT = Path(__file__).resolve().parent.parent
 PUBLIC = "include include/conclave"
+SOURCES = ("*.c", "*.cc", "*.h", "*.def")
 
 
 def machine_parts(names: str) -> str:
@@ -25,6 +30,10 @@ def node_parts(names: str) -> str:
 # A top-level folder may include only those before it, so they can't form a circle.
 TOP_LEVEL = ("base include protocol security monitor consensus storage dataplane client cli gateway bindings examples "
              "fakes bench tests").split()
+# The build files of these are no part of the product. That of examples/ is only read when tests are built.
+NOT_PRODUCT = ("examples", "fakes", "tests")
+# These programs must work without a node's code. Folder: the modules of dataplane/ that it may use.
+DATAPLANE_LIMITS = {"client": ["dataplane/port"], "gateway": [], "bindings": []}
 # Module: (headers that others may include, modules that it may use). It may use only modules above it.
 MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
@@ -116,27 +125,25 @@ MODULES: dict[str, tuple[str, str]] = {
     "cli/base": ("cli.h", PUBLIC),
     "cli/guard": ("hold.h", f"{PUBLIC} client/announce cli/base"),
     "cli/verbs": ("verbs.h", f"{PUBLIC} protocol/wire protocol/names monitor/counters monitor/health monitor/view "
-                                    "client/announce cli/base cli/guard"),
+                             "client/announce cli/base cli/guard"),
     "cli/shell": ("shell.h", "cli/base cli/verbs"),
     "cli/tune": ("tune.h", "cli/base protocol/wire dataplane/port dataplane/daemon"),
     "cli/qualify": ("qualify.h", "cli/base protocol/wire security storage dataplane/port dataplane/daemon "
-                                        "client/library"),
+                                 "client/library"),
     "cli/dev": ("dev.h", "security dataplane/daemon"),
-    "cli/offline": ("offline.h", f"{PUBLIC} cli/base protocol/wire protocol/names security storage "
-                                        "dataplane/daemon dataplane/salvage dataplane/capture cli/dev cli/tune "
-                                        "cli/qualify"),
+    "cli/offline": ("offline.h", f"{PUBLIC} cli/base protocol/wire protocol/names security storage dataplane/daemon "
+                                 "dataplane/salvage dataplane/capture cli/dev cli/tune cli/qualify"),
     "cli/import": ("import.h", "cli/base"),
-    "cli": ("", "cli/base cli/verbs cli/shell cli/tune cli/qualify "
-                       "cli/offline cli/import"),
+    "cli": ("", "cli/base cli/verbs cli/shell cli/tune cli/qualify cli/offline cli/import"),
     "gateway/common": ("arrival.h bytes.h metrics.h metrics.def own_warnings.h tables.h", "protocol/register"),
     "gateway/shares": ("fair_queue.h share.h", "gateway/common"),
     "gateway/serve": ("buffer.h connection.h rpc.h server.h", "protocol/names security gateway/common "
                                                               "gateway/shares"),
     "gateway/mirror": ("image.h mirror.h names.h watchers.h work.h",
                        "protocol/wire client/engine gateway/common gateway/shares"),
-    "gateway/commit": ("backlog.h denials.h job.h link.h plan.h range_set.h turns.h",
+    "gateway/commit": ("backlog.h denials.h job.h plan.h range_set.h turns.h upstream.h",
                        f"{PUBLIC} protocol/wire client/engine gateway/common gateway/shares gateway/mirror"),
-    "gateway/follow": ("follower.h scan.h", "gateway/common gateway/mirror gateway/commit"),
+    "gateway/follow": ("feeder.h scan.h", "gateway/common gateway/mirror gateway/commit"),
     "gateway/register": ("register.h", "protocol/register gateway/common gateway/mirror gateway/commit"),
     "gateway/cluster": ("cluster.h handles.h", f"{PUBLIC} protocol/wire client/library gateway/common gateway/mirror "
                                                "gateway/commit gateway/follow security"),
@@ -157,29 +164,44 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/program": ("", f"{PUBLIC} protocol/names base/settings gateway/common "
                             "gateway/serve gateway/register gateway/cluster gateway/loan gateway/etcd "
                             "gateway/redis gateway/redis/data"),
+    "bindings/python": ("", PUBLIC),
 }
 
 
+@functools.cache
 def headers_included(source: str) -> list[str]:
     text = (ROOT / source).read_text(encoding="utf-8")
     # Of the project's headers, only the public ones can stand in angle brackets.
     return re.findall(r'^\s*#\s*include\s*(?:"|<(?=conclave))([^">]+)[">]', text, re.M)
 
 
-def module_of(source: str, include: str, headers: list[str]) -> str | None:
+@functools.cache
+def sources_by_name() -> dict[str, list[str]]:
+    """Any source file could be included."""
+    found: dict[str, list[str]] = {}
+    for source in files(*SOURCES):
+        found.setdefault(posixpath.basename(source), []).append(source)
+    return found
+
+
+def candidates(include: str) -> list[str]:
+    return [h for h in sources_by_name().get(posixpath.basename(include), []) if f"/{h}".endswith(f"/{include}")]
+
+
+def module_of(source: str, include: str) -> str | None:
     """The module of an included header. The same folder comes first, as for the compiler."""
     folder = str(PurePosixPath(source).parent)
     beside = posixpath.normpath(f"{folder}/{include}")
-    if beside in headers:
+    if beside in candidates(beside):
         return posixpath.dirname(beside)
-    found = [h for h in headers if f"/{h}".endswith(f"/{include}")]
+    found = candidates(include)
     usable = [h for h in found if str(PurePosixPath(h).parent) in MODULES[folder][1].split()]
     return str(PurePosixPath((usable or found)[0]).parent) if found else None
 
 
-def trouble(source: str, include: str, headers: list[str]) -> str | None:
+def trouble(source: str, include: str) -> str | None:
     folder = str(PurePosixPath(source).parent)
-    owner = module_of(source, include, headers)
+    owner = module_of(source, include)
     if owner in (None, folder, "base"):
         return None
     if owner not in MODULES[folder][1].split():
@@ -197,29 +219,59 @@ def wrong_order() -> list[str]:
             if used not in order[:at] and used not in PUBLIC.split()]
 
 
-def upward_includes(source: str, headers: list[str]) -> list[str]:
+def upward_includes(source: str) -> list[str]:
     top = source.split("/")[0]
     if top not in TOP_LEVEL:
         return [f"{top} is not among the top-level folders in scripts/modules.py"]
     allowed = set(TOP_LEVEL[:TOP_LEVEL.index(top) + 1])
     found = []
     for include in headers_included(source):
-        owners = {h.split("/")[0] for h in headers if f"/{h}".endswith("/" + include.replace("../", ""))}
+        owners = {h.split("/")[0] for h in candidates(include.replace("../", ""))}
         if owners and not owners & allowed:
             found.append(f"{source} includes {include}, but {top} may not use {min(owners)}")
     return found
 
 
-def main() -> int:
-    command = ["git", "ls-files", "--cached", "--others", "--exclude-standard", "*.c", "*.cc", "*.h", "*.def"]
+def forbidden_dataplane() -> list[str]:
+    return [f"{module} must not use {used}: move what it needs to base/ or protocol/"
+            for module, (_, uses) in MODULES.items() for used in uses.split()
+            if used.startswith("dataplane") and used not in DATAPLANE_LIMITS.get(module.split("/")[0], [used])]
+
+
+def paths_outside(build_file: str) -> list[str]:
+    lines = (ROOT / build_file).read_text(encoding="utf-8").splitlines()
+    return [f"{build_file}:{number} names a path outside its folder: use a variable of the folder that has the file"
+            for number, line in enumerate(lines, 1)
+            if re.search(r"['/]\.\.['/]", line) and not line.lstrip().startswith("#")]
+
+
+def twice_defined(headers: list[str]) -> list[str]:
+    places: dict[str, list[str]] = {}
+    for header in headers:
+        code = re.sub(r"//.*|(?s:/\*.*?\*/)", "", (ROOT / header).read_text(encoding="utf-8"))
+        for name in set(re.findall(r"\b(?:struct|union|enum)\s+(?:__attribute__\S+\s+)?(\w+)\s*\{", code)):
+            places.setdefault(name, []).append(header)
+    return [f"{' and '.join(found)} each define the type {name}: give one its module's name as a prefix"
+            for name, found in sorted(places.items()) if len(found) > 1]
+
+
+def files(*patterns: str) -> list[str]:
+    command = ["git", "ls-files", "--cached", "--others", "--exclude-standard", *patterns]
     names = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout.split()
-    headers = listed = [name for name in names if (ROOT / name).is_file()]  # any of them could be included
+    return [name for name in names if (ROOT / name).is_file()]
+
+
+def main() -> int:
+    listed = files(*SOURCES)
     product = [f for f in listed if f.split("/")[0] in {name.split("/")[0] for name in MODULES}]
     strangers = sorted({str(PurePosixPath(f).parent) for f in product} - set(MODULES))
     found = [f"{folder} is not in scripts/modules.py" for folder in strangers]
-    found += wrong_order() + sorted({text for source in listed for text in upward_includes(source, headers)})
+    found += wrong_order() + sorted({text for source in listed for text in upward_includes(source)})
     for source in (f for f in product if str(PurePosixPath(f).parent) in MODULES):
-        found += filter(None, (trouble(source, include, headers) for include in headers_included(source)))
+        found += filter(None, (trouble(source, include) for include in headers_included(source)))
+    found += forbidden_dataplane() + twice_defined([f for f in product if f.endswith(".h")])
+    for build_file in (f for f in files("*meson.build") if f.split("/")[0] not in NOT_PRODUCT):
+        found += paths_outside(build_file)
     print("\n".join(found), end="\n" if found else "")
     return 1 if found else 0
 
