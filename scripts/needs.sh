@@ -40,6 +40,7 @@ provided_by() { # PACKAGE
     libhiredis-dev) echo optional-header:hiredis/hiredis.h ;;
     libzookeeper-st-dev) echo optional-header:zookeeper/zookeeper.h ;;
     libipsec-mb-dev) echo optional-header:intel-ipsec-mb.h ;;
+    python3-openssl) echo module:OpenSSL ;;
     python3-*) echo "module:${1#python3-}" ;;
     esac
 }
