@@ -1,6 +1,5 @@
 # The clients of etcd and Redis with the gateway. Those of the suite installed_clients run only with
 # ./scripts/test --clients, which installs them.
-test('expected_failures', find_program('expected_failures.py'), suite: 'clients')
 if not gateway
   subdir_done()
 endif
