@@ -44,7 +44,8 @@ run.py also tests the ```console blocks of a page, FILE.md, in order, with a clu
 any number, duration or hash matches any other, any node can be the leader, and columns can be wider.
 Exit statuses are not compared. A command that ends with & becomes a job, with the number that a shell
 would give it: one more than the highest number in use. `kill %1 %2` ends jobs, and `wait` shows the
-remaining output of the last one.
+remaining output of the last one. `etcdctl` and `redis-cli` reach a gateway of that cluster. The programs in the
+folder TRANSCRIPT_PROGRAMS can be run as ./NAME, as if the reader had just built them.
 """
 import fcntl
 import operator
@@ -60,6 +61,7 @@ import tempfile
 import termios
 import threading
 import time
+from pathlib import Path
 
 KINDS = {
     "N": r"[0-9]+",
@@ -196,11 +198,15 @@ class Transcript:
     def __init__(self, conclave, path, work_dir):
         self.path, self.work_dir = path, work_dir
         self.names, self.background = {}, {}
-        self.env = {k: v for k, v in os.environ.items() if not k.startswith("CONCLAVE_")}
+        self.env = {k: v for k, v in os.environ.items() if not k.startswith(("CONCLAVE_", "ETCDCTL_", "REDISCLI_"))}
         ours = [os.path.dirname(os.path.abspath(path)) for path in (conclave, __file__)]
         self.env["PATH"] = ":".join(ours + [self.env["PATH"]])
         self.env["NO_COLOR"] = ""
         self.commands = 0
+        self.needs_gateway = False
+        if "TRANSCRIPT_PROGRAMS" in os.environ:
+            for program in Path(os.environ["TRANSCRIPT_PROGRAMS"]).resolve().iterdir():
+                Path(work_dir, program.name).symlink_to(program)
 
     # ---- reading
 
@@ -213,7 +219,8 @@ class Transcript:
                 if line.startswith("```"):
                     inside = line == "```console"
                 elif inside and line.startswith("$ "):
-                    steps.append((number, "page", line[2:], []))
+                    self.needs_gateway |= line.startswith(("$ etcdctl ", "$ redis-cli "))
+                    steps.append((number, "page", line[2:].replace("redis-cli ", "redis-cli -p <redis_port> "), []))
                 elif inside:
                     steps[-1][3].append(re.sub(*ANY, line))
         return steps
@@ -357,7 +364,8 @@ class Transcript:
             return
         for _ in range(20):  # another may take a port between the look and the start
             base = free_ports()
-            process = Process("exec conclave dev --durability memory --etcd-port 0 --base-port %d" % base,
+            gateway = f"--etcd-port {base + 1} --redis-port {base + 2}" if self.needs_gateway else "--etcd-port 0"
+            process = Process(f"exec conclave dev --durability memory {gateway} --base-port {base}",
                               self.work_dir, self.env)
             process.until(lambda text: re.search("^ready", text, re.M))
             if re.search("^ready", process.text(), re.M):
@@ -369,6 +377,8 @@ class Transcript:
         self.env["CONCLAVE_ENDPOINTS"] = self.names["endpoints"] = ",".join(nodes)
         for number, node in enumerate(nodes, 1):
             self.names["node%d" % number] = node
+        if self.needs_gateway:
+            self.env["ETCDCTL_ENDPOINTS"], self.names["redis_port"] = f"127.0.0.1:{base + 1}", str(base + 2)
         self.background["cluster"] = process
 
     def run(self):
