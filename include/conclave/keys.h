@@ -19,7 +19,7 @@
 // A value of more than CONCLAVE_VALUE_MAX bytes is *large*. Besides the statuses named below, all
 // calls can end with CONCLAVE_TIMEOUT, _DENIED, _OTHER_GROUP and _SYSTEM (no memory), and changes
 // with _UNKNOWN. A call that the cluster is too old for ends with CONCLAVE_BAD_REQUEST, and
-// result.reason says so. docs/guides/keys.md has the rules and limits.
+// result.reason says so. docs/reference/keys.md has the rules and limits.
 #include "../conclave.h" // before the guard, because compat.h needs this header
 
 #ifndef CONCLAVE_KEYS_H
