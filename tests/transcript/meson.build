@@ -10,12 +10,10 @@ endforeach
 test('transcript_upgrade', transcript_runner, args: [conclave_cli, files('upgrade.txt')],
   suite: 'transcript', timeout: 180, priority: 5)
 # Runs the examples of the manual.
-test('transcript_manual', transcript_runner, args: [conclave_cli, files('../../docs/guides/command-line.md')],
-  suite: 'transcript', timeout: 180, priority: 5)
-test('transcript_keys_guide', transcript_runner, args: [conclave_cli, files('../../docs/guides/keys.md')],
-  suite: 'transcript', timeout: 180, priority: 5)
-foreach name, page : {'readme': '../../README.md', 'tutorial': '../../docs/tutorial.md'}
-  test('transcript_' + name, transcript_runner, args: [conclave_cli, files(page)],
+foreach name, page : {'readme': 'README', 'tutorial': 'docs/tutorial', 'manual': 'docs/guides/command-line',
+    'jobs_guide': 'docs/guides/jobs', 'keys_guide': 'docs/guides/keys', 'keys_reference': 'docs/reference/keys',
+    'etcd_guide': 'docs/guides/from-etcd', 'redis_guide': 'docs/guides/from-redis'}
+  test('transcript_' + name, transcript_runner, args: [conclave_cli, files('../..' / page + '.md')],
     suite: 'transcript', timeout: 180, priority: 5)
 endforeach
 # The daemon by itself.
