@@ -1,12 +1,15 @@
-"""The examples of docs/guides/python.md and docs/guides/kept-locks.md."""
+"""The manual's examples of the package."""
 import re
 import unittest
 from pathlib import Path
 
 from support import run_program
 
-PAGE, KEPT = ((Path(__file__).parents[2] / "docs" / name).read_text() for name in ("python.md", "kept-locks.md"))
-EXAMPLES = re.findall(r"```python\n(.*?)```", PAGE + KEPT, re.S)
+GUIDE, KEPT, REFERENCE = (
+    (Path(__file__).parents[2] / "docs" / name).read_text()
+    for name in ("guides/python.md", "guides/kept-locks.md", "reference/python.md")
+)
+EXAMPLES = re.findall(r"```python\n(.*?)```", GUIDE + KEPT + REFERENCE, re.S)
 
 
 class Manual(unittest.TestCase):
@@ -31,5 +34,5 @@ class Manual(unittest.TestCase):
         errors = [name for name in conclave.__all__ if getattr(conclave, name) in conclave.Error.__subclasses__()]
         self.assertEqual(methods(conclave.Client), methods(conclave.aio.Client))
         self.assertEqual(
-            [name for name in methods(conclave.Client) + errors if not re.search(f"[`.]{name}\\b", PAGE)], []
+            [name for name in methods(conclave.Client) + errors if not re.search(f"[`.]{name}\\b", REFERENCE)], []
         )
