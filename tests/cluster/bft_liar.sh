@@ -17,7 +17,7 @@ diff <(conclave counters --explain | awk '/^(bft|order)[.]/ { print $2 }' | sort
     <(curl -sf "http://$port/metrics" | awk '/^# TYPE conclave_(bft|order)_/ { print $3 }' | sort) || die "other counters are described"
 eventually "a line in the log" grep -q 'has caught node 2 lying' "$CLUSTER_DIR/node1.log"
 
-for page in docs/guides/recipes.md docs/guides/recipes-data.md; do
+for page in docs/guides/recipes.md docs/reference/recipes.md; do
     say "$page"
     OWN_NETWORK=1 TRANSCRIPT_ENDPOINTS=$ENDPOINTS TRANSCRIPT_CREDENTIALS=$CONCLAVE_CREDENTIALS PATH=$BIN/examples:$PWD/examples:$PATH \
         tests/transcript/run.py "$BIN/client/conclave" $page
