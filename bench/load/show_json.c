@@ -1,4 +1,4 @@
-// See show.h: the result as one JSON document. docs/guides/benchmarking.md describes its fields.
+// See show.h: the result as one JSON document. docs/reference/conclave-bench.md has its fields.
 #include <jansson.h>
 #include <stdlib.h>
 
