@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Clients with a DPDK port of their own, on a cluster with two groups: `conclave --eal`, and the example that lends
-# its queue to the library.
+# Clients with a DPDK port of their own, on a cluster with two groups: `conclave --eal`, and the examples, of which
+# one lends its queue to the library.
 #
 #   dpdk_client.sh BUILD
 export CLUSTER_GROUPS=2
@@ -44,10 +44,12 @@ kill -TERM $holder
 wait $holder || true
 eventually "the release" is_free held
 
-say "the example"
+say "the examples"
 # shellcheck disable=SC2086 # several arguments
 in_net "$BIN/examples/dpdk_queue" $eal --log-level=warning -- 10.77.0.101 > "$out"
 grep -q '^holding orders' "$out" || die "the example did not get its lock"
+in_net "$BIN/examples/dpdk_port" 10.77.0.102 "$eal"
+same "the key that the other example has written" blue "$(conclave get mode)"
 
 say "a watch continues after a node has been killed"
 start_in_net "${client[@]}" watch news > "$out"
