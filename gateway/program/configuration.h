@@ -1,5 +1,5 @@
 // The configuration of a gateway: an optional file like a node's (settings.h), and flags that replace its values.
-// docs/operating/gateway.md describes the keys.
+// docs/reference/settings.md describes the keys.
 #ifndef CONCLAVE_GATEWAY_CONFIGURATION_H
 #define CONCLAVE_GATEWAY_CONFIGURATION_H
 
