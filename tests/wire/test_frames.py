@@ -190,7 +190,7 @@ class Generator(unittest.TestCase):
             return subprocess.run(command, capture_output=True, text=True).stderr or Path(folder, "out").read_text()
 
     def test_a_new_operation_appears(self):
-        row = '\nOPERATION(WIRE_OP_NEW, 26, "brand_new", .must = TTL)\nOPERATION('
+        row = '\nOPERATION(WIRE_OP_NEW, 26, "brand_new", FEATURE_ORIGINAL, BY_LOG, .must = TTL)\nOPERATION('
         self.assertIn('[26] = "brand_new"', self.generate("operations.def", "\nOPERATION(", row))
 
     def test_a_type_without_a_struct_stops_the_build(self):
