@@ -17,6 +17,7 @@ struct program {
     uint16_t keeps; // holds back packets with this operation; 0: none
     struct kept kept[KEPT_MOST];
     uint32_t kept_count;
+    bool only_asks_for_id;       // all other packets are lost
     struct engine_result result; // newest
     uint32_t results;
 };
@@ -49,6 +50,7 @@ static bool asks_for(const void *bytes, uint16_t op) {
 }
 
 static void send_datagram(struct program *e, const struct engine_datagram *datagram) {
+    if (e->only_asks_for_id && ((const struct wire_frame *)datagram->bytes)->cluster != 0) return;
     if (e->keeps == 0 || !asks_for(datagram->bytes, e->keeps)) {
         sim_net_send(e->scenario->sim->net, e->endpoint, datagram->endpoint, datagram->bytes,
                      datagram->length);
@@ -189,6 +191,32 @@ void play_watch_stays_with_one_node(struct scenario *s) {
     GIVEN(s, caller_call(writer, &(struct ask){.op = WIRE_OP_PUT, .name = "k"})->status == WIRE_OK);
     for (uint32_t i = 0; i < 80 && e.results == 0; i++) run_program(&e, 100);
     MUST(s, e.results == 1, "a node that is cut off hides an event from a watch");
+    free(e.engine);
+    scenario_settle(s);
+}
+
+// The client hears nothing for so long that it asks for the cluster's id again. A node with an
+// empty disk answers, and tells level 0, as a cluster without a table of members would.
+void play_emptied_node_tells_level(struct scenario *s) {
+    struct program e;
+    (void)scenario_cluster(s, 3, LARGE_LOGS, 1);
+    open_program(&e, s);
+    for (uint32_t i = 0; i < 3; i++, run_program(&e, 500)) (void)write_ms(&e);
+    GIVEN(s, engine_counter(e.engine, ENGINE_COUNT_MEMBERS_LEARNED) > 0);
+    for (uint16_t node = 1; node <= 2; node++)
+        sim_net_cut(s->sim->net, e.endpoint, scenario_machine(s, node)->endpoint, true);
+    scenario_crash(s, 3, ALL_LANDS);
+    sim_disk_empty(scenario_machine(s, 3)->disk);
+    scenario_isolate(s, 3);
+    scenario_restart(s, 3);
+    e.only_asks_for_id = true;
+    for (uint32_t i = 0; i < 2; i++) (void)write_ms(&e);
+    e.only_asks_for_id = false;
+    scenario_heal(s);
+    uint64_t learned = engine_counter(e.engine, ENGINE_COUNT_MEMBERS_LEARNED);
+    for (uint32_t i = 0; i < 6; i++, run_program(&e, 500)) (void)write_ms(&e);
+    MUST(s, engine_counter(e.engine, ENGINE_COUNT_MEMBERS_LEARNED) >= learned + 2,
+         "the client no longer asks for the members every second");
     free(e.engine);
     scenario_settle(s);
 }

@@ -250,6 +250,54 @@ void play_narrow_path_after_restart(struct scenario *s) {
     scenario_settle(s);
 }
 
+// ---------------------------------------------------------------- damage that hides members
+
+static void damage_entry(struct scenario *s, uint16_t id, uint64_t index) {
+    struct sim_disk_range spared[3] = {{0, index - 1}, {index + 1, UINT64_MAX}};
+    struct disk *disk = scenario_machine(s, id)->disk;
+    for (uint32_t tries = 0; !sim_disk_damage_apart(disk, true, false, spared, 2); tries++)
+        GIVEN(s, tries < 1000);
+}
+
+// The founders add a voter. Then each loses the same earlier entry, which cuts its log before that
+// change. The new voter lacks the newest entry and cannot lead. So a founder must get the lost
+// entry from a node that is not in its table.
+static void hide_voter(struct scenario *s, uint16_t founders) {
+    uint16_t added = founders + 1;
+    scenario_begin_with_spares(s, founders, added, LARGE_LOGS);
+    scenario_elect(s, 1);
+    struct caller *c = caller_join(s, 60000);
+    AWAIT(s, 1000, s->sim->members.table.version != 0);
+    scenario_run(s, 50);
+    uint64_t token = caller_acquire(c, "a"); // which is the index of its entry
+    scenario_run(s, 50);
+    add_voter(c, added);
+    scenario_run(s, 50);
+    scenario_crash(s, added, ALL_LANDS);
+    (void)caller_send(c, 1, &(struct ask){.op = WIRE_OP_PUT, .name = "k"});
+    scenario_run(s, 20);
+    for (uint16_t id = 1; id <= founders; id++) {
+        scenario_crash(s, id, ALL_LANDS);
+        damage_entry(s, id, token);
+    }
+    for (uint16_t id = 1; id <= added; id++) {
+        scenario_machine(s, id)->listed_count = 0; // its configuration now names all voters
+        scenario_restart(s, id);
+    }
+    GIVEN(s, table_at(s, 1)->count == founders);
+    AWAIT(s, 3000, scenario_leader(s) != 0);
+    MUST(s, caller_holder(c, "a") == token, "an acknowledged grant is gone");
+    scenario_settle(s);
+}
+
+void play_damage_hides_second_voter(struct scenario *s) {
+    hide_voter(s, 1);
+}
+
+void play_damage_hides_third_voter(struct scenario *s) {
+    hide_voter(s, 2);
+}
+
 // ---------------------------------------------------------------- full disks
 
 // A state of this size would not fit.
@@ -274,6 +322,25 @@ void play_limit_outlasts_full_disk(struct scenario *s) {
     AWAIT(s, 20, is_limited(s, 1));
     scenario_run(s, 100);
     MUST(s, !is_limited(s, 1), "the state stays limited, though the disk has room");
+}
+
+// Node 1 has the limit in its log, behind more entries than one round applies. It leads before it
+// has applied them.
+void play_limit_applied_after_election(struct scenario *s) {
+    struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 2);
+    set_short_of_space(s, 3, true);
+    scenario_run(s, 200); // or node 2 would hand over
+    for (uint32_t i = 0; i < 20; i++, scenario_run(s, 1)) caller_fill(c, 2, 20);
+    set_short_of_space(s, 2, true);
+    AWAIT(s, 500, is_limited(s, 1));
+    for (uint16_t id = 1; id <= 2; id++) scenario_crash(s, id, ALL_LANDS);
+    set_short_of_space(s, 3, false);
+    scenario_restart(s, 1);
+    scenario_elect(s, 1);
+    GIVEN(s, !is_limited(s, 1));
+    AWAIT(s, 20, is_limited(s, 1));
+    scenario_run(s, 300);
+    MUST(s, !is_limited(s, 1), "the state stays limited, though the disks have room");
 }
 
 void play_limit_of_another_leader(struct scenario *s) {

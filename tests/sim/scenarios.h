@@ -227,7 +227,9 @@ void play_late_grant(struct scenario *s);
 void play_relay_begins_late(struct scenario *s);
 void play_idle_client_loses_cluster(struct scenario *s);
 void play_watch_stays_with_one_node(struct scenario *s);
+void play_emptied_node_tells_level(struct scenario *s);
 #define SCENARIOS_ENGINE \
+    {"emptied-node-tells-level", "a client still asks for the members after an emptied node has answered", play_emptied_node_tells_level}, \
     {"watch-stays-with-one-node", "a watch returns to nodes that were silent", play_watch_stays_with_one_node}, \
     {"idle-client-loses-cluster", "a client with a watch or a lease follows nodes that move one after the other", play_idle_client_loses_cluster}, \
     {"relay-begins-late", "a follower passes requests on soon after 300 ms, with any number of nodes", play_relay_begins_late}, \
@@ -257,7 +259,13 @@ void play_narrow_path_after_restart(struct scenario *s);
 void play_limit_outlasts_full_disk(struct scenario *s);
 void play_limit_of_another_leader(struct scenario *s);
 void play_moved_with_lost_removal(struct scenario *s);
+void play_limit_applied_after_election(struct scenario *s);
+void play_damage_hides_second_voter(struct scenario *s);
+void play_damage_hides_third_voter(struct scenario *s);
 #define SCENARIOS_MEMBERS \
+    {"damage-hides-second-voter", "a damaged node asks a voter that its cut log lacks", play_damage_hides_second_voter}, \
+    {"damage-hides-third-voter", "so do two damaged nodes of three", play_damage_hides_third_voter}, \
+    {"limit-applied-after-election", "a new leader lifts a limit that it commits itself", play_limit_applied_after_election}, \
     {"moved-with-lost-removal", "a removal that was never committed does not hide the leader", play_moved_with_lost_removal}, \
     {"limit-outlasts-full-disk", "a limit that takes effect late is lifted", play_limit_outlasts_full_disk}, \
     {"limit-of-another-leader", "a former leader that leads again lifts a limit", play_limit_of_another_leader}, \
