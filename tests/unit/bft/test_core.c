@@ -264,6 +264,24 @@ static void emptied_nodes_begin_no_second_cluster(void **state) {
     assert_true(bft_recovering(core(0)));
 }
 
+static bool no_votes(uint32_t from, uint32_t to, union mail *mail) {
+    return mail->head.type != WIRE_BFT_VOTE;
+}
+
+// The first commit may need this node, so it must not wait for one.
+static void a_first_start_survives_one_damaged_disk(void **state) {
+    group_open(4);
+    group_close();
+    group.filter = no_votes;
+    for (uint32_t node = 0; node < 4; node++) group_start(node, BFT_DISK_BLANK);
+    group_run(TIMEOUT / 2);
+    group_stop(0);
+    group_start(0, BFT_DISK_DAMAGED);
+    assert_true(bft_recovering(core(0)));
+    group_run(TIMEOUT / 2);
+    assert_false(bft_recovering(core(0)));
+}
+
 // The primary renews a lease with an old stamp, and then returns to the right time to end it early.
 static void cluster_time_never_outruns_real_time(void **state) {
     group_open(4);
@@ -306,6 +324,7 @@ SUITE(bft_core) {
         cmocka_unit_test(a_restarted_node_votes_only_in_a_later_view),
         cmocka_unit_test(an_emptied_node_returns_two_views_later),
         cmocka_unit_test(emptied_nodes_begin_no_second_cluster),
+        cmocka_unit_test(a_first_start_survives_one_damaged_disk),
         cmocka_unit_test(cluster_time_never_outruns_real_time),
         cmocka_unit_test(a_primary_that_stops_the_time_is_replaced),
     };
