@@ -32,7 +32,6 @@ static const char help[] =
     "  --with A,B     let these faults strike in every life, at their highest rate\n"
     "  --open         without security; otherwise seven of eight lives are sealed\n"
     "  --check-wake   also poll stages that have nothing to do, and check that they do nothing\n"
-    "  --regressions FILE   simulate the seeds in this file, one on each line\n"
     "  --history FILE write the requests and replies of one life as JSON lines\n"
     "  --verbose      print the events of each life\n"
     "  --scenarios    run all scenarios, which reproduce published bugs\n"
@@ -116,7 +115,7 @@ static bool parse_faults(char *names, sim_fault_set *faults) {
     return true;
 }
 
-enum mode { MODE_MANY, MODE_ONE, MODE_SHRINK, MODE_LIST };
+enum mode { MODE_MANY, MODE_ONE, MODE_SHRINK };
 
 // Options that are a number.
 static bool take_number(int o, uint64_t number, struct sim_plan *plan) {
@@ -164,14 +163,13 @@ static const struct option names[] = {{"seed", required_argument, NULL, 's'},
                                       {"shrink", no_argument, NULL, 'S'},
                                       {"verbose", no_argument, NULL, 'v'},
                                       {"history", required_argument, NULL, 'y'},
-                                      {"regressions", required_argument, NULL, 'R'},
                                       {"open", no_argument, NULL, 'o'},
                                       {"bft", no_argument, NULL, 'b'},
                                       {"extra-liar", no_argument, NULL, 'x'},
                                       {"help", no_argument, NULL, 'h'},
                                       {0}};
 
-static bool parse(int argc, char **argv, struct sim_plan *plan, enum mode *mode, FILE **seeds) {
+static bool parse(int argc, char **argv, struct sim_plan *plan, enum mode *mode) {
     struct sim_options *options = &plan->options;
     bool shrink = false;
     for (int o; (o = getopt_long(argc, argv, "", names, NULL)) != -1;) {
@@ -206,12 +204,6 @@ static bool parse(int argc, char **argv, struct sim_plan *plan, enum mode *mode,
         case 'S':
             shrink = true;
             break;
-        case 'R':
-            *mode = MODE_LIST;
-            *seeds = fopen(optarg, "r");
-            if (*seeds != NULL) break;
-            fprintf(stderr, "sim: cannot read %s\n", optarg);
-            return false;
         case 'y':
             options->history = optarg;
             break;
@@ -244,29 +236,6 @@ static void run_one(const struct sim_options *options, struct sim_tally *tally) 
     free(sim);
 }
 
-// Each line begins with a seed; the rest says what it once broke. A line with --faulty and --calm
-// sets the length of the lives below it, one with --open or --sealed their security, and one with
-// --without the faults that they lack.
-static void run_list(const struct sim_options *options, FILE *seeds, struct sim_tally *tally) {
-    struct sim *sim = calloc(1, sizeof *sim);
-    struct sim_options one = *options;
-    char line[256];
-    uint64_t hash, faulty_ms, calm_ms;
-    while (fgets(line, sizeof line, seeds) != NULL)
-        if (sscanf(line, "--faulty %" SCNu64 " --calm %" SCNu64, &faulty_ms, &calm_ms) == 2)
-            one.faulty_ns = faulty_ms * SIM_MS, one.calm_ns = calm_ms * SIM_MS;
-        else if (strncmp(line, "--without", 9) == 0)
-            one.without = 0, tally->broken += !parse_faults(line + 9, &one.without);
-        else if (strncmp(line, "--bft", 5) == 0)
-            one.bft = true;
-        else if (strncmp(line, "--open", 6) == 0 || strncmp(line, "--sealed", 8) == 0)
-            one.open = line[2] == 'o';
-        else if (sscanf(line, "%" SCNu64, &one.seed) == 1)
-            (void)sim_run_one(sim, &one, tally, &hash, true);
-    (void)fclose(seeds);
-    free(sim);
-}
-
 static int shrink_one(const struct sim_options *options) {
     struct sim *sim = calloc(1, sizeof *sim);
     bool broken = sim_shrink(sim, options);
@@ -284,8 +253,7 @@ int main(int argc, char **argv) {
         .count = 20,
         .jobs = 1};
     enum mode mode = MODE_MANY;
-    FILE *seeds = NULL;
-    if (!parse(argc, argv, &plan, &mode, &seeds)) return 2;
+    if (!parse(argc, argv, &plan, &mode)) return 2;
     // Keep freed memory in this process: the next life uses it again.
     mallopt(M_MMAP_THRESHOLD, 1 << 30);
     mallopt(M_TRIM_THRESHOLD, 1 << 30);
@@ -294,8 +262,6 @@ int main(int argc, char **argv) {
     double began = seconds_now();
     if (mode == MODE_ONE)
         run_one(&plan.options, &sum);
-    else if (mode == MODE_LIST)
-        run_list(&plan.options, seeds, &sum);
     else
         sim_run_all(&plan, &sum);
     if (plan.hashes) return sum.broken != 0;

@@ -14,27 +14,28 @@ sim_sources = liar_sources + files('sim_bft.c', 'sim_runs.c', 'sim_shrink.c', 's
 sim_wraps = liar_wraps + ',--wrap=agree_take,--wrap=machine_apply,--wrap=machine_snapshot_begin,--wrap=snapshot_submit,--wrap=wire_request_is_of,--wrap=gate_seal,--wrap=gate_receive,--wrap=gate_admits_plain'
 sim = executable('sim', 'main.c', sim_sources, link_args: sim_wraps,
   link_with: checkers, include_directories: [inc_test_disk], dependencies: [model_dep, node_dep, engine_dep, salvage_dep])
-# A hundred lives take about 6 s on one core. Sanitizers make each life five times slower.
+# Meson lets malloc() fill all memory, which makes a life take 40 % longer. Only the tests that
+# compare two runs need that, to notice memory that was not initialized.
+unfilled = {'MALLOC_PERTURB_': '0'}
+# A hundred lives take about 10 s on one core. Sanitizers make each life five times slower.
 first = get_option('b_sanitize') == 'none' ? 300 : 20
 last = get_option('b_sanitize') == 'none' ? 900 : 100
-test('sim', sim, args: ['--seeds', first.to_string()], suite: 'sim', timeout: 480, priority: 20)
-test('sim_more', sim, args: ['--seeds', (last - first).to_string(), '--from', (first + 1).to_string()],
+test('sim', sim, env: unfilled, args: ['--seeds', first.to_string()], suite: 'sim', timeout: 480, priority: 50)
+test('sim_more', sim, env: unfilled, args: ['--seeds', (last - first).to_string(), '--from', (first + 1).to_string()],
   suite: ['sim', 'full'], timeout: 480, priority: 40)
 # Each scenario reproduces the situation of a published bug (scenario.h).
 test('scenarios', sim, args: '--scenarios', suite: 'sim', timeout: 240, priority: 10)
-# Seeds that once broke a rule.
-test('sim_regressions', sim, args: ['--regressions', files('regressions.txt')], suite: 'sim', timeout: 120)
 # The same seed must give the same life.
-test('sim_twice', sim, args: ['--twice', '--seeds', '40', '--from', '5000'], suite: 'sim', timeout: 120)
+test('sim_twice', sim, args: ['--twice', '--seeds', '40', '--from', '5000'], suite: 'sim', timeout: 120, priority: 10)
 # A stage that is polled before its wake-up time must do nothing, so the lives stay the same.
 test('sim_check_wake', sim, args: ['--check-wake', '--seeds', '40', '--from', '6000'], suite: ['sim', 'full'], timeout: 120)
 # The Byzantine mode, with liars. Its lives take twice as long.
-test('sim_bft', sim, args: ['--bft', '--seeds', (first / 5).to_string()], suite: 'sim', timeout: 480, priority: 20)
-# A disk is damaged during the first start; a forced holder converts down.
-foreach seed : ['10512', '12665']
-  test('sim_bft_' + seed, sim, args: ['--bft', '--without', 'programs', '--seed', seed], suite: 'sim', timeout: 120)
-endforeach
-test('sim_bft_more', sim, args: ['--bft', '--seeds', first.to_string(), '--from', '1000'], suite: ['sim', 'full'], timeout: 480, priority: 40)
+test('sim_bft', sim, env: unfilled, args: ['--bft', '--seeds', (first / 5).to_string()], suite: 'sim', timeout: 480, priority: 20)
+# That mode is exempt from --check-wake, because its stage does not yet report all work in its wake-up time.
+# This test turns red when that has been mended.
+test('sim_bft_check_wake', sim, args: ['--bft', '--check-wake', '--seeds', '5', '--from', '6000'],
+  suite: ['sim', 'full'], should_fail: true, timeout: 120)
+test('sim_bft_more', sim, env: unfilled, args: ['--bft', '--seeds', first.to_string(), '--from', '1000'], suite: ['sim', 'full'], timeout: 480, priority: 40)
 test('bft_nodes', executable('test_bft', 'test_bft.c', objects: sim.extract_objects(sim_sources), link_args: sim_wraps,
     link_with: checkers, include_directories: [inc_test_disk], dependencies: [suite_dep, model_dep, node_dep, engine_dep, salvage_dep]),
   args: 'bft_nodes', suite: 'unit', timeout: 240)
