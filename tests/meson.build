@@ -1,7 +1,7 @@
 # A test that is also in the suite `full` runs only with ./scripts/test --full. Tests with a higher priority start
 # first; it is about the number of seconds that a test takes.
 cmocka = dependency('cmocka')
-if get_option('fuzz')
+if get_option('b_sanitize').startswith('address')
   # With sanitizers, optimizing the unit tests themselves takes longer than running them.
   cmocka = declare_dependency(dependencies: cmocka, compile_args: '-O0')
 endif
@@ -38,6 +38,7 @@ if gateway
   subdir('helm')
 endif
 subdir('manual')
+subdir('checks')
 subdir('python')
 test('pip', find_program('python/pip.sh'), args: meson.project_build_root(), suite: ['install', 'full'],
   timeout: 400, priority: 50)

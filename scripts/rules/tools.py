@@ -1,0 +1,125 @@
+"""Rules that other programs check: formatters, linters, static analysis and types.
+
+build/checks remembers which files have passed, so a tool sees only what has changed since.
+"""
+import functools
+import hashlib
+import os
+import re
+import subprocess
+from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import PurePosixPath
+
+from .tree import Skipped
+
+BATCH_FILES = 100
+# The file that a line of C includes, or that a line of shell sources.
+INCLUDED = re.compile(r"^\s*(?:#\s*include|\.|source)\s.*?([\w.-]+\.(?:h|def|sh|bash))\b", re.M)
+# clang-tidy would take several minutes. Its important warnings are errors in gcc and clang already (meson.build).
+CPPCHECK = """cppcheck --quiet --error-exitcode=1 --std=c11 --force --max-configs=2 --inline-suppr
+    --enable=warning,performance,portability --suppress=missingInclude --suppress=normalCheckLevelMaxBranches
+    --suppress=internalAstError --suppress=unknownMacro --suppress=preprocessorErrorDirective
+    -Ibase -Iinclude -Iconsensus -Istorage -Isecurity -Idataplane -Igateway -Iprotocol/wire -Idataplane/node
+    -Idataplane/port""".split()
+
+
+@functools.cache
+def version_of(program):
+    try:
+        return subprocess.run([program, "--version"], capture_output=True, text=True).stdout
+    except FileNotFoundError:
+        return ""  # Tree.run() says so
+
+
+def require_major(program, major):
+    """Each major version of a formatter wants another layout. The sources follow those of Debian 12."""
+    found = re.search(r"\d+", version_of(program))
+    if found and int(found[0]) != major:
+        raise Skipped(f"the format is that of {program} {major}, but version {found[0]} is installed")
+
+
+def with_included(tree):
+    """A function that gives a file and all that it may include. Any file with the right name counts."""
+    by_name = defaultdict(list)
+    for path in tree.paths:
+        by_name[PurePosixPath(path).name].append(path)
+
+    @functools.cache
+    def included(path):
+        return {each for name in INCLUDED.findall(tree.text(path)) for each in by_name.get(name, ())}
+
+    def inputs(path):
+        found, new = set(), {path}
+        while new:
+            found |= new
+            new = set().union(*map(included, new)) - found
+        return sorted(found)
+
+    return inputs
+
+
+def run_on_changed(tree, command, paths, inputs=lambda path: [path]):
+    """Runs the command on the files that have not passed with the same tool, options and inputs."""
+    memory = tree.build / "checks" / command[0]
+    passed = set(memory.read_text().split()) if memory.exists() else set()
+    digest = functools.cache(lambda path: hashlib.sha256(f"{path}\0{tree.text(path)}".encode()).hexdigest())
+    tool = repr((command, version_of(command[0])))
+    keys = {path: hashlib.sha256(repr((tool, path, *map(digest, inputs(path)))).encode()).hexdigest() for path in paths}
+    changed = [path for path in paths if keys[path] not in passed]
+    batches = [changed[at : at + BATCH_FILES] for at in range(0, len(changed), BATCH_FILES)]
+    if tree.chosen == tree.paths:
+        passed &= set(keys.values())
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        for batch, problems in zip(batches, pool.map(lambda batch: tree.run(*command, *batch), batches)):
+            yield from problems
+            if not problems:
+                passed.update(keys[path] for path in batch)
+    memory.parent.mkdir(parents=True, exist_ok=True)
+    memory.write_text("\n".join(passed))
+
+
+def clang_format(tree):
+    require_major("clang-format", 14)
+    command = ["clang-format", "--dry-run", "--Werror", "--ferror-limit=1"]
+    lines = list(run_on_changed(tree, command, tree.files("c"), lambda path: [path, ".clang-format"]))
+    unformatted = [f"{line.partition(':')[0]}: run clang-format -i" for line in lines if "-Wclang-format" in line]
+    return unformatted or lines
+
+
+def cppcheck(tree):
+    sources = [path for path in tree.files("c", check="cppcheck") if path.endswith(".c")]
+    return run_on_changed(tree, CPPCHECK, sources, with_included(tree))
+
+
+def black(tree):
+    require_major("black", 23)
+    command = ["black", "--quiet", "--check", "--diff", "--line-length", "120"]
+    return run_on_changed(tree, command, tree.files("python", check="python-style"))
+
+
+def flake8(tree):
+    command = ["flake8", "--max-line-length", "120", "--extend-ignore", "E203"]
+    return run_on_changed(tree, command, tree.files("python", check="python-style"))
+
+
+def mypy(tree):
+    command = ["mypy", "--strict", "--python-version", "3.9", "--scripts-are-modules", "--cache-dir=build/checks/mypy"]
+    paths = tree.files("python", check="mypy")
+    return tree.run(*command, *paths) if paths else []
+
+
+def shellcheck(tree):
+    command = ["shellcheck", "--severity=warning", "--external-sources", "--format=gcc"]
+    return run_on_changed(tree, command, tree.files("shell", check="shellcheck"), with_included(tree))
+
+
+def luacheck(tree):
+    command = ["luacheck", "--quiet", "--no-color", "--config", "protocol/dissector/luacheckrc"]
+    paths = tree.files("lua")
+    return tree.run(*command, *paths) if paths else []
+
+
+def other_languages(tree):
+    for path in tree.files("other", check="other-languages"):
+        yield f"{path}: add a formatter and a linter for this language to scripts/rules/tools.py"

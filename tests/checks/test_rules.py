@@ -1,0 +1,73 @@
+"""Plants a fault for each rule of scripts/check that needs no other tool."""
+import json
+import subprocess
+
+from checkout import CheckoutTest
+from rules import built, sources
+
+
+def function_of(lines):
+    return "static void f(int a,\n              int b) {\n" + "    a++;\n" * (lines - 3) + "}\n"
+
+
+class Sources(CheckoutTest):
+    def test_lengths(self):
+        self.refuses(sources.lengths, "new/a.h", "\n" * 1001, "\n" * 1000)
+        self.refuses(sources.lengths, "tests/a.c", function_of(71), function_of(70))
+        self.accepts(sources.lengths, "new/a.c", "int table[] = {\n" + "    1,\n" * 80 + "};\n")
+
+    def test_columns_of_new_files(self):
+        self.write("old.c", "/" * 101 + "\n")
+        self.git("add", ".")
+        self.git("commit", "-m", "release")
+        self.git("mv", "old.c", "moved.c")
+        self.refuses(lambda tree: sources.columns(tree, "HEAD"), "new/a.h", "/" * 101, "/" * 100)
+        self.write("added.c", "// " + "word " * 20)
+        self.git("add", ".")
+        self.assertIn("added.c:1", self.problems(sources.columns, "HEAD"))
+
+    def test_headers_of_libraries(self):
+        self.refuses(sources.libraries, "consensus/new/a.c", "#include <time.h>", "#include <string.h>")
+        self.refuses(sources.libraries, "new/a.c", "#include <rte_ring.h>", "")
+        self.refuses(sources.libraries, "dataplane/new/a.c", "#include <rte_eal.h>", "#include <rte_ring.h>")
+        self.refuses(sources.libraries, "dataplane/a.c", "#include <liburing.h>", "")
+
+    def test_printing(self):
+        self.refuses(sources.printing, "gateway/new/a.c", 'puts("a");', 'snprintf(a, 1, "a"); // not to stdout')
+        self.accepts(sources.printing, "cli/a.c", 'puts("a");')
+
+    def test_exemptions(self):
+        self.write("scripts/exempt.ini", "[printing]\nA reason:\n    a/* !a/b.c\n    gone.c\n")
+        for path in "a/a.c", "a/b.c":
+            self.write(path, 'puts("a");')
+        self.assertRegex(self.problems(sources.printing), r"\Aa/b.c:1: .*\Z")
+        self.assertRegex(self.problems(sources.exemptions), r"\A.* gone.c matches no file.*\Z")
+
+
+class Built(CheckoutTest):
+    def build_library(self, code):
+        library = self.root / "build/consensus/new/libnew.a"
+        self.write("build/consensus/new/a.c", "#include <string.h>\n#include <time.h>\n" + code)
+        subprocess.run(f"cc -c a.c && ar r {library.name} a.o", shell=True, cwd=library.parent, check=True)
+        self.write("build/meson-info/intro-targets.json", json.dumps([{"filename": [str(library)]}]))
+
+    def test_purity_of_a_new_library(self):
+        self.assertIn("build first", self.problems(built.purity))
+        self.build_library("void f(char *a, int n) { memset(a, 0, n); }")
+        self.assertEqual(self.problems(built.purity), "")
+        self.build_library("long f(void) { return time(0); }")
+        self.assertEqual(self.problems(built.purity), "libnew.a must not use time")
+
+    def upgrades(self, **suites):
+        self.write("docs/versions.md", f"| 2 | commit {'b' * 12} |\n| 1 | commit {'a' * 12} |\n")
+        tests = [
+            {"cmd": ["/rolling.sh"], "env": {"UPGRADE_FROM": letter * 12}, "suite": [f"conclave:{suite}"]}
+            for letter, suite in suites.items()
+        ]
+        self.write("build/meson-info/intro-tests.json", json.dumps(tests))
+        return self.problems(built.upgrades)
+
+    def test_upgrades(self):
+        self.assertEqual(self.upgrades(a="full", b="upgrade"), "")
+        self.assertIn("must not be in the suite full", self.upgrades(a="upgrade", b="full"))
+        self.assertIn("no rolling upgrade from bbb", self.upgrades(a="upgrade"))

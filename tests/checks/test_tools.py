@@ -1,0 +1,40 @@
+"""Plants a fault for each tool of scripts/check."""
+from checkout import CheckoutTest
+from rules import tools
+
+OVERRUN = '#include "size.h"\nint get(void) {\n    int numbers[SIZE] = {0};\n    return numbers[3];\n}\n'
+
+
+class Tools(CheckoutTest):
+    def test_format_of_c(self):
+        self.refuses(tools.clang_format, "tests/new/a.c", "int  a;\n", "int a;\n")
+
+    def test_a_failure_is_not_remembered_as_a_pass(self):
+        self.write("new/a.c", "int  a;\n")
+        for _ in range(2):
+            self.assertIn("new/a.c", self.problems(tools.clang_format))
+
+    def test_a_changed_header_is_analysed_again(self):
+        self.write("new/size.h", '#include "deeper.h"\n')
+        self.write("new/deeper.h", "#define SIZE 4\n")
+        self.accepts(tools.cppcheck, "new/a.c", OVERRUN)
+        self.write("new/deeper.h", "#define SIZE 3\n")
+        self.assertIn("arrayIndexOutOfBounds", self.problems(tools.cppcheck))
+
+    def test_python(self):
+        self.refuses(tools.black, "tests/new/a.py", "a=1\n", "a = 1\n")
+        self.refuses(tools.flake8, "tests/new/program", "#!/usr/bin/env python3\nimport os\n", "#!/usr/bin/python3\n")
+
+    def test_shell(self):
+        self.refuses(tools.shellcheck, "new/program", "#!/bin/sh\ncd a\n", "#!/bin/sh\ncd a || exit\n")
+
+    def test_lua(self):
+        self.refuses(tools.luacheck, "new/a.lua", "return unknown\n", "return 1\n")
+
+    def test_other_languages(self):
+        self.write("bindings/go/a.go", "")
+        self.assertIn("bindings/go/a.go", self.problems(tools.other_languages))
+
+    def test_only_the_product_needs_types(self):
+        self.write("tests/new/b.py", "def f(a):\n    return a\n")
+        self.refuses(tools.mypy, "new/a.py", "def f(a):\n    return a\n", "def f(a: int) -> int:\n    return a\n")
