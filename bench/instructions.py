@@ -3,9 +3,10 @@
 
   bench/instructions.py [--accept] PROGRAM     PROGRAM: build/bench/instructions
 
-bench/instructions.json has the counts of the last release. Exit status 0: no path takes over 10 % more. 1: one does.
-77: nothing was compared, because those counts come from another compiler or another kind of build. --accept saves the
-current counts, which is a step of a release. './scripts/bench instructions' builds the program first.
+bench/instructions.json has the counts of the last release. Exit status 0: no path takes over 10 % more. 1: one does,
+or a path has no baseline, or the baseline is that of another release than the one in meson.build. With another
+compiler, a path may take twice as many. 77: nothing was compared, because this is another kind of build.
+--accept saves the current counts, which is a step of a release. './scripts/bench instructions' builds the program first.
 """
 import argparse
 import json
@@ -19,6 +20,7 @@ from pathlib import Path
 
 BASELINE = Path(__file__).with_suffix(".json")
 GROWTH_MAX = 0.10
+GROWTH_MAX_OF_OTHER_COMPILERS = 1.0
 SKIPPED = 77  # meson's exit status for a skipped test
 ACCEPT = "./scripts/bench instructions --accept"
 
@@ -75,22 +77,41 @@ def totals_of(paths: dict[str, Costs]) -> Costs:
     return {name: round(sum(functions.values()), 1) for name, functions in paths.items()}
 
 
-def compare(paths: dict[str, Costs], released: Costs) -> int:
+def compare(paths: dict[str, Costs], released: Costs, growth_max: float) -> int:
     totals = totals_of(paths)
     drift = {name: total / released[name] - 1 for name, total in totals.items() if name in released}
     print(f"  {'path':26} {'instructions':>12} {'released':>10} {'drift':>8}")
     for name, total in totals.items():
         before = f"{released[name]:10,.1f} {100 * drift[name]:+6.1f} %" if name in drift else f"{'new':>10}"
         print(f"  {name:26} {total:12,.1f} {before}")
-    grown = [name for name in drift if drift[name] > GROWTH_MAX]
+    grown = [name for name in drift if drift[name] > growth_max]
     for name in grown:
         print(f"\nThe most expensive functions of {name}:")
         for function, cost in sorted(paths[name].items(), key=lambda each: -each[1])[:8]:
             print(f"  {function:32} {cost:9,.1f}")
     if grown:
-        print(f"\nFAILED: over {100 * GROWTH_MAX:.0f} % more instructions than the last release: {', '.join(grown)}")
+        print(f"\nFAILED: over {100 * growth_max:.0f} % more instructions than the last release: {', '.join(grown)}")
         print(f"If the change is worth it, run {ACCEPT} and commit bench/{BASELINE.name}.")
-    return 1 if grown else 0
+    for name in sorted(totals.keys() - released.keys()):
+        print(f'FAILED: a path has no baseline. Add this to bench/{BASELINE.name}: "{name}": {totals[name]}')
+    for name in sorted(released.keys() - totals.keys()):
+        print(f"FAILED: {name} is no longer measured. If that is intended, remove it from bench/{BASELINE.name}.")
+    return 1 if grown or totals.keys() != released.keys() else 0
+
+
+def judge(build: str, paths: dict[str, Costs], baseline: dict, release: str) -> int:
+    """`build` is the compiler, a comma, and the kind of build."""
+    if baseline["build"].partition(",")[2] != build.partition(",")[2]:
+        print(f"SKIPPED: the baseline comes from {baseline['build']}, so it says nothing about {build}")
+        return SKIPPED
+    is_same = baseline["build"] == build
+    if not is_same:
+        print(f"SKIPPED: the baseline comes from {baseline['build']}, so with {build} a path fails only if it doubles")
+    status = compare(paths, baseline["paths"], GROWTH_MAX if is_same else GROWTH_MAX_OF_OTHER_COMPILERS)
+    if baseline["release"] != release:
+        print(f"FAILED: the baseline is that of release {baseline['release']}. For {release}, run {ACCEPT}.")
+        return 1
+    return status
 
 
 def main() -> int:
@@ -102,18 +123,13 @@ def main() -> int:
         print("SKIPPED: valgrind is not installed (./scripts/setup), so instruction counts were not compared")
         return SKIPPED
     build, paths = count(str(Path(options.program).resolve()))
+    release = re.search(r"^  version: '(.*)',$", (BASELINE.parent.parent / "meson.build").read_text(), re.M)[1]
     if options.accept:
-        BASELINE.write_text(json.dumps({"build": build, "paths": totals_of(paths)}, indent=1) + "\n", encoding="utf-8")
+        baseline = {"release": release, "build": build, "paths": totals_of(paths)}
+        BASELINE.write_text(json.dumps(baseline, indent=1) + "\n", encoding="utf-8")
         print(f"bench/{BASELINE.name} now has the counts of {build}")
         return 0
-    baseline = json.loads(BASELINE.read_text(encoding="utf-8"))
-    if baseline["build"] != build:
-        print(
-            f"SKIPPED: the baseline comes from {baseline['build']}, but this program was built with {build}, so the "
-            f"instructions of hot paths were not compared.\nTo use this compiler for the baseline: {ACCEPT}"
-        )
-        return SKIPPED
-    return compare(paths, baseline["paths"])
+    return judge(build, paths, json.loads(BASELINE.read_text(encoding="utf-8")), release)
 
 
 if __name__ == "__main__":
