@@ -3,11 +3,15 @@
 Code is compared token by token. White space and comments don't count, and neither does the name of the file.
 tests/mutants/README.md describes the format.
 """
+import posixpath
 import re
+from collections import Counter
 from dataclasses import dataclass, field
 from pathlib import Path
 
 TOKEN = re.compile(r"""//[^\n]*|/\*.*?\*/|\\\n|("(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|\w+|\S)""", re.S)
+PYTHON_TOKEN = re.compile(r"""#[^\n]*|"{3}.*?"{3}|("(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|\w+|\S)""", re.S)
+MODULE_LINES = 500  # a folder with more lines of code must have a mutant
 FIELDS = ("source", "killed by", "scenario", "in", "find", "replace")
 
 
@@ -97,9 +101,9 @@ def joined(words: list[str]) -> str:
 class Source:
     """One file, as tokens."""
 
-    def __init__(self, text: str) -> None:
-        tokens = [match for match in TOKEN.finditer(text) if match[1]]
-        self.text = text
+    def __init__(self, text: str, token: re.Pattern[str] = TOKEN) -> None:
+        tokens = [match for match in token.finditer(text) if match[1]]
+        self.text, self.token = text, token
         self.words = [match[1] for match in tokens]
         self.spans = [match.span() for match in tokens]
         self.searchable = joined(self.words)
@@ -134,14 +138,16 @@ class Product:
     """The source files that mutants can change, by their paths."""
 
     def __init__(self, texts: dict[str, str]) -> None:
-        self.files = {path: Source(text) for path, text in texts.items()}
+        self.files = {
+            path: Source(text, PYTHON_TOKEN if path.endswith(".py") else TOKEN) for path, text in texts.items()
+        }
 
     def places(self, edit: Edit) -> list[tuple[str, int]]:
-        code = Source(edit.find)
+        code = {token: Source(edit.find, token) for token in (TOKEN, PYTHON_TOKEN)}
         return [
             (path, token)
             for path, source in self.files.items()
-            for token in source.occurrences(code)
+            for token in source.occurrences(code[source.token])
             if not edit.function or source.function_at(token)[0] == edit.function
         ]
 
@@ -162,12 +168,29 @@ class Product:
         edits = sorted(((*self.place(mutant, edit), edit) for edit in mutant.edits), key=lambda e: e[:2], reverse=True)
         for path, first, edit in edits:  # from the end, so that earlier offsets stay valid
             source = self.files[path]
-            begin, end = source.spans[first][0], source.spans[first + len(Source(edit.find).words) - 1][1]
+            found = Source(edit.find, source.token).words
+            begin, end = source.spans[first][0], source.spans[first + len(found) - 1][1]
             text = texts.get(path, source.text)
-            if Source(edit.replace).words == Source(edit.find).words:
+            if Source(edit.replace, source.token).words == found:
                 raise MutantError(f"{mutant.name} (tests/mutants/{mutant.layer}.txt) replaces some code by itself")
             texts[path] = text[:begin] + edit.replace + text[end:]
         return texts
+
+    def problems(self, mutants: list[Mutant], are_all: bool) -> list[str]:
+        """Mutants that have no place. If these are all mutants, also the large folders that have none."""
+        problems: list[str] = []
+        lines: Counter[str] = Counter()
+        for path, source in self.files.items():
+            if are_all and path.endswith((".c", ".py")):
+                lines[posixpath.dirname(path)] += source.text.count("\n")
+        for mutant in mutants:
+            try:
+                for path in self.mutated(mutant):
+                    del lines[posixpath.dirname(path)]
+            except MutantError as error:
+                problems.append(str(error))
+        bare = sorted(folder for folder, count in lines.items() if count > MODULE_LINES)
+        return problems + [f"{folder} has {lines[folder]} lines, but no mutant: add one" for folder in bare]
 
     def has_changed(self, mutant: Mutant, earlier: "Product") -> bool:
         """Whether a function that the mutant changes is new or different, compared with the earlier code."""

@@ -3,7 +3,7 @@ foreach name, seconds : {'pair': 6, 'queues': 4, 'restore': 8, 'groups': 3, 'ful
     'large_values': 12, 'outage': 14, 'large_ranges': 20, 'large_reads': 30, 'busy_key': 11}
   test('gateway_' + name, find_program(name + '.sh'), args: meson.project_build_root(),
     depends: [conclaved, conclave_cli, conclave_gateway],
-    suite: ['cluster'] + (seconds > 10 ? ['full'] : []) + (name == 'stale' ? ['mutants'] : []),
+    suite: ['cluster'] + (seconds > 10 ? ['full'] : []) + (name in ['queues', 'stale'] ? ['mutants'] : []),
     timeout: cluster_timeout, priority: seconds)
 endforeach
 test('bft_dev', find_program('../cluster/bft_dev.sh'), args: meson.project_build_root(), depends: [conclave_cli, conclave_gateway],
