@@ -1,15 +1,19 @@
 // Runs a fuzz target with files, and with small changes to each: every truncation, and a few values
 // at every byte. This is no fuzzer, but notices if a target fails.
+// With --unchanged it runs only the files themselves.
 #include <dirent.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "fuzz.h"
 
-#define INPUT_MAX 4096u
+#define INPUT_MAX   (1u << 20)
+#define CHANGED_MAX 4096u // of a longer file, only the beginning is changed
 
 static unsigned long runs;
+static bool unchanged;
 
 static void run_target(const uint8_t *data, size_t size) {
     // An exact copy on the heap, so that ASan detects any read after its end.
@@ -46,14 +50,16 @@ static int run_file(const char *directory, const char *name) {
     }
     size_t size = fread(data, 1, sizeof data, file);
     fclose(file);
-    run_damaged(data, size);
+    if (unchanged || size > CHANGED_MAX) run_target(data, size);
+    if (!unchanged) run_damaged(data, size < CHANGED_MAX ? size : CHANGED_MAX);
     return 0;
 }
 
 int main(int argc, char **argv) {
     int failed = argc < 2;
     unsigned long files = 0;
-    for (int i = 1; i < argc; i++) {
+    unchanged = argc > 1 && strcmp(argv[1], "--unchanged") == 0;
+    for (int i = unchanged ? 2 : 1; i < argc; i++) {
         DIR *directory = opendir(argv[i]);
         if (directory == NULL) {
             perror(argv[i]);
