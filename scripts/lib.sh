@@ -81,10 +81,11 @@ build() {
 GO_FLAGS=(-trimpath -gcflags=all=-dwarf=false '-ldflags=-s -w')
 go_build() { CGO_ENABLED=0 go build -C "$1" "${GO_FLAGS[@]}" "${@:2}"; }
 
-# The second build of the tests: clang with AddressSanitizer, UBSan and libFuzzer, and flags that compile quickly.
-build_sanitized() {
+# The second build of the tests: clang with AddressSanitizer and UBSan, and flags that compile quickly.
+SANITIZED=(-Dbench=false '-Db_sanitize=address,undefined' -Db_lundef=false -Db_pie=false -Doptimization=1 -Ddebug=false
+    -Dc_args=-gline-tables-only)
+configure_sanitized() { # DIR [MESON-OPTION...]
     local linker=bfd
     if command -v ld.lld > /dev/null; then linker=lld; fi
-    CC=clang CC_LD=$linker build_strictly=yes build build-sanitized -Dfuzz=true -Dbench=false \
-        -Db_sanitize=address,undefined -Db_lundef=false -Db_pie=false -Doptimization=1 -Ddebug=false -Dc_args=-gline-tables-only
+    CC=clang CC_LD=$linker configure "$@" -Dwerror=true "${SANITIZED[@]}"
 }

@@ -37,10 +37,13 @@ foreach name, dependency : fuzz_targets
   corpus = meson.current_source_dir() / 'corpus' / name
   replay = executable((get_option('fuzz') ? 'replay_' : 'fuzz_') + name, 'fuzz_' + name + '.c', 'replay.c',
     dependencies: dependency)
-  # Handshakes and whole clusters are expensive, so without --full only libFuzzer runs their inputs, unchanged.
-  test('fuzz_' + name, replay, args: corpus, suite: name in ['handshake', 'chain', 'bft'] ? ['fuzz', 'full'] : 'fuzz', timeout: 480)
+  # Handshakes and whole clusters are expensive, so only --full changes their inputs.
+  expensive = name in ['handshake', 'chain', 'bft']
+  test('fuzz_' + name, replay, args: corpus, suite: expensive ? ['fuzz', 'full'] : 'fuzz', timeout: 480)
+  if expensive
+    test('fuzz_' + name + '_unchanged', replay, args: ['--unchanged', corpus], suite: 'fuzz')
+  endif
   if get_option('fuzz')
-    fuzzer = executable('fuzz_' + name, 'fuzz_' + name + '.c', dependencies: dependency, link_args: '-fsanitize=fuzzer')
-    test('libfuzzer_' + name, fuzzer, args: ['-runs=0', corpus], suite: 'fuzz')
+    executable('fuzz_' + name, 'fuzz_' + name + '.c', dependencies: dependency, link_args: '-fsanitize=fuzzer')
   endif
 endforeach
