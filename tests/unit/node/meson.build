@@ -19,7 +19,7 @@ endforeach
 program = executable('unit_node', sources,
   dependencies: [suite_dep, fakes_dep, node_dep, salvage_dep])
 foreach name : names
-  test(name, program, args: name, suite: 'unit', timeout: 120)
+  test(name, program, args: name, suite: 'unit', timeout: 120, priority: name == 'transfer' ? 15 : 0)
 endforeach
 test('node_pages', executable('test_node_pages', 'test_node_pages.c',
     link_args: ['-Wl,--wrap=sysconf', '-Wl,--wrap=madvise'], dependencies: [node_dep, cmocka]), suite: 'unit')
