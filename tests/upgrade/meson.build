@@ -34,6 +34,7 @@ upgrade_tests = {
   '7792acd_clients': ['7792acd1ad66', 30, true, 'clients.sh', []],
   '7792acd_certificates': ['7792acd1ad66', 17, true, 'secure.sh', ['certificates']],
   'e8ad88e_hold_certificates': ['e8ad88e97fcb', 70, true, 'hold.sh', ['certificates']],
+  'e8ad88e_leader_first': ['e8ad88e97fcb', 10, true, 'rolling.sh', ['leader']],
   '48722f6_commits': ['48722f681788', 70, true, 'commits.sh', []],
   '48722f6_leader_first': ['48722f681788', 10, true, 'rolling.sh', ['leader']],
   '9543c37_tokens': ['9543c37f7139', 70, true, 'tokens.sh', []],
