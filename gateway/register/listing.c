@@ -134,7 +134,7 @@ void listing_revoke(struct registrar *registrar, uint64_t lease) {
 // ---------------------------------------------------------------- the entry
 
 static void plan_entry(struct job *job) {
-    const struct register_listing *listing = OBJECT_OF(job, listing, job);
+    const struct register_listing *listing = OBJECT_OF(job, register_listing, job);
     struct bytes prefix = mirror_prefix(job->plan.mirror);
     struct register_name name =
         register_name_of_entry(prefix.data, prefix.length, listing->planned_lease);
