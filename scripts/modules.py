@@ -242,7 +242,7 @@ def paths_outside(build_file: str) -> list[str]:
     lines = (ROOT / build_file).read_text(encoding="utf-8").splitlines()
     return [f"{build_file}:{number} names a path outside its folder: use a variable of the folder that has the file"
             for number, line in enumerate(lines, 1)
-            if re.search(r"['/]\.\.['/]", line) and not line.lstrip().startswith("#")]
+            if re.search(r"\.\./|[(\[,] *'\.\.'|'\.\.' */", line) and not line.lstrip().startswith("#")]
 
 
 def twice_defined(headers: list[str]) -> list[str]:
