@@ -91,17 +91,19 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/node/raft/snapshot": ("", node_parts("snapshot")),
     "dataplane/node/bft/order": ("order.h", "protocol/wire consensus/containers " + node_parts("comms")),
     "dataplane/node/bft/snapshot": ("checkpoint.h", node_parts("snapshot")),
-    "dataplane/node/serve": ("serve.h serve_internal.h", "protocol/wire dataplane/port security "
-                             + node_parts("watch raft/trace raft/members bft/order bft/snapshot")),
+    "dataplane/node/serve": ("serve.h serve_protocol.h", "protocol/wire dataplane/port security "
+                             + node_parts("audit watch snapshot")),
     "dataplane/node/reports": ("reports.h member_reports.h scoped_keys.h",
                                "protocol/wire dataplane/port " + node_parts("serve")),
     "dataplane/node/stage": ("stage_consensus.h", node_parts("reports")),
-    "dataplane/node/raft/serve": ("", "protocol/wire " + node_parts("serve")),
-    "dataplane/node/raft": ("", node_parts("stage")),
-    "dataplane/node/bft/serve": ("", node_parts("serve")),
-    "dataplane/node/bft": ("", "protocol/wire " + node_parts("stage")),
+    "dataplane/node/raft/serve": ("raft_service.h",
+                                  "protocol/wire " + node_parts("serve stage raft/trace raft/members")),
+    "dataplane/node/raft": ("", node_parts("raft/serve")),
+    "dataplane/node/bft/serve": ("bft_service.h",
+                                 node_parts("serve stage bft/order bft/snapshot")),
+    "dataplane/node/bft": ("", "protocol/wire " + node_parts("bft/serve")),
     "dataplane/node": ("node.h", "protocol/wire dataplane/port consensus/machine storage security "
-                       + node_parts("core edge persist reports stage")),
+                       + node_parts("core edge persist reports stage raft/trace raft/members")),
     "dataplane/status": ("status_port.h", "protocol/wire protocol/names monitor/counters monitor/health monitor/http "
                                           "monitor/view dataplane/node " + node_parts("reports")),
     "dataplane/salvage": ("salvage.h backup_file.h", "protocol/wire protocol/backup consensus/machine storage"),

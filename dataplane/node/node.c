@@ -8,6 +8,7 @@
 
 #include "edge/edge.h"
 #include "persist/persist.h"
+#include "raft/members/membership.h"
 #include "stage/stage_consensus.h"
 
 enum node_ring {
@@ -371,7 +372,7 @@ void node_read_reports(const struct node *node, struct member_reports *copy) {
     reports_read(&node->consensus.reports, copy);
 }
 const struct timings *node_timings(const struct node *node) {
-    return tracer_timings(node->consensus.tracer);
+    return &node->consensus.core.timings;
 }
 const struct counters *node_counters(const struct node *node) {
     return &node->counters;

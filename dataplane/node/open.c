@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "members.h"
+#include "raft/trace/trace.h"
 #include "stage/stage_consensus.h"
 
 // ---------------------------------------------------------------- tables
@@ -46,17 +47,13 @@ bool stage_consensus_open(struct stage_consensus *stage, const struct consensus_
                           const struct store_recovered *found, char error[256]) {
     if (!stage->protocol->open_core(stage, found, error) || !open_parts(stage, links, error))
         return false;
-    const struct service_parts parts = {.raft = stage->raft,
-                                        .comms = stage->comms,
+    const struct service_parts parts = {.comms = stage->comms,
                                         .audit = stage->audit,
-                                        .tracer = stage->tracer,
                                         .watches = stage->watches,
                                         .snapshots = stage->snapshots,
-                                        .membership = stage->membership,
-                                        .order = stage->order,
                                         .counters = links->counters};
-    return service_open(stage->service, &parts, error) &&
-           reports_open(&stage->reports, &stage->core, stage->comms, stage->service, stage->machine,
+    service_open(stage->service, &parts);
+    return reports_open(&stage->reports, &stage->core, stage->comms, stage->service, stage->machine,
                         error);
 }
 

@@ -1,8 +1,8 @@
 // The consensus stage in the Byzantine mode: how it opens, and its round. See stage_consensus.h.
 #include <stdio.h>
 
+#include "bft/serve/bft_service.h"
 #include "members.h"
-#include "stage/stage_consensus.h"
 
 // ---------------------------------------------------------------- opening
 
@@ -52,7 +52,7 @@ static bool open_core(struct stage_consensus *stage, const struct store_recovere
         .timeout_ns = o->election_ns,
         .heartbeat_ns = o->heartbeat_ns,
         .turn_ns = o->bft.turn_ns,
-        .idle_ns = SERVICE_BFT_TICK_NS,
+        .idle_ns = BFT_SERVICE_TICK_NS,
         .tolerance_ns = MACHINE_GRACE_NS,
         .log_bytes = o->log_bytes,
         .limits = core->limits_mark,
@@ -78,7 +78,10 @@ static bool open_core(struct stage_consensus *stage, const struct store_recovere
 
 static bool open_own_parts(struct stage_consensus *stage, char error[256]) {
     stage->order = order_open(&stage->core, stage->comms, stage->machine, error);
-    return stage->order != NULL && checkpoints_open(stage->snapshots, error);
+    if (stage->order == NULL || !checkpoints_open(stage->snapshots, error)) return false;
+    const struct bft_service_parts parts = {.order = stage->order};
+    stage->bft_service = bft_service_open(stage, &parts, error);
+    return stage->bft_service != NULL;
 }
 
 // A snapshot without a label is a restored backup, with which the cluster begins.
@@ -174,7 +177,7 @@ static uint32_t step(struct stage_consensus *stage) {
 // A vote can complete a certificate, and then the next batch may be waiting already.
 static uint32_t propose_and_vote(struct stage_consensus *stage) {
     for (uint32_t work = 0;; work += step(stage)) {
-        service_bft_upkeep(stage->service);
+        bft_service_upkeep(stage->bft_service);
         order_step(stage->order);
         if (stage->core.bft->event_count == 0) return work;
     }
@@ -198,10 +201,10 @@ static uint32_t poll_round(struct stage_consensus *stage) {
     work += propose_and_vote(stage);
     comms_flush(stage->comms);
     work += writer_persist_batches(stage->writer, snapshots_log_rules(stage->snapshots));
-    uint32_t applied = service_bft_apply(stage->service);
+    uint32_t applied = bft_service_apply(stage->bft_service);
     if (applied > 0) watches_note_past(stage->watches, bft_last(core->replica.bft));
-    work +=
-        applied + service_bft_send_proofs(stage->service) + watches_answer(stage->watches, false);
+    work += applied + bft_service_send_proofs(stage->bft_service) +
+            watches_answer(stage->watches, false);
     bool restoring = core->restoring;
     work += checkpoints_step(stage->snapshots, work > 0);
     stage->has_more = applied > 0 || restoring != core->restoring;
@@ -214,7 +217,7 @@ static uint32_t poll_round(struct stage_consensus *stage) {
 static uint64_t round_wake_ns(const struct stage_consensus *stage) {
     if (stage->core.bft->event_count > 0 || stage->has_more) return 0;
     uint64_t wake_ns =
-        min_u64(bft_wake_ns(stage->core.replica.bft), service_bft_wake_ns(stage->service));
+        min_u64(bft_wake_ns(stage->core.replica.bft), bft_service_wake_ns(stage->bft_service));
     return min_u64(min_u64(wake_ns, order_wake_ns(stage->order)),
                    checkpoints_wake_ns(stage->snapshots));
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "conclave_random.h"
+#include "release_number.h"
 
 void core_create(struct core *core, const struct node_options *options) {
     core->options = *options;
@@ -20,6 +21,12 @@ void *core_take(struct core *core, size_t bytes, char error[256]) {
 
 uint64_t core_random(struct core *core) {
     return random_next(&core->random) | 1u;
+}
+
+struct wire_release core_own_release(void) {
+    return (struct wire_release){RELEASE_MAJOR, RELEASE_MINOR, RELEASE_PATCH,
+                                 .level_newest = FEATURE_LEVEL_NEWEST,
+                                 .level_allowed = FEATURE_LEVEL_NEWEST};
 }
 
 void core_fail(struct core *core, const char *format, ...) {

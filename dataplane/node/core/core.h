@@ -14,6 +14,7 @@
 #include "node_memory.h"
 #include "options.h"
 #include "order_counters.h"
+#include "timings.h"
 
 struct core_bft { // takes the place of the events and effects of Raft
     uint32_t event_count;
@@ -36,6 +37,8 @@ struct core {
 
     _Atomic uint64_t
         wall_s; // the host's thread sets it, for revocations. 0: there is no [security]
+
+    struct timings timings; // the tracer writes them, if the protocol has one
 
     // snapshot/ sets this while it rebuilds the state machine. No other part may use that meanwhile.
     bool restoring;
@@ -71,7 +74,11 @@ static inline void core_count_order(struct core *core, enum order_counter counte
     COUNTER_ADD(core->bft->counters[counter], 1);
 }
 
-uint64_t core_random(struct core *core); // never 0
+uint64_t core_random(struct core *core);    // never 0
+struct wire_release core_own_release(void); // of this program
+static inline uint64_t core_wall_s(const struct core *core) {
+    return atomic_load_explicit(&core->wall_s, memory_order_relaxed);
+}
 
 // Asks the leader to review the members and the limit of the state, because something has happened
 // that may need a change of them. Any thread may call this.

@@ -4,7 +4,7 @@
 
 #include "options.h"
 
-#define NODE_MEMORY_BLOCKS 32u
+#define NODE_MEMORY_BLOCKS 40u
 
 struct node_memory {
     struct node_lender *lender; // NULL: the memory comes from the process

@@ -1,5 +1,5 @@
-// Histograms of what the tracer has measured (trace.h), for metrics and reports. The consensus stage
-// writes them, and any thread may read them.
+// Histograms of what the tracer has measured (raft/trace/), for metrics and reports. The consensus
+// stage writes them, and any thread may read them.
 #ifndef CONCLAVE_NODE_TIMINGS_H
 #define CONCLAVE_NODE_TIMINGS_H
 

@@ -1,5 +1,5 @@
 // Gives each received message to the part that it concerns. Most messages of nodes become Raft events.
-#include "stage/stage_consensus.h"
+#include "raft/serve/raft_service.h"
 
 // ---------------------------------------------------------------- from nodes
 
@@ -137,8 +137,8 @@ static void handle_node_frame(struct stage_consensus *stage, struct packet *pack
         do handle_node_message(stage, peer, head);
         while ((head = wire_next(packet->data, &offset)) != NULL);
     } else if (head->type == WIRE_REQUEST) {
-        service_take_relayed(stage->service, packet,
-                             comms_relayed_client(stage->comms, peer, packet));
+        raft_service_take_relayed(stage->raft_service, packet,
+                                  comms_relayed_client(stage->comms, peer, packet));
     } else {
         comms_relay_to_client(stage->comms, packet);
     }
@@ -149,7 +149,7 @@ static void handle_frame(struct stage_consensus *stage, struct packet *packet) {
     if (frame->source != 0)
         handle_node_frame(stage, packet);
     else
-        service_take_frame(stage->service, packet);
+        raft_service_take_frame(stage->raft_service, packet);
 }
 
 uint32_t stage_consensus_receive(struct stage_consensus *stage) {

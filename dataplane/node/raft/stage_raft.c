@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "stage/stage_consensus.h"
+#include "raft/serve/raft_service.h"
 
 // ---------------------------------------------------------------- opening
 
@@ -59,7 +59,11 @@ static bool open_core(struct stage_consensus *stage, const struct store_recovere
 static bool open_own_parts(struct stage_consensus *stage, char error[256]) {
     stage->membership = membership_open(&stage->core, stage->comms, stage->audit, stage->raft,
                                         stage->machine, error);
-    return stage->membership != NULL;
+    if (stage->membership == NULL) return false;
+    const struct raft_service_parts parts = {.tracer = stage->tracer,
+                                             .membership = stage->membership};
+    stage->raft_service = raft_service_open(stage, &parts, error);
+    return stage->raft_service != NULL;
 }
 
 static void restore_snapshot(struct stage_consensus *stage, const struct store_recovered *found) {
@@ -128,9 +132,9 @@ static uint32_t poll_round(struct stage_consensus *stage) {
 
     uint32_t work = writer_collect(stage->writer, snapshots_completed, stage->snapshots);
     take_command(stage);
-    service_upkeep(stage->service);
-    service_release_held(stage->service);
-    service_release_tries(stage->service);
+    raft_service_upkeep(stage->raft_service);
+    raft_service_release_held(stage->raft_service);
+    raft_service_release_tries(stage->raft_service);
     uint32_t received = stage_consensus_receive(stage);
     // Read the clock again after the last message was taken, see raft_step().
     if (received > 0) stage_consensus_read_clock(stage);
@@ -140,18 +144,18 @@ static uint32_t poll_round(struct stage_consensus *stage) {
         tracer_stepped(stage->tracer);
         tracer_time_followers(stage->tracer);
     }
-    service_stepped(stage->service);
+    raft_service_stepped(stage->raft_service);
     send_raft_messages(stage); // before this node's own write begins (thesis 10.2.1)
     comms_flush(stage->comms);
     uint32_t writes = writer_persist(stage->writer, snapshots_log_rules(stage->snapshots));
     snapshots_stepped(stage->snapshots);
 
     uint32_t applied =
-        service_apply(stage->service, writes + stage->core.effects.message_count > 0);
+        raft_service_apply(stage->raft_service, writes + stage->core.effects.message_count > 0);
     if (applied > 0) watches_note_past(stage->watches, raft_last(stage->raft));
     work += writes + applied;
     if (stage->core.birth == 0 || stage->core.founder) learn_birth(stage);
-    work += service_answer_reads(stage->service);
+    work += raft_service_answer_reads(stage->raft_service);
     work += watches_answer(stage->watches, raft_role(stage->raft) == WIRE_ROLE_LEADER);
     work += snapshots_step(stage->snapshots, work > 0);
     work += membership_step(stage->membership);
@@ -170,7 +174,8 @@ static uint64_t round_wake_ns(const struct stage_consensus *stage) {
     if (stage->core.event_count > 0 ||
         writer_is_due(stage->writer, snapshots_log_rules(stage->snapshots)))
         return 0;
-    uint64_t wake_ns = min_u64(raft_wake_ns(stage->raft), service_wake_ns(stage->service));
+    uint64_t wake_ns =
+        min_u64(raft_wake_ns(stage->raft), raft_service_wake_ns(stage->raft_service));
     wake_ns = min_u64(wake_ns, membership_wake_ns(stage->membership));
     return min_u64(wake_ns, snapshots_wake_ns(stage->snapshots));
 }
@@ -178,7 +183,7 @@ static uint64_t round_wake_ns(const struct stage_consensus *stage) {
 static const char *check_parts(const struct stage_consensus *stage) {
     const char *broken = snapshots_check(stage->snapshots);
     if (broken == NULL) broken = membership_check(stage->membership);
-    return broken != NULL ? broken : service_check(stage->service);
+    return broken != NULL ? broken : raft_service_check(stage->raft_service);
 }
 
 const struct protocol protocol_raft = {open_core, open_own_parts, restore_snapshot, restore_entry,

@@ -1,18 +1,17 @@
-// Applying committed entries. The client that proposed an entry gets the reply, and clients whose
-// claims have changed get events.
+// What follows when the protocol applies an entry or answers a read. The client gets the reply, and
+// clients whose claims have changed get events.
 #include "serve_internal.h"
-
-// Entries applied in a round, so that the next burst of packets does not wait long.
-#define APPLY_MAX      256u
-#define APPLY_BYTES    (32u << 10) // the same for long entries
-#define POSTPONE_FROM  8u
-#define POSTPONE_UP_TO 512u
 
 void service_remember_waiter(struct service *service, const struct machine_reply *reply,
                              uint64_t endpoint) {
     if (reply->claim_slot == UINT32_MAX) return;
     service->waiters[reply->claim_slot] =
         (struct waiter){.claim = reply->claim, .endpoint = endpoint};
+}
+
+bool service_claim_is_replaced(const struct service *service, const struct machine_reply *reply) {
+    return reply->claim_slot != UINT32_MAX &&
+           service->waiters[reply->claim_slot].claim > reply->claim;
 }
 
 static void remember_lease_user(struct service *service, const struct wire_request *request,
@@ -35,6 +34,18 @@ void service_send_result(struct service *service, uint64_t endpoint,
     remember_lease_user(service, request, reply, endpoint);
     comms_send_reply(service->comms, endpoint, reply, reply->number, reply->value,
                      reply->value_length);
+}
+
+void service_complete_read(struct service *service, const struct wire_request *request,
+                           struct machine_reply *reply, void *value) {
+    if (reply->status == WIRE_DENIED) service_excuse_old_stamp(service, request, reply);
+    if (request->op == WIRE_OP_ACCESS_LIST && request->mode == WIRE_LIST_STANDING && value != NULL)
+        service_complete_standing(service, request, value);
+    if (reply->status == WIRE_QUEUED) machine_repeat_recall(service->machine, reply->claim_slot);
+    if (reply->status == WIRE_NOT_FOUND &&
+        (request->op == WIRE_OP_READ_PART || request->op == WIRE_OP_READ_RESULTS))
+        core_count(service->core, CONSENSUS_COUNT_PARTS_GONE, 1);
+    core_count(service->core, CONSENSUS_COUNT_READS, 1);
 }
 
 // 0: the client has made this claim while another node led. It will ask this node again.
@@ -107,24 +118,6 @@ void service_fail_at(struct service *service, uint64_t index, enum machine_fault
               small ? limits : fault_text(fault));
 }
 
-// The last entry that may be applied now.
-static uint64_t apply_limit(const struct service *service) {
-    uint64_t last = raft_commit(service->raft);
-    // A snapshot may only contain entries that are durable in this node's own log (raft.h, duty 8).
-    // So a follower waits for its disk, which costs it nothing. A leader does not wait, because
-    // clients get their replies sooner. But it waits when the log is so full that it needs a
-    // snapshot: the applied entries might no longer fit on the disk, and then it could never take
-    // one.
-    bool leads = raft_role(service->raft) == WIRE_ROLE_LEADER;
-    if ((!leads || snapshots_needed(service->snapshots)) && last > raft_durable(service->raft))
-        last = raft_durable(service->raft);
-    return last;
-}
-
-bool service_apply_due(const struct service *service) {
-    return !service->core->restoring && apply_limit(service) > machine_applied(service->machine);
-}
-
 // Loads what the next entries will touch into the cache, for all of them at once.
 void service_prefetch_entries(const struct service *service, uint64_t next, uint64_t last) {
     const struct wire_request *requests[MACHINE_WARM_MAX];
@@ -137,49 +130,4 @@ void service_prefetch_entries(const struct service *service, uint64_t next, uint
             requests[count++] = request;
     }
     if (count > 1) machine_warm(service->machine, requests, count);
-}
-
-// On a thread with all three stages, a follower's write and acknowledgement leave only after this
-// round. Clients wait for them, but not for the follower's state. So a batch of entries waits for
-// a round without such output.
-static bool postpone(const struct service *service, bool output_waits, uint64_t count) {
-    return count >= POSTPONE_FROM && count <= POSTPONE_UP_TO && output_waits &&
-           raft_role(service->raft) != WIRE_ROLE_LEADER;
-}
-
-uint32_t service_apply(struct service *service, bool output_waits) {
-    if (service->core->restoring || service->core->failure != NULL) return 0;
-    uint64_t next = machine_applied(service->machine) + 1;
-    uint64_t last = apply_limit(service);
-    uint32_t applied = 0, bytes = 0;
-    if (next > last || postpone(service, output_waits, last + 1 - next)) return 0;
-    for (; next <= last && applied < APPLY_MAX && bytes < APPLY_BYTES; next++, applied++) {
-        if (applied % MACHINE_WARM_MAX == 0) service_prefetch_entries(service, next, last);
-        struct raft_entry entry = raft_entry_at(service->raft, next);
-        struct machine_reply reply;
-        machine_apply(service->machine, next, entry.term, entry.time_ns, entry.type, entry.data,
-                      entry.length, &reply);
-        enum machine_fault fault = machine_fault(service->machine);
-        if (fault != MACHINE_FAULT_NONE) {
-            service_fail_at(service, next, fault);
-            return applied;
-        }
-        bytes += reply.op == WIRE_OP_EXPIRE_KEYS ? APPLY_BYTES
-                                                 : entry.length; // it frees about that much
-        if (reply.duplicate) core_count(service->core, CONSENSUS_COUNT_DUPLICATES, 1);
-        uint64_t endpoint = proposer_of(&service->proposals, next, entry.term);
-        if (audit_may_concern(&reply)) {
-            // Not for old entries, which a node executes again after its start.
-            if (reply.status == WIRE_FULL && endpoint != 0)
-                service_note_full(service, reply.detail);
-            if (reply.op == WIRE_OP_ACCESS_CHANGE) service->access_index = next;
-            if (endpoint != 0) service_excuse_old_stamp(service, entry.data, &reply);
-            audit_entry(service->audit, next, endpoint, entry.data, &reply);
-        }
-        if (endpoint == 0) continue;
-        service_send_result(service, endpoint, entry.data, &reply);
-        if (tracer_follows(service->tracer, next)) tracer_applied(service->tracer, endpoint);
-    }
-    core_count(service->core, CONSENSUS_COUNT_APPLIED, applied);
-    return applied;
 }

@@ -38,7 +38,7 @@ static void measure_follower(struct follower_pace *pace, const struct follower_t
 static void end_window(struct service *service, uint64_t window_ms) {
     struct reporting *reporting = &service->reporting;
     struct pace_window *window = &reporting->window;
-    const struct timings *timings = tracer_timings(service->tracer);
+    const struct timings *timings = &service->core->timings;
     const struct histogram_copy request = histogram_since(&timings->request, &window->request),
                                 disk = histogram_since(&timings->disk, &window->disk);
     uint64_t requests =
@@ -111,7 +111,8 @@ static void report_followers(const struct service *service, struct wire_report *
     for (uint32_t i = 0; i < report->members.count; i++) {
         const struct wire_member *member = &report->members.list[i];
         const struct follower_pace *pace = &service->reporting.followers[i];
-        report->followers[i].progress = membership_progress(service->membership, member);
+        report->followers[i].progress =
+            service->hooks->progress(service->context, &report->members, i);
         if (pace->id != member->id) continue;
         report->followers[i].p50_ns = pace->p50_ns;
         report->followers[i].p99_ns = pace->p99_ns;
@@ -120,16 +121,13 @@ static void report_followers(const struct service *service, struct wire_report *
 
 bool service_find_silent(const struct service *service, uint16_t ids[WIRE_MEMBERS_MAX]) {
     const struct core *core = service->core;
-    const struct wire_members *members = service_members(service);
-    bool knows = service->order != NULL || replica_role(&core->replica) == WIRE_ROLE_LEADER;
+    const struct wire_members *members = service->hooks->members(service->context);
+    bool knows = service->hooks->knows_progress(service->context);
     memset(ids, 0, WIRE_MEMBERS_MAX * sizeof *ids);
     for (uint32_t i = 0; knows && i < members->count; i++) {
         const struct wire_member *member = &members->list[i];
         if (member->id == core->options.id || member->goal == WIRE_GOAL_GONE) continue;
-        if (service->order != NULL
-                ? bft_peer(core->replica.bft, i, core->now_ns) == NULL
-                : membership_progress(service->membership, member).state == WIRE_PROGRESS_SILENT)
-            *ids++ = member->id;
+        if (service->hooks->is_silent(service->context, members, i)) *ids++ = member->id;
     }
     return knows;
 }
@@ -148,20 +146,18 @@ void service_report(struct service *service, struct wire_report *report) {
     uint64_t began_ns = max_u64(service->reporting.window.began_ns, core->started_ns);
     if (core->now_ns - began_ns >= WINDOW_NS)
         end_window(service, (core->now_ns - began_ns) / MS_NS);
-    *report =
-        (struct wire_report){.certificate = {core->certificate_begin_s, core->certificate_end_s},
-                             .trust = {core->issuers, core->trusted, (uint32_t)core->wall_s,
-                                       (uint32_t)core->trust_flags},
-                             .release = service_release(service),
-                             .state_bytes = machine_state_bytes(service->machine),
-                             .pace = service->reporting.pace,
-                             .backup_age_ms = snapshots_backup_age_ms(service->snapshots),
-                             .members = members_for_clients(service_members(service))};
+    *report = (struct wire_report){
+        .certificate = {core->certificate_begin_s, core->certificate_end_s},
+        .trust = {core->issuers, core->trusted, (uint32_t)core->wall_s,
+                  (uint32_t)core->trust_flags},
+        .release = service_release(service),
+        .state_bytes = machine_state_bytes(service->machine),
+        .pace = service->reporting.pace,
+        .backup_age_ms = snapshots_backup_age_ms(service->snapshots),
+        .members = members_for_clients(service->hooks->members(service->context))};
     service_status(service, &report->status);
     service_health(service, &report->health);
     report_tables(service, report);
-    if (service->order != NULL) service_bft_report(service, report);
-    if (report->status.role != WIRE_ROLE_LEADER) return;
-    report->uncommitted_ms = uncommitted_ms(service);
-    if (service->order == NULL) report_followers(service, report);
+    if (service->hooks->knows_progress(service->context)) report_followers(service, report);
+    if (report->status.role == WIRE_ROLE_LEADER) report->uncommitted_ms = uncommitted_ms(service);
 }

@@ -1,4 +1,4 @@
-// What a node answers about itself: its status, counters and traces.
+// What a node answers about itself: its status, members, settings and counters.
 #include <string.h>
 
 #include "members.h"
@@ -13,6 +13,7 @@ void service_status(const struct service *service, struct wire_status *status) {
         .node = service->core->options.id,
         .leader = replica_leader(replica),
         .role = (uint8_t)replica_role(replica),
+        .flags = service->hooks->status_flags,
         .nodes = (uint16_t)members_voters(replica_members(replica)),
         .leader_endpoint = comms_endpoint_of(service->comms, replica_leader(replica)),
         .term = replica_term(replica),
@@ -36,21 +37,16 @@ void service_status(const struct service *service, struct wire_status *status) {
             WIRE_STATUS_SEALS |
             (service->core->options.security.accepts_open ? 0 : WIRE_STATUS_ONLY_SEALED);
     if (replica_recovering(replica)) status->flags |= WIRE_STATUS_RECOVERING;
-    if (replica->bft != NULL) status->flags |= WIRE_STATUS_BFT;
     if (machine_has_spare(service->machine)) status->flags |= WIRE_STATUS_SPARE;
     if (snapshots_disk_is_full(service->snapshots)) status->flags |= WIRE_STATUS_DISK_FULL;
 }
 
 void service_health(const struct service *service, struct wire_health *health) {
-    if (service->order != NULL)
-        service_bft_health(service, health);
-    else
-        membership_health(service->membership, health);
+    service->hooks->health(service->context, health);
 }
 
 struct wire_release service_release(const struct service *service) {
-    return service->order != NULL ? membership_own_release()
-                                  : membership_release(service->membership);
+    return service->hooks->release(service->context);
 }
 
 static uint32_t write_status(const struct service *service, void *value) {
@@ -70,23 +66,12 @@ static uint32_t write_status(const struct service *service, void *value) {
            (certificate->end_s != 0 ? sizeof *certificate + links : 0);
 }
 
-const struct wire_members *service_members(const struct service *service) {
-    return service->membership != NULL && membership_is_removed(service->membership)
-               ? membership_table(service->membership)
-               : replica_members(&service->core->replica);
-}
-
 static uint32_t write_members(const struct service *service, struct machine_reply *reply,
                               void *value) {
-    const struct wire_members *table = service_members(service);
+    const struct wire_members *table = service->hooks->members(service->context);
     if (table->version == 0) reply->status = WIRE_NOT_FOUND;
     *(struct wire_members *)value = members_for_clients(table);
     return table->version != 0 ? sizeof *table : 0;
-}
-
-static uint32_t write_traces(struct service *service, uint64_t *from, void *value) {
-    uint32_t max = WIRE_VALUE_MAX / sizeof(struct wire_trace);
-    return (uint32_t)sizeof(struct wire_trace) * tracer_read(service->tracer, from, value, max);
 }
 
 static uint32_t write_counters(const struct service *service, uint64_t skip, void *value) {
@@ -131,10 +116,6 @@ void service_answer_locally(struct service *service, uint64_t endpoint,
         bytes = service_write_waits(service, request->head.flags, value);
     } else if (request->op == WIRE_OP_CARD) {
         bytes = write_card(service, request->skip, &reply, value);
-    } else if (request->op == WIRE_OP_TRACES) {
-        if (!tracer_is_asked(service->tracer)) audit_action(service->audit, endpoint, request);
-        reply.next_trace = request->first_trace;
-        bytes = write_traces(service, &reply.next_trace, value);
     } else {
         assert(request->op == WIRE_OP_COUNTERS && "each operation that is BY_NODE needs a branch");
         reply.total = counters_total(service->counters);

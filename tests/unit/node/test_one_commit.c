@@ -1,4 +1,4 @@
-// What a leader does for commits: it refuses them below their level, and ends keys by itself (raft/serve/upkeep.c).
+// What a leader does for commits: it refuses them below their level, and ends keys by itself (serve/own.c).
 #include "one_fixture.h"
 #include "operations.h"
 #include "suite.h"

@@ -1,8 +1,26 @@
-// Requests in the Byzantine mode. Every node takes each one, and every node answers it. Reads go through the log too,
-// so all correct nodes give the same answer.
-#include "serve/serve_internal.h"
+// Requests, and committed entries. Reads go through the log too, so all correct nodes give the same
+// answer.
+#include "bft_service_internal.h"
 
-static void deny_unsupported(struct service *service, uint64_t endpoint,
+// A client believes a denial only from a quorum. One of its nodes has each committed change of
+// access in its log. Nobody could check a primary's note of early credentials, so these wait for
+// their date.
+bool bft_service_admit(void *context, uint64_t endpoint, struct wire_request *request,
+                       const struct caller_stamp *caller) {
+    struct bft_service *service = context;
+    bool is_local = wire_operation(request->op)->served_by == WIRE_BY_NODE;
+    if (service->core->restoring || (caller->lacks_note && !is_local))
+        return service_ask_to_repeat(service->shared, endpoint, request);
+    uint16_t denial = service_stamp_request(service->shared, request, caller);
+    if (denial == 0) return true;
+    if (!machine_has(service->machine, FEATURE_ACCESS) ||
+        replica_recovering(&service->core->replica) || order_access_may_change(service->order))
+        return service_ask_to_repeat(service->shared, endpoint, request);
+    service_deny(service->shared, endpoint, request, caller, denial);
+    return false;
+}
+
+static void deny_unsupported(struct bft_service *service, uint64_t endpoint,
                              const struct wire_request *request, enum wire_denial denial) {
     const struct machine_reply reply = {.session = request->session,
                                         .sequence = request->sequence,
@@ -13,26 +31,27 @@ static void deny_unsupported(struct service *service, uint64_t endpoint,
     comms_send_reply(service->comms, endpoint, &reply, 0, NULL, 0);
 }
 
-static void answer_busy(struct service *service, uint64_t endpoint,
+static void answer_busy(struct bft_service *service, uint64_t endpoint,
                         const struct wire_request *request) {
     core_count_order(service->core, ORDER_COUNT_BUSY);
     comms_refuse(service->comms, endpoint, request, WIRE_BUSY);
 }
 
 // Each node asks the keepers, because they believe only f + 1.
-static struct order_terms terms_for(struct service *service, const struct wire_request *request) {
+static struct order_terms terms_for(struct bft_service *service,
+                                    const struct wire_request *request) {
     bool waits = request_is_try(request) &&
                  machine_try_meets_keepers(service->machine, request, UINT64_MAX, true);
     core_count(service->core, CONSENSUS_COUNT_TRIES_DELAYED, waits);
-    return (struct order_terms){waits ? service_try_patience_ns(service) : 0,
-                                service_saves_session(service, request)};
+    return (struct order_terms){waits ? service_try_patience_ns(service->shared) : 0,
+                                request_wastes_session(request, service->machine)};
 }
 
-static void send_result(struct service *service, uint64_t endpoint,
+static void send_result(struct bft_service *service, uint64_t endpoint,
                         const struct wire_request *request, const struct machine_reply *reply) {
     const struct node_options *o = &service->core->options;
     if (request->op != WIRE_OP_PROVE || reply->status != WIRE_OK) {
-        service_send_result(service, endpoint, request, reply);
+        service_send_result(service->shared, endpoint, request, reply);
         return;
     }
     struct notary_job job = {endpoint,
@@ -45,7 +64,7 @@ static void send_result(struct service *service, uint64_t endpoint,
         answer_busy(service, endpoint, request);
 }
 
-uint32_t service_bft_send_proofs(struct service *service) {
+uint32_t bft_service_send_proofs(struct bft_service *service) {
     struct notary *notary = service->core->options.bft.notary;
     if (!notary_is_busy(notary)) return 0;
     uint32_t sent = 0;
@@ -62,17 +81,16 @@ uint32_t service_bft_send_proofs(struct service *service) {
     return sent;
 }
 
-// The slot of its claim may have a newer one by now.
-static void answer_again(struct service *service, const struct wire_request *request,
+static void answer_again(struct bft_service *service, const struct wire_request *request,
                          const struct order_answer *answer) {
     struct machine_reply reply = answer->reply;
-    if (reply.claim_slot != UINT32_MAX && service->waiters[reply.claim_slot].claim > reply.claim)
-        reply.claim_slot = UINT32_MAX;
+    if (service_claim_is_replaced(service->shared, &reply)) reply.claim_slot = UINT32_MAX;
     core_count_order(service->core, ORDER_COUNT_REPLIES_REPEATED);
     send_result(service, answer->endpoint, request, &reply);
 }
 
-static void submit(struct service *service, uint64_t endpoint, const struct wire_request *request) {
+static void submit(struct bft_service *service, uint64_t endpoint,
+                   const struct wire_request *request) {
     const struct order_answer *answer;
     switch (order_submit(service->order, endpoint, request, terms_for(service, request), &answer)) {
     case ORDER_WAITS:
@@ -91,19 +109,19 @@ static void submit(struct service *service, uint64_t endpoint, const struct wire
 }
 
 // The first command of a cluster sets its level and its first number.
-static bool is_ready_for(const struct service *service, const struct wire_request *request) {
+static bool is_ready_for(const struct bft_service *service, const struct wire_request *request) {
     return !service->core->restoring && machine_level(service->machine) >=
                                             max_u32(machine_level_of(request), FEATURE_KEPT_LOCKS);
 }
 
 // While an older node is a member or one is down, the level will not rise. A client believes a
 // refusal only from a quorum, so a node that lags can't mislead it.
-static bool lacks_level_for(const struct service *service, const struct wire_request *request) {
+static bool lacks_level_for(const struct bft_service *service, const struct wire_request *request) {
     return !service->core->restoring && machine_has(service->machine, FEATURE_KEPT_LOCKS) &&
            order_common(service->order).level < machine_level_of(request);
 }
 
-static void refuse_unready(struct service *service, uint64_t endpoint,
+static void refuse_unready(struct bft_service *service, uint64_t endpoint,
                            const struct wire_request *request) {
     if (!lacks_level_for(service, request)) {
         answer_busy(service, endpoint, request);
@@ -113,29 +131,29 @@ static void refuse_unready(struct service *service, uint64_t endpoint,
     comms_refuse(service->comms, endpoint, request, WIRE_BAD_REQUEST);
 }
 
-void service_bft_route(struct service *service, uint64_t endpoint,
-                       const struct wire_request *request) {
+void bft_service_route(void *context, uint64_t endpoint, const struct wire_request *request) {
+    struct bft_service *service = context;
     enum wire_served_by by = wire_operation(request->op)->served_by;
     const struct wire_frame *frame = (const void *)comms_current_packet(service->comms)->data;
     if (by == WIRE_BY_MEMBERS || by == WIRE_BY_UPGRADE || request->op == WIRE_OP_TRACES)
         deny_unsupported(service, endpoint, request, WIRE_DENIED_IN_BFT);
     else if (by == WIRE_BY_NODE || by == WIRE_BY_NODE_FOR_ALL)
-        service_answer_locally(service, endpoint, request);
+        service_answer_locally(service->shared, endpoint, request);
     else if (!(frame->flags & WIRE_FRAME_TO_ALL))
         deny_unsupported(service, endpoint, request, WIRE_DENIED_NO_VOTERS);
     else if (!is_ready_for(service, request))
         refuse_unready(service, endpoint, request);
     else if (by == WIRE_BY_WATCH)
         watches_ask(service->watches, endpoint, request);
-    else if (by != WIRE_BY_BACKUP)
+    else if (by == WIRE_BY_BACKUP)
+        service_answer_backup(service->shared, endpoint, request);
+    else
         submit(service, endpoint, request);
-    else if (snapshots_backup(service->snapshots, endpoint, request))
-        audit_action(service->audit, endpoint, request);
 }
 
 // ---------------------------------------------------------------- committed entries
 
-static void answer_read(struct service *service, const struct wire_request *request) {
+static void answer_read(struct bft_service *service, const struct wire_request *request) {
     _Alignas(8) uint8_t value[WIRE_ANSWER_MAX];
     struct machine_reply reply;
     uint32_t bytes =
@@ -143,7 +161,7 @@ static void answer_read(struct service *service, const struct wire_request *requ
     reply.number = machine_number(service->machine);
     reply.value = value;
     reply.value_length = bytes;
-    service_complete_read(service, request, &reply, bytes > 0 ? value : NULL);
+    service_complete_read(service->shared, request, &reply, bytes > 0 ? value : NULL);
     uint64_t endpoint = order_applied(service->order, request, &reply);
     if (endpoint == 0) return;
     if (reply.status == WIRE_DENIED)
@@ -151,27 +169,27 @@ static void answer_read(struct service *service, const struct wire_request *requ
     send_result(service, endpoint, request, &reply);
 }
 
-static void answer_command(struct service *service, uint64_t index,
+static void answer_command(struct bft_service *service, uint64_t index,
                            const struct wire_request *request, struct machine_reply *reply) {
-    service_excuse_old_stamp(service, request, reply);
+    service_excuse_old_stamp(service->shared, request, reply);
     uint64_t endpoint =
         wire_op_is_internal(request->op) ? 0 : order_applied(service->order, request, reply);
     core_count(service->core, CONSENSUS_COUNT_DUPLICATES, reply->duplicate);
     if (audit_may_concern(reply)) audit_entry(service->audit, index, endpoint, request, reply);
     if (endpoint == 0) return;
-    if (reply->status == WIRE_FULL) service_note_full(service, reply->detail);
-    service_send_result(service, endpoint, request, reply);
+    if (reply->status == WIRE_FULL) service_note_full(service->shared, reply->detail);
+    service_send_result(service->shared, endpoint, request, reply);
 }
 
 // For the state machine, a read is an entry without effect. False: the round must end.
-static bool apply_entry(struct service *service, uint64_t index) {
+static bool apply_entry(struct bft_service *service, uint64_t index) {
     struct raft_entry entry = bft_entry_at(service->core->replica.bft, index);
     struct machine_reply reply;
     machine_apply(service->machine, index, entry.term, entry.time_ns,
                   entry.type == RAFT_ENTRY_COMMAND ? RAFT_ENTRY_COMMAND : RAFT_ENTRY_NOOP,
                   entry.data, entry.length, &reply);
     if (machine_fault(service->machine) != MACHINE_FAULT_NONE) {
-        service_fail_at(service, index, machine_fault(service->machine));
+        service_fail_at(service->shared, index, machine_fault(service->machine));
         return false;
     }
     if (entry.type == RAFT_ENTRY_COMMAND) answer_command(service, index, entry.data, &reply);
@@ -180,12 +198,12 @@ static bool apply_entry(struct service *service, uint64_t index) {
     return entry.type != BFT_ENTRY_CHECKPOINT && reply.op != WIRE_OP_EXPIRE_KEYS;
 }
 
-uint32_t service_bft_apply(struct service *service) {
+uint32_t bft_service_apply(struct bft_service *service) {
     uint64_t next = machine_applied(service->machine) + 1;
     uint64_t last = min_u64(checkpoints_apply_limit(service->snapshots), next + BFT_BATCH_ENTRIES);
     uint32_t applied = 0;
     for (bool more = service->core->failure == NULL; more && next <= last; next++, applied++) {
-        if (applied % MACHINE_WARM_MAX == 0) service_prefetch_entries(service, next, last);
+        if (applied % MACHINE_WARM_MAX == 0) service_prefetch_entries(service->shared, next, last);
         more = apply_entry(service, next);
     }
     core_count(service->core, CONSENSUS_COUNT_APPLIED, applied);

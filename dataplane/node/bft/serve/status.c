@@ -1,5 +1,5 @@
 // What a node in the Byzantine mode says about itself and the others. It is only its word.
-#include "serve/serve_internal.h"
+#include "bft_service_internal.h"
 
 static enum wire_wait find_wait(const struct core *core) {
     const struct bft *bft = core->replica.bft;
@@ -20,7 +20,8 @@ static enum wire_wait find_wait(const struct core *core) {
                : WIRE_WAIT_LEADER;
 }
 
-void service_bft_health(const struct service *service, struct wire_health *health) {
+void bft_service_health(const void *context, struct wire_health *health) {
+    const struct bft_service *service = context;
     const struct core *core = service->core;
     const struct bft *bft = core->replica.bft;
     uint64_t closed_ns = machine_closed_until(service->machine);
@@ -47,7 +48,10 @@ void service_bft_health(const struct service *service, struct wire_health *healt
     }
 }
 
-static struct wire_progress progress_of(const struct core *core, uint32_t seat) {
+struct wire_progress bft_service_progress(const void *context, const struct wire_members *table,
+                                          uint32_t seat) {
+    const struct bft_service *service = context;
+    const struct core *core = service->core;
     const struct bft *bft = core->replica.bft;
     const struct wire_bft_state *peer = bft_peer(bft, seat, core->now_ns);
     uint64_t behind =
@@ -64,7 +68,7 @@ static struct wire_progress progress_of(const struct core *core, uint32_t seat) 
     return progress;
 }
 
-void service_bft_report(const struct service *service, struct wire_report *report) {
-    for (uint32_t seat = 0; seat < report->members.count; seat++)
-        report->followers[seat].progress = progress_of(service->core, seat);
+bool bft_service_is_silent(const void *context, const struct wire_members *table, uint32_t seat) {
+    const struct bft_service *service = context;
+    return bft_peer(service->core->replica.bft, seat, service->core->now_ns) == NULL;
 }

@@ -6,7 +6,6 @@
 // log, where the older release would have to read it: the entry that raises the level is all that remains.
 #include "base.h"
 #include "membership_internal.h"
-#include "release_number.h"
 
 // A confirmation asks all members anew, because one may just have returned to the older release.
 #define SURVEY_WAITS_NS SECOND_NS       // for their answers
@@ -23,14 +22,8 @@ static bool has_level_to_hold(const struct membership *membership) {
     return machine_level(membership->machine) < FEATURE_LEVEL_NEWEST && !is_new;
 }
 
-struct wire_release membership_own_release(void) {
-    return (struct wire_release){RELEASE_MAJOR, RELEASE_MINOR, RELEASE_PATCH,
-                                 .level_newest = FEATURE_LEVEL_NEWEST,
-                                 .level_allowed = FEATURE_LEVEL_NEWEST};
-}
-
 struct wire_release membership_release(const struct membership *membership) {
-    struct wire_release release = membership_own_release();
+    struct wire_release release = core_own_release();
     if (!release_has_hold(membership) || !has_level_to_hold(membership)) return release;
     release.flags = WIRE_RELEASE_HOLDS;
     release.level_allowed = (uint16_t)machine_level(membership->machine);

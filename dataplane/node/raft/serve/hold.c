@@ -2,13 +2,13 @@
 #include <string.h>
 
 #include "base.h"
-#include "serve/serve_internal.h"
+#include "raft_service_internal.h"
 
-bool service_held_due(const struct service *service) {
+bool raft_service_held_due(const struct raft_service *service) {
     return service->held.first < service->held.end && !snapshots_log_is_ahead(service->snapshots);
 }
 
-void service_release_held(struct service *service) {
+void raft_service_release_held(struct raft_service *service) {
     struct held_commands *held = &service->held;
     bool ahead = snapshots_log_is_ahead(service->snapshots);
     if (!ahead && !held->holding) return;
@@ -21,13 +21,14 @@ void service_release_held(struct service *service) {
     while (!ahead && held->first < held->end && service->core->event_count < RELEASE_MAX) {
         const uint64_t *endpoint = (const void *)(held->queue + held->first);
         const struct wire_request *request = (const void *)(endpoint + 1);
-        service_add_proposal(service, *endpoint, request);
+        raft_service_add_proposal(service, *endpoint, request);
         held->first += (uint32_t)sizeof *endpoint + PADDED(request->head.length);
     }
     held->holding = ahead || held->first < held->end;
 }
 
-bool service_hold(struct service *service, uint64_t endpoint, const struct wire_request *request) {
+bool raft_service_hold(struct raft_service *service, uint64_t endpoint,
+                       const struct wire_request *request) {
     struct held_commands *held = &service->held;
     uint32_t bytes = (uint32_t)sizeof endpoint + PADDED(request->head.length);
     if (held->end + bytes > HELD_BYTES(service->core->options.log_bytes)) return false;

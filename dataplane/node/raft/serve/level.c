@@ -2,44 +2,37 @@
 //
 // An older release stops at an entry that it does not know. So the level rises only after all nodes
 // have said that they support it.
-#include <string.h>
-
 #include "base.h"
-#include "serve/serve_internal.h"
+#include "raft_service_internal.h"
 
 // The leader proposes the level again after this time, in case the first proposal was lost.
 #define RAISE_AGAIN_NS (200 * MS_NS)
 
-static uint64_t next_proposal_ns(const struct service *service) {
+static uint64_t next_proposal_ns(const struct raft_service *service) {
     return service->upkeep.raised_ns == 0 ? 0 : service->upkeep.raised_ns + RAISE_AGAIN_NS;
 }
 
-bool service_propose_level(struct service *service, uint32_t to) {
-    struct wire_level level = {core_random(service->core), service->core->options.first_number};
-    struct wire_request *request = service_propose_own(service, WIRE_OP_RAISE_LEVEL, sizeof level);
-    if (request == NULL) return false;
-    request->level = to;
-    memcpy(request + 1, &level, sizeof level);
+static bool propose_level(struct raft_service *service, uint32_t to) {
+    if (!service_propose_level(service->shared, to)) return false;
     service->upkeep.raised_ns = service->core->now_ns;
-    core_count(service->core, CONSENSUS_COUNT_LEVELS, 1);
     return true;
 }
 
-uint64_t service_level_due_ns(const struct service *service) {
+uint64_t raft_service_level_due_ns(const struct raft_service *service) {
     if (service->upkeep.level_is_newest || membership_level_is_held(service->membership) ||
         machine_level(service->machine) >= membership_common_level(service->membership))
         return UINT64_MAX;
     return next_proposal_ns(service);
 }
 
-void service_raise_level(struct service *service) {
+void raft_service_raise_level(struct raft_service *service) {
     struct upkeep *upkeep = &service->upkeep;
     upkeep->level_is_newest = machine_level(service->machine) >= FEATURE_LEVEL_NEWEST;
     if (machine_has(service->machine, FEATURE_BIRTH))
         membership_end_first_start(service->membership);
     if (upkeep->level_is_newest) core_ask_for_review(service->core);
-    if (service->core->now_ns >= service_level_due_ns(service))
-        (void)service_propose_level(service, membership_common_level(service->membership));
+    if (service->core->now_ns >= raft_service_level_due_ns(service))
+        (void)propose_level(service, membership_common_level(service->membership));
 }
 
 // ---------------------------------------------------------------- confirmation
@@ -56,15 +49,15 @@ static struct machine_reply judge(uint32_t level, const struct release_survey *s
     return (struct machine_reply){.status = WIRE_BUSY};
 }
 
-void service_confirm_upgrade(struct service *service, uint64_t endpoint,
-                             const struct wire_request *request) {
+void raft_service_confirm_upgrade(struct raft_service *service, uint64_t endpoint,
+                                  const struct wire_request *request) {
     struct machine_reply reply = {.status = WIRE_BUSY};
     struct release_survey survey;
     if (raft_leader_ready(service->raft) && !service->core->restoring &&
         service->core->now_ns >= next_proposal_ns(service) &&
         membership_survey(service->membership, &survey)) {
         reply = judge(machine_level(service->machine), &survey);
-        if (reply.status == WIRE_BUSY && service_propose_level(service, survey.lowest))
+        if (reply.status == WIRE_BUSY && propose_level(service, survey.lowest))
             audit_change(service->audit, endpoint, request);
     }
     reply.sequence = request->sequence;

@@ -1,14 +1,14 @@
 // Linearizable reads, in the order in which they arrived.
 #include <string.h>
 
-#include "serve/serve_internal.h"
+#include "raft_service_internal.h"
 
 // QUEUE and HOLDERS pass over the claims of earlier pages. A round passes over this many (about
 // 150 us), and over those of one more read. The other reads wait for the next round.
 #define CLAIMS_PASSED_MAX 32768u
 
-void service_queue_read(struct service *service, uint64_t endpoint,
-                        const struct wire_request *request) {
+void raft_service_queue_read(struct raft_service *service, uint64_t endpoint,
+                             const struct wire_request *request) {
     struct reads *reads = &service->reads;
     // While the cluster still awaits its first number, a read would report a number that is about
     // to change.
@@ -25,7 +25,7 @@ void service_queue_read(struct service *service, uint64_t endpoint,
 }
 
 // Notes which reads the last raft_step() has confirmed, and refuses those that it has aborted.
-static void release_reads(struct service *service) {
+static void release_reads(struct raft_service *service) {
     struct reads *reads = &service->reads;
     const struct raft_effects *effects = &service->core->effects;
     for (uint32_t i = 0; i < effects->read_count; i++) {
@@ -46,7 +46,7 @@ static void release_reads(struct service *service) {
     reads->last -= aborted;
 }
 
-static void prefetch_reads(const struct service *service) {
+static void prefetch_reads(const struct raft_service *service) {
     const struct reads *reads = &service->reads;
     const struct wire_request *requests[MACHINE_WARM_MAX];
     uint32_t count = 0;
@@ -59,7 +59,7 @@ static void prefetch_reads(const struct service *service) {
 // last entry if this node does not lead any more. But a read that is answered before an entry is
 // applied comes before that entry, so its time must not be later. Otherwise the read could report a
 // lease as expired although its renewal is already in the log.
-static uint64_t read_time(const struct service *service) {
+static uint64_t read_time(const struct raft_service *service) {
     uint64_t next = machine_applied(service->machine) + 1;
     if (raft_role(service->raft) != WIRE_ROLE_LEADER) return machine_time(service->machine);
     if (next <= raft_last(service->raft)) return raft_entry_at(service->raft, next).time_ns;
@@ -83,19 +83,7 @@ static bool expiry_is_uncommitted(const struct machine *machine, const struct wi
     return committed.status != reply->status;
 }
 
-void service_complete_read(struct service *service, const struct wire_request *request,
-                           struct machine_reply *reply, void *value) {
-    if (reply->status == WIRE_DENIED) service_excuse_old_stamp(service, request, reply);
-    if (request->op == WIRE_OP_ACCESS_LIST && request->mode == WIRE_LIST_STANDING && value != NULL)
-        service_complete_standing(service, request, value);
-    if (reply->status == WIRE_QUEUED) machine_repeat_recall(service->machine, reply->claim_slot);
-    if (reply->status == WIRE_NOT_FOUND &&
-        (request->op == WIRE_OP_READ_PART || request->op == WIRE_OP_READ_RESULTS))
-        core_count(service->core, CONSENSUS_COUNT_PARTS_GONE, 1);
-    core_count(service->core, CONSENSUS_COUNT_READS, 1);
-}
-
-static void answer_read(struct service *service, const struct waiting_read *read,
+static void answer_read(struct raft_service *service, const struct waiting_read *read,
                         uint64_t time_ns) {
     const struct wire_request *request = &read->asked.request;
     // Page numbers refer to this node's table. The client asks the next leader for
@@ -117,24 +105,24 @@ static void answer_read(struct service *service, const struct waiting_read *read
         comms_refuse(service->comms, read->endpoint, request, WIRE_BUSY);
         return;
     }
-    service_complete_read(service, request, &reply, bytes > 0 ? value : NULL);
+    service_complete_read(service->shared, request, &reply, bytes > 0 ? value : NULL);
     if (reply.status == WIRE_DENIED)
         audit_denial(service->audit, read->endpoint, request, reply.detail, NULL);
-    service_remember_waiter(service, &reply, read->endpoint);
+    service_remember_waiter(service->shared, &reply, read->endpoint);
     comms_send_reply(service->comms, read->endpoint, &reply, machine_number(service->machine),
                      value, bytes);
 }
 
-bool service_reads_due(const struct service *service) {
+bool raft_service_reads_due(const struct raft_service *service) {
     const struct reads *reads = &service->reads;
     return reads->first != reads->ready && !service->core->restoring &&
            machine_applied(service->machine) >= reads->index;
 }
 
-uint32_t service_answer_reads(struct service *service) {
+uint32_t raft_service_answer_reads(struct raft_service *service) {
     struct reads *reads = &service->reads;
     release_reads(service);
-    if (!service_reads_due(service)) return 0;
+    if (!raft_service_reads_due(service)) return 0;
     uint64_t time_ns = read_time(service), passed = 0;
     uint32_t answered = 0;
     for (; reads->first != reads->ready && passed < CLAIMS_PASSED_MAX; reads->first++, answered++) {

@@ -4,7 +4,7 @@
 // keeps the question, and answers it in the round in which it learns of another leader. It also checks whether
 // the leader has crashed (consensus/raft/suspicion.c).
 #include "base.h"
-#include "serve/serve_internal.h"
+#include "raft_service_internal.h"
 
 // After this time, the client has found a leader in another way and needs no answer.
 #define SEEK_NS_MAX (5 * SECOND_NS)
@@ -12,13 +12,13 @@ static_assert(SEEKERS_MAX <= OUTBOX_PACKETS / 4,
               "after the answers, there are packets left for the end of the election");
 
 // A leader that already accepts requests. 0: none is known.
-static uint16_t usable_leader(const struct service *service) {
+static uint16_t usable_leader(const struct raft_service *service) {
     uint16_t leader = raft_leader(service->raft);
     return leader != service->core->options.id || raft_leader_ready(service->raft) ? leader : 0;
 }
 
-bool service_keep_seeker(struct service *service, uint64_t endpoint,
-                         const struct wire_request *request) {
+bool raft_service_keep_seeker(struct raft_service *service, uint64_t endpoint,
+                              const struct wire_request *request) {
     struct seekers *seekers = &service->seekers;
     uint16_t leader = usable_leader(service);
     uint64_t missed = request->lost_leader; // endpoint of the leader that the client misses
@@ -31,7 +31,7 @@ bool service_keep_seeker(struct service *service, uint64_t endpoint,
     return true;
 }
 
-void service_answer_seekers(struct service *service) {
+void raft_service_answer_seekers(struct raft_service *service) {
     uint16_t leader = usable_leader(service);
     if (leader == service->seekers.leader) return;
     service->seekers.leader = leader;
@@ -41,7 +41,7 @@ void service_answer_seekers(struct service *service) {
         struct seeker *seeker = &service->seekers.waiting[i];
         if (seeker->endpoint == 0 || seeker->request.lost_leader == endpoint) continue;
         if (service->core->now_ns < seeker->until_ns)
-            service_answer_locally(service, seeker->endpoint, &seeker->request);
+            service_answer_locally(service->shared, seeker->endpoint, &seeker->request);
         seeker->endpoint = 0;
     }
 }

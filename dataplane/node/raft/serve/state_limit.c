@@ -2,7 +2,7 @@
 // state to what a majority can store. Snapshots then go on, and so does everything that does not add
 // to the state.
 #include "members.h"
-#include "serve/serve_internal.h"
+#include "raft_service_internal.h"
 #include "space_limit.h"
 
 static uint32_t unlimited_if_0(uint32_t room_kib) {
@@ -10,7 +10,7 @@ static uint32_t unlimited_if_0(uint32_t room_kib) {
 }
 
 // True: some member lacks space.
-static bool collect_rooms(const struct service *service, struct rooms *rooms) {
+static bool collect_rooms(const struct raft_service *service, struct rooms *rooms) {
     const struct wire_members *table = raft_members(service->raft);
     *rooms = (struct rooms){.voters = members_voters(table),
                             .own_kib = unlimited_if_0(snapshots_room_kib(service->snapshots))};
@@ -27,7 +27,7 @@ static bool collect_rooms(const struct service *service, struct rooms *rooms) {
 }
 
 // On a slow disk, a limit can take effect after the room has come back.
-static bool may_be_limited(struct service *service) {
+static bool may_be_limited(struct raft_service *service) {
     struct state_limit *limit = &service->limit;
     if (limit->proposed) limit->proposed_to = raft_last(service->raft);
     limit->proposed = false;
@@ -35,7 +35,7 @@ static bool may_be_limited(struct service *service) {
            machine_applied(service->machine) < limit->proposed_to;
 }
 
-bool service_limit_state(struct service *service) {
+bool raft_service_limit_state(struct raft_service *service) {
     struct rooms rooms;
     bool lacking = collect_rooms(service, &rooms);
     lacking |= may_be_limited(service);
@@ -43,7 +43,7 @@ bool service_limit_state(struct service *service) {
     uint32_t kib = verdict.limit_kib;
     if (verdict.successor != 0) membership_hand_over(service->membership, verdict.successor);
     if (kib == 0 || kib == unlimited_if_0(machine_room_kib(service->machine))) return lacking;
-    struct wire_request *request = service_propose_own(service, WIRE_OP_LIMIT_STATE, 0);
+    struct wire_request *request = service_propose_own(service->shared, WIRE_OP_LIMIT_STATE, 0);
     if (request != NULL) request->room_kib = kib != ROOM_UNLIMITED ? kib : 0;
     return service->limit.proposed = true;
 }

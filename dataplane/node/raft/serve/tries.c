@@ -2,10 +2,9 @@
 // when the lock has come back, or after a short time. The client sees nothing but a later answer.
 #include <string.h>
 
-#include "serve/serve_internal.h"
+#include "raft_service_internal.h"
 
-#define PATIENCE_MIN_NS (50 * MS_NS)
-#define QUIET_NS        (10 * MS_NS)
+#define QUIET_NS (10 * MS_NS)
 
 static struct waiting_try *find_try(const struct tries *tries, const struct wire_request *request) {
     for (struct waiting_try *try = tries->waiting; try < tries->waiting + tries->count; try++) {
@@ -23,7 +22,7 @@ static bool has_same_names(const struct wire_request *a, const struct wire_reque
 }
 
 // A lock can have thousands of keepers, and many tries.
-static void ask_keepers(struct service *service, struct waiting_try *try) {
+static void ask_keepers(struct raft_service *service, struct waiting_try *try) {
     const struct tries *tries = &service->tries;
     uint64_t now_ns = service->core->now_ns;
     for (const struct waiting_try *other = tries->waiting; other < tries->waiting + tries->count;
@@ -36,12 +35,8 @@ static void ask_keepers(struct service *service, struct waiting_try *try) {
     (void)machine_try_meets_keepers(service->machine, &try->asked.request, UINT64_MAX, true);
 }
 
-uint64_t service_try_patience_ns(const struct service *service) {
-    return max_u64(PATIENCE_MIN_NS, service->core->options.election_ns / 3);
-}
-
-bool service_delay_try(struct service *service, uint64_t endpoint,
-                       const struct wire_request *request) {
+bool raft_service_delay_try(struct raft_service *service, uint64_t endpoint,
+                            const struct wire_request *request) {
     struct core *core = service->core;
     struct tries *tries = &service->tries;
     if (core->restoring || !machine_try_meets_keepers(service->machine, request, UINT64_MAX, false))
@@ -60,7 +55,7 @@ bool service_delay_try(struct service *service, uint64_t endpoint,
     try->quiet_ns = 0;
     try->endpoint = endpoint;
     try->since = machine_number(service->machine);
-    try->until_ns = core->now_ns + service_try_patience_ns(service);
+    try->until_ns = core->now_ns + service_try_patience_ns(service->shared);
     memcpy(&try->asked, request, request->head.length);
     tries->due_ns = min_u64(tries->due_ns, try->until_ns);
     core_count(core, CONSENSUS_COUNT_TRIES_DELAYED, 1);
@@ -68,7 +63,7 @@ bool service_delay_try(struct service *service, uint64_t endpoint,
     return true;
 }
 
-uint64_t service_tries_wake_ns(const struct service *service) {
+uint64_t raft_service_tries_wake_ns(const struct raft_service *service) {
     const struct tries *tries = &service->tries;
     if (tries->count == 0) return UINT64_MAX;
     return tries->seen != machine_applied(service->machine) ? 0 : tries->due_ns;
@@ -80,10 +75,10 @@ static void remove_proposed(struct tries *tries) {
         if (tries->waiting[i].endpoint == 0) tries->waiting[i] = tries->waiting[--tries->count];
 }
 
-void service_release_tries(struct service *service) {
+void raft_service_release_tries(struct raft_service *service) {
     struct core *core = service->core;
     struct tries *tries = &service->tries;
-    if (core->now_ns < service_tries_wake_ns(service)) return;
+    if (core->now_ns < raft_service_tries_wake_ns(service)) return;
     remove_proposed(tries);
     tries->seen = machine_applied(service->machine);
     tries->due_ns = UINT64_MAX;
@@ -95,7 +90,7 @@ void service_release_tries(struct service *service) {
         tries->due_ns = min_u64(tries->due_ns, waits ? try->until_ns : 0);
         if (waits || core->event_count >= RELEASE_MAX) continue;
         core_count(core, CONSENSUS_COUNT_TRIES_IN_VAIN, over);
-        service_add_proposal(service, try->endpoint, request);
+        raft_service_add_proposal(service, try->endpoint, request);
         try->endpoint = 0;
     }
 }

@@ -7,79 +7,26 @@
 
 #include "base.h"
 #include "members.h"
-#include "serve/serve_internal.h"
-
-// ---------------------------------------------------------------- deadlines
-
-static void expire_leases(struct service *service, uint64_t time_ns) {
-    struct wire_expiry due[WIRE_VALUE_MAX / sizeof(struct wire_expiry)];
-    uint32_t count =
-        machine_due_leases(service->machine, time_ns, due, (uint32_t)(sizeof due / sizeof due[0]));
-    if (count == 0) return;
-    for (uint32_t i = 0; i < count; i++) due[i].term = replica_term(&service->core->replica);
-    uint32_t bytes = count * (uint32_t)sizeof due[0];
-    struct wire_request *request = service_propose_own(service, WIRE_OP_EXPIRE_LEASES, bytes);
-    if (request == NULL) return; // the machine returns them again after MACHINE_RETRY_NS
-    memcpy(request + 1, due, bytes);
-    core_count(service->core, CONSENSUS_COUNT_EXPIRIES, count);
-}
-
-static void expire_waits(struct service *service, uint64_t time_ns) {
-    struct wire_wait_expiry due[WIRE_VALUE_MAX / sizeof(struct wire_wait_expiry)];
-    uint32_t count =
-        machine_due_waits(service->machine, time_ns, due, (uint32_t)(sizeof due / sizeof due[0]));
-    if (count == 0) return;
-    uint32_t bytes = count * (uint32_t)sizeof due[0];
-    struct wire_request *request = service_propose_own(service, WIRE_OP_EXPIRE_WAITS, bytes);
-    if (request == NULL) return;
-    memcpy(request + 1, due, bytes);
-    core_count(service->core, CONSENSUS_COUNT_EXPIRIES, count);
-}
-
-static void expire_keys(struct service *service, uint64_t time_ns) {
-    uint8_t due[WIRE_VALUE_MAX];
-    uint32_t count, bytes = machine_due_keys(service->machine, time_ns, due, &count);
-    if (count == 0) return;
-    struct wire_request *request = service_propose_own(service, WIRE_OP_EXPIRE_KEYS, bytes);
-    if (request == NULL) return;
-    memcpy(request + 1, due, bytes);
-    core_count(service->core, CONSENSUS_COUNT_EXPIRIES, count);
-}
-
-void service_expire(struct service *service, uint64_t time_ns) {
-    if (machine_next_due(service->machine) > time_ns) return;
-    expire_leases(service, time_ns);
-    expire_waits(service, time_ns);
-    expire_keys(service, time_ns);
-}
+#include "raft_service_internal.h"
 
 // ---------------------------------------------------------------- limits
 
 // A node that has been silent for an election timeout may have restarted with smaller limits.
-static bool has_our_limits(const struct service *service, const struct peer *peer) {
+static bool has_our_limits(const struct raft_service *service, const struct peer *peer) {
     return peer->reported.limits == service->core->limits_mark &&
            service->core->now_ns - peer->reported.heard_ns <= service->core->options.election_ns;
-}
-
-void service_propose_limits(struct service *service) {
-    const struct machine_limits *limits = &service->core->options.limits;
-    struct wire_request *request =
-        service_propose_own(service, WIRE_OP_RAISE_LIMITS, sizeof *limits);
-    if (request == NULL) return; // a later tick tries again
-    memcpy(request + 1, limits, sizeof *limits);
-    core_count(service->core, CONSENSUS_COUNT_LIMITS, 1);
 }
 
 // Larger tables take effect when all nodes have them. A node with smaller ones would have to stop.
 // So an operator raises [limits] on one node after the other, and nothing else is needed after the
 // last restart. A new release may have larger defaults, so they also wait while the level is held.
-static void raise_limits(struct service *service) {
+static void raise_limits(struct raft_service *service) {
     if (!machine_has_spare(service->machine) || membership_level_is_held(service->membership))
         return;
     EACH_MEMBER(service->comms, raft_members(service->raft), member, peer) {
         if (!has_our_limits(service, peer)) return;
     }
-    service_propose_limits(service);
+    service_propose_limits(service->shared);
 }
 
 // ---------------------------------------------------------------- ticks
@@ -90,7 +37,7 @@ static void raise_limits(struct service *service) {
 #define TICK_AFTER_ENTRY_NS (250 * MS_NS)
 
 // The cluster time of the next tick.
-static uint64_t tick_due(const struct service *service) {
+static uint64_t tick_due(const struct raft_service *service) {
     const struct upkeep *upkeep = &service->upkeep;
     uint64_t last_ns = machine_time(service->machine);
     // A tick that was proposed but not applied yet counts as well. But if its time is in the
@@ -108,11 +55,11 @@ static uint64_t tick_due(const struct service *service) {
     return min_u64(due_ns, raft_entry_at(service->raft, first).time_ns + TICK_AFTER_ENTRY_NS);
 }
 
-static void propose_tick(struct service *service, uint64_t time_ns) {
+static void propose_tick(struct raft_service *service, uint64_t time_ns) {
     struct wire_seen seen[WIRE_SEEN_MAX];
     raise_limits(service);
     uint32_t bytes = membership_list_seen(service->membership, seen) * (uint32_t)sizeof seen[0];
-    struct wire_request *request = service_propose_own(service, WIRE_OP_TICK, bytes);
+    struct wire_request *request = service_propose_own(service->shared, WIRE_OP_TICK, bytes);
     if (request == NULL) return;
     memcpy(request + 1, seen, bytes);
     request->applied = machine_applied(service->machine);
@@ -124,11 +71,11 @@ static void propose_tick(struct service *service, uint64_t time_ns) {
 
 // ---------------------------------------------------------------- each round
 
-void service_upkeep(struct service *service) {
+void raft_service_upkeep(struct raft_service *service) {
     if (!raft_leader_ready(service->raft) || service->core->restoring) return;
     uint64_t time_ns = raft_time(service->raft, service->core->now_ns);
-    if (!service->upkeep.level_is_newest) service_raise_level(service);
-    service_expire(service, time_ns);
+    if (!service->upkeep.level_is_newest) raft_service_raise_level(service);
+    service_expire(service->shared, time_ns);
     if (service->upkeep.term != raft_term(service->raft)) { // other leaders may have left work
         service->upkeep.term = raft_term(service->raft);
         service->upkeep.ticked_index =
@@ -137,11 +84,11 @@ void service_upkeep(struct service *service) {
     }
     if (tick_due(service) <= time_ns) propose_tick(service, time_ns);
     if (service->core->now_ns < membership_review_due_ns(service->membership)) return;
-    if (membership_review(service->membership) && service_limit_state(service))
+    if (membership_review(service->membership) && raft_service_limit_state(service))
         core_ask_for_review(service->core);
 }
 
-uint64_t service_upkeep_wake_ns(const struct service *service) {
+uint64_t raft_service_upkeep_wake_ns(const struct raft_service *service) {
     const struct raft *raft = service->raft;
     if (!raft_leader_ready(raft) || service->core->restoring) return UINT64_MAX;
     if (service->upkeep.term != raft_term(raft)) return 0;
@@ -150,6 +97,6 @@ uint64_t service_upkeep_wake_ns(const struct service *service) {
     // A full log takes neither a tick nor a level. An event wakes the stage when there is room
     // again.
     if (!raft_can_propose(raft, 1, sizeof(struct wire_request))) return wake_ns;
-    wake_ns = min_u64(wake_ns, service_level_due_ns(service));
+    wake_ns = min_u64(wake_ns, raft_service_level_due_ns(service));
     return min_u64(wake_ns, raft_local_time(raft, tick_due(service)));
 }

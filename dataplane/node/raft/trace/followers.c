@@ -2,7 +2,7 @@
 #include "trace.h"
 
 static void begin_timer(struct tracer *tracer, uint32_t place, uint16_t id) {
-    struct follower_timing *timing = &tracer->timings.followers[place];
+    struct follower_timing *timing = &tracer->core->timings.followers[place];
     if (atomic_load_explicit(&timing->id, memory_order_relaxed) != id) {
         histogram_clear(&timing->time);
         atomic_store_explicit(&timing->id, id, memory_order_relaxed);
@@ -27,7 +27,7 @@ static void begin_timers(struct tracer *tracer) {
 }
 
 static void check_timer(struct tracer *tracer, uint32_t place) {
-    struct follower_timing *timing = &tracer->timings.followers[place];
+    struct follower_timing *timing = &tracer->core->timings.followers[place];
     uint16_t id = (uint16_t)atomic_load_explicit(&timing->id, memory_order_relaxed);
     uint64_t ns = tracer->core->now_ns - tracer->timers[place].began_ns;
     if (raft_received(tracer->raft, id) < tracer->timers[place].index && ns <= TRACE_GIVE_UP_NS)

@@ -77,9 +77,9 @@ static void give_up_trace(struct tracer *tracer, const struct trace *trace) {
     uint64_t ns = tracer->core->now_ns - trace->began_ns;
     core_count(tracer->core, CONSENSUS_COUNT_TRACES_LOST, 1);
     if (trace->op != 0 && trace->ticks[TRACE_COMMITTED] == 0)
-        histogram_add(&tracer->timings.request, ns);
+        histogram_add(&tracer->core->timings.request, ns);
     if (trace->ticks[TRACE_DURABLE] == 0 && trace->index <= raft_last(tracer->raft))
-        histogram_add(&tracer->timings.disk, ns);
+        histogram_add(&tracer->core->timings.disk, ns);
 }
 
 static void keep_trace(struct tracer *tracer, struct trace *trace) {
@@ -97,7 +97,7 @@ static void keep_trace(struct tracer *tracer, struct trace *trace) {
         out->hop_ns[hop] = (uint32_t)(ns[TRACE_TAKEN + hop] - ns[TRACE_TAKEN + hop - 1]);
     out->hop_ns[WIRE_HOP_REPLICA] = (uint32_t)(ns[TRACE_FOLLOWED] - ns[TRACE_STEPPED]);
     out->hop_ns[WIRE_HOP_DISK] = (uint32_t)(ns[TRACE_DURABLE] - ns[TRACE_STEPPED]);
-    add_timings(&tracer->timings, out);
+    add_timings(&tracer->core->timings, out);
     core_count(tracer->core, CONSENSUS_COUNT_TRACES, 1);
 }
 static_assert(TRACE_ANSWERED - TRACE_TAKEN == (int)WIRE_HOP_ANSWER, "a hop ends with each moment");

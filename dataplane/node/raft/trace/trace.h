@@ -22,7 +22,6 @@
 
 #include "base.h"
 #include "comms/comms.h"
-#include "core/timings.h"
 
 #define TRACE_EVERY_NS  MS_NS
 #define TRACE_LINGER_NS (2 * SECOND_NS)
@@ -84,7 +83,6 @@ struct tracer {
     uint64_t count;                     // finished traces since the node's start
     struct wire_trace kept[TRACE_KEPT]; // the last of them
 
-    struct timings timings;
     uint32_t timed; // followers.c: a bit for each timer that runs
     uint64_t timers_due_ns;
     struct follower_timer timers[WIRE_MEMBERS_MAX];
@@ -100,9 +98,6 @@ static inline bool tracer_is_on(const struct tracer *tracer) {
 }
 static inline bool tracer_is_asked(const struct tracer *tracer) { // by a client
     return tracer->core->now_ns < tracer->until_ns;
-}
-static inline const struct timings *tracer_timings(const struct tracer *tracer) { // for any thread
-    return &tracer->timings;
 }
 static inline bool tracer_is_open(const struct tracer *tracer) {
     return tracer->first != tracer->last;

@@ -1,0 +1,40 @@
+// The state of bft_service.h, and the files that share it:
+//
+//   requests.c  requests, and committed entries
+//   upkeep.c    the primary's own commands
+//   status.c    what this node says about itself and the others
+#ifndef CONCLAVE_NODE_BFT_SERVICE_INTERNAL_H
+#define CONCLAVE_NODE_BFT_SERVICE_INTERNAL_H
+
+#include "bft_service.h"
+#include "serve/serve_protocol.h"
+
+struct bft_upkeep {
+    uint64_t view;          // of the last tick that this node has proposed
+    uint64_t ticked_ns;     // when it did
+    uint64_t next_raise_ns; // no higher level or limits are proposed before this time
+};
+
+struct bft_service {
+    struct service *shared;
+    struct core *core;
+    struct machine *machine;
+    struct comms *comms;
+    struct audit *audit;
+    struct watches *watches;
+    struct snapshots *snapshots;
+    struct order *order;
+    struct bft_upkeep upkeep;
+};
+
+// ---- The hooks (struct service_hooks)
+
+bool bft_service_admit(void *context, uint64_t endpoint, struct wire_request *request,
+                       const struct caller_stamp *caller);
+void bft_service_route(void *context, uint64_t endpoint, const struct wire_request *request);
+void bft_service_health(const void *context, struct wire_health *health);
+struct wire_progress bft_service_progress(const void *context, const struct wire_members *table,
+                                          uint32_t seat);
+bool bft_service_is_silent(const void *context, const struct wire_members *table, uint32_t seat);
+
+#endif

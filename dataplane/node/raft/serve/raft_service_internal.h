@@ -1,0 +1,203 @@
+// The state of raft_service.h, and the files that share it:
+//
+//   requests.c  where each request goes           callers.c      when its sender can be judged
+//   propose.c   commands for the log              hold.c         commands that wait for a snapshot
+//   apply.c     committed entries                 tries.c        tries that wait for kept locks
+//   reads.c     linearizable reads                seek.c         clients that miss their leader
+//   upkeep.c    what a leader proposes by itself  state_limit.c  full disks
+//   level.c     higher feature levels
+#ifndef CONCLAVE_NODE_RAFT_SERVICE_INTERNAL_H
+#define CONCLAVE_NODE_RAFT_SERVICE_INTERNAL_H
+
+#include "raft_service.h"
+#include "serve/serve_protocol.h"
+
+#define OWN_COMMANDS_MAX 6u // commands of the leader itself in a round
+
+struct proposal {
+    uint64_t endpoint; // of the client. 0: the leader's own command
+    const struct wire_request *request;
+};
+
+struct pending_reply {
+    uint64_t index;
+    uint64_t term;
+    uint64_t endpoint;
+};
+
+struct proposals {
+    uint32_t count;     // proposals in this round
+    uint32_t own_count; // the leader's own among them
+    // The clients that get a reply when their entry is applied: by index & pending_mask.
+    struct pending_reply *pending;
+    uint64_t pending_mask;
+    uint64_t pending_term; // the newest term in the table. Followers seldom have to read it
+    struct proposal made[RAFT_EVENTS_MAX]; // in the order of their events
+    _Alignas(8) uint8_t own[OWN_COMMANDS_MAX][WIRE_COMMAND_MAX];
+};
+
+// Commands that have waited fill at most so many events of a round. Other nodes need the rest.
+#define RELEASE_MAX           128u
+#define HELD_BYTES(log_bytes) ((log_bytes) / 16)
+
+struct held_commands {
+    bool holding;        // new commands must wait
+    uint32_t first, end; // offsets in `queue`
+    uint8_t *queue;      // for each command the client's endpoint, then the request
+};
+
+#define TRIES_MAX 256u // that can wait at the same time. The leader refuses more with BUSY
+
+struct waiting_try {
+    uint64_t endpoint; // 0: it has been proposed
+    uint64_t since;    // number of the last applied entry when it arrived
+    uint64_t until_ns;
+    uint64_t quiet_ns; // until then, tries for the same names do not ask the keepers again
+    union {
+        struct wire_request request;
+        uint8_t bytes[WIRE_COMMAND_MAX];
+    } asked;
+};
+
+struct tries {
+    uint32_t count;
+    uint64_t seen; // index of the last applied entry when they were last looked at
+    uint64_t due_ns;
+    struct waiting_try *waiting;
+};
+
+#define READS_MAX 1024u // reads that can wait at the same time. The leader refuses more with BUSY
+
+struct waiting_read {
+    uint64_t endpoint;
+    struct {
+        struct wire_request request;
+        uint8_t text[2 * WIRE_NAME_MAX + 2]; // the name, and a value that is not longer than a name
+    } asked;
+};
+
+struct reads {
+    // A ring. The numbers rise endlessly: first <= ready <= last.
+    uint32_t first;
+    uint32_t ready; // Raft has confirmed all reads before this one
+    uint32_t last;
+    uint64_t index; // entries up to here must be applied before the confirmed reads are answered
+    struct waiting_read *waiting;
+};
+
+struct upkeep {
+    uint64_t term;         // of the last upkeep
+    uint64_t ticked_ns;    // cluster time of the last tick proposed
+    uint64_t ticked_index; // entries up to here need no further tick
+    uint64_t raised_ns;    // when this leader last proposed a higher feature level. 0: never
+    bool level_is_newest;  // the cluster's feature level is the highest that this release knows
+};
+
+struct state_limit {
+    bool proposed;        // a limit, in the last step
+    uint64_t proposed_to; // the log has all proposed limits up to this index
+};
+
+#define SEEKERS_MAX 256u
+
+struct seeker {
+    uint64_t endpoint; // 0: this slot is free
+    uint64_t until_ns;
+    struct wire_request request;
+};
+
+struct seekers {
+    uint16_t leader; // the one that the clients were last told about. 0: none
+    // Slot of the next client. It rises endlessly: a new client replaces the oldest, which asks
+    // again.
+    uint32_t next;
+    struct seeker waiting[SEEKERS_MAX];
+};
+
+struct raft_service {
+    struct service *shared;
+    struct core *core;
+    struct machine *machine;
+    const struct raft *raft;
+    struct comms *comms;
+    struct audit *audit;
+    struct tracer *tracer;
+    struct watches *watches;
+    struct snapshots *snapshots;
+    struct membership *membership;
+
+    uint64_t informed_term; // as its leader, this node has applied all earlier entries
+    uint64_t access_index;  // no later entry has changed roles, identities or revocations
+    uint64_t next_note_ns;  // no WIRE_OP_NOTE_EARLY is proposed before this time
+    struct tries tries;
+    struct reads reads;
+    struct upkeep upkeep;
+    struct state_limit limit;
+    struct held_commands held;
+    struct proposals proposals;
+    struct seekers seekers;
+};
+
+// ---- The hooks for requests (struct service_hooks)
+
+bool raft_service_admit(void *context, uint64_t endpoint, struct wire_request *request,
+                        const struct caller_stamp *caller);
+void raft_service_route(void *context, uint64_t endpoint, const struct wire_request *request);
+void *raft_service_own_command(void *context, uint32_t length);
+
+// ---- requests.c, callers.c and seek.c
+
+void raft_service_answer_locally(struct raft_service *service, uint64_t endpoint,
+                                 const struct wire_request *request);
+// Stamps the requests of a frame for the leader. False: it must not be passed on.
+bool raft_service_stamp_frame(struct raft_service *service, struct packet *packet);
+// Keeps the client's STATUS request until another leader is known. False: answer it now.
+bool raft_service_keep_seeker(struct raft_service *service, uint64_t endpoint,
+                              const struct wire_request *request);
+void raft_service_answer_seekers(struct raft_service *service);
+
+// ---- propose.c, hold.c and tries.c
+
+void raft_service_propose(struct raft_service *service, uint64_t endpoint,
+                          const struct wire_request *request);
+// The same for a command that has waited for its turn (hold.c).
+void raft_service_add_proposal(struct raft_service *service, uint64_t endpoint,
+                               const struct wire_request *request);
+// After raft_step(): remembers the clients whose proposals are in the log, and refuses the others.
+void raft_service_settle_proposals(struct raft_service *service);
+
+// The client that proposed this entry to this leader. 0: none did.
+static inline uint64_t proposer_of(const struct proposals *proposals, uint64_t index,
+                                   uint64_t term) {
+    if (term > proposals->pending_term) return 0;
+    const struct pending_reply *pending = &proposals->pending[index & proposals->pending_mask];
+    return pending->index == index && pending->term == term ? pending->endpoint : 0;
+}
+
+bool raft_service_held_due(const struct raft_service *service); // one could be proposed now
+// False: too many commands wait already.
+bool raft_service_hold(struct raft_service *service, uint64_t endpoint,
+                       const struct wire_request *request);
+// False: the caller proposes it now.
+bool raft_service_delay_try(struct raft_service *service, uint64_t endpoint,
+                            const struct wire_request *request);
+uint64_t raft_service_tries_wake_ns(const struct raft_service *service);
+
+// ---- apply.c and reads.c
+
+bool raft_service_apply_due(const struct raft_service *service);
+void raft_service_queue_read(struct raft_service *service, uint64_t endpoint,
+                             const struct wire_request *request);
+bool raft_service_reads_due(const struct raft_service *service); // some can be answered now
+
+// ---- upkeep.c, level.c and state_limit.c, for a leader
+
+uint64_t raft_service_upkeep_wake_ns(const struct raft_service *service);
+uint64_t raft_service_level_due_ns(const struct raft_service *service);
+void raft_service_raise_level(struct raft_service *service); // if that is due
+void raft_service_confirm_upgrade(struct raft_service *service, uint64_t endpoint,
+                                  const struct wire_request *request);
+// Proposes the limit, or hands over to a node with more space. True: some node lacks space.
+bool raft_service_limit_state(struct raft_service *service);
+
+#endif

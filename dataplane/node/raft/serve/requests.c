@@ -1,0 +1,122 @@
+// Requests of clients become proposals, reads or watches, or are refused.
+#include "raft_service_internal.h"
+
+// Refuses a command that needs a higher feature level than the cluster has. BUSY: this node has not
+// applied all committed entries yet, and one of them may raise the level.
+static uint16_t check_level(const struct raft_service *service,
+                            const struct wire_request *request) {
+    if (machine_level_of(request) <= machine_level(service->machine)) return WIRE_OK;
+    bool behind = !raft_leader_ready(service->raft) || service->core->restoring ||
+                  machine_applied(service->machine) < raft_commit(service->raft);
+    return behind ? WIRE_BUSY : WIRE_BAD_REQUEST;
+}
+
+// False: this node can't act as the leader for the request, and has refused it.
+static bool leads_for(struct raft_service *service, uint64_t endpoint,
+                      const struct wire_request *request) {
+    if (raft_role(service->raft) != WIRE_ROLE_LEADER) {
+        service_refuse(service->shared, endpoint, request, WIRE_NOT_LEADER,
+                       CONSENSUS_COUNT_NOT_LEADER);
+        return false;
+    }
+    uint16_t verdict = check_level(service, request);
+    if (verdict != WIRE_OK)
+        service_refuse(service->shared, endpoint, request, verdict,
+                       verdict == WIRE_BUSY ? CONSENSUS_COUNT_BUSY_LOG
+                                            : CONSENSUS_COUNT_BAD_REQUEST);
+    return verdict == WIRE_OK;
+}
+
+static void take_command(struct raft_service *service, uint64_t endpoint,
+                         const struct wire_request *request) {
+    if (request_wastes_session(request, service->machine))
+        service_refuse(service->shared, endpoint, request, WIRE_FULL,
+                       CONSENSUS_COUNT_SESSIONS_SAVED);
+    else if (!request_is_try(request) || !raft_service_delay_try(service, endpoint, request))
+        raft_service_propose(service, endpoint, request);
+}
+
+static void answer_traces(struct raft_service *service, uint64_t endpoint,
+                          const struct wire_request *request) {
+    struct wire_trace traces[WIRE_VALUE_MAX / sizeof(struct wire_trace)];
+    struct machine_reply reply = {
+        .session = request->session, .sequence = request->sequence, .op = request->op};
+    if (!tracer_is_asked(service->tracer)) audit_action(service->audit, endpoint, request);
+    reply.next_trace = request->first_trace;
+    uint32_t count =
+        tracer_read(service->tracer, &reply.next_trace, traces, sizeof traces / sizeof *traces);
+    comms_send_reply(service->comms, endpoint, &reply, 0, traces, count * (uint32_t)sizeof *traces);
+}
+
+void raft_service_answer_locally(struct raft_service *service, uint64_t endpoint,
+                                 const struct wire_request *request) {
+    if (request->op == WIRE_OP_TRACES)
+        answer_traces(service, endpoint, request);
+    else
+        service_answer_locally(service->shared, endpoint, request);
+}
+
+void raft_service_route(void *context, uint64_t endpoint, const struct wire_request *request) {
+    struct raft_service *service = context;
+    if (!wire_op_is_for_any_node(request->op) && !leads_for(service, endpoint, request)) return;
+    switch ((enum wire_served_by)wire_operation(request->op)->served_by) {
+    case WIRE_BY_LOG:
+        take_command(service, endpoint, request);
+        return;
+    case WIRE_BY_READ:
+        raft_service_queue_read(service, endpoint, request);
+        return;
+    case WIRE_BY_MEMBERS:
+        if (membership_change(service->membership, endpoint, request))
+            raft_service_queue_read(service, endpoint, request);
+        return;
+    case WIRE_BY_BACKUP:
+        service_answer_backup(service->shared, endpoint, request);
+        return;
+    case WIRE_BY_UPGRADE:
+        raft_service_confirm_upgrade(service, endpoint, request);
+        return;
+    case WIRE_BY_WATCH:
+        if (membership_is_removed(service->membership))
+            service_refuse(service->shared, endpoint, request, WIRE_NOT_LEADER,
+                           CONSENSUS_COUNT_NOT_LEADER);
+        else
+            watches_ask(service->watches, endpoint, request);
+        return;
+    case WIRE_BY_NODE:
+    case WIRE_BY_NODE_FOR_ALL:
+        if (!raft_service_keep_seeker(service, endpoint, request))
+            raft_service_answer_locally(service, endpoint, request);
+        return;
+    case WIRE_BY_LEADER_ITSELF: // wire_request_check() has refused it
+        return;
+    }
+}
+
+// A follower that still serves unsealed frames may pass on requests without a stamp.
+void raft_service_take_relayed(struct raft_service *service, struct packet *packet,
+                               uint64_t endpoint) {
+    bool needs_stamp = service->core->options.security.handshakes != NULL &&
+                       !service->core->options.security.accepts_open;
+    uint16_t follower = ((const struct wire_frame *)packet->data)->source;
+    uint32_t offset = 0;
+    for (struct wire_head *head; (head = packet_next_message(packet, &offset)) != NULL;) {
+        const struct caller_stamp caller = {.stamp = head->flags, .follower = follower};
+        head->flags = 0;
+        if (head->type == WIRE_REQUEST && needs_stamp && caller.stamp == 0)
+            service_refuse(service->shared, endpoint, (struct wire_request *)head,
+                           WIRE_UNAUTHENTICATED, CONSENSUS_COUNT_DENIED);
+        else
+            service_take_message(service->shared, head, endpoint,
+                                 caller.stamp != 0 ? &caller : NULL);
+    }
+}
+
+void raft_service_take_frame(struct raft_service *service, struct packet *packet) {
+    const struct wire_frame *frame = (const struct wire_frame *)packet->data;
+    if (frame->flags & WIRE_FRAME_RELAY && comms_can_relay(service->comms) &&
+        raft_service_stamp_frame(service, packet))
+        comms_relay_to_leader(service->comms, packet);
+    else
+        service_take_frame(service->shared, packet);
+}

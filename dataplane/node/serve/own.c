@@ -1,0 +1,79 @@
+// The commands that a leader proposes by itself with either protocol. The protocol decides when.
+#include <string.h>
+
+#include "base.h"
+#include "serve_internal.h"
+
+struct wire_request *service_propose_own(struct service *service, uint16_t op, uint32_t bytes) {
+    uint32_t length = (uint32_t)sizeof(struct wire_request) + PADDED(bytes);
+    struct wire_request *request = service->hooks->own_command(service->context, length);
+    if (request != NULL)
+        *request = (struct wire_request){
+            {WIRE_REQUEST, (uint16_t)length}, .op = op, .value_length = (uint16_t)bytes};
+    return request;
+}
+
+// ---------------------------------------------------------------- deadlines
+
+static void expire_leases(struct service *service, uint64_t time_ns) {
+    struct wire_expiry due[WIRE_VALUE_MAX / sizeof(struct wire_expiry)];
+    uint32_t count =
+        machine_due_leases(service->machine, time_ns, due, (uint32_t)(sizeof due / sizeof due[0]));
+    if (count == 0) return;
+    for (uint32_t i = 0; i < count; i++) due[i].term = replica_term(&service->core->replica);
+    uint32_t bytes = count * (uint32_t)sizeof due[0];
+    struct wire_request *request = service_propose_own(service, WIRE_OP_EXPIRE_LEASES, bytes);
+    if (request == NULL) return; // the machine returns them again after MACHINE_RETRY_NS
+    memcpy(request + 1, due, bytes);
+    core_count(service->core, CONSENSUS_COUNT_EXPIRIES, count);
+}
+
+static void expire_waits(struct service *service, uint64_t time_ns) {
+    struct wire_wait_expiry due[WIRE_VALUE_MAX / sizeof(struct wire_wait_expiry)];
+    uint32_t count =
+        machine_due_waits(service->machine, time_ns, due, (uint32_t)(sizeof due / sizeof due[0]));
+    if (count == 0) return;
+    uint32_t bytes = count * (uint32_t)sizeof due[0];
+    struct wire_request *request = service_propose_own(service, WIRE_OP_EXPIRE_WAITS, bytes);
+    if (request == NULL) return;
+    memcpy(request + 1, due, bytes);
+    core_count(service->core, CONSENSUS_COUNT_EXPIRIES, count);
+}
+
+static void expire_keys(struct service *service, uint64_t time_ns) {
+    uint8_t due[WIRE_VALUE_MAX];
+    uint32_t count, bytes = machine_due_keys(service->machine, time_ns, due, &count);
+    if (count == 0) return;
+    struct wire_request *request = service_propose_own(service, WIRE_OP_EXPIRE_KEYS, bytes);
+    if (request == NULL) return;
+    memcpy(request + 1, due, bytes);
+    core_count(service->core, CONSENSUS_COUNT_EXPIRIES, count);
+}
+
+void service_expire(struct service *service, uint64_t time_ns) {
+    if (machine_next_due(service->machine) > time_ns) return;
+    expire_leases(service, time_ns);
+    expire_waits(service, time_ns);
+    expire_keys(service, time_ns);
+}
+
+// ---------------------------------------------------------------- limits and feature levels
+
+void service_propose_limits(struct service *service) {
+    const struct machine_limits *limits = &service->core->options.limits;
+    struct wire_request *request =
+        service_propose_own(service, WIRE_OP_RAISE_LIMITS, sizeof *limits);
+    if (request == NULL) return; // a later tick tries again
+    memcpy(request + 1, limits, sizeof *limits);
+    core_count(service->core, CONSENSUS_COUNT_LIMITS, 1);
+}
+
+bool service_propose_level(struct service *service, uint32_t to) {
+    struct wire_level level = {core_random(service->core), service->core->options.first_number};
+    struct wire_request *request = service_propose_own(service, WIRE_OP_RAISE_LEVEL, sizeof level);
+    if (request == NULL) return false;
+    request->level = to;
+    memcpy(request + 1, &level, sizeof level);
+    core_count(service->core, CONSENSUS_COUNT_LEVELS, 1);
+    return true;
+}
