@@ -39,7 +39,7 @@ static bool open_parts(struct stage_consensus *stage, const struct consensus_lin
     stage->tracer = tracer_open(core, comms, raft, machine, links->port_traced, error);
     if (stage->audit == NULL || stage->tracer == NULL) return false;
     watches_connect(stage->watches, comms);
-    stage->snapshots = snapshots_open(core, comms, stage->writer, raft, machine, error);
+    stage->snapshots = snapshots_open(core, comms, stage->writer, machine, error);
     return stage->snapshots != NULL && stage->protocol->open_parts(stage, error);
 }
 

@@ -3,7 +3,7 @@
 // times as large as the state, and is replaced before a follower has received it. Progress is
 // promised only for a real node's settings, so the nodes get those when the world has healed.
 #include "sim_disk.h"
-#include "snapshot/snapshot_internal.h"
+#include "snapshot/snapshot_protocol.h"
 
 // As in dataplane/daemon/host.c, for the smallest log of a life.
 #define REAL_PERCENT 200u
@@ -36,9 +36,10 @@ void __wrap_snapshot_submit(struct snapshots *snapshots, struct store_request *r
     const struct sim_machine *machine = snapshots->core->options.clock_context;
     uint64_t state_bytes =
         max_u64(snapshots_room_kib(snapshots) * 1024ull, machine_state_bytes(snapshots->machine));
+    bool from_leader = snapshots->core->replica.raft != NULL && snapshots->job != JOB_TAKE;
     if (machine->disk != NULL)
         ((struct sim_disk *)machine->disk)->need_not_fit =
-            snapshots->receiver.peer != 0 && id->bytes > machine_part_bytes_max(state_bytes);
+            from_leader && id->bytes > machine_part_bytes_max(state_bytes);
     __real_snapshot_submit(snapshots, request, id, offset, final);
 }
 // NOLINTEND(bugprone-reserved-identifier)

@@ -78,8 +78,10 @@ static bool open_core(struct stage_consensus *stage, const struct store_recovere
 
 static bool open_own_parts(struct stage_consensus *stage, char error[256]) {
     stage->order = order_open(&stage->core, stage->comms, stage->machine, error);
-    if (stage->order == NULL || !checkpoints_open(stage->snapshots, error)) return false;
-    const struct bft_service_parts parts = {.order = stage->order};
+    stage->checkpoints = checkpoints_open(stage, error);
+    if (stage->order == NULL || stage->checkpoints == NULL) return false;
+    const struct bft_service_parts parts = {.order = stage->order,
+                                            .checkpoints = stage->checkpoints};
     stage->bft_service = bft_service_open(stage, &parts, error);
     return stage->bft_service != NULL;
 }
@@ -106,7 +108,7 @@ static void start(struct stage_consensus *stage, struct store *store,
                   const struct store_recovered *found) {
     bft_start(stage->core.replica.bft, stage->core.now_ns);
     comms_begin(stage->comms);
-    checkpoints_begin(stage->snapshots, &stage->checkpoint);
+    checkpoints_begin(stage->checkpoints, &stage->checkpoint);
 }
 
 // ---------------------------------------------------------------- receiving
@@ -120,7 +122,7 @@ static void take_message(struct stage_consensus *stage, struct peer *peer, uint3
     } else if (head->type == WIRE_BFT_COPY) {
         order_on_copy(stage->order, seat, (const struct wire_bft_copy *)head);
     } else if (head->type == WIRE_BFT_OFFER || head->type == WIRE_BFT_CHUNK) {
-        checkpoints_on_message(stage->snapshots, seat, head);
+        checkpoints_on_message(stage->checkpoints, seat, head);
     } else if (head->type == WIRE_REPORT) {
         reports_on_message(&stage->reports, peer, head);
     } else if (head->type == WIRE_PROBE) {
@@ -192,7 +194,7 @@ static void take_command(struct stage_consensus *stage) {
 
 static uint32_t poll_round(struct stage_consensus *stage) {
     struct core *core = &stage->core;
-    uint32_t work = writer_collect(stage->writer, checkpoints_completed, stage->snapshots);
+    uint32_t work = writer_collect(stage->writer, checkpoints_completed, stage->checkpoints);
     if (core->failure != NULL) return work;
     take_command(stage);
     uint32_t received = receive(stage);
@@ -200,13 +202,14 @@ static uint32_t poll_round(struct stage_consensus *stage) {
     work += received + step(stage);
     work += propose_and_vote(stage);
     comms_flush(stage->comms);
-    work += writer_persist_batches(stage->writer, snapshots_log_rules(stage->snapshots));
+    work += writer_persist_batches(
+        stage->writer, (struct writer_rules){checkpoints_replace_log(stage->checkpoints)});
     uint32_t applied = bft_service_apply(stage->bft_service);
     if (applied > 0) watches_note_past(stage->watches, bft_last(core->replica.bft));
     work += applied + bft_service_send_proofs(stage->bft_service) +
             watches_answer(stage->watches, false);
     bool restoring = core->restoring;
-    work += checkpoints_step(stage->snapshots, work > 0);
+    work += checkpoints_step(stage->checkpoints, work > 0);
     stage->has_more = applied > 0 || restoring != core->restoring;
     comms_probe_seats(stage->comms);
     service_search_waits(stage->service);
@@ -219,7 +222,7 @@ static uint64_t round_wake_ns(const struct stage_consensus *stage) {
     uint64_t wake_ns =
         min_u64(bft_wake_ns(stage->core.replica.bft), bft_service_wake_ns(stage->bft_service));
     return min_u64(min_u64(wake_ns, order_wake_ns(stage->order)),
-                   checkpoints_wake_ns(stage->snapshots));
+                   checkpoints_wake_ns(stage->checkpoints));
 }
 
 static const char *check_parts(const struct stage_consensus *stage) {

@@ -64,7 +64,7 @@ static bool decode_message(struct stage_consensus *stage, struct peer *peer,
         m->snapshot.last_index = in->last_index;
         m->snapshot.last_term = in->last_term;
         m->snapshot.context = in->context;
-        snapshots_keep_chunk(stage->snapshots, head, m->peer);
+        raft_snapshots_keep_chunk(stage->raft_snapshots, head, m->peer);
         return true;
     }
     case WIRE_SNAPSHOT_REPLY: {
@@ -72,7 +72,7 @@ static bool decode_message(struct stage_consensus *stage, struct peer *peer,
         m->term = in->term;
         m->snapshot.last_index = in->last_index;
         m->snapshot.context = in->context;
-        snapshots_keep_chunk(stage->snapshots, head, m->peer);
+        raft_snapshots_keep_chunk(stage->raft_snapshots, head, m->peer);
         return true;
     }
     default:

@@ -59,8 +59,10 @@ static bool open_core(struct stage_consensus *stage, const struct store_recovere
 static bool open_own_parts(struct stage_consensus *stage, char error[256]) {
     stage->membership = membership_open(&stage->core, stage->comms, stage->audit, stage->raft,
                                         stage->machine, error);
-    if (stage->membership == NULL) return false;
+    stage->raft_snapshots = raft_snapshots_open(stage, error);
+    if (stage->membership == NULL || stage->raft_snapshots == NULL) return false;
     const struct raft_service_parts parts = {.tracer = stage->tracer,
+                                             .snapshots = stage->raft_snapshots,
                                              .membership = stage->membership};
     stage->raft_service = raft_service_open(stage, &parts, error);
     return stage->raft_service != NULL;
@@ -130,7 +132,7 @@ static void learn_birth(struct stage_consensus *stage) {
 static uint32_t poll_round(struct stage_consensus *stage) {
     if (tracer_round_due(stage->tracer, stage->core.now_ns)) tracer_begin_round(stage->tracer);
 
-    uint32_t work = writer_collect(stage->writer, snapshots_completed, stage->snapshots);
+    uint32_t work = writer_collect(stage->writer, raft_snapshots_completed, stage->raft_snapshots);
     take_command(stage);
     raft_service_upkeep(stage->raft_service);
     raft_service_release_held(stage->raft_service);
@@ -147,8 +149,9 @@ static uint32_t poll_round(struct stage_consensus *stage) {
     raft_service_stepped(stage->raft_service);
     send_raft_messages(stage); // before this node's own write begins (thesis 10.2.1)
     comms_flush(stage->comms);
-    uint32_t writes = writer_persist(stage->writer, snapshots_log_rules(stage->snapshots));
-    snapshots_stepped(stage->snapshots);
+    uint32_t writes =
+        writer_persist(stage->writer, raft_snapshots_log_rules(stage->raft_snapshots));
+    raft_snapshots_stepped(stage->raft_snapshots);
 
     uint32_t applied =
         raft_service_apply(stage->raft_service, writes + stage->core.effects.message_count > 0);
@@ -157,7 +160,7 @@ static uint32_t poll_round(struct stage_consensus *stage) {
     if (stage->core.birth == 0 || stage->core.founder) learn_birth(stage);
     work += raft_service_answer_reads(stage->raft_service);
     work += watches_answer(stage->watches, raft_role(stage->raft) == WIRE_ROLE_LEADER);
-    work += snapshots_step(stage->snapshots, work > 0);
+    work += raft_snapshots_step(stage->raft_snapshots, work > 0);
     work += membership_step(stage->membership);
     if (stage->core.effects.heartbeat) comms_probe_paths(stage->comms);
     work += snapshots_scrub(stage->snapshots);
@@ -172,16 +175,16 @@ static uint32_t poll_round(struct stage_consensus *stage) {
 
 static uint64_t round_wake_ns(const struct stage_consensus *stage) {
     if (stage->core.event_count > 0 ||
-        writer_is_due(stage->writer, snapshots_log_rules(stage->snapshots)))
+        writer_is_due(stage->writer, raft_snapshots_log_rules(stage->raft_snapshots)))
         return 0;
     uint64_t wake_ns =
         min_u64(raft_wake_ns(stage->raft), raft_service_wake_ns(stage->raft_service));
     wake_ns = min_u64(wake_ns, membership_wake_ns(stage->membership));
-    return min_u64(wake_ns, snapshots_wake_ns(stage->snapshots));
+    return min_u64(wake_ns, raft_snapshots_wake_ns(stage->raft_snapshots));
 }
 
 static const char *check_parts(const struct stage_consensus *stage) {
-    const char *broken = snapshots_check(stage->snapshots);
+    const char *broken = raft_snapshots_check(stage->raft_snapshots);
     if (broken == NULL) broken = membership_check(stage->membership);
     return broken != NULL ? broken : raft_service_check(stage->raft_service);
 }

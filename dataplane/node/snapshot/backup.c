@@ -100,15 +100,14 @@ static bool announce_stream(struct snapshots *snapshots, uint64_t endpoint,
     struct snapshot_backup *backup = &snapshots->backup;
     uint64_t number = machine_number(snapshots->machine),
              applied = machine_applied(snapshots->machine);
-    if ((snapshots->raft != NULL && !raft_leader_ready(snapshots->raft)) ||
-        snapshots->core->restoring || request->revision > number)
+    if (!snapshots->hooks->may_begin_backup(snapshots->context) || snapshots->core->restoring ||
+        request->revision > number)
         return false;
     uint64_t index = applied - min_u64(number - request->revision, applied - 1);
     if (index > backup->wanted) backup->wanted = index;
     if (snapshots->newest.index < index || !snapshot_stream_stays(snapshots)) return false;
     if (backup->stream == 0) {
-        backup->stream = snapshots->checkpoints != NULL ? checkpoint_stream_id(snapshots)
-                                                        : core_random(snapshots->core);
+        backup->stream = snapshots->hooks->new_stream_id(snapshots->context);
         backup->block_bytes = 0;
         backup->mask.next = backup->mask.count = 0;
     }

@@ -49,9 +49,6 @@ static void finish_restore(struct snapshots *snapshots) {
     snapshots->needs_whole = false;
     snapshots->job = JOB_NONE;
     snapshots->core->restoring = false;
-    if (snapshots->raft != NULL)
-        core_add_event(snapshots->core, RAFT_EVENT_MEMBERS_RESTORED)->members =
-            machine_members(snapshots->machine);
 }
 
 uint64_t snapshot_restore_wake_ns(const struct snapshots *snapshots) {

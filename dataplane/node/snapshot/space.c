@@ -55,8 +55,7 @@ static uint32_t room_kib_when_short(struct snapshot_space *space, uint64_t state
 uint64_t snapshots_reserve_space(struct snapshots *snapshots, struct store *store,
                                  uint64_t state_bytes) {
     struct snapshot_space *space = &snapshots->space;
-    // Trimming needs a snapshot at a time of its own choice.
-    if (snapshots->checkpoints == NULL) snapshot_trim_tend(snapshots, store, state_bytes);
+    snapshots->hooks->trim(snapshots->context, store, state_bytes);
     uint64_t packed = space->packed_bytes, enough = file_bytes(space, state_bytes, packed, 1);
     uint64_t wanted = max_u64(enough, snapshot_space_wanted(space, state_bytes, packed));
     if (space->reserved < enough) reserve(space, store, enough, wanted);

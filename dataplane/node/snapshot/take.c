@@ -16,17 +16,14 @@ static enum store_part kind_of(struct machine_part part) {
     return part.ends_merge ? STORE_PART_MERGE_END : STORE_PART_DELTA;
 }
 
-bool snapshot_is_read(const struct snapshots *snapshots) {
-    return snapshot_send_has_progress(snapshots) || snapshot_backup_runs(snapshots);
-}
-
-void snapshot_take_begin(struct snapshots *snapshots, bool whole) {
+void snapshot_take_begin(struct snapshots *snapshots, struct snapshot_terms terms) {
     struct snapshot_taker *t = &snapshots->taker;
     uint64_t index = machine_applied(snapshots->machine);
-    struct machine_merging rules = {
-        snapshots->core->options.merge_bytes, snapshots->core->options.merge_percent,
-        .postpone = snapshot_is_read(snapshots) && !snapshots->space.snapshot_failed};
-    whole |= snapshots->needs_whole || snapshots->unreadable || snapshots->core->options.memory;
+    struct machine_merging rules = {snapshots->core->options.merge_bytes,
+                                    snapshots->core->options.merge_percent,
+                                    .postpone = terms.is_read && !snapshots->space.snapshot_failed};
+    bool whole = terms.whole || snapshots->needs_whole || snapshots->unreadable ||
+                 snapshots->core->options.memory;
     snapshot_space_plan_part(snapshots, &rules);
     snapshots->job = JOB_TAKE;
     t->id = (struct snapshot_id){index, replica_term_at(&snapshots->core->replica, index),
@@ -34,7 +31,6 @@ void snapshot_take_begin(struct snapshots *snapshots, bool whole) {
     t->part = kind_of(machine_snapshot_begin(snapshots->machine, whole ? NULL : &rules));
     t->slice_bytes = 0;
     t->failed = false;
-    snapshot_pace_begin(snapshots);
 }
 
 static void submit_filled(struct snapshots *snapshots, bool final) {
@@ -55,7 +51,7 @@ void snapshot_take_finish(struct snapshots *snapshots) {
 uint32_t snapshot_take_slice(struct snapshots *snapshots) {
     uint8_t *slice = snapshots->taker.slice;
     uint32_t length = machine_snapshot_read(snapshots->machine, slice, SNAPSHOT_SLICE_BYTES);
-    if (snapshots->checkpoints != NULL) checkpoint_hash_slice(snapshots, slice, length);
+    snapshots->hooks->took_slice(snapshots->context, slice, length);
     return length;
 }
 
@@ -71,8 +67,6 @@ static void write_slice(struct snapshots *snapshots) {
     }
     if (t->slice_bytes == 0) {
         machine_snapshot_end(snapshots->machine);
-        if (snapshots->checkpoints == NULL)
-            snapshot_take_finish(snapshots); // those wait for other nodes
         return;
     }
     uint32_t room = STORE_BATCH_BYTES - t->filling->bytes;
@@ -96,8 +90,9 @@ uint32_t snapshot_take_step(struct snapshots *snapshots, bool busy) {
     uint32_t round = ++snapshots->taker.rounds;
     bool is_awaited = snapshots->core->options.memory; // such a node takes one only on demand
     if (!busy || is_awaited || round % BUSY_ROUNDS == 0) write_slice(snapshots);
-    for (uint32_t i = 1;
-         i < SLICES_MAX && snapshot_take_wake_ns(snapshots) == 0 && snapshot_lags(snapshots); i++)
+    for (uint32_t i = 1; i < SLICES_MAX && snapshot_take_wake_ns(snapshots) == 0 &&
+                         snapshots->hooks->lags(snapshots->context);
+         i++)
         write_slice(snapshots);
     return round % 2;
 }

@@ -67,6 +67,8 @@ struct stage_consensus {
     struct snapshots *snapshots;
     struct membership *membership;
     struct service *service;
+    struct raft_snapshots *raft_snapshots;
+    struct checkpoints *checkpoints;
     struct raft_service *raft_service;
     struct bft_service *bft_service;
     struct reports reports;

@@ -44,7 +44,7 @@ struct bft_service *bft_service_open(struct stage_consensus *stage,
                                     .comms = stage->comms,
                                     .audit = stage->audit,
                                     .watches = stage->watches,
-                                    .snapshots = stage->snapshots,
+                                    .checkpoints = parts->checkpoints,
                                     .order = parts->order};
     service_set_hooks(stage->service, &hooks, service);
     return service;

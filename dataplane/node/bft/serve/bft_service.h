@@ -8,12 +8,12 @@
 
 #include "bft/order/order.h"
 #include "bft/snapshot/checkpoint.h"
-#include "stage/stage_consensus.h"
 
 #define BFT_SERVICE_TICK_NS MACHINE_TICK_NS
 
 struct bft_service_parts { // beside those of the stage
     struct order *order;
+    struct checkpoints *checkpoints;
 };
 
 struct bft_service;

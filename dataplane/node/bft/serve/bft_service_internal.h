@@ -22,7 +22,7 @@ struct bft_service {
     struct comms *comms;
     struct audit *audit;
     struct watches *watches;
-    struct snapshots *snapshots;
+    struct checkpoints *checkpoints;
     struct order *order;
     struct bft_upkeep upkeep;
 };

@@ -194,13 +194,14 @@ static bool apply_entry(struct bft_service *service, uint64_t index) {
     }
     if (entry.type == RAFT_ENTRY_COMMAND) answer_command(service, index, entry.data, &reply);
     if (entry.type == BFT_ENTRY_READ) answer_read(service, entry.data);
-    if (entry.type == BFT_ENTRY_CHECKPOINT) checkpoints_note_asked(service->snapshots);
+    if (entry.type == BFT_ENTRY_CHECKPOINT) checkpoints_note_asked(service->checkpoints);
     return entry.type != BFT_ENTRY_CHECKPOINT && reply.op != WIRE_OP_EXPIRE_KEYS;
 }
 
 uint32_t bft_service_apply(struct bft_service *service) {
     uint64_t next = machine_applied(service->machine) + 1;
-    uint64_t last = min_u64(checkpoints_apply_limit(service->snapshots), next + BFT_BATCH_ENTRIES);
+    uint64_t last =
+        min_u64(checkpoints_apply_limit(service->checkpoints), next + BFT_BATCH_ENTRIES);
     uint32_t applied = 0;
     for (bool more = service->core->failure == NULL; more && next <= last; next++, applied++) {
         if (applied % MACHINE_WARM_MAX == 0) service_prefetch_entries(service->shared, next, last);

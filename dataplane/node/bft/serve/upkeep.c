@@ -26,7 +26,7 @@ static void propose_raises(struct bft_service *service) {
 
 static void propose_tick(struct bft_service *service, uint64_t time_ns) {
     propose_raises(service);
-    if (time_ns >= checkpoints_wanted_ns(service->snapshots))
+    if (time_ns >= checkpoints_wanted_ns(service->checkpoints))
         (void)order_own_entry(service->order, BFT_ENTRY_CHECKPOINT, 0);
     core_count(service->core, CONSENSUS_COUNT_TICKS,
                service_propose_own(service->shared, WIRE_OP_TICK, 0) != NULL);
@@ -37,7 +37,7 @@ static void propose_tick(struct bft_service *service, uint64_t time_ns) {
 static uint64_t tick_due_ns(const struct bft_service *service) {
     const struct bft *bft = service->core->replica.bft;
     uint64_t ticked_ns = service->upkeep.ticked_ns,
-             wanted_ns = bft_local_time(bft, checkpoints_wanted_ns(service->snapshots));
+             wanted_ns = bft_local_time(bft, checkpoints_wanted_ns(service->checkpoints));
     if (service->upkeep.view != bft_view(bft)) return 0;
     return min_u64(ticked_ns + BFT_SERVICE_TICK_NS, max_u64(ticked_ns + AGAIN_NS, wanted_ns));
 }
@@ -73,7 +73,7 @@ void bft_service_upkeep(struct bft_service *service) {
 
 // A backup looks with each heartbeat.
 uint64_t bft_service_wake_ns(const struct bft_service *service) {
-    if (checkpoints_apply_limit(service->snapshots) > machine_applied(service->machine)) return 0;
+    if (checkpoints_apply_limit(service->checkpoints) > machine_applied(service->machine)) return 0;
     if (notary_is_busy(service->core->options.bft.notary))
         return 0; // its thread can't wake this one
     uint64_t wake_ns = service_search_wake_ns(service->shared);

@@ -5,14 +5,8 @@
 
 static_assert(sizeof(struct bft_point) == MACHINE_LABEL_BYTES, "the snapshot carries its point");
 
-bool checkpoints_open(struct snapshots *snapshots, char error[256]) {
-    snapshots->checkpoints = core_take(snapshots->core, sizeof *snapshots->checkpoints, error);
-    return snapshots->checkpoints != NULL;
-}
-
-void checkpoints_begin(struct snapshots *snapshots, const struct bft_checkpoint *loaded) {
-    struct checkpoints *checkpoints = snapshots->checkpoints;
-    checkpoints->own = &checkpoints->offers[snapshots->core->replica.seat];
+void checkpoints_begin(struct checkpoints *checkpoints, const struct bft_checkpoint *loaded) {
+    checkpoints->own = &checkpoints->offers[checkpoints->core->replica.seat];
     *checkpoints->own =
         (struct wire_bft_offer){{WIRE_BFT_OFFER, sizeof *checkpoints->own}, *loaded, {*loaded}};
     checkpoints->last = loaded->point;
@@ -21,99 +15,73 @@ void checkpoints_begin(struct snapshots *snapshots, const struct bft_checkpoint 
 
 // ---------------------------------------------------------------- when
 
-static const struct bft_point *next_point(const struct snapshots *snapshots) {
-    const struct checkpoints *checkpoints = snapshots->checkpoints;
-    return bft_next_checkpoint(snapshots->core->replica.bft, &checkpoints->last,
+static const struct bft_point *next_point(const struct checkpoints *checkpoints) {
+    return bft_next_checkpoint(checkpoints->core->replica.bft, &checkpoints->last,
                                checkpoints->asked);
 }
 
 // The log has room to leave out one checkpoint. The state then stays at the next one until that is stored.
-static bool must_stay(const struct snapshots *snapshots) {
-    return snapshots->checkpoints->failures +
-               (snapshots->job == JOB_TAKE && !snapshots->taker.failed) >
+static bool must_stay(const struct checkpoints *checkpoints) {
+    return checkpoints->failures +
+               (checkpoints->shared->job == JOB_TAKE && !checkpoints->shared->taker.failed) >
            1;
 }
 
-uint64_t checkpoints_apply_limit(const struct snapshots *snapshots) {
-    if (snapshots->core->restoring || snapshots->checkpoints->diverged || must_stay(snapshots))
-        return 0;
-    const struct bft_point *next = next_point(snapshots);
-    return next != NULL ? next->index : bft_commit(snapshots->core->replica.bft);
+uint64_t checkpoints_apply_limit(const struct checkpoints *checkpoints) {
+    if (checkpoints->core->restoring || checkpoints->diverged || must_stay(checkpoints)) return 0;
+    const struct bft_point *next = next_point(checkpoints);
+    return next != NULL ? next->index : bft_commit(checkpoints->core->replica.bft);
 }
 
 // The cluster time from which a primary may ask for another one. A liar must not keep the nodes busy with them.
-static uint64_t pause_end_ns(const struct snapshots *snapshots) {
-    const struct bft_point *last = &snapshots->checkpoints->last;
+static uint64_t pause_end_ns(const struct checkpoints *checkpoints) {
+    const struct bft_point *last = &checkpoints->last;
     if (last->index == 0) return 0;
-    return last->time_ns + SECOND_NS + machine_state_bytes(snapshots->machine) * PAUSE_NS_PER_BYTE;
+    return last->time_ns + SECOND_NS +
+           machine_state_bytes(checkpoints->machine) * PAUSE_NS_PER_BYTE;
 }
 
-void checkpoints_note_asked(struct snapshots *snapshots) {
-    struct checkpoints *checkpoints = snapshots->checkpoints;
-    if (machine_time(snapshots->machine) >= pause_end_ns(snapshots))
-        checkpoints->asked = machine_applied(snapshots->machine);
+void checkpoints_note_asked(struct checkpoints *checkpoints) {
+    if (machine_time(checkpoints->machine) >= pause_end_ns(checkpoints))
+        checkpoints->asked = machine_applied(checkpoints->machine);
 }
 
-uint64_t checkpoints_wanted_ns(const struct snapshots *snapshots) {
-    bool wanted =
-        snapshots->unreadable ||
-        max_u64(snapshots->backup.wanted, snapshots->scrub.wanted) > snapshots->newest.index;
-    if (!wanted || snapshots->job != JOB_NONE) return UINT64_MAX;
-    return pause_end_ns(snapshots);
+uint64_t checkpoints_wanted_ns(const struct checkpoints *checkpoints) {
+    bool wanted = checkpoints->shared->unreadable ||
+                  max_u64(checkpoints->shared->backup.wanted, checkpoints->shared->scrub.wanted) >
+                      checkpoints->shared->newest.index;
+    if (!wanted || checkpoints->shared->job != JOB_NONE) return UINT64_MAX;
+    return pause_end_ns(checkpoints);
 }
 
 // NULL: the state is not at a checkpoint that still has to be taken.
-static const struct bft_point *point_to_take(const struct snapshots *snapshots) {
-    if (snapshots->checkpoints->diverged) return NULL;
+static const struct bft_point *point_to_take(const struct checkpoints *checkpoints) {
+    if (checkpoints->diverged) return NULL;
     const struct bft_point *point =
-        must_stay(snapshots) ? &snapshots->checkpoints->last : next_point(snapshots);
-    return point != NULL && point->index == machine_applied(snapshots->machine) ? point : NULL;
+        must_stay(checkpoints) ? &checkpoints->last : next_point(checkpoints);
+    return point != NULL && point->index == machine_applied(checkpoints->machine) ? point : NULL;
 }
 
-bool checkpoint_holds_up_entries(const struct snapshots *snapshots) {
-    return point_to_take(snapshots) != NULL;
+static bool holds_up_entries(const struct checkpoints *checkpoints) {
+    return point_to_take(checkpoints) != NULL;
 }
 
 // ---------------------------------------------------------------- taking
 
-static void begin_taking(struct snapshots *snapshots, const struct bft_point *point) {
-    struct checkpoints *checkpoints = snapshots->checkpoints;
+static void begin_taking(struct checkpoints *checkpoints, const struct bft_point *point) {
     checkpoints->last = *point;
     checkpoints->asked = UINT64_MAX;
     checkpoints->hashed_bytes = 0;
     cipher_hash_begin(&checkpoints->hash);
-    machine_set_label(snapshots->machine, point);
-    snapshot_take_begin(snapshots, true);
-    (void)core_add_bft_event(snapshots->core, BFT_EVENT_RECORD_COMMIT);
-}
-
-void checkpoint_hash_slice(struct snapshots *snapshots, const void *bytes, uint32_t length) {
-    struct checkpoints *checkpoints = snapshots->checkpoints;
-    struct bft_checkpoint *hashed = checkpoints->own->hashed;
-    cipher_hash_add(&checkpoints->hash, bytes, length);
-    checkpoints->hashed_bytes += length;
-    if (length > 0) return;
-    if (hashed[0].point.index != checkpoints->last.index) hashed[1] = hashed[0];
-    hashed[0] = (struct bft_checkpoint){checkpoints->last, checkpoints->hashed_bytes};
-    cipher_hash_end(&checkpoints->hash, hashed[0].digest);
-    checkpoints->offer_ns = 0;
-}
-
-bool checkpoint_stream_stays(const struct snapshots *snapshots) {
-    return !snapshots->checkpoints->replaces && !snapshots->checkpoints->diverged;
-}
-
-uint64_t checkpoint_stream_id(const struct snapshots *snapshots) {
-    uint64_t id;
-    memcpy(&id, snapshots->checkpoints->own->stored.digest, sizeof id);
-    return id | 1;
+    machine_set_label(checkpoints->machine, point);
+    snapshot_take_begin(checkpoints->shared, (struct snapshot_terms){.whole = true});
+    (void)core_add_bft_event(checkpoints->core, BFT_EVENT_RECORD_COMMIT);
 }
 
 // Only then is it certain that f + 1 correct nodes will vouch for it. The commit alone is not enough, because a liar can
 // keep some of them at the previous checkpoint.
-static bool is_stable(const struct snapshots *snapshots) {
-    const struct checkpoints *checkpoints = snapshots->checkpoints;
-    const struct replica *replica = &snapshots->core->replica;
+static bool is_stable(const struct checkpoints *checkpoints) {
+    const struct replica *replica = &checkpoints->core->replica;
     uint32_t hashed = 0;
     for (uint32_t seat = 0; seat < replica->seats.count; seat++)
         hashed += checkpoints->offers[seat].hashed[0].point.index >= checkpoints->last.index;
@@ -122,39 +90,40 @@ static bool is_stable(const struct snapshots *snapshots) {
 }
 
 // Whoever reads the old one gets time until the next one is due. A liar could read for ever, so a backup waits less.
-static void finish_taking(struct snapshots *snapshots) {
-    struct checkpoints *checkpoints = snapshots->checkpoints;
-    const struct core *core = snapshots->core;
-    bool awaited = snapshots->backup.wanted > snapshots->newest.index;
+static void finish_taking(struct checkpoints *checkpoints) {
+    const struct core *core = checkpoints->core;
+    bool awaited = checkpoints->shared->backup.wanted > checkpoints->shared->newest.index;
     bool is_sent = core->now_ns < checkpoints->asked_ns + core->options.election_ns;
-    bool is_read = awaited ? is_sent && machine_time(snapshots->machine) < pause_end_ns(snapshots)
-                           : is_sent || snapshot_backup_runs(snapshots);
-    if (snapshots->taker.filling == NULL || machine_snapshot_active(snapshots->machine) ||
-        !is_stable(snapshots) || (is_read && !checkpoint_holds_up_entries(snapshots)))
+    bool is_read = awaited
+                       ? is_sent && machine_time(checkpoints->machine) < pause_end_ns(checkpoints)
+                       : is_sent || snapshot_backup_runs(checkpoints->shared);
+    if (checkpoints->shared->taker.filling == NULL ||
+        machine_snapshot_active(checkpoints->machine) || !is_stable(checkpoints) ||
+        (is_read && !holds_up_entries(checkpoints)))
         return;
     checkpoints->replaces = true;
-    snapshot_take_finish(snapshots);
+    snapshot_take_finish(checkpoints->shared);
 }
 
-void checkpoint_stored(struct snapshots *snapshots, const struct bft_checkpoint *checkpoint) {
-    struct checkpoints *checkpoints = snapshots->checkpoints;
+void checkpoint_stored(struct checkpoints *checkpoints, const struct bft_checkpoint *checkpoint) {
     checkpoints->own->stored = *checkpoint;
     checkpoints->failures = 0;
     checkpoints->offer_ns = 0;
-    core_add_bft_event(snapshots->core, BFT_EVENT_CHECKPOINT)->point = checkpoint->point;
+    core_add_bft_event(checkpoints->core, BFT_EVENT_CHECKPOINT)->point = checkpoint->point;
 }
 
 // Other nodes need this one's word on the digest, even if its disk is full.
-static void on_written(struct snapshots *snapshots, struct store_request *request) {
-    struct snapshot_taker *taker = &snapshots->taker;
+static void on_written(struct checkpoints *checkpoints, struct store_request *request) {
+    struct snapshot_taker *taker = &checkpoints->shared->taker;
     if (request->status != 0 && !taker->failed) {
-        snapshots->checkpoints->failures++;
-        while (machine_snapshot_active(snapshots->machine) && snapshot_take_slice(snapshots) > 0)
+        checkpoints->failures++;
+        while (machine_snapshot_active(checkpoints->machine) &&
+               snapshot_take_slice(checkpoints->shared) > 0)
             continue;
     }
     if (request->status == 0 && request->snapshot.final)
-        checkpoint_stored(snapshots, &snapshots->checkpoints->own->hashed[0]);
-    snapshot_take_written(snapshots, request);
+        checkpoint_stored(checkpoints, &checkpoints->own->hashed[0]);
+    snapshot_take_written(checkpoints->shared, request);
 }
 
 // ---------------------------------------------------------------- comparing
@@ -170,86 +139,159 @@ uint32_t checkpoint_vouchers(const struct checkpoints *checkpoints,
     return count;
 }
 
-static void compare(struct snapshots *snapshots, const struct bft_checkpoint *theirs) {
-    struct checkpoints *checkpoints = snapshots->checkpoints;
+static void compare(struct checkpoints *checkpoints, const struct bft_checkpoint *theirs) {
     const struct bft_checkpoint *own = &checkpoints->own->hashed[0];
     if (own->bytes == 0 || checkpoints->diverged ||
         !bft_point_equals(&own->point, &theirs->point) || memcmp(own, theirs, sizeof *own) == 0 ||
         checkpoint_vouchers(checkpoints, theirs) <=
-            bft_faults_of(snapshots->core->replica.seats.count))
+            bft_faults_of(checkpoints->core->replica.seats.count))
         return;
     checkpoints->diverged = true;
-    core_count_order(snapshots->core, ORDER_COUNT_DIVERGED);
+    core_count_order(checkpoints->core, ORDER_COUNT_DIVERGED);
 }
 
 // ---------------------------------------------------------------- the round
 
-void checkpoints_on_message(struct snapshots *snapshots, uint32_t seat,
+void checkpoints_on_message(struct checkpoints *checkpoints, uint32_t seat,
                             const struct wire_head *head) {
-    struct wire_bft_offer *offer = &snapshots->checkpoints->offers[seat];
+    struct wire_bft_offer *offer = &checkpoints->offers[seat];
     if (head->type == WIRE_BFT_CHUNK) {
-        transfer_on_chunk(snapshots, seat, (const struct wire_bft_chunk *)head);
+        transfer_on_chunk(checkpoints, seat, (const struct wire_bft_chunk *)head);
         return;
     }
     *offer = *(const struct wire_bft_offer *)head;
-    compare(snapshots, &offer->hashed[0]);
-    compare(snapshots, &offer->hashed[1]);
-    transfer_choose(snapshots);
+    compare(checkpoints, &offer->hashed[0]);
+    compare(checkpoints, &offer->hashed[1]);
+    transfer_choose(checkpoints);
 }
 
 void checkpoints_completed(void *context, struct store_request *request) {
-    struct snapshots *snapshots = context;
+    struct checkpoints *checkpoints = context;
     if (request->type == STORE_SNAPSHOT_WRITE) {
-        if (request->snapshot.final) snapshots->checkpoints->replaces = false;
-        (snapshots->job == JOB_TAKE ? on_written : transfer_written)(snapshots, request);
-    } else if (request->type == STORE_SNAPSHOT_READ && request->snapshot.peer != 0 &&
-               request->snapshot.peer != snapshots->core->options.id) {
-        transfer_read(snapshots, request);
+        if (request->snapshot.final) checkpoints->replaces = false;
+        (checkpoints->shared->job == JOB_TAKE ? on_written : transfer_written)(checkpoints,
+                                                                               request);
+    } else if (request->type == STORE_SCRUB) {
+        snapshot_scrubbed(checkpoints->shared, request);
+    } else if (request->snapshot.peer == checkpoints->core->options.id) {
+        snapshot_backup_read(checkpoints->shared, request);
+    } else if (request->snapshot.peer != 0) {
+        transfer_read(checkpoints, request);
     } else {
-        snapshots_completed(snapshots, request);
+        snapshot_restore_read(checkpoints->shared, request);
     }
 }
 
-static void send_offer(struct snapshots *snapshots) {
-    struct checkpoints *checkpoints = snapshots->checkpoints;
+static void send_offer(struct checkpoints *checkpoints) {
     struct wire_bft_offer offer = *checkpoints->own;
-    if (snapshots->unreadable) offer.stored = (struct bft_checkpoint){0};
-    comms_send_to_seats(snapshots->comms,
+    if (checkpoints->shared->unreadable) offer.stored = (struct bft_checkpoint){0};
+    comms_send_to_seats(checkpoints->comms,
                         &(struct bft_message){.seats = UINT32_MAX, .head = &offer.head});
-    checkpoints->offer_ns = snapshots->core->now_ns + snapshots->core->options.election_ns / 2;
+    checkpoints->offer_ns = checkpoints->core->now_ns + checkpoints->core->options.election_ns / 2;
 }
 
-static uint64_t job_wake_ns(const struct snapshots *snapshots) {
-    switch (snapshots->job) {
+static uint64_t job_wake_ns(const struct checkpoints *checkpoints) {
+    switch (checkpoints->shared->job) {
     case JOB_NONE:
-        return point_to_take(snapshots) != NULL ? snapshots->taker.retry_ns : UINT64_MAX;
+        return point_to_take(checkpoints) != NULL ? checkpoints->shared->taker.retry_ns
+                                                  : UINT64_MAX;
     case JOB_TAKE:
-        return snapshot_take_wake_ns(snapshots);
+        return snapshot_take_wake_ns(checkpoints->shared);
     case JOB_RESTORE:
-        return snapshot_restore_wake_ns(snapshots);
+        return snapshot_restore_wake_ns(checkpoints->shared);
     default:
-        return snapshots->checkpoints->transfer.ask_ns;
+        return checkpoints->transfer.ask_ns;
     }
 }
 
-uint32_t checkpoints_step(struct snapshots *snapshots, bool busy) {
+uint32_t checkpoints_step(struct checkpoints *checkpoints, bool busy) {
     uint32_t work = 0;
-    transfer_serve(snapshots);
-    if (snapshots->job == JOB_NONE && snapshots->core->now_ns >= job_wake_ns(snapshots))
-        begin_taking(snapshots, point_to_take(snapshots));
-    if (snapshots->job == JOB_TAKE) {
-        work = snapshot_take_step(snapshots, busy);
-        finish_taking(snapshots);
-    } else if (snapshots->job == JOB_RESTORE) {
-        work = snapshot_restore_step(snapshots);
-    } else if (snapshots->job == JOB_RECEIVE) {
-        transfer_step(snapshots);
+    transfer_serve(checkpoints);
+    if (checkpoints->shared->job == JOB_NONE &&
+        checkpoints->core->now_ns >= job_wake_ns(checkpoints))
+        begin_taking(checkpoints, point_to_take(checkpoints));
+    if (checkpoints->shared->job == JOB_TAKE) {
+        work = snapshot_take_step(checkpoints->shared, busy);
+        finish_taking(checkpoints);
+    } else if (checkpoints->shared->job == JOB_RESTORE) {
+        work = snapshot_restore_step(checkpoints->shared);
+    } else if (checkpoints->shared->job == JOB_RECEIVE) {
+        transfer_step(checkpoints);
     }
-    if (snapshots->core->now_ns >= snapshots->checkpoints->offer_ns) send_offer(snapshots);
-    return work + snapshots_scrub(snapshots);
+    if (checkpoints->core->now_ns >= checkpoints->offer_ns) send_offer(checkpoints);
+    return work + snapshots_scrub(checkpoints->shared);
 }
 
-uint64_t checkpoints_wake_ns(const struct snapshots *snapshots) {
-    return min_u64(min_u64(job_wake_ns(snapshots), snapshots->checkpoints->offer_ns),
-                   snapshots->scrub.due_ns);
+uint64_t checkpoints_wake_ns(const struct checkpoints *checkpoints) {
+    return min_u64(min_u64(job_wake_ns(checkpoints), checkpoints->offer_ns),
+                   checkpoints->shared->scrub.due_ns);
+}
+
+bool checkpoints_replace_log(const struct checkpoints *checkpoints) {
+    return checkpoints->shared->job == JOB_INSTALL;
+}
+
+// ---------------------------------------------------------------- the hooks, and opening
+
+static bool lags(const void *context) {
+    return holds_up_entries(context);
+}
+
+// The last write waits for the digests of the other nodes, see finish_taking().
+static void hash_slice(void *context, const void *bytes, uint32_t length) {
+    struct checkpoints *checkpoints = context;
+    struct bft_checkpoint *hashed = checkpoints->own->hashed;
+    cipher_hash_add(&checkpoints->hash, bytes, length);
+    checkpoints->hashed_bytes += length;
+    if (length > 0) return;
+    if (hashed[0].point.index != checkpoints->last.index) hashed[1] = hashed[0];
+    hashed[0] = (struct bft_checkpoint){checkpoints->last, checkpoints->hashed_bytes};
+    cipher_hash_end(&checkpoints->hash, hashed[0].digest);
+    checkpoints->offer_ns = 0;
+}
+
+// on_written() and transfer_written() know which checkpoint it is, and note it.
+static void stored(void *context, const struct store_request *final) {}
+
+// Every node serves backups.
+static bool may_begin_backup(const void *context) {
+    return true;
+}
+
+static bool stream_stays(const void *context) {
+    const struct checkpoints *checkpoints = context;
+    return !checkpoints->replaces && !checkpoints->diverged;
+}
+
+// It is the same on all nodes.
+static uint64_t new_stream_id(void *context) {
+    const struct checkpoints *checkpoints = context;
+    uint64_t id;
+    memcpy(&id, checkpoints->own->stored.digest, sizeof id);
+    return id | 1;
+}
+
+// Files are not trimmed, because that needs a snapshot at a time of its own choice.
+static void trim(void *context, struct store *store, uint64_t state_bytes) {}
+
+static const struct snapshot_hooks hooks = {
+    .lags = lags,
+    .took_slice = hash_slice,
+    .stored = stored,
+    .may_begin_backup = may_begin_backup,
+    .stream_stays = stream_stays,
+    .new_stream_id = new_stream_id,
+    .trim = trim,
+};
+
+struct checkpoints *checkpoints_open(struct stage_consensus *stage, char error[256]) {
+    struct checkpoints *checkpoints = core_take(&stage->core, sizeof *checkpoints, error);
+    if (checkpoints == NULL) return NULL;
+    checkpoints->shared = stage->snapshots;
+    checkpoints->core = &stage->core;
+    checkpoints->comms = stage->comms;
+    checkpoints->writer = stage->writer;
+    checkpoints->machine = stage->machine;
+    snapshots_set_hooks(stage->snapshots, &hooks, checkpoints);
+    return checkpoints;
 }

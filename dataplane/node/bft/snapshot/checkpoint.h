@@ -1,26 +1,34 @@
-// Snapshots in the Byzantine mode. All nodes take a whole one at the same entries, and get the same bytes. So a node
-// that is far behind can take one from anybody, if f + 1 nodes name its digest.
+// Snapshots in the Byzantine mode. All nodes take a whole one at the same entries, and get the same
+// bytes. So a node that is far behind can take one from anybody, if f + 1 nodes name its digest.
 //
-// These functions take the place of the round in snapshot.h. Its questions, backups and the scrub work as usual.
+// This part fills the hooks of snapshot/, sends through comms, and changes the core only by events.
 #ifndef CONCLAVE_NODE_CHECKPOINT_H
 #define CONCLAVE_NODE_CHECKPOINT_H
 
-#include "snapshot/snapshot.h"
+#include "stage/stage_consensus.h"
 
-bool checkpoints_open(struct snapshots *snapshots, char error[256]);
+struct checkpoints;
+
+// NULL: `error` says what to do.
+struct checkpoints *checkpoints_open(struct stage_consensus *stage, char error[256]);
 // After snapshots_begin(), with the snapshot that was loaded.
-void checkpoints_begin(struct snapshots *snapshots, const struct bft_checkpoint *loaded);
+void checkpoints_begin(struct checkpoints *checkpoints, const struct bft_checkpoint *loaded);
 
 void checkpoints_completed(void *context, struct store_request *request); // for writer_collect()
-void checkpoints_on_message(struct snapshots *snapshots, uint32_t seat,
-                            const struct wire_head *head);         // OFFER or CHUNK
-uint32_t checkpoints_step(struct snapshots *snapshots, bool busy); // returns the work
-uint64_t checkpoints_wake_ns(const struct snapshots *snapshots);
+// For WIRE_BFT_OFFER and WIRE_BFT_CHUNK.
+void checkpoints_on_message(struct checkpoints *checkpoints, uint32_t seat,
+                            const struct wire_head *head);
+uint32_t checkpoints_step(struct checkpoints *checkpoints, bool busy); // returns the work
+uint64_t checkpoints_wake_ns(const struct checkpoints *checkpoints);
 
-uint64_t checkpoints_apply_limit(
-    const struct snapshots *snapshots);                   // the last entry that may be applied now
-void checkpoints_note_asked(struct snapshots *snapshots); // a BFT_ENTRY_CHECKPOINT was just applied
-// The cluster time from which the primary should propose one, for a backup or the scrub. UINT64_MAX: never.
-uint64_t checkpoints_wanted_ns(const struct snapshots *snapshots);
+// True: a received checkpoint is about to replace the log, so no write of the log may begin.
+bool checkpoints_replace_log(const struct checkpoints *checkpoints);
+// The last entry that may be applied now.
+uint64_t checkpoints_apply_limit(const struct checkpoints *checkpoints);
+// A BFT_ENTRY_CHECKPOINT was just applied.
+void checkpoints_note_asked(struct checkpoints *checkpoints);
+// The cluster time from which the primary should propose one, for a backup or the scrub.
+// UINT64_MAX: never.
+uint64_t checkpoints_wanted_ns(const struct checkpoints *checkpoints);
 
 #endif

@@ -3,7 +3,7 @@
 #define CONCLAVE_NODE_CHECKPOINT_INTERNAL_H
 
 #include "checkpoint.h"
-#include "snapshot/snapshot_internal.h"
+#include "snapshot/snapshot_protocol.h"
 
 struct checkpoint_transfer { // to this node
     struct bft_checkpoint goal;
@@ -16,6 +16,12 @@ struct checkpoint_transfer { // to this node
 };
 
 struct checkpoints {
+    struct snapshots *shared;
+    struct core *core;
+    struct comms *comms;
+    struct writer *writer;
+    struct machine *machine;
+
     struct wire_bft_offer *own, offers[BFT_NODES_MAX];
     uint64_t offer_ns;
     struct bft_point last; // at which one was begun, or restored
@@ -34,16 +40,16 @@ struct checkpoints {
     uint64_t asked_ns;
 };
 
-void checkpoint_stored(struct snapshots *snapshots, const struct bft_checkpoint *checkpoint);
+void checkpoint_stored(struct checkpoints *checkpoints, const struct bft_checkpoint *checkpoint);
 uint32_t checkpoint_vouchers(const struct checkpoints *checkpoints,
                              const struct bft_checkpoint *checkpoint);
 
-void transfer_choose(struct snapshots *snapshots); // begins one if that is needed and possible
-void transfer_on_chunk(struct snapshots *snapshots, uint32_t seat,
+void transfer_choose(struct checkpoints *checkpoints); // begins one if that is needed and possible
+void transfer_on_chunk(struct checkpoints *checkpoints, uint32_t seat,
                        const struct wire_bft_chunk *chunk);
-void transfer_written(struct snapshots *snapshots, struct store_request *request);
-void transfer_step(struct snapshots *snapshots);
-void transfer_serve(struct snapshots *snapshots);
-void transfer_read(struct snapshots *snapshots, struct store_request *request);
+void transfer_written(struct checkpoints *checkpoints, struct store_request *request);
+void transfer_step(struct checkpoints *checkpoints);
+void transfer_serve(struct checkpoints *checkpoints);
+void transfer_read(struct checkpoints *checkpoints, struct store_request *request);
 
 #endif

@@ -8,76 +8,75 @@ static_assert(BLOCK_PARTS < 64, "a bit for each");
 // ---------------------------------------------------------------- sending
 
 // A wrong byte would get this node accused. So nothing is sent from a file that may have been replaced.
-static bool can_answer(const struct snapshots *snapshots, const struct wire_bft_chunk *question) {
-    return question->index == snapshots->newest.index &&
-           question->offset < snapshots->newest.bytes &&
-           question->offset % STORE_SNAPSHOT_BYTES == 0 && snapshot_stream_stays(snapshots);
+static bool can_answer(const struct checkpoints *checkpoints,
+                       const struct wire_bft_chunk *question) {
+    return question->index == checkpoints->shared->newest.index &&
+           question->offset < checkpoints->shared->newest.bytes &&
+           question->offset % STORE_SNAPSHOT_BYTES == 0 &&
+           snapshot_stream_stays(checkpoints->shared);
 }
 
-void transfer_serve(struct snapshots *snapshots) {
-    struct checkpoints *checkpoints = snapshots->checkpoints;
-    const struct wire_members *seats = &snapshots->core->replica.seats;
+void transfer_serve(struct checkpoints *checkpoints) {
+    const struct wire_members *seats = &checkpoints->core->replica.seats;
     for (uint32_t i = 1;
-         i <= seats->count && !checkpoints->reads && writer_can_lend(snapshots->writer); i++) {
+         i <= seats->count && !checkpoints->reads && writer_can_lend(checkpoints->writer); i++) {
         uint32_t seat = (checkpoints->served + i) % seats->count;
         struct wire_bft_chunk *question = &checkpoints->questions[seat];
         if (question->wanted == 0) continue;
-        if (can_answer(snapshots, question)) {
-            struct store_request *request = writer_lend(snapshots->writer);
+        if (can_answer(checkpoints, question)) {
+            struct store_request *request = writer_lend(checkpoints->writer);
             request->type = STORE_SNAPSHOT_READ;
             request->snapshot.offset = question->offset;
             request->snapshot.peer = seats->list[seat].id;
-            writer_submit(snapshots->writer, request);
+            writer_submit(checkpoints->writer, request);
             checkpoints->reads = true;
             checkpoints->served = seat;
             checkpoints->answering = *question;
-            checkpoints->asked_ns = snapshots->core->now_ns;
+            checkpoints->asked_ns = checkpoints->core->now_ns;
         } else {
-            core_count(snapshots->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
+            core_count(checkpoints->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
         }
         question->wanted = 0;
     }
 }
 
-void transfer_read(struct snapshots *snapshots, struct store_request *request) {
-    struct checkpoints *checkpoints = snapshots->checkpoints;
+void transfer_read(struct checkpoints *checkpoints, struct store_request *request) {
     const struct wire_bft_chunk *question = &checkpoints->answering;
     checkpoints->reads = false;
-    if (request->status != 0 && can_answer(snapshots, question)) snapshots->unreadable = true;
-    for (uint32_t at = 0; at < request->bytes && can_answer(snapshots, question);
+    if (request->status != 0 && can_answer(checkpoints, question))
+        checkpoints->shared->unreadable = true;
+    for (uint32_t at = 0; at < request->bytes && can_answer(checkpoints, question);
          at += WIRE_BFT_CHUNK_BYTES) {
         uint32_t bytes = min_u32(request->bytes - at, WIRE_BFT_CHUNK_BYTES);
         const struct wire_bft_chunk part = {{WIRE_BFT_CHUNK, (uint16_t)(sizeof part + bytes)},
                                             question->index,
                                             question->offset + at};
         if (question->wanted >> at / WIRE_BFT_CHUNK_BYTES & 1)
-            comms_send_to_seats(snapshots->comms,
+            comms_send_to_seats(checkpoints->comms,
                                 &(struct bft_message){1u << checkpoints->served, bytes, &part.head,
                                                       request->data + at});
     }
-    writer_take_back(snapshots->writer, request);
+    writer_take_back(checkpoints->writer, request);
 }
 
 // ---------------------------------------------------------------- receiving
 
-static bool is_needed(const struct snapshots *snapshots, const struct bft_checkpoint *offered) {
-    const struct checkpoints *checkpoints = snapshots->checkpoints;
+static bool is_needed(const struct checkpoints *checkpoints, const struct bft_checkpoint *offered) {
     uint64_t index = offered->point.index;
     return checkpoints->diverged ? index >= checkpoints->last.index
-                                 : index > bft_commit(snapshots->core->replica.bft);
+                                 : index > bft_commit(checkpoints->core->replica.bft);
 }
 
 // The nodes take turns, so a liar costs one attempt.
-void transfer_choose(struct snapshots *snapshots) {
-    struct checkpoints *checkpoints = snapshots->checkpoints;
-    const struct core *core = snapshots->core;
-    if (snapshots->job != JOB_NONE ||
+void transfer_choose(struct checkpoints *checkpoints) {
+    const struct core *core = checkpoints->core;
+    if (checkpoints->shared->job != JOB_NONE ||
         !(checkpoints->diverged || bft_needs_checkpoint(core->replica.bft, core->now_ns)))
         return;
     for (uint32_t i = 1; i <= core->replica.seats.count; i++) {
         uint32_t seat = (checkpoints->transfer.source + i) % core->replica.seats.count;
         const struct bft_checkpoint *offered = &checkpoints->offers[seat].stored;
-        if (seat == core->replica.seat || offered->bytes == 0 || !is_needed(snapshots, offered) ||
+        if (seat == core->replica.seat || offered->bytes == 0 || !is_needed(checkpoints, offered) ||
             bft_peer(core->replica.bft, seat, core->now_ns) == NULL ||
             checkpoint_vouchers(checkpoints, offered) <
                 bft_vouchers_needed(core->replica.bft, &offered->point))
@@ -85,7 +84,7 @@ void transfer_choose(struct snapshots *snapshots) {
         checkpoints->transfer = (struct checkpoint_transfer){.goal = *offered, .source = seat};
         checkpoints->transfer.until_ns = core->now_ns + 2 * core->options.election_ns;
         cipher_hash_begin(&checkpoints->hash);
-        snapshots->job = JOB_RECEIVE;
+        checkpoints->shared->job = JOB_RECEIVE;
         return;
     }
 }
@@ -96,8 +95,7 @@ static bool has_right_digest(struct checkpoints *checkpoints) {
     return memcmp(digest, checkpoints->transfer.goal.digest, sizeof digest) == 0;
 }
 
-static void write_block(struct snapshots *snapshots) {
-    struct checkpoints *checkpoints = snapshots->checkpoints;
+static void write_block(struct checkpoints *checkpoints) {
     struct checkpoint_transfer *transfer = &checkpoints->transfer;
     const struct bft_point *point = &transfer->goal.point;
     struct store_request *block = transfer->block;
@@ -105,22 +103,22 @@ static void write_block(struct snapshots *snapshots) {
     bool final = (transfer->offset += block->bytes) == transfer->goal.bytes;
     cipher_hash_add(&checkpoints->hash, block->data, block->bytes);
     if (final && !has_right_digest(checkpoints)) {
-        core_accuse(snapshots->core, transfer->source, BFT_LIE_CHECKPOINT);
+        core_accuse(checkpoints->core, transfer->source, BFT_LIE_CHECKPOINT);
         transfer->failed = true;
         return;
     }
-    block->snapshot.install = !bft_has(snapshots->core->replica.bft, point);
-    snapshot_submit(snapshots, block,
+    block->snapshot.install = !bft_has(checkpoints->core->replica.bft, point);
+    snapshot_submit(checkpoints->shared, block,
                     &(struct snapshot_id){point->index, point->view, point->time_ns}, offset,
                     final);
     transfer->block = NULL;
     transfer->in_flight++;
     transfer->ask_ns = UINT64_MAX;
     // A source that is slower than this on average is given up.
-    transfer->until_ns = min_u64(transfer->until_ns + snapshots->core->options.election_ns / 2,
-                                 snapshots->core->now_ns + SNAPSHOT_GIVE_UP_NS);
+    transfer->until_ns = min_u64(transfer->until_ns + checkpoints->core->options.election_ns / 2,
+                                 checkpoints->core->now_ns + SNAPSHOT_GIVE_UP_NS);
     checkpoints->replaces = final;
-    if (final) snapshots->job = JOB_INSTALL;
+    if (final) checkpoints->shared->job = JOB_INSTALL;
 }
 
 static bool take_part(struct checkpoint_transfer *transfer, const struct wire_bft_chunk *chunk) {
@@ -135,22 +133,21 @@ static bool take_part(struct checkpoint_transfer *transfer, const struct wire_bf
     return true;
 }
 
-void transfer_on_chunk(struct snapshots *snapshots, uint32_t seat,
+void transfer_on_chunk(struct checkpoints *checkpoints, uint32_t seat,
                        const struct wire_bft_chunk *chunk) {
-    struct checkpoints *checkpoints = snapshots->checkpoints;
     if (chunk->wanted != 0)
         checkpoints->questions[seat] = *chunk;
     else if (seat != checkpoints->transfer.source || !take_part(&checkpoints->transfer, chunk))
-        core_count(snapshots->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
+        core_count(checkpoints->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
 }
 
-static void ask_for_block(struct snapshots *snapshots) {
-    struct checkpoint_transfer *transfer = &snapshots->checkpoints->transfer;
-    uint64_t now_ns = snapshots->core->now_ns;
+static void ask_for_block(struct checkpoints *checkpoints) {
+    struct checkpoint_transfer *transfer = &checkpoints->transfer;
+    uint64_t now_ns = checkpoints->core->now_ns;
     if (transfer->block != NULL && now_ns < transfer->ask_ns) return;
-    transfer->ask_ns = now_ns + snapshots->core->options.election_ns / 16;
+    transfer->ask_ns = now_ns + checkpoints->core->options.election_ns / 16;
     if (transfer->block == NULL) {
-        if ((transfer->block = writer_lend(snapshots->writer)) == NULL) return;
+        if ((transfer->block = writer_lend(checkpoints->writer)) == NULL) return;
         transfer->block->bytes =
             (uint32_t)min_u64(transfer->goal.bytes - transfer->offset, STORE_SNAPSHOT_BYTES);
         transfer->missing =
@@ -161,46 +158,45 @@ static void ask_for_block(struct snapshots *snapshots) {
                                             transfer->goal.point.index,
                                             transfer->offset,
                                             transfer->missing};
-    comms_send_to_seats(snapshots->comms, &(struct bft_message){.seats = 1u << transfer->source,
-                                                                .head = &question.head});
+    comms_send_to_seats(checkpoints->comms, &(struct bft_message){.seats = 1u << transfer->source,
+                                                                  .head = &question.head});
 }
 
-void transfer_step(struct snapshots *snapshots) {
-    struct checkpoint_transfer *transfer = &snapshots->checkpoints->transfer;
-    const struct bft_checkpoint *offered = &snapshots->checkpoints->offers[transfer->source].stored;
-    transfer->failed |= !is_needed(snapshots, &transfer->goal);
+void transfer_step(struct checkpoints *checkpoints) {
+    struct checkpoint_transfer *transfer = &checkpoints->transfer;
+    const struct bft_checkpoint *offered = &checkpoints->offers[transfer->source].stored;
+    transfer->failed |= !is_needed(checkpoints, &transfer->goal);
     if (!transfer->failed && transfer->block != NULL && transfer->missing == 0)
-        write_block(snapshots);
-    if (snapshots->job == JOB_INSTALL) return;
-    transfer->failed |= snapshots->core->now_ns >= transfer->until_ns ||
+        write_block(checkpoints);
+    if (checkpoints->shared->job == JOB_INSTALL) return;
+    transfer->failed |= checkpoints->core->now_ns >= transfer->until_ns ||
                         offered->point.index > transfer->goal.point.index;
     if (!transfer->failed) {
-        ask_for_block(snapshots);
+        ask_for_block(checkpoints);
         return;
     }
-    writer_take_back(snapshots->writer, transfer->block);
+    writer_take_back(checkpoints->writer, transfer->block);
     transfer->block = NULL;
     transfer->ask_ns = UINT64_MAX;
     if (transfer->in_flight > 0) return;
-    snapshots->job = JOB_NONE;
-    core_count(snapshots->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
+    checkpoints->shared->job = JOB_NONE;
+    core_count(checkpoints->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
 }
 
-void transfer_written(struct snapshots *snapshots, struct store_request *request) {
-    struct checkpoints *checkpoints = snapshots->checkpoints;
+void transfer_written(struct checkpoints *checkpoints, struct store_request *request) {
     struct checkpoint_transfer *transfer = &checkpoints->transfer;
     transfer->in_flight--;
     if (request->status != 0) {
-        core_count(snapshots->core, CONSENSUS_COUNT_SNAPSHOTS_FAILED, !transfer->failed);
+        core_count(checkpoints->core, CONSENSUS_COUNT_SNAPSHOTS_FAILED, !transfer->failed);
         transfer->failed = true;
-        if (request->snapshot.final) snapshots->job = JOB_RECEIVE;
+        if (request->snapshot.final) checkpoints->shared->job = JOB_RECEIVE;
     } else if (request->snapshot.final) {
-        snapshot_set_newest(snapshots, request);
-        checkpoints_begin(snapshots, &transfer->goal);
-        checkpoint_stored(snapshots, &transfer->goal);
+        snapshot_set_newest(checkpoints->shared, request);
+        checkpoints_begin(checkpoints, &transfer->goal);
+        checkpoint_stored(checkpoints, &transfer->goal);
         checkpoints->diverged = false;
-        snapshot_restore_begin(snapshots);
-        core_count(snapshots->core, CONSENSUS_COUNT_SNAPSHOTS_RECEIVED, 1);
+        snapshot_restore_begin(checkpoints->shared);
+        core_count(checkpoints->core, CONSENSUS_COUNT_SNAPSHOTS_RECEIVED, 1);
     }
-    writer_take_back(snapshots->writer, request);
+    writer_take_back(checkpoints->writer, request);
 }

@@ -16,7 +16,8 @@ static uint64_t apply_limit(const struct raft_service *service) {
     // snapshot: the applied entries might no longer fit on the disk, and then it could never take
     // one.
     bool leads = raft_role(service->raft) == WIRE_ROLE_LEADER;
-    if ((!leads || snapshots_needed(service->snapshots)) && last > raft_durable(service->raft))
+    if ((!leads || raft_snapshots_needed(service->raft_snapshots)) &&
+        last > raft_durable(service->raft))
         last = raft_durable(service->raft);
     return last;
 }

@@ -5,12 +5,13 @@
 #include "raft_service_internal.h"
 
 bool raft_service_held_due(const struct raft_service *service) {
-    return service->held.first < service->held.end && !snapshots_log_is_ahead(service->snapshots);
+    return service->held.first < service->held.end &&
+           !raft_snapshots_log_is_ahead(service->raft_snapshots);
 }
 
 void raft_service_release_held(struct raft_service *service) {
     struct held_commands *held = &service->held;
-    bool ahead = snapshots_log_is_ahead(service->snapshots);
+    bool ahead = raft_snapshots_log_is_ahead(service->raft_snapshots);
     if (!ahead && !held->holding) return;
     // Only now: the proposals of a round point into the queue.
     if (held->first >= held->end - held->first) {

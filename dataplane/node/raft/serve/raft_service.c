@@ -75,6 +75,7 @@ struct raft_service *raft_service_open(struct stage_consensus *stage,
     service->tracer = parts->tracer;
     service->watches = stage->watches;
     service->snapshots = stage->snapshots;
+    service->raft_snapshots = parts->snapshots;
     service->membership = parts->membership;
     service_set_hooks(stage->service, &hooks, service);
     return take_tables(service, error) ? service : NULL;

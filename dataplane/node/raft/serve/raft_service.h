@@ -8,11 +8,12 @@
 #define CONCLAVE_NODE_RAFT_SERVICE_H
 
 #include "raft/members/membership.h"
+#include "raft/snapshot/raft_snapshots.h"
 #include "raft/trace/trace.h"
-#include "stage/stage_consensus.h"
 
 struct raft_service_parts { // beside those of the stage
     struct tracer *tracer;
+    struct raft_snapshots *snapshots;
     struct membership *membership;
 };
 

@@ -124,6 +124,7 @@ struct raft_service {
     struct tracer *tracer;
     struct watches *watches;
     struct snapshots *snapshots;
+    struct raft_snapshots *raft_snapshots;
     struct membership *membership;
 
     uint64_t informed_term; // as its leader, this node has applied all earlier entries

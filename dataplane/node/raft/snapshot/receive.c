@@ -3,13 +3,13 @@
 #include <errno.h>
 #include <string.h>
 
-#include "snapshot/snapshot_internal.h"
+#include "raft_snapshots_internal.h"
 
 #define BLOCK_CHUNKS ((STORE_SNAPSHOT_BYTES + CHUNK_BYTES - 1) / CHUNK_BYTES)
 static_assert(BLOCK_CHUNKS <= 64, "a block has a bit for each of its chunks");
 static_assert(WINDOW_CHUNKS <= BLOCK_CHUNKS, "no chunk is more than one block ahead");
 
-static void report_received(struct snapshots *snapshots, uint16_t peer, uint64_t last_index,
+static void report_received(struct raft_snapshots *snapshots, uint16_t peer, uint64_t last_index,
                             uint64_t context, uint64_t offset) {
     struct wire_snapshot_reply *reply =
         comms_node_message(snapshots->comms, comms_route_to(snapshots->comms, peer),
@@ -21,22 +21,22 @@ static void report_received(struct snapshots *snapshots, uint16_t peer, uint64_t
     reply->context = context;
 }
 
-static void end_receiving(struct snapshots *snapshots) {
+static void end_receiving(struct raft_snapshots *snapshots) {
     for (uint32_t i = 0; i < 2; i++)
         writer_take_back(snapshots->writer, snapshots->receiver.blocks[i].request);
     snapshots->receiver = (struct snapshot_receiver){0};
-    snapshots->job = JOB_NONE;
+    snapshots->shared->job = JOB_NONE;
 }
 
-static bool may_begin(const struct snapshots *snapshots) {
-    enum snapshot_job job = snapshots->job;
+static bool may_begin(const struct raft_snapshots *snapshots) {
+    enum snapshot_job job = snapshots->shared->job;
     return job == JOB_NONE || (job == JOB_RECEIVE && snapshots->receiver.in_flight == 0);
 }
 
 // True: this chunk belongs to the snapshot that is being received. If there is none, any chunk
 // begins one. If there is another one, only a first chunk begins a new one, and only after all
 // writes of the old one are finished.
-static bool ready_for(struct snapshots *snapshots, const struct wire_snapshot *chunk,
+static bool ready_for(struct raft_snapshots *snapshots, const struct wire_snapshot *chunk,
                       uint16_t peer) {
     struct snapshot_receiver *r = &snapshots->receiver;
     bool same = r->peer == peer && r->id.index == chunk->last_index &&
@@ -45,7 +45,7 @@ static bool ready_for(struct snapshots *snapshots, const struct wire_snapshot *c
     if (!may_begin(snapshots) || (r->peer != 0 && chunk->offset != 0)) return false;
     if (!snapshot_trim_make_way(snapshots)) return false;
     end_receiving(snapshots);
-    snapshots->job = JOB_RECEIVE;
+    snapshots->shared->job = JOB_RECEIVE;
     r->peer = peer;
     r->id = (struct snapshot_id){chunk->last_index, chunk->last_term, chunk->time_ns, chunk->total};
     r->heard_ns = snapshots->core->now_ns;
@@ -53,7 +53,7 @@ static bool ready_for(struct snapshots *snapshots, const struct wire_snapshot *c
 }
 
 // Writes the first block, which is complete.
-static void push_received(struct snapshots *snapshots, bool final) {
+static void push_received(struct raft_snapshots *snapshots, bool final) {
     struct snapshot_receiver *r = &snapshots->receiver;
     struct store_request *request = r->blocks[0].request;
     uint64_t begin = (r->received - 1) / STORE_SNAPSHOT_BYTES * STORE_SNAPSHOT_BYTES;
@@ -62,13 +62,13 @@ static void push_received(struct snapshots *snapshots, bool final) {
     request->bytes = (uint32_t)(r->received - begin);
     request->snapshot.install = true;
     r->in_flight++;
-    snapshot_submit(snapshots, request, &r->id, begin, final);
+    snapshot_submit(snapshots->shared, request, &r->id, begin, final);
 }
 
 // The log on disk is about to restart after the snapshot. But meanwhile, the snapshot's last entry
 // may have arrived by AppendEntries. Then this node may have acknowledged entries after it, which
 // must not be lost, and it needs the snapshot no more.
-static bool overtaken(const struct snapshots *snapshots) {
+static bool overtaken(const struct raft_snapshots *snapshots) {
     const struct snapshot_receiver *r = &snapshots->receiver;
     return raft_commit(snapshots->raft) >= r->id.index ||
            raft_term_at(snapshots->raft, r->id.index) == r->id.term;
@@ -77,13 +77,13 @@ static bool overtaken(const struct snapshots *snapshots) {
 // All bytes have arrived. Log writes that are in flight belong to the old log: the wal stage
 // finishes them before the restart, or drops them. New ones wait until the restart is done, see
 // persist.c.
-static void finish_receiving(struct snapshots *snapshots) {
+static void finish_receiving(struct raft_snapshots *snapshots) {
     struct snapshot_receiver *r = &snapshots->receiver;
     if (overtaken(snapshots)) {
         r->failed = true;
         if (r->in_flight == 0) end_receiving(snapshots);
     } else {
-        snapshots->job = JOB_INSTALL;
+        snapshots->shared->job = JOB_INSTALL;
         push_received(snapshots, true);
     }
 }
@@ -96,7 +96,7 @@ static uint32_t chunk_bytes(const struct snapshot_receiver *r, uint64_t offset) 
 }
 
 // Moves on to the first missing chunk, and writes the blocks that are complete.
-static void advance_received(struct snapshots *snapshots) {
+static void advance_received(struct raft_snapshots *snapshots) {
     struct snapshot_receiver *r = &snapshots->receiver;
     for (;;) {
         uint64_t number = r->received % STORE_SNAPSHOT_BYTES / CHUNK_BYTES;
@@ -111,7 +111,7 @@ static void advance_received(struct snapshots *snapshots) {
 }
 
 // Returns false if the chunk is not needed, or there is no room for it.
-static bool take_chunk(struct snapshots *snapshots, const struct wire_snapshot *chunk) {
+static bool take_chunk(struct raft_snapshots *snapshots, const struct wire_snapshot *chunk) {
     struct snapshot_receiver *r = &snapshots->receiver;
     uint32_t at = (uint32_t)(chunk->offset % STORE_SNAPSHOT_BYTES);
     if (chunk->offset < r->received || chunk->offset >= r->id.bytes || at % CHUNK_BYTES != 0 ||
@@ -130,7 +130,7 @@ static bool take_chunk(struct snapshots *snapshots, const struct wire_snapshot *
     return true;
 }
 
-void snapshot_receive_chunk(struct snapshots *snapshots, const struct wire_snapshot *chunk,
+void snapshot_receive_chunk(struct raft_snapshots *snapshots, const struct wire_snapshot *chunk,
                             uint16_t peer) {
     struct snapshot_receiver *r = &snapshots->receiver;
     if (!raft_wants_snapshot(snapshots->raft, peer, chunk->term, chunk->last_index)) {
@@ -155,15 +155,15 @@ void snapshot_receive_chunk(struct snapshots *snapshots, const struct wire_snaps
         report_received(snapshots, peer, r->id.index, r->context, r->received);
 }
 
-void snapshot_receive_written(struct snapshots *snapshots, struct store_request *request) {
+void snapshot_receive_written(struct raft_snapshots *snapshots, struct store_request *request) {
     struct snapshot_receiver *r = &snapshots->receiver;
-    bool installing = snapshots->job == JOB_INSTALL;
+    bool installing = snapshots->shared->job == JOB_INSTALL;
     r->in_flight--;
     if (request->status != 0) r->failed = true;
     // The node now reserves this much, or else reports a full disk and gets a shorter snapshot.
-    if (request->status == -ENOSPC) snapshots->space.missed_bytes = r->id.bytes;
+    if (request->status == -ENOSPC) snapshots->shared->space.missed_bytes = r->id.bytes;
     if (request->status == 0 && request->snapshot.final) {
-        snapshot_set_newest(snapshots, request);
+        snapshot_set_newest(snapshots->shared, request);
         struct raft_event *event = core_add_event(snapshots->core, RAFT_EVENT_SNAPSHOT_INSTALLED);
         event->snapshot.index = r->id.index;
         event->snapshot.term = r->id.term;
@@ -185,7 +185,7 @@ void snapshot_receive_written(struct snapshots *snapshots, struct store_request 
 // A transfer that nobody continues, or that is needed no more, ends at once: another node leads, or
 // the entries have arrived by AppendEntries. Until it ends, this node can't take its own snapshots,
 // and its log could become full.
-uint64_t snapshot_receive_wake_ns(const struct snapshots *snapshots) {
+uint64_t snapshot_receive_wake_ns(const struct raft_snapshots *snapshots) {
     const struct snapshot_receiver *r = &snapshots->receiver;
     uint16_t leader = raft_leader(snapshots->raft);
     if (r->in_flight > 0) return UINT64_MAX;
@@ -193,6 +193,6 @@ uint64_t snapshot_receive_wake_ns(const struct snapshots *snapshots) {
     return r->heard_ns + SNAPSHOT_GIVE_UP_NS;
 }
 
-void snapshot_receive_step(struct snapshots *snapshots) {
+void snapshot_receive_step(struct raft_snapshots *snapshots) {
     if (snapshots->core->now_ns >= snapshot_receive_wake_ns(snapshots)) end_receiving(snapshots);
 }

@@ -6,7 +6,7 @@
 // requests to this node's own snapshots.
 #include <string.h>
 
-#include "snapshot/snapshot_internal.h"
+#include "raft_snapshots_internal.h"
 
 static uint32_t lowest(uint32_t set) {
     return (uint32_t)__builtin_ctz(set);
@@ -14,23 +14,23 @@ static uint32_t lowest(uint32_t set) {
 
 // ---------------------------------------------------------------- beginning and end
 
-static uint32_t to_begin(const struct snapshots *snapshots) {
+static uint32_t to_begin(const struct raft_snapshots *snapshots) {
     uint32_t waiting = snapshots->core->effects.snapshot_peers & ~snapshots->sending;
     return waiting != 0 && snapshot_may_send(snapshots) ? waiting : 0;
 }
 
-static void begin_transfers(struct snapshots *snapshots, uint32_t set) {
+static void begin_transfers(struct raft_snapshots *snapshots, uint32_t set) {
     EACH_MEMBER(snapshots->comms, raft_members(snapshots->raft), member, peer) {
         uint32_t bit = raft_peer_bit(snapshots->raft, peer->id);
         if (!(set & bit)) continue;
         struct snapshot_sender *s = &snapshots->senders.list[lowest(bit)];
-        *s = (struct snapshot_sender){.peer = peer->id, .id = snapshots->newest};
+        *s = (struct snapshot_sender){.peer = peer->id, .id = snapshots->shared->newest};
         window_begin(&s->window, snapshots->core->now_ns);
         snapshots->sending |= bit;
     }
 }
 
-static void end_transfers(struct snapshots *snapshots, uint32_t set) {
+static void end_transfers(struct raft_snapshots *snapshots, uint32_t set) {
     struct snapshot_senders *senders = &snapshots->senders;
     snapshots->sending &= ~set;
     if (snapshots->sending != 0 || senders->reading) return;
@@ -38,13 +38,13 @@ static void end_transfers(struct snapshots *snapshots, uint32_t set) {
     senders->reader = NULL;
 }
 
-void snapshot_send_end(struct snapshots *snapshots) {
+void snapshot_send_end(struct raft_snapshots *snapshots) {
     end_transfers(snapshots, UINT32_MAX);
 }
 
 // When the sender stops waiting for progress. The receiver may be dead, have no room, or lose what
 // it has received again and again.
-static uint64_t give_up_ns(const struct snapshots *snapshots, uint32_t number) {
+static uint64_t give_up_ns(const struct raft_snapshots *snapshots, uint32_t number) {
     const struct snapshot_sender *s = &snapshots->senders.list[number];
     bool needed = snapshots->core->effects.snapshot_peers &
                   raft_peer_bit(snapshots->raft, s->peer) & 1u << number;
@@ -52,14 +52,14 @@ static uint64_t give_up_ns(const struct snapshots *snapshots, uint32_t number) {
     return s->window.best_ns + SNAPSHOT_GIVE_UP_NS;
 }
 
-bool snapshot_send_has_progress(const struct snapshots *snapshots) {
+bool snapshot_send_has_progress(const struct raft_snapshots *snapshots) {
     for (uint32_t left = snapshots->sending; left != 0; left &= left - 1)
         if (snapshots->senders.list[lowest(left)].window.acked > 0) return true;
     return false;
 }
 
 // A follower puts all parts into one file. With a full disk, it has room only for one whole part.
-static bool is_too_long(const struct snapshots *snapshots, const struct peer *peer,
+static bool is_too_long(const struct raft_snapshots *snapshots, const struct peer *peer,
                         uint64_t bytes) {
     uint64_t room = peer->reported.room_kib * 1024ull;
     uint64_t largest = max_u64(room, machine_state_bytes(snapshots->machine));
@@ -67,7 +67,7 @@ static bool is_too_long(const struct snapshots *snapshots, const struct peer *pe
 }
 
 // A whole snapshot ends all transfers and backups, so it waits for those that can succeed.
-bool snapshot_send_needs_whole(const struct snapshots *snapshots) {
+bool snapshot_send_needs_whole(const struct raft_snapshots *snapshots) {
     uint32_t waiting = snapshots->core->effects.snapshot_peers;
     bool needed = false;
     if (waiting == 0 || snapshots->is_one_part) return false;
@@ -76,16 +76,16 @@ bool snapshot_send_needs_whole(const struct snapshots *snapshots) {
         if (bit == 0) continue;
         const struct snapshot_sender *s = &snapshots->senders.list[lowest(bit)];
         bool runs = (snapshots->sending & bit) != 0;
-        if (is_too_long(snapshots, peer, runs ? s->id.bytes : snapshots->newest.bytes))
+        if (is_too_long(snapshots, peer, runs ? s->id.bytes : snapshots->shared->newest.bytes))
             needed = true;
         else if (runs && s->window.acked > 0)
             return false;
     }
-    return needed && !snapshot_backup_runs(snapshots);
+    return needed && !snapshot_backup_runs(snapshots->shared);
 }
 
-uint64_t snapshot_send_oldest(const struct snapshots *snapshots) {
-    uint64_t index = snapshots->newest.index;
+uint64_t snapshot_send_oldest(const struct raft_snapshots *snapshots) {
+    uint64_t index = snapshots->shared->newest.index;
     for (uint32_t left = snapshots->sending; left != 0; left &= left - 1)
         index = min_u64(index, snapshots->senders.list[lowest(left)].id.index);
     return index;
@@ -102,7 +102,7 @@ static uint64_t block_wanted(const struct snapshot_sender *s) {
 }
 
 // The senders that need another block, if one can be read now.
-static uint32_t to_read_for(const struct snapshots *snapshots) {
+static uint32_t to_read_for(const struct raft_snapshots *snapshots) {
     const struct snapshot_senders *senders = &snapshots->senders;
     uint32_t set = 0;
     if (senders->reading || (senders->reader == NULL && !writer_can_lend(snapshots->writer)))
@@ -115,7 +115,7 @@ static uint32_t to_read_for(const struct snapshots *snapshots) {
 }
 
 // The senders take turns, and those that need the same block get it from the same read.
-static void read_block(struct snapshots *snapshots, uint32_t waiting) {
+static void read_block(struct raft_snapshots *snapshots, uint32_t waiting) {
     struct snapshot_senders *senders = &snapshots->senders;
     uint32_t later = waiting & -(2u << senders->served);
     senders->served = lowest(later != 0 ? later : waiting);
@@ -134,7 +134,7 @@ static void read_block(struct snapshots *snapshots, uint32_t waiting) {
 }
 
 // A transfer that began after the read does not get the block: the stream may have been replaced.
-void snapshot_send_read(struct snapshots *snapshots, struct store_request *request) {
+void snapshot_send_read(struct raft_snapshots *snapshots, struct store_request *request) {
     struct snapshot_senders *senders = &snapshots->senders;
     uint32_t failed = 0;
     assert(senders->reader == request && senders->reading);
@@ -153,7 +153,7 @@ void snapshot_send_read(struct snapshots *snapshots, struct store_request *reque
         memcpy(senders->blocks[lowest(left)], request->data, s->block_bytes);
     }
     core_count(snapshots->core, CONSENSUS_COUNT_SNAPSHOTS_FAILED, failed != 0);
-    snapshots->unreadable |= failed != 0;
+    snapshots->shared->unreadable |= failed != 0;
     end_transfers(snapshots, failed);
 }
 
@@ -161,7 +161,7 @@ void snapshot_send_read(struct snapshots *snapshots, struct store_request *reque
 
 // Sends the chunk at this offset, from the block in memory. Returns its size. 0: there was no
 // packet left.
-static uint32_t send_chunk(struct snapshots *snapshots, uint32_t number, uint64_t offset) {
+static uint32_t send_chunk(struct raft_snapshots *snapshots, uint32_t number, uint64_t offset) {
     const struct snapshot_sender *s = &snapshots->senders.list[number];
     uint64_t in_block = offset - s->block_offset;
     uint32_t bytes = (uint32_t)min_u64(s->block_bytes - in_block, CHUNK_BYTES);
@@ -186,14 +186,15 @@ static bool chunk_due(const struct snapshot_sender *s) {
     return window_is_open(&s->window) && block_covers(s, s->window.sent);
 }
 
-static void follow_window(struct snapshots *snapshots, uint32_t number, enum window_action action) {
+static void follow_window(struct raft_snapshots *snapshots, uint32_t number,
+                          enum window_action action) {
     const struct snapshot_sender *s = &snapshots->senders.list[number];
     if (action == WINDOW_RESEND_ONE && block_covers(s, s->window.acked))
         (void)send_chunk(snapshots, number, s->window.acked);
     core_count(snapshots->core, CONSENSUS_COUNT_CHUNKS_RESENT, action != WINDOW_CONTINUE);
 }
 
-void snapshot_send_report(struct snapshots *snapshots, const struct wire_snapshot_reply *reply,
+void snapshot_send_report(struct raft_snapshots *snapshots, const struct wire_snapshot_reply *reply,
                           uint16_t peer) {
     uint32_t bit = raft_peer_bit(snapshots->raft, peer) & snapshots->sending;
     if (bit == 0) return;
@@ -212,7 +213,7 @@ void snapshot_send_report(struct snapshots *snapshots, const struct wire_snapsho
     end_transfers(snapshots, bit);
 }
 
-static uint32_t send_due_chunks(struct snapshots *snapshots, uint32_t number) {
+static uint32_t send_due_chunks(struct raft_snapshots *snapshots, uint32_t number) {
     struct snapshot_sender *s = &snapshots->senders.list[number];
     uint32_t sent = 0, bytes;
     follow_window(snapshots, number, window_tick(&s->window, snapshots->core->now_ns));
@@ -223,7 +224,7 @@ static uint32_t send_due_chunks(struct snapshots *snapshots, uint32_t number) {
 
 // ---------------------------------------------------------------- the round
 
-uint64_t snapshot_send_wake_ns(const struct snapshots *snapshots) {
+uint64_t snapshot_send_wake_ns(const struct raft_snapshots *snapshots) {
     uint64_t wake_ns = UINT64_MAX;
     if ((snapshots->sending | snapshots->core->effects.snapshot_peers) == 0) return wake_ns;
     if (to_begin(snapshots) != 0 || to_read_for(snapshots) != 0) return 0;
@@ -236,7 +237,7 @@ uint64_t snapshot_send_wake_ns(const struct snapshots *snapshots) {
     return wake_ns;
 }
 
-uint32_t snapshot_send_step(struct snapshots *snapshots) {
+uint32_t snapshot_send_step(struct raft_snapshots *snapshots) {
     uint32_t sent = 0, set = to_begin(snapshots);
     if (set != 0) begin_transfers(snapshots, set);
     for (uint32_t left = snapshots->sending; left != 0; left &= left - 1) {

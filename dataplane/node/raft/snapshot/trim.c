@@ -4,21 +4,21 @@
 //   NONE --> ASKED --> ALLOWED --> RUNS --> NONE       The consensus stage allows it, and takes that
 //              ^                     |                 back if it needs the files first.
 //              +--- NEEDS_WHOLE <----+                 The newest snapshot itself is too large.
-#include "snapshot/snapshot_internal.h"
+#include "raft_snapshots_internal.h"
 
 #define TOO_LARGE 2u // times the wanted size
 // A whole snapshot during a merge goes behind the parts of that merge. Only the next one begins a file.
 #define WHOLES_MAX 2u
 
-static bool advance(struct snapshots *snapshots, enum trim_step from, enum trim_step to) {
+static bool advance(struct raft_snapshots *snapshots, enum trim_step from, enum trim_step to) {
     return atomic_compare_exchange_strong(&snapshots->trim.step, &from, to);
 }
 
 // ---------------------------------------------------------------- the thread that reserves
 
 // An idle node does not measure its state again. So assume that the rest packs as well as the whole did.
-static bool seems_too_large(const struct snapshots *snapshots, uint64_t state_bytes) {
-    const struct snapshot_space *space = &snapshots->space;
+static bool seems_too_large(const struct raft_snapshots *snapshots, uint64_t state_bytes) {
+    const struct snapshot_space *space = &snapshots->shared->space;
     uint64_t packed = space->packed_bytes, measured = space->state_bytes;
     if (state_bytes < measured)
         packed = (uint64_t)((double)packed * (double)state_bytes / (double)measured);
@@ -27,9 +27,9 @@ static bool seems_too_large(const struct snapshots *snapshots, uint64_t state_by
 }
 
 // Half of the wanted size stays, because the snapshot before the newest can stand in if that is damaged.
-static enum trim_step trim_files(struct snapshots *snapshots, struct store *store,
+static enum trim_step trim_files(struct raft_snapshots *snapshots, struct store *store,
                                  uint64_t state_bytes) {
-    struct snapshot_space *space = &snapshots->space;
+    struct snapshot_space *space = &snapshots->shared->space;
     struct snapshot_trim *trim = &snapshots->trim;
     uint64_t wanted =
         snapshot_space_wanted(space, max_u64(state_bytes, space->state_bytes), space->packed_bytes);
@@ -41,7 +41,8 @@ static enum trim_step trim_files(struct snapshots *snapshots, struct store *stor
     return trim->wholes > 0 ? TRIM_NEEDS_WHOLE : TRIM_NONE;
 }
 
-void snapshot_trim_tend(struct snapshots *snapshots, struct store *store, uint64_t state_bytes) {
+void snapshot_trim_tend(void *context, struct store *store, uint64_t state_bytes) {
+    struct raft_snapshots *snapshots = context;
     struct snapshot_trim *trim = &snapshots->trim;
     if (!trim->has_looked) trim->found_bytes = store_occupied(store);
     trim->has_looked = true;
@@ -55,18 +56,18 @@ void snapshot_trim_tend(struct snapshots *snapshots, struct store *store, uint64
 // ---------------------------------------------------------------- the consensus stage
 
 // After a start, the state is that of the snapshot, and may be much smaller than it will be in a moment.
-static bool state_is_current(const struct snapshots *snapshots) {
+static bool state_is_current(const struct raft_snapshots *snapshots) {
     const struct raft *raft = snapshots->raft;
     uint64_t applied = machine_applied(snapshots->machine);
     return raft_leader(raft) != 0 && applied == raft_commit(raft) &&
            raft_term_at(raft, applied) == raft_term(raft);
 }
 
-uint32_t snapshot_trim_step(struct snapshots *snapshots) {
+uint32_t snapshot_trim_step(struct raft_snapshots *snapshots) {
     enum trim_step step = snapshots->trim.step;
     if ((step != TRIM_ASKED && step != TRIM_NEEDS_WHOLE) || !state_is_current(snapshots)) return 0;
     if (step == TRIM_ASKED) {
-        snapshot_space_measure(snapshots);
+        snapshot_space_measure(snapshots->shared);
         snapshots->trim.step = TRIM_ALLOWED;
         return 1;
     }
@@ -74,11 +75,11 @@ uint32_t snapshot_trim_step(struct snapshots *snapshots) {
         machine_applied(snapshots->machine) > raft_durable(snapshots->raft))
         return 0;
     snapshots->trim.step = TRIM_ASKED;
-    snapshot_take_begin(snapshots, true);
+    snapshot_take_paced(snapshots, true);
     return 1;
 }
 
-bool snapshot_trim_make_way(struct snapshots *snapshots) {
+bool snapshot_trim_make_way(struct raft_snapshots *snapshots) {
     (void)advance(snapshots, TRIM_ALLOWED, TRIM_ASKED);
     return snapshots->trim.step != TRIM_RUNS;
 }
