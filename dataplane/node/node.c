@@ -7,9 +7,8 @@
 #include <string.h>
 
 #include "edge/edge.h"
+#include "open.h"
 #include "persist/persist.h"
-#include "raft/members/membership.h"
-#include "stage/stage_consensus.h"
 
 enum node_ring {
     PORT_TO_CONSENSUS,
@@ -41,39 +40,21 @@ static uint64_t read_atomic(const void *owner, uint32_t index) {
 static const char *port_name(uint32_t i) {
     return port_counter_name((enum port_counter)i);
 }
-static const char *raft_name(uint32_t i) {
-    return raft_counter_name((enum raft_counter)i);
-}
-static uint64_t raft_value(const void *owner, uint32_t i) {
-    return raft_counter(owner, (enum raft_counter)i);
-}
-
-static uint64_t bft_value(const void *owner, uint32_t i) {
-    return bft_counter(owner, i);
-}
 
 static void list_counters(struct node *node, struct port *port) {
-    const struct core *core = &node->consensus.core;
-    const struct counter_group raft = {"raft", RAFT_COUNTERS, raft_name, raft_value,
-                                       core->replica.raft},
-                               bft = {"bft", BFT_COUNTERS, bft_counter_name, bft_value,
-                                      core->replica.bft};
+    const struct stage_consensus *stage = &node->consensus;
     const struct counter_group groups[] = {
         {"port", PORT_COUNTERS, port_name, read_atomic, port->counters},
         {"frame", STAGE_PORT_COUNTERS, stage_port_counter_name, read_atomic, node->port.counters},
-        {"node", CONSENSUS_COUNTERS, consensus_counter_name, read_atomic,
-         node->consensus.core.counters},
-        core->bft == NULL ? raft : bft,
+        {"node", CONSENSUS_COUNTERS, consensus_counter_name, read_atomic, stage->core.counters},
+        stage->protocol->core_counters(stage->context),
         {"wal", STORE_COUNTERS + STAGE_WAL_COUNT_EXTRA, stage_wal_counter_name, read_atomic,
          node->wal.counters},
         {"security", GATE_COUNTERS, gate_counter_name, gate_counter, node->port.gate},
     };
     for (uint32_t i = 0; i < sizeof groups / sizeof groups[0]; i++)
         counters_add(&node->counters, &groups[i]);
-    if (core->bft != NULL)
-        counters_add(&node->counters,
-                     &(struct counter_group){"order", ORDER_COUNTERS, order_counter_name,
-                                             read_atomic, core->bft->counters});
+    stage->protocol->add_counters(stage->context, &node->counters);
 }
 
 // ---------------------------------------------------------------- opening
@@ -103,10 +84,10 @@ static bool open_store(struct node *node, const struct node_options *o, char err
     struct store_options store = {
         .disk = o->disk,
         .cluster = o->cluster,
-        .group = o->group | (o->bft.keys != NULL ? STORE_GROUP_BFT : 0),
+        .group = o->group | node->consensus.protocol->store_mark,
         .node = o->id,
         .node_count = o->node_count,
-        .nodes_may_differ = o->bft.keys == NULL,
+        .nodes_may_differ = node->consensus.protocol->members_may_change,
         .random = o->seed,
         .memory = o->memory,
         .segment_bytes = o->segment_bytes,
@@ -230,7 +211,7 @@ void node_set_addresses(struct node *node, uint16_t id, const uint64_t *endpoint
 }
 
 void node_follow_members(struct node *node, const struct wire_members *first) {
-    if (node->consensus.membership != NULL) membership_follow(node->consensus.membership, first);
+    node->consensus.protocol->follow_members(node->consensus.context, first);
 }
 
 void node_rest(struct node *node) {
@@ -290,17 +271,14 @@ bool node_leads(const struct node *node) {
     return replica_role(node_replica(node)) == WIRE_ROLE_LEADER;
 }
 struct node_leader node_followed_leader(const struct node *node) {
-    const struct raft *raft = node->consensus.raft;
-    if (raft == NULL) return (struct node_leader){.overdue_ns = UINT64_MAX};
-    return (struct node_leader){node_leads(node) ? 0 : raft_leader(raft), raft_term(raft),
-                                raft_leader_overdue_ns(raft)};
+    return node->consensus.protocol->followed_leader(node->consensus.context);
 }
 uint64_t node_endpoint_of(const struct node *node, uint16_t id) {
     return comms_endpoint_of(node->consensus.comms, id);
 }
 void node_tell_leader_gone(struct node *node, uint64_t term) {
     if (node->consensus.core.failure == NULL)
-        core_add_event(&node->consensus.core, RAFT_EVENT_LEADER_GONE)->gone.term = term;
+        node->consensus.protocol->tell_leader_gone(node->consensus.context, term);
 }
 void node_count_unreachable_beacon(struct node *node) {
     core_count(&node->consensus.core, CONSENSUS_COUNT_BEACON_UNREACHABLE, 1);
@@ -321,7 +299,7 @@ void node_hold_level(struct node *node, bool holds) {
     atomic_store_explicit(&node->consensus.core.holds_level, holds, memory_order_relaxed);
 }
 const struct wire_members *node_members(const struct node *node) {
-    return node->consensus.membership != NULL ? membership_table(node->consensus.membership) : NULL;
+    return node->consensus.protocol->members(node->consensus.context);
 }
 void node_cluster(const struct node *node, struct keeper_cluster *cluster) {
     const struct wire_members *members = node_members(node);
@@ -333,10 +311,7 @@ void node_cluster(const struct node *node, struct keeper_cluster *cluster) {
     if (members != NULL) cluster->roster.members = *members;
 }
 struct node_lies node_lies(const struct node *node) {
-    const struct core *core = &node->consensus.core;
-    if (core->bft == NULL) return (struct node_lies){0};
-    return (struct node_lies){bft_accused(core->replica.bft),
-                              core->bft->counters[ORDER_COUNT_DIVERGED]};
+    return node->consensus.protocol->lies(node->consensus.context);
 }
 
 uint64_t node_damages(const struct node *node) {
@@ -387,9 +362,6 @@ const struct replica *node_replica(const struct node *node) {
     return &node->consensus.core.replica;
 }
 
-const struct raft *node_raft(const struct node *node) {
-    return node->consensus.raft;
-}
 const struct machine *node_machine(const struct node *node) {
     return node->consensus.machine;
 }

@@ -14,13 +14,13 @@
 #define CONCLAVE_NODE_H
 
 #include "core/options.h"
+#include "core/timings.h"
 #include "counters.h"
 #include "keeper.h"
 #include "machine/journal.h"
 #include "reports/member_reports.h"
 #include "reports/scoped_keys.h"
 #include "store.h"
-#include "core/timings.h"
 
 struct node; // opaque
 
@@ -72,11 +72,6 @@ uint64_t node_wake_wal(const struct node *node);
 const char *node_failure(const struct node *node);
 // Call these on the thread that polls consensus.
 bool node_leads(const struct node *node);
-struct node_leader {
-    uint16_t id; // 0: this node follows none
-    uint64_t term;
-    uint64_t overdue_ns; // see raft_leader_overdue_ns()
-};
 struct node_leader node_followed_leader(const struct node *node);
 uint64_t node_endpoint_of(const struct node *node, uint16_t id); // 0: not known
 // The process of this term's leader has ended. Call it at most once between two polls.
@@ -95,10 +90,6 @@ struct node_misplaced node_misplaced(const struct node *node);
 uint64_t node_state_bytes(const struct node *node);
 uint64_t node_damages(const struct node *node); // that the scrub has found
 
-struct node_lies {    // in the Byzantine mode
-    uint64_t accused; // seats
-    uint64_t repairs; // of this node's state, which had differed from that of the others
-};
 struct node_lies node_lies(const struct node *node);
 // Takes the next record for the audit log. Each is returned once. False: there is none. Any thread may
 // call this, but only one.
@@ -150,8 +141,11 @@ const struct store_recovered *node_recovered(const struct node *node);
 // For tests, between two polls of consensus: each part checks its own state. Returns what is wrong,
 // or NULL.
 const char *node_broken_invariant(const struct node *node);
-const struct raft *node_raft(const struct node *node); // for tests. NULL in the Byzantine mode
 const struct replica *node_replica(const struct node *node); // for tests, and before the first poll
 const struct machine *node_machine(const struct node *node); // for tests
+
+static inline const struct raft *node_raft(const struct node *node) { // for tests
+    return node_replica(node)->raft;                                  // NULL in the Byzantine mode
+}
 
 #endif

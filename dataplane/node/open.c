@@ -1,17 +1,20 @@
 // Opens the consensus stage: takes the memory for all its tables, and rebuilds log and state from
 // the disk.
+#include "open.h"
+
 #include <stdio.h>
 #include <string.h>
 
+#include "bft/bft_protocol.h"
 #include "members.h"
-#include "raft/trace/trace.h"
-#include "stage/stage_consensus.h"
+#include "raft/raft_protocol.h"
 
 // ---------------------------------------------------------------- tables
 
 // A table has pages for this much more than it uses. No table grows that fast between two calls of
 // node_provide_memory().
 #define AHEAD_BYTES (4u << 20)
+
 bool stage_consensus_create(struct stage_consensus *stage, const struct node_options *o,
                             char error[256]) {
     struct core *core = &stage->core;
@@ -19,42 +22,34 @@ bool stage_consensus_create(struct stage_consensus *stage, const struct node_opt
     void *memory = node_memory_reserve(&core->memory, machine_bytes(&o->limits), true, error);
     if (memory == NULL) return false;
     stage->machine = machine_create(memory, &o->limits);
-    stage->protocol = o->bft.keys != NULL ? &protocol_bft : &protocol_raft;
-    if (o->bft.keys != NULL) machine_set_uniform(stage->machine, true);
+    stage->protocol = o->bft.keys != NULL ? &bft_protocol : &raft_protocol;
+    stage->context = stage->protocol->create(stage, error);
+    if (stage->context == NULL) return false;
     stage->watches = watches_create(core, stage->machine, error);
     stage->service = service_create(core, stage->machine, error);
     return stage->watches != NULL && stage->service != NULL;
 }
 
-// From the lowest to the highest: each gets only parts that exist already.
-static bool open_parts(struct stage_consensus *stage, const struct consensus_links *links,
-                       char error[256]) {
-    struct core *core = &stage->core;
-    struct raft *raft = stage->raft;
-    struct machine *machine = stage->machine;
-    struct comms *comms = stage->comms = comms_open(core, raft, machine, &links->comms, error);
-    stage->writer = writer_open(core, raft, links->wal, error);
-    if (comms == NULL || stage->writer == NULL) return false;
-    stage->audit = audit_open(core, comms, machine, error);
-    stage->tracer = tracer_open(core, comms, raft, machine, links->port_traced, error);
-    if (stage->audit == NULL || stage->tracer == NULL) return false;
-    watches_connect(stage->watches, comms);
-    stage->snapshots = snapshots_open(core, comms, stage->writer, machine, error);
-    return stage->snapshots != NULL && stage->protocol->open_parts(stage, error);
-}
-
+// From the lowest part to the highest: each gets only parts that exist already.
 bool stage_consensus_open(struct stage_consensus *stage, const struct consensus_links *links,
                           const struct store_recovered *found, char error[256]) {
-    if (!stage->protocol->open_core(stage, found, error) || !open_parts(stage, links, error))
-        return false;
-    const struct service_parts parts = {.comms = stage->comms,
+    struct core *core = &stage->core;
+    struct machine *machine = stage->machine;
+    struct comms *comms = stage->comms = comms_open(core, machine, &links->comms, error);
+    stage->writer = writer_open(core, links->wal, error);
+    if (comms == NULL || stage->writer == NULL) return false;
+    stage->audit = audit_open(core, comms, machine, error);
+    watches_connect(stage->watches, comms);
+    stage->snapshots = snapshots_open(core, comms, stage->writer, machine, error);
+    if (stage->audit == NULL || stage->snapshots == NULL) return false;
+    const struct service_parts parts = {.comms = comms,
                                         .audit = stage->audit,
                                         .watches = stage->watches,
                                         .snapshots = stage->snapshots,
                                         .counters = links->counters};
     service_open(stage->service, &parts);
-    return reports_open(&stage->reports, &stage->core, stage->comms, stage->service, stage->machine,
-                        error);
+    return reports_open(&stage->reports, core, comms, stage->service, machine, error) &&
+           stage->protocol->open(stage->context, links, found, error);
 }
 
 void stage_consensus_provide_memory(struct stage_consensus *stage) {
@@ -81,14 +76,14 @@ static uint64_t read_clock(const struct stage_consensus *stage) {
 static void begin_loading(void *context) {
     struct stage_consensus *stage = context;
     stage->load_began_ns = read_clock(stage);
-    if (stage->protocol == &protocol_bft) cipher_hash_begin(&stage->load_hash);
+    stage->protocol->begin_loading(stage->context);
     machine_restore_begin(stage->machine);
 }
 
 static void load_bytes(void *context, const void *bytes, uint32_t length) {
     struct stage_consensus *stage = context;
     (void)machine_restore_write(stage->machine, bytes, length); // its end reports a failure
-    if (stage->protocol == &protocol_bft) cipher_hash_add(&stage->load_hash, bytes, length);
+    stage->protocol->load_bytes(stage->context, bytes, length);
     stage->load_ns = read_clock(stage) - stage->load_began_ns;
 }
 
@@ -122,7 +117,7 @@ static bool recover_snapshot(struct stage_consensus *stage, const struct store_r
                      : "the content is not valid. Run 'conclave doctor' on the data directory");
         return false;
     }
-    stage->protocol->restore_snapshot(stage, found);
+    stage->protocol->restore_snapshot(stage->context, found);
     core_count(&stage->core, CONSENSUS_COUNT_LOAD_US,
                (stage->load_ns + read_clock(stage) - began_ns) / 1000);
     return true;
@@ -136,7 +131,7 @@ struct replay {
 
 static bool replay_entry(void *context, uint64_t index, const struct raft_entry *entry) {
     struct replay *replay = context;
-    if (replay->stage->protocol->restore_entry(replay->stage, index, entry)) return true;
+    if (replay->stage->protocol->restore_entry(replay->stage->context, index, entry)) return true;
     replay->stopped_at = index;
     replay->too_new =
         entry->type == RAFT_ENTRY_MEMBERS && !members_are_sound(entry->data, entry->length);
@@ -170,6 +165,6 @@ bool stage_consensus_recover(struct stage_consensus *stage, struct store *store,
     if (on_disk && !recover_log(stage, store, error)) return false;
     audit_begin(stage->audit, replica_last(&stage->core.replica));
     snapshots_begin(stage->snapshots, found);
-    stage->protocol->start(stage, store, found);
+    stage->protocol->start(stage->context, store, found);
     return true;
 }

@@ -4,6 +4,7 @@
 #define CONCLAVE_LIAR_H
 
 #include "bft/bft_internal.h"
+#include "bft/io/bft_io.h"
 #include "comms/comms_internal.h"
 #include "conclave_random.h"
 

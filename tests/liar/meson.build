@@ -1,5 +1,5 @@
 liar_sources = files('messages.c', 'primary.c')
-liar_wraps = '-Wl,--wrap=bft_step,--wrap=bft_room,--wrap=comms_send_to_seats,--wrap=comms_send_reply'
+liar_wraps = '-Wl,--wrap=bft_step,--wrap=bft_room,--wrap=bft_io_send,--wrap=comms_send_reply'
 # Link-time optimization would go around the wraps.
 if not get_option('b_lto')
   lying_conclaved = executable('lying_conclaved', liar_sources, 'program.c', objects: conclaved.extract_all_objects(recursive: false),

@@ -152,14 +152,14 @@ static uint64_t lease_of_last_entry(const struct comms *comms) {
 }
 
 // NOLINTBEGIN(bugprone-reserved-identifier)
-__typeof__(comms_send_to_seats) __real_comms_send_to_seats, __wrap_comms_send_to_seats;
+__typeof__(bft_io_send) __real_bft_io_send, __wrap_bft_io_send;
 __typeof__(comms_send_reply) __real_comms_send_reply, __wrap_comms_send_reply;
 
-void __wrap_comms_send_to_seats(struct comms *comms, const struct bft_message *honest) {
-    struct liar *liar = liar_of(comms->core);
-    const struct bft *bft = comms->core->replica.bft;
+void __wrap_bft_io_send(struct bft_io *io, const struct bft_message *honest) {
+    struct liar *liar = liar_of(io->core);
+    const struct bft *bft = io->bft;
     uint32_t head_bytes = honest->head->length - honest->body_bytes;
-    if (liar == NULL) __real_comms_send_to_seats(comms, honest);
+    if (liar == NULL) __real_bft_io_send(io, honest);
     for (uint32_t seat = 0; liar != NULL && seat < bft->options.node_count; seat++) {
         union message m;
         bool victim = liar->victims >> seat & 1;
@@ -174,8 +174,7 @@ void __wrap_comms_send_to_seats(struct comms *comms, const struct bft_message *h
         for (uint32_t to = 0; m.head.type == WIRE_BFT_VOTE && to < bft->options.node_count; to++)
             m.vote.macs.for_seat[to][0] ^= to != seat && liar_always(liar, LIE_MACS);
         if (wire_bft_is_sound(&m.head))
-            __real_comms_send_to_seats(comms,
-                                       &(struct bft_message){.seats = 1u << seat, .head = &m.head});
+            __real_bft_io_send(io, &(struct bft_message){.seats = 1u << seat, .head = &m.head});
     }
 }
 
@@ -183,8 +182,9 @@ void __wrap_comms_send_to_seats(struct comms *comms, const struct bft_message *h
 void __wrap_comms_send_reply(struct comms *comms, uint64_t endpoint,
                              const struct machine_reply *from, uint64_t index, const void *value,
                              uint32_t bytes) {
-    struct liar *liar =
-        comms->core->bft != NULL && !wire_op_is_local(from->op) ? liar_of(comms->core) : NULL;
+    struct liar *liar = comms->core->replica.bft != NULL && !wire_op_is_local(from->op)
+                            ? liar_of(comms->core)
+                            : NULL;
     if (liar == NULL || random_mix(from->sequence + 1) % 100 >= liar->percent ||
         !liar_always(liar, LIE_REPLIES)) {
         __real_comms_send_reply(comms, endpoint, from, index, value, bytes);

@@ -151,13 +151,12 @@ void sim_bft_count(struct sim *sim) {
 
 void sim_bft_check(struct sim *sim, const struct sim_machine *machine) {
     const struct bft *bft = node_replica(machine->node)->bft;
-    const struct core *core = bft->options.crypto.keys;
     const struct bft_point *point = &bft->newest.point;
     struct bft_point *known =
         &sim->bft->certified[(point->view * 509 + point->round) % SIM_CERTIFICATES];
     if (bft_accused(bft) & ~sim->bft->liars)
         sim_broken(sim, "node %u accuses correct nodes: %#x", machine->id, bft_accused(bft));
-    if (core->bft->counters[ORDER_COUNT_DIVERGED] != 0 &&
+    if (node_lies(machine->node).repairs != 0 &&
         (sim->options.script == NULL || !sim->options.script->may_diverge))
         sim_broken(sim, "the checkpoint of node %u differs from the others'", machine->id);
     if (bft->newest.voters == 0) return;

@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -22,13 +23,21 @@ static const struct core *core_of(uint32_t machine) {
     return node_replica(sim->machines[machine].node)->bft->options.crypto.keys;
 }
 
+static void observe_order(const struct counters *counters) {
+    for (uint32_t k = 0; k < counters->group_count; k++) {
+        const struct counter_group *group = &counters->groups[k];
+        if (strcmp(group->prefix, "order") != 0) continue;
+        for (uint32_t i = 0; i < ORDER_COUNTERS; i++) seen.order[i] = group->value(group->owner, i);
+    }
+}
+
 static void observe(void) {
     if (accident != NULL) accident();
     const struct core *core = core_of(0);
     seen.view = bft_view(core->replica.bft);
     if (seen.view <= 1) seen.replaced_ns = sim->now_ns;
     seen.snapshots = core->counters[CONSENSUS_COUNT_SNAPSHOTS_RECEIVED];
-    for (uint32_t i = 0; i < ORDER_COUNTERS; i++) seen.order[i] = core->bft->counters[i];
+    observe_order(node_counters(sim->machines[0].node));
     for (uint32_t i = 0; i < BFT_COUNTERS; i++) seen.bft[i] = bft_counter(core->replica.bft, i);
 }
 

@@ -1,10 +1,45 @@
-// The consensus stage in the Byzantine mode: how it opens, and its round. See stage_consensus.h.
+// The consensus stage in the Byzantine mode: how it opens, and its round. See bft_protocol.h.
 #include <stdio.h>
 
 #include "bft/serve/bft_service.h"
+#include "bft_protocol.h"
 #include "members.h"
 
+struct stage_bft {
+    struct stage_consensus *shared;
+    struct core *core;
+    struct bft *bft;
+    struct comms *comms;
+    struct order *order;
+    struct checkpoints *checkpoints;
+    struct bft_service *service;
+    bool has_more; // the state has changed after the requests were looked at
+    struct cipher_hash load_hash;
+    struct bft_checkpoint checkpoint; // that was loaded
+    struct bft_io io;
+};
+
 // ---------------------------------------------------------------- opening
+
+static void *create(struct stage_consensus *shared, char error[256]) {
+    struct stage_bft *stage = core_take(&shared->core, sizeof *stage, error);
+    if (stage == NULL) return NULL;
+    stage->shared = shared;
+    stage->core = &shared->core;
+    machine_set_uniform(shared->machine, true);
+    return stage;
+}
+
+// The other nodes are told the digest of the snapshot that is loaded.
+static void begin_loading(void *context) {
+    struct stage_bft *stage = context;
+    cipher_hash_begin(&stage->load_hash);
+}
+
+static void load_bytes(void *context, const void *bytes, uint32_t length) {
+    struct stage_bft *stage = context;
+    cipher_hash_add(&stage->load_hash, bytes, length);
+}
 
 static void hash_batch(const struct bft_point *parent, const void *batch, uint32_t bytes,
                        uint8_t digest[BFT_DIGEST_BYTES]) {
@@ -41,9 +76,9 @@ static void take_seats(struct core *core) {
     }
 }
 
-static bool open_core(struct stage_consensus *stage, const struct store_recovered *found,
+static bool open_core(struct stage_bft *stage, const struct store_recovered *found,
                       char error[256]) {
-    struct core *core = &stage->core;
+    struct core *core = stage->core;
     const struct node_options *o = &core->options;
     take_seats(core);
     const struct bft_options options = {
@@ -66,57 +101,63 @@ static bool open_core(struct stage_consensus *stage, const struct store_recovere
     };
     void *memory = core_take(core, bft_bytes(&options), error);
     void *draft = node_memory_reserve(&core->memory, bft_draft_bytes(&options), false, error);
-    core->bft = core_take(core, sizeof *core->bft, error);
-    if (memory == NULL || draft == NULL || core->bft == NULL) return false;
-    core->replica.bft = bft_create(memory, draft, &options);
-    if (core->replica.bft == NULL)
+    if (memory == NULL || draft == NULL) return false;
+    stage->bft = core->replica.bft = bft_create(memory, draft, &options);
+    if (stage->bft == NULL)
         snprintf(error, 256,
                  "[consensus] protocol = bft needs 4 to 9 nodes, and [raft] log_size of at least "
                  "256KiB");
-    return core->replica.bft != NULL;
+    return stage->bft != NULL;
 }
 
-static bool open_own_parts(struct stage_consensus *stage, char error[256]) {
-    stage->order = order_open(&stage->core, stage->comms, stage->machine, error);
-    stage->checkpoints = checkpoints_open(stage, error);
+static bool open_parts(void *context, const struct consensus_links *links,
+                       const struct store_recovered *found, char error[256]) {
+    struct stage_bft *stage = context;
+    struct stage_consensus *shared = stage->shared;
+    stage->comms = shared->comms;
+    if (!open_core(stage, found, error)) return false;
+    bft_io_open(&stage->io, shared);
+    stage->order = order_open(shared, &stage->io, error);
+    stage->checkpoints = checkpoints_open(shared, &stage->io, error);
     if (stage->order == NULL || stage->checkpoints == NULL) return false;
-    const struct bft_service_parts parts = {.order = stage->order,
-                                            .checkpoints = stage->checkpoints};
-    stage->bft_service = bft_service_open(stage, &parts, error);
-    return stage->bft_service != NULL;
+    const struct bft_service_parts parts = {
+        .io = &stage->io, .order = stage->order, .checkpoints = stage->checkpoints};
+    stage->service = bft_service_open(shared, &parts, error);
+    return stage->service != NULL;
 }
 
 // A snapshot without a label is a restored backup, with which the cluster begins.
-static void restore_snapshot(struct stage_consensus *stage, const struct store_recovered *found) {
+static void restore_snapshot(void *context, const struct store_recovered *found) {
+    struct stage_bft *stage = context;
     struct bft_checkpoint *loaded = &stage->checkpoint;
-    if (!machine_restored_label(stage->machine, &loaded->point))
+    if (!machine_restored_label(stage->shared->machine, &loaded->point))
         loaded->point = (struct bft_point){.view = found->snapshot_term,
                                            .height = 1,
                                            .index = found->snapshot_index,
                                            .time_ns = found->snapshot_time_ns};
     loaded->bytes = found->snapshot_bytes;
     cipher_hash_end(&stage->load_hash, loaded->digest);
-    bft_restore_checkpoint(stage->core.replica.bft, &loaded->point);
+    bft_restore_checkpoint(stage->bft, &loaded->point);
 }
 
-static bool restore_entry(struct stage_consensus *stage, uint64_t index,
-                          const struct raft_entry *entry) {
-    return bft_restore_entry(stage->core.replica.bft, index, entry);
+static bool restore_entry(void *context, uint64_t index, const struct raft_entry *entry) {
+    struct stage_bft *stage = context;
+    return bft_restore_entry(stage->bft, index, entry);
 }
 
-static void start(struct stage_consensus *stage, struct store *store,
-                  const struct store_recovered *found) {
-    bft_start(stage->core.replica.bft, stage->core.now_ns);
+static void start(void *context, struct store *store, const struct store_recovered *found) {
+    struct stage_bft *stage = context;
+    bft_start(stage->bft, stage->core->now_ns);
     comms_begin(stage->comms);
     checkpoints_begin(stage->checkpoints, &stage->checkpoint);
 }
 
 // ---------------------------------------------------------------- receiving
 
-static void take_message(struct stage_consensus *stage, struct peer *peer, uint32_t seat,
+static void take_message(struct stage_bft *stage, struct peer *peer, uint32_t seat,
                          const struct wire_head *head) {
     if (head->type >= WIRE_BFT_STATE && head->type <= WIRE_BFT_FETCH) {
-        struct bft_event *event = core_add_bft_event(&stage->core, BFT_EVENT_MESSAGE);
+        struct bft_event *event = bft_io_add_event(&stage->io, BFT_EVENT_MESSAGE);
         event->seat = seat;
         event->message = head;
     } else if (head->type == WIRE_BFT_COPY) {
@@ -124,39 +165,38 @@ static void take_message(struct stage_consensus *stage, struct peer *peer, uint3
     } else if (head->type == WIRE_BFT_OFFER || head->type == WIRE_BFT_CHUNK) {
         checkpoints_on_message(stage->checkpoints, seat, head);
     } else if (head->type == WIRE_REPORT) {
-        reports_on_message(&stage->reports, peer, head);
+        reports_on_message(&stage->shared->reports, peer, head);
     } else if (head->type == WIRE_PROBE) {
         path_note_answer(&peer->path, comms_current_packet(stage->comms)->length);
     } else {
-        core_count(&stage->core, CONSENSUS_COUNT_DROP_TYPE, 1);
+        core_count(stage->core, CONSENSUS_COUNT_DROP_TYPE, 1);
     }
 }
 
 // No node speaks for a client, so nothing is relayed.
-static void take_frame(struct stage_consensus *stage, struct packet *packet) {
+static void take_frame(struct stage_bft *stage, struct packet *packet) {
     struct wire_frame *frame = (struct wire_frame *)packet->data;
-    const struct wire_members *seats = &stage->core.replica.seats;
+    const struct wire_members *seats = &stage->core->replica.seats;
     const struct wire_member *member =
         frame->source != 0 ? members_find(seats, frame->source) : NULL;
     uint32_t offset = 0;
     frame->flags &= (uint8_t)~WIRE_FRAME_RELAY;
     if (frame->source == 0) {
-        service_take_frame(stage->service, packet);
+        service_take_frame(stage->shared->service, packet);
         return;
     }
     const struct wire_head *head = wire_next(frame, &offset);
     struct peer *peer =
         head != NULL && member != NULL ? comms_admit_sender(stage->comms, packet, head) : NULL;
-    core_count(&stage->core, CONSENSUS_COUNT_DROP_SOURCE, member == NULL);
+    core_count(stage->core, CONSENSUS_COUNT_DROP_SOURCE, member == NULL);
     for (; peer != NULL && head != NULL; head = wire_next(frame, &offset))
         take_message(stage, peer, (uint32_t)(member - seats->list), head);
 }
 
-static uint32_t receive(struct stage_consensus *stage) {
+static uint32_t receive(struct stage_bft *stage) {
     uint32_t count = 0;
-    for (struct packet *packet;
-         stage->core.bft->event_count + INBOX_FRAME_EVENTS <= RAFT_EVENTS_MAX &&
-         (packet = comms_next_packet(stage->comms)) != NULL;
+    for (struct packet *packet; stage->io.event_count + INBOX_FRAME_EVENTS <= RAFT_EVENTS_MAX &&
+                                (packet = comms_next_packet(stage->comms)) != NULL;
          count++)
         take_frame(stage, packet);
     return count;
@@ -164,72 +204,131 @@ static uint32_t receive(struct stage_consensus *stage) {
 
 // ---------------------------------------------------------------- the round
 
-static uint32_t step(struct stage_consensus *stage) {
-    struct core_bft *round = stage->core.bft;
-    bft_step(stage->core.replica.bft, stage->core.now_ns, round->events, round->event_count,
-             &round->effects);
-    uint32_t work = round->event_count + round->effects.message_count;
-    round->event_count = 0;
-    for (uint32_t i = 0; i < round->effects.message_count; i++)
-        comms_send_to_seats(stage->comms, &round->effects.messages[i]);
+static uint32_t step(struct stage_bft *stage) {
+    struct bft_io *io = &stage->io;
+    bft_step(stage->bft, stage->core->now_ns, io->events, io->event_count, &io->effects);
+    uint32_t work = io->event_count + io->effects.message_count;
+    io->event_count = 0;
+    for (uint32_t i = 0; i < io->effects.message_count; i++)
+        bft_io_send(io, &io->effects.messages[i]);
     order_stepped(stage->order);
     return work;
 }
 
 // A vote can complete a certificate, and then the next batch may be waiting already.
-static uint32_t propose_and_vote(struct stage_consensus *stage) {
+static uint32_t propose_and_vote(struct stage_bft *stage) {
     for (uint32_t work = 0;; work += step(stage)) {
-        bft_service_upkeep(stage->bft_service);
+        bft_service_upkeep(stage->service);
         order_step(stage->order);
-        if (stage->core.bft->event_count == 0) return work;
+        if (stage->io.event_count == 0) return work;
     }
 }
 
-static void take_command(struct stage_consensus *stage) {
-    if (atomic_load_explicit(&stage->command, memory_order_relaxed) != 0 &&
-        atomic_exchange(&stage->command, 0) != 0 &&
-        replica_role(&stage->core.replica) == WIRE_ROLE_LEADER)
-        (void)core_add_bft_event(&stage->core, BFT_EVENT_SUSPECT);
+static void take_command(struct stage_bft *stage) {
+    if (atomic_load_explicit(&stage->shared->command, memory_order_relaxed) != 0 &&
+        atomic_exchange(&stage->shared->command, 0) != 0 &&
+        replica_role(&stage->core->replica) == WIRE_ROLE_LEADER)
+        (void)bft_io_add_event(&stage->io, BFT_EVENT_SUSPECT);
 }
 
-static uint32_t poll_round(struct stage_consensus *stage) {
-    struct core *core = &stage->core;
-    uint32_t work = writer_collect(stage->writer, checkpoints_completed, stage->checkpoints);
+static uint32_t poll_round(void *context) {
+    struct stage_bft *stage = context;
+    struct stage_consensus *shared = stage->shared;
+    struct core *core = stage->core;
+    uint32_t work = writer_collect(shared->writer, checkpoints_completed, stage->checkpoints);
     if (core->failure != NULL) return work;
     take_command(stage);
     uint32_t received = receive(stage);
-    if (received > 0) stage_consensus_read_clock(stage);
+    if (received > 0) stage_consensus_read_clock(shared);
     work += received + step(stage);
     work += propose_and_vote(stage);
     comms_flush(stage->comms);
-    work += writer_persist_batches(
-        stage->writer, (struct writer_rules){checkpoints_replace_log(stage->checkpoints)});
-    uint32_t applied = bft_service_apply(stage->bft_service);
-    if (applied > 0) watches_note_past(stage->watches, bft_last(core->replica.bft));
-    work += applied + bft_service_send_proofs(stage->bft_service) +
-            watches_answer(stage->watches, false);
+    work += bft_io_persist(&stage->io, checkpoints_replace_log(stage->checkpoints));
+    uint32_t applied = bft_service_apply(stage->service);
+    if (applied > 0) watches_note_past(shared->watches, bft_last(stage->bft));
+    work +=
+        applied + bft_service_send_proofs(stage->service) + watches_answer(shared->watches, false);
     bool restoring = core->restoring;
     work += checkpoints_step(stage->checkpoints, work > 0);
     stage->has_more = applied > 0 || restoring != core->restoring;
-    comms_probe_seats(stage->comms);
-    service_search_waits(stage->service);
-    if (core->now_ns >= stage->reports.due_ns) reports_step(&stage->reports);
+    bft_io_probe_paths(&stage->io);
+    service_search_waits(shared->service);
+    if (core->now_ns >= shared->reports.due_ns) reports_step(&shared->reports);
     return work;
 }
 
-static uint64_t round_wake_ns(const struct stage_consensus *stage) {
-    if (stage->core.bft->event_count > 0 || stage->has_more) return 0;
-    uint64_t wake_ns =
-        min_u64(bft_wake_ns(stage->core.replica.bft), bft_service_wake_ns(stage->bft_service));
+static uint64_t round_wake_ns(const void *context) {
+    const struct stage_bft *stage = context;
+    if (stage->io.event_count > 0 || stage->has_more) return 0;
+    uint64_t wake_ns = min_u64(bft_wake_ns(stage->bft), bft_service_wake_ns(stage->service));
     return min_u64(min_u64(wake_ns, order_wake_ns(stage->order)),
                    checkpoints_wake_ns(stage->checkpoints));
 }
 
-static const char *check_parts(const struct stage_consensus *stage) {
-    bool early = !stage->core.restoring &&
-                 machine_applied(stage->machine) > bft_commit(stage->core.replica.bft);
+static const char *check_parts(const void *context) {
+    const struct stage_bft *stage = context;
+    bool early =
+        !stage->core->restoring && machine_applied(stage->shared->machine) > bft_commit(stage->bft);
     return early ? "an entry was applied before it was committed" : NULL;
 }
 
-const struct protocol protocol_bft = {open_core, open_own_parts, restore_snapshot, restore_entry,
-                                      start,     poll_round,     round_wake_ns,    check_parts};
+// ---------------------------------------------------------------- for the host
+
+static uint64_t core_counter(const void *bft, uint32_t i) {
+    return bft_counter(bft, i);
+}
+
+static struct counter_group core_counters(const void *context) {
+    const struct stage_bft *stage = context;
+    return (struct counter_group){"bft", BFT_COUNTERS, bft_counter_name, core_counter, stage->bft};
+}
+
+static uint64_t order_counter(const void *owner, uint32_t i) {
+    const struct bft_io *io = owner;
+    return atomic_load_explicit(&io->counters[i], memory_order_relaxed);
+}
+
+static void add_counters(const void *context, struct counters *counters) {
+    const struct stage_bft *stage = context;
+    counters_add(counters, &(struct counter_group){"order", ORDER_COUNTERS, order_counter_name,
+                                                   order_counter, &stage->io});
+}
+
+// The members are those of the configuration, so no table of them is ever committed.
+static const struct wire_members *members(const void *context) {
+    return NULL;
+}
+static void follow_members(void *context, const struct wire_members *first) {}
+
+// The host does not watch the primary's process in this mode.
+static struct node_leader followed_leader(const void *context) {
+    return (struct node_leader){.overdue_ns = UINT64_MAX};
+}
+static void tell_leader_gone(void *context, uint64_t term) {}
+
+static struct node_lies lies(const void *context) {
+    const struct stage_bft *stage = context;
+    return (struct node_lies){bft_accused(stage->bft), stage->io.counters[ORDER_COUNT_DIVERGED]};
+}
+
+const struct node_protocol bft_protocol = {
+    .store_mark = STORE_GROUP_BFT,
+    .members_may_change = false,
+    .create = create,
+    .begin_loading = begin_loading,
+    .load_bytes = load_bytes,
+    .open = open_parts,
+    .restore_snapshot = restore_snapshot,
+    .restore_entry = restore_entry,
+    .start = start,
+    .core_counters = core_counters,
+    .add_counters = add_counters,
+    .poll = poll_round,
+    .wake_ns = round_wake_ns,
+    .check = check_parts,
+    .members = members,
+    .follow_members = follow_members,
+    .followed_leader = followed_leader,
+    .tell_leader_gone = tell_leader_gone,
+    .lies = lies,
+};

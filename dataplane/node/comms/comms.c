@@ -4,11 +4,11 @@
 #include "comms_internal.h"
 #include "edge/edge.h"
 
-struct comms *comms_open(struct core *core, const struct raft *raft, const struct machine *machine,
+struct comms *comms_open(struct core *core, const struct machine *machine,
                          const struct comms_links *links, char error[256]) {
     struct comms *comms = core_take(core, sizeof *comms, error);
     if (comms == NULL) return NULL;
-    *comms = (struct comms){.core = core, .raft = raft, .machine = machine, .links = *links};
+    *comms = (struct comms){.core = core, .machine = machine, .links = *links};
     if (packet_pool_create(&comms->outbox.packets, OUTBOX_PACKETS)) return comms;
     comms_close(comms);
     snprintf(error, 256, "not enough memory for the packets that this node sends");
@@ -46,7 +46,7 @@ void comms_end_round(struct comms *comms) {
 }
 
 void comms_tell_gate_who_leads(const struct comms *comms) {
-    const struct peer *leader = peers_find(&comms->peers, raft_leader(comms->raft));
+    const struct peer *leader = peers_find(&comms->peers, replica_leader(&comms->core->replica));
     gate_name_leader(comms->links.gate, leader != NULL ? leader->endpoint : 0);
 }
 

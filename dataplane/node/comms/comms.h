@@ -2,9 +2,12 @@
 // addresses of the other nodes, and the paths to them.
 //
 // This part owns the rings to the port stage, the packets that the node sends, and the list of peers.
-// It reads Raft and the state machine, and changes neither. It does not know what a request means.
+// It reads the replica and the state machine, and changes neither. It does not know what a request
+// means.
 #ifndef CONCLAVE_NODE_COMMS_H
 #define CONCLAVE_NODE_COMMS_H
+
+#include <string.h>
 
 #include "address.h"
 #include "core/core.h"
@@ -23,7 +26,7 @@ struct comms_links {
 struct comms;
 
 // NULL: `error` says what to do.
-struct comms *comms_open(struct core *core, const struct raft *raft, const struct machine *machine,
+struct comms *comms_open(struct core *core, const struct machine *machine,
                          const struct comms_links *links, char error[256]);
 void comms_close(struct comms *comms);              // may be NULL
 const char *comms_check(const struct comms *comms); // see node_broken_invariant()
@@ -49,11 +52,11 @@ struct peer {
         uint64_t heard_ns;
     } reported;
     struct path path;
-    struct { // probes.c: at the last look
+    struct { // for probes: at the last look
         uint64_t received, last, probed_ns;
     } seen;
 
-    // members/ writes the rest. It is stored here so that it is forgotten with the peer.
+    // raft/members/ writes the rest. It is stored here so that it is forgotten with the peer.
     struct {                    // roll_call.c
         uint64_t nonce;         // of the newest question
         uint64_t open_until_ns; // it may be repeated until then
@@ -70,7 +73,7 @@ struct peer {
 };
 
 void comms_begin(struct comms *comms);        // after the log has been read
-void comms_follow_table(struct comms *comms); // after raft_members() has changed
+void comms_follow_table(struct comms *comms); // after replica_members() has changed
 // Any thread may call this. See node_set_addresses().
 void comms_set_addresses(struct comms *comms, uint16_t id, const uint64_t *endpoints,
                          uint32_t count);
@@ -100,9 +103,11 @@ uint64_t comms_member_endpoint(const struct comms *comms, const struct wire_memb
 uint32_t comms_peer_endpoints(const struct comms *comms, const struct peer *peer,
                               uint64_t endpoints[PEER_ENDPOINTS_MAX]);
 struct node_misplaced comms_misplaced(const struct comms *comms);
-// Call this after each heartbeat. It probes the paths to members that receive no more entries (path.h).
-void comms_probe_paths(struct comms *comms);
-void comms_probe_seats(struct comms *comms); // the same in the Byzantine mode, in each round
+// If this node of the configuration is silent, uses the next address of its name.
+void comms_try_named_address(struct comms *comms, struct peer *peer);
+// Finds out whether long frames reach this peer (path.h).
+void comms_probe(struct comms *comms, struct peer *peer);
+#define PROBE_AGAIN_NS SECOND_NS                           // a narrow path may become wide again
 void comms_tell_gate_who_leads(const struct comms *comms); // only in a secure node
 
 // ---- Receiving
@@ -147,9 +152,6 @@ void comms_send_reply(struct comms *comms, uint64_t endpoint, const struct machi
 // Replies with this status, and without a result. NOT_LEADER tells the client who leads.
 void comms_refuse(struct comms *comms, uint64_t endpoint, const struct wire_request *request,
                   uint16_t status);
-// `room_kib` is what this node reports about its disk.
-void comms_send_raft_message(struct comms *comms, const struct raft_message *m, uint32_t room_kib);
-void comms_send_to_seats(struct comms *comms, const struct bft_message *m); // but not to this node
 uint32_t comms_free_packets(const struct comms *comms);
 // Closes all frames and hands them to the port stage.
 void comms_flush(struct comms *comms);
@@ -161,7 +163,14 @@ struct packet *comms_packet_for(struct comms *comms, uint64_t endpoint);
 static inline uint32_t comms_entry_bytes(uint32_t length) {
     return (uint32_t)sizeof(struct wire_entry) + PADDED(length);
 }
-void comms_write_entry(uint8_t *at, const struct raft_entry *entry);
+static inline void comms_write_entry(uint8_t *at, const struct raft_entry *entry) {
+    struct wire_entry *header = (struct wire_entry *)(void *)at;
+    header->term = entry->term;
+    header->time_ns = entry->time_ns;
+    header->length = entry->length;
+    header->type = entry->type;
+    memcpy(header + 1, entry->data, entry->length);
+}
 
 // ---- Clients that can't reach the leader
 //

@@ -35,7 +35,6 @@ struct peers {
 
 struct comms {
     struct core *core;
-    const struct raft *raft;
     const struct machine *machine;
     struct comms_links links;
     uint32_t packet_count; // received in this round
@@ -43,7 +42,6 @@ struct comms {
     struct outbox outbox;
     struct peers peers;
     struct node_misplaced misplaced;
-    uint64_t probe_ns; // comms_probe_seats()
 };
 
 static inline struct peer *peers_find(const struct peers *peers, uint16_t id) {
@@ -52,8 +50,6 @@ static inline struct peer *peers_find(const struct peers *peers, uint16_t id) {
     return NULL;
 }
 
-// Byzantine mode: if the peer is silent, uses the next address of its name.
-void comms_try_named_address(struct comms *comms, struct peer *peer);
 // Sends all frames, and begins an empty one for another node. NULL: there is no packet left.
 struct wire_writer *comms_own_frame(struct comms *comms, struct route route);
 // Leader: addresses an unfinished frame for such a client to its follower.

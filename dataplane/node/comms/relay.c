@@ -31,11 +31,12 @@ static void pass_on(struct comms *comms, const struct packet *from, struct route
 }
 
 bool comms_can_relay(const struct comms *comms) {
-    return comms_route_to(comms, raft_leader(comms->raft)).endpoint != 0;
+    return comms_route_to(comms, replica_leader(&comms->core->replica)).endpoint != 0;
 }
 
 void comms_relay_to_leader(struct comms *comms, const struct packet *packet) {
-    pass_on(comms, packet, comms_route_to(comms, raft_leader(comms->raft)), packet->endpoint);
+    pass_on(comms, packet, comms_route_to(comms, replica_leader(&comms->core->replica)),
+            packet->endpoint);
 }
 
 void comms_relay_to_client(struct comms *comms, const struct packet *packet) {

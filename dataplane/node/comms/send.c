@@ -115,7 +115,7 @@ void comms_refuse(struct comms *comms, uint64_t endpoint, const struct wire_requ
     reply->op = request->op;
     reply->status = status;
     if (status != WIRE_NOT_LEADER) return;
-    uint16_t leader = raft_leader(comms->raft);
+    uint16_t leader = replica_leader(&comms->core->replica);
     // This node was just elected or just deposed. It does not name itself as the leader.
     if (leader == comms->core->options.id) leader = 0;
     reply->leader = leader;
@@ -138,95 +138,4 @@ void comms_send_reply(struct comms *comms, uint64_t endpoint, const struct machi
     reply->index = index;
     reply->value_length = (uint16_t)bytes;
     if (bytes > 0) memcpy(reply + 1, value, bytes);
-}
-
-// ---------------------------------------------------------------- to nodes
-
-void comms_write_entry(uint8_t *at, const struct raft_entry *entry) {
-    struct wire_entry *header = (struct wire_entry *)(void *)at;
-    header->term = entry->term;
-    header->time_ns = entry->time_ns;
-    header->length = entry->length;
-    header->type = entry->type;
-    memcpy(header + 1, entry->data, entry->length);
-}
-
-static void write_entries(const struct raft *raft, void *at, uint64_t first, uint32_t count) {
-    uint8_t *to = at;
-    for (uint32_t i = 0; i < count; i++) {
-        struct raft_entry entry = raft_entry_at(raft, first + i);
-        comms_write_entry(to, &entry);
-        to += comms_entry_bytes(entry.length);
-    }
-}
-
-static void send_append(struct comms *comms, struct route route, const struct raft_message *m) {
-    uint64_t first = m->append.prev_index + 1;
-    uint32_t length = sizeof(struct wire_append);
-    for (uint32_t i = 0; i < m->append.count; i++)
-        length += comms_entry_bytes(raft_entry_at(comms->raft, first + i).length);
-    struct wire_append *out = comms_node_message(comms, route, WIRE_APPEND, m->flags, length);
-    if (out == NULL) return;
-    out->term = m->term;
-    out->prev_index = m->append.prev_index;
-    out->prev_term = m->append.prev_term;
-    out->commit = m->append.commit;
-    out->context = m->append.context;
-    out->count = m->append.count;
-    out->incarnation = m->append.incarnation;
-    write_entries(comms->raft, out + 1, first, m->append.count);
-}
-
-void comms_send_raft_message(struct comms *comms, const struct raft_message *m, uint32_t room_kib) {
-    struct route route = comms_route_to(comms, m->peer);
-    switch (m->type) {
-    case WIRE_VOTE: {
-        struct wire_vote *out = comms_node_message(comms, route, m->type, m->flags, sizeof *out);
-        if (out == NULL) return;
-        out->term = m->term;
-        out->last_index = m->vote.last_index;
-        out->last_term = m->vote.last_term;
-        return;
-    }
-    case WIRE_VOTE_REPLY: {
-        struct wire_vote_reply *out =
-            comms_node_message(comms, route, m->type, m->flags, sizeof *out);
-        if (out != NULL) out->term = m->term;
-        return;
-    }
-    case WIRE_APPEND:
-        send_append(comms, route, m);
-        return;
-    case WIRE_APPEND_REPLY: {
-        struct wire_append_reply *out =
-            comms_node_message(comms, route, m->type, m->flags, sizeof *out);
-        if (out == NULL) return;
-        out->term = m->term;
-        out->match = m->append_reply.match;
-        out->hint = m->append_reply.hint;
-        out->prev = m->append_reply.prev;
-        out->context = m->append_reply.context;
-        out->incarnation = m->append_reply.incarnation;
-        out->promise_us = m->append_reply.promise_us;
-        out->limits = comms->core->limits_mark;
-        if (comms->peers.have_table) out->room_kib = room_kib; // older nodes expect 0
-        return;
-    }
-    default:
-        return; // raft/snapshot/send.c sends snapshots
-    }
-}
-
-void comms_send_to_seats(struct comms *comms, const struct bft_message *m) {
-    const struct replica *replica = &comms->core->replica;
-    uint32_t head_bytes = m->head->length - m->body_bytes;
-    for (uint32_t seat = 0; seat < replica->seats.count; seat++) {
-        if (!(m->seats >> seat & 1) || seat == replica->seat) continue;
-        uint8_t *out =
-            comms_node_message(comms, comms_route_to(comms, replica->seats.list[seat].id),
-                               m->head->type, 0, m->head->length);
-        if (out == NULL) continue;
-        memcpy(out, m->head, head_bytes);
-        if (m->body_bytes > 0) memcpy(out + head_bytes, m->body, m->body_bytes);
-    }
 }

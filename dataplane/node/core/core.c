@@ -3,7 +3,6 @@
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "conclave_random.h"
 #include "release_number.h"
@@ -36,24 +35,4 @@ void core_fail(struct core *core, const char *format, ...) {
     vsnprintf(core->failure_text, sizeof core->failure_text, format, list);
     va_end(list);
     __atomic_store_n(&core->failure, core->failure_text, __ATOMIC_RELEASE);
-}
-
-struct raft_event *core_add_event(struct core *core, enum raft_event_type type) {
-    assert(core->event_count < RAFT_EVENTS_MAX);
-    struct raft_event *event = &core->events[core->event_count++];
-    memset(event, 0, sizeof *event);
-    event->type = type;
-    return event;
-}
-
-struct bft_event *core_add_bft_event(struct core *core, enum bft_event_type type) {
-    assert(core->bft->event_count < RAFT_EVENTS_MAX);
-    struct bft_event *event = &core->bft->events[core->bft->event_count++];
-    event->type = type;
-    return event;
-}
-
-void core_accuse(struct core *core, uint32_t seat, enum bft_lie lie) {
-    *core_add_bft_event(core, BFT_EVENT_ACCUSE) =
-        (struct bft_event){BFT_EVENT_ACCUSE, seat, .lie = lie};
 }

@@ -1,5 +1,5 @@
-// What all parts of the consensus stage share: the options, the time of the round, the events and
-// effects of Raft, the counters and the memory. Something belongs here only if most parts need it.
+// What all parts of the consensus stage share: the options, the time of the round, the counters and
+// the memory. Something belongs here only if most parts need it, and both protocols.
 //
 // The core knows no other part. Each field names who may write it; all parts may read it. node.h
 // includes options.h by itself, so that programs need not see the rest.
@@ -13,27 +13,17 @@
 #include "counters.h"
 #include "node_memory.h"
 #include "options.h"
-#include "order_counters.h"
 #include "timings.h"
-
-struct core_bft { // takes the place of the events and effects of Raft
-    uint32_t event_count;
-    struct bft_event events[RAFT_EVENTS_MAX];
-    struct bft_effects effects;
-    _Atomic uint64_t counters[ORDER_COUNTERS];
-};
 
 struct core {
     struct node_options options;
     uint32_t limits_mark; // of this node's [limits], see machine_limits_mark()
 
-    // The stage writes these.
+    // The stage and its protocol write these.
     struct replica replica;
-    struct core_bft *bft; // NULL: the node runs Raft
     uint64_t now_ns, started_ns;
-    uint64_t birth;              // id of the cluster, chosen when it began. 0: not known yet
-    bool founder;                // the cluster begins with this node's state, and has not begun yet
-    struct raft_effects effects; // of the last raft_step()
+    uint64_t birth; // id of the cluster, chosen when it began. 0: not known yet
+    bool founder;   // the cluster begins with this node's state, and has not begun yet
 
     _Atomic uint64_t
         wall_s; // the host's thread sets it, for revocations. 0: there is no [security]
@@ -51,9 +41,7 @@ struct core {
     atomic_bool review_due;
     const char *failure; // why the stage has stopped. NULL: it has not
     uint64_t random;
-    uint32_t event_count;
     _Atomic uint64_t counters[CONSENSUS_COUNTERS];
-    struct raft_event events[RAFT_EVENTS_MAX]; // for the next raft_step()
     struct node_memory memory;
     char failure_text[256];
 };
@@ -64,14 +52,6 @@ void *core_take(struct core *core, size_t bytes, char error[256]);
 
 static inline void core_count(struct core *core, enum consensus_counter counter, uint64_t n) {
     if (n > 0) COUNTER_ADD(core->counters[counter], n);
-}
-// Adds an event for the next raft_step(). The caller fills it in.
-struct raft_event *core_add_event(struct core *core, enum raft_event_type type);
-// The same in the Byzantine mode.
-struct bft_event *core_add_bft_event(struct core *core, enum bft_event_type type);
-void core_accuse(struct core *core, uint32_t seat, enum bft_lie lie);
-static inline void core_count_order(struct core *core, enum order_counter counter) {
-    COUNTER_ADD(core->bft->counters[counter], 1);
 }
 
 uint64_t core_random(struct core *core);    // never 0

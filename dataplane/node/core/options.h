@@ -40,6 +40,17 @@ struct node_misplaced {
     uint64_t id;
 };
 
+struct node_leader {
+    uint16_t id; // 0: this node follows none
+    uint64_t term;
+    uint64_t overdue_ns; // see raft_leader_overdue_ns()
+};
+
+struct node_lies {    // in the Byzantine mode
+    uint64_t accused; // seats
+    uint64_t repairs; // of this node's state, which had differed from that of the others
+};
+
 #define NODE_ADMINISTRATORS_MAX 16u // and as many gateways
 
 struct node_security {

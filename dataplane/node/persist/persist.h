@@ -1,47 +1,84 @@
-// The way to the disk. The writer runs in the consensus stage, and turns Raft's new entries, term and
-// vote into requests. The wal stage (stage_wal.h) may run on another thread, and gives them to the store.
+// The way to the disk. The writer runs in the consensus stage. It writes term and vote, and the
+// batches that the protocol fills with its entries. The wal stage (stage_wal.h) may run on another
+// thread, and gives the requests to the store.
 //
-// The writer owns the rings to the wal stage and all requests to the disk. It lends some of these to
-// snapshot/. Of Raft it changes only what is being written, and it never sees the state machine.
+// The writer owns the rings to the wal stage and all requests to the disk. It lends some of these
+// for snapshots, and never sees the state machine. Its struct is here only so that the checks of
+// each round are inline: other parts use the functions.
 #ifndef CONCLAVE_NODE_PERSIST_H
 #define CONCLAVE_NODE_PERSIST_H
 
 #include "core/core.h"
 #include "stage_wal.h"
 
-struct writer_rules {     // what snapshots mean for the log at the moment
-    bool log_is_replaced; // by a received snapshot
-    bool
-        waits_for_commit; // all applied entries are in the newest snapshot, so another one frees no room
+// How the protocol learns of finished writes. It fills in every field. A failed write stops the
+// node.
+struct writer_hooks {
+    void (*appended)(void *context, const struct store_request *request); // its entries are durable
+    void (*append_cancelled)(void *context); // a received snapshot has replaced the log
+    void (*hard_state_stored)(void *context, uint64_t sequence); // once for each sequence
 };
 
-struct writer;
+struct writer {
+    struct core *core;
+    const struct writer_hooks *hooks;
+    void *context; // of the hooks
+    struct rte_ring *to_wal, *from_wal;
+    struct stage_wal *wal; // only its atomic fields: it may run on another thread
+    uint32_t free_append_count;
+    uint32_t free_snapshot_count;
+    struct store_request *free_append[STAGE_APPENDS];
+    struct store_request *free_snapshot[STAGE_SNAPSHOTS];
+    struct store_request *hard_state; // NULL: it is being written
+    uint64_t hard_state_sent;         // sequence of the newest one that the wal stage has got
+    uint64_t hard_state_reported;     // sequence of the newest one that is known to be durable
+    bool birth_changed;               // so the hard state has to be written again
+    struct store_request requests[STAGE_WAL_REQUESTS];
+};
 
 // `wal` has its rings and its store. NULL: `error` says what to do.
-struct writer *writer_open(struct core *core, struct raft *raft, struct stage_wal *wal,
-                           char error[256]);
+struct writer *writer_open(struct core *core, struct stage_wal *wal, char error[256]);
+void writer_set_hooks(struct writer *writer, const struct writer_hooks *hooks, void *context);
+const char *writer_check(const struct writer *writer); // see node_broken_invariant()
 
-// Takes finished requests back. Those that were borrowed go to `borrower`; for the others, Raft
-// learns what is durable. Returns their number.
+void writer_submit(struct writer *writer, struct store_request *request);
+// Takes finished requests back. Those that were borrowed go to `borrower`, and the others to the
+// hooks. Returns their number.
 uint32_t writer_collect(struct writer *writer,
                         void (*borrower)(void *context, struct store_request *request),
                         void *context);
 bool writer_has_completions(const struct writer *writer);
-// Begins to write a changed hard state and new log entries. Returns the number of log writes.
-uint32_t writer_persist(struct writer *writer, struct writer_rules rules);
-bool writer_is_due(const struct writer *writer,
-                   struct writer_rules rules); // a write could begin now
-// The same in the Byzantine mode. Nothing is due after it.
-uint32_t writer_persist_batches(struct writer *writer, struct writer_rules rules);
-// Call this after a change of core->birth or core->founder: they are part of the hard state on disk.
-void writer_save_birth(struct writer *writer);
-uint32_t writer_used_percent(const struct writer *writer); // of the log on disk
-const char *writer_check(const struct writer *writer);     // see node_broken_invariant()
 
-// Requests for parts of a snapshot, and for the scrub.
+// ---- The hard state
+
+static inline bool writer_hard_state_is_due(const struct writer *writer) {
+    return writer->hard_state != NULL &&
+           (writer->birth_changed ||
+            replica_hard_sequence(&writer->core->replica) > writer->hard_state_sent);
+}
+void writer_persist_hard_state(struct writer *writer); // only if that is due
+// Call this after a change of core->birth or core->founder: they are part of the hard state.
+void writer_save_birth(struct writer *writer);
+
+// ---- The log
+
+static inline bool writer_can_append(const struct writer *writer) {
+    return writer->free_append_count > 0;
+}
+// An empty batch, which the caller fills and submits.
+struct store_request *writer_begin_append(struct writer *writer);
+// Whether log writes may use the reserve on disk from now on.
+static inline void writer_allow_reserve(struct writer *writer, bool allowed) {
+    // Stored only when it changes, because the wal stage's CPU reads the same cache line.
+    if (atomic_load_explicit(&writer->wal->urgent, memory_order_relaxed) != allowed)
+        atomic_store_explicit(&writer->wal->urgent, allowed, memory_order_relaxed);
+}
+uint32_t writer_used_percent(const struct writer *writer); // of the log on disk
+
+// ---- Requests for parts of a snapshot, and for the scrub
+
 bool writer_can_lend(const struct writer *writer);
-struct store_request *writer_lend(struct writer *writer); // NULL: all are in use
-void writer_submit(struct writer *writer, struct store_request *request);
+struct store_request *writer_lend(struct writer *writer);                    // NULL: all are in use
 void writer_take_back(struct writer *writer, struct store_request *request); // may be NULL
 
 #endif

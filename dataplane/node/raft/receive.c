@@ -1,14 +1,14 @@
 // Gives each received message to the part that it concerns. Most messages of nodes become Raft events.
-#include "raft/serve/raft_service.h"
+#include "stage_raft.h"
 
 // ---------------------------------------------------------------- from nodes
 
-static void decode_append(struct stage_consensus *stage, const struct wire_append *in,
+static void decode_append(struct stage_raft *stage, const struct wire_append *in,
                           struct raft_message *m) {
-    struct consensus_inbox *inbox = &stage->inbox;
+    struct raft_inbox *inbox = &stage->inbox;
     uint32_t offset = 0;
     const struct wire_entry *entry;
-    audit_note_commit(stage->audit, in->commit);
+    audit_note_commit(stage->shared->audit, in->commit);
     m->append.prev_index = in->prev_index;
     m->append.prev_term = in->prev_term;
     m->append.commit = in->commit;
@@ -27,7 +27,7 @@ static void decode_append(struct stage_consensus *stage, const struct wire_appen
 }
 
 // Fills in the body of the Raft message. False: this message is not for Raft.
-static bool decode_message(struct stage_consensus *stage, struct peer *peer,
+static bool decode_message(struct stage_raft *stage, struct peer *peer,
                            const struct wire_head *head, struct raft_message *m) {
     switch (head->type) {
     case WIRE_VOTE: {
@@ -64,7 +64,7 @@ static bool decode_message(struct stage_consensus *stage, struct peer *peer,
         m->snapshot.last_index = in->last_index;
         m->snapshot.last_term = in->last_term;
         m->snapshot.context = in->context;
-        raft_snapshots_keep_chunk(stage->raft_snapshots, head, m->peer);
+        raft_snapshots_keep_chunk(stage->snapshots, head, m->peer);
         return true;
     }
     case WIRE_SNAPSHOT_REPLY: {
@@ -72,7 +72,7 @@ static bool decode_message(struct stage_consensus *stage, struct peer *peer,
         m->term = in->term;
         m->snapshot.last_index = in->last_index;
         m->snapshot.context = in->context;
-        raft_snapshots_keep_chunk(stage->raft_snapshots, head, m->peer);
+        raft_snapshots_keep_chunk(stage->snapshots, head, m->peer);
         return true;
     }
     default:
@@ -81,8 +81,7 @@ static bool decode_message(struct stage_consensus *stage, struct peer *peer,
 }
 
 // False: the message is not for Raft, or not yet.
-static bool is_for_raft(struct stage_consensus *stage, struct peer *peer,
-                        const struct wire_head *head) {
+static bool is_for_raft(struct stage_raft *stage, struct peer *peer, const struct wire_head *head) {
     switch (head->type) {
     case WIRE_VOTE:
         return membership_admit_vote(stage->membership, (const struct wire_vote *)head, peer);
@@ -96,7 +95,7 @@ static bool is_for_raft(struct stage_consensus *stage, struct peer *peer,
         membership_on_members(stage->membership, (const struct wire_members_message *)head);
         return false;
     case WIRE_REPORT:
-        reports_on_message(&stage->reports, peer, head);
+        reports_on_message(&stage->shared->reports, peer, head);
         return false;
     case WIRE_PROBE:
         path_note_answer(&peer->path, comms_current_packet(stage->comms)->length);
@@ -106,23 +105,23 @@ static bool is_for_raft(struct stage_consensus *stage, struct peer *peer,
     }
 }
 
-static void handle_node_message(struct stage_consensus *stage, struct peer *peer,
+static void handle_node_message(struct stage_raft *stage, struct peer *peer,
                                 const struct wire_head *head) {
     if (!is_for_raft(stage, peer, head)) return;
-    struct raft_event *event = core_add_event(&stage->core, RAFT_EVENT_MESSAGE);
+    struct raft_event *event = raft_io_add_event(&stage->io, RAFT_EVENT_MESSAGE);
     event->message.peer = peer->id;
     event->message.type = head->type;
     event->message.flags = head->flags;
     if (decode_message(stage, peer, head, &event->message)) return;
-    stage->core.event_count--;
-    core_count(&stage->core, CONSENSUS_COUNT_DROP_TYPE, 1);
+    stage->io.event_count--;
+    core_count(stage->core, CONSENSUS_COUNT_DROP_TYPE, 1);
 }
 
 // ---------------------------------------------------------------- frames
 
 // HELLO is handled for every sender, even for one with a wrong address or birth id, because it shows
 // what is wrong with other nodes.
-static void handle_node_frame(struct stage_consensus *stage, struct packet *packet) {
+static void handle_node_frame(struct stage_raft *stage, struct packet *packet) {
     const struct wire_frame *frame = (const struct wire_frame *)packet->data;
     uint32_t offset = 0;
     const struct wire_head *head = wire_next(packet->data, &offset);
@@ -137,25 +136,25 @@ static void handle_node_frame(struct stage_consensus *stage, struct packet *pack
         do handle_node_message(stage, peer, head);
         while ((head = wire_next(packet->data, &offset)) != NULL);
     } else if (head->type == WIRE_REQUEST) {
-        raft_service_take_relayed(stage->raft_service, packet,
+        raft_service_take_relayed(stage->service, packet,
                                   comms_relayed_client(stage->comms, peer, packet));
     } else {
         comms_relay_to_client(stage->comms, packet);
     }
 }
 
-static void handle_frame(struct stage_consensus *stage, struct packet *packet) {
+static void handle_frame(struct stage_raft *stage, struct packet *packet) {
     const struct wire_frame *frame = (const struct wire_frame *)packet->data;
     if (frame->source != 0)
         handle_node_frame(stage, packet);
     else
-        raft_service_take_frame(stage->raft_service, packet);
+        raft_service_take_frame(stage->service, packet);
 }
 
-uint32_t stage_consensus_receive(struct stage_consensus *stage) {
+uint32_t stage_raft_receive(struct stage_raft *stage) {
     uint32_t count = 0;
     stage->inbox.entry_count = 0;
-    for (; stage->core.event_count + INBOX_FRAME_EVENTS <= RAFT_EVENTS_MAX; count++) {
+    for (; stage->io.event_count + INBOX_FRAME_EVENTS <= RAFT_EVENTS_MAX; count++) {
         struct packet *packet = comms_next_packet(stage->comms);
         if (packet == NULL) break;
         handle_frame(stage, packet);

@@ -1,12 +1,26 @@
-// The consensus stage with Raft: how it opens, and its round. See stage_consensus.h.
+// The consensus stage with Raft: how it opens, and its round. See raft_protocol.h.
+#include "stage_raft.h"
+
 #include <stdio.h>
 #include <string.h>
 
-#include "raft/serve/raft_service.h"
+#include "raft_protocol.h"
 
 // ---------------------------------------------------------------- opening
 
 #define BACKLOG_BYTES_MAX (1u << 30)
+
+static void *create(struct stage_consensus *shared, char error[256]) {
+    struct stage_raft *stage = core_take(&shared->core, sizeof *stage, error);
+    if (stage == NULL) return NULL;
+    stage->shared = shared;
+    stage->core = &shared->core;
+    return stage;
+}
+
+// Raft needs only the index and the term of a snapshot, and the store reports them.
+static void begin_loading(void *context) {}
+static void load_bytes(void *context, const void *bytes, uint32_t length) {}
 
 // Enough for the largest state and its snapshot.
 static uint32_t largest_backlog(const struct node_options *o) {
@@ -16,9 +30,9 @@ static uint32_t largest_backlog(const struct node_options *o) {
     return bytes;
 }
 
-static bool open_core(struct stage_consensus *stage, const struct store_recovered *found,
+static bool open_core(struct stage_raft *stage, const struct store_recovered *found,
                       char error[256]) {
-    const struct node_options *o = &stage->core.options;
+    const struct node_options *o = &stage->core->options;
     struct raft_options options = {
         .id = o->id,
         .node_count = found->node_count,
@@ -41,12 +55,12 @@ static bool open_core(struct stage_consensus *stage, const struct store_recovere
         .promise_ns = found->promise_us * 1000ull,
     };
     memcpy(options.nodes, found->nodes, sizeof options.nodes);
-    void *memory = core_take(&stage->core, raft_bytes(&options), error);
+    void *memory = core_take(stage->core, raft_bytes(&options), error);
     if (memory == NULL) return false;
-    options.backlog = node_memory_reserve(&stage->core.memory,
+    options.backlog = node_memory_reserve(&stage->core->memory,
                                           raft_backlog_memory(options.backlog_bytes), false, error);
     if (options.backlog == NULL) return false;
-    stage->raft = stage->core.replica.raft = raft_create(memory, &options);
+    stage->raft = stage->core->replica.raft = raft_create(memory, &options);
     if (stage->raft != NULL)
         raft_restore_hard_state(stage->raft, found->term, found->vote);
     else
@@ -56,138 +70,214 @@ static bool open_core(struct stage_consensus *stage, const struct store_recovere
     return stage->raft != NULL;
 }
 
-static bool open_own_parts(struct stage_consensus *stage, char error[256]) {
-    stage->membership = membership_open(&stage->core, stage->comms, stage->audit, stage->raft,
-                                        stage->machine, error);
-    stage->raft_snapshots = raft_snapshots_open(stage, error);
-    if (stage->membership == NULL || stage->raft_snapshots == NULL) return false;
-    const struct raft_service_parts parts = {.tracer = stage->tracer,
-                                             .snapshots = stage->raft_snapshots,
+static bool open_parts(void *context, const struct consensus_links *links,
+                       const struct store_recovered *found, char error[256]) {
+    struct stage_raft *stage = context;
+    struct stage_consensus *shared = stage->shared;
+    stage->comms = shared->comms;
+    if (!open_core(stage, found, error)) return false;
+    raft_io_open(&stage->io, shared);
+    stage->tracer = tracer_open(shared, &stage->io, links->port_traced, error);
+    stage->membership = membership_open(shared, &stage->io, error);
+    stage->snapshots = raft_snapshots_open(shared, &stage->io, error);
+    if (stage->tracer == NULL || stage->membership == NULL || stage->snapshots == NULL)
+        return false;
+    const struct raft_service_parts parts = {.io = &stage->io,
+                                             .tracer = stage->tracer,
+                                             .snapshots = stage->snapshots,
                                              .membership = stage->membership};
-    stage->raft_service = raft_service_open(stage, &parts, error);
-    return stage->raft_service != NULL;
+    stage->service = raft_service_open(shared, &parts, error);
+    return stage->service != NULL;
 }
 
-static void restore_snapshot(struct stage_consensus *stage, const struct store_recovered *found) {
+static void restore_snapshot(void *context, const struct store_recovered *found) {
+    struct stage_raft *stage = context;
     raft_restore_snapshot(stage->raft, found->snapshot_index, found->snapshot_term,
                           found->snapshot_time_ns);
-    raft_restore_members(stage->raft, machine_members(stage->machine));
+    raft_restore_members(stage->raft, machine_members(stage->shared->machine));
 }
 
-static bool restore_entry(struct stage_consensus *stage, uint64_t index,
-                          const struct raft_entry *entry) {
+static bool restore_entry(void *context, uint64_t index, const struct raft_entry *entry) {
+    struct stage_raft *stage = context;
     return raft_restore_entry(stage->raft, index, entry);
 }
 
-static void start(struct stage_consensus *stage, struct store *store,
-                  const struct store_recovered *found) {
-    raft_start(stage->raft, stage->core.now_ns);
+static void start(void *context, struct store *store, const struct store_recovered *found) {
+    struct stage_raft *stage = context;
+    raft_start(stage->raft, stage->core->now_ns);
     comms_begin(stage->comms);
-    stage->core.birth = found->birth;
-    stage->core.founder = found->founder;
+    stage->core->birth = found->birth;
+    stage->core->founder = found->founder;
     membership_begin(stage->membership, store, found);
 }
 
 // ---------------------------------------------------------------- the round
 
-static void take_command(struct stage_consensus *stage) {
-    if (atomic_load_explicit(&stage->command, memory_order_relaxed) == 0) return;
-    uint32_t command = atomic_exchange(&stage->command, 0);
+static void take_command(struct stage_raft *stage) {
+    if (atomic_load_explicit(&stage->shared->command, memory_order_relaxed) == 0) return;
+    uint32_t command = atomic_exchange(&stage->shared->command, 0);
     if (command == STAGE_COMMAND_REMOVED)
         membership_note_removed(stage->membership);
     else
-        core_add_event(&stage->core, RAFT_EVENT_TRANSFER_LEADERSHIP)->transfer.peer =
+        raft_io_add_event(&stage->io, RAFT_EVENT_TRANSFER_LEADERSHIP)->transfer.peer =
             (uint16_t)command;
 }
 
-static uint32_t step_raft(struct stage_consensus *stage) {
-    raft_step(stage->raft, stage->core.now_ns, stage->core.events, stage->core.event_count,
-              &stage->core.effects);
-    uint32_t work = stage->core.event_count + stage->core.effects.message_count;
-    stage->core.event_count = 0; // events that are added from here on are for the next round
+static uint32_t step_raft(struct stage_raft *stage) {
+    raft_step(stage->raft, stage->core->now_ns, stage->io.events, stage->io.event_count,
+              &stage->io.effects);
+    uint32_t work = stage->io.event_count + stage->io.effects.message_count;
+    stage->io.event_count = 0; // events that are added from here on are for the next round
     membership_stepped(stage->membership);
     return work;
 }
 
-static void send_raft_messages(struct stage_consensus *stage) {
-    for (uint32_t i = 0; i < stage->core.effects.message_count; i++) {
-        const struct raft_message *message = &stage->core.effects.messages[i];
-        comms_send_raft_message(stage->comms, message, snapshots_room_kib(stage->snapshots));
+static void send_raft_messages(struct stage_raft *stage) {
+    for (uint32_t i = 0; i < stage->io.effects.message_count; i++) {
+        const struct raft_message *message = &stage->io.effects.messages[i];
+        raft_io_send(&stage->io, message, snapshots_room_kib(stage->shared->snapshots));
         if (tracer_is_open(stage->tracer)) tracer_message(stage->tracer, message);
     }
 }
 
 // Notes the cluster's birth id once it is known, and the end of a founder's task.
-static void learn_birth(struct stage_consensus *stage) {
-    uint64_t birth = stage->core.birth != 0 ? stage->core.birth : machine_birth(stage->machine);
+static void learn_birth(struct stage_raft *stage) {
+    uint64_t birth =
+        stage->core->birth != 0 ? stage->core->birth : machine_birth(stage->shared->machine);
     // After the founder has committed an entry of its own term, a majority has its state. A blank
     // disk that appears later is one that has lost its data.
-    bool founder = stage->core.founder && !raft_leader_ready(stage->raft);
-    if (birth == stage->core.birth && founder == stage->core.founder) return;
-    stage->core.birth = birth;
-    stage->core.founder = founder;
-    writer_save_birth(stage->writer);
+    bool founder = stage->core->founder && !raft_leader_ready(stage->raft);
+    if (birth == stage->core->birth && founder == stage->core->founder) return;
+    stage->core->birth = birth;
+    stage->core->founder = founder;
+    writer_save_birth(stage->shared->writer);
 }
 
-static uint32_t poll_round(struct stage_consensus *stage) {
-    if (tracer_round_due(stage->tracer, stage->core.now_ns)) tracer_begin_round(stage->tracer);
+static uint32_t poll_round(void *context) {
+    struct stage_raft *stage = context;
+    struct stage_consensus *shared = stage->shared;
+    if (tracer_round_due(stage->tracer, stage->core->now_ns)) tracer_begin_round(stage->tracer);
 
-    uint32_t work = writer_collect(stage->writer, raft_snapshots_completed, stage->raft_snapshots);
+    uint32_t work = writer_collect(shared->writer, raft_snapshots_completed, stage->snapshots);
     take_command(stage);
-    raft_service_upkeep(stage->raft_service);
-    raft_service_release_held(stage->raft_service);
-    raft_service_release_tries(stage->raft_service);
-    uint32_t received = stage_consensus_receive(stage);
+    raft_service_upkeep(stage->service);
+    raft_service_release_held(stage->service);
+    raft_service_release_tries(stage->service);
+    uint32_t received = stage_raft_receive(stage);
     // Read the clock again after the last message was taken, see raft_step().
-    if (received > 0) stage_consensus_read_clock(stage);
+    if (received > 0) stage_consensus_read_clock(shared);
     work += received + step_raft(stage);
-    if (stage->core.options.security.handshakes != NULL) comms_tell_gate_who_leads(stage->comms);
+    if (stage->core->options.security.handshakes != NULL) comms_tell_gate_who_leads(stage->comms);
     if (tracer_is_on(stage->tracer)) {
         tracer_stepped(stage->tracer);
         tracer_time_followers(stage->tracer);
     }
-    raft_service_stepped(stage->raft_service);
+    raft_service_stepped(stage->service);
     send_raft_messages(stage); // before this node's own write begins (thesis 10.2.1)
     comms_flush(stage->comms);
-    uint32_t writes =
-        writer_persist(stage->writer, raft_snapshots_log_rules(stage->raft_snapshots));
-    raft_snapshots_stepped(stage->raft_snapshots);
+    uint32_t writes = raft_io_persist(&stage->io, raft_snapshots_log_rules(stage->snapshots));
+    raft_snapshots_stepped(stage->snapshots);
 
     uint32_t applied =
-        raft_service_apply(stage->raft_service, writes + stage->core.effects.message_count > 0);
-    if (applied > 0) watches_note_past(stage->watches, raft_last(stage->raft));
+        raft_service_apply(stage->service, writes + stage->io.effects.message_count > 0);
+    if (applied > 0) watches_note_past(shared->watches, raft_last(stage->raft));
     work += writes + applied;
-    if (stage->core.birth == 0 || stage->core.founder) learn_birth(stage);
-    work += raft_service_answer_reads(stage->raft_service);
-    work += watches_answer(stage->watches, raft_role(stage->raft) == WIRE_ROLE_LEADER);
-    work += raft_snapshots_step(stage->raft_snapshots, work > 0);
+    if (stage->core->birth == 0 || stage->core->founder) learn_birth(stage);
+    work += raft_service_answer_reads(stage->service);
+    work += watches_answer(shared->watches, raft_role(stage->raft) == WIRE_ROLE_LEADER);
+    work += raft_snapshots_step(stage->snapshots, work > 0);
     work += membership_step(stage->membership);
-    if (stage->core.effects.heartbeat) comms_probe_paths(stage->comms);
-    work += snapshots_scrub(stage->snapshots);
-    service_search_waits(stage->service);
-    if (stage->core.now_ns >= stage->reports.due_ns) {
+    if (stage->io.effects.heartbeat) raft_io_probe_paths(&stage->io);
+    work += snapshots_scrub(shared->snapshots);
+    service_search_waits(shared->service);
+    if (stage->core->now_ns >= shared->reports.due_ns) {
         tracer_switch_on(stage->tracer);
-        reports_step(&stage->reports);
+        reports_step(&shared->reports);
         work++;
     }
     return work;
 }
 
-static uint64_t round_wake_ns(const struct stage_consensus *stage) {
-    if (stage->core.event_count > 0 ||
-        writer_is_due(stage->writer, raft_snapshots_log_rules(stage->raft_snapshots)))
+static uint64_t round_wake_ns(const void *context) {
+    const struct stage_raft *stage = context;
+    if (stage->io.event_count > 0 ||
+        raft_io_write_is_due(&stage->io, raft_snapshots_log_rules(stage->snapshots)))
         return 0;
-    uint64_t wake_ns =
-        min_u64(raft_wake_ns(stage->raft), raft_service_wake_ns(stage->raft_service));
+    uint64_t wake_ns = min_u64(raft_wake_ns(stage->raft), raft_service_wake_ns(stage->service));
     wake_ns = min_u64(wake_ns, membership_wake_ns(stage->membership));
-    return min_u64(wake_ns, raft_snapshots_wake_ns(stage->raft_snapshots));
+    return min_u64(wake_ns, raft_snapshots_wake_ns(stage->snapshots));
 }
 
-static const char *check_parts(const struct stage_consensus *stage) {
-    const char *broken = raft_snapshots_check(stage->raft_snapshots);
+static const char *check_parts(const void *context) {
+    const struct stage_raft *stage = context;
+    const char *broken = raft_snapshots_check(stage->snapshots);
     if (broken == NULL) broken = membership_check(stage->membership);
-    return broken != NULL ? broken : raft_service_check(stage->raft_service);
+    return broken != NULL ? broken : raft_service_check(stage->service);
 }
 
-const struct protocol protocol_raft = {open_core, open_own_parts, restore_snapshot, restore_entry,
-                                       start,     poll_round,     round_wake_ns,    check_parts};
+// ---------------------------------------------------------------- for the host
+
+static const char *counter_name(uint32_t i) {
+    return raft_counter_name((enum raft_counter)i);
+}
+
+static uint64_t counter_value(const void *raft, uint32_t i) {
+    return raft_counter(raft, (enum raft_counter)i);
+}
+
+static struct counter_group core_counters(const void *context) {
+    const struct stage_raft *stage = context;
+    return (struct counter_group){"raft", RAFT_COUNTERS, counter_name, counter_value, stage->raft};
+}
+
+// The parts around Raft count in core->counters.
+static void add_counters(const void *context, struct counters *counters) {}
+
+static const struct wire_members *members(const void *context) {
+    const struct stage_raft *stage = context;
+    return membership_table(stage->membership);
+}
+
+static void follow_members(void *context, const struct wire_members *first) {
+    struct stage_raft *stage = context;
+    membership_follow(stage->membership, first);
+}
+
+static struct node_leader followed_leader(const void *context) {
+    const struct stage_raft *stage = context;
+    const struct raft *raft = stage->raft;
+    return (struct node_leader){raft_role(raft) == WIRE_ROLE_LEADER ? 0 : raft_leader(raft),
+                                raft_term(raft), raft_leader_overdue_ns(raft)};
+}
+
+static void tell_leader_gone(void *context, uint64_t term) {
+    struct stage_raft *stage = context;
+    raft_io_add_event(&stage->io, RAFT_EVENT_LEADER_GONE)->gone.term = term;
+}
+
+// Raft trusts every node.
+static struct node_lies lies(const void *context) {
+    return (struct node_lies){0};
+}
+
+const struct node_protocol raft_protocol = {
+    .store_mark = 0,
+    .members_may_change = true,
+    .create = create,
+    .begin_loading = begin_loading,
+    .load_bytes = load_bytes,
+    .open = open_parts,
+    .restore_snapshot = restore_snapshot,
+    .restore_entry = restore_entry,
+    .start = start,
+    .core_counters = core_counters,
+    .add_counters = add_counters,
+    .poll = poll_round,
+    .wake_ns = round_wake_ns,
+    .check = check_parts,
+    .members = members,
+    .follow_members = follow_members,
+    .followed_leader = followed_leader,
+    .tell_leader_gone = tell_leader_gone,
+    .lies = lies,
+};

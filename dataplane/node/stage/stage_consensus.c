@@ -30,7 +30,7 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     if (stage->core.failure != NULL) return 0;
     set_clock(stage, now_ns);
     comms_begin_round(stage->comms);
-    uint32_t work = stage->protocol->poll(stage);
+    uint32_t work = stage->protocol->poll(stage->context);
     comms_end_round(stage->comms);
     return work;
 }
@@ -43,14 +43,15 @@ uint64_t stage_consensus_wake_ns(const struct stage_consensus *stage) {
     if (comms_has_packets(stage->comms) || writer_has_completions(stage->writer) ||
         atomic_load_explicit(&stage->command, memory_order_relaxed) != 0)
         return 0;
-    return min_u64(min_u64(stage->protocol->wake_ns(stage), watches_wake_ns(stage->watches)),
-                   stage->reports.due_ns);
+    return min_u64(
+        min_u64(stage->protocol->wake_ns(stage->context), watches_wake_ns(stage->watches)),
+        stage->reports.due_ns);
 }
 
 const char *stage_consensus_check(const struct stage_consensus *stage) {
     if (stage->core.failure != NULL) return NULL; // it has stopped in the middle of a round
     const char *broken[] = {comms_check(stage->comms), writer_check(stage->writer),
-                            watches_check(stage->watches), stage->protocol->check(stage)};
+                            watches_check(stage->watches), stage->protocol->check(stage->context)};
     for (size_t i = 0; i < sizeof broken / sizeof *broken; i++)
         if (broken[i] != NULL) return broken[i];
     return NULL;

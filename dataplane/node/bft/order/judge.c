@@ -95,9 +95,9 @@ void judge_step(struct order *order) {
         enum judgement judgement = judge_entry(order, &batch, &entry);
         if (judgement == JUDGED_GOOD) continue;
         order->judged.refused = judgement == JUDGED_LIE;
-        if (order->judged.refused) core_accuse(order->core, bft_primary(order->bft), BFT_LIE_BATCH);
+        if (order->judged.refused) bft_io_accuse(order->io, bft_primary(order->bft), BFT_LIE_BATCH);
         return;
     }
-    core_add_bft_event(order->core, BFT_EVENT_APPROVE)->point = batch.point;
+    bft_io_add_event(order->io, BFT_EVENT_APPROVE)->point = batch.point;
     speed_step(order);
 }

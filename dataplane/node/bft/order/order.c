@@ -1,14 +1,14 @@
 // See order.h.
 #include "order_internal.h"
 
-struct order *order_open(struct core *core, struct comms *comms, const struct machine *machine,
-                         char error[256]) {
+struct order *order_open(struct stage_consensus *stage, struct bft_io *io, char error[256]) {
+    struct core *core = &stage->core;
     struct order *order = core_take(core, sizeof *order, error);
     if (order == NULL) return NULL;
     order->core = core;
-    order->comms = comms;
-    order->machine = machine;
-    order->bft = core->replica.bft;
+    order->io = io;
+    order->machine = stage->machine;
+    order->bft = io->bft;
     order->seat = core->replica.seat;
     order->faults = bft_faults_of(core->replica.seats.count);
     TAILQ_INIT(&order->primary.ready);
@@ -97,8 +97,8 @@ bool order_may_blame(const struct order *order) {
 
 void order_blame(struct order *order, enum order_counter reason) {
     order->blamed = true;
-    core_count_order(order->core, reason);
-    (void)core_add_bft_event(order->core, BFT_EVENT_SUSPECT);
+    bft_io_count(order->io, reason);
+    (void)bft_io_add_event(order->io, BFT_EVENT_SUSPECT);
 }
 
 // Only when the view's first entry is applied is it known which requests the earlier views have ordered.
@@ -133,7 +133,7 @@ void order_step(struct order *order) {
 }
 
 void order_stepped(struct order *order) {
-    if (order->core->bft->effects.refused) primary_doubt_clients(order);
+    if (order->io->effects.refused) primary_doubt_clients(order);
 }
 
 uint64_t order_wake_ns(const struct order *order) {

@@ -5,16 +5,15 @@
 // With f + 1 copies it is the client's own, and with 2 f + 1 every correct primary must order it. So neither
 // a lost packet nor a client that sends to only some nodes makes a primary look like a censor.
 //
-// This part reads the state machine, sends through comms, and changes the core only by events.
+// This part reads the state machine, sends through io/, and changes the core only by events.
 #ifndef CONCLAVE_NODE_ORDER_H
 #define CONCLAVE_NODE_ORDER_H
 
-#include "comms/comms.h"
+#include "bft/io/bft_io.h"
 
 struct order;
 
-struct order *order_open(struct core *core, struct comms *comms, const struct machine *machine,
-                         char error[256]);
+struct order *order_open(struct stage_consensus *stage, struct bft_io *io, char error[256]);
 
 // ---- Requests. They are checked and stamped
 

@@ -78,7 +78,7 @@ struct order_speed {
 
 struct order {
     struct core *core;
-    struct comms *comms;
+    struct bft_io *io;
     const struct machine *machine;
     const struct bft *bft;
     uint32_t seat, faults;

@@ -17,7 +17,7 @@ void primary_consider(struct order *order, struct slot *slot) {
     struct order_primary *primary = &order->primary;
     if (!order_leads(order) || slot->queue != NULL) return;
     if (backups_may_lack(order, slot)) {
-        if (slot->announcements == 0 && comms_free_packets(order->comms) > OUTBOX_PACKETS / 2)
+        if (slot->announcements == 0 && comms_free_packets(order->io->comms) > OUTBOX_PACKETS / 2)
             spread_announce(order, slot);
         return;
     }
@@ -37,7 +37,7 @@ static void doubt(struct order *order, const struct slot *slot, uint64_t for_ns)
     uint64_t now_ns = order->core->now_ns,
              *doubted_ns = &order->primary.doubted_ns[slot_owner(slot)];
     if (slot->spread_ns != 0 || slot->announcements == 0) return;
-    if (*doubted_ns <= now_ns) core_count_order(order->core, ORDER_COUNT_CLIENTS_DOUBTED);
+    if (*doubted_ns <= now_ns) bft_io_count(order->io, ORDER_COUNT_CLIENTS_DOUBTED);
     *doubted_ns = max_u64(*doubted_ns, now_ns + for_ns);
 }
 
@@ -98,7 +98,7 @@ void primary_step(struct order *order) {
         if (request_revokes(slot->request)) break;
     }
     if (primary->count == 0) return;
-    struct bft_event *event = core_add_bft_event(order->core, BFT_EVENT_PROPOSE);
+    struct bft_event *event = bft_io_add_event(order->io, BFT_EVENT_PROPOSE);
     event->propose.entries = primary->entries;
     event->propose.count = primary->count;
     primary->count = primary->weight = 0;

@@ -116,7 +116,7 @@ void slot_rumour(struct order *order, struct slot *slot, uint32_t teller) {
     struct slots *slots = &order->slots;
     if (slots->rumour_count[teller] == slots->count / RUMOUR_SHARE) {
         slot_rest(order, TAILQ_FIRST(&slots->rumours[teller]), SLOT_UNUSED);
-        core_count_order(order->core, ORDER_COUNT_DROP_COPIES);
+        bft_io_count(order->io, ORDER_COUNT_DROP_COPIES);
     }
     leave_lists(slots, slot);
     TAILQ_INSERT_TAIL(&slots->rumours[teller], slot, age);
@@ -151,7 +151,7 @@ void slots_forget(struct order *order) {
     for (struct slot *slot = slots->all; slot < slots->all + slots->used; slot++) {
         slot->holders = 0;
         slot->repeated = false;
-        if (slot->state == SLOT_WAITING) core_count_order(order->core, ORDER_COUNT_DROP_REQUESTS);
+        if (slot->state == SLOT_WAITING) bft_io_count(order->io, ORDER_COUNT_DROP_REQUESTS);
         if (slot->state != SLOT_APPLIED && slot->state != SLOT_UNUSED)
             slot_rest(order, slot, SLOT_UNUSED);
     }

@@ -11,10 +11,10 @@ void spread_announce(struct order *order, struct slot *slot) {
     const struct wire_bft_copy copy = {
         {WIRE_BFT_COPY, (uint16_t)(sizeof copy + slot->request->head.length)},
         machine_number(order->machine)};
-    comms_send_to_seats(order->comms, &(struct bft_message){UINT32_MAX, slot->request->head.length,
-                                                            &copy.head, slot->request});
+    bft_io_send(order->io, &(struct bft_message){UINT32_MAX, slot->request->head.length, &copy.head,
+                                                 slot->request});
     slot->announcements += slot->announcements < UINT8_MAX;
-    core_count_order(order->core, ORDER_COUNT_COPIES_SENT);
+    bft_io_count(order->io, ORDER_COUNT_COPIES_SENT);
 }
 
 void spread_count_holders(struct order *order, struct slot *slot) {
@@ -29,7 +29,7 @@ void order_on_copy(struct order *order, uint32_t seat, const struct wire_bft_cop
         !order->core->restoring && copy->applied >= machine_changes(order->machine).access;
     struct slot *slot = counts ? slot_for(order, (const struct wire_request *)(copy + 1)) : NULL;
     if (slot == NULL || (slot->state == SLOT_APPLIED && copy->applied < slot->number)) {
-        core_count_order(order->core, ORDER_COUNT_DROP_COPIES);
+        bft_io_count(order->io, ORDER_COUNT_DROP_COPIES);
         return;
     }
     if (slot->state == SLOT_UNUSED) slot_rumour(order, slot, seat);
@@ -45,7 +45,7 @@ static void on_timer(struct order *order, struct slot *slot) {
     uint64_t now_ns = order->core->now_ns, timeout_ns = bft_timeout_ns(order->bft);
     if (now_ns - slot->wanted_ns >= max_u64(FORGOTTEN_NS, 4 * timeout_ns)) {
         slot_rest(order, slot, SLOT_SET_ASIDE);
-        core_count_order(order->core, ORDER_COUNT_DROP_REQUESTS);
+        bft_io_count(order->io, ORDER_COUNT_DROP_REQUESTS);
         return;
     }
     TAILQ_REMOVE(&order->slots.timers, slot, timer);

@@ -45,6 +45,7 @@ struct bft_service *bft_service_open(struct stage_consensus *stage,
                                     .audit = stage->audit,
                                     .watches = stage->watches,
                                     .checkpoints = parts->checkpoints,
+                                    .io = parts->io,
                                     .order = parts->order};
     service_set_hooks(stage->service, &hooks, service);
     return service;

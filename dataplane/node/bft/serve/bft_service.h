@@ -12,6 +12,7 @@
 #define BFT_SERVICE_TICK_NS MACHINE_TICK_NS
 
 struct bft_service_parts { // beside those of the stage
+    struct bft_io *io;
     struct order *order;
     struct checkpoints *checkpoints;
 };

@@ -23,6 +23,7 @@ struct bft_service {
     struct audit *audit;
     struct watches *watches;
     struct checkpoints *checkpoints;
+    struct bft_io *io;
     struct order *order;
     struct bft_upkeep upkeep;
 };

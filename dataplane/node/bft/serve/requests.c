@@ -27,13 +27,13 @@ static void deny_unsupported(struct bft_service *service, uint64_t endpoint,
                                         .op = request->op,
                                         .status = WIRE_DENIED,
                                         .detail = denial};
-    core_count_order(service->core, ORDER_COUNT_UNSUPPORTED);
+    bft_io_count(service->io, ORDER_COUNT_UNSUPPORTED);
     comms_send_reply(service->comms, endpoint, &reply, 0, NULL, 0);
 }
 
 static void answer_busy(struct bft_service *service, uint64_t endpoint,
                         const struct wire_request *request) {
-    core_count_order(service->core, ORDER_COUNT_BUSY);
+    bft_io_count(service->io, ORDER_COUNT_BUSY);
     comms_refuse(service->comms, endpoint, request, WIRE_BUSY);
 }
 
@@ -76,7 +76,7 @@ uint32_t bft_service_send_proofs(struct bft_service *service) {
         size_t first = offsetof(struct notary_job, statement);
         comms_send_reply(service->comms, job->endpoint, &reply, job->number,
                          (const uint8_t *)job + first, (uint32_t)(sizeof *job - first));
-        core_count_order(service->core, ORDER_COUNT_PROOFS);
+        bft_io_count(service->io, ORDER_COUNT_PROOFS);
     }
     return sent;
 }
@@ -85,7 +85,7 @@ static void answer_again(struct bft_service *service, const struct wire_request 
                          const struct order_answer *answer) {
     struct machine_reply reply = answer->reply;
     if (service_claim_is_replaced(service->shared, &reply)) reply.claim_slot = UINT32_MAX;
-    core_count_order(service->core, ORDER_COUNT_REPLIES_REPEATED);
+    bft_io_count(service->io, ORDER_COUNT_REPLIES_REPEATED);
     send_result(service, answer->endpoint, request, &reply);
 }
 

@@ -75,7 +75,7 @@ static void begin_taking(struct checkpoints *checkpoints, const struct bft_point
     cipher_hash_begin(&checkpoints->hash);
     machine_set_label(checkpoints->machine, point);
     snapshot_take_begin(checkpoints->shared, (struct snapshot_terms){.whole = true});
-    (void)core_add_bft_event(checkpoints->core, BFT_EVENT_RECORD_COMMIT);
+    (void)bft_io_add_event(checkpoints->io, BFT_EVENT_RECORD_COMMIT);
 }
 
 // Only then is it certain that f + 1 correct nodes will vouch for it. The commit alone is not enough, because a liar can
@@ -109,7 +109,7 @@ void checkpoint_stored(struct checkpoints *checkpoints, const struct bft_checkpo
     checkpoints->own->stored = *checkpoint;
     checkpoints->failures = 0;
     checkpoints->offer_ns = 0;
-    core_add_bft_event(checkpoints->core, BFT_EVENT_CHECKPOINT)->point = checkpoint->point;
+    bft_io_add_event(checkpoints->io, BFT_EVENT_CHECKPOINT)->point = checkpoint->point;
 }
 
 // Other nodes need this one's word on the digest, even if its disk is full.
@@ -147,7 +147,7 @@ static void compare(struct checkpoints *checkpoints, const struct bft_checkpoint
             bft_faults_of(checkpoints->core->replica.seats.count))
         return;
     checkpoints->diverged = true;
-    core_count_order(checkpoints->core, ORDER_COUNT_DIVERGED);
+    bft_io_count(checkpoints->io, ORDER_COUNT_DIVERGED);
 }
 
 // ---------------------------------------------------------------- the round
@@ -185,8 +185,7 @@ void checkpoints_completed(void *context, struct store_request *request) {
 static void send_offer(struct checkpoints *checkpoints) {
     struct wire_bft_offer offer = *checkpoints->own;
     if (checkpoints->shared->unreadable) offer.stored = (struct bft_checkpoint){0};
-    comms_send_to_seats(checkpoints->comms,
-                        &(struct bft_message){.seats = UINT32_MAX, .head = &offer.head});
+    bft_io_send(checkpoints->io, &(struct bft_message){.seats = UINT32_MAX, .head = &offer.head});
     checkpoints->offer_ns = checkpoints->core->now_ns + checkpoints->core->options.election_ns / 2;
 }
 
@@ -284,12 +283,13 @@ static const struct snapshot_hooks hooks = {
     .trim = trim,
 };
 
-struct checkpoints *checkpoints_open(struct stage_consensus *stage, char error[256]) {
+struct checkpoints *checkpoints_open(struct stage_consensus *stage, struct bft_io *io,
+                                     char error[256]) {
     struct checkpoints *checkpoints = core_take(&stage->core, sizeof *checkpoints, error);
     if (checkpoints == NULL) return NULL;
     checkpoints->shared = stage->snapshots;
     checkpoints->core = &stage->core;
-    checkpoints->comms = stage->comms;
+    checkpoints->io = io;
     checkpoints->writer = stage->writer;
     checkpoints->machine = stage->machine;
     snapshots_set_hooks(stage->snapshots, &hooks, checkpoints);

@@ -1,16 +1,17 @@
 // Snapshots in the Byzantine mode. All nodes take a whole one at the same entries, and get the same
 // bytes. So a node that is far behind can take one from anybody, if f + 1 nodes name its digest.
 //
-// This part fills the hooks of snapshot/, sends through comms, and changes the core only by events.
+// This part fills the hooks of snapshot/, sends through io/, and changes the core only by events.
 #ifndef CONCLAVE_NODE_CHECKPOINT_H
 #define CONCLAVE_NODE_CHECKPOINT_H
 
-#include "stage/stage_consensus.h"
+#include "bft/io/bft_io.h"
 
 struct checkpoints;
 
 // NULL: `error` says what to do.
-struct checkpoints *checkpoints_open(struct stage_consensus *stage, char error[256]);
+struct checkpoints *checkpoints_open(struct stage_consensus *stage, struct bft_io *io,
+                                     char error[256]);
 // After snapshots_begin(), with the snapshot that was loaded.
 void checkpoints_begin(struct checkpoints *checkpoints, const struct bft_checkpoint *loaded);
 

@@ -18,7 +18,7 @@ struct checkpoint_transfer { // to this node
 struct checkpoints {
     struct snapshots *shared;
     struct core *core;
-    struct comms *comms;
+    struct bft_io *io;
     struct writer *writer;
     struct machine *machine;
 

@@ -52,9 +52,8 @@ void transfer_read(struct checkpoints *checkpoints, struct store_request *reques
                                             question->index,
                                             question->offset + at};
         if (question->wanted >> at / WIRE_BFT_CHUNK_BYTES & 1)
-            comms_send_to_seats(checkpoints->comms,
-                                &(struct bft_message){1u << checkpoints->served, bytes, &part.head,
-                                                      request->data + at});
+            bft_io_send(checkpoints->io, &(struct bft_message){1u << checkpoints->served, bytes,
+                                                               &part.head, request->data + at});
     }
     writer_take_back(checkpoints->writer, request);
 }
@@ -103,7 +102,7 @@ static void write_block(struct checkpoints *checkpoints) {
     bool final = (transfer->offset += block->bytes) == transfer->goal.bytes;
     cipher_hash_add(&checkpoints->hash, block->data, block->bytes);
     if (final && !has_right_digest(checkpoints)) {
-        core_accuse(checkpoints->core, transfer->source, BFT_LIE_CHECKPOINT);
+        bft_io_accuse(checkpoints->io, transfer->source, BFT_LIE_CHECKPOINT);
         transfer->failed = true;
         return;
     }
@@ -158,8 +157,8 @@ static void ask_for_block(struct checkpoints *checkpoints) {
                                             transfer->goal.point.index,
                                             transfer->offset,
                                             transfer->missing};
-    comms_send_to_seats(checkpoints->comms, &(struct bft_message){.seats = 1u << transfer->source,
-                                                                  .head = &question.head});
+    bft_io_send(checkpoints->io,
+                &(struct bft_message){.seats = 1u << transfer->source, .head = &question.head});
 }
 
 void transfer_step(struct checkpoints *checkpoints) {

@@ -19,7 +19,7 @@ static void propose_table(struct membership *membership, const struct wire_membe
     struct member_changes *changes = &membership->changes;
     changes->next = *table;
     changes->proposed = true;
-    core_add_event(membership->core, RAFT_EVENT_CHANGE_MEMBERS)->members = &changes->next;
+    raft_io_add_event(membership->io, RAFT_EVENT_CHANGE_MEMBERS)->members = &changes->next;
 }
 
 void changes_follow_table(struct membership *membership) {
@@ -41,7 +41,7 @@ void membership_hand_over(struct membership *membership, uint16_t to) {
         membership->core->now_ns - changes->transferred_ns < pause_ns)
         return;
     changes->transferred_ns = membership->core->now_ns;
-    core_add_event(membership->core, RAFT_EVENT_TRANSFER_LEADERSHIP)->transfer.peer = to;
+    raft_io_add_event(membership->io, RAFT_EVENT_TRANSFER_LEADERSHIP)->transfer.peer = to;
 }
 
 // ---------------------------------------------------------------- addresses

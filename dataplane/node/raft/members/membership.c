@@ -1,13 +1,16 @@
 // Opening, and the round. See membership.h.
 #include "membership_internal.h"
 
-struct membership *membership_open(struct core *core, struct comms *comms, struct audit *audit,
-                                   const struct raft *raft, const struct machine *machine,
+struct membership *membership_open(struct stage_consensus *stage, struct raft_io *io,
                                    char error[256]) {
-    struct membership *membership = core_take(core, sizeof *membership, error);
+    struct membership *membership = core_take(&stage->core, sizeof *membership, error);
     if (membership != NULL)
-        *membership = (struct membership){
-            .core = core, .comms = comms, .audit = audit, .raft = raft, .machine = machine};
+        *membership = (struct membership){.core = &stage->core,
+                                          .comms = stage->comms,
+                                          .audit = stage->audit,
+                                          .io = io,
+                                          .raft = io->raft,
+                                          .machine = stage->machine};
     return membership;
 }
 
@@ -19,7 +22,7 @@ void membership_begin(struct membership *membership, struct store *store,
 }
 
 void membership_stepped(struct membership *membership) {
-    if (membership->core->effects.members_changed || membership->changes.proposed)
+    if (membership->io->effects.members_changed || membership->changes.proposed)
         changes_follow_table(membership);
 }
 
@@ -32,12 +35,12 @@ static bool roll_call_is_due(const struct roll_call *roll_call, const struct raf
 
 uint32_t membership_step(struct membership *membership) {
     const struct core *core = membership->core;
+    const struct raft_effects *effects = &membership->io->effects;
     uint32_t work = 0;
-    if (roll_call_is_due(&membership->roll_call, &core->effects, core->now_ns))
+    if (roll_call_is_due(&membership->roll_call, effects, core->now_ns))
         work += roll_call_step(membership);
     if (membership->mend.active) work += mend_step(membership);
-    if (core->effects.heartbeat)
-        membership->roll_call.due_ns = 0; // a member may have fallen silent
+    if (effects->heartbeat) membership->roll_call.due_ns = 0; // a member may have fallen silent
     return work;
 }
 

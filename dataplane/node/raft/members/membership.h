@@ -6,15 +6,13 @@
 #ifndef CONCLAVE_NODE_MEMBERSHIP_H
 #define CONCLAVE_NODE_MEMBERSHIP_H
 
-#include "audit/audit.h"
-#include "comms/comms.h"
+#include "raft/io/raft_io.h"
 #include "store.h"
 
 struct membership;
 
 // NULL: `error` says what to do.
-struct membership *membership_open(struct core *core, struct comms *comms, struct audit *audit,
-                                   const struct raft *raft, const struct machine *machine,
+struct membership *membership_open(struct stage_consensus *stage, struct raft_io *io,
                                    char error[256]);
 // After the log has been read. If damage has cut it, this reads the entries behind the damage.
 void membership_begin(struct membership *membership, struct store *store,

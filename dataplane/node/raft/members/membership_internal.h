@@ -54,6 +54,7 @@ struct membership {
     struct core *core;
     struct comms *comms;
     struct audit *audit;
+    struct raft_io *io;
     const struct raft *raft;
     const struct machine *machine;
     struct mend mend;

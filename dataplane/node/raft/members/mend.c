@@ -146,7 +146,7 @@ static bool take_answer(struct remnants *remnants, const struct wire_mend *in) {
 // Without an entry: removes the one before `index`.
 static void repair(struct membership *membership, uint64_t index, uint64_t prev_term,
                    const struct raft_entry *entry) {
-    struct raft_event *event = core_add_event(membership->core, RAFT_EVENT_REPAIR_LOG);
+    struct raft_event *event = raft_io_add_event(membership->io, RAFT_EVENT_REPAIR_LOG);
     event->repair.index = index;
     event->repair.prev_term = prev_term;
     if (entry != NULL) event->repair.entry = *entry;

@@ -57,7 +57,7 @@ bool readmit_if_due(struct membership *membership) {
     const struct readmission verdict = readmission_verdict(&roll);
     if (!verdict.votes) return false;
     membership->roll_call.first_start = verdict.first_start;
-    struct raft_event *event = core_add_event(membership->core, RAFT_EVENT_READMITTED);
+    struct raft_event *event = raft_io_add_event(membership->io, RAFT_EVENT_READMITTED);
     event->readmitted.term = verdict.term;
     event->readmitted.last_term = verdict.newest.term;
     event->readmitted.last_index = verdict.newest.index;

@@ -178,7 +178,7 @@ void membership_on_members(struct membership *membership,
     if (membership->changes.removed || (older && !removed)) return;
     *other = *message;
     membership->changes.removed = removed;
-    if (removed) (void)core_add_event(membership->core, RAFT_EVENT_REMOVED);
+    if (removed) (void)raft_io_add_event(membership->io, RAFT_EVENT_REMOVED);
     for (const struct wire_member *member = table->list; member < table->list + table->count;
          member++) {
         if (member->id == membership->core->options.id || !member_votes(member)) continue;
@@ -209,7 +209,7 @@ static void check_for_loss(struct membership *membership, const struct wire_hell
         return;
     membership->roll_call.disk = WIRE_DISK_LOST;
     core_count(membership->core, CONSENSUS_COUNT_OLD_COPIES, 1);
-    (void)core_add_event(membership->core, RAFT_EVENT_OUTDATED);
+    (void)raft_io_add_event(membership->io, RAFT_EVENT_OUTDATED);
 }
 
 // Such a question is still answered: that shows its sender who has this address now.
@@ -325,7 +325,7 @@ uint32_t roll_call_step(struct membership *membership) {
             peer->roll.asked_ns == 0 ||
             (every_ns != UINT64_MAX && membership->core->now_ns - peer->roll.asked_ns >= every_ns);
         if (due ||
-            membership->core->effects.outdated_peers & raft_peer_bit(membership->raft, peer->id)) {
+            membership->io->effects.outdated_peers & raft_peer_bit(membership->raft, peer->id)) {
             send_question(membership, peer);
             asked++;
         }

@@ -19,7 +19,7 @@ void raft_service_release_held(struct raft_service *service) {
         held->end -= held->first;
         held->first = 0;
     }
-    while (!ahead && held->first < held->end && service->core->event_count < RELEASE_MAX) {
+    while (!ahead && held->first < held->end && service->io->event_count < RELEASE_MAX) {
         const uint64_t *endpoint = (const void *)(held->queue + held->first);
         const struct wire_request *request = (const void *)(endpoint + 1);
         raft_service_add_proposal(service, *endpoint, request);

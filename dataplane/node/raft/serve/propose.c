@@ -8,7 +8,7 @@
 void raft_service_add_proposal(struct raft_service *service, uint64_t endpoint,
                                const struct wire_request *request) {
     struct proposals *proposals = &service->proposals;
-    struct raft_event *event = core_add_event(service->core, RAFT_EVENT_PROPOSE);
+    struct raft_event *event = raft_io_add_event(service->io, RAFT_EVENT_PROPOSE);
     event->propose.data = request;
     event->propose.length = request->head.length;
     proposals->made[proposals->count++] = (struct proposal){endpoint, request};
@@ -37,7 +37,7 @@ void raft_service_propose(struct raft_service *service, uint64_t endpoint,
 void *raft_service_own_command(void *context, uint32_t length) {
     struct raft_service *service = context;
     struct proposals *proposals = &service->proposals;
-    if (proposals->own_count == OWN_COMMANDS_MAX || service->core->event_count == RAFT_EVENTS_MAX ||
+    if (proposals->own_count == OWN_COMMANDS_MAX || service->io->event_count == RAFT_EVENTS_MAX ||
         !raft_can_propose(service->raft, 1, length))
         return NULL;
     struct wire_request *request = memset(proposals->own[proposals->own_count++], 0, length);
@@ -47,7 +47,7 @@ void *raft_service_own_command(void *context, uint32_t length) {
 }
 
 void raft_service_settle_proposals(struct raft_service *service) {
-    const struct raft_effects *effects = &service->core->effects;
+    const struct raft_effects *effects = &service->io->effects;
     struct proposals *proposals = &service->proposals;
     if (proposals->count == 0) return;
     if (effects->proposed > 0) proposals->pending_term = effects->proposed_term;

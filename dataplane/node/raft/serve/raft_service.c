@@ -69,7 +69,8 @@ struct raft_service *raft_service_open(struct stage_consensus *stage,
     service->shared = stage->service;
     service->core = &stage->core;
     service->machine = stage->machine;
-    service->raft = stage->core.replica.raft;
+    service->io = parts->io;
+    service->raft = parts->io->raft;
     service->comms = stage->comms;
     service->audit = stage->audit;
     service->tracer = parts->tracer;

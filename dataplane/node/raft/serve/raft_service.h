@@ -12,6 +12,7 @@
 #include "raft/trace/trace.h"
 
 struct raft_service_parts { // beside those of the stage
+    struct raft_io *io;
     struct tracer *tracer;
     struct raft_snapshots *snapshots;
     struct membership *membership;

@@ -118,6 +118,7 @@ struct raft_service {
     struct service *shared;
     struct core *core;
     struct machine *machine;
+    struct raft_io *io;
     const struct raft *raft;
     struct comms *comms;
     struct audit *audit;

@@ -17,7 +17,7 @@ void raft_service_queue_read(struct raft_service *service, uint64_t endpoint,
         comms_refuse(service->comms, endpoint, request, WIRE_BUSY);
         return;
     }
-    (void)core_add_event(service->core, RAFT_EVENT_READ);
+    (void)raft_io_add_event(service->io, RAFT_EVENT_READ);
     struct waiting_read *read = &reads->waiting[reads->last++ % READS_MAX];
     read->endpoint = endpoint;
     read->asked.request = *request;
@@ -27,7 +27,7 @@ void raft_service_queue_read(struct raft_service *service, uint64_t endpoint,
 // Notes which reads the last raft_step() has confirmed, and refuses those that it has aborted.
 static void release_reads(struct raft_service *service) {
     struct reads *reads = &service->reads;
-    const struct raft_effects *effects = &service->core->effects;
+    const struct raft_effects *effects = &service->io->effects;
     for (uint32_t i = 0; i < effects->read_count; i++) {
         reads->ready += effects->reads[i].count;
         reads->index = effects->reads[i].index; // never falls, because the commit index does not

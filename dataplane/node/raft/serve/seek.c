@@ -27,7 +27,7 @@ bool raft_service_keep_seeker(struct raft_service *service, uint64_t endpoint,
     struct seeker *seeker = &seekers->waiting[seekers->next++ % SEEKERS_MAX];
     if (seeker->endpoint != 0) core_count(service->core, CONSENSUS_COUNT_SEEKERS_FORGOTTEN, 1);
     *seeker = (struct seeker){endpoint, service->core->now_ns + SEEK_NS_MAX, *request};
-    (void)core_add_event(service->core, RAFT_EVENT_LEADER_MISSED);
+    (void)raft_io_add_event(service->io, RAFT_EVENT_LEADER_MISSED);
     return true;
 }
 

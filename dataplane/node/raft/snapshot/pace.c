@@ -30,7 +30,7 @@ bool snapshot_lags(const void *context) {
     const struct snapshot_pace *pace = &snapshots->pace;
     const struct core *core = snapshots->core;
     if (core->options.memory)
-        return core->effects.snapshot_peers != 0 || core->now_ns >= pace->hurry_ns;
+        return snapshots->io->effects.snapshot_peers != 0 || core->now_ns >= pace->hurry_ns;
     return pace->from >= pace->top ||
            log_used(snapshots) > pace->began + machine_snapshot_progress(snapshots->machine,
                                                                          pace->from - pace->began);

@@ -32,9 +32,9 @@ static bool waits_for_commit(const struct raft_snapshots *snapshots) {
     return machine_applied(snapshots->machine) <= snapshots->shared->newest.index;
 }
 
-struct writer_rules raft_snapshots_log_rules(const struct raft_snapshots *snapshots) {
-    return (struct writer_rules){.log_is_replaced = snapshots->shared->job == JOB_INSTALL,
-                                 .waits_for_commit = waits_for_commit(snapshots)};
+struct log_rules raft_snapshots_log_rules(const struct raft_snapshots *snapshots) {
+    return (struct log_rules){.log_is_replaced = snapshots->shared->job == JOB_INSTALL,
+                              .waits_for_commit = waits_for_commit(snapshots)};
 }
 
 // Could a follower continue from the newest snapshot?
@@ -49,7 +49,7 @@ static bool take_wanted(const struct raft_snapshots *snapshots) {
     if (snapshots->shared->unreadable || is_asked_for(snapshots)) return true;
     // Without a log on disk, only followers need snapshots.
     if (snapshots->core->options.memory)
-        return snapshots->core->effects.snapshot_peers != 0 &&
+        return snapshots->io->effects.snapshot_peers != 0 &&
                raft_snapshot_awaited(snapshots->raft) && !newest_is_useful(snapshots);
     if (snapshot_send_needs_whole(snapshots)) return true;
     uint32_t limit = snapshots->core->options.snapshot_percent;
@@ -94,7 +94,7 @@ void snapshot_take_paced(struct raft_snapshots *snapshots, bool whole) {
 static struct raft_keep backlog_wanted(const struct raft_snapshots *snapshots) {
     uint64_t bytes = machine_state_bytes(snapshots->machine) + 1;
     uint32_t large = snapshots->core->options.large_state_bytes;
-    bool small = (large == 0 || bytes < large) && snapshots->core->effects.snapshot_peers == 0;
+    bool small = (large == 0 || bytes < large) && snapshots->io->effects.snapshot_peers == 0;
     bool replaced =
         snapshots->shared->job == JOB_TAKE && part_replaces_stream(snapshots->shared->taker.part);
     return (struct raft_keep){.bytes = small ? 0 : bytes + snapshots->shared->newest.bytes,
@@ -117,7 +117,7 @@ static void compact_log(struct raft_snapshots *snapshots) {
                                o->memory ? UINT64_MAX : snapshots->shared->newest.index);
     if (first > covered || (used - raft_log_used(raft, covered, 100) <= o->keep_percent && room))
         return;
-    struct raft_event *event = core_add_event(snapshots->core, RAFT_EVENT_COMPACT);
+    struct raft_event *event = raft_io_add_event(snapshots->io, RAFT_EVENT_COMPACT);
     event->snapshot.index = first + min_u64((covered - first) / 4, COMPACT_ENTRIES_MAX);
     event->snapshot.keep = backlog_wanted(snapshots);
 }
@@ -170,7 +170,7 @@ void raft_snapshots_stepped(struct raft_snapshots *snapshots) {
 static uint32_t step_restore(struct raft_snapshots *snapshots) {
     uint32_t work = snapshot_restore_step(snapshots->shared);
     if (snapshots->shared->job == JOB_NONE) // it has ended
-        core_add_event(snapshots->core, RAFT_EVENT_MEMBERS_RESTORED)->members =
+        raft_io_add_event(snapshots->io, RAFT_EVENT_MEMBERS_RESTORED)->members =
             machine_members(snapshots->machine);
     return work;
 }
@@ -208,7 +208,7 @@ static uint64_t job_wake_ns(const struct raft_snapshots *snapshots) {
 
 uint32_t raft_snapshots_step(struct raft_snapshots *snapshots, bool busy) {
     // The senders come first: they need one request, and a job takes all that are free.
-    bool sends = (snapshots->sending | snapshots->core->effects.snapshot_peers) != 0;
+    bool sends = (snapshots->sending | snapshots->io->effects.snapshot_peers) != 0;
     uint32_t work = sends ? snapshot_send_step(snapshots) : 0;
     work += step_job(snapshots, busy);
     compact_log(snapshots);
@@ -284,14 +284,16 @@ static const struct snapshot_hooks hooks = {
     .trim = snapshot_trim_tend,
 };
 
-struct raft_snapshots *raft_snapshots_open(struct stage_consensus *stage, char error[256]) {
+struct raft_snapshots *raft_snapshots_open(struct stage_consensus *stage, struct raft_io *io,
+                                           char error[256]) {
     struct raft_snapshots *snapshots = core_take(&stage->core, sizeof *snapshots, error);
     if (snapshots == NULL) return NULL;
     snapshots->shared = stage->snapshots;
     snapshots->core = &stage->core;
     snapshots->comms = stage->comms;
     snapshots->writer = stage->writer;
-    snapshots->raft = stage->core.replica.raft;
+    snapshots->io = io;
+    snapshots->raft = io->raft;
     snapshots->machine = stage->machine;
     snapshots_set_hooks(stage->snapshots, &hooks, snapshots);
     return snapshots;

@@ -6,12 +6,13 @@
 #ifndef CONCLAVE_NODE_RAFT_SNAPSHOTS_H
 #define CONCLAVE_NODE_RAFT_SNAPSHOTS_H
 
-#include "stage/stage_consensus.h"
+#include "raft/io/raft_io.h"
 
 struct raft_snapshots;
 
 // NULL: `error` says what to do.
-struct raft_snapshots *raft_snapshots_open(struct stage_consensus *stage, char error[256]);
+struct raft_snapshots *raft_snapshots_open(struct stage_consensus *stage, struct raft_io *io,
+                                           char error[256]);
 
 // ---- In the order of a round
 
@@ -31,7 +32,7 @@ uint64_t raft_snapshots_wake_ns(const struct raft_snapshots *snapshots);
 bool raft_snapshots_needed(const struct raft_snapshots *snapshots);
 // True: the log has grown faster than the snapshot that will free it, so new commands must wait.
 bool raft_snapshots_log_is_ahead(const struct raft_snapshots *snapshots);
-struct writer_rules raft_snapshots_log_rules(const struct raft_snapshots *snapshots);
+struct log_rules raft_snapshots_log_rules(const struct raft_snapshots *snapshots);
 // See node_broken_invariant().
 const char *raft_snapshots_check(const struct raft_snapshots *snapshots);
 

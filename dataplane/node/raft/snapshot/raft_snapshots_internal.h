@@ -69,6 +69,7 @@ struct raft_snapshots {
     struct core *core;
     struct comms *comms;
     struct writer *writer;
+    struct raft_io *io;
     const struct raft *raft;
     struct machine *machine;
 

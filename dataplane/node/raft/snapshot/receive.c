@@ -76,7 +76,7 @@ static bool overtaken(const struct raft_snapshots *snapshots) {
 
 // All bytes have arrived. Log writes that are in flight belong to the old log: the wal stage
 // finishes them before the restart, or drops them. New ones wait until the restart is done, see
-// persist.c.
+// raft/io/raft_io.c.
 static void finish_receiving(struct raft_snapshots *snapshots) {
     struct snapshot_receiver *r = &snapshots->receiver;
     if (overtaken(snapshots)) {
@@ -164,7 +164,7 @@ void snapshot_receive_written(struct raft_snapshots *snapshots, struct store_req
     if (request->status == -ENOSPC) snapshots->shared->space.missed_bytes = r->id.bytes;
     if (request->status == 0 && request->snapshot.final) {
         snapshot_set_newest(snapshots->shared, request);
-        struct raft_event *event = core_add_event(snapshots->core, RAFT_EVENT_SNAPSHOT_INSTALLED);
+        struct raft_event *event = raft_io_add_event(snapshots->io, RAFT_EVENT_SNAPSHOT_INSTALLED);
         event->snapshot.index = r->id.index;
         event->snapshot.term = r->id.term;
         event->snapshot.time_ns = r->id.time_ns;

@@ -15,7 +15,7 @@ static uint32_t lowest(uint32_t set) {
 // ---------------------------------------------------------------- beginning and end
 
 static uint32_t to_begin(const struct raft_snapshots *snapshots) {
-    uint32_t waiting = snapshots->core->effects.snapshot_peers & ~snapshots->sending;
+    uint32_t waiting = snapshots->io->effects.snapshot_peers & ~snapshots->sending;
     return waiting != 0 && snapshot_may_send(snapshots) ? waiting : 0;
 }
 
@@ -46,8 +46,8 @@ void snapshot_send_end(struct raft_snapshots *snapshots) {
 // it has received again and again.
 static uint64_t give_up_ns(const struct raft_snapshots *snapshots, uint32_t number) {
     const struct snapshot_sender *s = &snapshots->senders.list[number];
-    bool needed = snapshots->core->effects.snapshot_peers &
-                  raft_peer_bit(snapshots->raft, s->peer) & 1u << number;
+    bool needed = snapshots->io->effects.snapshot_peers & raft_peer_bit(snapshots->raft, s->peer) &
+                  1u << number;
     if (!needed || s->id.index + 1 < raft_oldest(snapshots->raft)) return 0; // it is useless
     return s->window.best_ns + SNAPSHOT_GIVE_UP_NS;
 }
@@ -68,7 +68,7 @@ static bool is_too_long(const struct raft_snapshots *snapshots, const struct pee
 
 // A whole snapshot ends all transfers and backups, so it waits for those that can succeed.
 bool snapshot_send_needs_whole(const struct raft_snapshots *snapshots) {
-    uint32_t waiting = snapshots->core->effects.snapshot_peers;
+    uint32_t waiting = snapshots->io->effects.snapshot_peers;
     bool needed = false;
     if (waiting == 0 || snapshots->is_one_part) return false;
     EACH_MEMBER(snapshots->comms, raft_members(snapshots->raft), member, peer) {
@@ -205,10 +205,10 @@ void snapshot_send_report(struct raft_snapshots *snapshots, const struct wire_sn
     follow_window(snapshots, lowest(bit),
                   window_report(&s->window, reply->offset, snapshots->core->now_ns));
     if (s->window.acked < s->id.bytes) return;
-    struct raft_event *event = core_add_event(snapshots->core, RAFT_EVENT_SNAPSHOT_SENT);
+    struct raft_event *event = raft_io_add_event(snapshots->io, RAFT_EVENT_SNAPSHOT_SENT);
     event->snapshot.peer = peer;
     event->snapshot.index = s->id.index;
-    snapshots->core->effects.snapshot_peers &= ~bit; // Raft learns that in its next step
+    snapshots->io->effects.snapshot_peers &= ~bit; // Raft learns that in its next step
     core_count(snapshots->core, CONSENSUS_COUNT_SNAPSHOTS_SENT, 1);
     end_transfers(snapshots, bit);
 }
@@ -226,7 +226,7 @@ static uint32_t send_due_chunks(struct raft_snapshots *snapshots, uint32_t numbe
 
 uint64_t snapshot_send_wake_ns(const struct raft_snapshots *snapshots) {
     uint64_t wake_ns = UINT64_MAX;
-    if ((snapshots->sending | snapshots->core->effects.snapshot_peers) == 0) return wake_ns;
+    if ((snapshots->sending | snapshots->io->effects.snapshot_peers) == 0) return wake_ns;
     if (to_begin(snapshots) != 0 || to_read_for(snapshots) != 0) return 0;
     for (uint32_t left = snapshots->sending; left != 0; left &= left - 1) {
         const struct snapshot_sender *s = &snapshots->senders.list[lowest(left)];

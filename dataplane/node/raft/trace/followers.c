@@ -37,7 +37,7 @@ static void check_timer(struct tracer *tracer, uint32_t place) {
 }
 
 void tracer_time_followers(struct tracer *tracer) {
-    const struct raft_effects *effects = &tracer->core->effects;
+    const struct raft_effects *effects = &tracer->io->effects;
     if (effects->role_changed || effects->members_changed) tracer->timed = 0;
     for (uint32_t timed = tracer->timed; timed != 0; timed &= timed - 1)
         check_timer(tracer, (uint32_t)__builtin_ctz(timed));

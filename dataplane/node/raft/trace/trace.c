@@ -7,15 +7,15 @@
 
 #define NO_PLACE UINT32_MAX
 
-struct tracer *tracer_open(struct core *core, struct comms *comms, const struct raft *raft,
-                           const struct machine *machine, _Atomic uint32_t *port_traced,
-                           char error[256]) {
-    struct tracer *tracer = core_take(core, sizeof *tracer, error);
+struct tracer *tracer_open(struct stage_consensus *stage, struct raft_io *io,
+                           _Atomic uint32_t *port_traced, char error[256]) {
+    struct tracer *tracer = core_take(&stage->core, sizeof *tracer, error);
     if (tracer == NULL) return NULL;
-    tracer->core = core;
-    tracer->comms = comms;
-    tracer->raft = raft;
-    tracer->machine = machine;
+    tracer->core = &stage->core;
+    tracer->comms = stage->comms;
+    tracer->io = io;
+    tracer->raft = io->raft;
+    tracer->machine = stage->machine;
     tracer->port_traced = port_traced;
     return tracer;
 }
@@ -175,7 +175,7 @@ void tracer_entries(struct tracer *tracer, uint64_t last_index) {
 
 // The newest trace gets its index, or ends because its proposal was refused.
 static void settle_newest(struct tracer *tracer) {
-    const struct raft_effects *effects = &tracer->core->effects;
+    const struct raft_effects *effects = &tracer->io->effects;
     if (tracer->place == NO_PLACE) return;
     if (tracer->place < effects->proposed) {
         tracer->open[(tracer->last - 1) % TRACE_OPEN].index =

@@ -21,7 +21,7 @@
 #include <stdint.h>
 
 #include "base.h"
-#include "comms/comms.h"
+#include "raft/io/raft_io.h"
 
 #define TRACE_EVERY_NS  MS_NS
 #define TRACE_LINGER_NS (2 * SECOND_NS)
@@ -65,6 +65,7 @@ struct follower_timer {
 struct tracer {
     struct core *core;
     struct comms *comms;
+    struct raft_io *io;
     const struct raft *raft;
     const struct machine *machine;
     _Atomic uint32_t *port_traced; // makes the port stage note when packets pass it
@@ -89,9 +90,8 @@ struct tracer {
 };
 
 // NULL: `error` says what to do.
-struct tracer *tracer_open(struct core *core, struct comms *comms, const struct raft *raft,
-                           const struct machine *machine, _Atomic uint32_t *port_traced,
-                           char error[256]);
+struct tracer *tracer_open(struct stage_consensus *stage, struct raft_io *io,
+                           _Atomic uint32_t *port_traced, char error[256]);
 
 static inline bool tracer_is_on(const struct tracer *tracer) {
     return tracer->on;

@@ -1,0 +1,16 @@
+// The Byzantine mode in a node, around the core in consensus/bft. Only open.c includes this header
+// from outside. A part calls only parts in the rows below it:
+//
+//   stage_bft.c  opening, the received messages, and the round
+//   serve/       requests of clients, committed entries, and the primary's own commands
+//   snapshot/    checkpoints, and their transfer
+//   order/       requests on their way into the log
+//   io/          the events and effects of the core, its messages and its log writes
+#ifndef CONCLAVE_NODE_BFT_PROTOCOL_H
+#define CONCLAVE_NODE_BFT_PROTOCOL_H
+
+#include "stage/protocol.h"
+
+extern const struct node_protocol bft_protocol;
+
+#endif

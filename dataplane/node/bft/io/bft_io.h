@@ -1,0 +1,44 @@
+// What goes into the Byzantine core and what comes out of it. The other parts add events for its
+// next step, and read the effects of the last one. This part sends messages and writes batches.
+//
+// Of the core it changes only what is being written, and it never sees the state machine.
+#ifndef CONCLAVE_NODE_BFT_IO_H
+#define CONCLAVE_NODE_BFT_IO_H
+
+#include "core/order_counters.h"
+#include "stage/stage_consensus.h"
+
+struct bft_io {
+    struct core *core;
+    struct comms *comms;
+    struct writer *writer;
+    struct bft *bft;
+
+    uint64_t probe_ns; // when the paths are looked at next
+    uint32_t event_count;
+    struct bft_event events[RAFT_EVENTS_MAX]; // for the next bft_step()
+    struct bft_effects effects;               // of the last one
+    _Atomic uint64_t counters[ORDER_COUNTERS];
+};
+
+// After core->replica has its core. `io` is zeroed.
+void bft_io_open(struct bft_io *io, struct stage_consensus *stage);
+// The caller fills the event in.
+struct bft_event *bft_io_add_event(struct bft_io *io, enum bft_event_type type);
+void bft_io_accuse(struct bft_io *io, uint32_t seat, enum bft_lie lie);
+static inline void bft_io_count(struct bft_io *io, enum order_counter counter) {
+    COUNTER_ADD(io->counters[counter], 1);
+}
+
+// ---- To the other nodes
+
+void bft_io_send(struct bft_io *io, const struct bft_message *m); // but not to this node
+void bft_io_probe_paths(struct bft_io *io);                       // in each round
+
+// ---- To the disk
+
+// Begins to write a changed hard state and new batches, and leaves nothing due. Returns the number
+// of log writes. `log_is_replaced`: by a received checkpoint, so batches must wait.
+uint32_t bft_io_persist(struct bft_io *io, bool log_is_replaced);
+
+#endif

@@ -1,0 +1,45 @@
+// What goes into the Raft core and what comes out of it. The other parts add events for its next
+// step, and read the effects of the last one. This part sends its messages and writes its entries.
+//
+// Of Raft it changes only what is being written, and it never sees the state machine.
+#ifndef CONCLAVE_NODE_RAFT_IO_H
+#define CONCLAVE_NODE_RAFT_IO_H
+
+#include "stage/stage_consensus.h"
+
+struct raft_io {
+    struct core *core;
+    struct comms *comms;
+    struct writer *writer;
+    struct raft *raft;
+
+    uint32_t event_count;
+    struct raft_effects effects;               // of the last raft_step()
+    struct raft_event events[RAFT_EVENTS_MAX]; // for the next one
+};
+
+// After core->replica has its Raft core. `io` is zeroed.
+void raft_io_open(struct raft_io *io, struct stage_consensus *stage);
+// The caller fills the event in.
+struct raft_event *raft_io_add_event(struct raft_io *io, enum raft_event_type type);
+
+// ---- To the other nodes
+
+// `room_kib` is what this node reports about its disk.
+void raft_io_send(struct raft_io *io, const struct raft_message *m, uint32_t room_kib);
+// Call this after each heartbeat. It probes the paths to members that receive no more entries.
+void raft_io_probe_paths(struct raft_io *io);
+
+// ---- To the disk
+
+struct log_rules {        // what snapshots mean for the log at the moment
+    bool log_is_replaced; // by a received snapshot
+    // All applied entries are in the newest snapshot, so another one frees no room.
+    bool waits_for_commit;
+};
+
+// Begins to write a changed hard state and new log entries. Returns the number of log writes.
+uint32_t raft_io_persist(struct raft_io *io, struct log_rules rules);
+bool raft_io_write_is_due(const struct raft_io *io, struct log_rules rules); // one could begin now
+
+#endif

@@ -1,0 +1,51 @@
+// All that the node asks of its protocol. raft/ and bft/ each export one such table and nothing
+// else. A protocol fills in every field, so no caller tests for NULL.
+#ifndef CONCLAVE_NODE_PROTOCOL_H
+#define CONCLAVE_NODE_PROTOCOL_H
+
+#include "core/core.h"
+#include "store.h"
+
+struct stage_consensus;
+struct consensus_links;
+
+struct node_protocol {
+    // ---- For the data directory
+
+    uint32_t store_mark;     // joins the group's number, so that the other protocol refuses it
+    bool members_may_change; // so the configuration may list other nodes than the directory does
+
+    // ---- Opening, in this order. NULL or false: `error` says what to do
+
+    // After the state machine has been created. Returns the `context` of all other functions.
+    void *(*create)(struct stage_consensus *stage, char error[256]);
+    // For each snapshot that the store tries, and then for its bytes.
+    void (*begin_loading)(void *context);
+    void (*load_bytes)(void *context, const void *bytes, uint32_t length);
+    // After the shared parts have been opened. Sets core->replica, and the hooks of those parts.
+    bool (*open)(void *context, const struct consensus_links *links,
+                 const struct store_recovered *found, char error[256]);
+    void (*restore_snapshot)(void *context, const struct store_recovered *found); // if there is one
+    // False: the entry does not fit into memory, or cannot be read.
+    bool (*restore_entry)(void *context, uint64_t index, const struct raft_entry *entry);
+    void (*start)(void *context, struct store *store, const struct store_recovered *found);
+    struct counter_group (*core_counters)(const void *context);
+    // Further groups, which operators see after those of the shared parts.
+    void (*add_counters)(const void *context, struct counters *counters);
+
+    // ---- The round. See the functions of stage_consensus.h with these names
+
+    uint32_t (*poll)(void *context);
+    uint64_t (*wake_ns)(const void *context);
+    const char *(*check)(const void *context);
+
+    // ---- For the host. See the functions of node.h with these names
+
+    const struct wire_members *(*members)(const void *context);
+    void (*follow_members)(void *context, const struct wire_members *first);
+    struct node_leader (*followed_leader)(const void *context);
+    void (*tell_leader_gone)(void *context, uint64_t term);
+    struct node_lies (*lies)(const void *context);
+};
+
+#endif
