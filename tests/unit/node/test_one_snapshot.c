@@ -2,7 +2,7 @@
 // nodes.
 #include "machine/state/state.h"
 #include "one_fixture.h"
-#include "snapshot/chunk_window.h"
+#include "raft/snapshot/chunk_window.h"
 #include "suite.h"
 
 // ---------------------------------------------------------------- a snapshot received

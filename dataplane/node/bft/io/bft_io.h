@@ -5,7 +5,7 @@
 #ifndef CONCLAVE_NODE_BFT_IO_H
 #define CONCLAVE_NODE_BFT_IO_H
 
-#include "core/order_counters.h"
+#include "order_counters.h"
 #include "stage/stage_consensus.h"
 
 struct bft_io {

@@ -8,8 +8,8 @@
 #ifndef CONCLAVE_NODE_RAFT_SNAPSHOTS_INTERNAL_H
 #define CONCLAVE_NODE_RAFT_SNAPSHOTS_INTERNAL_H
 
+#include "chunk_window.h"
 #include "raft_snapshots.h"
-#include "snapshot/chunk_window.h"
 #include "snapshot/snapshot_protocol.h"
 
 struct snapshot_sender { // to one follower
