@@ -64,7 +64,7 @@ static void release(struct passes *passes, uint64_t now_ns) {
     }
 }
 
-// As in sealing.c, a file with another name costs the leases, so it is used only when it must be.
+// A file with another name costs the leases, so it is used only when it must be.
 static bool accepts_identity(struct passes *passes, uint64_t now_ns,
                              const struct identity *identity) {
     uint32_t valid = 0;

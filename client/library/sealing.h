@@ -1,9 +1,8 @@
 // Seals and opens the frames of a handle with credentials. It gets a ticket by a handshake, and opens a
 // channel to each node that the engine sends to. The handle's transport carries the datagrams.
 //
-// search.h finds a node for the handshake, and tickets.h has the tickets and channels. This part decides when
-// a new ticket is needed: after half of its life, when a node asks for one, and when the file has changed.
-// While the engine sends, the file is looked at once a second.
+// While the engine sends, the file is looked at once a second. sealing_scheme.h says how the work
+// is divided between the protocols.
 #ifndef CONCLAVE_CLIENT_SEALING_H
 #define CONCLAVE_CLIENT_SEALING_H
 

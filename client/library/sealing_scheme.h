@@ -1,0 +1,85 @@
+// The state of sealing.h, and how a handle gets its tickets, which depends on the protocol:
+//
+//   sealing.c          the file of credentials, the timers, and the way to the transport
+//   sealing_tickets.c  with Raft: one ticket is good at all nodes (tickets.h)
+//   sealing_passes.c   in the Byzantine mode: one ticket from each node (passes.h)
+//
+// sealing_open() chooses the scheme, and no other function asks which one it is.
+#ifndef CONCLAVE_CLIENT_SEALING_SCHEME_H
+#define CONCLAVE_CLIENT_SEALING_SCHEME_H
+
+#include <time.h>
+
+#include "base.h"
+#include "dialer.h"
+#include "handshake.h"
+#include "sealing.h"
+
+// Between two looks at the file: usually, and while the credentials in use are of no use.
+#define LOOK_NS      SECOND_NS
+#define LOOK_SOON_NS (50 * MS_NS)
+// Operations do not fail for this long after the ticket has ended, or while the file may be half
+// written.
+#define GRACE_NS (2 * SECOND_NS)
+struct file_version {
+    uint64_t device, inode, bytes;
+    struct timespec changed;
+};
+
+struct sealing { // the first field of its scheme's own struct
+    const struct sealing_scheme *scheme;
+    struct transport *transport;
+    struct engine *engine;
+    uint64_t now_ns;
+    uint64_t needed_ns; // when the engine last sent a frame
+    uint64_t looked_ns; // at the file
+    bool broke_train;   // the last datagram of the engine is not the last one that was sent
+    bool sent;          // a datagram of its own, since the last flush()
+    char *path;
+    struct file_version version;
+    _Alignas(8) uint8_t frame[WIRE_FRAME_MAX];
+    struct handshake_user user;
+    uint8_t user_bytes[HANDSHAKE_USER_MAX];
+
+    // The scheme writes these too.
+    struct dialer *dialer; // both lie in its own struct. sealing.c fills them in
+    struct handshake_client *handshake;
+    uint64_t review_ns; // the first frame from this time on calls review()
+    uint64_t ended_ns;  // when the last ticket was dropped. 0: never
+    uint64_t grace_ns;  // until then, a failed handshake ends no operation
+    bool refused;       // handshakes have failed, and nothing else works
+};
+
+// A scheme fills in every field. `context` is its own struct, and now_ns is up to date.
+struct sealing_scheme {
+    size_t bytes; // of that struct
+    // Sets `dialer` and `handshake`. All else is still zero.
+    void (*open)(void *context, bool accepts_open, const struct voter_list *voters);
+    void (*serve)(void *context); // `engine` has been set
+
+    void (*file_changed)(void *context);
+    void (*review)(void *context); // begins the handshakes that are needed, and sets review_ns
+    void (*tick)(void *context);   // reviews, and continues the handshakes
+    uint64_t (*due_ns)(const void *context); // for tick()
+    void (*rest)(void *context); // instead of tick(), when the engine has sent nothing for a while
+    void (*stop)(void *context); // ends all handshakes
+    void (*unshare)(void *context); // and forgets all channels
+
+    // If it seals the datagram, that is in `frame`.
+    enum dialer_way (*seal)(void *context, const struct engine_datagram *datagram);
+    bool (*receive)(void *context, struct engine_datagram *datagram); // true: it is for the engine
+
+    bool (*cannot_send)(const void *context);
+    uint64_t (*end_ns)(const void *context);     // see sealing_end_ns()
+    const char *(*problem)(const void *context); // see sealing_problem()
+};
+
+extern const struct sealing_scheme sealing_with_tickets, sealing_with_passes;
+
+// ---- For the schemes
+
+bool sealing_look_at_file(struct sealing *sealing); // true: it has changed
+// True: the credentials in use were revoked, or no frame can be sealed.
+bool sealing_is_stuck(const struct sealing *sealing);
+
+#endif
