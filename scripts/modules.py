@@ -6,6 +6,8 @@ headers are internal. Every module may use base/. Tests and benchmarks may inclu
 
 No build file of the product names a path outside its folder, and no two of its headers define a struct, union or
 enum of the same name.
+
+In dataplane/node, only the folder of a protocol names that protocol or its core.
 """
 import functools
 import posixpath
@@ -17,6 +19,19 @@ from pathlib import Path, PurePosixPath
 ROOT = Path(__file__).resolve().parent.parent
 PUBLIC = "include include/conclave"
 SOURCES = ("*.c", "*.cc", "*.h", "*.def")
+
+
+NODE = "dataplane/node/"
+# The words that make a name one protocol's. Only the Byzantine mode has seats.
+PROTOCOL_WORDS = {"raft": {"raft"}, "bft": {"bft", "seat", "seats"}}
+NAMES_OF_BOTH = {  # raft.h defines them, but the store and both cores use them
+    "raft_entry", "raft_hard_state", "raft_log_end", "RAFT_ENTRY_COMMAND", "RAFT_ENTRY_MEMBERS",
+    "RAFT_ENTRY_NOOP", "RAFT_EVENTS_MAX", "RAFT_NODES_MAX"}
+MAY_NAME_PROTOCOLS = {
+    "open.c",  # chooses the protocol
+    "core/options.h",  # has the options by which it does
+    "node.h",  # gives tests the Raft core
+}
 
 
 def machine_parts(names: str) -> str:
@@ -262,6 +277,19 @@ def twice_defined(headers: list[str]) -> list[str]:
             for name, found in sorted(places.items()) if len(found) > 1]
 
 
+def foreign_names(source: str) -> list[str]:
+    """replica.h brings both cores into every part of the node, so includes alone can't tell."""
+    path = source.removeprefix(NODE)
+    if path in MAY_NAME_PROTOCOLS:
+        return []
+    text = (ROOT / source).read_text(encoding="utf-8")
+    code = re.sub(r'''//.*|(?s:/\*.*?\*/)|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*\'''', "", text)
+    return [f"{source} names {name}, which belongs in {NODE}{protocol}/: use a hook or replica.h"
+            for name in sorted(set(re.findall(r"\w+", code)) - NAMES_OF_BOTH)
+            for protocol, words in PROTOCOL_WORDS.items()
+            if words & set(name.lower().split("_")) and not path.startswith(f"{protocol}/")]
+
+
 def files(*patterns: str) -> list[str]:
     command = ["git", "ls-files", "--cached", "--others", "--exclude-standard", *patterns]
     names = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout.split()
@@ -277,6 +305,8 @@ def main() -> int:
     for source in (f for f in product if str(PurePosixPath(f).parent) in MODULES):
         found += filter(None, (trouble(source, include) for include in headers_included(source)))
     found += forbidden_dataplane() + twice_defined([f for f in product if f.endswith(".h")])
+    for source in (f for f in product if f.startswith(NODE)):
+        found += foreign_names(source)
     for build_file in (f for f in files("*meson.build") if f.split("/")[0] not in NOT_PRODUCT):
         found += paths_outside(build_file)
     print("\n".join(found), end="\n" if found else "")
