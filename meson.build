@@ -92,6 +92,7 @@ subdir('monitor')
 if server
   subdir('base')
   subdir('protocol/remote')
+  subdir('protocol/etcd')
   subdir('consensus')
   subdir('storage')
   subdir('dataplane')

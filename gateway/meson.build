@@ -31,8 +31,6 @@ endif
 
 glib = gateway_libraries['glib-2.0']
 libevent = gateway_libraries['libevent_core']
-protobuf_c = gateway_libraries['libprotobuf-c']
-protoc_c = gateway_libraries['protoc-c']
 
 inc_gateway = include_directories('.')
 gateway_common_dep = declare_dependency(include_directories: inc_gateway, dependencies: [glib, logging_dep],

@@ -1,9 +1,3 @@
-etcd_messages = custom_target('etcd_messages', input: ['etcd.proto', 'auth.proto'],
-  output: ['etcd.pb-c.c', 'etcd.pb-c.h', 'auth.pb-c.c', 'auth.pb-c.h'],
-  command: [protoc_c, '--proto_path=@CURRENT_SOURCE_DIR@', '--c_out=@OUTDIR@', '@INPUT@'])
-etcd_messages_dep = declare_dependency(sources: [etcd_messages[1], etcd_messages[3]], dependencies: protobuf_c,
-  compile_args: '-Wno-cast-qual', # for the generated initializers
-  link_with: static_library('etcd_messages', etcd_messages, dependencies: protobuf_c, c_args: '-w'))
 # What needs no calls and no event loop. The simulator runs it too.
 gateway_txn_dep = declare_dependency(dependencies: [gateway_core_dep, etcd_messages_dep],
   link_with: static_library('gateway_txn', 'check.c', 'counts.c', 'errors.c', 'header.c', 'lease.c', 'renewals.c', 'txn.c', 'view.c',
