@@ -9,16 +9,12 @@ load_sources = files('clients/wire_client.c', 'clients/client_port.c', 'load/dri
   'load/driver.c', 'load/parse.c')
 load_deps = [client_dpdk_dep, port_udp_dep, port_dpdk_dep, wire_dep, remote_dep, dependency('jansson'), libm]
 
-nghttp2 = dependency('libnghttp2', required: get_option('peers'))
-protobuf = dependency('libprotobuf-c', required: get_option('peers'))
-protoc = find_program('protoc-c', required: get_option('peers'))
-if nghttp2.found() and protobuf.found() and protoc.found()
-  etcd_messages = custom_target('etcd.proto', input: 'load/etcd.proto',
-    output: ['etcd.pb-c.c', 'etcd.pb-c.h'],
-    command: [protoc, '--proto_path=@CURRENT_SOURCE_DIR@/load', '--c_out=@OUTDIR@', '@INPUT@'])
+if (dependency('libnghttp2', required: get_option('peers')).found()
+    and dependency('libprotobuf-c', required: get_option('peers')).found()
+    and find_program('protoc-c', required: get_option('peers'), native: true).found())
   load_drivers += ['etcd', 'etcd_lock']
-  load_sources += [etcd_messages, files('load/driver_etcd.c', 'load/etcd_members.c', 'load/etcd_request.c')]
-  load_deps += [grpc_dep, protobuf]
+  load_sources += files('load/driver_etcd.c', 'load/etcd_members.c', 'load/etcd_request.c')
+  load_deps += [grpc_dep, etcd_messages_dep]
 endif
 
 zookeeper = cc.find_library('zookeeper_st', has_headers: 'zookeeper/zookeeper.h',

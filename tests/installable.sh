@@ -10,6 +10,6 @@ built=$(ninja -C "$build" -t graph installable | sed -n 's/^"[^"]*" \[label="\([
 for file in $(jq -r '.[] | select(.installed) | .filename[]' "$build/meson-info/intro-targets.json"); do
     grep -qxF "${file#"$build"/}" <<< "$built" || die "$file is installed, but not built"
 done
-! grep -E '^(tests|bench|examples|fakes)/' <<< "$built" | grep -vE '^bench/(conclave-bench|libload\.a|etcd\.pb-c)' ||
+! grep -E '^(tests|bench|examples|fakes)/' <<< "$built" | grep -vE '^bench/(conclave-bench|libload\.a)' ||
     die "these are built, but not installed"
 say "passed"

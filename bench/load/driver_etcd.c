@@ -111,87 +111,67 @@ static bool keep(struct etcd_key *key, ProtobufCBinaryData from) {
     return true;
 }
 
-static void *unpack(const ProtobufCMessageDescriptor *type, const uint8_t *message,
-                    uint32_t length) {
-    return protobuf_c_message_unpack(type, NULL, length, message);
+// NULL: every reply to this operation means success.
+static const ProtobufCMessageDescriptor *reply_type(const struct etcd *e, enum load_op op) {
+    switch (op) {
+    case LOAD_GRANT:
+    case LOAD_RENEW:
+        return &etcd__lease_response__descriptor;
+    case LOAD_TAKE:
+    case LOAD_TRY:
+    case LOAD_WAIT:
+        return e->own_locks ? &etcd__lock_response__descriptor : &etcd__txn_response__descriptor;
+    case LOAD_RELEASE:
+        return e->own_locks ? NULL : &etcd__delete_range_response__descriptor;
+    case LOAD_HOLDER:
+        return &etcd__range_response__descriptor;
+    case LOAD_CAMPAIGN:
+        return &etcd__campaign_response__descriptor;
+    default:
+        return NULL;
+    }
 }
 
-static enum load_outcome read_lock(struct place *place, const uint8_t *message, uint32_t length) {
-    Etcd__LockResponse *m = unpack(&etcd__lock_response__descriptor, message, length);
-    bool good = m != NULL && keep(&place->key, m->key);
-    if (m != NULL) protobuf_c_message_free_unpacked(&m->base, NULL);
+static enum load_outcome done_if(bool good) {
     return good ? LOAD_DONE : LOAD_FAILED;
 }
 
-static enum load_outcome read_create(const uint8_t *message, uint32_t length) {
-    Etcd__TxnResponse *m = unpack(&etcd__txn_response__descriptor, message, length);
-    if (m == NULL) return LOAD_FAILED;
-    enum load_outcome outcome = m->succeeded ? LOAD_DONE : LOAD_HELD;
-    protobuf_c_message_free_unpacked(&m->base, NULL);
-    return outcome;
+static bool keep_leader(struct place *place, const Etcd__LeaderKey *leader) {
+    if (leader == NULL) return false;
+    place->revision = leader->rev;
+    return keep(&place->key, leader->key);
 }
 
-static enum load_outcome read_grant(int64_t *lease, const uint8_t *message, uint32_t length) {
-    Etcd__LeaseGrantResponse *m = unpack(&etcd__lease_grant_response__descriptor, message, length);
-    if (m == NULL) return LOAD_FAILED;
-    *lease = m->id;
-    protobuf_c_message_free_unpacked(&m->base, NULL);
-    return *lease != 0 ? LOAD_DONE : LOAD_FAILED;
-}
-
-static enum load_outcome read_renewal(const uint8_t *message, uint32_t length) {
-    Etcd__LeaseKeepAliveResponse *m =
-        unpack(&etcd__lease_keep_alive_response__descriptor, message, length);
-    if (m == NULL) return LOAD_FAILED;
-    bool lives = m->ttl > 0;
-    protobuf_c_message_free_unpacked(&m->base, NULL);
-    return lives ? LOAD_DONE : LOAD_FAILED;
-}
-
-static enum load_outcome read_delete(const uint8_t *message, uint32_t length) {
-    Etcd__DeleteRangeResponse *m =
-        unpack(&etcd__delete_range_response__descriptor, message, length);
-    if (m == NULL) return LOAD_FAILED;
-    bool was_there = m->deleted == 1;
-    protobuf_c_message_free_unpacked(&m->base, NULL);
-    return was_there ? LOAD_DONE : LOAD_FAILED;
-}
-
-static enum load_outcome read_holder(const uint8_t *message, uint32_t length) {
-    Etcd__RangeResponse *m = unpack(&etcd__range_response__descriptor, message, length);
-    if (m == NULL) return LOAD_FAILED;
-    bool held = m->n_kvs == 1;
-    protobuf_c_message_free_unpacked(&m->base, NULL);
-    return held ? LOAD_DONE : LOAD_FAILED;
-}
-
-static enum load_outcome read_campaign(struct place *place, const uint8_t *message,
-                                       uint32_t length) {
-    Etcd__CampaignResponse *m = unpack(&etcd__campaign_response__descriptor, message, length);
-    bool good = m != NULL && m->leader != NULL && keep(&place->key, m->leader->key);
-    if (good) place->revision = m->leader->rev;
-    if (m != NULL) protobuf_c_message_free_unpacked(&m->base, NULL);
-    return good ? LOAD_DONE : LOAD_FAILED;
+// `reply` has the type of reply_type().
+static enum load_outcome read_reply(struct etcd *e, struct place *place, const void *reply) {
+    switch (place->op) {
+    case LOAD_GRANT:
+        e->leases[place->lease] = ((const Etcd__LeaseResponse *)reply)->id;
+        return done_if(e->leases[place->lease] != 0);
+    case LOAD_RENEW:
+        return done_if(((const Etcd__LeaseResponse *)reply)->ttl > 0);
+    case LOAD_RELEASE:
+        return done_if(((const Etcd__DeleteRangeResponse *)reply)->deleted == 1);
+    case LOAD_HOLDER:
+        return done_if(((const Etcd__RangeResponse *)reply)->n_kvs == 1);
+    case LOAD_CAMPAIGN:
+        return done_if(keep_leader(place, ((const Etcd__CampaignResponse *)reply)->leader));
+    default:
+        if (e->own_locks)
+            return done_if(keep(&place->key, ((const Etcd__LockResponse *)reply)->key));
+        return ((const Etcd__TxnResponse *)reply)->succeeded ? LOAD_DONE : LOAD_HELD;
+    }
 }
 
 static enum load_outcome judge(struct etcd *e, struct place *place, const uint8_t *message,
                                uint32_t length) {
-    switch (place->op) {
-    case LOAD_GRANT:
-        return read_grant(&e->leases[place->lease], message, length);
-    case LOAD_TAKE:
-    case LOAD_TRY:
-    case LOAD_WAIT:
-        return e->own_locks ? read_lock(place, message, length) : read_create(message, length);
-    case LOAD_RELEASE:
-        return e->own_locks ? LOAD_DONE : read_delete(message, length);
-    case LOAD_HOLDER:
-        return read_holder(message, length);
-    case LOAD_CAMPAIGN:
-        return read_campaign(place, message, length);
-    default:
-        return LOAD_DONE; // every reply means success
-    }
+    const ProtobufCMessageDescriptor *type = reply_type(e, place->op);
+    if (type == NULL) return LOAD_DONE;
+    ProtobufCMessage *reply = protobuf_c_message_unpack(type, NULL, length, message);
+    if (reply == NULL) return LOAD_FAILED;
+    enum load_outcome outcome = read_reply(e, place, reply);
+    protobuf_c_message_free_unpacked(reply, NULL);
+    return outcome;
 }
 
 static const char *advice(const char *trouble) {
@@ -228,9 +208,7 @@ static void on_reply(void *context, uint64_t tag, uint32_t status, const uint8_t
     if (tag == RENEWALS && message == NULL) tcp_break(grpc_tcp(c->grpc), "renewals have ended");
     if (tag == RENEWALS && c->first == c->end) return;
     uint32_t at = tag == RENEWALS ? c->renewing[c->first++ % e->options.places] : (uint32_t)tag;
-    if (status == GRPC_OK && message != NULL)
-        outcome = tag == RENEWALS ? read_renewal(message, length)
-                                  : judge(e, &e->places[at], message, length);
+    if (status == GRPC_OK && message != NULL) outcome = judge(e, &e->places[at], message, length);
     if (status == GRPC_NOT_FOUND && e->places[at].op == LOAD_REVOKE) outcome = LOAD_DONE;
     if (outcome == LOAD_FAILED)
         note_failure(&e->driver, e->places[at].op, status, grpc_trouble(c->grpc));

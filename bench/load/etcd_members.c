@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-#include "etcd.pb-c.h"
+#include "auth.pb-c.h"
 #include "etcd_request.h"
 
 #define DEFAULT_QUOTA_BYTES (2ull << 30)
@@ -52,7 +52,7 @@ static bool log_in(const struct etcd_members *members, const struct host_port *a
     Etcd__AuthenticateResponse *m =
         ask(grpc, &request, &etcd__authenticate_response__descriptor, &status);
     if (m != NULL) {
-        grpc_set_token(grpc, m->token.data, (uint32_t)m->token.len);
+        grpc_set_token(grpc, m->token, (uint32_t)strlen(m->token));
         protobuf_c_message_free_unpacked(&m->base, NULL);
         return true;
     }
@@ -82,7 +82,7 @@ static void count_voters(struct grpc *grpc, struct driver_about *about) {
     Etcd__MemberListResponse *m =
         ask(grpc, &request, &etcd__member_list_response__descriptor, &status);
     if (m == NULL) return;
-    for (size_t i = 0; i < m->n_members; i++) voters += !m->members[i]->is_learner;
+    for (size_t i = 0; i < m->n_members; i++) voters += !m->members[i]->islearner;
     about->copies = voters / 2 + 1;
     protobuf_c_message_free_unpacked(&m->base, NULL);
 }
@@ -91,10 +91,10 @@ static bool read_status(const Etcd__StatusResponse *m, struct member *member,
                         struct driver_about *about) {
     *member = (struct member){.known = true,
                               .leads = m->header != NULL && m->header->member_id == m->leader,
-                              .size_bytes = (uint64_t)m->db_size,
-                              .quota_bytes = m->db_size_quota > 0 ? (uint64_t)m->db_size_quota : 0};
-    driver_set_version(about, (const char *)m->version.data, m->version.len);
-    return m->leader != 0 && !m->is_learner;
+                              .size_bytes = (uint64_t)m->dbsize,
+                              .quota_bytes = m->dbsizequota > 0 ? (uint64_t)m->dbsizequota : 0};
+    driver_set_version(about, m->version, strlen(m->version));
+    return m->leader != 0 && !m->islearner;
 }
 
 // False with a sentence in error: it cannot be measured.

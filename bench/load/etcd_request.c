@@ -1,10 +1,10 @@
-// See etcd_request.h. protoc-c generates the packing functions from etcd.proto.
+// See etcd_request.h. protoc-c generates the packing functions from protocol/etcd.
 #include "etcd_request.h"
 
 #include <assert.h>
 #include <string.h>
 
-#include "etcd.pb-c.h"
+#include "auth.pb-c.h"
 
 static ProtobufCBinaryData binary(const struct etcd_key *key) {
     return (ProtobufCBinaryData){.len = key->length, .data = (uint8_t *)(uintptr_t)key->bytes};
@@ -24,8 +24,8 @@ static struct etcd_request pack(const char *path, const ProtobufCMessage *messag
 
 struct etcd_request etcd_authenticate(const char *user, const char *password) {
     Etcd__AuthenticateRequest m = ETCD__AUTHENTICATE_REQUEST__INIT;
-    m.name = text(user);
-    m.password = text(password);
+    m.name = (char *)(uintptr_t)user;
+    m.password = (char *)(uintptr_t)password;
     return pack("/etcdserverpb.Auth/Authenticate", &m.base);
 }
 
@@ -51,15 +51,15 @@ struct etcd_request etcd_revoke(int64_t lease) {
 
 struct etcd_request etcd_create(const struct etcd_key *key, int64_t lease) {
     Etcd__Compare compare = ETCD__COMPARE__INIT, *compares = &compare;
-    compare.target = 1; // create_revision ...
+    compare.target = ETCD__COMPARE__COMPARE_TARGET__CREATE;
     compare.key = binary(key);
-    compare.target_union_case = ETCD__COMPARE__TARGET_UNION_CREATE_REVISION; // ... equals 0
+    compare.target_union_case = ETCD__COMPARE__TARGET_UNION_CREATE_REVISION; // equals 0
     Etcd__PutRequest put = ETCD__PUT_REQUEST__INIT;
     put.key = binary(key);
     put.lease = lease;
     Etcd__RequestOp op = ETCD__REQUEST_OP__INIT, *ops = &op;
-    op.request_case = ETCD__REQUEST_OP__REQUEST_PUT;
-    op.put = &put;
+    op.request_case = ETCD__REQUEST_OP__REQUEST_REQUEST_PUT;
+    op.request_put = &put;
     Etcd__TxnRequest m = ETCD__TXN_REQUEST__INIT;
     m.n_compare = m.n_success = 1;
     m.compare = &compares;
@@ -91,7 +91,8 @@ struct etcd_request etcd_watch(const struct etcd_key *key) {
     Etcd__WatchCreateRequest create = ETCD__WATCH_CREATE_REQUEST__INIT;
     create.key = binary(key);
     Etcd__WatchRequest m = ETCD__WATCH_REQUEST__INIT;
-    m.create = &create;
+    m.request_union_case = ETCD__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
+    m.create_request = &create;
     return pack("/etcdserverpb.Watch/Watch", &m.base);
 }
 
