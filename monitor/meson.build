@@ -1,4 +1,4 @@
-# What the command line and the status port share. Only http/ needs the server's libraries.
+# What the command line, the status port and the gateway share. Only http/ needs the server's libraries.
 inc_monitor = include_directories('counters', 'health', 'http', 'view')
 health_lib = static_library('conclave_health', 'health/gateways.c', 'health/group.c', 'health/health.c',
   'health/liars.c', 'health/nodes.c', 'health/releases.c', 'health/resources.c', 'health/settings.c', 'health/trust.c',
@@ -15,6 +15,8 @@ if jansson.found()
 endif
 
 if server
+  prometheus_dep = declare_dependency(include_directories: [inc_wire, include_directories('prometheus')],
+    link_with: static_library('conclave_prometheus', 'prometheus/prometheus.c', include_directories: inc_wire))
   http_dep = declare_dependency(include_directories: inc_monitor, dependencies: [names_dep, dependency('dl')],
     link_with: static_library('conclave_http', 'http/http.c', 'http/library.c',
       dependencies: [names_dep, dependency('libmicrohttpd').partial_dependency(compile_args: true, includes: true)]))

@@ -70,6 +70,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "monitor/counters": ("descriptions.h", ""),
     "monitor/health": ("health.h", "protocol/wire protocol/register"),
     "monitor/http": ("http.h", "protocol/names"),
+    "monitor/prometheus": ("prometheus.h", ""),
     "monitor/view": ("view.h", "protocol/wire monitor/health"),
     "consensus/containers": ("carve.h index.h pack.h pool.h tree.h wheel.h", "protocol/wire"),
     "consensus/raft": ("raft.h", "protocol/wire"),
@@ -125,7 +126,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/node": ("node.h", "protocol/wire dataplane/port consensus/machine storage security "
                        + node_parts("core edge persist reports stage raft bft")),
     "dataplane/status": ("status_port.h", "protocol/wire protocol/names monitor/counters monitor/health monitor/http "
-                                          "monitor/view dataplane/node " + node_parts("reports")),
+                                          "monitor/prometheus monitor/view dataplane/node " + node_parts("reports")),
     "dataplane/salvage": ("salvage.h backup_file.h", "protocol/wire protocol/backup consensus/machine storage"),
     "dataplane/daemon": ("addresses.h config.h groups.h groups_status.h hold_file.h host_report.h in_use.h "
                          "placement.h",
@@ -160,7 +161,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/common": ("arrival.h bytes.h metrics.h metrics.def own_warnings.h tables.h", "protocol/register"),
     "gateway/shares": ("fair_queue.h share.h", "gateway/common"),
     "gateway/serve": ("buffer.h connection.h rpc.h server.h", "protocol/names security gateway/common "
-                                                              "gateway/shares"),
+                                                              "gateway/shares monitor/prometheus"),
     "gateway/mirror": ("image.h mirror.h names.h watchers.h work.h",
                        "protocol/wire client/engine gateway/common gateway/shares"),
     "gateway/commit": ("backlog.h denials.h job.h plan.h range_set.h turns.h upstream.h",

@@ -3,25 +3,17 @@
 
 #include "metrics.h"
 
-// The texts of a page are printable ASCII, so only two characters need an escape.
-static void write_label(FILE *out, char before, const char *name, const char *value) {
-    (void)fprintf(out, "%c%s=\"", before, name);
-    for (; value != NULL && *value != 0; value++)
-        (void)fprintf(out, "%s%c", *value == '"' || *value == '\\' ? "\\" : "", *value);
-    (void)fputc('"', out);
-}
-
 static void begin_sample(FILE *out, const char *metric, const struct wire_card *card) {
     (void)fprintf(out, "conclave_%s", metric);
-    write_label(out, '{', "link", card->link);
+    prometheus_label(out, '{', "link", card->link);
 }
 
 static void write_info(FILE *out, const struct wire_card *card) {
     begin_sample(out, "card_info", card);
-    write_label(out, ',', "driver", card->driver);
-    write_label(out, ',', "firmware", card->firmware);
-    write_label(out, ',', "fec", wire_fec_name(card->fec));
-    write_label(out, ',', "pause", wire_pause_name(card->pause));
+    prometheus_label(out, ',', "driver", card->driver);
+    prometheus_label(out, ',', "firmware", card->firmware);
+    prometheus_label(out, ',', "fec", wire_fec_name(card->fec));
+    prometheus_label(out, ',', "pause", wire_pause_name(card->pause));
     (void)fputs("} 1\n", out);
 }
 
@@ -38,7 +30,7 @@ static void write_driver_counters(FILE *out, const struct port *port, uint32_t l
         const struct wire_card_counter *counter = &page.counters[i % WIRE_CARD_PAGE];
         if (counter == page.counters) port_card_page(port, wire_card_place(link, i), &page);
         begin_sample(out, "card_statistic", &page.card);
-        write_label(out, ',', "name", counter->name);
+        prometheus_label(out, ',', "name", counter->name);
         (void)fprintf(out, "} %" PRIu64 "\n", counter->value);
     }
 }

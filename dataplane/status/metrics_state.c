@@ -117,10 +117,7 @@ static bool is_sample_of(const struct sample *sample, const struct health_findin
 // A label must be UTF-8.
 static void write_gateway_label(FILE *out, const char *name) {
     json_t *text = view_text(name, strlen(name));
-    (void)fputs(",gateway=\"", out);
-    for (const char *at = text != NULL ? json_string_value(text) : ""; *at != 0; at++)
-        (void)fprintf(out, *at == '"' || *at == '\\' ? "\\%c" : "%c", *at);
-    (void)fputc('"', out);
+    prometheus_label(out, ',', "gateway", json_string_value(text));
     json_decref(text);
 }
 

@@ -1,6 +1,4 @@
 // The durations that the node has traced. See metrics.h.
-#include <inttypes.h>
-
 #include "metrics.h"
 
 #define LABELS_BYTES 48u
@@ -8,14 +6,9 @@
 static void write_histogram(FILE *out, const char *name, const char *labels,
                             const struct histogram *histogram) {
     const struct histogram_copy copy = histogram_copy(histogram);
-    uint64_t count = 0;
-    for (uint32_t i = 0; i < HISTOGRAM_BUCKETS - 1; i++)
-        (void)fprintf(out, "conclave_%s_bucket{%s,le=\"%g\"} %" PRIu64 "\n", name, labels,
-                      (double)histogram_bound_ns(i) / 1e9, count += copy.buckets[i]);
-    (void)fprintf(out, "conclave_%s_bucket{%s,le=\"+Inf\"} %" PRIu64 "\n", name, labels,
-                  copy.count);
-    (void)fprintf(out, "conclave_%s_sum{%s} %.9f\n", name, labels, (double)copy.sum_ns / 1e9);
-    (void)fprintf(out, "conclave_%s_count{%s} %" PRIu64 "\n", name, labels, copy.count);
+    char whole[METRICS_NAME_BYTES];
+    (void)snprintf(whole, sizeof whole, "conclave_%s", name);
+    prometheus_histogram(out, whole, labels, &copy);
 }
 
 static void write_for_groups(FILE *out, const struct status_options *options, const char *name,

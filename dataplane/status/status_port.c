@@ -64,8 +64,8 @@ static struct http_answer answer_metrics(struct status_port *port,
     for (uint32_t i = 0; i < HTTP_COUNTERS; i++)
         status_write_counter(body, http_counter_name(i), NULL,
                              &(uint64_t){http_counter(request->server, i)}, 1);
-    metrics_write_process(body);
-    return (struct http_answer){OK, METRICS_TYPE};
+    prometheus_process(body);
+    return (struct http_answer){OK, PROMETHEUS_CONTENT_TYPE};
 }
 
 // A web site can make its own host name resolve to 127.0.0.1, and then read this port through a browser.

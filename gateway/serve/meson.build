@@ -1,6 +1,6 @@
 # gRPC and its JSON form, over HTTP/2 and HTTP/1.1.
 nghttp2 = gateway_libraries['libnghttp2']
-serve_uses = [gateway_common_dep, names_dep, libevent, protobuf_c, nghttp2, jansson, openssl,
+serve_uses = [gateway_common_dep, names_dep, prometheus_dep, libevent, protobuf_c, nghttp2, jansson, openssl,
   gateway_libraries['zlib'], gateway_libraries['llhttp']]
 gateway_serve_dep = declare_dependency(dependencies: serve_uses,
   link_with: static_library('gateway_serve',

@@ -1,10 +1,10 @@
 // Reads the headers of a request, and finds its method or its page.
+#include "prometheus.h"
 #include "serve/call.h"
 #include "serve/origin.h"
 
 #define GRPC_TYPE      "application/grpc"
 #define TEXT_TYPE      "text/plain; charset=utf-8"
-#define METRICS_TYPE   "text/plain; version=0.0.4; charset=utf-8"
 #define TIMEOUT_NS_MAX (10 * 365 * 86400 * SECOND_NS)
 
 // ---------------------------------------------------------------- headers
@@ -111,7 +111,7 @@ void request_answer_page(struct rpc_call *call) {
     const char *path = call->head.path, *query = cut_query(call->head.path);
     struct rpc_page page = {0};
     if (is(path, "/metrics"))
-        page = (struct rpc_page){200, METRICS_TYPE, metrics_page(server)};
+        page = (struct rpc_page){200, PROMETHEUS_CONTENT_TYPE, metrics_page(server)};
     else if (service->get == NULL || !service->get(service->context, path, query, &page))
         refuse(call, COUNT_REQUESTS_UNKNOWN, 404, "404 page not found\n");
     g_autofree char *body = page.body;
