@@ -5,7 +5,7 @@ libm = cc.find_library('m')
 # The load generator. A driver for another system is built only if the client library of that system is
 # installed.
 load_drivers = ['conclave']
-load_sources = files('clients/wire_client.c', 'clients/client_port.c', 'load/driver_conclave.c', 'load/driver_bare.c',
+load_sources = files('load/wire_client.c', 'load/client_port.c', 'load/driver_conclave.c', 'load/driver_bare.c',
   'load/driver.c', 'load/parse.c')
 load_deps = [client_dpdk_dep, port_udp_dep, port_dpdk_dep, wire_dep, remote_dep, dependency('jansson'), libm]
 
@@ -54,21 +54,21 @@ pingpong = executable('pingpong', 'floor/pingpong.c', dependencies: [port_udp_de
 floor_disk = executable('floor_disk', 'floor/floor_disk.c', dependencies: threads)
 executable('floor_tail', 'floor/floor_tail.c', 'load/histogram.c', dependencies: [wire_dep, threads])
 
-locker_deps = [client_dpdk_dep, port_udp_dep, wire_dep, libm]
-locker = static_library('locker', 'clients/locker.c', 'clients/locker_library.c', 'clients/locker_bare.c', 'clients/wire_client.c', 'clients/client_port.c',
+locker_deps = [declare_dependency(include_directories: inc_load), client_dpdk_dep, port_udp_dep, wire_dep, libm]
+locker = static_library('locker', 'workloads/locker.c', 'workloads/locker_library.c', 'workloads/locker_bare.c', 'load/wire_client.c', 'load/client_port.c',
   dependencies: locker_deps)
-pairs = executable('pairs', 'clients/pairs.c', 'clients/pairs_report.c', link_with: locker, dependencies: locker_deps)
-failover = executable('failover', 'clients/failover.c', link_with: locker, dependencies: locker_deps)
-growth_client = executable('growth_client', 'growth/main.c', 'growth/run.c', 'growth/kinds.c',
+pairs = executable('pairs', 'workloads/pairs.c', 'workloads/pairs_report.c', link_with: locker, dependencies: locker_deps)
+failover = executable('failover', 'workloads/failover.c', link_with: locker, dependencies: locker_deps)
+growth_client = executable('growth_client', 'workloads/growth/main.c', 'workloads/growth/run.c', 'workloads/growth/kinds.c',
   dependencies: client_dep)
-executable('crowd', 'clients/crowd.c', dependencies: client_dep)
-executable('large', 'clients/large.c', dependencies: client_dep)
-executable('snapshot', 'clients/snapshot.c', dependencies: client_dep)
-executable('kept', 'clients/kept.c', include_directories: inc_wire, dependencies: client_dep)
-executable('watch_conclave', 'watch/main.c', 'watch/conclave.c', dependencies: client_dep)
+executable('crowd', 'workloads/crowd.c', dependencies: client_dep)
+executable('large', 'workloads/large.c', dependencies: client_dep)
+executable('snapshot', 'workloads/snapshot.c', dependencies: client_dep)
+executable('kept', 'workloads/kept.c', include_directories: inc_wire, dependencies: client_dep)
+executable('watch_conclave', 'workloads/watch/main.c', 'workloads/watch/conclave.c', dependencies: client_dep)
 
 if 'etcd' in load_drivers
-  executable('watch_etcd', 'watch/main.c', 'watch/etcd.c', link_with: load_lib, dependencies: load_deps)
+  executable('watch_etcd', 'workloads/watch/main.c', 'workloads/watch/etcd.c', link_with: load_lib, dependencies: load_deps)
 endif
 
 # Google Benchmark needs C++. Only harness.cc is written in it.

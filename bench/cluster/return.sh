@@ -1,7 +1,7 @@
 # ./scripts/bench return: many clients of a secure cluster after a restart, or while a member is removed. Sourced by
 # scripts/bench.
 #
-# The clients are handles in one process (bench/clients/crowd.c), with the administrator's certificate. They need a whole
+# The clients are handles in one process (bench/workloads/crowd.c), with the administrator's certificate. They need a whole
 # CPU, so the nodes sleep when they have no work.
 # shellcheck shell=bash
 

@@ -13,8 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "../clients/client_port.h"
-#include "../clients/wire_client.h"
+#include "client_port.h"
+#include "wire_client.h"
 #include "driver.h"
 #include "wire.h"
 

@@ -1,7 +1,7 @@
 # The clients of the cluster tests. The code of wire_client.c comes from bench/, and is compiled here too, because
 # bench/ can be turned off (-Dbench=false).
-ledger = executable('ledger', 'ledger.c', '../../bench/clients/wire_client.c',
-  include_directories: include_directories('../../bench/clients'), dependencies: [port_udp_dep, wire_dep])
+ledger = executable('ledger', 'ledger.c', '../../bench/load/wire_client.c',
+  include_directories: include_directories('../../bench/load'), dependencies: [port_udp_dep, wire_dep])
 # exclusion.c replaces sendto(), so that it can lose and delay the datagrams of the library.
 exclusion = executable('exclusion', 'exclusion.c', dependencies: client_dep,
   link_args: '-Wl,--wrap=sendto')

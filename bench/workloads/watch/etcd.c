@@ -2,7 +2,7 @@
 #include <err.h>
 #include <string.h>
 
-#include "../load/etcd_request.h"
+#include "load/etcd_request.h"
 #include "grpc.h"
 #include "system.h"
 
