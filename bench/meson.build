@@ -5,7 +5,7 @@ libm = cc.find_library('m')
 # The load generator. A driver for another system is built only if the client library of that system is
 # installed.
 load_drivers = ['conclave']
-load_sources = files('load/wire_client.c', 'load/client_port.c', 'load/driver_conclave.c', 'load/driver_bare.c',
+load_sources = files('load/wire_client.c', 'load/driver_conclave.c', 'load/driver_bare.c',
   'load/driver.c', 'load/parse.c')
 load_deps = [client_dpdk_dep, port_udp_dep, port_dpdk_dep, wire_dep, remote_dep, dependency('jansson'), libm]
 
@@ -36,7 +36,7 @@ configure_file(output: 'load_drivers.h',
   configuration: {'LOAD_DRIVERS': 'X(driver_' + ') X(driver_'.join(load_drivers) + ')'})
 # The load generator without drivers and main(). The tests have a driver of their own.
 load_core = files('load/histogram.c', 'load/schedule.c', 'load/mix.c', 'load/run.c', 'load/usage.c')
-inc_load = [include_directories('.', 'load'), inc_remote]
+inc_load = [include_directories('.', 'load'), inc_remote, inc_public]
 load_lib = static_library('load', load_core, load_sources, 'load/comparison.c', 'load/report.c', 'load/show_text.c',
   'load/show_json.c', 'load/show_plot.c', dependencies: load_deps)
 conclave_bench = executable('conclave-bench', 'load/main.c', 'load/arguments.c', 'load/help.c',
@@ -54,11 +54,10 @@ pingpong = executable('pingpong', 'floor/pingpong.c', dependencies: [port_udp_de
 floor_disk = executable('floor_disk', 'floor/floor_disk.c', dependencies: threads)
 executable('floor_tail', 'floor/floor_tail.c', 'load/histogram.c', dependencies: [wire_dep, threads])
 
-locker_deps = [declare_dependency(include_directories: inc_load), client_dpdk_dep, port_udp_dep, wire_dep, libm]
-locker = static_library('locker', 'workloads/locker.c', 'workloads/locker_library.c', 'workloads/locker_bare.c', 'load/wire_client.c', 'load/client_port.c',
-  dependencies: locker_deps)
-pairs = executable('pairs', 'workloads/pairs.c', 'workloads/pairs_report.c', link_with: locker, dependencies: locker_deps)
-failover = executable('failover', 'workloads/failover.c', link_with: locker, dependencies: locker_deps)
+foreach name : ['pairs', 'failover']
+  set_variable(name, executable(name, 'workloads' / name + '.c', 'workloads/locker.c', link_with: load_lib,
+    dependencies: load_deps))
+endforeach
 growth_client = executable('growth_client', 'workloads/growth/main.c', 'workloads/growth/run.c', 'workloads/growth/kinds.c',
   dependencies: client_dep)
 executable('crowd', 'workloads/crowd.c', dependencies: client_dep)

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "clocks.h"
 #include "load_drivers.h" // LOAD_DRIVERS: X(driver_conclave) X(...), made by meson.build
 
 #define X(kind) extern const struct driver_kind kind;
@@ -44,7 +45,5 @@ void driver_wait(struct pollfd *files, uint32_t count, uint64_t wait_ns) {
 }
 
 uint64_t driver_now_ns(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+    return clock_read_ns(CLOCK_MONOTONIC);
 }

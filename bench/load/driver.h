@@ -11,6 +11,7 @@
 #ifndef CONCLAVE_LOAD_DRIVER_H
 #define CONCLAVE_LOAD_DRIVER_H
 
+#include <conclave.h>
 #include <poll.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -68,6 +69,10 @@ struct driver_options {
     uint32_t vlan, dscp;                      // of that port
     bool take_over;                           // as in conclave_dpdk_options
     uint32_t group;                           // conclave: with several groups, use this one's names
+    uint32_t timeout_ms;                      // conclave: of a request; 0: the default
+    // Conclave, with one place that only takes and releases a lock: like a program without an event
+    // loop. The library's calls block, and the bare client polls.
+    bool blocks;
 };
 
 #define DRIVER_TROUBLE_BYTES REMOTE_TROUBLE_BYTES
@@ -98,6 +103,9 @@ struct driver {
     char trouble[DRIVER_TROUBLE_BYTES]; // description of the last failure
     bool lost;                 // the run must end, and some operations may never be answered
     struct driver_about about; // set by open()
+    // Only for Conclave: the result of the operation that done() has last reported.
+    enum conclave_status status;
+    uint64_t token;
 };
 
 struct driver_kind {
@@ -115,6 +123,8 @@ struct driver_kind {
     // Optional, for a system without LOAD_REVOKE: removes all that the run has written, and
     // returns whether that has worked. Only close() may follow.
     bool (*sweep)(struct driver *driver);
+    // Only for Conclave: a number that rises when another node answers as the leader.
+    uint64_t (*leader_changes)(struct driver *driver);
     void (*close)(struct driver *driver);
 };
 
@@ -125,6 +135,14 @@ extern const struct driver_kind driver_conclave, driver_bare;
 
 // Stops the DPDK port of driver_conclave. It outlives close(), because it can start only once.
 void driver_conclave_end(void);
+// For both drivers of Conclave: keeps the result of an operation, and says what it means.
+static inline enum load_outcome
+driver_conclave_outcome(struct driver *driver, enum conclave_status status, uint64_t token) {
+    driver->status = status;
+    driver->token = token;
+    if (status == CONCLAVE_OK) return LOAD_DONE;
+    return status == CONCLAVE_WOULD_BLOCK ? LOAD_HELD : LOAD_FAILED;
+}
 
 #define DRIVER_PREFIX_MAX 64u
 #define DRIVER_BASE_BYTES (DRIVER_PREFIX_MAX + 24u)

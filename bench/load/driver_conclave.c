@@ -1,5 +1,6 @@
 // Driver for Conclave. It uses the public library, as a program with an event loop would. All
 // places share one handle, unless there are more than a handle can have operations.
+#include <assert.h>
 #include <conclave.h>
 #include <conclave/dpdk.h>
 #include <stdio.h>
@@ -33,7 +34,7 @@ struct library {
     char base[DRIVER_BASE_BYTES];
     char braces[8];    // with several groups: the part of all names that chooses the group
     bool is_byzantine; // known only for describe()
-    uint32_t resent_counter, busy_counter, not_leader_counter;
+    uint32_t resent_counter, busy_counter, not_leader_counter, leader_counter;
 };
 
 static conclave_dpdk_t *dpdk; // NULL: sockets
@@ -60,9 +61,7 @@ static void on_result(void *context, const struct conclave_result *result) {
         status = CONCLAVE_NO_LEASE;
     if (place->op == LOAD_REVOKE && status == CONCLAVE_NO_LEASE) status = CONCLAVE_OK;
     place->token = result->token;
-    enum load_outcome outcome = status == CONCLAVE_OK            ? LOAD_DONE
-                                : status == CONCLAVE_WOULD_BLOCK ? LOAD_HELD
-                                                                 : LOAD_FAILED;
+    enum load_outcome outcome = driver_conclave_outcome(driver, status, result->token);
     uint32_t at = (uint32_t)(place - place->library->places);
     if (outcome == LOAD_FAILED)
         say_status(driver->trouble, place->library->handles[at / HANDLE_PLACES], status);
@@ -113,6 +112,23 @@ static enum conclave_status start_call(conclave_t *handle, struct place *place) 
     }
 }
 
+// For driver_options.blocks. The library renews such a lease itself.
+static void call_blocking(conclave_t *handle, struct place *place) {
+    const struct conclave_lease_options lease = {.ttl_ms = place->library->options.ttl_ms};
+    struct conclave_result result = {.status = CONCLAVE_OK};
+    if (place->op == LOAD_GRANT)
+        result.status = conclave_lease_open(handle, &lease, &result.lease);
+    else if (place->op == LOAD_TAKE)
+        result.status = conclave_lock_acquire(handle, place->text, *place->lease, 0, &result.token);
+    else if (place->op == LOAD_RELEASE)
+        result.status = conclave_lock_release(handle, place->text, place->token);
+    else if (place->op == LOAD_REVOKE)
+        result.status = conclave_lease_close(handle, *place->lease);
+    else
+        assert(place->op == LOAD_RENEW);
+    on_result(place, &result);
+}
+
 static void library_start(struct driver *driver, const struct load_call *call) {
     struct library *library = (struct library *)driver;
     conclave_t *handle = library->handles[call->place / HANDLE_PLACES];
@@ -121,6 +137,10 @@ static void library_start(struct driver *driver, const struct load_call *call) {
     place->op = call->op;
     place->lease = &library->leases[call->lease];
     if (call->op > LOAD_REVOKE) set_name(place, call->name);
+    if (library->options.blocks) {
+        call_blocking(handle, place);
+        return;
+    }
     conclave_batch_begin(handle);
     enum conclave_status status = start_call(handle, place);
     if (status != CONCLAVE_OK) on_result(place, &(struct conclave_result){.status = status});
@@ -159,6 +179,11 @@ static void library_poll(struct driver *driver, uint64_t wait_ns) {
     for (uint32_t i = 0; i < library->handle_count; i++) conclave_process(library->handles[i]);
 }
 
+static uint64_t library_leader_changes(struct driver *driver) {
+    const struct library *library = (struct library *)driver;
+    return sum_counter(library, library->leader_counter);
+}
+
 // ---------------------------------------------------------------- opening
 
 static void library_close(struct driver *driver) {
@@ -186,10 +211,11 @@ static conclave_t *open_handle(const struct driver_options *given, uint32_t grou
     struct conclave_options options = {.endpoints = given->endpoints,
                                        .group = group,
                                        .credentials = given->credentials,
-                                       .timeout_ms = TIMEOUT_MS,
+                                       .timeout_ms = given->timeout_ms ?: TIMEOUT_MS,
                                        .operations =
                                            places + (given->describe ? CONCLAVE_ENDPOINTS_MAX : 0),
                                        .locks = places};
+    if (given->blocks) options.operations = options.locks = 0; // the defaults
     conclave_t *handle = NULL;
     if (dpdk != NULL)
         (void)conclave_dpdk_open(dpdk, &options, &handle, error);
@@ -294,6 +320,7 @@ static struct driver *library_open(const struct driver_options *options, char er
     library->resent_counter = find_counter("requests_resent");
     library->busy_counter = find_counter("busy");
     library->not_leader_counter = find_counter("not_leader");
+    library->leader_counter = find_counter("leader_changes");
     driver_base(library->base, options);
     if (open_handles(library, error)) {
         choose_braces(library);
@@ -310,5 +337,6 @@ const struct driver_kind driver_conclave = {
     .open = library_open,
     .start = library_start,
     .poll = library_poll,
+    .leader_changes = library_leader_changes,
     .close = library_close,
 };

@@ -9,8 +9,7 @@ static uint32_t bucket_of(uint64_t time_ns) {
     return (octave << HISTOGRAM_STEP_BITS) + (uint32_t)(time_ns >> octave);
 }
 
-// The longest time that belongs to a bucket.
-static uint64_t bucket_end(uint32_t bucket) {
+uint64_t histogram_bucket_end_ns(uint32_t bucket) {
     if (bucket >> HISTOGRAM_STEP_BITS == 0) return bucket;
     uint32_t octave = (bucket >> HISTOGRAM_STEP_BITS) - 1;
     uint64_t step = bucket - (octave << HISTOGRAM_STEP_BITS);
@@ -39,7 +38,7 @@ uint64_t histogram_at(const struct histogram *histogram, uint32_t per_million) {
     for (uint32_t i = 0; i < HISTOGRAM_BUCKETS; i++) {
         seen += histogram->buckets[i];
         if (seen < rank) continue;
-        uint64_t end_ns = bucket_end(i);
+        uint64_t end_ns = histogram_bucket_end_ns(i);
         bool last = i == HISTOGRAM_BUCKETS - 1 || end_ns > histogram->max_ns;
         return last ? histogram->max_ns : end_ns;
     }

@@ -25,5 +25,9 @@ bool histogram_resolves(const struct histogram *histogram, uint32_t per_million)
 // rounded up to the end of its bucket, but never above the longest time. 0 if the histogram is
 // empty.
 uint64_t histogram_at(const struct histogram *histogram, uint32_t per_million);
+static inline double histogram_us(const struct histogram *histogram, uint32_t per_million) {
+    return (double)histogram_at(histogram, per_million) / 1e3;
+}
+uint64_t histogram_bucket_end_ns(uint32_t bucket); // the longest time that belongs to it
 
 #endif

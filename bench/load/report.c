@@ -36,13 +36,18 @@ double report_own_percent(const struct run_options *options, const struct run_re
 
 // ---------------------------------------------------------------- table
 
-static void row(const char *what, const struct histogram *histogram, bool is_load, FILE *out) {
+void report_titles(const char *first, FILE *out) {
+    fprintf(out, "%-18s", first);
+    for (uint32_t i = 0; i < COLUMNS; i++) fprintf(out, " %10s", columns[i].title);
+}
+
+void report_row(const char *what, const struct histogram *histogram, bool is_load, FILE *out) {
     fprintf(out, "%-18s", what);
     for (uint32_t i = 0; i < COLUMNS; i++) {
         uint32_t point = columns[i].per_million;
         if (is_load ||
             (i + 1 < COLUMNS ? histogram_resolves(histogram, point) : histogram->count > 0))
-            fprintf(out, " %10.1f", (double)histogram_at(histogram, point) / 1e3);
+            fprintf(out, " %10.1f", histogram_us(histogram, point));
         else
             fprintf(out, " %10s", "-");
     }
@@ -64,17 +69,17 @@ static void print_load(const struct run_options *options, FILE *out) {
 static void print_tail(const struct mix *mix, const struct run_result *result, FILE *out) {
     if (result->first.count == 0) return;
     fprintf(out, "%s: p50 %.1f us, ", mix->first,
-            (double)histogram_at(&result->first, 500000) / 1e3);
+            histogram_us(&result->first, 500000));
     if (!histogram_resolves(&result->first, TAIL)) {
         fprintf(out, "but p99.99 needs 10000 samples, not %" PRIu64 ": raise --seconds\n",
                 result->first.count);
         return;
     }
     fprintf(out, "p99.99 %.1f us, of %" PRIu64 " samples",
-            (double)histogram_at(&result->first, TAIL) / 1e3, result->first.count);
+            histogram_us(&result->first, TAIL), result->first.count);
     if (mix->step_count > 1 && histogram_resolves(&result->whole, TAIL))
         fprintf(out, "; whole operation: p99.99 %.1f us",
-                (double)histogram_at(&result->whole, TAIL) / 1e3);
+                histogram_us(&result->whole, TAIL));
     fprintf(out, "\n");
 }
 
@@ -82,11 +87,11 @@ void report_table(const struct run_options *options, const struct driver_kind *k
                   const struct run_result *result, bool is_load, FILE *out) {
     fprintf(out, "%s: %s\n", kind->name, options->mix->summary);
     print_load(options, out);
-    fprintf(out, "\n%-18s", "microseconds");
-    for (uint32_t i = 0; i < COLUMNS; i++) fprintf(out, " %10s", columns[i].title);
     fprintf(out, "\n");
-    if (options->mix->step_count > 1) row("first step", &result->first, is_load, out);
-    row("operation", &result->whole, is_load, out);
+    report_titles("microseconds", out);
+    fprintf(out, "\n");
+    if (options->mix->step_count > 1) report_row("first step", &result->first, is_load, out);
+    report_row("operation", &result->whole, is_load, out);
     fprintf(out,
             "\n%.0f operations/s; held by others %" PRIu64 ", failed %" PRIu64
             ", due but never begun %" PRIu64 "\nrequests refused for a moment %" PRIu64
@@ -102,13 +107,13 @@ void report_table(const struct run_options *options, const struct driver_kind *k
 
 // ---------------------------------------------------------------- JSON
 
-static void object(const char *key, const struct histogram *histogram, FILE *out) {
+void report_object(const char *key, const struct histogram *histogram, FILE *out) {
     fprintf(out, "\"%s\": {\"count\": %" PRIu64, key, histogram->count);
     for (uint32_t i = 0; i < COLUMNS; i++)
         fprintf(out, ", \"%s\": %.2f", columns[i].key,
-                (double)histogram_at(histogram, columns[i].per_million) / 1e3);
+                histogram_us(histogram, columns[i].per_million));
     if (histogram_resolves(histogram, TAIL))
-        fprintf(out, ", \"p9999_us\": %.2f}, ", (double)histogram_at(histogram, TAIL) / 1e3);
+        fprintf(out, ", \"p9999_us\": %.2f}, ", histogram_us(histogram, TAIL));
     else
         fprintf(out, ", \"p9999_us\": null}, ");
 }
@@ -125,8 +130,8 @@ void report_json(const struct run_options *options, const struct driver_kind *ki
         fprintf(out, "\"offered\": %.1f, \"arrivals\": \"%s\", ", options->rate,
                 options->poisson ? "poisson" : "even");
     fprintf(out, "\"achieved\": %.1f, ", report_achieved(options, result));
-    object("first", &result->first, out);
-    object("operation", &result->whole, out);
+    report_object("first", &result->first, out);
+    report_object("operation", &result->whole, out);
     fprintf(out,
             "\"held\": %" PRIu64 ", \"failed\": %" PRIu64 ", \"late\": %" PRIu64
             ", \"refused\": %" PRIu64 ", \"resent\": %" PRIu64

@@ -1,209 +1,478 @@
-// See wire_client.h.
+// See wire_client.h. Requests share a datagram if they fit.
+//
+// A session can have WIRE_SESSION_WINDOW open sequence numbers. So LANE_PLACES places share a
+// session (a *lane*). If the oldest open sequence number blocks the window, a new request waits
+// here.
+//
+// An event reports the grant to a waiting place. Events can be lost, so the place also asks from
+// time to time.
 #include "wire_client.h"
 
-#include <arpa/inet.h>
 #include <assert.h>
-#include <stdbool.h>
+#include <conclave.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
-#include <time.h>
 
+#include "names.h"
 #include "wire.h"
+#include "yielding.h"
 
-uint64_t wire_client_now_ns(void) {
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000000000ull + (uint64_t)t.tv_nsec;
-}
+#define NODES_MAX   9u
+#define LANE_PLACES 16u // half a window, so that one slow request does not block the others at once
+#define PLACE_BITS  16u // of a sequence number outside a session; the other bits are a counter
 
-uint64_t wire_client_parse(const char *text) {
-    char address[INET_ADDRSTRLEN];
-    const char *colon = strrchr(text, ':');
-    struct in_addr parsed;
-    if (colon == NULL || (size_t)(colon - text) >= sizeof address) return 0;
-    memcpy(address, text, (size_t)(colon - text));
-    address[colon - text] = 0;
-    char *end;
-    unsigned long port = strtoul(colon + 1, &end, 10);
-    if (inet_pton(AF_INET, address, &parsed) != 1 || *end != 0 || port == 0 || port > 65535)
-        return 0;
-    return wire_endpoint_pack(ntohl(parsed.s_addr), (uint16_t)port);
-}
+#define TICK_NS        MS_NS         // between checks for requests that must be sent again
+#define RETRY_NS       (100 * MS_NS) // much longer than a reply takes under full load
+#define EAGER_RETRY_NS (20 * MS_NS)
+#define ASK_NS         SECOND_NS     // between questions about a waiting claim
+#define SILENCE_NS     (200 * MS_NS) // after this time without any reply, use another node
 
-const char *wire_client_add_nodes(struct wire_client *client, char *list) {
-    char *save = NULL;
-    for (char *part = strtok_r(list, ",", &save); part; part = strtok_r(NULL, ",", &save)) {
-        uint64_t endpoint = wire_client_parse(part);
-        if (endpoint == 0 || client->node_count == WIRE_CLIENT_NODES_MAX) return part;
-        client->nodes[client->node_count++] = endpoint + client->group;
-    }
-    return NULL;
-}
+enum state { IDLE, DEFERRED, OPEN, QUEUED };
 
-char wire_client_letter(const struct wire_client *client) {
-    uint32_t groups = wire_group_count(client->group), ours = wire_group_number(client->group);
-    char letter = 'a';
-    while (wire_name_hash(&letter, 1) % groups != ours) letter++;
-    return letter;
-}
+struct place {
+    struct wire_request request;
+    const char *name;
+    const void *value;
+    uint64_t claim; // the claim that waits
+    enum state state;
+    bool refused;      // by busy or not_leader; it is sent again soon
+    uint32_t refusals; // consecutive ones
+};
 
-const char *wire_client_status_name(uint16_t status) {
-    static const char *const names[] = {
-        [WIRE_OK] = "ok",
-        [WIRE_QUEUED] = "queued",
-        [WIRE_NOT_LEADER] = "not_leader",
-        [WIRE_BUSY] = "busy",
-        [WIRE_NO_LEASE] = "no_lease",
-        [WIRE_LEASE_EXPIRED] = "lease_expired",
-        [WIRE_NOT_HOLDER] = "not_holder",
-        [WIRE_WOULD_BLOCK] = "would_block",
-        [WIRE_WAIT_TIMEOUT] = "wait_timeout",
-        [WIRE_STALE_TOKEN] = "stale_token",
-        [WIRE_TOO_LARGE] = "too_large",
-        [WIRE_FULL] = "full",
-        [WIRE_COMPACTED] = "compacted",
-        [WIRE_BAD_REQUEST] = "bad_request",
-        [WIRE_UNAUTHENTICATED] = "unauthenticated",
-        [WIRE_DENIED] = "denied",
-        [WIRE_UNKNOWN] = "unknown",
-        [WIRE_NO_SESSION] = "no_session",
-        [WIRE_STALE_SEQUENCE] = "stale_sequence",
-        [WIRE_MISMATCH] = "mismatch",
-        [WIRE_CONFLICT] = "conflict",
-        [WIRE_NOT_FOUND] = "not_found",
-        [WIRE_CANCELLED] = "cancelled",
-        [WIRE_PREEMPTED] = "preempted",
-        [WIRE_FORCED] = "forced",
-        [WIRE_OTHER_GROUP] = "other_group",
-    };
-    static_assert(sizeof names / sizeof names[0] == WIRE_STATUS_COUNT, "every status has its name");
-    return status < WIRE_STATUS_COUNT ? names[status] : "an undefined status";
-}
+struct lane {
+    uint64_t session;
+    uint64_t oldest, next; // sequence numbers in [oldest, next) can be open
+    uint32_t open;         // bit sequence % 32 is set while it is open
+    uint32_t deferred;
+    uint32_t place[WIRE_SESSION_WINDOW]; // for each sequence number
+};
+static_assert(WIRE_SESSION_WINDOW == 32, "a window is one word");
 
-void wire_client_follow(struct wire_client *c, const struct wire_reply *reply) {
-    for (uint32_t i = 0; i < c->node_count; i++) {
-        if (reply->amount != 0 && c->nodes[i] == reply->amount) {
-            c->at = i;
-            return;
-        }
-    }
-    c->at = (c->at + 1) % c->node_count;
-}
+struct call { // of wire_client_call()
+    struct wire_reply reply;
+    void *value;
+};
 
-static void send_request(struct wire_client *c, const struct wire_request *request,
-                         const char *name) {
+struct wire_client {
+    struct wire_client_options options;
+    struct wire_client_counts counts;
+    struct port *port;
+    uint64_t nodes[NODES_MAX];
+    uint32_t node_count, at; // `at` is the node that gets the requests
+    uint64_t leader;         // the node that has last answered as the leader
+    uint64_t cluster;        // 0 until the first reply
+    uint32_t group;          // from then on as wire_group_pack()
+    char braces[4];
+    struct place *places;
+    uint64_t *due_ns; // for each place: when to send its request again; 0: never
+    struct lane *lanes;
+    uint32_t lane_count;
+    struct call *call; // NULL: none waits
+    uint64_t reads;
+    uint64_t tick_ns, heard_ns;
+    bool more; // the port may have more packets, although its descriptor is not ready
+    struct yielding yielding;
+    struct packet in[PACKET_BURST], out[PACKET_BURST];
+    struct packet *burst[PACKET_BURST]; // points to `in`
+    uint32_t out_count;                 // number of full packets; the next one is being written
     struct wire_writer writer;
-    wire_begin(&writer, c->out.data, WIRE_FRAME_MAX, c->cluster, c->group, 0);
-    struct wire_request *out =
-        wire_add(&writer, WIRE_REQUEST, 0, (uint32_t)sizeof *request + request->name_length);
+};
+
+static uint64_t clock_ns(void) {
+    return clock_read_ns(CLOCK_MONOTONIC);
+}
+
+static bool is_in_session(uint16_t op) {
+    return wire_op_is_logged(op) && op != WIRE_OP_SESSION_OPEN;
+}
+
+// ---------------------------------------------------------------- sending
+
+static void begin_frame(struct wire_client *c) {
+    wire_begin(&c->writer, c->out[c->out_count].data, WIRE_FRAME_MAX, c->cluster, c->group, 0);
+}
+
+static void send_frames(struct wire_client *c) {
+    struct packet *burst[PACKET_BURST];
+    for (uint32_t i = 0; i < c->out_count; i++) {
+        burst[i] = &c->out[i];
+        burst[i]->endpoint = c->nodes[c->at];
+    }
+    c->port->ops->tx_burst(c->port, clock_ns(), burst, c->out_count);
+    c->out_count = 0;
+}
+
+static void end_frame(struct wire_client *c) {
+    uint32_t length = wire_finish(&c->writer);
+    if (length == 0) return;
+    c->out[c->out_count++].length = (uint16_t)length;
+    if (c->out_count == PACKET_BURST) send_frames(c);
+    begin_frame(c);
+}
+
+static void flush(struct wire_client *c) {
+    end_frame(c);
+    if (c->out_count == 0) return;
+    send_frames(c);
+    begin_frame(c);
+}
+
+static void emit(struct wire_client *c, uint32_t at) {
+    const struct place *place = &c->places[at];
+    const struct wire_request *request = &place->request;
+    uint32_t bytes = (uint32_t)sizeof *request + request->name_length + request->value_length;
+    struct wire_request *out = wire_add(&c->writer, WIRE_REQUEST, 0, bytes);
+    if (out == NULL) {
+        wire_fill(&c->writer);
+        end_frame(c);
+        out = wire_add(&c->writer, WIRE_REQUEST, 0, bytes);
+    }
     struct wire_head head = out->head;
     *out = *request;
     out->head = head;
-    memcpy(out + 1, name, request->name_length);
-    c->out.length = (uint16_t)wire_finish(&writer);
-    c->out.endpoint = c->nodes[c->at];
-    struct packet *packet = &c->out;
-    c->port->ops->tx_burst(c->port, wire_client_now_ns(), &packet, 1);
+    memcpy(mempcpy(out + 1, place->name, request->name_length), place->value,
+           request->value_length);
+    c->due_ns[at] = clock_ns() + (c->options.eager ? EAGER_RETRY_NS : RETRY_NS);
 }
 
-// Whether this is the reply to `request`. A refusal, or a reply about the node itself, only counts
-// if it comes from the node that was asked last: a late not_leader of another node says nothing
-// about this one.
-static bool answers(const struct wire_client *c, const struct packet *packet,
-                    const struct wire_reply *reply, const struct wire_request *request) {
-    if (reply->head.type != WIRE_REPLY || reply->op != request->op ||
-        reply->sequence != request->sequence || reply->value_length > WIRE_VALUE_MAX)
-        return false;
-    bool opens = reply->op == WIRE_OP_SESSION_OPEN; // its reply names the new session
-    if (reply->session != request->session && !opens) return false;
-    bool own = wire_op_is_local(reply->op) || reply->status == WIRE_NOT_LEADER ||
-               reply->status == WIRE_BUSY;
-    return !own || packet->endpoint == c->nodes[c->at];
+// Assigns a sequence number to the request. If the window is full, the request has to wait.
+static void issue(struct wire_client *c, uint32_t at) {
+    struct place *place = &c->places[at];
+    place->state = OPEN;
+    if (!is_in_session(place->request.op)) {
+        place->request.session = 0;
+        place->request.sequence = ++c->reads << PLACE_BITS | at;
+    } else {
+        struct lane *lane = &c->lanes[at / LANE_PLACES];
+        if (lane->next - lane->oldest == WIRE_SESSION_WINDOW) {
+            place->state = DEFERRED;
+            lane->deferred++;
+            return;
+        }
+        uint32_t bit = (uint32_t)(lane->next % WIRE_SESSION_WINDOW);
+        lane->place[bit] = at;
+        lane->open |= 1u << bit;
+        place->request.session = lane->session;
+        place->request.sequence = lane->next++;
+    }
+    emit(c, at);
 }
 
-// Returns true if this frame contains the final reply to `request`. Sets *again if the request must
-// be sent again.
-static bool read_frame(struct wire_client *c, const struct packet *packet,
-                       const struct wire_request *request, struct wire_reply *answer, void *value,
-                       bool *again) {
-    if (wire_check(packet->data, packet->length) != WIRE_VALID) return false;
+void wire_client_start(struct wire_client *c, uint32_t at, const struct wire_request *request,
+                       const char *name, const void *value) {
+    assert(c->places[at].state == IDLE);
+    c->places[at] = (struct place){.request = *request, .name = name, .value = value};
+    issue(c, at);
+}
+
+// ---------------------------------------------------------------- receiving
+
+// Sessions were opened one after the other, so their ids are sorted.
+static struct lane *find_lane(struct wire_client *c, uint64_t session) {
+    uint32_t low = 0, high = c->lane_count;
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+        if (c->lanes[middle].session < session)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < c->lane_count && c->lanes[low].session == session ? &c->lanes[low] : NULL;
+}
+
+// The place no longer waits for a reply to its request.
+static void close_sequence(struct wire_client *c, uint32_t at) {
+    const struct wire_request *request = &c->places[at].request;
+    if (!is_in_session(request->op)) return;
+    struct lane *lane = &c->lanes[at / LANE_PLACES];
+    lane->open &= ~(1u << request->sequence % WIRE_SESSION_WINDOW);
+    while (lane->oldest < lane->next && !(lane->open >> lane->oldest % WIRE_SESSION_WINDOW & 1))
+        lane->oldest++;
+    uint32_t first = at - at % LANE_PLACES;
+    for (uint32_t i = first; lane->deferred > 0 && i < first + LANE_PLACES; i++) {
+        if (i >= c->options.places || c->places[i].state != DEFERRED) continue;
+        lane->deferred--;
+        issue(c, i);
+    }
+}
+
+static void finish(struct wire_client *c, uint32_t at, const struct wire_reply *reply) {
+    c->places[at].state = IDLE;
+    c->due_ns[at] = 0;
+    if (c->call == NULL || at != 0) {
+        c->options.done(c->options.context, at, reply);
+        return;
+    }
+    c->call->reply = *reply;
+    if (c->call->value != NULL && reply->value_length <= WIRE_VALUE_MAX)
+        memcpy(c->call->value, wire_reply_value(reply), reply->value_length);
+}
+
+// Finds the place whose request this reply belongs to. UINT32_MAX: none, because the reply is a
+// late duplicate.
+static uint32_t find_place(struct wire_client *c, const struct wire_reply *reply) {
+    uint32_t at = (uint32_t)(reply->sequence & ((1u << PLACE_BITS) - 1));
+    if (is_in_session(reply->op)) {
+        const struct lane *lane = find_lane(c, reply->session);
+        if (lane == NULL) return UINT32_MAX;
+        at = lane->place[reply->sequence % WIRE_SESSION_WINDOW];
+    }
+    if (at >= c->options.places) return UINT32_MAX;
+    const struct wire_request *request = &c->places[at].request;
+    bool answers = c->places[at].state == OPEN && request->op == reply->op &&
+                   request->sequence == reply->sequence &&
+                   (request->session == reply->session || reply->op == WIRE_OP_SESSION_OPEN);
+    return answers ? at : UINT32_MAX;
+}
+
+// Continues with the node that the refusal names as the leader, or with the next one.
+static void follow(struct wire_client *c, const struct wire_reply *refusal) {
+    uint32_t named = 0;
+    while (named < c->node_count && c->nodes[named] != refusal->amount) named++;
+    c->at = named < c->node_count ? named : (c->at + 1) % c->node_count;
+}
+
+static void on_refusal(struct wire_client *c, uint32_t at, const struct wire_reply *reply,
+                       uint64_t from) {
+    struct place *place = &c->places[at];
+    // A late not_leader of another node says nothing about this one.
+    if (reply->status == WIRE_NOT_LEADER && from == c->nodes[c->at]) follow(c, reply);
+    // If many places tried again at once, they would slow down the new leader.
+    place->refused = true;
+    c->due_ns[at] = clock_ns() + (TICK_NS << place->refusals);
+    if (place->refusals < 5 && !c->options.eager) place->refusals++;
+}
+
+static void on_reply(struct wire_client *c, const struct wire_reply *reply, uint64_t from) {
+    uint32_t at = find_place(c, reply);
+    if (at == UINT32_MAX) return;
+    if (reply->status == WIRE_NOT_LEADER || reply->status == WIRE_BUSY) {
+        on_refusal(c, at, reply, from);
+        return;
+    }
+    c->counts.leader_changes += from != c->leader;
+    c->leader = from;
+    close_sequence(c, at);
+    if (reply->status != WIRE_QUEUED) {
+        finish(c, at, reply);
+        return;
+    }
+    if (reply->op != WIRE_OP_CLAIM) c->places[at].claim = reply->token;
+    c->places[at].state = QUEUED;
+    c->due_ns[at] = clock_ns() + ASK_NS;
+}
+
+static void on_event(struct wire_client *c, const struct wire_event *event) {
+    const struct lane *lane = find_lane(c, event->session);
+    if (lane == NULL) return;
+    uint32_t first = (uint32_t)(lane - c->lanes) * LANE_PLACES;
+    for (uint32_t i = first; i < first + LANE_PLACES && i < c->options.places; i++) {
+        const struct place *place = &c->places[i];
+        bool waits =
+            place->state == QUEUED || (place->state == OPEN && place->request.op == WIRE_OP_CLAIM);
+        if (!waits || place->claim != event->claim) continue;
+        const struct wire_reply reply = {
+            .op = place->request.op, .status = event->status, .token = event->token};
+        finish(c, i, &reply);
+        return;
+    }
+}
+
+static void on_packet(struct wire_client *c, const struct packet *packet) {
     const struct wire_frame *frame = (const struct wire_frame *)packet->data;
-    if (c->cluster != 0 && frame->cluster != c->cluster) return false;
+    if (wire_check(packet->data, packet->length) != WIRE_VALID) return;
+    if (c->cluster == 0) {
+        c->cluster = frame->cluster;
+        c->group = frame->group;
+        begin_frame(c); // the last one is still empty
+    }
+    if (frame->cluster != c->cluster || frame->group != c->group) return;
     uint32_t offset = 0;
     const struct wire_head *head;
     while ((head = wire_next(packet->data, &offset)) != NULL) {
-        const struct wire_reply *reply = (const struct wire_reply *)head;
-        if (!answers(c, packet, reply, request)) continue;
-        if (reply->status == WIRE_NOT_LEADER || reply->status == WIRE_BUSY) {
-            if (reply->status == WIRE_NOT_LEADER) wire_client_follow(c, reply);
-            *again = true;
-            return false;
-        }
-        *answer = *reply;
-        if (value != NULL) memcpy(value, wire_reply_value(reply), reply->value_length);
-        if (c->cluster == 0) c->group = frame->group;
-        if (c->cluster == 0) c->cluster = frame->cluster;
-        return true;
+        if (head->type == WIRE_REPLY)
+            on_reply(c, (const struct wire_reply *)head, packet->endpoint);
+        else if (head->type == WIRE_EVENT)
+            on_event(c, (const struct wire_event *)head);
     }
-    return false;
 }
 
-static bool receive(struct wire_client *c, const struct wire_request *request,
-                    struct wire_reply *answer, void *value, bool *again) {
-    uint32_t count = c->port->ops->rx_burst(c->port, wire_client_now_ns(), c->burst, PACKET_BURST);
-    if (count == 0) yielding_try_or_nap(&c->yielding);
-    for (uint32_t i = 0; i < count; i++)
-        if (read_frame(c, c->burst[i], request, answer, value, again)) return true;
-    return false;
+// ---------------------------------------------------------------- time
+
+static void ask_for_claim(struct wire_client *c, uint32_t at) {
+    struct place *place = &c->places[at];
+    bool election =
+        place->request.op == WIRE_OP_CAMPAIGN || place->request.mode == WIRE_SPACE_ELECTION;
+    place->request = (struct wire_request){.op = WIRE_OP_CLAIM,
+                                           .mode = election ? WIRE_SPACE_ELECTION : WIRE_SPACE_LOCK,
+                                           .name_length = place->request.name_length,
+                                           .lease = place->request.lease,
+                                           .token = place->claim};
+    issue(c, at);
+}
+
+static void tick(struct wire_client *c, uint64_t now_ns) {
+    if (now_ns < c->tick_ns && !c->options.eager) return;
+    c->tick_ns = now_ns + TICK_NS;
+    bool silent = now_ns - c->heard_ns > SILENCE_NS || c->options.eager, resent = false;
+    for (uint32_t i = 0; i < c->options.places; i++) {
+        if (c->due_ns[i] == 0 || c->due_ns[i] > now_ns) continue;
+        if (c->places[i].state == QUEUED) {
+            ask_for_claim(c, i);
+            continue;
+        }
+        if (c->places[i].refused) {
+            c->places[i].refused = false;
+            c->counts.refused++;
+            emit(c, i);
+            continue;
+        }
+        if (silent && !resent) {
+            c->at = (c->at + 1) % c->node_count;
+            c->heard_ns = now_ns;
+        }
+        resent = true;
+        c->counts.resent++;
+        emit(c, i);
+    }
+}
+
+void wire_client_poll(struct wire_client *c, uint64_t wait_ns) {
+    flush(c);
+    struct pollfd file = {.fd = c->port->ops->wait_fd(c->port), .events = POLLIN};
+    bool sleeps = file.fd >= 0 && (!c->options.eager || c->places[0].refused);
+    if (sleeps && !c->more)
+        (void)ppoll(&file, 1, &(struct timespec){.tv_nsec = (long)min_u64(wait_ns, TICK_NS)}, NULL);
+    uint32_t count, rounds = 0;
+    do {
+        uint64_t now_ns = clock_ns();
+        count = c->port->ops->rx_burst(c->port, now_ns, c->burst, PACKET_BURST);
+        if (count > 0) c->heard_ns = now_ns;
+        for (uint32_t i = 0; i < count; i++) on_packet(c, c->burst[i]);
+        c->more = count == PACKET_BURST;
+    } while (c->more && ++rounds < 4);
+    if (count == 0 && !sleeps) yielding_try_or_nap(&c->yielding);
+    tick(c, clock_ns());
 }
 
 struct wire_reply wire_client_call(struct wire_client *c, struct wire_request request,
                                    const char *name, void *value) {
-    struct wire_reply answer = {.status = WIRE_UNKNOWN};
-    uint64_t begun_ns = wire_client_now_ns(), sent_ns = begun_ns;
-    assert(strlen(name) <= WIRE_NAME_MAX && c->node_count > 0);
-    bool logged = wire_op_is_logged(request.op) && request.op != WIRE_OP_SESSION_OPEN;
-    request.session = logged ? c->session : 0;
-    // The sequence numbers of a session must have no gaps, so requests that are not logged have
-    // their own.
-    request.sequence = logged ? ++c->sequence : ++c->other_sequence;
+    struct call call = {.value = value};
+    uint64_t until_ns = clock_ns() + c->options.patience_ns;
+    assert(strlen(name) <= WIRE_NAME_MAX && request.value_length == 0);
     request.name_length = (uint8_t)strlen(name);
-    send_request(c, &request, name);
-    for (;;) {
-        bool again = false;
-        if (receive(c, &request, &answer, value, &again)) return answer;
-        uint64_t now_ns = wire_client_now_ns();
-        if (again) { // this node does not lead or is busy, which may change in a moment
-            struct timespec moment = {.tv_nsec = 1000000};
-            nanosleep(&moment, NULL);
-        } else if (now_ns - sent_ns < c->retry_ns) {
-            continue;
-        } else {
-            c->at = (c->at + 1) % c->node_count;
-        }
-        if (now_ns - begun_ns > c->patience_ns) return answer;
-        c->resent++;
-        sent_ns = now_ns;
-        send_request(c, &request, name);
+    c->call = &call;
+    wire_client_start(c, 0, &request, name, "");
+    do wire_client_poll(c, TICK_NS);
+    while (c->places[0].state != IDLE && clock_ns() < until_ns);
+    if (c->places[0].state != IDLE) {
+        close_sequence(c, 0);
+        finish(c, 0, &(struct wire_reply){.status = WIRE_UNKNOWN});
     }
+    c->call = NULL;
+    return call.reply;
 }
 
-uint16_t wire_client_session(struct wire_client *c) {
-    uint64_t nonce = 0;
-    while (nonce == 0)
-        if (getrandom(&nonce, sizeof nonce, 0) != sizeof nonce) nonce = 0;
-    struct wire_reply reply = wire_client_call(
-        c, (struct wire_request){.op = WIRE_OP_SESSION_OPEN, .token = nonce}, "", NULL);
-    c->session = reply.token;
-    c->sequence = 0;
-    return reply.status;
+// ---------------------------------------------------------------- opening and closing
+
+uint64_t wire_client_parse(const char *text) {
+    struct host_port parsed;
+    if (host_port_parse(text, &parsed) != HOST_PORT_GOOD) return 0;
+    uint64_t endpoint = host_port_literal(&parsed);
+    return endpoint & ENDPOINT_IPV6 ? 0 : endpoint;
 }
 
-uint16_t wire_client_begin(struct wire_client *c) {
+static bool add_nodes(struct wire_client *c, char error[256]) {
+    char list[1024], *rest, *part;
+    snprintf(list, sizeof list, "%s", c->options.endpoints);
+    for (part = strtok_r(list, ",", &rest); part != NULL; part = strtok_r(NULL, ",", &rest)) {
+        uint64_t endpoint = wire_client_parse(part);
+        if (endpoint == 0 || c->node_count == NODES_MAX) break;
+        c->nodes[c->node_count++] = endpoint + c->options.group;
+    }
+    if (part == NULL && c->node_count > 0) return true;
+    snprintf(error, 256, "endpoints are up to 9 IPv4 ADDRESS:PORT, not '%.200s'",
+             part != NULL ? part : c->options.endpoints);
+    return false;
+}
+
+static struct wire_reply open_session(struct wire_client *c) {
+    struct wire_request request = {.op = WIRE_OP_SESSION_OPEN};
+    while (request.token == 0) (void)!getrandom(&request.token, sizeof request.token, 0);
+    return wire_client_call(c, request, "", NULL);
+}
+
+// The reply to a status tells the id of the cluster, and the number of its groups.
+static bool open_sessions(struct wire_client *c, char error[256]) {
+    uint16_t status =
+        wire_client_call(c, (struct wire_request){.op = WIRE_OP_STATUS}, "", NULL).status;
+    uint32_t wanted = (c->options.places + LANE_PLACES - 1) / LANE_PLACES;
+    while (status == WIRE_OK && c->lane_count < wanted) {
+        struct wire_reply reply = open_session(c);
+        status = reply.status;
+        if (status != WIRE_OK) break;
+        c->lanes[c->lane_count++] = (struct lane){.session = reply.token, .oldest = 1, .next = 1};
+    }
+    if (status == WIRE_OK) return true;
+    snprintf(error, 256, "session %u of %u could not be opened: %s", c->lane_count + 1, wanted,
+             status == WIRE_UNKNOWN ? "no answer; is a majority of the nodes running?"
+                                    : conclave_status_name((enum conclave_status)status));
+    return false;
+}
+
+static void choose_braces(struct wire_client *c) {
+    uint32_t groups = wire_group_count(c->group);
+    char letter = 'a';
+    while (wire_name_hash(&letter, 1) % groups != wire_group_number(c->group)) letter++;
+    if (groups > 1) snprintf(c->braces, sizeof c->braces, "{%c}", letter);
+}
+
+struct wire_client *wire_client_open(const struct wire_client_options *options, struct port *port,
+                                     char error[256]) {
+    struct wire_client *c = calloc(1, sizeof *c);
+    if (c == NULL) abort();
+    c->options = *options;
+    c->port = port;
+    c->group = options->group;
+    c->places = calloc(options->places, sizeof *c->places);
+    c->due_ns = calloc(options->places, sizeof *c->due_ns);
+    c->lanes = calloc(options->places / LANE_PLACES + 1, sizeof *c->lanes);
+    if (c->places == NULL || c->due_ns == NULL || c->lanes == NULL) abort();
     for (uint32_t i = 0; i < PACKET_BURST; i++) c->burst[i] = &c->in[i];
-    struct wire_reply reply =
-        wire_client_call(c, (struct wire_request){.op = WIRE_OP_STATUS}, "", NULL);
-    return reply.status == WIRE_OK ? wire_client_session(c) : reply.status;
+    begin_frame(c);
+    if (!add_nodes(c, error) || !open_sessions(c, error)) {
+        wire_client_close(c);
+        return NULL;
+    }
+    choose_braces(c);
+    c->counts = (struct wire_client_counts){0};
+    return c;
+}
+
+// Like the library, it does not wait for the replies that confirm the end of the sessions.
+void wire_client_close(struct wire_client *c) {
+    for (uint32_t i = 0; i < c->lane_count; i++) {
+        const struct wire_request request = {.op = WIRE_OP_SESSION_CLOSE,
+                                             .session = c->lanes[i].session,
+                                             .sequence = c->lanes[i].next};
+        c->places[0] = (struct place){.request = request, .name = "", .value = ""};
+        emit(c, 0);
+    }
+    flush(c);
+    c->port->ops->close(c->port);
+    free(c->places);
+    free(c->due_ns);
+    free(c->lanes);
+    free(c);
+}
+
+const char *wire_client_braces(const struct wire_client *c) {
+    return c->braces;
+}
+
+const struct wire_client_counts *wire_client_counts(const struct wire_client *c) {
+    return &c->counts;
 }

@@ -10,7 +10,6 @@
 #include <stdlib.h>
 
 #include "locker.h"
-#include "wire_client.h"
 
 #define BEFORE_MS 50u  // of grants before the signal
 #define AFTER_MS  400u // if grants continue for longer after the signal, the node did not lead
@@ -27,7 +26,7 @@ static const char help[] =
     "example: failover -e 127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103 -p 4711\n";
 
 static double now_ms(void) {
-    return (double)wire_client_now_ns() / 1e6;
+    return (double)driver_now_ns() / 1e6;
 }
 
 // Releases the lock and acquires it again. Returns the time of the grant. In this order, a pause
@@ -58,11 +57,12 @@ static double longest_pause_ms(pid_t pid, int number) {
 
 int main(int argc, char **argv) {
     static const struct option words[] = {{"bare", no_argument, NULL, 'B'}, {0}};
-    struct locker_options options = {.patience = 20};
+    const struct driver_kind *kind = &driver_conclave;
+    struct driver_options options = {.timeout_ms = 20000};
     long pid = 0, number = SIGKILL;
     for (int option; (option = getopt_long(argc, argv, "e:p:s:h", words, NULL)) != -1;) {
         if (option == 'e') options.endpoints = optarg;
-        if (option == 'B') options.bare = true;
+        if (option == 'B') kind = &driver_bare;
         if (option == 'p') pid = strtol(optarg, NULL, 10);
         if (option == 's') number = strtol(optarg, NULL, 10);
         if (option == 'h') fputs(help, stdout);
@@ -72,7 +72,7 @@ int main(int argc, char **argv) {
         fputs(help, stderr);
         return EXIT_USAGE;
     }
-    locker_open(&options);
+    locker_open(kind, options);
     locker_acquire();
     printf("%.2f\n", longest_pause_ms((pid_t)pid, (int)number));
     locker_close();

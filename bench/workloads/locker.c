@@ -1,59 +1,95 @@
 // See locker.h.
 #include "locker.h"
 
+#include <conclave.h>
 #include <err.h>
 #include <inttypes.h>
-#include <stdio.h>
+#include <string.h>
 
-#include "conclave.h"
+#include "clocks.h"
 
-static const struct locker_kind *kind;
-static double patience;
-static char name[40]; // of the lock; unique, also among earlier runs
-static uint64_t lease, token;
+#define LEASE_MS 60000u // longer than a failover
+#define RENEW_S  10
 
-static void must_be_ok(int status, const char *what) {
+static const struct driver_kind *kind;
+static struct driver *driver;
+static uint64_t patience_ns, token;
+static time_t renewed;
+static bool is_done;
+
+static void on_done(void *context, uint32_t place, enum load_outcome outcome) {
+    is_done = true;
+}
+
+static void run(enum load_op op, const char *what) {
+    is_done = false;
+    kind->start(driver, &(struct load_call){.op = op});
+    uint64_t until_ns = is_done ? 0 : driver_now_ns() + patience_ns;
+    while (!is_done && driver_now_ns() < until_ns) kind->poll(driver, MS_NS);
+    enum conclave_status status = is_done ? driver->status : CONCLAVE_UNKNOWN;
     if (status == CONCLAVE_OK) return;
     if (status == CONCLAVE_UNKNOWN || status == CONCLAVE_TIMEOUT) {
         errx(EXIT_UNFINISHED,
              "%s: no answer for %g s, so its outcome is unknown; is a majority of the nodes "
              "running?",
-             what, patience);
+             what, (double)patience_ns / 1e9);
     }
     bool broken = status == CONCLAVE_NOT_HOLDER || status == CONCLAVE_WOULD_BLOCK;
     errx(broken ? EXIT_BROKEN : EXIT_UNFINISHED, "%s was refused: %s", what,
-         conclave_status_name((enum conclave_status)status));
+         conclave_status_name(status));
 }
 
-void locker_open(const struct locker_options *options) {
-    kind = options->bare ? &locker_bare : &locker_library;
-    patience = options->patience;
-    must_be_ok(kind->open(options, &lease), "a lease");
-    snprintf(name, sizeof name, "bench/pairs/%" PRIu64, lease);
+static bool begins_with_endpoint(const char *list) {
+    struct host_port parsed;
+    return host_port_parse(strndupa(list, strcspn(list, ",")), &parsed) == HOST_PORT_GOOD;
+}
+
+void locker_open(const struct driver_kind *chosen, struct driver_options options) {
+    char error[256];
+    options.places = options.leases = 1;
+    options.blocks = true;
+    options.ttl_ms = LEASE_MS;
+    options.run = clock_read_ns(CLOCK_REALTIME);
+    kind = chosen;
+    patience_ns = options.timeout_ms * MS_NS;
+    driver = kind->open(&options, error);
+    if (driver == NULL)
+        errx(begins_with_endpoint(options.endpoints) ? EXIT_UNFINISHED : EXIT_USAGE, "%s", error);
+    driver->done = on_done;
+    renewed = time(NULL);
+    run(LOAD_GRANT, "a lease");
 }
 
 void locker_acquire(void) {
-    uint64_t last = token;
-    must_be_ok(kind->acquire(name, lease, &token), "acquire");
-    if (token > last) return;
-    errx(EXIT_BROKEN,
-         "token %" PRIu64 " after %" PRIu64
-         ": tokens must rise; this must never happen, please report it",
-         token, last);
+    if (time(NULL) - renewed >= RENEW_S) {
+        renewed = time(NULL);
+        run(LOAD_RENEW, "a renewal");
+    }
+    run(LOAD_TAKE, "acquire");
+    if (driver->token <= token) {
+        errx(EXIT_BROKEN,
+             "token %" PRIu64 " after %" PRIu64
+             ": tokens must rise; this must never happen, please report it",
+             driver->token, token);
+    }
+    token = driver->token;
 }
 
 void locker_release(void) {
-    must_be_ok(kind->release(name, token), "release");
+    run(LOAD_RELEASE, "release");
 }
 
 uint64_t locker_resent(void) {
-    return kind->resent();
+    kind->poll(driver, 0); // which brings the counts up to date
+    return driver->resent + driver->refused;
 }
 
 uint64_t locker_leader_changes(void) {
-    return kind->leader_changes();
+    return kind->leader_changes(driver);
 }
 
 void locker_close(void) {
-    must_be_ok(kind->close(lease), "revoke");
+    run(LOAD_REVOKE, "revoke");
+    kind->close(driver);
+    driver_conclave_end();
 }

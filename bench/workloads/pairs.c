@@ -9,43 +9,110 @@
 // no reply in time, the outcome is unknown, and the program ends with status 1.
 #include <getopt.h>
 #include <inttypes.h>
-#include <stdbool.h>
-#include <stdio.h>
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base.h"
+#include "load/report.h"
 #include "locker.h"
-#include "pairs_report.h"
-#include "wire_client.h"
 
-#define PAIRS_MAX 100000000ull // each takes 16 bytes of memory
+#define PAIRS_MAX 100000000ull
 
-struct arguments {
+struct request {
     uint64_t pairs;
     double seconds; // 0: no limit
-    struct locker_options locker;
+    const struct driver_kind *kind;
+    struct driver_options driver;
     bool json;
 };
 
-// Runs until all pairs are done or the time is over. Fills in `result`.
-static void run_pairs(const struct arguments *a, struct pairs_result *result) {
-    uint64_t begun_ns = wire_client_now_ns(), last_ns = begun_ns;
+struct result {
+    struct histogram acquire, pair;
+    uint64_t resent;
+    uint64_t pause_ns; // longest time between two replies
+    double seconds;
+};
+
+// Runs until all pairs are done or the time is over.
+static void run_pairs(const struct request *a, struct result *result) {
+    uint64_t begun_ns = driver_now_ns(), last_ns = begun_ns;
     uint64_t end_ns = a->seconds > 0 ? begun_ns + (uint64_t)(a->seconds * 1e9) : UINT64_MAX;
-    while (result->pairs < a->pairs && last_ns < end_ns) {
-        uint64_t t0 = wire_client_now_ns();
+    do {
+        uint64_t t0 = driver_now_ns();
         locker_acquire();
-        uint64_t t1 = wire_client_now_ns();
+        uint64_t t1 = driver_now_ns();
         locker_release();
-        uint64_t t2 = wire_client_now_ns();
-        result->acquire_ns[result->pairs] = t1 - t0;
-        result->pair_ns[result->pairs++] = t2 - t0;
+        uint64_t t2 = driver_now_ns();
+        histogram_add(&result->acquire, t1 - t0);
+        histogram_add(&result->pair, t2 - t0);
         // An outage can begin in both parts of a pair.
         if (t1 - last_ns > result->pause_ns) result->pause_ns = t1 - last_ns;
         if (t2 - t1 > result->pause_ns) result->pause_ns = t2 - t1;
         last_ns = t2;
-    }
+    } while (result->pair.count < a->pairs && last_ns < end_ns);
     result->seconds = (double)(last_ns - begun_ns) / 1e9;
     result->resent = locker_resent();
+}
+
+// ---------------------------------------------------------------- printing
+
+// Each step is 19 % above the previous one. So a tail that is a hundred times longer than the
+// median still fits on a screen.
+#define STEPS_PER_OCTAVE 4
+#define ROWS_MAX         28u
+#define BAR              "##################################################"
+
+static uint32_t step_of(uint64_t ns) {
+    return ns < 1 ? 0 : (uint32_t)(log2((double)ns) * STEPS_PER_OCTAVE + 1e-9);
+}
+
+static double step_begin_us(uint32_t step) {
+    return exp2((double)step / STEPS_PER_OCTAVE) / 1e3;
+}
+
+// A line of dots shows a gap. If there are too many rows, neighbouring steps share one.
+static void print_bars(const struct histogram *times) {
+    uint32_t first = step_of(histogram_at(times, 0)), steps = step_of(times->max_ns) - first;
+    uint32_t join = steps / ROWS_MAX + 1;
+    uint64_t rows[ROWS_MAX] = {0}, most = 1;
+    for (uint32_t i = 0; i < HISTOGRAM_BUCKETS; i++) {
+        if (times->buckets[i] == 0) continue;
+        uint32_t step = step_of(min_u64(histogram_bucket_end_ns(i), times->max_ns));
+        rows[(step - first) / join] += times->buckets[i];
+        most = max_u64(most, rows[(step - first) / join]);
+    }
+    for (uint32_t i = 0; i <= steps / join; i++) {
+        if (rows[i] == 0 && i > 0 && rows[i - 1] > 0) printf("%10s\n", "...");
+        if (rows[i] == 0) continue;
+        // Even a single sample gets a mark, because rare long times matter most.
+        int width = (int)((rows[i] * strlen(BAR) + most / 2) / most);
+        printf("%10.1f - %-10.1f %8" PRIu64 " %6.2f %%  %.*s\n", step_begin_us(first + i * join),
+               step_begin_us(first + (i + 1) * join), rows[i],
+               (double)rows[i] * 100 / (double)times->count, width ?: 1, width > 0 ? BAR : ".");
+    }
+}
+
+static void print_json(const struct result *r) {
+    printf("{\"pairs\": %" PRIu64 ", \"seconds\": %.3f, \"pairs_per_second\": %.0f, ",
+           r->pair.count, r->seconds, (double)r->pair.count / r->seconds);
+    report_object("acquire", &r->acquire, stdout);
+    report_object("acquire_release", &r->pair, stdout);
+    printf("\"resent\": %" PRIu64 ", \"longest_pause_ms\": %.3f}\n", r->resent,
+           (double)r->pause_ns / 1e6);
+}
+
+static void print_table(const struct result *r) {
+    report_titles("", stdout);
+    printf("   (microseconds)\n");
+    report_row("acquire", &r->acquire, true, stdout);
+    report_row("acquire + release", &r->pair, true, stdout);
+    printf("\nacquire + release, microseconds\n");
+    print_bars(&r->pair);
+    printf("\n%" PRIu64 " pairs in %.2f s: %.0f pairs a second, one at a time; longest pause %.1f "
+           "ms; %" PRIu64 " requests sent again\n",
+           r->pair.count, r->seconds, (double)r->pair.count / r->seconds, (double)r->pause_ns / 1e6,
+           r->resent);
 }
 
 // ---------------------------------------------------------------- arguments
@@ -92,13 +159,13 @@ static bool parse_format(const char *text) {
     return strcmp(text, "json") == 0;
 }
 
-static void parse_option(struct arguments *a, int option, char *value) {
+static void parse_option(struct request *a, int option, char *value) {
     switch (option) {
     case 'e':
-        a->locker.endpoints = value;
+        a->driver.endpoints = value;
         break;
     case 'B':
-        a->locker.bare = true;
+        a->kind = &driver_bare;
         break;
     case 'n':
         a->pairs = parse_count(value);
@@ -107,16 +174,17 @@ static void parse_option(struct arguments *a, int option, char *value) {
         a->seconds = parse_seconds(value, "-t takes seconds above 0");
         break;
     case 'P':
-        a->locker.patience = parse_seconds(value, "--patience takes seconds above 0");
+        a->driver.timeout_ms = (uint32_t)fmin(
+            ceil(1e3 * parse_seconds(value, "--patience takes seconds above 0")), CONCLAVE_TTL_MS_MAX);
         break;
     case 'l':
-        a->locker.own = value;
+        a->driver.own = value;
         break;
     case 'E':
-        a->locker.eal = value;
+        a->driver.eal = value;
         break;
     case 'D':
-        a->locker.device = value;
+        a->driver.device = value;
         break;
     case 'w':
         a->json = parse_format(value);
@@ -131,32 +199,22 @@ static void parse_option(struct arguments *a, int option, char *value) {
 }
 
 int main(int argc, char **argv) {
-    struct arguments a = {.pairs = 20000, .locker.patience = 20};
+    static struct result result;
+    struct request a = {.pairs = 20000, .kind = &driver_conclave, .driver.timeout_ms = 20000};
     static const struct option options[] = {
         {"eal", required_argument, NULL, 'E'},      {"device", required_argument, NULL, 'D'},
         {"patience", required_argument, NULL, 'P'}, {"bare", no_argument, NULL, 'B'},
         {"help", no_argument, NULL, 'h'},           {0}};
     for (int o; (o = getopt_long(argc, argv, "e:n:t:l:w:h", options, NULL)) != -1;)
         parse_option(&a, o, optarg);
-    if (a.locker.endpoints == NULL || optind != argc) {
+    if (a.driver.endpoints == NULL || optind != argc) {
         fputs(help, stderr);
         return EXIT_USAGE;
     }
-    if (a.locker.own && !a.locker.eal) a.locker.bare = true; // the library can't bind its socket
-    // Allocate all memory before the first pair. With calloc(), there would be a page fault every
-    // 512 pairs.
-    struct pairs_result result = {.acquire_ns = calloc(a.pairs, sizeof *result.acquire_ns),
-                                  .pair_ns = calloc(a.pairs, sizeof *result.pair_ns)};
-    if (result.acquire_ns == NULL || result.pair_ns == NULL) {
-        fprintf(stderr, "pairs: no memory for %" PRIu64 " samples: ask for fewer with -n\n",
-                a.pairs);
-        return EXIT_UNFINISHED;
-    }
-    locker_open(&a.locker);
+    if (a.driver.own && !a.driver.eal) a.kind = &driver_bare; // the library can't bind its socket
+    locker_open(a.kind, a.driver);
     run_pairs(&a, &result);
     locker_close();
-    if (result.pairs > 0) pairs_print(&result, a.json);
-    free(result.acquire_ns);
-    free(result.pair_ns);
-    return result.pairs > 0 ? EXIT_DONE : EXIT_UNFINISHED;
+    (a.json ? print_json : print_table)(&result);
+    return EXIT_DONE;
 }

@@ -11,6 +11,7 @@
 //   - When the lease is revoked, all locks under it are free.
 // If a request gets no reply for a minute, its outcome is unknown, and the result cannot be
 // checked. Exit status 0 if all rules hold.
+#include <conclave.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -18,6 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clocks.h"
 #include "wire_client.h"
 
 #define NAMES    16u
@@ -31,8 +33,7 @@ struct page {
     bool unknown; // a request had no reply, so this name cannot be checked
 };
 
-static struct wire_client client = {.retry_ns = 20ull * 1000 * 1000,
-                                    .patience_ns = 60ull * 1000 * 1000 * 1000};
+static struct wire_client *client;
 static struct page pages[NAMES];
 static uint64_t lease, grants, releases, unknown, errors, longest_ns;
 static volatile sig_atomic_t stop;
@@ -50,7 +51,7 @@ static void wrong(const struct page *page, const char *what, uint64_t expected, 
 
 static void report_refusal(const struct page *page, const char *what, uint16_t status) {
     fprintf(stderr, "ledger: %s: %s, status %s, last token %" PRIu64 "\n", page->name, what,
-            wire_client_status_name(status), page->token);
+            conclave_status_name(status), page->token);
     errors++;
 }
 
@@ -66,7 +67,7 @@ static bool answered(struct page *page, const struct wire_reply *reply) {
 
 static void acquire(struct page *page) {
     struct wire_reply reply =
-        wire_client_call(&client, (struct wire_request){.op = WIRE_OP_LOCK_ACQUIRE, .lease = lease},
+        wire_client_call(client, (struct wire_request){.op = WIRE_OP_LOCK_ACQUIRE, .lease = lease},
                          page->name, NULL);
     if (!answered(page, &reply)) return;
     if (reply.status != WIRE_OK) {
@@ -81,7 +82,7 @@ static void acquire(struct page *page) {
 
 static void release(struct page *page) {
     struct wire_reply reply = wire_client_call(
-        &client, (struct wire_request){.op = WIRE_OP_RELEASE, .token = page->token}, page->name,
+        client, (struct wire_request){.op = WIRE_OP_RELEASE, .token = page->token}, page->name,
         NULL);
     if (!answered(page, &reply)) return;
     if (reply.status != WIRE_OK)
@@ -93,10 +94,10 @@ static void release(struct page *page) {
 // Renews or revokes the lease. Returns true if that succeeded.
 static bool on_lease(uint16_t op, const char *what) {
     struct wire_reply reply =
-        wire_client_call(&client, (struct wire_request){.op = op, .lease = lease}, "", NULL);
+        wire_client_call(client, (struct wire_request){.op = op, .lease = lease}, "", NULL);
     if (reply.status == WIRE_OK) return true;
     fprintf(stderr, "ledger: %s of the lease failed: %s\n", what,
-            wire_client_status_name(reply.status));
+            conclave_status_name(reply.status));
     errors++;
     return false;
 }
@@ -106,7 +107,7 @@ static void audit(void) {
     for (uint32_t i = 0; i < NAMES; i++) {
         if (pages[i].unknown) continue;
         struct wire_reply reply = wire_client_call(
-            &client, (struct wire_request){.op = WIRE_OP_HOLDERS}, pages[i].name, value);
+            client, (struct wire_request){.op = WIRE_OP_HOLDERS}, pages[i].name, value);
         if (!answered(&pages[i], &reply)) continue;
         struct wire_claim claim = {0};
         if (reply.value_length >= sizeof claim) memcpy(&claim, value, sizeof claim);
@@ -122,7 +123,7 @@ static void audit(void) {
 }
 
 static void work(uint64_t seconds) {
-    uint64_t begun_ns = wire_client_now_ns(), renewed_ns = begun_ns, now_ns = begun_ns;
+    uint64_t begun_ns = node_clock_ns(), renewed_ns = begun_ns, now_ns = begun_ns;
     srand(1);
     while (!stop && unknown == 0 && now_ns - begun_ns < seconds * 1000000000ull) {
         struct page *page = &pages[(unsigned)rand() % NAMES];
@@ -134,29 +135,25 @@ static void work(uint64_t seconds) {
             (void)on_lease(WIRE_OP_LEASE_KEEPALIVE, "renewal");
             renewed_ns = now_ns;
         }
-        uint64_t done_ns = wire_client_now_ns();
+        uint64_t done_ns = node_clock_ns();
         if (done_ns - now_ns > longest_ns) longest_ns = done_ns - now_ns;
         now_ns = done_ns;
     }
 }
 
-static bool open_session(void) {
-    uint16_t status = wire_client_begin(&client);
-    struct wire_reply reply = {.status = status};
-    if (status == WIRE_OK)
-        reply = wire_client_call(
-            &client, (struct wire_request){.op = WIRE_OP_LEASE_GRANT, .amount = LEASE_MS}, "",
-            NULL);
+static bool open_lease(void) {
+    struct wire_reply reply = wire_client_call(
+        client, (struct wire_request){.op = WIRE_OP_LEASE_GRANT, .amount = LEASE_MS}, "", NULL);
     if (reply.status != WIRE_OK) {
         fprintf(stderr,
-                "ledger: cannot open a session or lease: %s; is a majority of the nodes running?\n",
-                wire_client_status_name(reply.status));
+                "ledger: cannot open a lease: %s; is a majority of the nodes running?\n",
+                conclave_status_name(reply.status));
         return false;
     }
     lease = reply.token;
     for (uint32_t i = 0; i < NAMES; i++) // unique, also among earlier runs
-        snprintf(pages[i].name, sizeof pages[i].name, "{%c}ledger/%" PRIu64 "/%u",
-                 wire_client_letter(&client), client.session, i);
+        snprintf(pages[i].name, sizeof pages[i].name, "%sledger/%" PRIu64 "/%u",
+                 wire_client_braces(client), lease, i);
     return true;
 }
 
@@ -169,31 +166,32 @@ int main(int argc, char **argv) {
                 "Acquires and releases locks for SECONDS or until SIGTERM, then checks them.\n");
         return 2;
     }
-    client.group = argc == 4 ? (uint32_t)strtoul(argv[3], NULL, 10) : 0;
+    const struct wire_client_options options = {
+        .endpoints = argv[1],
+        .group = argc == 4 ? (uint32_t)strtoul(argv[3], NULL, 10) : 0,
+        .places = 1,
+        .patience_ns = 60 * SECOND_NS,
+        .eager = true};
     char error[256] = "";
-    const char *bad = wire_client_add_nodes(&client, argv[1]);
-    if (bad != NULL || client.node_count == 0) {
-        fprintf(stderr, "ledger: '%s' is not ADDRESS:PORT, or there are more than %u\n",
-                bad != NULL ? bad : argv[1], WIRE_CLIENT_NODES_MAX);
-        return 2;
-    }
-    client.port = port_udp_open(&(struct port_udp_options){.buffer_bytes = 1u << 20}, error);
-    if (client.port == NULL) {
-        fprintf(stderr, "ledger: %s\n", error);
-        return 2;
-    }
     signal(SIGTERM, on_signal);
     signal(SIGINT, on_signal);
-    if (!open_session()) return 1;
+    struct port *port = port_udp_open(&(struct port_udp_options){.buffer_bytes = 1u << 20}, error);
+    if (port != NULL) client = wire_client_open(&options, port, error);
+    if (client == NULL) {
+        fprintf(stderr, "ledger: %s\n", error);
+        return 1;
+    }
+    if (!open_lease()) return 1;
     work(seconds);
     audit();
     if (unknown == 0 && on_lease(WIRE_OP_LEASE_REVOKE, "revocation")) {
         for (uint32_t i = 0; i < NAMES; i++) pages[i].held = false;
         audit();
     }
+    const struct wire_client_counts *counts = wire_client_counts(client);
     printf("{\"grants\": %" PRIu64 ", \"releases\": %" PRIu64 ", \"resent\": %" PRIu64
            ", \"longest_ms\": %.1f, \"unknown\": %" PRIu64 ", \"errors\": %" PRIu64 "}\n",
-           grants, releases, client.resent, (double)longest_ns / 1e6, unknown, errors);
-    client.port->ops->close(client.port);
+           grants, releases, counts->resent + counts->refused, (double)longest_ns / 1e6, unknown, errors);
+    wire_client_close(client);
     return errors != 0 || unknown != 0 || grants == 0;
 }

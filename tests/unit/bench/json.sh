@@ -33,7 +33,8 @@ fi
 # Nothing listens at this address, so requests time out.
 nobody=127.0.0.1:9
 started=$SECONDS
-refused 1 "is a majority of the nodes running" "$pairs" -e $nobody -n 10 --patience 0.3 -w json
+refused 1 "no answer" "$pairs" -e $nobody -n 10 --patience 0.3 -w json
+refused 1 "is a majority of the nodes running" "$pairs" --bare -e $nobody -n 10 --patience 0.3 -w json
 [ $((SECONDS - started)) -le 5 ] || fail "pairs took $((SECONDS - started)) s to give up after 0.3"
 refused 2 usage "$pairs"
 refused 2 "HOST:PORT" "$pairs" -e nonsense
