@@ -13,6 +13,7 @@
 #            as number 0. Other clients have a veth to each node
 # With CLUSTER_SEALED=1 the cluster is secure, and clients are its administrator. CLUSTER_BFT=1 also gives it the Byzantine mode.
 # CLUSTER_IDLE, CLUSTER_SUBMIT and CLUSTER_BEACONS set [topology] idle, [wal] submit and [cluster] beacons.
+# With CLUSTER_DEFAULTS=1, threads, Raft and the log have their default settings.
 # With CLUSTER_HUGEPAGES=0, DPDK ports neither reserve nor use hugepages.
 
 BIN=${BIN:-$PWD/build}
@@ -183,6 +184,24 @@ cluster_cpus() { # NODE
     done
 }
 
+cluster_tuning() { # NODE
+    cat << INI
+
+[topology]
+idle = ${CLUSTER_IDLE:-yield}
+$(cluster_cpus "$1")
+
+[raft]
+profile = ${CLUSTER_PROFILE:-default}
+log_size = ${CLUSTER_LOG:-16MiB}
+
+[wal]
+segment_size = ${CLUSTER_SEGMENT:-16MiB}
+segments = 4
+INI
+    [ -z "${CLUSTER_SUBMIT:-}" ] || echo "submit = $CLUSTER_SUBMIT"
+}
+
 cluster_config() {
     local i=$1 nodes=$2
     cat << INI
@@ -196,20 +215,8 @@ ${CLUSTER_BEACONS:+beacons = $CLUSTER_BEACONS}
 id = $i
 data_dir = $CLUSTER_DIR/data$i
 durability = $CLUSTER_DURABILITY
-
-[topology]
-idle = ${CLUSTER_IDLE:-yield}
-$(cluster_cpus "$i")
-
-[raft]
-profile = ${CLUSTER_PROFILE:-default}
-log_size = ${CLUSTER_LOG:-16MiB}
-
-[wal]
-segment_size = ${CLUSTER_SEGMENT:-16MiB}
-segments = 4
 INI
-    [ -z "${CLUSTER_SUBMIT:-}" ] || echo "submit = $CLUSTER_SUBMIT"
+    [ -n "${CLUSTER_DEFAULTS:-}" ] || cluster_tuning "$i"
     [ -z "${CLUSTER_SEALED:-}" ] || printf '\n[security]\ncredentials = keys/node-%s/node.pem\nadministrators = admin\n' "$i"
     if [ -n "${CLUSTER_BFT:-}" ]; then
         printf 'pre_shared = off\n\n[consensus]\nprotocol = bft\nkey = keys/node-%s/voter.key\n' "$i"

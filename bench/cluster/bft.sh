@@ -2,7 +2,7 @@
 # shellcheck shell=bash disable=SC2034 # cluster_remove reads CLUSTER_PID
 
 bft_load() { # IN-FLIGHT SECONDS FILTER
-    "$BIN/bench/load" -d conclave -e "$ENDPOINTS" -m put -c "$1" --warm 0.5 -t "$2" -w json | jq -es ".[0] | select(.failed == 0) | $3"
+    cluster_load -m put -c "$1" --warm 0.5 -t "$2" | jq -es ".[0] | select(.failed == 0) | $3"
 }
 
 # bft_side raft|bft|down|hesitant DURABILITY: prints the p50 of one client in microseconds, and the operations per second.
@@ -10,10 +10,7 @@ bft_load() { # IN-FLIGHT SECONDS FILTER
 bft_side() {
     export CLUSTER_SEALED=1 CLUSTER_LOG=64MiB CLUSTER_SEGMENT=64MiB CLUSTER_PIN=0
     [ "$1" = raft ] || export CLUSTER_BFT=1
-    release_cluster udp "$2" net_af_packet
-    # shellcheck disable=SC2046 # one argument for each node
-    cluster_start $(seq "$CLUSTER_NODES")
-    cluster_wait_settled
+    running_cluster udp "$2"
     local leader
     leader=$(cluster_leader)
     [ "$1" != down ] || cluster_kill "$leader" 2> /dev/null

@@ -168,9 +168,8 @@ compare_conclave() { # DURABILITY PORT
         (
             export CLUSTER_IDLE=$idle
             compare_cluster "$2" "$1"
-            cluster_start 1 2 3
-            cluster_wait_settled
-            AT=$ENDPOINTS PIDS=$(IFS=,; echo "${CLUSTER_PID[*]}") EXTRA=()
+            start_nodes
+            AT=$ENDPOINTS PIDS=$(commas "${CLUSTER_PID[@]}") EXTRA=()
             LEADER=$(cluster_leader_process)
             [ "$2" != memif ] || EXTRA=(--own 10.77.0.100:7100 --eal "$(cluster_eal 0)" --device "$(cluster_devices 0)")
             [ "$SYSTEM" = conclave ] || compare_gateway
@@ -189,7 +188,7 @@ compare_peer() { # DURABILITY
         in_net() { "$@"; }
         trap peer_stop EXIT
         peer_start "$SYSTEM" "$1"
-        AT=$PEER_ENDPOINTS PIDS=$(IFS=,; echo "${PEER_PIDS[*]}") EXTRA=()
+        AT=$PEER_ENDPOINTS PIDS=$(commas "${PEER_PIDS[@]}") EXTRA=()
         LEADER=${PEER_PIDS[${PEER_ENDPOINTS##*:} - PEER_PORT - 1]}
         [ "$SYSTEM:$1" != redis:memory ] || EXTRA=(--replicas 1)
         compare_points
@@ -273,7 +272,6 @@ compare() { # quick|compare ARGUMENT...
     compare_extent "$1"
     local rounds=$COMPARE_ROUNDS settings started=$SECONDS order page=docs/reference/performance.md
     [ "$1" = compare ] && [ -z "${OPTION[--no-page]:-}${OPTION[--systems]:-}" ] || page=''
-    BIN=$PWD/build-release
     compare_prepare
     peers_build_aeron
     COMPARE_LINES=$PWD/build/bench/compare.jsonl

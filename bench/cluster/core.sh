@@ -8,14 +8,12 @@
 core_runs() { # DURABILITY: prints a line of JSON for each round
     (
         export CLUSTER_IDLE=sleep
-        release_cluster udp "$1"
-        cluster_start 1 2 3
-        cluster_wait_settled
+        running_cluster udp "$1"
         local leader
         leader=$(cluster_leader_process)
         bind_leader "$leader" "${CLUSTER_PID[@]}"
         for _ in $(seq "${OPTION[--rounds]:-5}"); do
-            "$BIN/bench/load" -d conclave -e "$ENDPOINTS" -c 1024 --pids "$leader" --warm 0.2 -t "${OPTION[--seconds]:-1}" -w json
+            cluster_load -c 1024 --pids "$leader" --warm 0.2 -t "${OPTION[--seconds]:-1}"
         done | jq -c --arg durability "$1" '{$durability} + .'
         [ "$(cluster_leader_process)" = "$leader" ] || die "the leader has changed; run it again"
     )

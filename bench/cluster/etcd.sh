@@ -5,7 +5,7 @@ beside_etcd() {
     take_options "--rounds= --seconds= --only= --keys= --build=" "$@"
     local package durability=${OPTION[--only]:-disk}
     command -v go > /dev/null || die "install Go: etcd and its benchmark tool are built from their sources"
-    [ -n "${OPTION[--build]:-}" ] || release_build
+    release_build
     peers_build_etcd
     for package in go.etcd.io/etcd/v3/tools/benchmark ./instant ./latency; do
         go_build bench/peers/etcd -o "$PEERS_BUILD/" $package

@@ -28,10 +28,7 @@ failovers() {
         [ "$1" != dpdk ] || export CLUSTER_BEACONS=1@127.0.0.1:7201,2@127.0.0.1:7202,3@127.0.0.1:7203
         [ -z "${OPTION[--secure]:-}" ] || export CLUSTER_SEALED=1
         [ -z "$realtime" ] || export CLUSTER_IDLE="sleep"
-        release_cluster "$1" "$2" net_af_packet
-        [ -z "$realtime" ] || export CLUSTER_PIN=0
-        cluster_start 1 2 3
-        cluster_wait_settled
+        running_cluster "$1" "$2"
         for i in 1 2 3; do raise_priority "${CLUSTER_PID[$i]}"; done
         for i in $(seq "$5"); do
             wait_for 20 "three nodes that vote" all_nodes_vote

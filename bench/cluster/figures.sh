@@ -12,8 +12,7 @@ figures_of_setting() { # PORT DURABILITY DRIVER LINKS library|bare
         else
             cluster_pingpong -w json > "$CLUSTER_DIR/floor.json"
         fi
-        cluster_start 1 2 3
-        cluster_wait_settled
+        start_nodes
         local own=()
         [ "$4" != memif ] || own=(-l 10.77.0.100:7100 --eal "$(cluster_eal 0)" --device "$(cluster_devices 0)")
         [ "$5" = library ] || own+=(--bare)

@@ -47,8 +47,7 @@ class Side:
         self.cluster = stack.enter_context(closing(LocalCluster(options.build, durability, needs)))
         self.rounds: list[dict[str, float]] = []
         with self.cluster.running():
-            for node in NODES:
-                self.cluster.start(node)
+            self.cluster.start(*NODES)
             self.cluster.settled_leader()
             self.client = stack.enter_context(subprocess.Popen(
                 [options.build / "bench/growth_client", self.cluster.endpoints, kind, str(size)],
@@ -147,7 +146,7 @@ def parse_options() -> argparse.Namespace:
 
 def main() -> int:
     options = parse_options()
-    for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):  # frozen nodes would stay behind
+    for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):  # the clusters are then removed before it ends
         signal.signal(number, lambda *_: sys.exit("interrupted"))
     most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]  # a million watchers need a thousand sockets
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))

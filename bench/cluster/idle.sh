@@ -15,11 +15,10 @@ idle_measure() { # CPU NEIGHBOURS JSON-OF-THE-SETTING
 # Measures a new node, and adds two lines of JSON to $FIGURES.
 idle_setting() ( # PORT DURABILITY one|split POLICY
     local cpus client=0 used=2 cpu setting
-    mapfile -t cpus < <(allowed_cpus)
-    CLUSTER_IDLE=$4 CLUSTER_PIN=1 CLUSTER_LINKS=mesh
+    CLUSTER_IDLE=$4 CLUSTER_PIN=1 CLUSTER_LINKS=mesh CLUSTER_NODES=1 CLUSTER_LOG=4MiB CLUSTER_SEGMENT=4MiB
     [ "$3" = one ] || CLUSTER_PIN='split' client=3 used=4
-    trap cluster_remove EXIT
-    cluster_init "$1" "$2" net_af_packet
+    release_cluster "$1" "$2"
+    mapfile -t cpus < <(allowed_cpus)
     cluster_start 1
     cluster_wait_leader
     setting=$(jq -cn --arg port "$1" --arg durability "$2" --arg stages "$3" --arg idle "$4" '$ARGS.named')
@@ -42,9 +41,7 @@ idle_policies() {
         say "DPDK ports need root and are left out"
         ports=udp
     fi
-    [ -n "${OPTION[--build]:-}" ] || release_build
-    BIN=$(realpath -e "${OPTION[--build]:-build-release}") CLUSTER_NODES=1 CLUSTER_LOG=4MiB CLUSTER_SEGMENT=4MiB
-    . scripts/cluster.sh
+    release_build
     FIGURES=$BIN/idle.jsonl
     : > "$FIGURES"
     say "$(nproc) cores, load $(cut -d' ' -f1 /proc/loadavg); one node, and one client with a kernel socket"

@@ -4,12 +4,9 @@
 kept_locks() {
     take_options "--rounds= --only= --markdown=" "$@"
     release_build
-    release_cluster udp "${OPTION[--only]:-disk}" -
-    cluster_start 1 2 3
-    cluster_wait_settled
+    running_cluster udp "${OPTION[--only]:-disk}"
     for _ in $(seq "${OPTION[--rounds]:-7}"); do "$BIN/bench/kept" "$ENDPOINTS"; done > "$CLUSTER_DIR/kept.jsonl"
-    jq -rs 'def median: sort | .[length / 2 | floor];
-        def short: if . >= 10 then round else (. * 100 | round) / 100 end;
+    statistics 'def short: if . >= 10 then round else (. * 100 | round) / 100 end;
         def times(f): map(f) | "\(median | short) (\(min | short) - \(max | short))";
         def row(text; f): "| \(text) | \(times(f)) | \(map(f / .ordinary) | median | short) |";
         "| | Microseconds | Multiple of an ordinary acquire |", "|---|---|---|",

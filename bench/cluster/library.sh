@@ -2,31 +2,18 @@
 # format itself. Sourced by scripts/bench.
 # shellcheck shell=bash
 
-library_rate() { # LOAD-ARGUMENT...: operations per second
-    "$BIN/bench/load" -d conclave -e "$ENDPOINTS" -m "${OPTION[--mix]:-put}" --warm 0.1 -t "${OPTION[--seconds]:-1}" -w json "$@" |
-        jq -e 'select(.failed == 0 and .achieved > 0) | .achieved' || die "operations failed in: load $*"
-}
-
-# Prints one line for each round. The two clients take turns at going first.
-library_pairs() { # IN-FLIGHT
-    local round library bare
-    for round in $(seq "${OPTION[--rounds]:-10}"); do
-        if ((round % 2)); then bare=$(library_rate -c "$1" --bare); fi
-        library=$(library_rate -c "$1")
-        if ! ((round % 2)); then bare=$(library_rate -c "$1" --bare); fi
-        echo "{\"library\": $library, \"bare\": $bare}"
-    done
+library_rate() { # IN-FLIGHT 0|1: operations per second of the library, or of the bare client
+    local bare=${2#0}
+    cluster_load -m "${OPTION[--mix]:-put}" --warm 0.1 -t "${OPTION[--seconds]:-1}" -c "$1" ${bare:+--bare} |
+        jq -e 'select(.failed == 0 and .achieved > 0) | .achieved' || die "operations failed in: load -c $1${bare:+ --bare}"
 }
 
 library_rows() { # DURABILITY
     local in_flight counts=${OPTION[--in-flight]:-1,16,64,512,4096}
-    release_cluster udp "$1" -
-    cluster_start 1 2 3
-    cluster_wait_settled
+    running_cluster udp "$1"
     for in_flight in ${counts//,/ }; do
-        library_pairs "$in_flight" |
-            jq -rs 'def median: sort | (.[(length - 1) / 2 | floor] + .[length / 2 | floor]) / 2;
-                [(map(.library), map(.bare) | median), (map(.library / .bare) | median, min, max)] | @tsv' |
+        in_turns "${OPTION[--rounds]:-10}" library_rate "$in_flight" |
+            statistics '[(map(.[0]), map(.[1]) | median), (map(.[0] / .[1]) | median, min, max)] | @tsv' |
             awk -v durability="$1" -v in_flight="$in_flight" \
                 '{printf "  %-10s %9d %10.0f %10.0f %6.2f %7.2f %7.2f\n", durability, in_flight, $1, $2, $3, $4, $5}'
     done
@@ -37,27 +24,20 @@ memif_pairs() { # in_net|start_in_net PAIRS-ARGUMENT...
         --device "$(cluster_devices 0)" "${@:2}"
 }
 
-library_latency() { # PAIRS-ARGUMENT...: the median of one client's acquires, in microseconds
-    memif_pairs in_net -n 2000 "$@" | jq -e .acquire.p50_us || die "operations failed in: pairs $*"
+library_latency() { # 0|1: the median of one client's acquires in microseconds, with the library or the bare client
+    local bare=${1#0}
+    memif_pairs in_net -n 2000 ${bare:+--bare} | jq -e .acquire.p50_us || die "operations failed in: pairs${bare:+ --bare}"
 }
 
 # Only net_memif is fast enough to show what the library adds to a single request. Both clients use the
 # same cluster, because the latency of two clusters differs by more than that.
 library_over_memif() {
-    local round library bare
     # shellcheck disable=SC2034 # for cluster_init
     CLUSTER_LINKS=memif
-    release_cluster dpdk memory net_af_packet
-    cluster_start 1 2 3
-    cluster_wait_settled
+    running_cluster dpdk memory
     bind_leader "$(cluster_leader_process)" "${CLUSTER_PID[@]}"
-    for round in $(seq "${OPTION[--rounds]:-30}"); do
-        if ((round % 2)); then bare=$(library_latency --bare); fi
-        library=$(library_latency)
-        if ! ((round % 2)); then bare=$(library_latency --bare); fi
-        echo "{\"library\": $library, \"bare\": $bare}"
-    done | jq -rs 'def at(share): sort | .[(length - 1) * share | round];
-        [length, (map(.library), map(.bare) | at(0.5)), (map(.library - .bare) | at(0.5), at(0.25), at(0.75))] | @tsv' |
+    in_turns "${OPTION[--rounds]:-30}" library_latency |
+        statistics '[length, (map(.[0]), map(.[1]) | median), (map(.[0] - .[1]) | median, at(0.25), at(0.75))] | @tsv' |
         awk '{printf "  net_memif, %d pairs: library %.1f us, bare %.1f us, difference %.1f us (quartiles %.1f and %.1f)\n",
               $1, $2, $3, $4, $5, $6}'
 }

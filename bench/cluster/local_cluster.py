@@ -1,12 +1,11 @@
-"""Three nodes with default settings on loopback, for benchmarks that run several clusters side by side."""
+"""A cluster of scripts/cluster.sh, for benchmarks in Python: three nodes with default settings on loopback.
+
+Each cluster has a shell of its own. That removes the cluster when its input ends, so also if Python is killed."""
 import configparser
 import json
 import os
 import re
-import signal
-import socket
 import subprocess
-import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -15,77 +14,68 @@ from typing import Any
 
 NODES = (1, 2, 3)
 PATIENCE_S = 120
-# Below the ports that the kernel gives to clients, so that no client takes the port of a node that restarts.
-PORTS = iter(range(10000 + os.getpid() % 25 * 300, 19000))
+ROOT = Path(__file__).resolve().parents[2]
+SHELL = """set -e; . scripts/lib.sh; . scripts/cluster.sh; trap 'cluster_remove 2> /dev/null' EXIT
+    while read -r command; do eval "$command"; echo "$answer"; answer=; done"""
 
 
 class Failure(Exception):
     """The measurement cannot continue. The message says why."""
 
 
-def free_endpoint() -> str:
-    for port in PORTS:
-        with socket.socket(type=socket.SOCK_DGRAM) as probe, suppress(OSError):
-            probe.bind(("127.0.0.1", port))
-            return f"127.0.0.1:{port}"
-    raise Failure("no UDP port is free")
-
-
 class LocalCluster:
     def __init__(self, build: Path, durability: str, needs: dict[str, int]) -> None:
         """`needs` has the lowest acceptable value of some [limits]. `raised` lists those above the default."""
         self.build = build
-        self.folder = tempfile.TemporaryDirectory(prefix="cluster.", dir=build)
-        self.endpoint = {node: free_endpoint() for node in NODES}
-        self.endpoints = ",".join(self.endpoint.values())
-        self.processes: dict[int, subprocess.Popen[bytes]] = {}
-        self.configure(durability, {})
+        self.pids: dict[int, int] = {}
+        variables = {**os.environ, "BIN": str(build.resolve()), "CLUSTER_DEFAULTS": "1", "CLUSTER_NODES": "3"}
+        self.shell = subprocess.Popen(["bash", "-c", SHELL], cwd=ROOT, env=variables, text=True,
+                                      stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.endpoints = self.run(f"cluster_init udp {durability}; answer=$ENDPOINTS")
+        self.endpoint = dict(zip(NODES, self.endpoints.split(",")))
+        self.folder = Path(self.run("answer=$CLUSTER_DIR"))
         defaults = configparser.ConfigParser()
-        defaults.read_string(subprocess.check_output([*self.command(1), "--check"], text=True))
+        check = [build / "dataplane/conclaved", "--config", self.folder / "node1.ini", "--check"]
+        defaults.read_string(subprocess.check_output(check, text=True))
         self.raised = {key: least for key, least in needs.items() if least > defaults.getint("limits", key)}
-        self.configure(durability, self.raised)
+        for node in NODES:
+            with (self.folder / f"node{node}.ini").open("a") as file:
+                file.writelines(["[limits]\n", *(f"{key} = {value}\n" for key, value in self.raised.items())])
+
+    def run(self, command: str) -> str:
+        """Runs a line in the shell, and returns its variable `answer`."""
+        print(command, file=self.shell.stdin, flush=True)
+        if not (line := self.shell.stdout.readline()):
+            raise Failure(f"'{command}' has failed")
+        return line.rstrip("\n")
 
     def close(self) -> None:
-        for node in list(self.processes):
-            self.kill(node)
-        self.folder.cleanup()
+        with suppress(BrokenPipeError):
+            self.shell.communicate()
 
     def data(self, node: int) -> Path:
-        return Path(self.folder.name) / str(node)
+        return self.folder / f"data{node}"
 
-    def configure(self, durability: str, limits: dict[str, int]) -> None:
-        nodes = ", ".join(f"{node}@{endpoint}" for node, endpoint in self.endpoint.items())
-        for node in NODES:
-            lines = ["[cluster]", "id = 0xc0c1", f"nodes = {nodes}",
-                     "[node]", f"id = {node}", f"data_dir = {self.data(node)}", f"durability = {durability}",
-                     "[limits]", *(f"{key} = {value}" for key, value in limits.items())]
-            self.data(node).with_suffix(".ini").write_text("\n".join(lines) + "\n")
-
-    def command(self, node: int) -> list[str]:
-        return [str(self.build / "dataplane/conclaved"), "--config", str(self.data(node).with_suffix(".ini"))]
-
-    def start(self, node: int) -> None:
-        with self.data(node).with_suffix(".log").open("ab") as log:
-            self.processes[node] = subprocess.Popen(self.command(node), stdout=log, stderr=log)
+    def start(self, *nodes: int) -> None:
+        for node in nodes:
+            self.pids[node] = int(self.run(f"cluster_start {node}; answer=${{CLUSTER_PID[{node}]}}"))
 
     def kill(self, node: int) -> None:
-        with self.processes.pop(node) as process:
-            process.kill()
+        self.run(f"cluster_kill {node} 2> /dev/null")
+        del self.pids[node]
 
     @contextmanager
     def running(self) -> Iterator[None]:
         """Afterwards the nodes are frozen. They use no CPU, and their background work waits for their next turn."""
-        for process in self.processes.values():
-            process.send_signal(signal.SIGCONT)
+        self.run("cluster_signal CONT 1 2 3")
         yield
-        for process in self.processes.values():
-            process.send_signal(signal.SIGSTOP)
+        self.run("cluster_signal STOP 1 2 3")
 
     def check_alive(self) -> None:
-        for node, process in self.processes.items():
-            if process.poll() is not None:
-                log = self.data(node).with_suffix(".log").read_text().splitlines()
-                raise Failure(f"node {node} ended with status {process.returncode}: {' '.join(log[-3:])}")
+        for node, pid in self.pids.items():
+            if not Path(f"/proc/{pid}").exists():
+                log = (self.folder / f"node{node}.log").read_text().splitlines()
+                raise Failure(f"node {node} has ended: {' '.join(log[-3:])}")
 
     def answers(self, *verb: str) -> Iterator[list[dict[str, Any]]]:
         """Runs `conclave VERB` again and again, and yields its output whenever all nodes have answered."""
@@ -109,5 +99,5 @@ class LocalCluster:
         return {node: answer["counters"] for node, answer in zip(NODES, next(self.answers("counters", "--all-zero")))}
 
     def resident_bytes(self, node: int) -> int:
-        status = Path(f"/proc/{self.processes[node].pid}/status").read_text()
+        status = Path(f"/proc/{self.pids[node]}/status").read_text()
         return int(re.findall(r"VmRSS:\s*(\d+)", status)[0]) * 1024

@@ -1,5 +1,6 @@
-"""Starts the programs that the benchmarks of the gateway need."""
+"""Starts the programs that the benchmarks in Python need."""
 import argparse
+import json
 import socket
 import subprocess
 import sys
@@ -16,6 +17,10 @@ def output(*command: object) -> str:
     if done.returncode != 0 or "Error distribution" in done.stdout:
         raise Failure(f"{' '.join(done.args)} has failed: {(done.stderr + done.stdout)[-500:]}")
     return done.stdout
+
+
+def load(build: Path, driver: str, endpoints: str, *arguments: object) -> Any:
+    return json.loads(output(build / "bench/load", "-d", driver, "-e", endpoints, "-w", "json", *arguments))
 
 
 @contextmanager
@@ -37,10 +42,18 @@ def free_address() -> str:
 @contextmanager
 def new_cluster(options: argparse.Namespace, limits: dict[str, int]) -> Iterator[LocalCluster]:
     with closing(LocalCluster(options.build, options.only, limits)) as cluster:
-        for node in NODES:
-            cluster.start(node)
+        cluster.start(*NODES)
         cluster.settled_leader()
         yield cluster
+
+
+@contextmanager
+def new_gateway(cluster: LocalCluster, *listen: str) -> Iterator[str]:
+    """`listen` has the options that come before its address. It does not wait until the gateway serves."""
+    address = free_address()
+    program = cluster.build / "gateway/program/conclave-gateway"
+    with running(program, "--endpoints", cluster.endpoints, *listen, address, stderr=subprocess.DEVNULL):
+        yield address
 
 
 def cpu_ticks() -> list[int]:

@@ -5,9 +5,9 @@ beside_redis() {
     take_options "--rounds= --seconds= --build=" "$@"
     command -v redis-benchmark > /dev/null && pkg-config --exists hiredis ||
         die "Redis or its C library is missing: run ./scripts/setup --group peers"
-    [ -n "${OPTION[--build]:-}" ] || release_build
-    "${OPTION[--build]:-build-release}/bench/load" --drivers | grep '^redis' > /dev/null ||
-        die "${OPTION[--build]:-build-release} was configured before hiredis was installed: remove it, and try again"
+    release_build
+    "$BIN/bench/load" --drivers | grep '^redis' > /dev/null ||
+        die "$BIN was configured before hiredis was installed: remove it, and try again"
     trap peer_stop EXIT
     peer_start redis disk
     say "Redis $(peer_settings redis disk); Conclave: 3 nodes, defaults"

@@ -2,22 +2,17 @@
 Native clients use a second cluster, which has no gateway. Idle nodes poll for a while, so those that are not
 measured are frozen."""
 import argparse
-import json
 import subprocess
 import time
-from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from statistics import median
 from typing import Any
 
-from etcd_report import print_rows, ratio
 from local_cluster import PATIENCE_S, Failure, LocalCluster
-from programs import free_address, measuring, new_cluster, output, running
-from tables import table
-
-Figures = dict[tuple[str, str], list[float]]  # for each row and system, one in each round
+from programs import measuring, new_cluster, new_gateway, output, running
+from side_by_side import Figures, SideBySide, print_rows, print_targets, ratio
 
 SYSTEMS = ("redis", "gateway", "native")
 LOCK = ("-r", "2000000000", "SET", "lock:__rand_int__", "owner", "NX", "PX", "200")
@@ -50,39 +45,22 @@ def wait_until_serving(address: str) -> None:
     raise Failure(f"the gateway did not answer within {PATIENCE_S} s")
 
 
-@contextmanager
-def new_gateway(cluster: LocalCluster) -> Iterator[str]:
-    address = free_address()
-    program = cluster.build / "gateway/program/conclave-gateway"
-    options = "--endpoints", cluster.endpoints, "--listen", "off", "--redis-listen", address
-    with running(program, *options, stderr=subprocess.DEVNULL):
-        wait_until_serving(address)
-        yield address
-
-
-class Measurements:
+class Measurements(SideBySide):
     def __init__(self, options: argparse.Namespace, addresses: dict[str, str], **clusters: LocalCluster) -> None:
-        self.options, self.addresses, self.clusters = options, addresses, clusters
-        self.figures: Figures = defaultdict(list)
-        self.totals: dict[tuple[str, str], int] = {}
+        super().__init__(options, addresses)
+        self.clusters = clusters
 
     def rate(self, row: str, system: str) -> float:
-        """The tool takes a number of requests, so a first run finds out how many fit into the time."""
-
         def run(total: int) -> float:
             text = output(
                 "redis-benchmark", *address_options(self.addresses[system]), "--csv", "-n", total, *RATES[row]
             )
             return float(text.splitlines()[-1].split('","')[1])
 
-        if (row, system) not in self.totals:
-            self.totals[row, system] = max(1000, int(run(WARM_UP_REQUESTS) * self.options.seconds))
-        return run(self.totals[row, system])
+        return self.timed(row, system, run, WARM_UP_REQUESTS, least=1000)
 
-    def load(self, system: str, *arguments: object) -> Any:
-        driver = "-d", "conclave" if system == "native" else "redis", "-e", self.addresses[system]
-        times = "--warm", 0.2, "--seconds", self.options.seconds
-        return json.loads(output(self.options.build / "bench/load", *driver, "-w", "json", *times, *arguments))
+    def locks(self, system: str, *arguments: object) -> Any:
+        return self.load("conclave" if system == "native" else "redis", system, *arguments)
 
     @contextmanager
     def awake(self, system: str) -> Iterator[None]:
@@ -97,34 +75,26 @@ class Measurements:
     def beside_endless_script(self, row: str, system: str) -> float:
         script = "redis-cli", *address_options(self.addresses[system]), "-r", "10000", "EVAL", "while 1 do end", "0"
         with running(*script, stdout=subprocess.DEVNULL):
-            return float(self.load(system, "--connections", 1)["first"]["max_us"])
+            return float(self.locks(system, "--connections", 1)["first"]["max_us"])
 
-    def take_round(self, number: int) -> None:
-        def take(row: str, measure: Callable[[str, str], float], *systems: str) -> None:
-            for system in systems[:: -1 if number % 2 else 1]:
-                with self.awake(system):
-                    self.figures[row, system].append(measure(row, system))
-
-        take("one lock", lambda _, system: self.load(system, "--connections", 1)["first"]["p50_us"], *SYSTEMS)
-        take("lock and unlock", lambda _, system: self.load(system, "-c", 256)["achieved"], *SYSTEMS)
-        take("delay", self.beside_endless_script, "gateway")
+    def take_round(self) -> None:
+        self.take("one lock", lambda _, system: self.locks(system, "--connections", 1)["first"]["p50_us"], *SYSTEMS)
+        self.take("lock and unlock", lambda _, system: self.locks(system, "-c", 256)["achieved"], *SYSTEMS)
+        self.take("delay", self.beside_endless_script, "gateway")
         for row in RATES:
-            take(row, self.rate, "redis", "gateway")
+            self.take(row, self.rate, "redis", "gateway")
 
 
 def compare(options: argparse.Namespace) -> Figures:
     with ExitStack() as stack:
         served, native = (stack.enter_context(new_cluster(options, {"keys": 200_000})) for _ in range(2))
-        gateway = stack.enter_context(new_gateway(served))
+        gateway = stack.enter_context(new_gateway(served, "--listen", "off", "--redis-listen"))
+        wait_until_serving(gateway)
         addresses = {"redis": options.redis, "gateway": gateway, "native": native.endpoints}
-        measurements = Measurements(options, addresses, gateway=served, native=native)
         for cluster in served, native:
             with cluster.running():
                 cluster.check_alive()
-        for number in range(options.rounds):
-            print(f"  round {number + 1} of {options.rounds}", flush=True)
-            measurements.take_round(number)
-        return measurements.figures
+        return Measurements(options, addresses, gateway=served, native=native).take_all()
 
 
 def report(figures: Figures) -> None:
@@ -138,10 +108,7 @@ def report(figures: Figures) -> None:
         (f"one lock: at most {TARGET_US} us above native", f"{extra:.0f} us", extra <= TARGET_US),
         ("SET NX PX: at least the rate of Redis", f"{times:.2f} times", times >= 1),
     )
-    print()
-    table(
-        [["target", "measured", ""], *([what, how, "met" if met else "MISSED"] for what, how, met in targets)], left=3
-    )
+    print_targets(targets)
 
 
 def main() -> None:

@@ -62,9 +62,7 @@ return_run() { # BUILD-OF-NODES
     [ -z "${OPTION[--remove]:-}" ] || CLUSTER_NODES=4
     release_cluster udp disk
     cluster_secure "$1"
-    # shellcheck disable=SC2046 # one argument for each node
-    BIN=$1 cluster_start $(seq "$CLUSTER_NODES")
-    cluster_wait_settled
+    BIN=$1 start_nodes
     ENDPOINTS=$(cut -d, -f1-3 <<< "$ENDPOINTS")
     conclave member lead 1 > /dev/null
     say "nodes of $1"

@@ -7,30 +7,14 @@
 
 # sealed_row WORDS FORMAT: reads pairs of figures, the open one first.
 sealed_row() {
-    jq -rs 'def at(share): sort | (.[(length - 1) * share | floor] + .[(length - 1) * share | ceil]) / 2;
-        select(length > 0) |
+    statistics 'select(length > 0) |
         [(map(.[0]), map(.[1]), map(.[1] - .[0]) | at(0.5)), (map(.[1] / .[0]) | at(0.5), at(0.25), at(0.75))] | @tsv' |
         awk -v words="$1" -v f="$2" \
             '{printf "  %-42s %9" f " %9" f " %+10" f " %6.2f %6.2f - %.2f\n", words, $1, $2, $3, $4, $5, $6}'
 }
 
-# sealed_lives FUNCTION: the function starts a cluster and prints one figure.
-sealed_lives() {
-    local round open sealed
-    for round in $(seq "${OPTION[--rounds]:-10}"); do
-        if ((round % 2)); then open=$("$@"); fi
-        sealed=$(CLUSTER_SEALED=1 "$@")
-        if ! ((round % 2)); then open=$("$@"); fi
-        echo "[$open, $sealed]"
-    done
-}
-
-sealed_cluster() { # PORT DURABILITY
-    release_cluster "$1" "$2" net_af_packet
-    cluster_start 1 2 3
-    cluster_wait_settled
-}
-middle() { sort -g | awk '{ all[NR] = $1 } END { print all[int((NR + 1) / 2)] }'; }
+# sealed_life FUNCTION 0|1: the function starts an open or a sealed cluster, and prints one figure.
+sealed_life() { CLUSTER_SEALED=${2#0} "$1"; }
 
 # From now on, clients may use only the names of the benchmarks.
 # shellcheck disable=SC2153 # cluster_init sets CLUSTER_DIR
@@ -66,7 +50,7 @@ sealed_side() {
     CLUSTER_KEY=$BASHPID
     # shellcheck disable=SC2034
     [ "$1" = udp ] || CLUSTER_LINKS=memif
-    sealed_cluster "$1" "$2" < /dev/null > /dev/null
+    running_cluster "$1" "$2" < /dev/null > /dev/null
     [[ -z $CLUSTER_SEALED || -n ${OPTION[--administrator]:-} ]] || sealed_take_role < /dev/null > /dev/null
     shift 3
     echo
@@ -135,13 +119,13 @@ sealed_failover() {
     FIGURES=$PWD/build-release/failover.jsonl
     : > "$FIGURES"
     failovers udp memory fast 9 7 2> /dev/null
-    jq .ms "$FIGURES" | middle
+    statistics 'map(.ms) | median' "$FIGURES"
 }
 
 # All nodes are killed and started again. The clients return when there is a leader. They need a whole CPU, so the
 # nodes sleep when they have no work.
 sealed_crowd() {
-    CLUSTER_IDLE=sleep CLUSTER_PIN=0 sealed_cluster udp disk
+    CLUSTER_IDLE=sleep CLUSTER_PIN=0 running_cluster udp disk
     crowd_start
     for _ in 1 2 3 4 5; do
         cluster_kill 1 2 3 2> /dev/null
@@ -150,7 +134,7 @@ sealed_crowd() {
         crowd_ask write
         echo "${CROWD_SAID[0]}" >> "$CLUSTER_DIR/crowd"
     done
-    middle < "$CLUSTER_DIR/crowd"
+    statistics median "$CLUSTER_DIR/crowd"
 }
 
 sealed() {
@@ -170,8 +154,9 @@ sealed() {
     done
     [[ $parts != *latency* || $(id -u) != 0 ]] || sealed_pairs dpdk memory .acquire.p50_us sealed_acquires |
         sealed_row "acquire over net_memif, p50 in us" .1f
-    [[ $parts != *failover* ]] || sealed_lives sealed_failover | sealed_row "failover with profile fast, ms" .1f
-    OPTION[--rounds]=1 # the handshakes take a minute
-    [[ $parts != *crowd* ]] || sealed_lives sealed_crowd |
+    [[ $parts != *failover* ]] || in_turns "${OPTION[--rounds]:-10}" sealed_life sealed_failover |
+        sealed_row "failover with profile fast, ms" .1f
+    # Only one round, because the handshakes take a minute.
+    [[ $parts != *crowd* ]] || in_turns 1 sealed_life sealed_crowd |
         sealed_row "${OPTION[--clients]:-10000} clients return after a restart, ms" .0f
 }

@@ -13,15 +13,13 @@ soak() {
     release_build
     SOAK=$PWD/build-release/soak.jsonl
     : > "$SOAK"
-    release_cluster udp "$durability" -
-    cluster_start 1 2 3
-    cluster_wait_settled
+    running_cluster udp "$durability"
     elections=$(soak_counter raft.elections_started) snapshots=$(soak_counter node.snapshots)
     say "$minutes minutes of full load, $clients clients, durability $durability; load and three nodes share $(nproc) cores"
     say "$(printf '%6s %10s %10s %10s %10s %10s %10s' minute pairs/s 'p50 us' 'p99 us' 'p99.9 us' elections snapshots)"
     started=$SECONDS
     while [ $((SECONDS - started)) -lt $((minutes * 60)) ]; do
-        "$BIN/bench/load" -d conclave -e "$ENDPOINTS" -c $clients --warm 0.2 -t $seconds -w json > "$SOAK.last"
+        cluster_load -c $clients --warm 0.2 -t $seconds > "$SOAK.last"
         jq -c --argjson second $((SECONDS - started)) --argjson elections $(($(soak_counter raft.elections_started) - elections)) \
             --argjson snapshots $(($(soak_counter node.snapshots) - snapshots)) \
             '{second: $second, elections: $elections, snapshots: $snapshots} + .' "$SOAK.last" | tee -a "$SOAK" |
@@ -33,8 +31,7 @@ soak() {
 
 soak_summary() { # SECONDS of one measurement
     headline "First and second half, medians of measurements of $1 s"
-    jq -rs 'def median: sort | .[length / 2 | floor];
-        def row(name): [name, ([.[].achieved] | median | round), ([.[].operation.p50_us] | median | round),
+    statistics 'def row(name): [name, ([.[].achieved] | median | round), ([.[].operation.p50_us] | median | round),
             ([.[].operation.p99_us] | median | round), ([.[].operation.p999_us] | median | round),
             ([.[].operation.p999_us] | max | round)] | @tsv;
         (length / 2 | floor) as $half | (.[:$half] | row("first")), (.[$half:] | row("second"))' "$SOAK" |

@@ -15,7 +15,7 @@ from statistics import median
 from typing import Any
 
 from local_cluster import Failure, LocalCluster
-from programs import measuring, new_cluster, output
+from programs import load, measuring, new_cluster, output
 from tables import markdown
 from tail_neighbours import ALONE, NEIGHBOURS, beside, take_snapshot
 
@@ -32,10 +32,9 @@ class Point:
     floor: dict[str, float]
 
 
-def load(cluster: LocalCluster, seconds: float, *arguments: object) -> dict[str, Any]:
-    result: dict[str, Any] = json.loads(output(
-        cluster.build / "bench/load", "-d", "conclave", "-e", cluster.endpoints, "-c", IN_FLIGHT, "-w", "json",
-        "--warm", WARM_S, "--seconds", seconds, *arguments))
+def acquire_locks(cluster: LocalCluster, seconds: float, *arguments: object) -> Any:
+    times = "--warm", WARM_S, "--seconds", seconds
+    result = load(cluster.build, "conclave", cluster.endpoints, "-c", IN_FLIGHT, *times, *arguments)
     if result["failed"]:
         raise Failure(f"{result['failed']} operations have failed")
     return result
@@ -46,11 +45,11 @@ def write_keys(cluster: LocalCluster, count: int) -> None:
 
 
 def measure_point(cluster: LocalCluster, options: argparse.Namespace, neighbour: str, rate: float) -> Point:
-    file = [Path(cluster.folder.name) / "floor"] if options.only == "disk" else []
+    file = [cluster.folder / "floor"] if options.only == "disk" else []
     if NEIGHBOURS[neighbour] is take_snapshot:
         write_keys(cluster, CHANGED_KEYS)
     with ThreadPoolExecutor() as pool:
-        clients = pool.submit(load, cluster, options.seconds, "--rate", rate)
+        clients = pool.submit(acquire_locks, cluster, options.seconds, "--rate", rate)
         time.sleep(WARM_S)
         with beside(NEIGHBOURS[neighbour], cluster):
             floor = output(cluster.build / "bench/floor_tail", options.seconds, *file)
@@ -78,7 +77,7 @@ def measure_rows(options: argparse.Namespace) -> list[list[str]]:
     points: dict[tuple[int, str], list[Point]] = defaultdict(list)
     with new_cluster(options, {"keys": KEYS + 1000, "pieces": KEYS + 1000}) as cluster:
         write_keys(cluster, KEYS)
-        highest = median(load(cluster, 0.5)["achieved"] for _ in range(3))
+        highest = median(acquire_locks(cluster, 0.5)["achieved"] for _ in range(3))
         for number in range(options.rounds):
             print(f"  {options.only}: round {number + 1} of {options.rounds}", flush=True)
             for percent, neighbour in list(product(PERCENTS, NEIGHBOURS))[:: -1 if number % 2 else 1]:

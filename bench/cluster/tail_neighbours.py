@@ -3,7 +3,6 @@ import subprocess
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from pathlib import Path
 from threading import Event
 
 from local_cluster import Failure, LocalCluster
@@ -16,7 +15,7 @@ Neighbour = Callable[[LocalCluster, Event], None]
 
 def run(cluster: LocalCluster, stop: Event, program: str, *arguments: str, last_words: str | None = None) -> None:
     """Runs a program until it ends, or logs its last words."""
-    log = Path(cluster.folder.name) / "neighbour.log"
+    log = cluster.folder / "neighbour.log"
     command = [str(cluster.build / program), *arguments]
     with log.open("w") as errors, subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=errors) as process:
         while not stop.wait(LOOK_S) and process.poll() is None:

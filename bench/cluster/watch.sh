@@ -24,12 +24,8 @@ watch_nodes() { # TITLE PROGRAM LEADER ENDPOINTS PROCESS...
 }
 
 watch_conclave() ( # DURABILITY IDLE
-    CLUSTER_IDLE=$2
-    . scripts/cluster.sh
-    trap cluster_remove EXIT
-    cluster_init udp "$1"
-    cluster_start 1 2 3
-    cluster_wait_settled
+    CLUSTER_IDLE=$2 CLUSTER_PIN=${CLUSTER_PIN:-0}
+    running_cluster udp "$1"
     watch_nodes "$1: conclave, idle $2" watch_conclave "$(cut -d, -f"$(cluster_leader)" <<< "$ENDPOINTS")" \
         "$ENDPOINTS" "${CLUSTER_PID[@]}"
 )
@@ -44,8 +40,7 @@ watch_etcd() ( # DURABILITY
 watch() {
     take_options "--rounds= --only= --build=" "$@"
     local rounds=${OPTION[--rounds]:-3} round durability etcd=''
-    BIN=$(realpath "${OPTION[--build]:-build-release}")
-    [ -n "${OPTION[--build]:-}" ] || compare_prepare
+    if [ -n "${OPTION[--build]:-}" ]; then release_build; else compare_prepare; fi
     if [ -x "$BIN/bench/watch_etcd" ] && [ -x "$PEERS_BUILD/etcd" ]; then etcd=$(peer_settings etcd disk); fi
     say "etcd ${etcd:-is left out: it or its client is not built}"
     WATCH_LINES=$BIN/watch.jsonl

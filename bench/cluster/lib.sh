@@ -1,0 +1,50 @@
+# What the benchmarks share; sourced by scripts/bench. All their clusters come from scripts/cluster.sh.
+# shellcheck shell=bash disable=SC2034 # the other files use the variables
+
+# Sets BIN to the directory of --build, or else to an optimized build. That has link-time optimization, because a
+# request passes through many small functions in many files.
+release_build() {
+    [ -n "${OPTION[--build]:-}" ] || build build-release --buildtype=release -Db_lto=true -Dtests=false
+    BIN=$(realpath -e "${OPTION[--build]:-build-release}")
+}
+
+# Prepares a cluster of that build. It is removed when the calling shell ends.
+release_cluster() { # PORT DURABILITY [DRIVER]
+    CLUSTER_PIN=${CLUSTER_PIN:-1}
+    [ -z "${OPTION[--split]:-}" ] || CLUSTER_PIN='split'
+    . scripts/cluster.sh
+    trap cluster_remove EXIT
+    cluster_init "$@"
+}
+
+start_nodes() {
+    # shellcheck disable=SC2046 # one argument for each node
+    cluster_start $(seq "$CLUSTER_NODES")
+    cluster_wait_settled
+}
+
+running_cluster() { # PORT DURABILITY [DRIVER]
+    release_cluster "$@"
+    start_nodes
+}
+
+# Runs the load generator with the cluster, and prints its JSON.
+cluster_load() { "$BIN/bench/load" -d conclave -e "$ENDPOINTS" -w json "$@"; }
+
+commas() { (IFS=,; echo "$*"); }
+
+# in_turns ROUNDS COMMAND...: in each round, runs the command with a last argument of 0 and of 1, and prints the two
+# figures as a list. The two sides take turns at going first.
+in_turns() {
+    local round side figures
+    for round in $(seq "$1"); do
+        for side in $((round % 2)) $((1 - round % 2)); do figures[side]=$("${@:2}" "$side"); done
+        echo "[${figures[0]}, ${figures[1]}]"
+    done
+}
+
+# statistics FILTER [FILE]: jq on the list of all lines, with the functions `median` and `at(SHARE)` for other quantiles.
+statistics() {
+    jq -rs 'def at(share): sort | (.[(length - 1) * share | floor] + .[(length - 1) * share | ceil]) / 2;
+        def median: at(0.5); '"$1" "${@:2}"
+}
