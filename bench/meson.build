@@ -50,8 +50,8 @@ if not get_option('bench')
   subdir_done()
 endif
 
-pingpong = executable('pingpong', 'floor/pingpong.c', dependencies: [port_udp_dep, port_dpdk_dep])
-floor_disk = executable('floor_disk', 'floor/floor_disk.c', dependencies: threads)
+pingpong = executable('pingpong', 'floor/pingpong.c', 'load/histogram.c', dependencies: [port_udp_dep, port_dpdk_dep])
+floor_disk = executable('floor_disk', 'floor/floor_disk.c', 'load/histogram.c', dependencies: [wire_dep, threads])
 executable('floor_tail', 'floor/floor_tail.c', 'load/histogram.c', dependencies: [wire_dep, threads])
 
 foreach name : ['pairs', 'failover']

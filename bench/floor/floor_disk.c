@@ -8,17 +8,18 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <getopt.h>
-#include <inttypes.h>
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/vfs.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <linux/magic.h>
+
+#include "clocks.h"
+#include "load/histogram.h"
 
 #define BLOCK      4096u
 #define WRITERS    3u
@@ -32,19 +33,13 @@ struct writer {
     int fd;
     int error; // errno of the write that failed
     uint8_t *block;
-    uint64_t *times_ns;
+    struct histogram times;
     uint32_t writes;
 };
 
 struct figures {
     double p50_us, p99_us, p999_us, max_us, per_second;
 };
-
-static uint64_t clock_ns(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000ull + (uint64_t)now.tv_nsec;
-}
 
 // ---------------------------------------------------------------- the file
 
@@ -86,11 +81,8 @@ static bool open_file(struct writer *w, const char *directory) {
 static bool prepare(struct writer *w, const char *directory, uint32_t writes) {
     w->writes = writes;
     w->block = aligned_alloc(BLOCK, BLOCK);
-    w->times_ns = calloc(writes, sizeof *w->times_ns);
-    if (w->block == NULL || w->times_ns == NULL) return complain(directory, "no memory");
+    if (w->block == NULL) return complain(directory, "no memory");
     memset(w->block, 0x5a, BLOCK);
-    memset(w->times_ns, 0xff,
-           writes * sizeof *w->times_ns); // so that there are no page faults while measuring
     if (!open_file(w, directory)) return false;
     static _Alignas(BLOCK) uint8_t chunk[1u << 20];
     for (uint32_t at = 0; at < FILE_BYTES; at += sizeof chunk)
@@ -102,7 +94,6 @@ static bool prepare(struct writer *w, const char *directory, uint32_t writes) {
 static void discard(struct writer *w) {
     if (w->fd >= 0) close(w->fd);
     free(w->block);
-    free(w->times_ns);
 }
 
 // ---------------------------------------------------------------- measuring
@@ -112,9 +103,9 @@ static void *overwrite(void *context) {
     pthread_barrier_wait(w->start);
     for (uint32_t i = 0; i < w->writes; i++) {
         memcpy(w->block, &i, sizeof i);
-        uint64_t begun_ns = clock_ns();
+        uint64_t begun_ns = clock_read_ns(CLOCK_MONOTONIC);
         ssize_t put = pwrite(w->fd, w->block, BLOCK, (off_t)(i % (FILE_BYTES / BLOCK) * BLOCK));
-        w->times_ns[i] = clock_ns() - begun_ns;
+        histogram_add(&w->times, clock_read_ns(CLOCK_MONOTONIC) - begun_ns);
         if (put == BLOCK) continue;
         w->error = put < 0 ? errno : ENOSPC;
         break;
@@ -122,33 +113,14 @@ static void *overwrite(void *context) {
     return NULL;
 }
 
-static int by_value(const void *a, const void *b) {
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
-// Nearest rank: the smallest time that is not exceeded by at least `share` per mille of all times.
-static double percentile_us(const uint64_t *sorted, uint64_t count, uint64_t per_mille) {
-    uint64_t rank = (count * per_mille + 999) / 1000;
-    return (double)sorted[rank > 0 ? rank - 1 : 0] / 1e3;
-}
-
-static bool summarize(const struct writer *writers, uint32_t count, uint64_t took_ns,
-                      struct figures *out) {
-    uint32_t each = writers[0].writes;
-    uint64_t total = (uint64_t)count * each;
-    uint64_t *all = malloc(total * sizeof *all);
-    if (all == NULL) return false;
-    for (uint32_t i = 0; i < count; i++)
-        memcpy(all + (uint64_t)i * each, writers[i].times_ns, each * sizeof *all);
-    qsort(all, total, sizeof *all, by_value);
-    *out = (struct figures){.p50_us = percentile_us(all, total, 500),
-                            .p99_us = percentile_us(all, total, 990),
-                            .p999_us = percentile_us(all, total, 999),
-                            .max_us = percentile_us(all, total, 1000),
-                            .per_second = (double)total / ((double)took_ns / 1e9)};
-    free(all);
-    return true;
+static struct figures summarize(const struct writer *writers, uint32_t count, uint64_t took_ns) {
+    struct histogram all = {0};
+    for (uint32_t i = 0; i < count; i++) histogram_merge(&all, &writers[i].times);
+    return (struct figures){.p50_us = histogram_us(&all, 500000),
+                            .p99_us = histogram_us(&all, 990000),
+                            .p999_us = histogram_us(&all, 999000),
+                            .max_us = histogram_us(&all, 1000000),
+                            .per_second = (double)all.count / ((double)took_ns / 1e9)};
 }
 
 // Runs `count` writers at once. Returns false after printing an error.
@@ -169,15 +141,15 @@ static bool measure_writers(const char *directory, uint32_t count, uint32_t writ
             exit(1);
         }
         pthread_barrier_wait(&start);
-        uint64_t begun_ns = clock_ns();
+        uint64_t begun_ns = clock_read_ns(CLOCK_MONOTONIC);
         for (uint32_t i = 0; i < count; i++) pthread_join(writers[i].thread, NULL);
-        uint64_t took_ns = clock_ns() - begun_ns;
+        uint64_t took_ns = clock_read_ns(CLOCK_MONOTONIC) - begun_ns;
         pthread_barrier_destroy(&start);
         for (uint32_t i = 0; i < count && good; i++) {
             errno = writers[i].error;
             good = errno == 0 || complain(directory, "a write failed");
         }
-        good = good && summarize(writers, count, took_ns, out);
+        *out = summarize(writers, count, took_ns);
     }
     for (uint32_t i = 0; i < count; i++) discard(&writers[i]);
     return good;

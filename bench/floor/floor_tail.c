@@ -12,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base.h"
+#include "clocks.h"
 #include "load/histogram.h"
 
 #define GAP_NS      (2 * MS_NS) // more often would disturb the programs that it runs beside
@@ -24,9 +24,7 @@ struct server {
 };
 
 static uint64_t clock_ns(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec;
+    return clock_read_ns(CLOCK_MONOTONIC);
 }
 
 static void connect_pair(int sockets[2]) {
@@ -88,7 +86,7 @@ int main(int argc, char **argv) {
     ask(sockets[0]); // the first write allocates the block
     measure(sockets[0], (uint64_t)(seconds * 1e9), &times);
     printf("{\"p50_us\": %.1f, \"p99_us\": %.1f, \"p999_us\": %.1f}\n",
-           (double)histogram_at(&times, 500000) / 1e3, (double)histogram_at(&times, 990000) / 1e3,
-           (double)histogram_at(&times, 999000) / 1e3);
+           histogram_us(&times, 500000), histogram_us(&times, 990000),
+           histogram_us(&times, 999000));
     return 0;
 }

@@ -21,6 +21,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "load/histogram.h"
 #include "port/port.h"
 #include "yielding.h"
 
@@ -54,9 +55,7 @@ static void stop(int signal_number) {
 }
 
 static uint64_t clock_ns(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000ull + (uint64_t)now.tv_nsec;
+    return clock_read_ns(CLOCK_MONOTONIC);
 }
 
 // ---------------------------------------------------------------- arguments
@@ -229,26 +228,13 @@ static uint64_t round_trip(struct port *port, const struct arguments *arguments,
     }
 }
 
-static int compare_ns(const void *a, const void *b) {
-    uint64_t x = *(const uint64_t *)a;
-    uint64_t y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
-static double percentile_us(const uint64_t *sorted, unsigned long n, double part) {
-    unsigned long i = (unsigned long)(part * (double)n);
-    return (double)sorted[i < n ? i : n - 1] / 1000.0;
-}
-
-static void print_result(const struct arguments *arguments, uint64_t *times, unsigned long n,
+static void print_result(const struct arguments *arguments, const struct histogram *times,
                          unsigned long lost) {
     const char *kind = arguments->dpdk ? "dpdk" : "udp";
     const char *device = arguments->device ? arguments->device : "";
-    qsort(times, n, sizeof *times, compare_ns);
-    double p50 = percentile_us(times, n, 0.5);
-    double p99 = percentile_us(times, n, 0.99);
-    double p999 = percentile_us(times, n, 0.999);
-    double max = percentile_us(times, n, 1.0);
+    unsigned long n = times->count;
+    double p50 = histogram_us(times, 500000), p99 = histogram_us(times, 990000);
+    double p999 = histogram_us(times, 999000), max = histogram_us(times, 1000000);
     if (arguments->json) {
         printf("{\"bench\":\"pingpong\",\"port\":\"%s\",\"device\":\"%s\",\"bytes\":%lu,"
                "\"rounds\":%lu,\"lost\":%lu,\"p50_us\":%.2f,\"p99_us\":%.2f,\"p999_us\":%.2f,"
@@ -262,36 +248,29 @@ static void print_result(const struct arguments *arguments, uint64_t *times, uns
 }
 
 static int measure_rounds(struct port *port, const struct arguments *arguments) {
-    uint64_t *times = malloc(arguments->rounds * sizeof *times);
-    if (times == NULL) {
-        fprintf(stderr, "pingpong: no memory for %lu samples: ask for fewer\n", arguments->rounds);
-        return 1;
-    }
+    static struct histogram times;
     uint64_t sequence = clock_ns(); // so that late replies to an earlier run do not match
     uint64_t last_ns = clock_ns();
-    unsigned long taken = 0;
     unsigned long lost = 0;
     unsigned long warm =
         0; // these rounds do not count: they include ARP, page faults and a rising CPU frequency
-    while (!stopped && taken < arguments->rounds) {
+    while (!stopped && times.count < arguments->rounds) {
         uint64_t time_ns = round_trip(port, arguments, sequence++);
         if (time_ns != 0) {
             last_ns = clock_ns();
-            if (warm++ >= WARM_ROUNDS) times[taken++] = time_ns;
+            if (warm++ >= WARM_ROUNDS) histogram_add(&times, time_ns);
         } else if (clock_ns() - last_ns > GIVE_UP_NS) {
             break;
         } else if (warm >= WARM_ROUNDS) {
             lost++;
         }
     }
-    if (taken == 0) {
+    if (times.count == 0) {
         fprintf(stderr, "pingpong: no answer in 5 s: does the server run, at that address?\n");
-        free(times);
         return 1;
     }
-    print_result(arguments, times, taken, lost);
-    free(times);
-    return taken == arguments->rounds ? 0 : 1;
+    print_result(arguments, &times, lost);
+    return times.count == arguments->rounds ? 0 : 1;
 }
 
 int main(int argc, char **argv) {
