@@ -1,5 +1,5 @@
-# conclave-bench, which is installed, and the benchmarks that only scripts/bench runs: disk and network alone, a client
-# with one request at a time, and micro benchmarks.
+# conclave-bench, which is installed, and the benchmarks that only scripts/bench runs: disk and network alone, further
+# workloads, and micro benchmarks.
 libm = cc.find_library('m')
 
 # The load generator. A driver for another system is built only if the client library of that system is
@@ -58,16 +58,17 @@ foreach name : ['pairs', 'failover']
   set_variable(name, executable(name, 'workloads' / name + '.c', 'workloads/locker.c', link_with: load_lib,
     dependencies: load_deps))
 endforeach
-growth_client = executable('growth_client', 'workloads/growth/main.c', 'workloads/growth/run.c', 'workloads/growth/kinds.c',
-  dependencies: client_dep)
-executable('crowd', 'workloads/crowd.c', dependencies: client_dep)
-executable('large', 'workloads/large.c', dependencies: client_dep)
-executable('snapshot', 'workloads/snapshot.c', dependencies: client_dep)
-executable('kept', 'workloads/kept.c', include_directories: inc_wire, dependencies: client_dep)
-executable('watch_conclave', 'workloads/watch/main.c', 'workloads/watch/conclave.c', dependencies: client_dep)
+workload_deps = [client_dep, declare_dependency(include_directories: inc_wire)]
+foreach name : ['crowd', 'kept', 'large', 'snapshot']
+  executable(name, 'workloads' / name + '.c', dependencies: workload_deps)
+endforeach
+growth_client = executable('growth_client', 'workloads/growth/main.c', 'workloads/growth/run.c',
+  'workloads/growth/kinds.c', dependencies: workload_deps)
+executable('watch_conclave', 'workloads/watch/main.c', 'workloads/watch/conclave.c', dependencies: workload_deps)
 
 if 'etcd' in load_drivers
-  executable('watch_etcd', 'workloads/watch/main.c', 'workloads/watch/etcd.c', link_with: load_lib, dependencies: load_deps)
+  executable('watch_etcd', 'workloads/watch/main.c', 'workloads/watch/etcd.c', link_with: load_lib,
+    dependencies: load_deps)
 endif
 
 # Google Benchmark needs C++. Only harness.cc is written in it.

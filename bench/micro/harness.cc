@@ -7,6 +7,7 @@
 #include "harness.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -66,28 +67,17 @@ void run(benchmark::State &state, const struct bench *bench, uint64_t argument) 
                                                  items_of(bench, argument)));
 }
 
-std::string time_words(double ns) {
-    static const char *const units[] = {"ns", "us", "ms", "s "};
+// Three digits, and the first of four units that has room for the value.
+std::string scaled(double value, const std::array<const char *, 4> &units) {
     unsigned unit = 0;
-    while (ns >= 1000 && unit < 3) {
-        ns /= 1000;
-        unit++;
-    }
+    for (; value >= 1000 && unit + 1 < units.size(); unit++) value /= 1000;
     char text[32];
-    snprintf(text, sizeof text, "%.*f %s", ns < 10 ? 2 : ns < 100 ? 1 : 0, ns, units[unit]);
+    snprintf(text, sizeof text, "%.*f %s", value < 10 ? 2 : value < 100 ? 1 : 0, value, units[unit]);
     return text;
 }
 
-std::string rate_words(double rate) {
-    static const char *const units[] = {" ", "k", "M", "G"};
-    unsigned unit = 0;
-    while (rate >= 1000 && unit < 3) {
-        rate /= 1000;
-        unit++;
-    }
-    char text[32];
-    snprintf(text, sizeof text, "%.*f %s", rate < 10 ? 2 : rate < 100 ? 1 : 0, rate, units[unit]);
-    return text;
+std::string time_words(double ns) {
+    return scaled(ns, {"ns", "us", "ms", "s "});
 }
 
 class Table : public benchmark::BenchmarkReporter {
@@ -118,7 +108,7 @@ class Table : public benchmark::BenchmarkReporter {
         double median = seconds[seconds.size() / 2];
         double spread = (seconds.back() - seconds.front()) / median * 100;
         printf("%-*s %12s %12s", width_, name.c_str(), time_words(median * 1e9).c_str(),
-               rate_words(1 / median).c_str());
+               scaled(1 / median, {" ", "k", "M", "G"}).c_str());
         if (seconds.size() > 1)
             printf(" %12s %8.0f %%\n", time_words(seconds.front() * 1e9).c_str(), spread);
         else

@@ -9,14 +9,14 @@
 //   keep SECONDS  The clients renew their leases for so long. The answer is the number of lost leases.
 //   handshakes    The answer is the number of handshakes that the endpoints have counted since their start. The
 //                 first client asks them, so this needs no further handshake.
-#include <conclave.h>
 #include <conclave/keys.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/resource.h>
-#include <time.h>
+
+#include "workload.h"
 
 #define PATIENCE_MS    300000u
 #define LEASES_AT_ONCE 16u
@@ -29,19 +29,11 @@ static unsigned count, open_operations, lost_leases;
 static int poller;
 
 static double now_ms(clockid_t clock) {
-    struct timespec now;
-    clock_gettime(clock, &now);
-    return (double)now.tv_sec * 1e3 + (double)now.tv_nsec / 1e6;
-}
-
-static void require(bool holds, const char *otherwise) {
-    if (holds) return;
-    fprintf(stderr, "crowd: %s\n", otherwise);
-    exit(1);
+    return (double)clock_read_ns(clock) / 1e6;
 }
 
 static void on_done(void *context, const struct conclave_result *result) {
-    require(result->status == CONCLAVE_OK, conclave_status_name(result->status));
+    workload_require(result->status, "a client");
     open_operations--;
 }
 
@@ -50,7 +42,7 @@ static void on_lost(void *context, uint64_t lease, enum conclave_status reason) 
 }
 
 static void note_start(enum conclave_status status) {
-    require(status == CONCLAVE_OK, conclave_status_name(status));
+    workload_require(status, "a client");
     open_operations++;
 }
 
@@ -104,12 +96,11 @@ static uint64_t handshakes_of(uint32_t endpoint) {
         enum conclave_status status =
             conclave_node_counters(handles[0], endpoint, skip, counters,
                                    sizeof counters / sizeof *counters, &listed, &all);
-        require(status == CONCLAVE_OK, conclave_status_name(status));
+        workload_require(status, "counters");
         for (uint32_t i = 0; i < listed; i++)
             if (strcmp(counters[i].name, "security.handshakes") == 0) return counters[i].value;
     }
-    require(false, "a node has no counter security.handshakes");
-    return 0;
+    errx(1, "a node has no counter security.handshakes");
 }
 
 static void count_handshakes(void) {
@@ -121,11 +112,10 @@ static void count_handshakes(void) {
 static void open_all(const char *endpoints) {
     const struct conclave_options options = {.endpoints = endpoints, .timeout_ms = PATIENCE_MS};
     for (unsigned i = 0; i < count; i++) {
-        char error[CONCLAVE_ERROR_BYTES];
-        require(conclave_open(&options, &handles[i], error) == CONCLAVE_OK, error);
+        handles[i] = workload_open(options);
         struct epoll_event event = {EPOLLIN, {.ptr = handles[i]}};
-        require(epoll_ctl(poller, EPOLL_CTL_ADD, conclave_fd(handles[i]), &event) == 0,
-                "cannot poll");
+        if (epoll_ctl(poller, EPOLL_CTL_ADD, conclave_fd(handles[i]), &event) != 0)
+            err(1, "cannot poll");
     }
 }
 
@@ -138,7 +128,7 @@ int main(int argc, char **argv) {
     setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
     handles = calloc(count, sizeof(conclave_t *));
     poller = epoll_create1(0);
-    require(handles != NULL && poller >= 0, "not enough memory");
+    if (handles == NULL || poller < 0) errx(1, "not enough memory");
     open_all(argv[1]);
     setvbuf(stdout, NULL, _IOLBF, 0);
     for (unsigned number; fgets(line, sizeof line, stdin) != NULL;) {
@@ -151,7 +141,7 @@ int main(int argc, char **argv) {
         else if (strcmp(line, "handshakes\n") == 0)
             count_handshakes();
         else
-            require(false, "a line must be write, lease TTL_MS, keep SECONDS or handshakes");
+            errx(1, "a line must be write, lease TTL_MS, keep SECONDS or handshakes");
     }
     return 0;
 }

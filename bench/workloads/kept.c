@@ -1,11 +1,10 @@
 // For ./scripts/bench kept: one round of all its figures, as JSON in microseconds.
 //
 //     kept ENDPOINTS
-#include <conclave.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "clocks.h"
+#include "workload.h"
 
 #define LOCAL_PAIRS 1000000u
 #define SAMPLES     301u
@@ -18,31 +17,24 @@ struct party {
 static const struct conclave_lock_options waiting = {.wait_ms = 5000}, trying = {0},
                                           keeping = {.wait_ms = 5000, .keep_ms = 60000};
 
-static void must(enum conclave_status status) {
-    if (status == CONCLAVE_OK) return;
-    (void)fprintf(stderr, "kept: %s\n", conclave_status_sentence(status));
-    exit(1);
-}
-
 static struct party open_party(const char *endpoints, bool background) {
-    struct party party;
-    must(conclave_open(&(struct conclave_options){.endpoints = endpoints, .background = background},
-                       &party.handle, NULL));
-    must(conclave_lease_open(party.handle, &(struct conclave_lease_options){.ttl_ms = 10000},
-                             &party.lease));
+    struct party party = {
+        workload_open((struct conclave_options){.endpoints = endpoints, .background = background})};
+    workload_require(conclave_lease_open(party.handle, &(struct conclave_lease_options){.ttl_ms = 10000},
+                             &party.lease), "open");
     return party;
 }
 
 static void close_party(struct party party) {
-    must(conclave_lease_close(party.handle, party.lease));
+    workload_require(conclave_lease_close(party.handle, party.lease), "close");
     conclave_close(party.handle);
 }
 
 static double kept_pair_us(struct party party, const char *name) {
     uint64_t token, start_ns = node_clock_ns();
     for (uint32_t i = 0; i < LOCAL_PAIRS; i++) {
-        must(conclave_lock_acquire_with(party.handle, name, party.lease, &keeping, &token));
-        must(conclave_lock_release(party.handle, name, token));
+        workload_require(conclave_lock_acquire_with(party.handle, name, party.lease, &keeping, &token), "acquire");
+        workload_require(conclave_lock_release(party.handle, name, token), "release");
     }
     return (double)(node_clock_ns() - start_ns) / 1000 / LOCAL_PAIRS;
 }
@@ -54,8 +46,8 @@ static double acquire_us(struct party party, const struct conclave_lock_options 
         conclave_lock_acquire_with(party.handle, "kept/passed", party.lease, options, &token);
     double took_us = (double)(node_clock_ns() - start_ns) / 1000;
     if (status == CONCLAVE_WOULD_BLOCK) return took_us;
-    must(status);
-    must(conclave_lock_release(party.handle, "kept/passed", token));
+    workload_require(status, "acquire");
+    workload_require(conclave_lock_release(party.handle, "kept/passed", token), "release");
     return took_us;
 }
 

@@ -22,13 +22,13 @@ static struct name name_of(const struct object *object) {
 static void put(struct object *object, conclave_done_fn done) {
     static uint64_t value[2];
     for (size_t i = 0; i < 2; i++) value[i] = value[!i] * 6364136223846793005u + 1;
-    run_require(conclave_put_start(run_writer(), name_of(object).text, value, sizeof value, NULL,
+    workload_require(conclave_put_start(run_writer(), name_of(object).text, value, sizeof value, NULL,
                                    done, object),
                 "put");
 }
 
 static void on_put(void *object, const struct conclave_result *result) {
-    run_require(result->status, "put");
+    workload_require(result->status, "put");
     run_finish(object);
 }
 
@@ -40,23 +40,23 @@ static void key_write(struct object *object) {
 
 static void on_granted(void *context, const struct conclave_result *result) {
     struct object *object = context;
-    run_require(result->status, "grant");
+    workload_require(result->status, "grant");
     object->id = result->lease;
     run_finish(object);
 }
 
 static void lease_create(struct object *object) {
-    run_require(conclave_lease_grant_start(run_writer(), RUN_TTL_MS, on_granted, object), "grant");
+    workload_require(conclave_lease_grant_start(run_writer(), RUN_TTL_MS, on_granted, object), "grant");
 }
 
 static void on_revoked(void *object, const struct conclave_result *result) {
-    run_require(result->status, "revoke");
+    workload_require(result->status, "revoke");
     run_count(object);
     lease_create(object);
 }
 
 static void lease_write(struct object *object) {
-    run_require(conclave_lease_revoke_start(run_writer(), object->id, on_revoked, object),
+    workload_require(conclave_lease_revoke_start(run_writer(), object->id, on_revoked, object),
                 "revoke");
 }
 
@@ -65,19 +65,19 @@ static void lease_write(struct object *object) {
 // Each grant of a lock is under another lease than the one before.
 static void acquire(conclave_t *handle, struct object *object, conclave_done_fn done) {
     uint64_t lease = run.leases[(run_number(object) + object->acquires++) % RUN_LEASES];
-    run_require(conclave_lock_acquire_start(handle, name_of(object).text, lease,
+    workload_require(conclave_lock_acquire_start(handle, name_of(object).text, lease,
                                             CONCLAVE_WAIT_FOREVER, done, object),
                 "acquire");
 }
 
 static void release(struct object *object, conclave_done_fn done) {
-    run_require(
+    workload_require(
         conclave_lock_release_start(run_writer(), name_of(object).text, object->id, done, object),
         "release");
 }
 
 static void keep_token(struct object *object, const struct conclave_result *result) {
-    run_require(result->status, "acquire");
+    workload_require(result->status, "acquire");
     object->id = result->token;
 }
 
@@ -91,7 +91,7 @@ static void lock_create(struct object *object) {
 }
 
 static void on_released(void *object, const struct conclave_result *result) {
-    run_require(result->status, "release");
+    workload_require(result->status, "release");
     run_count(object);
     lock_create(object);
 }
@@ -104,7 +104,7 @@ static void lock_write(struct object *object) {
 
 static void on_reply(void *context, const struct conclave_result *result) {
     struct object *object = context;
-    run_require(result->status, "write");
+    workload_require(result->status, "write");
     if (result->index > run.revision) run.revision = result->index;
     object->awaits_reply = false;
     if (!object->awaits_listener) run_finish(object);
@@ -127,7 +127,7 @@ static void on_event(void *object, const struct conclave_event *event) {
 static void on_watch_ended(void *context, enum conclave_status status, uint64_t revision) {
     struct object *object = context;
     if (status == CONCLAVE_CLOSED) return;
-    if (status != CONCLAVE_COMPACTED) run_require(status, "watch");
+    if (status != CONCLAVE_COMPACTED) workload_require(status, "watch");
     run.figures.lost_watches++;
     open_watch(object, run.revision + 1);
     note_heard(object);
@@ -141,7 +141,7 @@ static void open_watch(struct object *object, uint64_t from) {
                                    .on_event = on_event,
                                    .on_end = on_watch_ended,
                                    .context = object};
-    run_require(conclave_watch_open(run_listener(object), &watch, NULL), "watch");
+    workload_require(conclave_watch_open(run_listener(object), &watch, NULL), "watch");
 }
 
 static void on_watched_key_created(void *object, const struct conclave_result *result) {

@@ -34,10 +34,8 @@ static void on_status(void *applied, const struct conclave_result *result) {
 }
 
 static void await_applied(const char *endpoint, uint64_t index) {
-    struct conclave_options options = {.endpoints = endpoint, .timeout_ms = 100};
-    char error[CONCLAVE_ERROR_BYTES];
-    conclave_t *handle;
-    if (conclave_open(&options, &handle, error) != CONCLAVE_OK) errx(2, "%s", error);
+    conclave_t *handle =
+        workload_open((struct conclave_options){.endpoints = endpoint, .timeout_ms = 100});
     uint64_t applied = 0;
     while (applied < index) {
         (void)conclave_node_status_start(handle, 0, on_status, &applied);

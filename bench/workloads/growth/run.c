@@ -1,10 +1,8 @@
 // See run.h.
 #include "run.h"
 
-#include <err.h>
 #include <stdlib.h>
 #include <sys/mman.h>
-#include <time.h>
 
 #define OBJECTS_PER_LISTENER 1024u
 #define SLOTS_AHEAD          16u
@@ -12,16 +10,6 @@
 #define PATIENCE_S           60u // for one operation
 
 struct run run;
-
-static double now_s(void) {
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
-}
-
-void run_require(enum conclave_status status, const char *what) {
-    if (status != CONCLAVE_OK) errx(1, "%s: %s", what, conclave_status_sentence(status));
-}
 
 uint32_t run_number(const struct object *object) {
     return (uint32_t)(object - run.objects);
@@ -74,7 +62,7 @@ static void prefetch_objects(const struct object *object) {
 void run_count(struct object *object) {
     struct slot *slot = slot_of(object);
     if (!run.kind->stateless) prefetch_objects(object);
-    double at_s = now_s(), waited_s = at_s - slot->sent_s;
+    double at_s = workload_now_s(), waited_s = at_s - slot->sent_s;
     slot->sent_s = at_s;
     run.figures.all++;
     if (at_s < run.from_s) return;
@@ -106,22 +94,22 @@ static void process_handles(void) {
 static void run_slots(void) {
     for (uint32_t i = 0; i < RUN_SLOTS; i++) {
         run.slots[i].next = run.filled ? choose_object(i) : &run.objects[i];
-        run.slots[i].sent_s = now_s();
+        run.slots[i].sent_s = workload_now_s();
         start_next(&run.slots[i]);
     }
-    for (double progress_s = now_s(); run.in_flight > 0;) {
+    for (double progress_s = workload_now_s(); run.in_flight > 0;) {
         uint64_t before = run.figures.all;
         process_handles();
-        if (run.figures.all != before) progress_s = now_s();
-        if (now_s() > progress_s + PATIENCE_S)
+        if (run.figures.all != before) progress_s = workload_now_s();
+        if (workload_now_s() > progress_s + PATIENCE_S)
             errx(1, "%u writes did not finish within %u s", run.in_flight, PATIENCE_S);
     }
 }
 
 struct figures run_measure(double seconds) {
-    run_require(conclave_put(run.handles[0], "ready", "", 0, NULL, NULL, NULL), "put");
+    workload_require(conclave_put(run.handles[0], "ready", "", 0, NULL, NULL, NULL), "put");
     run.figures = (struct figures){0};
-    run.from_s = now_s() + WARM_S;
+    run.from_s = workload_now_s() + WARM_S;
     run.until_s = run.from_s + seconds;
     run_slots();
     return run.figures;
@@ -148,8 +136,7 @@ static void open_handles(const char *endpoints) {
                                            .operations = room,
                                            .locks = room,
                                            .watches = room};
-        char error[CONCLAVE_ERROR_BYTES];
-        if (conclave_open(&options, &run.handles[i], error) != CONCLAVE_OK) errx(1, "%s", error);
+        run.handles[i] = workload_open(options);
         run.polls[i] = (struct pollfd){.fd = conclave_fd(run.handles[i]), .events = POLLIN};
     }
 }
@@ -162,7 +149,7 @@ void run_open(const char *endpoints, const struct kind *kind, uint32_t count) {
             MADV_HUGEPAGE);
     open_handles(endpoints);
     for (uint32_t i = 0; kind->needs_leases && i < RUN_LEASES; i++)
-        run_require(conclave_lease_grant(run.handles[0], RUN_TTL_MS, &run.leases[i]), "grant");
+        workload_require(conclave_lease_grant(run.handles[0], RUN_TTL_MS, &run.leases[i]), "grant");
     run_slots();
     run.filled = true;
 }

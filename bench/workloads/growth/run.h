@@ -10,7 +10,7 @@
 
 #include <poll.h>
 
-#include "conclave.h"
+#include "workloads/workload.h"
 
 #define RUN_SLOTS  512u
 #define RUN_LEASES 128u // for all locks together. A lease can have 65,536 claims
@@ -78,7 +78,5 @@ conclave_t *run_listener(const struct object *object);
 void run_count(struct object *object);
 // Counts the last operation of a write, and starts the next write.
 void run_finish(struct object *object);
-// Ends the process unless the status is CONCLAVE_OK.
-void run_require(enum conclave_status status, const char *what);
 
 #endif

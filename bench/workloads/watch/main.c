@@ -4,8 +4,8 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
+#include "clocks.h"
 #include "system.h"
 
 #define SETTLE_US   300000 // until the watch is open
@@ -21,9 +21,7 @@ static const char help[] = "usage: %s LEADER NODE PUTS\n"
 static double heard_us[CLIENTS];
 
 static double now_us(void) {
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (double)t.tv_sec * 1e6 + (double)t.tv_nsec / 1e3;
+    return (double)clock_read_ns(CLOCK_MONOTONIC) / 1e3;
 }
 
 void on_heard(enum client client) {
