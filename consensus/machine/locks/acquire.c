@@ -197,14 +197,20 @@ void lock_read_names(const struct machine *m, const struct wire_request *request
     }
 }
 
+// The claim of the request's lease on this lock. 0: it has none, or the lock is of another kind.
+static uint32_t find_own_claim(const struct machine *m, const struct claim_request *request,
+                               uint32_t slot) {
+    uint32_t at = slot != 0 ? lock_find_by_lease(m, slot, request->lease) : 0;
+    return at != 0 && same_kind(lock_at(m, slot), request) ? at : 0;
+}
+
 // If the lease already holds all these locks with one token, returns the token, else 0.
 static uint64_t token_of_all(const struct machine *m, const struct claim_requests *all) {
     uint64_t token = 0;
     for (uint32_t i = 0; i < all->count; i++) {
         const struct claim_request *request = &all->requests[i];
-        uint32_t slot = all->locks[i],
-                 at = slot != 0 ? lock_find_by_lease(m, slot, request->lease) : 0;
-        if (at == 0 || !same_kind(lock_at(m, slot), request)) return 0;
+        uint32_t at = find_own_claim(m, request, all->locks[i]);
+        if (at == 0) return 0;
         const struct claim *claim = claim_at(m, at);
         if (claim->mode != request->mode || (i > 0 && claim->token != token)) return 0;
         token = claim->token;
@@ -238,9 +244,8 @@ static uint32_t find_waiting_together(const struct machine *m, const struct clai
     uint32_t first = 0;
     for (uint32_t i = 0; i < all->count; i++) {
         const struct claim_request *request = &all->requests[i];
-        uint32_t slot = all->locks[i],
-                 at = slot != 0 ? lock_find_by_lease(m, slot, request->lease) : 0;
-        if (at == 0 || !same_kind(lock_at(m, slot), request)) return 0;
+        uint32_t at = find_own_claim(m, request, all->locks[i]);
+        if (at == 0) return 0;
         const struct claim *claim = claim_at(m, at);
         if (i == 0) first = at;
         if (claim->token != 0 || claim->mode != request->mode || claim->place != i ||

@@ -11,6 +11,12 @@ static bool find_position(const struct collection *list, int64_t index, size_t *
     return *at < collection_length(list);
 }
 
+// Like Redis, it does not read the index if the list is missing.
+static bool open_indexed(struct collection *list, struct run *run, int64_t *index) {
+    return open_list(list, run) &&
+           (collection_length(list) == 0 || run_read_integer(run, 2, index));
+}
+
 static bool open_span(struct collection *list, struct run *run, struct span *span) {
     int64_t first, last;
     if (!run_read_integer(run, 2, &first) || !run_read_integer(run, 3, &last) ||
@@ -29,9 +35,7 @@ void list_length(struct run *run) {
 void list_get(struct run *run) {
     SCOPED_COLLECTION(list);
     int64_t index = 0;
-    if (!open_list(&list, run) ||
-        (collection_length(&list) > 0 && !run_read_integer(run, 2, &index)))
-        return;
+    if (!open_indexed(&list, run, &index)) return;
     size_t at;
     if (find_position(&list, index, &at))
         reply_string(run->reply, items_at(list.items, at)->name);
@@ -134,9 +138,7 @@ void list_extend_right(struct run *run) {
 void list_set(struct run *run) {
     SCOPED_COLLECTION(list);
     int64_t index = 0;
-    if (!open_list(&list, run) ||
-        (collection_length(&list) > 0 && !run_read_integer(run, 2, &index)))
-        return;
+    if (!open_indexed(&list, run, &index)) return;
     size_t at;
     if (!find_position(&list, index, &at)) {
         reply_error(run->reply,
