@@ -2,7 +2,7 @@
 
 LINES is the file that bench/cluster/compare.sh writes, one measurement in JSON per line. This program writes
 compare.json and compare.svg next to it. With PAGE, it also replaces the part of that page between the
-markers, and copies the plot next to the page. Each figure is the median of the rounds. Ratios are
+markers, and copies the plot to ../images. Each figure is the median of the rounds. Ratios are
 calculated within each round, before the median.
 """
 import json
@@ -187,7 +187,7 @@ def conditions(settings, other):
 
 
 def section(settings, other, troubles):
-    out = ["![Latency over throughput](compare.svg)"]
+    out = ["![Latency over throughput](../images/compare.svg)"]
     for durability, title in TIERS.items():
         if not any(setting.durability == durability for setting in settings):
             continue
@@ -236,7 +236,7 @@ def main():
     for sentence in troubles:
         print(f"  {sentence}")
     if page:
-        open(os.path.join(os.path.dirname(page), "compare.svg"), "w", encoding="utf-8").write(picture)
+        (Path(page).parent / "../images/compare.svg").write_text(picture, encoding="utf-8")
         replace_block(Path(page), "compare", f"From a separate run: {machine}.\n\n{section(settings, other, troubles)}")
         print(f"  written: {page}")
     print(f"  written: {output}.json, {output}.svg\n")

@@ -36,7 +36,9 @@ def lines():
 
 def main():
     with tempfile.TemporaryDirectory() as work:
-        data, page = os.path.join(work, "compare.jsonl"), os.path.join(work, "page.md")
+        data, page = os.path.join(work, "compare.jsonl"), os.path.join(work, "reference/page.md")
+        for folder in ("reference", "images"):
+            os.mkdir(os.path.join(work, folder))
         with open(data, "w", encoding="utf-8") as out:
             out.writelines(json.dumps(line) + "\n" for line in lines())
         with open(page, "w", encoding="utf-8") as out:
@@ -49,7 +51,7 @@ def main():
         written = open(page, encoding="utf-8").read()
         assert written.startswith("before\n") and written.endswith("after\n") and "\nold\n" not in written, written
         assert "| put | 3,000 | failed |" in written and "14 operations failed" in written, written
-        for name in ("compare.svg", "page.md"):
+        for name in ("compare.svg", "reference/" + written.split("](")[1].split(")")[0]):
             assert os.path.exists(os.path.join(work, name)), name
         shapes = [item.tag.split("}")[1] for item in xml.etree.ElementTree.parse(os.path.join(work, "compare.svg")).iter()]
         assert shapes.count("polyline") == 2 and shapes.count("polygon") == 2, shapes
