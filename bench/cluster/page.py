@@ -4,8 +4,10 @@ A block without results says so. It never keeps the figures of an earlier run.""
 import json
 import statistics
 import sys
+from itertools import product
 from pathlib import Path
 
+import bars
 import compare
 import plot
 from page_blocks import replace_block
@@ -44,19 +46,20 @@ def failover_table(results: Path) -> str:
     return markdown(rows)
 
 
-def rounded(by_round: dict[int, float]) -> str:
+def rounded(by_round: dict[int, float]) -> float:
     """The median, with three significant digits."""
-    return f"{float(f'{statistics.median(by_round.values()):.3g}'):,.0f}"
+    return float(f"{statistics.median(by_round.values()):.3g}")
 
 
-def readme_table(settings: list[compare.Setting]) -> str:
-    rows = [["", "Durable: one acquire, us", "Acquire + release per second", "In memory: one acquire, us", "Acquire + release per second"]]
-    for key, title in README_ROWS.items():
-        tiers = {setting.durability: [rounded(setting.latency()), rounded(setting.rate())]
-                 for setting in settings if f"{setting.system}:{setting.port}" == key}
-        if tiers:
-            rows.append([title, *(cell for tier in compare.TIERS for cell in tiers.get(tier, ["-", "-"]))])
-    return markdown(rows)
+def readme_chart(settings: list[compare.Setting], picture: Path) -> str:
+    """Draws the chart, and returns the line that shows it."""
+    by_key = {(f"{setting.system}:{setting.port}", setting.durability): setting for setting in settings}
+    figures: bars.Figures = {}
+    for (durability, tier), (key, title) in product(compare.TIERS.items(), README_ROWS.items()):
+        if setting := by_key.get((key, durability)):
+            figures.setdefault(tier, {})[title] = rounded(setting.latency()), rounded(setting.rate())
+    picture.write_text(bars.draw(figures), encoding="utf-8")
+    return "![Latency and rate of locks, beside other systems](docs/images/speed.svg)" if figures else ""
 
 
 def projection(settings: list[compare.Setting], floor_us: dict[int, float]) -> str:
@@ -71,16 +74,17 @@ def projection(settings: list[compare.Setting], floor_us: dict[int, float]) -> s
                      ["durable", f"the same + a synced write of {SYNCED_WRITE_US} us (assumed)", str(memory_us + SYNCED_WRITE_US)]])
 
 
-def comparison_blocks(lines: Path, picture: Path) -> dict[str, str]:
-    """Also draws the plot."""
+def comparison_blocks(lines: Path, images: Path) -> dict[str, str]:
+    """Also draws the pictures."""
     everything, other = compare.read(lines) if lines.exists() else ([], {})
     settings = compare.measured(everything)
-    picture.write_text(plot.draw(settings, compare.TIERS), encoding="utf-8")
+    (images / "compare.svg").write_text(plot.draw(settings, compare.TIERS), encoding="utf-8")
+    speed = readme_chart(settings, images / "speed.svg")
     if not settings:
         return dict.fromkeys(("compare", "projection", "speed"), "")
     return {"compare": compare.section(settings, other, compare.trouble(everything)),
             "projection": projection(settings, compare.floors(other, "memory")),
-            "speed": readme_table(settings)}
+            "speed": speed}
 
 
 def main(results: Path, tree: Path) -> None:
@@ -88,12 +92,12 @@ def main(results: Path, tree: Path) -> None:
     if not blocks["machine"]:
         sys.exit(f"error: {results} has no results: run ./scripts/bench page without --render")
     blocks |= {part: saved(results / f"{part}.md") for part in ("kept", "core", "tail")}
-    blocks |= comparison_blocks(results / "compare.jsonl", tree / "docs/images/compare.svg")
+    blocks |= comparison_blocks(results / "compare.jsonl", tree / "docs/images")
     for name, text in blocks.items():
         replace_block(tree / ("README.md" if name == "speed" else "docs/reference/performance.md"), name, text or MISSING)
         if not text:
             print(f"  no results for: {name}")
-    print(f"  written from {results}: docs/reference/performance.md, docs/images/compare.svg, README.md")
+    print(f"  written from {results}: docs/reference/performance.md, docs/images, README.md")
 
 
 if __name__ == "__main__":

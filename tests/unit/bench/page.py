@@ -7,6 +7,7 @@ import tempfile
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
+from xml.etree import ElementTree
 
 from compare import load
 
@@ -34,6 +35,10 @@ def render(work: Path) -> list[str]:
     return [(work / name).read_text(encoding="utf-8") for name in PAGES]
 
 
+def chart_texts(work: Path) -> list[str]:
+    return [item.text for item in ElementTree.parse(work / "docs/images/speed.svg").iter() if item.tag.endswith("text")]
+
+
 def check_figures(work: Path) -> None:
     save(work / "compare.machine", [MACHINE])
     save(work / "compare.jsonl", comparison())
@@ -43,7 +48,10 @@ def check_figures(work: Path) -> None:
     for expected in ("commit abc.", "| memory | 3.00 | 2.00 | 246,912 | 0.50 |", "etcd, memory: skipped", "| a kept lock |",
                      "| kernel UDP | 11.0 (30.0 of 3) | not measured |", "| 20 us of own time", "tail: begin -->\nNot measured"):
         assert expected in page, expected
-    assert "| Conclave, kernel UDP | - | - | 50 | 123,000 |" in readme and "777,000" not in readme
+    assert "(docs/images/speed.svg)" in readme and "(../images/compare.svg)" in page
+    texts = chart_texts(work)
+    assert [text for text in texts if text[0].isdigit()] == ["50", "150", "123,000", "61,700"], texts
+    assert texts[:2] == ["In memory: a majority has it", "Conclave, kernel UDP"], texts
     assert render(work) == [page, readme]
 
 
@@ -51,12 +59,13 @@ def check_lost_part(work: Path) -> None:
     (work / "compare.jsonl").unlink()
     save(work / "kept.machine", [{**MACHINE, "commit": "def"}])
     page, readme = render(work)
-    assert "123,456" not in page and "123,000" not in readme
+    assert "123,456" not in page and "speed.svg" not in readme and not chart_texts(work)
     assert "| a kept lock |" in page and "commit def (kept)" in page
 
 
 with tempfile.TemporaryDirectory() as folder:
-    Path(folder, "docs").mkdir()
+    for name in ("docs/reference", "docs/images"):
+        Path(folder, name).mkdir(parents=True)
     for name in PAGES:
         shutil.copy(SOURCE / name, Path(folder, name))
     check_figures(Path(folder))
