@@ -68,18 +68,16 @@ static void print_load(const struct run_options *options, FILE *out) {
 
 static void print_tail(const struct mix *mix, const struct run_result *result, FILE *out) {
     if (result->first.count == 0) return;
-    fprintf(out, "%s: p50 %.1f us, ", mix->first,
-            histogram_us(&result->first, 500000));
+    fprintf(out, "%s: p50 %.1f us, ", mix->first, histogram_us(&result->first, 500000));
     if (!histogram_resolves(&result->first, TAIL)) {
         fprintf(out, "but p99.99 needs 10000 samples, not %" PRIu64 ": raise --seconds\n",
                 result->first.count);
         return;
     }
-    fprintf(out, "p99.99 %.1f us, of %" PRIu64 " samples",
-            histogram_us(&result->first, TAIL), result->first.count);
+    fprintf(out, "p99.99 %.1f us, of %" PRIu64 " samples", histogram_us(&result->first, TAIL),
+            result->first.count);
     if (mix->step_count > 1 && histogram_resolves(&result->whole, TAIL))
-        fprintf(out, "; whole operation: p99.99 %.1f us",
-                histogram_us(&result->whole, TAIL));
+        fprintf(out, "; whole operation: p99.99 %.1f us", histogram_us(&result->whole, TAIL));
     fprintf(out, "\n");
 }
 

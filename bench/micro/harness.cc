@@ -72,7 +72,11 @@ std::string scaled(double value, const std::array<const char *, 4> &units) {
     unsigned unit = 0;
     for (; value >= 1000 && unit + 1 < units.size(); unit++) value /= 1000;
     char text[32];
-    snprintf(text, sizeof text, "%.*f %s", value < 10 ? 2 : value < 100 ? 1 : 0, value, units[unit]);
+    snprintf(text, sizeof text, "%.*f %s",
+             value < 10    ? 2
+             : value < 100 ? 1
+                           : 0,
+             value, units[unit]);
     return text;
 }
 

@@ -20,8 +20,10 @@ static const struct conclave_lock_options waiting = {.wait_ms = 5000}, trying = 
 static struct party open_party(const char *endpoints, bool background) {
     struct party party = {
         workload_open((struct conclave_options){.endpoints = endpoints, .background = background})};
-    workload_require(conclave_lease_open(party.handle, &(struct conclave_lease_options){.ttl_ms = 10000},
-                             &party.lease), "open");
+    workload_require(conclave_lease_open(party.handle,
+                                         &(struct conclave_lease_options){.ttl_ms = 10000},
+                                         &party.lease),
+                     "open");
     return party;
 }
 
@@ -33,7 +35,9 @@ static void close_party(struct party party) {
 static double kept_pair_us(struct party party, const char *name) {
     uint64_t token, start_ns = node_clock_ns();
     for (uint32_t i = 0; i < LOCAL_PAIRS; i++) {
-        workload_require(conclave_lock_acquire_with(party.handle, name, party.lease, &keeping, &token), "acquire");
+        workload_require(
+            conclave_lock_acquire_with(party.handle, name, party.lease, &keeping, &token),
+            "acquire");
         workload_require(conclave_lock_release(party.handle, name, token), "release");
     }
     return (double)(node_clock_ns() - start_ns) / 1000 / LOCAL_PAIRS;

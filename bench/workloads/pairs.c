@@ -174,8 +174,9 @@ static void parse_option(struct request *a, int option, char *value) {
         a->seconds = parse_seconds(value, "-t takes seconds above 0");
         break;
     case 'P':
-        a->driver.timeout_ms = (uint32_t)fmin(
-            ceil(1e3 * parse_seconds(value, "--patience takes seconds above 0")), CONCLAVE_TTL_MS_MAX);
+        a->driver.timeout_ms =
+            (uint32_t)fmin(ceil(1e3 * parse_seconds(value, "--patience takes seconds above 0")),
+                           CONCLAVE_TTL_MS_MAX);
         break;
     case 'l':
         a->driver.own = value;

@@ -81,9 +81,9 @@ static void acquire(struct page *page) {
 }
 
 static void release(struct page *page) {
-    struct wire_reply reply = wire_client_call(
-        client, (struct wire_request){.op = WIRE_OP_RELEASE, .token = page->token}, page->name,
-        NULL);
+    struct wire_reply reply =
+        wire_client_call(client, (struct wire_request){.op = WIRE_OP_RELEASE, .token = page->token},
+                         page->name, NULL);
     if (!answered(page, &reply)) return;
     if (reply.status != WIRE_OK)
         report_refusal(page, "an acknowledged grant is lost", reply.status);
@@ -145,8 +145,7 @@ static bool open_lease(void) {
     struct wire_reply reply = wire_client_call(
         client, (struct wire_request){.op = WIRE_OP_LEASE_GRANT, .amount = LEASE_MS}, "", NULL);
     if (reply.status != WIRE_OK) {
-        fprintf(stderr,
-                "ledger: cannot open a lease: %s; is a majority of the nodes running?\n",
+        fprintf(stderr, "ledger: cannot open a lease: %s; is a majority of the nodes running?\n",
                 conclave_status_name(reply.status));
         return false;
     }
@@ -191,7 +190,8 @@ int main(int argc, char **argv) {
     const struct wire_client_counts *counts = wire_client_counts(client);
     printf("{\"grants\": %" PRIu64 ", \"releases\": %" PRIu64 ", \"resent\": %" PRIu64
            ", \"longest_ms\": %.1f, \"unknown\": %" PRIu64 ", \"errors\": %" PRIu64 "}\n",
-           grants, releases, counts->resent + counts->refused, (double)longest_ns / 1e6, unknown, errors);
+           grants, releases, counts->resent + counts->refused, (double)longest_ns / 1e6, unknown,
+           errors);
     wire_client_close(client);
     return errors != 0 || unknown != 0 || grants == 0;
 }

@@ -22,9 +22,9 @@ static struct name name_of(const struct object *object) {
 static void put(struct object *object, conclave_done_fn done) {
     static uint64_t value[2];
     for (size_t i = 0; i < 2; i++) value[i] = value[!i] * 6364136223846793005u + 1;
-    workload_require(conclave_put_start(run_writer(), name_of(object).text, value, sizeof value, NULL,
-                                   done, object),
-                "put");
+    workload_require(conclave_put_start(run_writer(), name_of(object).text, value, sizeof value,
+                                        NULL, done, object),
+                     "put");
 }
 
 static void on_put(void *object, const struct conclave_result *result) {
@@ -46,7 +46,8 @@ static void on_granted(void *context, const struct conclave_result *result) {
 }
 
 static void lease_create(struct object *object) {
-    workload_require(conclave_lease_grant_start(run_writer(), RUN_TTL_MS, on_granted, object), "grant");
+    workload_require(conclave_lease_grant_start(run_writer(), RUN_TTL_MS, on_granted, object),
+                     "grant");
 }
 
 static void on_revoked(void *object, const struct conclave_result *result) {
@@ -57,7 +58,7 @@ static void on_revoked(void *object, const struct conclave_result *result) {
 
 static void lease_write(struct object *object) {
     workload_require(conclave_lease_revoke_start(run_writer(), object->id, on_revoked, object),
-                "revoke");
+                     "revoke");
 }
 
 // ---------------------------------------------------------------- locks
@@ -66,8 +67,8 @@ static void lease_write(struct object *object) {
 static void acquire(conclave_t *handle, struct object *object, conclave_done_fn done) {
     uint64_t lease = run.leases[(run_number(object) + object->acquires++) % RUN_LEASES];
     workload_require(conclave_lock_acquire_start(handle, name_of(object).text, lease,
-                                            CONCLAVE_WAIT_FOREVER, done, object),
-                "acquire");
+                                                 CONCLAVE_WAIT_FOREVER, done, object),
+                     "acquire");
 }
 
 static void release(struct object *object, conclave_done_fn done) {

@@ -19,12 +19,14 @@ void system_open(char *const endpoints[CLIENTS]) {
     // A watch from a known revision does not ask the leader, so it stays with its one node.
     struct conclave_watch watch = {
         .space = CONCLAVE_SPACE_KEY, .name = WATCHED_KEY, .on_event = on_event};
-    workload_require(conclave_put(handles[WRITER], WATCHED_KEY, "x", 1, NULL, &watch.from, NULL), "put");
+    workload_require(conclave_put(handles[WRITER], WATCHED_KEY, "x", 1, NULL, &watch.from, NULL),
+                     "put");
     workload_require(conclave_watch_open(handles[WATCHER], &watch, NULL), "watch");
 }
 
 void system_start_put(void) {
-    workload_require(conclave_put_start(handles[WRITER], WATCHED_KEY, "x", 1, NULL, on_put, NULL), "put");
+    workload_require(conclave_put_start(handles[WRITER], WATCHED_KEY, "x", 1, NULL, on_put, NULL),
+                     "put");
 }
 
 int system_fd(enum client client) {

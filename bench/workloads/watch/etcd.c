@@ -2,8 +2,8 @@
 #include <err.h>
 #include <string.h>
 
-#include "load/etcd_request.h"
 #include "grpc.h"
+#include "load/etcd_request.h"
 #include "system.h"
 
 static const struct etcd_key key = {sizeof WATCHED_KEY - 1, WATCHED_KEY};
