@@ -17,8 +17,10 @@ def panel(title: str, systems: dict[str, tuple[float, float]], top: int) -> list
         for row, (name, figures) in enumerate(systems.items(), 1):
             y, length = top + row * ROW_HEIGHT, BAR_WIDTH * figures[column] / (most or 1)
             colour = "#1558b0" if name.startswith("Conclave") else "#a6a6a6"
-            out += [f"<rect x='{x}' y='{y - 11}' width='{length:.1f}' height='14' fill='{colour}'/>",
-                    text(x + length + 5, y, f"{figures[column]:,.0f}", 12, "start")]
+            out += [
+                f"<rect x='{x}' y='{y - 11}' width='{length:.1f}' height='14' fill='{colour}'/>",
+                text(x + length + 5, y, f"{figures[column]:,.0f}", 12, "start"),
+            ]
     return out
 
 

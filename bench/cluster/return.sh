@@ -57,8 +57,7 @@ return_remove() {
 }
 
 return_run() { # BUILD-OF-NODES
-    # shellcheck disable=SC2034 # for cluster_init
-    CLUSTER_IDLE=sleep CLUSTER_PIN=0 CLUSTER_NODES=3
+    export CLUSTER_IDLE=sleep CLUSTER_PIN=0 CLUSTER_NODES=3
     [ -z "${OPTION[--remove]:-}" ] || CLUSTER_NODES=4
     release_cluster udp disk
     cluster_secure "$1"
