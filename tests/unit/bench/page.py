@@ -60,7 +60,9 @@ def check_lost_part(work: Path) -> None:
     save(work / "kept.machine", [{**MACHINE, "commit": "def"}])
     page, readme = render(work)
     assert "123,456" not in page and "speed.svg" not in readme and not chart_texts(work)
-    assert "| a kept lock |" in page and "commit def (kept)" in page
+    assert "| a kept lock |" in page and "commit def (kept)" in " ".join(page.split())
+    machines = page.split("machine: begin")[1].split("machine: end")[0]
+    assert len(machines) > 130 and max(map(len, machines.splitlines())) <= 100, machines
 
 
 with tempfile.TemporaryDirectory() as folder:
