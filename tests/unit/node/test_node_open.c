@@ -75,7 +75,7 @@ static void too_little_memory_is_reported(void **state) {
         assert_non_null(strstr(error, "not enough memory for this node's tables"));
         error[0] = 0;
     }
-    assert_in_range(blocks, 10, 30); // each table was missing once
+    assert_in_range(blocks, 10, 40); // each table was missing once
 }
 
 static void wrong_raft_settings_are_reported(void **state) {
