@@ -57,22 +57,22 @@ bool authority_pre_share(const char *secret, const struct authority_order *order
 // ---------------------------------------------------------------- voters
 
 bool authority_add_voter(struct new_voters *voters, uint16_t id, char error[256]) {
-    uint64_t seat = voters->list.count++;
-    for (; seat > 0 && voters->list.seats[seat - 1].id > id; seat--) {
-        voters->list.seats[seat] = voters->list.seats[seat - 1];
-        memcpy(voters->secrets[seat], voters->secrets[seat - 1], CIPHER_SECRET_BYTES);
+    uint64_t index = voters->list.count++;
+    for (; index > 0 && voters->list.voters[index - 1].id > id; index--) {
+        voters->list.voters[index] = voters->list.voters[index - 1];
+        memcpy(voters->secrets[index], voters->secrets[index - 1], CIPHER_SECRET_BYTES);
     }
     if (!openssl_load(error)) return false;
     snprintf(error, 256, "cannot make the keys of node %u", id);
-    return getrandom(voters->secrets[seat], CIPHER_SECRET_BYTES, 0) == CIPHER_SECRET_BYTES &&
-           voter_make(&voters->list.seats[seat], id, voters->secrets[seat]);
+    return getrandom(voters->secrets[index], CIPHER_SECRET_BYTES, 0) == CIPHER_SECRET_BYTES &&
+           voter_make(&voters->list.voters[index], id, voters->secrets[index]);
 }
 
 bool authority_write_voter(const struct new_voters *voters, uint16_t id, const char *path,
                            char error[256]) {
     struct key_file file = {.voters = voters->list, .has_voter_secret = id != 0};
     if (id != 0)
-        memcpy(file.voter_secret, voters->secrets[voter_seat(&voters->list, id)],
+        memcpy(file.voter_secret, voters->secrets[voter_index(&voters->list, id)],
                CIPHER_SECRET_BYTES);
     bool made = key_file_create(path, &file, error);
     key_file_close(&file);

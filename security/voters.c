@@ -11,9 +11,9 @@ bool voter_list_parse(struct voter_list *list, const void *bytes, size_t length)
     if (read.cluster == 0 || read.count < BFT_NODES_MIN || read.count > BFT_NODES_MAX ||
         length != voter_list_bytes(&read))
         return false;
-    for (uint32_t seat = 0; seat < read.count; seat++)
-        if (read.seats[seat].id <= (seat > 0 ? read.seats[seat - 1].id : 0) ||
-            read.seats[seat].id > UINT16_MAX)
+    for (uint32_t index = 0; index < read.count; index++)
+        if (read.voters[index].id <= (index > 0 ? read.voters[index - 1].id : 0) ||
+            read.voters[index].id > UINT16_MAX)
             return false;
     *list = read;
     return true;
@@ -57,18 +57,18 @@ bool voter_make(struct voter *voter, uint16_t id, const uint8_t secret[CIPHER_SE
            make_public_key(secret, EVP_PKEY_X25519, voter->agrees);
 }
 
-static bool share_key(struct voter_keys *keys, uint32_t seat) {
+static bool share_key(struct voter_keys *keys, uint32_t index) {
     uint8_t raw[CIPHER_SECRET_BYTES];
     EVP_PKEY *own = private_key(keys->secret, EVP_PKEY_X25519);
     EVP_PKEY *other = openssl.EVP_PKEY_new_raw_public_key(
-        EVP_PKEY_X25519, NULL, keys->list.seats[seat].agrees, VOTER_KEY_BYTES);
+        EVP_PKEY_X25519, NULL, keys->list.voters[index].agrees, VOTER_KEY_BYTES);
     EVP_PKEY_CTX *context =
         own != NULL && other != NULL ? openssl.EVP_PKEY_CTX_new(own, NULL) : NULL;
     bool shared = context != NULL && openssl.EVP_PKEY_derive_init(context) == 1 &&
                   openssl.EVP_PKEY_derive_set_peer(context, other) == 1 &&
                   openssl.EVP_PKEY_derive(context, raw, &(size_t){sizeof raw}) == 1;
     if (shared)
-        cipher_derive(raw, "votes", &keys->list, voter_list_bytes(&keys->list), keys->shared[seat],
+        cipher_derive(raw, "votes", &keys->list, voter_list_bytes(&keys->list), keys->shared[index],
                       CIPHER_SECRET_BYTES);
     explicit_bzero(raw, sizeof raw);
     openssl.EVP_PKEY_CTX_free(context);
@@ -80,18 +80,18 @@ static bool share_key(struct voter_keys *keys, uint32_t seat) {
 // Returns NULL, or what is wrong with the file.
 static const char *take_keys(struct voter_keys *keys, const struct key_file *file, uint64_t cluster,
                              uint16_t id) {
-    int own = voter_seat(&file->voters, id);
+    int own = voter_index(&file->voters, id);
     struct voter voter;
     if (!file->has_voter_secret || file->voters.count == 0)
         return "has no voter's secret with a list of voters";
     if (file->voters.cluster != cluster) return "belongs to another cluster";
     if (own < 0 || !voter_make(&voter, id, file->voter_secret) ||
-        memcmp(&voter, &file->voters.seats[own], sizeof voter) != 0)
+        memcmp(&voter, &file->voters.voters[own], sizeof voter) != 0)
         return "belongs to another node";
     keys->list = file->voters;
     memcpy(keys->secret, file->voter_secret, sizeof keys->secret);
-    for (uint32_t seat = 0; seat < keys->list.count; seat++)
-        if (!share_key(keys, seat)) return "has a public key that OpenSSL cannot use";
+    for (uint32_t index = 0; index < keys->list.count; index++)
+        if (!share_key(keys, index)) return "has a public key that OpenSSL cannot use";
     return NULL;
 }
 
@@ -150,11 +150,11 @@ bool voters_check_proof(const struct voter_list *list, const void *bytes, size_t
         return false;
     for (size_t at = sizeof *statement; at < length && missing > 0; at += sizeof signature) {
         memcpy(&signature, (const uint8_t *)bytes + at, sizeof signature);
-        int seat = voter_seat(list, signature.node);
-        if (seat < 0 || tried >> seat & 1) return false;
-        tried |= 1u << seat;
+        int index = voter_index(list, signature.node);
+        if (index < 0 || tried >> index & 1) return false;
+        tried |= 1u << index;
         missing -=
-            voter_has_signed(&list->seats[seat], statement, sizeof *statement, signature.bytes);
+            voter_has_signed(&list->voters[index], statement, sizeof *statement, signature.bytes);
     }
     return missing == 0;
 }

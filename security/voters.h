@@ -20,16 +20,16 @@ struct voter {
 struct voter_list {
     uint64_t cluster;
     uint64_t count;                    // 0: there is no list
-    struct voter seats[BFT_NODES_MAX]; // sorted by id. A file has only those in use
+    struct voter voters[BFT_NODES_MAX]; // sorted by id. A file has only those in use
 };
 
 static inline size_t voter_list_bytes(const struct voter_list *list) {
-    return offsetof(struct voter_list, seats) + list->count * sizeof *list->seats;
+    return offsetof(struct voter_list, voters) + list->count * sizeof *list->voters;
 }
 
-static inline int voter_seat(const struct voter_list *list, uint64_t id) { // -1: it has none
-    for (uint32_t seat = 0; seat < list->count; seat++)
-        if (list->seats[seat].id == id) return (int)seat;
+static inline int voter_index(const struct voter_list *list, uint64_t id) { // -1: it has none
+    for (uint32_t index = 0; index < list->count; index++)
+        if (list->voters[index].id == id) return (int)index;
     return -1;
 }
 
@@ -41,7 +41,7 @@ bool voter_list_read(struct voter_list *list, const char *path, char error[256])
 struct voter_keys { // of one node
     struct voter_list list;
     uint8_t secret[CIPHER_SECRET_BYTES];
-    uint8_t shared[BFT_NODES_MAX][CIPHER_SECRET_BYTES]; // with each seat, its own too
+    uint8_t shared[BFT_NODES_MAX][CIPHER_SECRET_BYTES]; // with each voter, its own too
 };
 
 bool voter_make(struct voter *voter, uint16_t id,
@@ -53,7 +53,7 @@ bool voter_keys_read(struct voter_keys *keys, const char *path, uint64_t cluster
 struct vote_text {
     struct bft_point point;
     uint32_t group;
-    uint16_t from, to; // seats
+    uint16_t from, to; // voters
 };
 
 static inline void voters_mac(const struct voter_keys *keys, uint32_t other,

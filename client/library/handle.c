@@ -256,8 +256,8 @@ static enum conclave_status use_voters(const struct voter_list *voters,
     options->groups = 1;
     options->sealed = true;
     options->voter_count = (uint32_t)voters->count;
-    for (uint32_t seat = 0; seat < voters->count; seat++)
-        options->voters[seat] = (uint16_t)voters->seats[seat].id;
+    for (uint32_t voter = 0; voter < voters->count; voter++)
+        options->voters[voter] = (uint16_t)voters->voters[voter].id;
     return CONCLAVE_OK;
 }
 

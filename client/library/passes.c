@@ -88,7 +88,7 @@ static void take_ticket(struct passes *passes, uint64_t now_ns, struct node_pass
     uint32_t current = 0;
     one->renew_ns = now_ns + REST_NS;
     one->failed =
-        end->pass.cluster != passes->voters->cluster || voter_seat(passes->voters, end->node) < 0;
+        end->pass.cluster != passes->voters->cluster || voter_index(passes->voters, end->node) < 0;
     if (one->failed)
         (void)snprintf(one->search.failure, sizeof one->search.failure,
                        "A node is not in the credentials' list of voters: check the endpoints, and "

@@ -15,7 +15,7 @@ size_t bft_draft_bytes(const struct bft_options *options) {
 
 static bool options_are_valid(const struct bft_options *o) {
     return o->node_count >= BFT_NODES_MIN && o->node_count <= BFT_NODES_MAX &&
-           o->seat < o->node_count && o->log_bytes >= BFT_LOG_BYTES_MIN &&
+           o->voter < o->node_count && o->log_bytes >= BFT_LOG_BYTES_MIN &&
            (o->log_bytes & (o->log_bytes - 1)) == 0 && o->heartbeat_ns > 0 &&
            3 * o->heartbeat_ns <= o->timeout_ns && o->start != 0;
 }
@@ -27,8 +27,8 @@ struct bft *bft_create(void *memory, void *draft, const struct bft_options *opti
     bft->options = *options;
     bft->quorum = bft_quorum_of(options->node_count);
     bft->witnesses = bft_faults_of(options->node_count) + 1;
-    bft->others = (1u << options->node_count) - 1 - (1u << options->seat);
-    bft->self = &bft->seats[options->seat];
+    bft->others = (1u << options->node_count) - 1 - (1u << options->voter);
+    bft->self = &bft->voters[options->voter];
     bft->self->state = (struct wire_bft_state){.head = {WIRE_BFT_STATE, sizeof bft->self->state},
                                                .start = options->start,
                                                .log_bytes = options->log_bytes,
@@ -53,22 +53,22 @@ void bft_start(struct bft *bft, uint64_t now_ns) {
     bft->out.asks = bft->others;
 }
 
-void bft_accuse(struct bft *bft, uint32_t seat, enum bft_lie lie) {
-    bft->accused |= 1u << seat & bft->others;
-    bft->accused_ns[seat] = bft->now_ns;
+void bft_accuse(struct bft *bft, uint32_t voter, enum bft_lie lie) {
+    bft->accused |= 1u << voter & bft->others;
+    bft->accused_ns[voter] = bft->now_ns;
     bft_count(bft, BFT_COUNT_LIES + lie, 1);
 }
 
 // An operator may have repaired the node. If not, it is soon caught again.
 static void forgive(struct bft *bft) {
-    for (uint32_t seat = 0; bft->accused >> seat != 0; seat++)
-        if (bft->now_ns - bft->accused_ns[seat] >= ACCUSED_NS) bft->accused &= ~(1u << seat);
+    for (uint32_t voter = 0; bft->accused >> voter != 0; voter++)
+        if (bft->now_ns - bft->accused_ns[voter] >= ACCUSED_NS) bft->accused &= ~(1u << voter);
 }
 
 uint64_t bft_field_reached(const struct bft *bft, size_t offset, uint32_t enough) {
     uint64_t values[BFT_NODES_MAX];
     for (uint32_t i = 0; i < bft->options.node_count; i++)
-        memcpy(&values[i], (const uint8_t *)&bft->seats[i].state + offset, sizeof values[i]);
+        memcpy(&values[i], (const uint8_t *)&bft->voters[i].state + offset, sizeof values[i]);
     return bft_reached_by(values, bft->options.node_count, enough);
 }
 
@@ -77,7 +77,7 @@ static bool contradicts_commit(const struct bft *bft, const struct bft_point *po
            point->height <= bft->commit.height && !chain_has(&bft->log, point);
 }
 
-static void on_state(struct bft *bft, struct bft_seat *from, const struct wire_bft_state *state) {
+static void on_state(struct bft *bft, struct bft_voter *from, const struct wire_bft_state *state) {
     uint32_t number = bft_number_of(bft, from), bit = 1u << number;
     bool restarted = state->start != from->state.start,
          fits = state->log_bytes == bft->options.log_bytes;
@@ -87,7 +87,7 @@ static void on_state(struct bft *bft, struct bft_seat *from, const struct wire_b
         return;
     }
     if (restarted && state->head.flags & WIRE_BFT_RECOVERING) { // an operator may have repaired it
-        memset(from, 0, offsetof(struct bft_seat, assembly));
+        memset(from, 0, offsetof(struct bft_voter, assembly));
     }
     if (state->timed.height != from->state.timed.height) from->waited_ns = state->waited_ns;
     from->state = *state;
@@ -97,7 +97,7 @@ static void on_state(struct bft *bft, struct bft_seat *from, const struct wire_b
     bft_clock_compare(bft, from);
 }
 
-static void on_message(struct bft *bft, struct bft_seat *from, const struct wire_head *head) {
+static void on_message(struct bft *bft, struct bft_voter *from, const struct wire_head *head) {
     const void *message = head;
     assert(from != bft->self);
     switch (head->type) {
@@ -125,7 +125,7 @@ static void on_message(struct bft *bft, struct bft_seat *from, const struct wire
 static void on_event(struct bft *bft, const struct bft_event *event) {
     switch (event->type) {
     case BFT_EVENT_MESSAGE:
-        on_message(bft, &bft->seats[event->seat], event->message);
+        on_message(bft, &bft->voters[event->voter], event->message);
         return;
     case BFT_EVENT_PROPOSE:
         return;
@@ -149,7 +149,7 @@ static void on_event(struct bft *bft, const struct bft_event *event) {
         bft->views.suspects = true;
         return;
     case BFT_EVENT_ACCUSE:
-        bft_accuse(bft, event->seat, event->lie);
+        bft_accuse(bft, event->voter, event->lie);
         return;
     }
 }

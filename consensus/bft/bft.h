@@ -72,7 +72,7 @@ enum bft_event_type {
 
 struct bft_event {
     enum bft_event_type type;
-    uint32_t seat; // MESSAGE, ACCUSE
+    uint32_t voter; // MESSAGE, ACCUSE
     union {
         const struct wire_head *message; // has passed wire_bft_is_sound()
         struct {
@@ -86,7 +86,7 @@ struct bft_event {
 };
 
 struct bft_message {
-    uint32_t seats; // of the receivers
+    uint32_t voters; // of the receivers
     uint32_t body_bytes;
     const struct wire_head *head; // its length includes the body
     const void *body;
@@ -107,7 +107,7 @@ struct bft_effects { // valid until the next step
 struct bft_crypto { // pure functions
     void (*hash)(const struct bft_point *parent, const void *batch, uint32_t bytes,
                  uint8_t digest[BFT_DIGEST_BYTES]);
-    // With a key that only these two seats have. One of them is this node's.
+    // With a key that only these two voters have. One of them is this node's.
     void (*mac)(const void *keys, uint32_t from, uint32_t to, const struct bft_point *point,
                 uint8_t mac[BFT_MAC_BYTES]);
     const void *keys;
@@ -121,7 +121,7 @@ enum bft_disk {
 };
 
 struct bft_options {
-    uint32_t seat, node_count;
+    uint32_t voter, node_count;
     uint64_t timeout_ns;   // for a primary. It doubles with each view that fails
     uint64_t heartbeat_ns; // at most a third of it
     uint64_t turn_ns;      // a primary resigns after this time
@@ -190,7 +190,7 @@ bool bft_has(const struct bft *bft, const struct bft_point *point); // in the lo
 // ---------------------------------------------------------------- queries
 
 uint64_t bft_view(const struct bft *bft);
-uint32_t bft_primary(const struct bft *bft); // its seat
+uint32_t bft_primary(const struct bft *bft); // its voter
 bool bft_view_works(const struct bft *bft);  // a batch of this view is committed
 bool bft_has_leader(
     const struct bft *bft); // something was committed lately, so a short view change does not show
@@ -210,9 +210,9 @@ uint64_t bft_view_at(const struct bft *bft, uint64_t index);
 uint64_t bft_truncations(const struct bft *bft); // rises when entries of the log are replaced
 
 // What another node has last said. NULL: nothing within a timeout.
-const struct wire_bft_state *bft_peer(const struct bft *bft, uint32_t seat, uint64_t now_ns);
+const struct wire_bft_state *bft_peer(const struct bft *bft, uint32_t voter, uint64_t now_ns);
 uint32_t
-bft_accused(const struct bft *bft); // the seats that this node has caught lying in the last hour
+bft_accused(const struct bft *bft); // the voters that this node has caught lying in the last hour
 uint32_t bft_misfits(const struct bft *bft); // those whose `log_bytes` differ
 
 enum bft_counter {

@@ -23,7 +23,7 @@ struct bft_assembly { // a batch of which parts have arrived
     _Alignas(8) uint8_t bytes[BFT_BATCH_BYTES];
 };
 
-struct bft_seat {      // what a node has said. This node has a seat too
+struct bft_voter {      // what a node has said. This node is one of them
     uint64_t heard_ns; // 0: never
     struct wire_bft_state state;
     struct wire_bft_vote votes[2]; // by round % 2: others may still need the one before the newest
@@ -62,12 +62,12 @@ struct bft_views {
     uint64_t progress_ns; // the last commit, or the vote that ended an idle time
     uint64_t proposed_ns;
     uint32_t failures; // views in a row
-    uint32_t endorsed; // the seats whose reports it has endorsed
+    uint32_t endorsed; // the voters whose reports it has endorsed
     bool suspects;
 };
 
 struct bft_fetch {
-    uint32_t source, next; // seats
+    uint32_t source, next; // voters
     uint64_t due_ns;       // of the first question, or the end of the wait for an answer
     uint64_t chosen_ns;
     uint64_t advanced_ns; // the commit index
@@ -82,7 +82,7 @@ struct bft_clock {
     uint64_t waits_ns;      // since then, a vote waits for the clock. 0: none does
 };
 
-struct bft_outbox { // the sets of seats are those that get the message after this step
+struct bft_outbox { // the sets of voters are those that get the message after this step
     uint32_t state, asks, votes[2], report, endorsed;
     uint64_t heartbeat_ns, repeat_ns, pause_ns;
     struct wire_bft_state states[BFT_NODES_MAX];
@@ -93,7 +93,7 @@ struct bft_outbox { // the sets of seats are those that get the message after th
 struct bft {
     struct bft_options options;
     uint32_t quorum, witnesses; // f + 1: one of them is correct
-    uint32_t others;            // seats
+    uint32_t others;            // voters
     uint64_t now_ns, wake_ns;
     struct bft_effects *effects;
 
@@ -104,7 +104,7 @@ struct bft {
     struct bft_point commit, checkpoint;
     struct bft_point unjudged, approved;
     struct chain log, draft;
-    uint32_t misfits, accused; // seats
+    uint32_t misfits, accused; // voters
     uint64_t accused_ns[BFT_NODES_MAX];
     uint64_t favoured_ns[BFT_NODES_MAX]; // see views.c
     uint64_t committed_ns;               // the last time since this start. 0: never
@@ -115,15 +115,15 @@ struct bft {
     struct bft_clock clock;
     struct bft_outbox out;
     uint64_t counters[BFT_COUNTERS];
-    struct bft_seat *self, seats[BFT_NODES_MAX];
+    struct bft_voter *self, voters[BFT_NODES_MAX];
 };
 
-#define EACH_SEAT(bft, seat)                                                                       \
-    for (__typeof__(&(bft)->seats[0]) seat = (bft)->seats;                                         \
-         seat < (bft)->seats + (bft)->options.node_count; seat++)
+#define EACH_VOTER(bft, voter)                                                                       \
+    for (__typeof__(&(bft)->voters[0]) voter = (bft)->voters;                                         \
+         voter < (bft)->voters + (bft)->options.node_count; voter++)
 
-static inline uint32_t bft_number_of(const struct bft *bft, const struct bft_seat *seat) {
-    return (uint32_t)(seat - bft->seats);
+static inline uint32_t bft_number_of(const struct bft *bft, const struct bft_voter *voter) {
+    return (uint32_t)(voter - bft->voters);
 }
 static inline void bft_count(struct bft *bft, uint32_t counter, uint64_t n) {
     __atomic_store_n(&bft->counters[counter], bft->counters[counter] + n, __ATOMIC_RELAXED);
@@ -134,7 +134,7 @@ static inline bool bft_is_due(struct bft *bft, uint64_t due_ns) {
     return due_ns <= bft->now_ns;
 }
 static inline bool bft_leads(const struct bft *bft) {
-    return bft_primary(bft) == bft->options.seat;
+    return bft_primary(bft) == bft->options.voter;
 }
 static inline bool bft_is_mute(const struct bft *bft) {
     return bft->recovering || bft->view < bft->first_view;
@@ -142,16 +142,16 @@ static inline bool bft_is_mute(const struct bft *bft) {
 static inline bool bft_may_vote(const struct bft *bft) { // only in a view that is on the disk
     return !bft_is_mute(bft) && bft->self->state.view == bft->view;
 }
-static inline bool bft_seat_is_whole(const struct bft_seat *seat) {
-    return seat->heard_ns != 0 && !(seat->state.head.flags & WIRE_BFT_RECOVERING);
+static inline bool bft_voter_is_whole(const struct bft_voter *voter) {
+    return voter->heard_ns != 0 && !(voter->state.head.flags & WIRE_BFT_RECOVERING);
 }
-static inline const struct bft_point *bft_last_vote(const struct bft_seat *seat) {
-    return &seat->votes[bft_ranks_below(&seat->votes[0].point, &seat->votes[1].point)].point;
+static inline const struct bft_point *bft_last_vote(const struct bft_voter *voter) {
+    return &voter->votes[bft_ranks_below(&voter->votes[0].point, &voter->votes[1].point)].point;
 }
 
 // bft.c
-void bft_accuse(struct bft *bft, uint32_t seat, enum bft_lie lie);
-// bft_reached_by() for a number in the states of all seats.
+void bft_accuse(struct bft *bft, uint32_t voter, enum bft_lie lie);
+// bft_reached_by() for a number in the states of all voters.
 #define BFT_REACHED(bft, field, enough)                                                            \
     bft_field_reached(bft, offsetof(struct wire_bft_state, field), enough)
 uint64_t bft_field_reached(const struct bft *bft, size_t offset, uint32_t enough);
@@ -174,17 +174,17 @@ const struct bft_point *bft_settle(struct bft *bft, struct bft_point point);
 uint64_t bft_weight_limit(const struct bft *bft); // for new batches, unless they open a view
 
 // fetch.c
-void bft_on_part(struct bft *bft, struct bft_seat *from, const struct wire_bft_batch *part);
+void bft_on_part(struct bft *bft, struct bft_voter *from, const struct wire_bft_batch *part);
 void bft_fetch_step(struct bft *bft);
 // Sends at most `budget` parts of the batch, and returns their number.
-uint32_t bft_send_batch(struct bft *bft, uint32_t seats, const struct chain *chain, uint64_t height,
+uint32_t bft_send_batch(struct bft *bft, uint32_t voters, const struct chain *chain, uint64_t height,
                         uint32_t offset, uint32_t budget);
 
 // propose.c
 void bft_propose_step(struct bft *bft, const struct bft_event *proposal); // which may be NULL
 
 // votes.c
-void bft_on_vote(struct bft *bft, struct bft_seat *from, const struct wire_bft_vote *vote);
+void bft_on_vote(struct bft *bft, struct bft_voter *from, const struct wire_bft_vote *vote);
 uint32_t bft_voters(const struct bft *bft, const struct bft_point *point);
 void bft_vote(struct bft *bft, const struct bft_point *point);
 bool bft_votes_step(struct bft *bft); // true: there is a new certificate
@@ -205,12 +205,12 @@ bool bft_is_idle(const struct bft *bft); // nothing that it has voted for waits 
 void bft_views_step(struct bft *bft);
 
 // view_change.c
-void bft_on_report(struct bft *bft, struct bft_seat *from, const struct wire_bft_report *report);
-void bft_on_endorse(struct bft *bft, struct bft_seat *from, const struct wire_bft_endorse *endorse);
+void bft_on_report(struct bft *bft, struct bft_voter *from, const struct wire_bft_report *report);
+void bft_on_endorse(struct bft *bft, struct bft_voter *from, const struct wire_bft_endorse *endorse);
 void bft_view_change_step(struct bft *bft);
 bool bft_is_safe_base(const struct bft *bft, const struct bft_point *point);
-// For the primary: this seat's log, if all correct nodes will accept it as the base. Otherwise NULL.
-const struct bft_point *bft_candidate(const struct bft *bft, const struct bft_seat *seat);
+// For the primary: this voter's log, if all correct nodes will accept it as the base. Otherwise NULL.
+const struct bft_point *bft_candidate(const struct bft *bft, const struct bft_voter *voter);
 
 // recovery.c
 void bft_recovery_step(struct bft *bft);
@@ -220,12 +220,12 @@ bool bft_clock_allows(struct bft *bft, const struct bft_point *point);
 void bft_clock_pass(struct bft *bft,
                     const struct bft_point *point); // a correct node has voted for it
 void bft_clock_reset(struct bft *bft, const struct bft_point *point);
-void bft_clock_compare(struct bft *bft, const struct bft_seat *from); // after its state has arrived
+void bft_clock_compare(struct bft *bft, const struct bft_voter *from); // after its state has arrived
 void bft_clock_open_view(struct bft *bft);                            // for the primary
 
 // send.c
-void bft_emit(struct bft *bft, uint32_t seats, const struct wire_head *head);
-void bft_repeat_to(struct bft *bft, uint32_t seats);
+void bft_emit(struct bft *bft, uint32_t voters, const struct wire_head *head);
+void bft_repeat_to(struct bft *bft, uint32_t voters);
 void bft_describe_self(struct bft *bft);
 void bft_send_step(struct bft *bft);
 

@@ -66,10 +66,10 @@ static uint64_t witnessed_ns(const struct bft *bft) {
     uint64_t times[BFT_NODES_MAX];
     uint32_t count = 0;
     times[count++] = bft_time(bft, bft->now_ns);
-    EACH_SEAT(bft, seat) {
-        if (seat != bft->self && seat->heard_ns != 0 &&
-            bft_descends(bft, &seat->state.timed, &bft->clock.timed))
-            times[count++] = seat->state.clock_ns + (bft->now_ns - seat->heard_ns);
+    EACH_VOTER(bft, voter) {
+        if (voter != bft->self && voter->heard_ns != 0 &&
+            bft_descends(bft, &voter->state.timed, &bft->clock.timed))
+            times[count++] = voter->state.clock_ns + (bft->now_ns - voter->heard_ns);
     }
     return bft_reached_by(times, count, bft->witnesses);
 }
@@ -78,17 +78,17 @@ static void lose_time(struct bft *bft, uint64_t lost_ns) {
     uint64_t time_ns = bft_time(bft, bft->now_ns);
     set_clock(bft, time_ns - min_u64(time_ns, lost_ns));
     bft_count(bft, BFT_COUNT_CLOCK_LOST_US, lost_ns / US_NS);
-    EACH_SEAT(bft, seat) seat->waited_ns = 0;
+    EACH_VOTER(bft, voter) voter->waited_ns = 0;
 }
 
 static void yield_to_backups(struct bft *bft) {
     uint64_t waits[BFT_NODES_MAX];
-    EACH_SEAT(bft, seat) waits[bft_number_of(bft, seat)] = seat->waited_ns;
+    EACH_VOTER(bft, voter) waits[bft_number_of(bft, voter)] = voter->waited_ns;
     uint64_t waited_ns = bft_reached_by(waits, bft->options.node_count, bft->witnesses);
     if (waited_ns > 0) lose_time(bft, waited_ns + bft->options.tolerance_ns / 2);
 }
 
-void bft_clock_compare(struct bft *bft, const struct bft_seat *from) {
+void bft_clock_compare(struct bft *bft, const struct bft_voter *from) {
     if (from->waited_ns > 0 && bft_leads(bft)) yield_to_backups(bft);
     uint64_t time_ns = bft_time(bft, bft->now_ns);
     if (from->state.clock_ns <= time_ns + bft->options.tolerance_ns / 8) return;
@@ -100,9 +100,9 @@ void bft_clock_compare(struct bft *bft, const struct bft_seat *from) {
 // After a power cut, the node that has started first is ahead of all others.
 void bft_clock_open_view(struct bft *bft) {
     uint64_t times[BFT_NODES_MAX], time_ns = bft_time(bft, bft->now_ns);
-    EACH_SEAT(bft, seat) {
-        times[bft_number_of(bft, seat)] =
-            seat->heard_ns != 0 ? seat->state.clock_ns + (bft->now_ns - seat->heard_ns) : 0;
+    EACH_VOTER(bft, voter) {
+        times[bft_number_of(bft, voter)] =
+            voter->heard_ns != 0 ? voter->state.clock_ns + (bft->now_ns - voter->heard_ns) : 0;
     }
     uint64_t common_ns = bft_reached_by(times, bft->options.node_count, bft->witnesses);
     lose_time(bft, time_ns - min_u64(time_ns, common_ns + bft->options.tolerance_ns / 2));

@@ -2,10 +2,10 @@
 // that has not seen this itself believes f + 1 others.
 #include "bft_internal.h"
 
-// The height up to which this seat's disk agrees with the newest certificate. The certificates of one
+// The height up to which this voter's disk agrees with the newest certificate. The certificates of one
 // view lie on one chain, so a later round includes it.
-static uint64_t stored_by(const struct bft *bft, const struct bft_seat *seat) {
-    const struct bft_point *own = &bft->newest.point, *theirs = &seat->state.durable;
+static uint64_t stored_by(const struct bft *bft, const struct bft_voter *voter) {
+    const struct bft_point *own = &bft->newest.point, *theirs = &voter->state.durable;
     if (theirs->view != own->view) return 0;
     if (theirs->round > own->round) return own->height;
     return chain_has(&bft->log, theirs) ? theirs->height : 0;
@@ -15,20 +15,20 @@ static const struct bft_point *stored_by_quorum(const struct bft *bft) {
     uint64_t heights[BFT_NODES_MAX];
     if (bft->newest.point.height <= bft->commit.height || !chain_has(&bft->log, &bft->newest.point))
         return &bft->commit;
-    EACH_SEAT(bft, seat) heights[bft_number_of(bft, seat)] = stored_by(bft, seat);
+    EACH_VOTER(bft, voter) heights[bft_number_of(bft, voter)] = stored_by(bft, voter);
     return chain_at(
         &bft->log,
         max_u64(bft->commit.height, bft_reached_by(heights, bft->options.node_count, bft->quorum)));
 }
 
-// The highest point that this seat calls committed, and that this node holds.
-static const struct bft_point *vouched_by(const struct bft *bft, const struct bft_seat *seat) {
-    return bft_holds(bft, &seat->state.commit) ? &seat->state.commit : &seat->state.vouched;
+// The highest point that this voter calls committed, and that this node holds.
+static const struct bft_point *vouched_by(const struct bft *bft, const struct bft_voter *voter) {
+    return bft_holds(bft, &voter->state.commit) ? &voter->state.commit : &voter->state.vouched;
 }
 
 static bool has_witnesses(const struct bft *bft, const struct bft_point *point) {
     uint32_t count = 0;
-    EACH_SEAT(bft, seat) count += bft_descends(bft, vouched_by(bft, seat), point);
+    EACH_VOTER(bft, voter) count += bft_descends(bft, vouched_by(bft, voter), point);
     return count >= bft->witnesses;
 }
 
@@ -46,9 +46,9 @@ static void set_commit(struct bft *bft, const struct bft_point *point) {
 
 bool bft_commit_step(struct bft *bft) {
     const struct bft_point *best = stored_by_quorum(bft);
-    EACH_SEAT(bft, seat) {
-        if (seat->state.commit.height <= best->height) continue;
-        const struct bft_point *point = vouched_by(bft, seat);
+    EACH_VOTER(bft, voter) {
+        if (voter->state.commit.height <= best->height) continue;
+        const struct bft_point *point = vouched_by(bft, voter);
         if (point->height > best->height && bft_descends(bft, point, best) &&
             has_witnesses(bft, point))
             best = point;

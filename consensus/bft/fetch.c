@@ -12,7 +12,7 @@ static uint64_t mark_of(const struct bft_point *point) {
 
 // ---------------------------------------------------------------- sending
 
-uint32_t bft_send_batch(struct bft *bft, uint32_t seats, const struct chain *chain, uint64_t height,
+uint32_t bft_send_batch(struct bft *bft, uint32_t voters, const struct chain *chain, uint64_t height,
                         uint32_t offset, uint32_t budget) {
     struct bft_batch batch = chain_batch(chain, height);
     struct bft_effects *effects = bft->effects;
@@ -27,13 +27,13 @@ uint32_t bft_send_batch(struct bft *bft, uint32_t seats, const struct chain *cha
                                         offset,
                                         total};
         effects->messages[effects->message_count++] =
-            (struct bft_message){seats, bytes, &part->head, batch.at + offset};
+            (struct bft_message){voters, bytes, &part->head, batch.at + offset};
     }
     return sent;
 }
 
 // The answer goes beyond its goal, because the log has grown meanwhile.
-static void answer(struct bft *bft, uint32_t seat, const struct wire_bft_fetch *question) {
+static void answer(struct bft *bft, uint32_t voter, const struct wire_bft_fetch *question) {
     const struct bft_point *goal = &question->goal;
     if (bft_descends(bft, &bft->newest.point, goal)) goal = &bft->newest.point;
     if (bft_descends(bft, bft_last_vote(bft->self), goal)) goal = bft_last_vote(bft->self);
@@ -46,7 +46,7 @@ static void answer(struct bft *bft, uint32_t seat, const struct wire_bft_fetch *
         uint32_t offset = mark_of(chain_at(chain, height)) == question->mark
                               ? (uint32_t)question->offset & ~7u
                               : 0;
-        budget -= bft_send_batch(bft, 1u << seat, chain, height, offset, budget);
+        budget -= bft_send_batch(bft, 1u << voter, chain, height, offset, budget);
     }
     if (budget < BFT_BURST)
         bft->out.parts[bft->effects->message_count - 1].head.flags = WIRE_BFT_LAST;
@@ -55,10 +55,10 @@ static void answer(struct bft *bft, uint32_t seat, const struct wire_bft_fetch *
 // ---------------------------------------------------------------- receiving
 
 // The primary must not be able to undo what another node is sending.
-static bool is_welcome(const struct bft *bft, uint32_t seat, const struct bft_point *parent) {
+static bool is_welcome(const struct bft *bft, uint32_t voter, const struct bft_point *parent) {
     if (!bft_descends(bft, parent, &bft->commit)) return false;
-    if (seat == bft->fetch.source) return true;
-    return seat == bft_primary(bft) &&
+    if (voter == bft->fetch.source) return true;
+    return voter == bft_primary(bft) &&
            (bft->fetch.source == BFT_NOBODY || bft->draft.base == bft->draft.end ||
             bft_point_equals(parent, chain_at(&bft->draft, bft->draft.end)));
 }
@@ -79,21 +79,21 @@ static bool assemble(struct bft_assembly *assembly, const struct wire_bft_batch 
     return true;
 }
 
-void bft_on_part(struct bft *bft, struct bft_seat *from, const struct wire_bft_batch *part) {
+void bft_on_part(struct bft *bft, struct bft_voter *from, const struct wire_bft_batch *part) {
     struct bft_fetch *fetch = &bft->fetch;
-    uint32_t seat = bft_number_of(bft, from);
+    uint32_t voter = bft_number_of(bft, from);
     struct bft_batch batch;
-    bool taken = is_welcome(bft, seat, &part->parent) && assemble(&from->assembly, part);
+    bool taken = is_welcome(bft, voter, &part->parent) && assemble(&from->assembly, part);
     if (taken && from->assembly.have == part->total) {
         bool sound = bft_link(bft, &part->parent, &from->assembly, &batch) &&
                      mark_of(&batch.point) == part->mark;
-        if (!sound) bft_accuse(bft, seat, BFT_LIE_BATCH);
+        if (!sound) bft_accuse(bft, voter, BFT_LIE_BATCH);
         taken = sound && bft_draft(bft, &part->parent, &batch);
         if (taken && !bft_descends(bft, &fetch->at, &batch.point)) fetch->at = batch.point;
         from->assembly.have = 0;
     }
     bft_count(bft, BFT_COUNT_DROP_PARTS, !taken);
-    if (seat != fetch->source) return;
+    if (voter != fetch->source) return;
     fetch->gained |= taken;
     fetch->answered |= (part->head.flags & WIRE_BFT_LAST) != 0;
 }
@@ -104,24 +104,24 @@ static bool lacks(const struct bft *bft, const struct bft_point *point) {
     return point != NULL && point->height > bft->commit.height && !bft_holds(bft, point);
 }
 
-static bool lacks_vote(const struct bft *bft, const struct bft_seat *seat,
+static bool lacks_vote(const struct bft *bft, const struct bft_voter *voter,
                        const struct bft_point *point) {
     return point->view == bft->view && bft_ranks_below(&bft->newest.point, point) &&
            lacks(bft, point) &&
-           (bft_number_of(bft, seat) == bft_primary(bft) ||
-            bft_count_seats(bft_voters(bft, point)) >= bft->witnesses);
+           (bft_number_of(bft, voter) == bft_primary(bft) ||
+            bft_count_voters(bft_voters(bft, point)) >= bft->witnesses);
 }
 
 // What this node needs of that one. NULL: nothing.
-static const struct bft_point *goal_at(const struct bft *bft, const struct bft_seat *seat) {
-    if (seat == bft->self || seat->state.oldest > max_u64(bft->log.end, bft->draft.end))
+static const struct bft_point *goal_at(const struct bft *bft, const struct bft_voter *voter) {
+    if (voter == bft->self || voter->state.oldest > max_u64(bft->log.end, bft->draft.end))
         return NULL;
     if (bft_leads(bft) && bft_last_vote(bft->self)->view < bft->view &&
-        lacks(bft, bft_candidate(bft, seat)))
-        return bft_candidate(bft, seat);
+        lacks(bft, bft_candidate(bft, voter)))
+        return bft_candidate(bft, voter);
     for (uint32_t i = 0; i < 2; i++)
-        if (lacks_vote(bft, seat, &seat->votes[i].point)) return &seat->votes[i].point;
-    const struct bft_point *commit = &seat->state.commit;
+        if (lacks_vote(bft, voter, &voter->votes[i].point)) return &voter->votes[i].point;
+    const struct bft_point *commit = &voter->state.commit;
     return lacks(bft, commit) &&
                    BFT_REACHED(bft, commit.height, bft->witnesses) > bft->commit.height
                ? commit
@@ -130,7 +130,7 @@ static const struct bft_point *goal_at(const struct bft *bft, const struct bft_s
 
 static void ask(struct bft *bft, const struct bft_point *goal) {
     struct bft_fetch *fetch = &bft->fetch;
-    const struct bft_assembly *assembly = &bft->seats[fetch->source].assembly;
+    const struct bft_assembly *assembly = &bft->voters[fetch->source].assembly;
     bft->out.fetch = (struct wire_bft_fetch){{WIRE_BFT_FETCH, sizeof bft->out.fetch},
                                              *goal,
                                              fetch->at,
@@ -147,7 +147,7 @@ static void ask(struct bft *bft, const struct bft_point *goal) {
 // A liar could answer for ever, so no node is the source for longer than half a timeout.
 static void continue_with_source(struct bft *bft) {
     struct bft_fetch *fetch = &bft->fetch;
-    const struct bft_point *goal = goal_at(bft, &bft->seats[fetch->source]);
+    const struct bft_point *goal = goal_at(bft, &bft->voters[fetch->source]);
     if (goal != NULL && !fetch->answered && !bft_is_due(bft, fetch->due_ns)) return;
     if (fetch->gained) bft->out.asks = bft->others; // they vouch for what has arrived
     if (goal != NULL && fetch->gained && bft->now_ns < fetch->chosen_ns + bft_timeout_ns(bft) / 2) {
@@ -164,12 +164,12 @@ static void continue_with_source(struct bft *bft) {
 static void choose_source(struct bft *bft) {
     struct bft_fetch *fetch = &bft->fetch;
     for (uint32_t i = 0; i < bft->options.node_count; i++) {
-        uint32_t seat = (fetch->next + i) % bft->options.node_count;
-        const struct bft_point *goal = goal_at(bft, &bft->seats[seat]);
+        uint32_t voter = (fetch->next + i) % bft->options.node_count;
+        const struct bft_point *goal = goal_at(bft, &bft->voters[voter]);
         if (goal == NULL) continue;
         fetch->due_ns = min_u64(fetch->due_ns, bft->now_ns + bft_timeout_ns(bft) / 128);
         if (!bft_is_due(bft, fetch->due_ns)) return;
-        fetch->source = seat;
+        fetch->source = voter;
         fetch->chosen_ns = bft->now_ns;
         ask(bft, goal);
         return;
@@ -178,9 +178,9 @@ static void choose_source(struct bft *bft) {
 }
 
 void bft_fetch_step(struct bft *bft) {
-    EACH_SEAT(bft, seat) {
-        if (seat->question != NULL) answer(bft, bft_number_of(bft, seat), seat->question);
-        seat->question = NULL;
+    EACH_VOTER(bft, voter) {
+        if (voter->question != NULL) answer(bft, bft_number_of(bft, voter), voter->question);
+        voter->question = NULL;
     }
     if (!bft_descends(bft, &bft->fetch.at, &bft->commit))
         bft->fetch.at = *chain_at(&bft->log, bft->log.end);

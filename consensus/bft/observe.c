@@ -52,8 +52,8 @@ uint64_t bft_truncations(const struct bft *bft) {
     return bft->counters[BFT_COUNT_TRUNCATIONS];
 }
 
-const struct wire_bft_state *bft_peer(const struct bft *bft, uint32_t seat, uint64_t now_ns) {
-    const struct bft_seat *peer = &bft->seats[seat];
+const struct wire_bft_state *bft_peer(const struct bft *bft, uint32_t voter, uint64_t now_ns) {
+    const struct bft_voter *peer = &bft->voters[voter];
     return peer->heard_ns != 0 && now_ns - peer->heard_ns <= bft->options.timeout_ns ? &peer->state
                                                                                      : NULL;
 }

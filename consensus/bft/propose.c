@@ -43,8 +43,8 @@ static void propose(struct bft *bft, struct bft_point parent, uint64_t time_ns,
 static void open_view(struct bft *bft) {
     const struct raft_entry noop = {
         .data = bft->options.noop, .length = bft->options.noop_length, .type = RAFT_ENTRY_NOOP};
-    EACH_SEAT(bft, seat) {
-        const struct bft_point *base = bft_candidate(bft, seat);
+    EACH_VOTER(bft, voter) {
+        const struct bft_point *base = bft_candidate(bft, voter);
         if (base == NULL || !bft_descends(bft, base, &bft->commit)) continue;
         bft_clock_pass(bft, base);
         bft_clock_open_view(bft);

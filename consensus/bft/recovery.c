@@ -5,24 +5,24 @@
 // and waits for a commit that is two views later. That point ranks above all that it has forgotten.
 #include "bft_internal.h"
 
-static bool has_answered(const struct bft *bft, const struct bft_seat *seat) { // since this start
-    return seat != bft->self && seat->state.echo == bft->options.start;
+static bool has_answered(const struct bft *bft, const struct bft_voter *voter) { // since this start
+    return voter != bft->self && voter->state.echo == bft->options.start;
 }
 
 // The lowest view that a quorum has not passed, plus two. A liar can delay that, but not raise it for good.
 static uint64_t find_first_view(const struct bft *bft) {
     uint64_t views[BFT_NODES_MAX];
     uint32_t count = 0;
-    EACH_SEAT(bft, seat) {
-        if (has_answered(bft, seat) && bft_seat_is_whole(seat)) views[count++] = seat->state.view;
+    EACH_VOTER(bft, voter) {
+        if (has_answered(bft, voter) && bft_voter_is_whole(voter)) views[count++] = voter->state.view;
     }
     if (count < bft->quorum) return BFT_NEVER;
     return min_u64(bft_reached_by(views, count, count - bft->quorum + 1), BFT_NEVER - 3) + 2;
 }
 
 static bool all_have_answered(const struct bft *bft) {
-    EACH_SEAT(bft, seat) {
-        if (seat != bft->self && !has_answered(bft, seat)) return false;
+    EACH_VOTER(bft, voter) {
+        if (voter != bft->self && !has_answered(bft, voter)) return false;
     }
     return true;
 }
@@ -32,18 +32,18 @@ static bool all_have_answered(const struct bft *bft) {
 static bool cluster_is_new(const struct bft *bft) {
     uint32_t whole = 0;
     bool damaged = false;
-    EACH_SEAT(bft, seat) {
-        const struct wire_bft_state *state = &seat->state;
+    EACH_VOTER(bft, voter) {
+        const struct wire_bft_state *state = &voter->state;
         if (state->durable.round != 0) return false;
         damaged |= state->head.flags & WIRE_BFT_DAMAGED && state->commit.index == 0;
-        whole += bft_seat_is_whole(seat);
+        whole += bft_voter_is_whole(voter);
     }
     return (!damaged || whole >= bft->quorum) && all_have_answered(bft);
 }
 
 static bool all_begin_alike(const struct bft *bft) {
-    EACH_SEAT(bft, seat) {
-        if (!bft_point_equals(&seat->state.commit, &bft->commit)) return false;
+    EACH_VOTER(bft, voter) {
+        if (!bft_point_equals(&voter->state.commit, &bft->commit)) return false;
     }
     return true;
 }

@@ -2,23 +2,23 @@
 // the others to do the same.
 #include "bft_internal.h"
 
-void bft_emit(struct bft *bft, uint32_t seats, const struct wire_head *head) {
+void bft_emit(struct bft *bft, uint32_t voters, const struct wire_head *head) {
     struct bft_effects *effects = bft->effects;
     assert(effects->message_count < BFT_MESSAGES_MAX);
-    if (seats != 0)
+    if (voters != 0)
         effects->messages[effects->message_count++] =
-            (struct bft_message){.seats = seats, .head = head};
+            (struct bft_message){.voters = voters, .head = head};
 }
 
-void bft_repeat_to(struct bft *bft, uint32_t seats) {
-    const struct bft_seat *self = bft->self;
-    bft->out.state |= seats;
+void bft_repeat_to(struct bft *bft, uint32_t voters) {
+    const struct bft_voter *self = bft->self;
+    bft->out.state |= voters;
     for (uint32_t i = 0; i < 2; i++)
         if (self->votes[i].point.round != 0 && self->votes[i].point.view == bft->view)
-            bft->out.votes[i] |= seats;
+            bft->out.votes[i] |= voters;
     if (self->report.view == 0 || self->report.view != bft->view || bft_view_works(bft)) return;
-    bft->out.report |= seats;
-    if (self->endorsed.count > 0) bft->out.endorsed |= seats;
+    bft->out.report |= voters;
+    if (self->endorsed.count > 0) bft->out.endorsed |= voters;
 }
 
 void bft_describe_self(struct bft *bft) {
@@ -35,13 +35,13 @@ void bft_describe_self(struct bft *bft) {
     state->recorded = bft->writes.commit.index;
 }
 
-static void send_states(struct bft *bft, uint32_t seats) {
+static void send_states(struct bft *bft, uint32_t voters) {
     bft_describe_self(bft);
     bft->self->state.sequence++;
-    if (seats == bft->others) bft->out.heartbeat_ns = bft->now_ns + bft->options.heartbeat_ns;
-    for (; seats != 0; seats &= seats - 1) {
-        uint32_t to = (uint32_t)__builtin_ctz(seats);
-        const struct wire_bft_state *theirs = &bft->seats[to].state;
+    if (voters == bft->others) bft->out.heartbeat_ns = bft->now_ns + bft->options.heartbeat_ns;
+    for (; voters != 0; voters &= voters - 1) {
+        uint32_t to = (uint32_t)__builtin_ctz(voters);
+        const struct wire_bft_state *theirs = &bft->voters[to].state;
         struct wire_bft_state *state = &bft->out.states[to];
         *state = bft->self->state;
         state->echo = theirs->start;

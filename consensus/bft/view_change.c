@@ -9,14 +9,14 @@
 // enough. So no message is passed on, and none needs a signature.
 #include "bft_internal.h"
 
-void bft_on_report(struct bft *bft, struct bft_seat *from, const struct wire_bft_report *report) {
+void bft_on_report(struct bft *bft, struct bft_voter *from, const struct wire_bft_report *report) {
     if (report->view > from->report.view && report->certificate.point.view < report->view)
         from->report = *report;
     else
         bft_count(bft, BFT_COUNT_DROP_STALE, report->view != from->report.view);
 }
 
-void bft_on_endorse(struct bft *bft, struct bft_seat *from,
+void bft_on_endorse(struct bft *bft, struct bft_voter *from,
                     const struct wire_bft_endorse *endorse) {
     const struct wire_bft_endorse *kept = &from->endorsed;
     if (endorse->view != kept->view ? endorse->view > kept->view : endorse->count >= kept->count)
@@ -39,43 +39,43 @@ static uint32_t count_valid_votes(const struct bft *bft,
     for (uint32_t voter = 0; voter < bft->options.node_count; voter++) {
         uint8_t mac[BFT_MAC_BYTES];
         if (!(certificate->voters >> voter & 1)) continue;
-        crypto->mac(crypto->keys, voter, bft->options.seat, &certificate->point, mac);
-        valid += macs_are_equal(mac, vote++->for_seat[bft->options.seat]);
+        crypto->mac(crypto->keys, voter, bft->options.voter, &certificate->point, mac);
+        valid += macs_are_equal(mac, vote++->for_seat[bft->options.voter]);
     }
     return valid;
 }
 
-static void check_certificate(struct bft *bft, struct bft_seat *seat) {
-    seat->checked = bft->view;
-    seat->valid = count_valid_votes(bft, &seat->report.certificate) >= bft->witnesses;
-    if (!seat->valid && seat->report.certificate.voters != 0)
-        bft_accuse(bft, bft_number_of(bft, seat), BFT_LIE_CERTIFICATE);
+static void check_certificate(struct bft *bft, struct bft_voter *voter) {
+    voter->checked = bft->view;
+    voter->valid = count_valid_votes(bft, &voter->report.certificate) >= bft->witnesses;
+    if (!voter->valid && voter->report.certificate.voters != 0)
+        bft_accuse(bft, bft_number_of(bft, voter), BFT_LIE_CERTIFICATE);
 }
 
 // A committed point may have lost its votes on all disks. Then f + 1 correct nodes report it, or a higher one.
 // The first view waits for all nodes, so that none of them has to join like an emptied one.
-static bool deserves_endorsement(const struct bft *bft, const struct bft_seat *owner) {
+static bool deserves_endorsement(const struct bft *bft, const struct bft_voter *owner) {
     const struct bft_point *point = &owner->report.certificate.point;
     uint32_t equal = 0, lower = 0;
-    EACH_SEAT(bft, seat) {
-        if (point->round == 0 && !bft_seat_is_whole(seat)) return false;
-        if (seat->report.view != bft->view) continue;
-        equal += bft_point_equals(&seat->report.certificate.point, point);
-        lower += bft_ranks_below(&seat->report.certificate.point, point);
+    EACH_VOTER(bft, voter) {
+        if (point->round == 0 && !bft_voter_is_whole(voter)) return false;
+        if (voter->report.view != bft->view) continue;
+        equal += bft_point_equals(&voter->report.certificate.point, point);
+        lower += bft_ranks_below(&voter->report.certificate.point, point);
     }
     return (owner->valid || equal >= bft->witnesses) && equal + lower >= bft->quorum;
 }
 
-static bool endorses(const struct bft *bft, const struct bft_seat *seat,
+static bool endorses(const struct bft *bft, const struct bft_voter *voter,
                      const struct bft_point *point) {
-    for (uint32_t i = 0; seat->endorsed.view == bft->view && i < seat->endorsed.count; i++)
-        if (bft_point_equals(&seat->endorsed.points[i], point)) return true;
+    for (uint32_t i = 0; voter->endorsed.view == bft->view && i < voter->endorsed.count; i++)
+        if (bft_point_equals(&voter->endorsed.points[i], point)) return true;
     return false;
 }
 
 static uint32_t count_endorsements(const struct bft *bft, const struct bft_point *point) {
     uint32_t count = 0;
-    EACH_SEAT(bft, seat) count += endorses(bft, seat, point);
+    EACH_VOTER(bft, voter) count += endorses(bft, voter, point);
     return count;
 }
 
@@ -83,9 +83,9 @@ bool bft_is_safe_base(const struct bft *bft, const struct bft_point *point) {
     return endorses(bft, bft->self, point) || count_endorsements(bft, point) >= bft->witnesses;
 }
 
-const struct bft_point *bft_candidate(const struct bft *bft, const struct bft_seat *seat) {
-    const struct bft_point *point = &seat->report.certificate.point;
-    return seat->report.view == bft->view &&
+const struct bft_point *bft_candidate(const struct bft *bft, const struct bft_voter *voter) {
+    const struct bft_point *point = &voter->report.certificate.point;
+    return voter->report.view == bft->view &&
                    count_endorsements(bft, point) >= 2 * bft->witnesses - 1
                ? point
                : NULL;
@@ -94,7 +94,7 @@ const struct bft_point *bft_candidate(const struct bft *bft, const struct bft_se
 // The node has made no certificate since it left the old view, and makes none after a restart. So the
 // report covers every COMMIT that it has sent or will send for earlier views.
 static void announce_view(struct bft *bft) {
-    struct bft_seat *self = bft->self;
+    struct bft_voter *self = bft->self;
     self->state.view = bft->view;
     bft->out.state = bft->others;
     if (bft_is_mute(bft) || bft_view_works(bft)) return;
@@ -110,12 +110,12 @@ void bft_view_change_step(struct bft *bft) {
     if (bft->self->state.view != bft->view && bft->writes.hard_durable == bft->writes.hard_sequence)
         announce_view(bft);
     if (own->view != bft->view || !bft_may_vote(bft) || bft_view_works(bft)) return;
-    EACH_SEAT(bft, seat) {
-        const struct bft_point *point = &seat->report.certificate.point;
-        uint32_t bit = 1u << bft_number_of(bft, seat);
-        if (seat->report.view != bft->view || bft->views.endorsed & bit) continue;
-        if (seat->checked != bft->view) check_certificate(bft, seat);
-        if (endorses(bft, bft->self, point) || !deserves_endorsement(bft, seat)) continue;
+    EACH_VOTER(bft, voter) {
+        const struct bft_point *point = &voter->report.certificate.point;
+        uint32_t bit = 1u << bft_number_of(bft, voter);
+        if (voter->report.view != bft->view || bft->views.endorsed & bit) continue;
+        if (voter->checked != bft->view) check_certificate(bft, voter);
+        if (endorses(bft, bft->self, point) || !deserves_endorsement(bft, voter)) continue;
         own->points[own->count++] = *point;
         bft->views.endorsed |= bit;
         bft->out.endorsed = bft->others;

@@ -35,16 +35,16 @@ bool bft_is_idle(const struct bft *bft) {
 
 static uint32_t count_gathered(const struct bft *bft) {
     uint32_t count = 0;
-    EACH_SEAT(bft, seat) count += bft_seat_is_whole(seat) && seat->state.view >= bft->view;
+    EACH_VOTER(bft, voter) count += bft_voter_is_whole(voter) && voter->state.view >= bft->view;
     return count;
 }
 
 // The nodes that run and may vote in this view. A node that still has to enter it counts too.
 static uint32_t count_voters(const struct bft *bft, uint64_t heard_since_ns) {
     uint32_t count = 0;
-    EACH_SEAT(bft, seat) {
-        count += seat->heard_ns >= heard_since_ns && bft_seat_is_whole(seat) &&
-                 (seat->state.view != bft->view || !(seat->state.head.flags & WIRE_BFT_MUTE));
+    EACH_VOTER(bft, voter) {
+        count += voter->heard_ns >= heard_since_ns && bft_voter_is_whole(voter) &&
+                 (voter->state.view != bft->view || !(voter->state.head.flags & WIRE_BFT_MUTE));
     }
     return count;
 }
@@ -53,9 +53,9 @@ static uint32_t count_voters(const struct bft *bft, uint64_t heard_since_ns) {
 // A liar could use that to shorten all turns but its own. So each node gets FAVOURS at once, and then one in as many turns.
 static bool does_favour(struct bft *bft) {
     uint64_t cost_ns = FAVOURS * bft->options.turn_ns;
-    EACH_SEAT(bft, seat) {
-        uint64_t *favoured_ns = &bft->favoured_ns[bft_number_of(bft, seat)];
-        if (!(seat->state.head.flags & WIRE_BFT_MUTE) || seat->state.commit.view != bft->view ||
+    EACH_VOTER(bft, voter) {
+        uint64_t *favoured_ns = &bft->favoured_ns[bft_number_of(bft, voter)];
+        if (!(voter->state.head.flags & WIRE_BFT_MUTE) || voter->state.commit.view != bft->view ||
             *favoured_ns > bft->now_ns + (FAVOURS - 1) * cost_ns)
             continue;
         if (!bft_is_due(bft, bft->views.gathered_ns + 2 * bft->options.timeout_ns)) return false;
@@ -84,9 +84,9 @@ static bool resigns(struct bft *bft) {
 static bool distrusts_primary(struct bft *bft) {
     uint64_t timeout_ns = bft_timeout_ns(bft);
     uint32_t accused = bft_accused(bft);
-    return (accused >> bft_primary(bft) & 1 && bft_count_seats(accused) < bft->witnesses) ||
+    return (accused >> bft_primary(bft) & 1 && bft_count_voters(accused) < bft->witnesses) ||
            bft->clock.lost_ns > timeout_ns ||
-           bft_is_due(bft, bft->seats[bft_primary(bft)].heard_ns + timeout_ns) ||
+           bft_is_due(bft, bft->voters[bft_primary(bft)].heard_ns + timeout_ns) ||
            bft_is_due(bft, bft->views.gathered_ns + bft->options.turn_ns + timeout_ns);
 }
 
@@ -110,7 +110,7 @@ static void judge_view(struct bft *bft) {
     if (bft->views.gathered_ns == 0 && count_gathered(bft) >= bft->quorum)
         bft->views.gathered_ns = bft->now_ns;
     if (bft->views.gathered_ns == 0 || bft->self->state.wish > bft->view) return;
-    if (bft->seats[bft_primary(bft)].state.wish > bft->view) {
+    if (bft->voters[bft_primary(bft)].state.wish > bft->view) {
         wish_for(bft, bft->view + 1);
     } else if (gives_up(bft)) {
         wish_for(bft, bft->view + 1);

@@ -8,7 +8,7 @@ static bool has_same_rank(const struct bft_point *a, const struct bft_point *b) 
     return a->view == b->view && a->round == b->round;
 }
 
-void bft_on_vote(struct bft *bft, struct bft_seat *from, const struct wire_bft_vote *vote) {
+void bft_on_vote(struct bft *bft, struct bft_voter *from, const struct wire_bft_vote *vote) {
     struct wire_bft_vote *kept = &from->votes[vote->point.round % 2];
     if (bft_ranks_below(&kept->point, &vote->point))
         *kept = *vote;
@@ -20,9 +20,9 @@ void bft_on_vote(struct bft *bft, struct bft_seat *from, const struct wire_bft_v
 
 uint32_t bft_voters(const struct bft *bft, const struct bft_point *point) {
     uint32_t voters = 0;
-    EACH_SEAT(bft, seat) {
-        if (bft_point_equals(&seat->votes[point->round % 2].point, point))
-            voters |= 1u << bft_number_of(bft, seat);
+    EACH_VOTER(bft, voter) {
+        if (bft_point_equals(&voter->votes[point->round % 2].point, point))
+            voters |= 1u << bft_number_of(bft, voter);
     }
     return voters;
 }
@@ -35,7 +35,7 @@ void bft_vote(struct bft *bft, const struct bft_point *point) {
     vote->head = (struct wire_head){WIRE_BFT_VOTE, sizeof *vote};
     vote->point = *point;
     for (uint32_t to = 0; to < bft->options.node_count; to++)
-        crypto->mac(crypto->keys, bft->options.seat, to, point, vote->macs.for_seat[to]);
+        crypto->mac(crypto->keys, bft->options.voter, to, point, vote->macs.for_seat[to]);
     bft->out.votes[point->round % 2] = bft->others;
     bft_clock_pass(bft, point);
 }
@@ -70,7 +70,7 @@ static void certify(struct bft *bft, const struct bft_point *point, uint32_t vot
     for (uint32_t i = 0; i < bft->quorum; i++, voters &= voters - 1) {
         uint32_t voter = (uint32_t)__builtin_ctz(voters);
         bft->newest.voters |= 1u << voter;
-        bft->newest.votes[i] = bft->seats[voter].votes[point->round % 2].macs;
+        bft->newest.votes[i] = bft->voters[voter].votes[point->round % 2].macs;
     }
     bft_clock_pass(bft, point);
 }
@@ -79,17 +79,17 @@ static void certify(struct bft *bft, const struct bft_point *point, uint32_t vot
 static bool follow_others(struct bft *bft, const struct bft_point *point) {
     if (point->view != bft->view || !bft_ranks_below(&bft->commit, point)) return false;
     uint32_t voters = bft_voters(bft, point);
-    const struct bft_point *proposed = &bft->seats[bft_primary(bft)].votes[point->round % 2].point;
-    if (bft_count_seats(voters) < bft->witnesses) return false;
+    const struct bft_point *proposed = &bft->voters[bft_primary(bft)].votes[point->round % 2].point;
+    if (bft_count_voters(voters) < bft->witnesses) return false;
     if (has_same_rank(proposed, point) && !bft_point_equals(proposed, point) &&
         !(bft_accused(bft) >> bft_primary(bft) & 1))
         bft_accuse(bft, bft_primary(bft), BFT_LIE_VOTES);
     if (is_open(bft, point)) {
         bft_vote(bft, point);
         bft_count(bft, BFT_COUNT_VOTES_FOLLOWED, 1);
-        voters |= 1u << bft->options.seat;
+        voters |= 1u << bft->options.voter;
     }
-    if (bft_count_seats(voters) < bft->quorum || !bft_ranks_below(&bft->newest.point, point) ||
+    if (bft_count_voters(voters) < bft->quorum || !bft_ranks_below(&bft->newest.point, point) ||
         !bft_descends(bft, point, &bft->commit) ||
         point->weight - bft->checkpoint.weight > bft->log.capacity)
         return false;
@@ -103,8 +103,8 @@ bool bft_votes_step(struct bft *bft) {
     bool certified = false;
     for (uint64_t round = bft->newest.point.round + 1, end = round + 2; round != end; round++) {
         if (!bft_leads(bft))
-            judge_proposal(bft, &bft->seats[bft_primary(bft)].votes[round % 2].point);
-        EACH_SEAT(bft, seat) certified |= follow_others(bft, &seat->votes[round % 2].point);
+            judge_proposal(bft, &bft->voters[bft_primary(bft)].votes[round % 2].point);
+        EACH_VOTER(bft, voter) certified |= follow_others(bft, &voter->votes[round % 2].point);
     }
     return certified;
 }

@@ -9,8 +9,8 @@
 struct replica {
     struct raft *raft; // one of these two is NULL
     struct bft *bft;
-    uint32_t seat;             // only with `bft`: this node's,
-    struct wire_members seats; // among these. They never change
+    uint32_t voter;             // only with `bft`: this node's,
+    struct wire_members voters; // among these. They never change
 };
 
 #define REPLICA_ASKS(replica, of_raft, of_bft, ...)                                                \
@@ -52,16 +52,16 @@ static inline uint64_t replica_hard_sequence(const struct replica *replica) {
                                 : bft_hard_state(replica->bft).sequence;
 }
 static inline const struct wire_members *replica_members(const struct replica *replica) {
-    return replica->bft == NULL ? raft_members(replica->raft) : &replica->seats;
+    return replica->bft == NULL ? raft_members(replica->raft) : &replica->voters;
 }
 
 static inline uint16_t replica_leader(const struct replica *replica) {
     if (replica->bft == NULL) return raft_leader(replica->raft);
-    return bft_has_leader(replica->bft) ? replica->seats.list[bft_primary(replica->bft)].id : 0;
+    return bft_has_leader(replica->bft) ? replica->voters.list[bft_primary(replica->bft)].id : 0;
 }
 static inline enum wire_role replica_role(const struct replica *replica) {
     if (replica->bft == NULL) return raft_role(replica->raft);
-    return bft_primary(replica->bft) == replica->seat && bft_has_leader(replica->bft)
+    return bft_primary(replica->bft) == replica->voter && bft_has_leader(replica->bft)
                ? WIRE_ROLE_LEADER
                : WIRE_ROLE_FOLLOWER;
 }

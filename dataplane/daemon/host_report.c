@@ -328,12 +328,12 @@ static enum log_level report_lies(struct host *host, char text[HOST_REPORT_BYTES
     struct node_lies now = host->seen.lies, *before = &host->reported.lies;
     before->accused &= now.accused;
     if (now.accused != before->accused) {
-        int seat = __builtin_ctzll(now.accused ^ before->accused);
-        before->accused |= 1u << seat;
+        int voter = __builtin_ctzll(now.accused ^ before->accused);
+        before->accused |= 1u << voter;
         snprintf(text, HOST_REPORT_BYTES,
                  "%s: has caught node %" PRIu64
                  " lying. The counters bft.lies_* say how. See docs/operating/byzantine.md",
-                 host->name, host->config.node.bft.keys->list.seats[seat].id);
+                 host->name, host->config.node.bft.keys->list.voters[voter].id);
         return LEVEL_ERROR;
     }
     if (now.repairs == before->repairs) return LEVEL_NONE;

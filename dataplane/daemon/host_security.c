@@ -267,7 +267,7 @@ static bool read_voter(const struct config *config, struct voter_keys *keys, cha
     if (!voter_keys_read(keys, config->consensus.key, o->cluster, o->id, error)) return false;
     bool same = keys->list.count == o->node_count;
     for (uint32_t i = 0; i < o->node_count; i++)
-        same &= voter_seat(&keys->list, o->nodes[i].id) >= 0;
+        same &= voter_index(&keys->list, o->nodes[i].id) >= 0;
     snprintf(
         error, 256,
         "[cluster] nodes has other ids than the list of voters in [consensus] key. The members of "

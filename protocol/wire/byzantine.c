@@ -15,7 +15,7 @@ uint64_t bft_reached_by(const uint64_t *values, uint32_t count, uint32_t enough)
 static bool report_is_sound(const struct wire_bft_report *report) {
     return report->head.length == sizeof *report &&
            report->certificate.voters >> BFT_NODES_MAX == 0 &&
-           bft_count_seats((uint32_t)report->certificate.voters) <= BFT_QUORUM_MAX;
+           bft_count_voters((uint32_t)report->certificate.voters) <= BFT_QUORUM_MAX;
 }
 
 static bool batch_is_sound(const struct wire_bft_batch *batch) {

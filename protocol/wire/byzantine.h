@@ -1,7 +1,7 @@
 // The messages between nodes in the Byzantine mode. docs/internals/byzantine-design.md explains the protocol.
 //
-// The layout rules of conclave_wire.h apply. Sets of nodes have one bit for each *seat*: the place of a
-// node's id in the sorted list of all ids.
+// The layout rules of conclave_wire.h apply. Each node is a *voter*, and its number is the place of
+// its id in the sorted list of all ids. Sets of nodes have one bit for each voter.
 #ifndef CONCLAVE_WIRE_BYZANTINE_H
 #define CONCLAVE_WIRE_BYZANTINE_H
 
@@ -22,9 +22,9 @@ static inline uint32_t bft_faults_of(uint32_t nodes) { // f: so many may lie
 static inline uint32_t bft_quorum_of(uint32_t nodes) { // two quorums share a correct node
     return (nodes + bft_faults_of(nodes)) / 2 + 1;
 }
-static inline uint32_t bft_count_seats(uint32_t seats) {
+static inline uint32_t bft_count_voters(uint32_t voters) {
     uint32_t count = 0;
-    for (; seats != 0; seats &= seats - 1) count++;
+    for (; voters != 0; voters &= voters - 1) count++;
     return count;
 }
 
@@ -51,14 +51,14 @@ static inline bool bft_ranks_below(const struct bft_point *a, const struct bft_p
     return a->view != b->view ? a->view < b->view : a->round < b->round;
 }
 
-struct bft_macs { // of one vote, for each seat
+struct bft_macs { // of one vote, for each voter
     uint8_t for_seat[BFT_NODES_MAX][BFT_MAC_BYTES];
 };
 
 struct bft_certificate {
     struct bft_point point;
     uint64_t voters;                       // a quorum. None: the point is known to be committed
-    struct bft_macs votes[BFT_QUORUM_MAX]; // in the order of their seats
+    struct bft_macs votes[BFT_QUORUM_MAX]; // in the order of their voters
 };
 static_assert(sizeof(struct bft_certificate) == 952, "no padding");
 

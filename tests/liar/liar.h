@@ -28,7 +28,7 @@ extern const char *const lie_names[LIES];
 
 struct liar {
     uint32_t lies;      // a bit for each
-    uint32_t victims;   // seats. They change with each view
+    uint32_t victims;   // voters. They change with each view
     uint32_t percent;   // of the chances to lie that it takes
     bool keeps_victims; // for a script
     uint64_t random, view;

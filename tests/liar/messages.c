@@ -17,7 +17,7 @@ union message {
 
 static void sign(const struct bft *bft, const struct bft_point *point, struct bft_macs *macs) {
     for (uint32_t to = 0; to < bft->options.node_count; to++)
-        bft->options.crypto.mac(bft->options.crypto.keys, bft->options.seat, to, point,
+        bft->options.crypto.mac(bft->options.crypto.keys, bft->options.voter, to, point,
                                 macs->for_seat[to]);
 }
 
@@ -56,14 +56,14 @@ static void collect_votes(const struct bft *bft, const struct bft_point *point,
                           struct bft_certificate *certificate) {
     uint32_t count = 0;
     *certificate = (struct bft_certificate){*point};
-    for (uint32_t seat = 0; seat < bft->options.node_count && count < BFT_QUORUM_MAX; seat++) {
-        if (seat == bft->options.seat)
+    for (uint32_t voter = 0; voter < bft->options.node_count && count < BFT_QUORUM_MAX; voter++) {
+        if (voter == bft->options.voter)
             sign(bft, point, &certificate->votes[count++]);
-        else if (bft_voters(bft, point) >> seat & 1)
-            certificate->votes[count++] = bft->seats[seat].votes[point->round % 2].macs;
+        else if (bft_voters(bft, point) >> voter & 1)
+            certificate->votes[count++] = bft->voters[voter].votes[point->round % 2].macs;
         else
             continue;
-        certificate->voters |= 1u << seat;
+        certificate->voters |= 1u << voter;
     }
 }
 
@@ -160,10 +160,10 @@ void __wrap_bft_io_send(struct bft_io *io, const struct bft_message *honest) {
     const struct bft *bft = io->bft;
     uint32_t head_bytes = honest->head->length - honest->body_bytes;
     if (liar == NULL) __real_bft_io_send(io, honest);
-    for (uint32_t seat = 0; liar != NULL && seat < bft->options.node_count; seat++) {
+    for (uint32_t voter = 0; liar != NULL && voter < bft->options.node_count; voter++) {
         union message m;
-        bool victim = liar->victims >> seat & 1;
-        if (!(honest->seats >> seat & 1) || (victim && liar_always(liar, LIE_SHUN))) continue;
+        bool victim = liar->victims >> voter & 1;
+        if (!(honest->voters >> voter & 1) || (victim && liar_always(liar, LIE_SHUN))) continue;
         memcpy(&m, honest->head, head_bytes);
         if (honest->body_bytes > 0)
             memcpy((uint8_t *)&m + head_bytes, honest->body, honest->body_bytes);
@@ -172,9 +172,9 @@ void __wrap_bft_io_send(struct bft_io *io, const struct bft_message *honest) {
             alter_number(liar, &m.words[1 + liar_draw(liar, min_u32(m.head.length / 8 - 1, 56))]);
         if (m.head.type == WIRE_BFT_VOTE) sign(bft, &m.vote.point, &m.vote.macs);
         for (uint32_t to = 0; m.head.type == WIRE_BFT_VOTE && to < bft->options.node_count; to++)
-            m.vote.macs.for_seat[to][0] ^= to != seat && liar_always(liar, LIE_MACS);
+            m.vote.macs.for_seat[to][0] ^= to != voter && liar_always(liar, LIE_MACS);
         if (wire_bft_is_sound(&m.head))
-            __real_bft_io_send(io, &(struct bft_message){.seats = 1u << seat, .head = &m.head});
+            __real_bft_io_send(io, &(struct bft_message){.voters = 1u << voter, .head = &m.head});
     }
 }
 

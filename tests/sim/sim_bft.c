@@ -13,23 +13,23 @@ static const enum sim_fault excluded[] = {SIM_BACK_IN_PLACE, SIM_FILE_BACK, SIM_
                                           SIM_SECOND_GROUP,  SIM_RESTORE};
 
 static void deal_keys(struct sim_bft *bft) {
-    for (uint32_t a = 0; a < bft->seats; a++)
-        for (uint32_t b = 0; b < bft->seats; b++)
+    for (uint32_t a = 0; a < bft->voters; a++)
+        for (uint32_t b = 0; b < bft->voters; b++)
             bft->keys[a].shared[b][0] = (uint8_t)(1u << a | 1u << b);
 }
 
 static void draw_liars(struct sim *sim) {
     struct sim_bft *bft = sim->bft;
-    uint32_t most = bft_faults_of(bft->seats),
+    uint32_t most = bft_faults_of(bft->voters),
              count = sim_draw(sim, 4) != 0 ? most : (uint32_t)sim_draw(sim, most);
     uint32_t lies = 1u << sim_draw(sim, LIES),
              percent = sim_draw(sim, 3) == 0 ? 100 : 1 + (uint32_t)sim_draw(sim, 20);
     if (sim->options.extra_liar) count = most + 1;
     for (uint64_t more = sim_draw(sim, 6); more > 0; more--) lies |= 1u << sim_draw(sim, LIES);
-    while (bft_count_seats(bft->liars) < count) bft->liars |= 1u << sim_draw(sim, bft->seats);
-    if (count > 0 && sim->options.open && bft->seats + count <= SIM_MACHINES_MAX &&
+    while (bft_count_voters(bft->liars) < count) bft->liars |= 1u << sim_draw(sim, bft->voters);
+    if (count > 0 && sim->options.open && bft->voters + count <= SIM_MACHINES_MAX &&
         sim_draw(sim, 2) == 0) {
-        bft->liars |= ((1u << count) - 1) << bft->seats;
+        bft->liars |= ((1u << count) - 1) << bft->voters;
         sim->node_count += count;
         sim->faults.rate[SIM_READDRESS] = sim->faults.rate[SIM_SWAP] =
             sim->faults.rate[SIM_FILE_OTHERS] = 0;
@@ -41,7 +41,7 @@ static void draw_liars(struct sim *sim) {
         liar->random = sim_draw(sim, UINT64_MAX);
     }
     if (count > 0) sim->faults.rate[SIM_MOVE_ALL] = 0; // that needs the word of all nodes
-    sim_trace(sim, "%u nodes; the machines %#x tell the lies %#x, in %u %%", bft->seats, bft->liars,
+    sim_trace(sim, "%u nodes; the machines %#x tell the lies %#x, in %u %%", bft->voters, bft->liars,
               lies, percent);
 }
 
@@ -51,7 +51,7 @@ static void follow_script(struct sim *sim, const struct sim_bft_script *script) 
     bft->turn_ns = 1000 * SECOND_NS;
     bft->client_lies = script->client_lies;
     bft->liars = script->lies == 0 ? 0 : sim->options.extra_liar ? 6 : 2;
-    for (uint32_t i = 0; i < bft->seats; i++)
+    for (uint32_t i = 0; i < bft->voters; i++)
         bft->minds[i] = (struct liar){script->lies, .percent = 100, .view = 1};
 }
 
@@ -64,7 +64,7 @@ void sim_bft_create(struct sim *sim) {
     struct sim_bft *bft = sim->bft = calloc(1, sizeof *bft);
     current = sim;
     sim->options.open |= sim->options.seed % 4 != 0; // twins can't share channels
-    sim->node_count = bft->seats = sim->options.nodes >= BFT_NODES_MIN
+    sim->node_count = bft->voters = sim->options.nodes >= BFT_NODES_MIN
                                        ? sim->options.nodes
                                        : sizes[sim_draw(sim, sizeof sizes / sizeof *sizes)];
     sim->lease_reads = false;
@@ -82,7 +82,7 @@ void sim_bft_create(struct sim *sim) {
 
 void sim_bft_place(struct sim *sim, struct sim_machine *machine) {
     uint32_t liars = sim->bft->liars;
-    for (uint32_t twin = machine->id; twin > sim->bft->seats; twin--, liars &= liars - 1)
+    for (uint32_t twin = machine->id; twin > sim->bft->voters; twin--, liars &= liars - 1)
         machine->id = (uint16_t)(__builtin_ctz(liars) + 1);
 }
 
@@ -90,8 +90,8 @@ void sim_bft_configure(struct sim_machine *machine, struct node_options *options
     const struct sim *sim = machine->sim;
     options->bft = (struct node_bft){&sim->bft->keys[machine->id - 1], NULL, sim->bft->turn_ns};
     options->log_bytes = sim->small_logs ? BFT_LOG_BYTES_MIN : 2 * BFT_LOG_BYTES_MIN;
-    options->node_count = (uint16_t)sim->bft->seats;
-    for (uint32_t i = 0; i < sim->bft->seats; i++)
+    options->node_count = (uint16_t)sim->bft->voters;
+    for (uint32_t i = 0; i < sim->bft->voters; i++)
         options->nodes[i] = (struct node_peer){
             sim->machines[i].id,
             &sim->machines[i] == machine ? machine->endpoint : sim->machines[i].resolves_to};
@@ -111,7 +111,7 @@ struct liar *liar_of(const struct core *core) {
 }
 
 uint64_t sim_twin_of(const struct sim *sim, uint64_t endpoint) {
-    for (const struct sim_machine *twin = sim->machines + sim->bft->seats;
+    for (const struct sim_machine *twin = sim->machines + sim->bft->voters;
          twin < sim->machines + sim->node_count; twin++)
         if (sim->machines[twin->id - 1].endpoint == endpoint) return twin->endpoint;
     return 0;
@@ -119,7 +119,7 @@ uint64_t sim_twin_of(const struct sim *sim, uint64_t endpoint) {
 
 uint64_t sim_heard_as(const struct sim *sim, uint64_t from, uint32_t place) {
     bool hears_twins = sim->bft->twins_heard >> place % 32 & 1;
-    for (const struct sim_machine *twin = sim->machines + sim->bft->seats;
+    for (const struct sim_machine *twin = sim->machines + sim->bft->voters;
          twin < sim->machines + sim->node_count; twin++)
         if (twin->endpoint == from) return hears_twins ? sim->machines[twin->id - 1].endpoint : 0;
     return hears_twins && sim_twin_of(sim, from) != 0 ? 0 : from;
@@ -129,18 +129,18 @@ uint64_t sim_heard_as(const struct sim *sim, uint64_t from, uint32_t place) {
 void sim_bft_step(struct sim *sim) {
     struct sim_bft *bft = sim->bft;
     bool begun = sim->stats.applied > 0;
-    for (uint32_t i = 0; i < bft->seats; i++)
+    for (uint32_t i = 0; i < bft->voters; i++)
         begun &= !sim->machines[i].lacks && sim->machines[i].checked > 0;
     if (begun && !bft->lying) sim_trace(sim, "the liars begin");
     bft->lying |= begun;
     if (sim->options.script != NULL && sim->options.script->observe != NULL)
         sim->options.script->observe();
-    if (bft->lying && sim->node_count > bft->seats && sim_draw(sim, 100) == 0)
+    if (bft->lying && sim->node_count > bft->voters && sim_draw(sim, 100) == 0)
         bft->twins_heard = (uint32_t)sim_draw(sim, UINT32_MAX);
 }
 
 void sim_bft_count(struct sim *sim) {
-    sim->stats.twins += sim->bft->lying && sim->node_count > sim->bft->seats;
+    sim->stats.twins += sim->bft->lying && sim->node_count > sim->bft->voters;
     sim->stats.lying += sim->bft->lying && sim->bft->liars != 0;
     for (uint32_t i = 0; i < sim->node_count; i++)
         for (uint32_t lie = 0; lie < LIES; lie++)

@@ -53,7 +53,7 @@ bool sim_is_majority_of(struct sim_voters voters, uint32_t set) {
 
 bool sim_is_majority(const struct sim *sim, uint32_t set) {
     if (sim->bft != NULL)
-        return bft_count_seats(set & ~sim->bft->liars) >= bft_quorum_of(sim->bft->seats);
+        return bft_count_voters(set & ~sim->bft->liars) >= bft_quorum_of(sim->bft->voters);
     return sim_is_majority_of(sim_voters(sim), set);
 }
 
@@ -149,7 +149,7 @@ void sim_tell_endpoints(const struct sim *sim, struct engine_options *options) {
     options->endpoint_count = sim->node_count;
     for (uint32_t i = 0; i < sim->node_count; i++)
         options->endpoints[i] = sim_first_port(sim, sim->machines[i].resolves_to);
-    if (sim->bft != NULL) options->endpoint_count = options->voter_count = sim->bft->seats;
+    if (sim->bft != NULL) options->endpoint_count = options->voter_count = sim->bft->voters;
     for (uint32_t i = 0; i < options->voter_count; i++) options->voters[i] = sim->machines[i].id;
     if (sim->group == 0 && sim->bft == NULL) return;
     options->cluster = SIM_CLUSTER; // no first group is there to ask
@@ -158,7 +158,7 @@ void sim_tell_endpoints(const struct sim *sim, struct engine_options *options) {
 }
 
 void sim_tell_address(const struct sim *sim, struct engine *engine, uint32_t machine) {
-    if (sim->bft != NULL && machine >= sim->bft->seats) return; // a twin
+    if (sim->bft != NULL && machine >= sim->bft->voters) return; // a twin
     uint64_t address = sim_first_port(sim, sim->machines[machine].resolves_to);
     engine_set_addresses(engine, machine, &address, 1);
 }

@@ -28,25 +28,25 @@ bool agree_send(struct engine_requests *requests, struct engine_datagram *datagr
 
 // ---------------------------------------------------------------- replies
 
-void ballot_copy(const struct ballot *ballot, uint32_t seat, struct agreed *agreed) {
-    agreed->reply = ballot->replies[seat];
-    memcpy(&agreed->value, &ballot->values[seat], agreed->reply.value_length);
+void ballot_copy(const struct ballot *ballot, uint32_t voter, struct agreed *agreed) {
+    agreed->reply = ballot->replies[voter];
+    memcpy(&agreed->value, &ballot->values[voter], agreed->reply.value_length);
 }
 
-uint32_t ballot_seats_with(const struct ballot *ballot, uint16_t status) {
-    uint32_t seats = 0;
-    EACH_SEAT_IN(ballot->seats, seat)
-    seats |= (uint32_t)(ballot->replies[seat].status == status) << seat;
-    return seats;
+uint32_t ballot_voters_with(const struct ballot *ballot, uint16_t status) {
+    uint32_t voters = 0;
+    EACH_VOTER_IN(ballot->voters, voter)
+    voters |= (uint32_t)(ballot->replies[voter].status == status) << voter;
+    return voters;
 }
 
 static uint32_t count_equal(const struct ballot *ballot, uint32_t with) {
     const struct wire_reply *reply = &ballot->replies[with];
     uint32_t count = 0;
-    EACH_SEAT_IN(ballot->seats, seat) {
-        count += memcmp(&ballot->replies[seat], reply, sizeof *reply) == 0 &&
+    EACH_VOTER_IN(ballot->voters, voter) {
+        count += memcmp(&ballot->replies[voter], reply, sizeof *reply) == 0 &&
                  (reply->value_length == 0 ||
-                  memcmp(&ballot->values[seat], &ballot->values[with], reply->value_length) == 0);
+                  memcmp(&ballot->values[voter], &ballot->values[with], reply->value_length) == 0);
     }
     return count;
 }
@@ -58,10 +58,10 @@ static bool agree_on_standing(const struct ballot *ballot, uint32_t newest, stru
     uint32_t count = 0;
     ballot_copy(ballot, newest, agreed);
     if (agreed->reply.value_length != sizeof *standing) return false;
-    EACH_SEAT_IN(ballot->seats, seat) {
-        const struct wire_standing *other = (const void *)&ballot->values[seat];
+    EACH_VOTER_IN(ballot->voters, voter) {
+        const struct wire_standing *other = (const void *)&ballot->values[voter];
         standing->now_s = other->now_s;
-        if (memcmp(&ballot->replies[seat], &agreed->reply, sizeof agreed->reply) == 0 &&
+        if (memcmp(&ballot->replies[voter], &agreed->reply, sizeof agreed->reply) == 0 &&
             memcmp(other, standing, sizeof *other) == 0)
             clocks[count++] = other->now_s;
     }
@@ -76,13 +76,13 @@ static bool collect_proof(const struct ballot *ballot, uint32_t newest, struct a
     struct wire_statement *statement = (void *)&agreed->value;
     struct wire_signature *signatures = (void *)(statement + 1);
     if (agreed->reply.value_length != sizeof *statement + sizeof *signatures) return false;
-    EACH_SEAT_IN(ballot->seats, seat) {
-        if (memcmp(&ballot->replies[seat], &agreed->reply, sizeof agreed->reply) != 0 ||
-            memcmp(&ballot->values[seat], statement, sizeof *statement) != 0)
+    EACH_VOTER_IN(ballot->voters, voter) {
+        if (memcmp(&ballot->replies[voter], &agreed->reply, sizeof agreed->reply) != 0 ||
+            memcmp(&ballot->values[voter], statement, sizeof *statement) != 0)
             continue;
-        memcpy(&signatures[count], ballot->values[seat].bytes + sizeof *statement,
+        memcpy(&signatures[count], ballot->values[voter].bytes + sizeof *statement,
                sizeof *signatures);
-        signatures[count++].node = ballot->ids[seat];
+        signatures[count++].node = ballot->ids[voter];
     }
     agreed->reply.value_length =
         (uint16_t)(sizeof *statement + ballot->quorum * sizeof *signatures);
@@ -100,10 +100,10 @@ static uint32_t equals_needed(const struct ballot *ballot, const struct wire_rep
 static bool decide(const struct ballot *ballot, uint32_t newest, const struct wire_request *request,
                    struct agreed *agreed) {
     const struct wire_reply *reply = &ballot->replies[newest];
-    uint32_t count = bft_count_seats(ballot->seats);
+    uint32_t count = bft_count_voters(ballot->voters);
     if (count < ballot->witnesses) return false;
     if (reply->status == WIRE_BUSY &&
-        bft_count_seats(ballot_seats_with(ballot, WIRE_BUSY)) >= ballot->witnesses) {
+        bft_count_voters(ballot_voters_with(ballot, WIRE_BUSY)) >= ballot->witnesses) {
         agreed->reply = (struct wire_reply){{WIRE_REPLY, sizeof *reply},
                                             request->session,
                                             request->sequence,
@@ -138,12 +138,12 @@ static bool take_word(struct agreed *agreed, uint16_t node, const struct wire_re
 }
 
 static bool take_reply(struct engine_requests *requests, struct engine_request *request,
-                       uint32_t seat, const struct wire_reply *reply) {
+                       uint32_t voter, const struct wire_reply *reply) {
     const struct agreement *agreement = &requests->agreement;
     uint32_t nodes = requests->options.voter_count;
     size_t first = (size_t)(request - requests->slots) * nodes;
-    struct wire_reply *kept = &agreement->replies[first + seat];
-    struct agree_value *value = &agreement->values[first + seat];
+    struct wire_reply *kept = &agreement->replies[first + voter];
+    struct agree_value *value = &agreement->values[first + voter];
     *kept = *reply;
     if (reply->value_length > 0) memcpy(value, reply + 1, reply->value_length);
     if (reply->op == WIRE_OP_WATCH && reply->status == WIRE_OK && request->wire.revision == 0 &&
@@ -151,37 +151,37 @@ static bool take_reply(struct engine_requests *requests, struct engine_request *
         agree_reduce_moments(
             kept, value,
             requests->hooks->watch_opened_ago_ns(request->context, request->first_sent_ns));
-    request->replied |= 1u << seat;
+    request->replied |= 1u << voter;
     const struct ballot ballot = {agreement->replies + first, agreement->values + first,
                                   requests->options.voters,   request->replied,
                                   bft_faults_of(nodes) + 1,   bft_quorum_of(nodes)};
-    if (!decide(&ballot, seat, &request->wire, agreement->agreed)) {
-        if (bft_count_seats(ballot.seats) == ballot.witnesses && reply->index != 0 &&
+    if (!decide(&ballot, voter, &request->wire, agreement->agreed)) {
+        if (bft_count_voters(ballot.voters) == ballot.witnesses && reply->index != 0 &&
             wire_op_is_logged(reply->op))
             requests_count(requests, ENGINE_COUNT_DISAGREEMENTS);
         return false;
     }
     request->replied &=
-        agreement->agreed->reply.status == WIRE_BUSY ? ~ballot_seats_with(&ballot, WIRE_BUSY) : 0;
+        agreement->agreed->reply.status == WIRE_BUSY ? ~ballot_voters_with(&ballot, WIRE_BUSY) : 0;
     return true;
 }
 
 // ---------------------------------------------------------------- events
 
 // An event that is pushed out counts as lost. Each node says WANTED at a time of its own.
-static bool take_event(struct engine_requests *requests, uint32_t seat,
+static bool take_event(struct engine_requests *requests, uint32_t voter,
                        const struct wire_event *event) {
     uint32_t nodes = requests->options.voter_count, equal = 0;
     struct wire_event *told =
         &requests->agreement.events[random_mix(event->claim ^ (uint64_t)event->status << 56) %
                                     AGREE_EVENTS * nodes];
-    told[seat] = *event;
-    if (event->status == WIRE_WANTED) told[seat].index = 0;
+    told[voter] = *event;
+    if (event->status == WIRE_WANTED) told[voter].index = 0;
     for (uint32_t i = 0; i < nodes; i++)
-        equal |= (uint32_t)(memcmp(&told[i], &told[seat], sizeof *told) == 0) << i;
-    if (bft_count_seats(equal) <= bft_faults_of(nodes)) return false;
-    memcpy(requests->agreement.agreed, &told[seat], sizeof *told);
-    EACH_SEAT_IN(equal, i) told[i].head.type = 0;
+        equal |= (uint32_t)(memcmp(&told[i], &told[voter], sizeof *told) == 0) << i;
+    if (bft_count_voters(equal) <= bft_faults_of(nodes)) return false;
+    memcpy(requests->agreement.agreed, &told[voter], sizeof *told);
+    EACH_VOTER_IN(equal, i) told[i].head.type = 0;
     return true;
 }
 
@@ -189,20 +189,20 @@ const struct wire_head *agree_take(struct engine_requests *requests, uint32_t *e
                                    const struct wire_head *head) {
     struct agreed *agreed = requests->agreement.agreed;
     const struct wire_reply *reply = (const void *)head;
-    uint32_t seat = 0;
-    while (seat < requests->options.voter_count &&
-           requests->options.voters[seat] != requests->frame_source)
-        seat++;
-    if (seat == requests->options.voter_count) {
+    uint32_t voter = 0;
+    while (voter < requests->options.voter_count &&
+           requests->options.voters[voter] != requests->frame_source)
+        voter++;
+    if (voter == requests->options.voter_count) {
         requests_count(requests, ENGINE_COUNT_DROP_SOURCE);
         return NULL;
     }
     if (head->type == WIRE_EVENT)
-        return take_event(requests, seat, (const void *)head) ? &agreed->reply.head : NULL;
+        return take_event(requests, voter, (const void *)head) ? &agreed->reply.head : NULL;
     struct engine_request *request = request_find_open(requests, reply);
     if (request == NULL) return NULL; // the other nodes were faster
     if (request->endpoint == ROUTE_MAX) *endpoint = request->target;
     bool counts = wire_op_is_local(reply->op) ? take_word(agreed, requests->frame_source, reply)
-                                              : take_reply(requests, request, seat, reply);
+                                              : take_reply(requests, request, voter, reply);
     return counts ? &agreed->reply.head : NULL;
 }

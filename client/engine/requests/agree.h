@@ -23,7 +23,7 @@ struct agree_value {
 };
 
 struct agreement {
-    // For each request and seat. Most replies have no value, so those pages stay unused.
+    // For each request and voter. Most replies have no value, so those pages stay unused.
     struct wire_reply *replies;
     struct agree_value *values;
     struct wire_event *events;
@@ -36,18 +36,18 @@ struct agreement {
     } * agreed;
 };
 
-struct ballot { // the replies to one request, by seat
+struct ballot { // the replies to one request, by voter
     const struct wire_reply *replies;
     const struct agree_value *values;
     const uint16_t *ids;
-    uint32_t seats; // that have replied
+    uint32_t voters; // that have replied
     uint32_t witnesses, quorum;
 };
 
-#define EACH_SEAT_IN(seats, seat)                                                                  \
-    for (uint32_t rest_##seat = (seats), seat;                                                     \
-         rest_##seat != 0 && (seat = (uint32_t)__builtin_ctz(rest_##seat), true);                  \
-         rest_##seat &= rest_##seat - 1)
+#define EACH_VOTER_IN(voters, voter)                                                                  \
+    for (uint32_t rest_##voter = (voters), voter;                                                     \
+         rest_##voter != 0 && (voter = (uint32_t)__builtin_ctz(rest_##voter), true);                  \
+         rest_##voter &= rest_##voter - 1)
 
 // For a reply or an event from *endpoint. Returns what the engine may believe now, or NULL. Sets
 // *endpoint to the one that it expects.
@@ -57,8 +57,8 @@ const struct wire_head *agree_take(struct engine_requests *requests, uint32_t *e
 bool agree_send(struct engine_requests *requests, struct engine_datagram *datagram);
 bool agree_path_is_narrow(const struct engine_requests *requests); // to any node
 
-void ballot_copy(const struct ballot *ballot, uint32_t seat, struct agreed *agreed);
-uint32_t ballot_seats_with(const struct ballot *ballot, uint16_t status);
+void ballot_copy(const struct ballot *ballot, uint32_t voter, struct agreed *agreed);
+uint32_t ballot_voters_with(const struct ballot *ballot, uint16_t status);
 // For a quorum of answers to a watch, of which no f + 1 are equal. False: more are needed.
 bool agree_on_watch(const struct ballot *ballot, const struct wire_request *question,
                     struct agreed *agreed);

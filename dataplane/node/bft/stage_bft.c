@@ -54,7 +54,7 @@ static void mac_vote(const void *keys, uint32_t from, uint32_t to, const struct 
                      uint8_t mac[BFT_MAC_BYTES]) {
     const struct core *core = keys;
     const struct vote_text text = {*point, core->options.group, (uint16_t)from, (uint16_t)to};
-    voters_mac(core->options.bft.keys, from == core->replica.seat ? to : from, &text, mac);
+    voters_mac(core->options.bft.keys, from == core->replica.voter ? to : from, &text, mac);
 }
 
 static enum bft_disk disk_of(const struct store_recovered *found, bool memory) {
@@ -63,16 +63,16 @@ static enum bft_disk disk_of(const struct store_recovered *found, bool memory) {
     return found->condition == STORE_MOVED ? BFT_DISK_COPIED : BFT_DISK_WHOLE;
 }
 
-static void take_seats(struct core *core) {
-    struct wire_members *seats = &core->replica.seats;
-    seats->count = core->options.node_count;
+static void take_voters(struct core *core) {
+    struct wire_members *voters = &core->replica.voters;
+    voters->count = core->options.node_count;
     for (const struct node_peer *node = core->options.nodes;
-         node < core->options.nodes + seats->count; node++) {
-        uint32_t seat = 0;
-        for (uint32_t i = 0; i < seats->count; i++) seat += core->options.nodes[i].id < node->id;
-        seats->list[seat] = (struct wire_member){
+         node < core->options.nodes + voters->count; node++) {
+        uint32_t voter = 0;
+        for (uint32_t i = 0; i < voters->count; i++) voter += core->options.nodes[i].id < node->id;
+        voters->list[voter] = (struct wire_member){
             .id = node->id, .goal = WIRE_GOAL_VOTER, .flags = WIRE_MEMBER_VOTES};
-        if (node->id == core->options.id) core->replica.seat = seat;
+        if (node->id == core->options.id) core->replica.voter = voter;
     }
 }
 
@@ -80,9 +80,9 @@ static bool open_core(struct stage_bft *stage, const struct store_recovered *fou
                       char error[256]) {
     struct core *core = stage->core;
     const struct node_options *o = &core->options;
-    take_seats(core);
+    take_voters(core);
     const struct bft_options options = {
-        .seat = core->replica.seat,
+        .voter = core->replica.voter,
         .node_count = o->node_count,
         .timeout_ns = o->election_ns,
         .heartbeat_ns = o->heartbeat_ns,
@@ -154,16 +154,16 @@ static void start(void *context, struct store *store, const struct store_recover
 
 // ---------------------------------------------------------------- receiving
 
-static void take_message(struct stage_bft *stage, struct peer *peer, uint32_t seat,
+static void take_message(struct stage_bft *stage, struct peer *peer, uint32_t voter,
                          const struct wire_head *head) {
     if (head->type >= WIRE_BFT_STATE && head->type <= WIRE_BFT_FETCH) {
         struct bft_event *event = bft_io_add_event(&stage->io, BFT_EVENT_MESSAGE);
-        event->seat = seat;
+        event->voter = voter;
         event->message = head;
     } else if (head->type == WIRE_BFT_COPY) {
-        order_on_copy(stage->order, seat, (const struct wire_bft_copy *)head);
+        order_on_copy(stage->order, voter, (const struct wire_bft_copy *)head);
     } else if (head->type == WIRE_BFT_OFFER || head->type == WIRE_BFT_CHUNK) {
-        checkpoints_on_message(stage->checkpoints, seat, head);
+        checkpoints_on_message(stage->checkpoints, voter, head);
     } else if (head->type == WIRE_REPORT) {
         reports_on_message(&stage->shared->reports, peer, head);
     } else if (head->type == WIRE_PROBE) {
@@ -176,9 +176,9 @@ static void take_message(struct stage_bft *stage, struct peer *peer, uint32_t se
 // No node speaks for a client, so nothing is relayed.
 static void take_frame(struct stage_bft *stage, struct packet *packet) {
     struct wire_frame *frame = (struct wire_frame *)packet->data;
-    const struct wire_members *seats = &stage->core->replica.seats;
+    const struct wire_members *voters = &stage->core->replica.voters;
     const struct wire_member *member =
-        frame->source != 0 ? members_find(seats, frame->source) : NULL;
+        frame->source != 0 ? members_find(voters, frame->source) : NULL;
     uint32_t offset = 0;
     frame->flags &= (uint8_t)~WIRE_FRAME_RELAY;
     if (frame->source == 0) {
@@ -190,7 +190,7 @@ static void take_frame(struct stage_bft *stage, struct packet *packet) {
         head != NULL && member != NULL ? comms_admit_sender(stage->comms, packet, head) : NULL;
     core_count(stage->core, CONSENSUS_COUNT_DROP_SOURCE, member == NULL);
     for (; peer != NULL && head != NULL; head = wire_next(frame, &offset))
-        take_message(stage, peer, (uint32_t)(member - seats->list), head);
+        take_message(stage, peer, (uint32_t)(member - voters->list), head);
 }
 
 static uint32_t receive(struct stage_bft *stage) {

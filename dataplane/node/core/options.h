@@ -47,7 +47,7 @@ struct node_leader {
 };
 
 struct node_lies {    // in the Byzantine mode
-    uint64_t accused; // seats
+    uint64_t accused; // voters
     uint64_t repairs; // of this node's state, which had differed from that of the others
 };
 

@@ -32,10 +32,10 @@ static void empty_disk(struct member *member) {
     member->hard_view = 0;
 }
 
-void group_start(uint32_t seat, enum bft_disk disk) {
-    struct member *member = &group.members[seat];
+void group_start(uint32_t voter, enum bft_disk disk) {
+    struct member *member = &group.members[voter];
     if (disk == BFT_DISK_BLANK) empty_disk(member);
-    const struct bft_options options = {seat,
+    const struct bft_options options = {voter,
                                         group.count,
                                         TIMEOUT,
                                         TIMEOUT / 5,
@@ -56,8 +56,8 @@ void group_start(uint32_t seat, enum bft_disk disk) {
     bft_start(member->bft, group.now_ns);
 }
 
-void group_stop(uint32_t seat) {
-    struct member *member = &group.members[seat];
+void group_stop(uint32_t voter) {
+    struct member *member = &group.members[voter];
     free(member->bft);
     free(member->draft);
     member->bft = member->draft = NULL;
@@ -76,7 +76,7 @@ static void send_all(uint32_t from, const struct bft_message *m) {
         union mail mail;
         memcpy(&mail, m->head, head_bytes);
         if (m->body_bytes > 0) memcpy(mail.bytes + head_bytes, m->body, m->body_bytes);
-        if (m->seats >> to & 1 && (group.filter == NULL || group.filter(from, to, &mail)))
+        if (m->voters >> to & 1 && (group.filter == NULL || group.filter(from, to, &mail)))
             group_send(from, to, &mail);
     }
 }
@@ -113,12 +113,12 @@ static void check_commits(const struct bft *bft, uint64_t after) {
     }
 }
 
-static void step(uint32_t seat) {
+static void step(uint32_t voter) {
     static struct bft_event events[GROUP_MAIL + 4];
     static struct bft_effects effects;
     static const struct raft_entry entry = {
         .data = &group.now_ns, .length = 8, .type = RAFT_ENTRY_COMMAND};
-    struct member *member = &group.members[seat];
+    struct member *member = &group.members[voter];
     struct bft_batch batch;
     uint32_t count = write_disk(member, events);
     uint64_t before = member->bft->commit.height;
@@ -132,28 +132,28 @@ static void step(uint32_t seat) {
     bft_step(member->bft, group.now_ns, events, count, &effects);
     group.work -= count > 0 && events[count - 1].type == BFT_EVENT_PROPOSE;
     member->mail_count = 0;
-    for (uint32_t i = 0; i < effects.message_count; i++) send_all(seat, &effects.messages[i]);
-    if (!(group.liars >> seat & 1)) check_commits(member->bft, before);
+    for (uint32_t i = 0; i < effects.message_count; i++) send_all(voter, &effects.messages[i]);
+    if (!(group.liars >> voter & 1)) check_commits(member->bft, before);
 }
 
 void group_run(uint64_t ns) {
     for (uint64_t end_ns = group.now_ns + ns; group.now_ns < end_ns; group.now_ns += STEP_NS)
-        for (uint32_t seat = 0; seat < group.count; seat++)
-            if (core(seat) != NULL) step(seat);
+        for (uint32_t voter = 0; voter < group.count; voter++)
+            if (core(voter) != NULL) step(voter);
 }
 
 bool group_orders(uint32_t entries, uint64_t within_ns) {
     uint64_t last = 0, reached = 0;
-    for (uint32_t seat = 0; seat < group.count; seat++)
-        if (core(seat) != NULL) last = max_u64(last, bft_last(core(seat)));
+    for (uint32_t voter = 0; voter < group.count; voter++)
+        if (core(voter) != NULL) last = max_u64(last, bft_last(core(voter)));
     for (uint64_t end_ns = group.now_ns + within_ns;
          reached < last + entries && group.now_ns < end_ns;) {
         group.work = 1;
         group_run(2 * MS_NS);
         reached = UINT64_MAX;
-        for (uint32_t seat = 0; seat < group.count; seat++)
-            if (core(seat) != NULL && !(group.liars >> seat & 1))
-                reached = min_u64(reached, bft_commit(core(seat)));
+        for (uint32_t voter = 0; voter < group.count; voter++)
+            if (core(voter) != NULL && !(group.liars >> voter & 1))
+                reached = min_u64(reached, bft_commit(core(voter)));
     }
     group.work = 0;
     return reached >= last + entries;
@@ -164,13 +164,13 @@ void group_open(uint32_t count) {
     memset(&group, 0, offsetof(struct group, members));
     group.count = count;
     group.now_ns = SECOND_NS;
-    for (uint32_t seat = 0; seat < count; seat++) group_start(seat, BFT_DISK_BLANK);
+    for (uint32_t voter = 0; voter < count; voter++) group_start(voter, BFT_DISK_BLANK);
     if (!group_orders(3, TIMEOUT) || bft_view(core(0)) != 1) abort();
 }
 
 void group_close(void) {
-    for (uint32_t seat = 0; seat < group.count; seat++) {
-        group_stop(seat);
-        empty_disk(&group.members[seat]);
+    for (uint32_t voter = 0; voter < group.count; voter++) {
+        group_stop(voter);
+        empty_disk(&group.members[voter]);
     }
 }

@@ -34,7 +34,7 @@ struct member {
 };
 
 extern struct group {
-    uint32_t count, liars; // seats
+    uint32_t count, liars; // voters
     uint64_t now_ns, starts;
     uint32_t work; // entries that wait for a primary
     bool (*filter)(uint32_t from, uint32_t to,
@@ -43,8 +43,8 @@ extern struct group {
     struct member members[7];
 } group;
 
-static inline struct bft *core(uint32_t seat) {
-    return group.members[seat].bft;
+static inline struct bft *core(uint32_t voter) {
+    return group.members[voter].bft;
 }
 
 void group_open(uint32_t count); // and runs it until its first view works
@@ -52,8 +52,8 @@ void group_close(void);
 void group_run(uint64_t ns);
 bool group_orders(uint32_t entries,
                   uint64_t within_ns); // do all correct nodes that run commit so many more?
-void group_stop(uint32_t seat);
-void group_start(uint32_t seat, enum bft_disk disk);
+void group_stop(uint32_t voter);
+void group_start(uint32_t voter, enum bft_disk disk);
 void group_send(uint32_t from, uint32_t to, const union mail *mail);
 
 #endif

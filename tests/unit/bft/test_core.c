@@ -9,7 +9,7 @@
 #include "group.h"
 #include "suite.h"
 
-static uint32_t chosen; // a seat, for the filters
+static uint32_t chosen; // a voter, for the filters
 
 static bool only_chosen_gets_votes(uint32_t from, uint32_t to, union mail *mail) {
     return mail->head.type != WIRE_BFT_VOTE || to == chosen || from == 1;
@@ -92,9 +92,9 @@ static struct bft_point commit_in_secret(uint32_t misses) {
 static void a_commit_survives_its_only_witness_and_a_power_cut(void **state) {
     for (uint32_t misses = 0; misses <= 2; misses += 2) {
         struct bft_point secret = commit_in_secret(misses);
-        for (uint32_t seat = 0; seat < 4; seat++) group_stop(seat);
-        for (uint32_t seat = 0; seat < 4; seat++)
-            if (seat != 1) group_start(seat, BFT_DISK_WHOLE);
+        for (uint32_t voter = 0; voter < 4; voter++) group_stop(voter);
+        for (uint32_t voter = 0; voter < 4; voter++)
+            if (voter != 1) group_start(voter, BFT_DISK_WHOLE);
         assert_true(group_orders(3, 3 * TIMEOUT));
         assert_true(bft_has(core(misses), &secret));
     }
@@ -204,7 +204,7 @@ static void steady_load_ends_no_view(void **state) {
     group.work = 2000;
     group_run(TIMEOUT * 3 / 2);
     assert_true(group.work > 0);
-    for (uint32_t seat = 0; seat < 4; seat++) assert_int_equal(core(seat)->self->state.wish, 1);
+    for (uint32_t voter = 0; voter < 4; voter++) assert_int_equal(core(voter)->self->state.wish, 1);
 }
 
 static bool loses_votes(uint32_t from, uint32_t to, union mail *mail) {
@@ -258,8 +258,8 @@ static void an_emptied_node_returns_two_views_later(void **state) {
 
 static void emptied_nodes_begin_no_second_cluster(void **state) {
     group_open(4);
-    for (uint32_t seat = 0; seat < 3; seat++) group_stop(seat);
-    for (uint32_t seat = 0; seat < 3; seat++) group_start(seat, BFT_DISK_BLANK);
+    for (uint32_t voter = 0; voter < 3; voter++) group_stop(voter);
+    for (uint32_t voter = 0; voter < 3; voter++) group_start(voter, BFT_DISK_BLANK);
     assert_false(group_orders(1, 10 * TIMEOUT));
     assert_true(bft_recovering(core(0)));
 }

@@ -15,10 +15,10 @@ static struct {
     struct wire_signature signatures[3];
 } proof = {{WIRE_STATEMENT_MAGIC, 7, .token = 5, .name_length = 1, .name = "a"}};
 
-static void sign(uint32_t place, uint32_t seat) {
+static void sign(uint32_t place, uint32_t voter) {
     struct voter_keys keys;
-    memcpy(keys.secret, voters.secrets[seat], sizeof keys.secret);
-    proof.signatures[place].node = voters.list.seats[seat].id;
+    memcpy(keys.secret, voters.secrets[voter], sizeof keys.secret);
+    proof.signatures[place].node = voters.list.voters[voter].id;
     assert_true(
         voter_sign(&keys, &proof.statement, sizeof proof.statement, proof.signatures[place].bytes));
 }
@@ -33,7 +33,7 @@ static void one_node_proves_nothing(void **state) {
     sign(0, 2);
     sign(1, 2);
     assert_false(holds_with(0) || holds_with(1) || holds_with(2));
-    proof.signatures[1].node = voters.list.seats[0].id;
+    proof.signatures[1].node = voters.list.voters[0].id;
     assert_false(holds_with(2));
     sign(2, 3);
     assert_true(holds_with(3)); // despite the false one

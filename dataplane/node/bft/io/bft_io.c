@@ -8,9 +8,9 @@ struct bft_event *bft_io_add_event(struct bft_io *io, enum bft_event_type type) 
     return event;
 }
 
-void bft_io_accuse(struct bft_io *io, uint32_t seat, enum bft_lie lie) {
+void bft_io_accuse(struct bft_io *io, uint32_t voter, enum bft_lie lie) {
     *bft_io_add_event(io, BFT_EVENT_ACCUSE) =
-        (struct bft_event){BFT_EVENT_ACCUSE, seat, .lie = lie};
+        (struct bft_event){BFT_EVENT_ACCUSE, voter, .lie = lie};
 }
 
 // ---------------------------------------------------------------- writing

@@ -25,7 +25,7 @@ struct bft_io {
 void bft_io_open(struct bft_io *io, struct stage_consensus *stage);
 // The caller fills the event in.
 struct bft_event *bft_io_add_event(struct bft_io *io, enum bft_event_type type);
-void bft_io_accuse(struct bft_io *io, uint32_t seat, enum bft_lie lie);
+void bft_io_accuse(struct bft_io *io, uint32_t voter, enum bft_lie lie);
 static inline void bft_io_count(struct bft_io *io, enum order_counter counter) {
     COUNTER_ADD(io->counters[counter], 1);
 }

@@ -6,10 +6,10 @@
 void bft_io_send(struct bft_io *io, const struct bft_message *m) {
     const struct replica *replica = &io->core->replica;
     uint32_t head_bytes = m->head->length - m->body_bytes;
-    for (uint32_t seat = 0; seat < replica->seats.count; seat++) {
-        if (!(m->seats >> seat & 1) || seat == replica->seat) continue;
+    for (uint32_t voter = 0; voter < replica->voters.count; voter++) {
+        if (!(m->voters >> voter & 1) || voter == replica->voter) continue;
         uint8_t *out =
-            comms_node_message(io->comms, comms_route_to(io->comms, replica->seats.list[seat].id),
+            comms_node_message(io->comms, comms_route_to(io->comms, replica->voters.list[voter].id),
                                m->head->type, 0, m->head->length);
         if (out == NULL) continue;
         memcpy(out, m->head, head_bytes);

@@ -17,8 +17,8 @@ static bool are_own_limits(const struct order *order, const void *bytes, uint32_
 // Every release with this mode has the level of FEATURE_KEPT_LOCKS.
 struct order_common order_common(const struct order *order) {
     struct order_common common = {FEATURE_LEVEL_NEWEST, true};
-    for (uint32_t seat = 0; seat < order->core->replica.seats.count; seat++) {
-        const struct wire_bft_state *peer = bft_peer(order->bft, seat, order->core->now_ns);
+    for (uint32_t voter = 0; voter < order->core->replica.voters.count; voter++) {
+        const struct wire_bft_state *peer = bft_peer(order->bft, voter, order->core->now_ns);
         if (peer == NULL) return (struct order_common){FEATURE_KEPT_LOCKS, false};
         common.level = min_u32(common.level, max_u32(peer->level, FEATURE_KEPT_LOCKS));
         common.limits &= peer->limits == order->core->limits_mark;
@@ -61,7 +61,7 @@ static enum judgement judge_request(struct order *order, const struct raft_entry
     if (slot == NULL) return JUDGED_UNKNOWN;
     if (slot->state == SLOT_WAITING) speed_note(order, slot, entry->time_ns);
     return good_if(slot->state == SLOT_WAITING || slot->state == SLOT_SET_ASIDE || slot->repeated ||
-                   bft_count_seats(slot->holders | 1u << bft_primary(order->bft)) > order->faults);
+                   bft_count_voters(slot->holders | 1u << bft_primary(order->bft)) > order->faults);
 }
 
 // `batch` has been read up to the end of the entry.

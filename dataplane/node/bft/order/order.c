@@ -9,8 +9,8 @@ struct order *order_open(struct stage_consensus *stage, struct bft_io *io, char 
     order->io = io;
     order->machine = stage->machine;
     order->bft = io->bft;
-    order->seat = core->replica.seat;
-    order->faults = bft_faults_of(core->replica.seats.count);
+    order->voter = core->replica.voter;
+    order->faults = bft_faults_of(core->replica.voters.count);
     TAILQ_INIT(&order->primary.ready);
     TAILQ_INIT(&order->primary.delayed);
     TAILQ_INIT(&order->primary.proposed);

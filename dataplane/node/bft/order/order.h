@@ -38,7 +38,7 @@ struct order_terms {
 enum order_verdict order_submit(struct order *order, uint64_t endpoint,
                                 const struct wire_request *request, struct order_terms terms,
                                 const struct order_answer **answer);
-void order_on_copy(struct order *order, uint32_t seat, const struct wire_bft_copy *copy);
+void order_on_copy(struct order *order, uint32_t voter, const struct wire_bft_copy *copy);
 // For each applied entry of a client. Keeps the reply for retries, and returns the client's endpoint or 0.
 uint64_t order_applied(struct order *order, const struct wire_request *request,
                        const struct machine_reply *reply);

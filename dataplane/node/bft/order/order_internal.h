@@ -31,7 +31,7 @@ struct slot {
     uint64_t spread_ns; // 0: not yet
     uint64_t delay_ns;
     uint64_t number;  // of the last applied entry, when the request arrived or was applied
-    uint16_t holders; // seats
+    uint16_t holders; // voters
     uint8_t state, teller, announcements;
     bool repeated; // by its client, since it was applied
     bool measured; // see speed.c
@@ -81,7 +81,7 @@ struct order {
     struct bft_io *io;
     const struct machine *machine;
     const struct bft *bft;
-    uint32_t seat, faults;
+    uint32_t voter, faults;
     uint64_t view,
         view_ns;   // the last view of which an entry was applied, and when the first one was
     bool blamed;   // its primary
@@ -117,7 +117,7 @@ static inline bool request_revokes(const struct wire_request *request) {
 }
 static inline bool order_leads(const struct order *order) {
     return order->view != 0 && order->view == bft_view(order->bft) &&
-           bft_primary(order->bft) == order->seat;
+           bft_primary(order->bft) == order->voter;
 }
 static inline uint64_t order_patience_ns(const struct order *order) { // before a request is spread
     return order->core->options.election_ns / 8;

@@ -22,7 +22,7 @@ bool slots_open(struct order *order, char error[256]) {
     TAILQ_INIT(&slots->waiting);
     TAILQ_INIT(&slots->spare);
     TAILQ_INIT(&slots->timers);
-    for (uint32_t seat = 0; seat < BFT_NODES_MAX; seat++) TAILQ_INIT(&slots->rumours[seat]);
+    for (uint32_t voter = 0; voter < BFT_NODES_MAX; voter++) TAILQ_INIT(&slots->rumours[voter]);
     return true;
 }
 
@@ -138,7 +138,7 @@ bool slot_begin_wait(struct order *order, struct slot *slot) {
     slots->waiting_count++;
     slots->waiting_of[slot_owner(slot)]++;
     slot->state = SLOT_WAITING;
-    slot->holders |= 1u << order->seat;
+    slot->holders |= 1u << order->voter;
     slot->arrived_ns = slot->wanted_ns = order->core->now_ns;
     slot->due_ns = slot->arrived_ns + order_patience_ns(order);
     slot->spread_ns = slot->announcements = 0;

@@ -19,12 +19,12 @@ void spread_announce(struct order *order, struct slot *slot) {
 
 void spread_count_holders(struct order *order, struct slot *slot) {
     if (slot->announcements == 0) spread_announce(order, slot);
-    if (slot->spread_ns == 0 && bft_count_seats(slot->holders) > 2 * order->faults)
+    if (slot->spread_ns == 0 && bft_count_voters(slot->holders) > 2 * order->faults)
         slot->spread_ns = order->core->now_ns;
 }
 
 // A request that was applied here waits again if f + 1 nodes have got it anew, after they had forgotten it.
-void order_on_copy(struct order *order, uint32_t seat, const struct wire_bft_copy *copy) {
+void order_on_copy(struct order *order, uint32_t voter, const struct wire_bft_copy *copy) {
     bool counts =
         !order->core->restoring && copy->applied >= machine_changes(order->machine).access;
     struct slot *slot = counts ? slot_for(order, (const struct wire_request *)(copy + 1)) : NULL;
@@ -32,10 +32,10 @@ void order_on_copy(struct order *order, uint32_t seat, const struct wire_bft_cop
         bft_io_count(order->io, ORDER_COUNT_DROP_COPIES);
         return;
     }
-    if (slot->state == SLOT_UNUSED) slot_rumour(order, slot, seat);
-    slot->holders |= 1u << seat;
+    if (slot->state == SLOT_UNUSED) slot_rumour(order, slot, voter);
+    slot->holders |= 1u << voter;
     if (slot->state != SLOT_WAITING &&
-        (bft_count_seats(slot->holders) <= order->faults || !slot_begin_wait(order, slot)))
+        (bft_count_voters(slot->holders) <= order->faults || !slot_begin_wait(order, slot)))
         return;
     spread_count_holders(order, slot);
     primary_consider(order, slot);

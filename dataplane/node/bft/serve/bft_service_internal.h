@@ -35,7 +35,7 @@ bool bft_service_admit(void *context, uint64_t endpoint, struct wire_request *re
 void bft_service_route(void *context, uint64_t endpoint, const struct wire_request *request);
 void bft_service_health(const void *context, struct wire_health *health);
 struct wire_progress bft_service_progress(const void *context, const struct wire_members *table,
-                                          uint32_t seat);
-bool bft_service_is_silent(const void *context, const struct wire_members *table, uint32_t seat);
+                                          uint32_t voter);
+bool bft_service_is_silent(const void *context, const struct wire_members *table, uint32_t voter);
 
 #endif

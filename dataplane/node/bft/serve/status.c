@@ -4,8 +4,8 @@
 static enum wire_wait find_wait(const struct core *core) {
     const struct bft *bft = core->replica.bft;
     uint32_t whole = 0, heard = 0, used = 0;
-    for (uint32_t seat = 0; seat < core->replica.seats.count; seat++) {
-        const struct wire_bft_state *peer = bft_peer(bft, seat, core->now_ns);
+    for (uint32_t voter = 0; voter < core->replica.voters.count; voter++) {
+        const struct wire_bft_state *peer = bft_peer(bft, voter, core->now_ns);
         if (peer == NULL) continue;
         heard++;
         whole += !(peer->head.flags & WIRE_BFT_RECOVERING);
@@ -15,7 +15,7 @@ static enum wire_wait find_wait(const struct core *core) {
     if (bft_misfits(bft) != 0) return WIRE_WAIT_SETTINGS;
     if (used == 0) return WIRE_WAIT_FIRST_START;
     if (!bft_recovering(bft)) return WIRE_WAIT_NOTHING;
-    return heard - whole > core->replica.seats.count - bft_quorum_of(core->replica.seats.count)
+    return heard - whole > core->replica.voters.count - bft_quorum_of(core->replica.voters.count)
                ? WIRE_WAIT_RESTORE
                : WIRE_WAIT_LEADER;
 }
@@ -35,12 +35,12 @@ void bft_service_health(const void *context, struct wire_health *health) {
         .wait = find_wait(core),
         .closed_ms =
             (uint32_t)((closed_ns - min_u64(closed_ns, bft_time(bft, core->now_ns))) / MS_NS)};
-    for (uint32_t seat = 0; seat < core->replica.seats.count; seat++) {
-        const struct wire_bft_state *peer = bft_peer(bft, seat, core->now_ns);
-        uint16_t id = core->replica.seats.list[seat].id;
+    for (uint32_t voter = 0; voter < core->replica.voters.count; voter++) {
+        const struct wire_bft_state *peer = bft_peer(bft, voter, core->now_ns);
+        uint16_t id = core->replica.voters.list[voter].id;
         bool awaited =
-            health->wait == WIRE_WAIT_SETTINGS ? bft_misfits(bft) >> seat & 1 : peer == NULL;
-        if (seat == core->replica.seat) continue;
+            health->wait == WIRE_WAIT_SETTINGS ? bft_misfits(bft) >> voter & 1 : peer == NULL;
+        if (voter == core->replica.voter) continue;
         if (awaited && health->wait != WIRE_WAIT_NOTHING) health->on[on++] = id;
         if (peer != NULL && peer->head.flags & WIRE_BFT_RECOVERING &&
             replica_leader_ready(&core->replica))
@@ -49,26 +49,26 @@ void bft_service_health(const void *context, struct wire_health *health) {
 }
 
 struct wire_progress bft_service_progress(const void *context, const struct wire_members *table,
-                                          uint32_t seat) {
+                                          uint32_t voter) {
     const struct bft_service *service = context;
     const struct core *core = service->core;
     const struct bft *bft = core->replica.bft;
-    const struct wire_bft_state *peer = bft_peer(bft, seat, core->now_ns);
+    const struct wire_bft_state *peer = bft_peer(bft, voter, core->now_ns);
     uint64_t behind =
         peer != NULL ? bft_commit(bft) - min_u64(bft_commit(bft), peer->durable.index) : 0;
     struct wire_progress progress = {(uint32_t)min_u64(behind, UINT32_MAX)};
-    if (bft_accused(bft) >> seat & 1)
+    if (bft_accused(bft) >> voter & 1)
         progress.state = WIRE_PROGRESS_LIES;
     else if (peer == NULL)
         progress.state = WIRE_PROGRESS_SILENT;
     else if (peer->head.flags & WIRE_BFT_MUTE)
         progress.state = WIRE_PROGRESS_CATCHES_UP;
-    else if (seat == bft_primary(bft))
+    else if (voter == bft_primary(bft))
         progress.state = WIRE_PROGRESS_LEADS;
     return progress;
 }
 
-bool bft_service_is_silent(const void *context, const struct wire_members *table, uint32_t seat) {
+bool bft_service_is_silent(const void *context, const struct wire_members *table, uint32_t voter) {
     const struct bft_service *service = context;
-    return bft_peer(service->core->replica.bft, seat, service->core->now_ns) == NULL;
+    return bft_peer(service->core->replica.bft, voter, service->core->now_ns) == NULL;
 }

@@ -6,7 +6,7 @@
 static_assert(sizeof(struct bft_point) == MACHINE_LABEL_BYTES, "the snapshot carries its point");
 
 void checkpoints_begin(struct checkpoints *checkpoints, const struct bft_checkpoint *loaded) {
-    checkpoints->own = &checkpoints->offers[checkpoints->core->replica.seat];
+    checkpoints->own = &checkpoints->offers[checkpoints->core->replica.voter];
     *checkpoints->own =
         (struct wire_bft_offer){{WIRE_BFT_OFFER, sizeof *checkpoints->own}, *loaded, {*loaded}};
     checkpoints->last = loaded->point;
@@ -83,9 +83,9 @@ static void begin_taking(struct checkpoints *checkpoints, const struct bft_point
 static bool is_stable(const struct checkpoints *checkpoints) {
     const struct replica *replica = &checkpoints->core->replica;
     uint32_t hashed = 0;
-    for (uint32_t seat = 0; seat < replica->seats.count; seat++)
-        hashed += checkpoints->offers[seat].hashed[0].point.index >= checkpoints->last.index;
-    return hashed >= bft_quorum_of(replica->seats.count) &&
+    for (uint32_t voter = 0; voter < replica->voters.count; voter++)
+        hashed += checkpoints->offers[voter].hashed[0].point.index >= checkpoints->last.index;
+    return hashed >= bft_quorum_of(replica->voters.count) &&
            bft_is_stable(replica->bft, checkpoints->last.index);
 }
 
@@ -144,7 +144,7 @@ static void compare(struct checkpoints *checkpoints, const struct bft_checkpoint
     if (own->bytes == 0 || checkpoints->diverged ||
         !bft_point_equals(&own->point, &theirs->point) || memcmp(own, theirs, sizeof *own) == 0 ||
         checkpoint_vouchers(checkpoints, theirs) <=
-            bft_faults_of(checkpoints->core->replica.seats.count))
+            bft_faults_of(checkpoints->core->replica.voters.count))
         return;
     checkpoints->diverged = true;
     bft_io_count(checkpoints->io, ORDER_COUNT_DIVERGED);
@@ -152,11 +152,11 @@ static void compare(struct checkpoints *checkpoints, const struct bft_checkpoint
 
 // ---------------------------------------------------------------- the round
 
-void checkpoints_on_message(struct checkpoints *checkpoints, uint32_t seat,
+void checkpoints_on_message(struct checkpoints *checkpoints, uint32_t voter,
                             const struct wire_head *head) {
-    struct wire_bft_offer *offer = &checkpoints->offers[seat];
+    struct wire_bft_offer *offer = &checkpoints->offers[voter];
     if (head->type == WIRE_BFT_CHUNK) {
-        transfer_on_chunk(checkpoints, seat, (const struct wire_bft_chunk *)head);
+        transfer_on_chunk(checkpoints, voter, (const struct wire_bft_chunk *)head);
         return;
     }
     *offer = *(const struct wire_bft_offer *)head;
@@ -185,7 +185,7 @@ void checkpoints_completed(void *context, struct store_request *request) {
 static void send_offer(struct checkpoints *checkpoints) {
     struct wire_bft_offer offer = *checkpoints->own;
     if (checkpoints->shared->unreadable) offer.stored = (struct bft_checkpoint){0};
-    bft_io_send(checkpoints->io, &(struct bft_message){.seats = UINT32_MAX, .head = &offer.head});
+    bft_io_send(checkpoints->io, &(struct bft_message){.voters = UINT32_MAX, .head = &offer.head});
     checkpoints->offer_ns = checkpoints->core->now_ns + checkpoints->core->options.election_ns / 2;
 }
 

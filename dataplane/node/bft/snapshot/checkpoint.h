@@ -17,7 +17,7 @@ void checkpoints_begin(struct checkpoints *checkpoints, const struct bft_checkpo
 
 void checkpoints_completed(void *context, struct store_request *request); // for writer_collect()
 // For WIRE_BFT_OFFER and WIRE_BFT_CHUNK.
-void checkpoints_on_message(struct checkpoints *checkpoints, uint32_t seat,
+void checkpoints_on_message(struct checkpoints *checkpoints, uint32_t voter,
                             const struct wire_head *head);
 uint32_t checkpoints_step(struct checkpoints *checkpoints, bool busy); // returns the work
 uint64_t checkpoints_wake_ns(const struct checkpoints *checkpoints);

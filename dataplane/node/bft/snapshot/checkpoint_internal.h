@@ -7,7 +7,7 @@
 
 struct checkpoint_transfer { // to this node
     struct bft_checkpoint goal;
-    uint32_t source; // seat
+    uint32_t source; // voter
     uint32_t in_flight;
     uint64_t offset, missing; // of the block, and a bit for each of its parts
     uint64_t ask_ns, until_ns;
@@ -35,7 +35,7 @@ struct checkpoints {
 
     struct wire_bft_chunk questions[BFT_NODES_MAX]; // of other nodes. Without `wanted`: none
     struct wire_bft_chunk answering;                // while it `reads`
-    uint32_t served;                                // seat
+    uint32_t served;                                // voter
     bool reads;
     uint64_t asked_ns;
 };
@@ -45,7 +45,7 @@ uint32_t checkpoint_vouchers(const struct checkpoints *checkpoints,
                              const struct bft_checkpoint *checkpoint);
 
 void transfer_choose(struct checkpoints *checkpoints); // begins one if that is needed and possible
-void transfer_on_chunk(struct checkpoints *checkpoints, uint32_t seat,
+void transfer_on_chunk(struct checkpoints *checkpoints, uint32_t voter,
                        const struct wire_bft_chunk *chunk);
 void transfer_written(struct checkpoints *checkpoints, struct store_request *request);
 void transfer_step(struct checkpoints *checkpoints);

@@ -17,20 +17,20 @@ static bool can_answer(const struct checkpoints *checkpoints,
 }
 
 void transfer_serve(struct checkpoints *checkpoints) {
-    const struct wire_members *seats = &checkpoints->core->replica.seats;
+    const struct wire_members *voters = &checkpoints->core->replica.voters;
     for (uint32_t i = 1;
-         i <= seats->count && !checkpoints->reads && writer_can_lend(checkpoints->writer); i++) {
-        uint32_t seat = (checkpoints->served + i) % seats->count;
-        struct wire_bft_chunk *question = &checkpoints->questions[seat];
+         i <= voters->count && !checkpoints->reads && writer_can_lend(checkpoints->writer); i++) {
+        uint32_t voter = (checkpoints->served + i) % voters->count;
+        struct wire_bft_chunk *question = &checkpoints->questions[voter];
         if (question->wanted == 0) continue;
         if (can_answer(checkpoints, question)) {
             struct store_request *request = writer_lend(checkpoints->writer);
             request->type = STORE_SNAPSHOT_READ;
             request->snapshot.offset = question->offset;
-            request->snapshot.peer = seats->list[seat].id;
+            request->snapshot.peer = voters->list[voter].id;
             writer_submit(checkpoints->writer, request);
             checkpoints->reads = true;
-            checkpoints->served = seat;
+            checkpoints->served = voter;
             checkpoints->answering = *question;
             checkpoints->asked_ns = checkpoints->core->now_ns;
         } else {
@@ -72,15 +72,15 @@ void transfer_choose(struct checkpoints *checkpoints) {
     if (checkpoints->shared->job != JOB_NONE ||
         !(checkpoints->diverged || bft_needs_checkpoint(core->replica.bft, core->now_ns)))
         return;
-    for (uint32_t i = 1; i <= core->replica.seats.count; i++) {
-        uint32_t seat = (checkpoints->transfer.source + i) % core->replica.seats.count;
-        const struct bft_checkpoint *offered = &checkpoints->offers[seat].stored;
-        if (seat == core->replica.seat || offered->bytes == 0 || !is_needed(checkpoints, offered) ||
-            bft_peer(core->replica.bft, seat, core->now_ns) == NULL ||
+    for (uint32_t i = 1; i <= core->replica.voters.count; i++) {
+        uint32_t voter = (checkpoints->transfer.source + i) % core->replica.voters.count;
+        const struct bft_checkpoint *offered = &checkpoints->offers[voter].stored;
+        if (voter == core->replica.voter || offered->bytes == 0 || !is_needed(checkpoints, offered) ||
+            bft_peer(core->replica.bft, voter, core->now_ns) == NULL ||
             checkpoint_vouchers(checkpoints, offered) <
                 bft_vouchers_needed(core->replica.bft, &offered->point))
             continue;
-        checkpoints->transfer = (struct checkpoint_transfer){.goal = *offered, .source = seat};
+        checkpoints->transfer = (struct checkpoint_transfer){.goal = *offered, .source = voter};
         checkpoints->transfer.until_ns = core->now_ns + 2 * core->options.election_ns;
         cipher_hash_begin(&checkpoints->hash);
         checkpoints->shared->job = JOB_RECEIVE;
@@ -132,11 +132,11 @@ static bool take_part(struct checkpoint_transfer *transfer, const struct wire_bf
     return true;
 }
 
-void transfer_on_chunk(struct checkpoints *checkpoints, uint32_t seat,
+void transfer_on_chunk(struct checkpoints *checkpoints, uint32_t voter,
                        const struct wire_bft_chunk *chunk) {
     if (chunk->wanted != 0)
-        checkpoints->questions[seat] = *chunk;
-    else if (seat != checkpoints->transfer.source || !take_part(&checkpoints->transfer, chunk))
+        checkpoints->questions[voter] = *chunk;
+    else if (voter != checkpoints->transfer.source || !take_part(&checkpoints->transfer, chunk))
         core_count(checkpoints->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
 }
 
@@ -158,7 +158,7 @@ static void ask_for_block(struct checkpoints *checkpoints) {
                                             transfer->offset,
                                             transfer->missing};
     bft_io_send(checkpoints->io,
-                &(struct bft_message){.seats = 1u << transfer->source, .head = &question.head});
+                &(struct bft_message){.voters = 1u << transfer->source, .head = &question.head});
 }
 
 void transfer_step(struct checkpoints *checkpoints) {
