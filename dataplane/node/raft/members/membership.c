@@ -18,7 +18,7 @@ void membership_begin(struct membership *membership, struct store *store,
                       const struct store_recovered *found) {
     changes_follow_table(membership);
     roll_call_begin(membership, found);
-    mend_begin(membership, store);
+    repair_begin(membership, store);
 }
 
 void membership_stepped(struct membership *membership) {
@@ -39,14 +39,14 @@ uint32_t membership_step(struct membership *membership) {
     uint32_t work = 0;
     if (roll_call_is_due(&membership->roll_call, effects, core->now_ns))
         work += roll_call_step(membership);
-    if (membership->mend.active) work += mend_step(membership);
+    if (membership->repair.active) work += repair_step(membership);
     if (effects->heartbeat) membership->roll_call.due_ns = 0; // a member may have fallen silent
     return work;
 }
 
 uint64_t membership_wake_ns(const struct membership *membership) {
-    const struct mend *mend = &membership->mend;
-    return min_u64(membership->roll_call.due_ns, mend->active ? mend->due_ns : UINT64_MAX);
+    const struct log_repair *repair = &membership->repair;
+    return min_u64(membership->roll_call.due_ns, repair->active ? repair->due_ns : UINT64_MAX);
 }
 
 bool membership_is_removed(const struct membership *membership) {
@@ -60,13 +60,13 @@ const struct wire_members *membership_table(const struct membership *membership)
 }
 
 const char *membership_check(const struct membership *membership) {
-    const struct mend *mend = &membership->mend;
+    const struct log_repair *repair = &membership->repair;
     uint16_t id = membership->core->options.id;
     if (membership->changes.proposed) return "a table of members has missed its step of Raft";
     if (membership->changes.removed &&
         !members_have_retired(&membership->roll_call.other.members, id))
         return "the node counts as removed, but has no table that says so";
-    if (!mend->active && (mend->joined || mend->remnants.slots != NULL))
+    if (!repair->active && (repair->joined || repair->remnants.slots != NULL))
         return "a repair of the log has outlasted its end";
     if (raft_recovering(membership->raft) && raft_role(membership->raft) == WIRE_ROLE_LEADER)
         return "a node leads although it may lack data";

@@ -5,7 +5,7 @@
 //   readmission.c  whether this node may vote again (verdict.c decides), and what it waits for
 //   witness.c      what other nodes are known to have had
 //   release.c      whether the feature level may rise
-//   mend.c         repair of a damaged log, with remnants.c
+//   repair.c       repair of a damaged log, with remnants.c
 #ifndef CONCLAVE_NODE_MEMBERSHIP_INTERNAL_H
 #define CONCLAVE_NODE_MEMBERSHIP_INTERNAL_H
 
@@ -38,7 +38,7 @@ struct witness {
     struct raft_log_end read; // the ticks in the log have been read up to this entry
 };
 
-struct mend {
+struct log_repair {
     bool active; // the log was below its floor at start, and no node has led since then
     struct remnants remnants; // up to the floor. Without slots if they do not fit into memory
     // The wanted log has an entry `next` of this term, and the remnants have all its later entries.
@@ -57,7 +57,7 @@ struct membership {
     struct raft_io *io;
     const struct raft *raft;
     const struct machine *machine;
-    struct mend mend;
+    struct log_repair repair;
     struct witness witness;
     struct roll_call roll_call;
     struct member_changes changes;
@@ -88,9 +88,9 @@ bool release_has_hold(const struct membership *membership); // the order, whatev
 // before that entry. Not while a snapshot is being restored: the state has the older ticks.
 struct raft_log_end witness_newest(struct membership *membership, uint16_t node);
 
-void mend_begin(struct membership *membership, struct store *store);
-uint32_t mend_step(struct membership *membership); // only while mend.active
+void repair_begin(struct membership *membership, struct store *store);
+uint32_t repair_step(struct membership *membership); // only while repair.active
 // For operators: all nodes have had the time to repair their logs, but this one still lacks entries.
-bool mend_is_stuck(const struct membership *membership);
+bool repair_is_stuck(const struct membership *membership);
 
 #endif

@@ -1,5 +1,5 @@
 // A table of single entries by index, with gaps: what is left of a damaged log, and what other nodes
-// have sent for it (mend.c). The caller owns the memory.
+// have sent for it (repair.c). The caller owns the memory.
 #ifndef CONCLAVE_NODE_REMNANTS_H
 #define CONCLAVE_NODE_REMNANTS_H
 

@@ -44,15 +44,15 @@ static void keep_remnant(void *context, const struct store_remnant *remnant) {
 
 // Reads the entries behind the damage that has cut the log, before new entries overwrite them. If
 // there is no memory for them, the node continues without them.
-void mend_begin(struct membership *membership, struct store *store) {
-    struct mend *mend = &membership->mend;
+void repair_begin(struct membership *membership, struct store *store) {
+    struct log_repair *repair = &membership->repair;
     const struct raft_hard_state hard = raft_hard_state(membership->raft);
     const struct wire_members *table = raft_members(membership->raft);
     uint64_t base = raft_first(membership->raft) - 1,
              election_ns = membership->core->options.election_ns;
     uint32_t place = 0;
     while (place < table->count && table->list[place].id != membership->core->options.id) place++;
-    *mend = (struct mend){
+    *repair = (struct log_repair){
         .active = !membership->core->options.memory && raft_below_floor(membership->raft),
         .next = hard.floor_index,
         .next_term = hard.floor_term,
@@ -65,9 +65,9 @@ void mend_begin(struct membership *membership, struct store *store) {
     size_t bytes = memory_wanted(membership);
     void *memory = bytes > 0 ? core_take(membership->core, bytes, ignored) : NULL;
     if (memory == NULL) return;
-    remnants_create(&mend->remnants, memory, base, hard.floor_index - base,
+    remnants_create(&repair->remnants, memory, base, hard.floor_index - base,
                     membership->core->options.log_bytes);
-    store_remnants(store, keep_remnant, &mend->remnants);
+    store_remnants(store, keep_remnant, &repair->remnants);
 }
 
 // ---------------------------------------------------------------- collecting
@@ -75,7 +75,7 @@ void mend_begin(struct membership *membership, struct store *store) {
 // The term of the entry before this one of the wanted log. 0: not known.
 static uint64_t term_before(const struct membership *membership,
                             const struct store_remnant *known) {
-    const struct store_remnant *before = remnants_at(&membership->mend.remnants, known->index - 1);
+    const struct store_remnant *before = remnants_at(&membership->repair.remnants, known->index - 1);
     uint64_t term = known->entry.term;
     if (known->prev_term != 0) return known->prev_term;
     if (before != NULL && (before->written == REMNANT_CONFIRMED || before->entry.term == term))
@@ -85,24 +85,24 @@ static uint64_t term_before(const struct membership *membership,
 
 // Follows the wanted log backwards, as far as the remnants show it. True: up to the present log.
 static bool trace_back(struct membership *membership) {
-    struct mend *mend = &membership->mend;
-    while (raft_term_at(membership->raft, mend->next) != mend->next_term) {
-        const struct store_remnant *known = remnants_at(&mend->remnants, mend->next);
-        if (known == NULL || known->entry.term != mend->next_term) return false;
+    struct log_repair *repair = &membership->repair;
+    while (raft_term_at(membership->raft, repair->next) != repair->next_term) {
+        const struct store_remnant *known = remnants_at(&repair->remnants, repair->next);
+        if (known == NULL || known->entry.term != repair->next_term) return false;
         uint64_t term = term_before(membership, known);
-        if (term == 0 && mend->next > 1) return false;
-        mend->next--;
-        mend->next_term = term;
+        if (term == 0 && repair->next > 1) return false;
+        repair->next--;
+        repair->next_term = term;
     }
     return true;
 }
 
 // Asks all known nodes, because the damage can hide changes of the members.
 static void ask_for_gap(struct membership *membership) {
-    const struct mend *mend = &membership->mend;
-    const struct remnants *remnants = &mend->remnants;
-    uint64_t before = mend->next - 1;
-    if (mend->next <= remnants->base) return; // the wanted log contradicts the snapshot
+    const struct log_repair *repair = &membership->repair;
+    const struct remnants *remnants = &repair->remnants;
+    uint64_t before = repair->next - 1;
+    if (repair->next <= remnants->base) return; // the wanted log contradicts the snapshot
     while (before > remnants->base && remnants_at(remnants, before) == NULL) before--;
     comms_flush(membership->comms); // each message gets its own frame
     EACH_PEER(membership->comms, peer) {
@@ -113,8 +113,8 @@ static void ask_for_gap(struct membership *membership) {
         out->first = before + 1;
         out->prev_term = before > remnants->base ? remnants_term(remnants, before)
                                                  : raft_term_at(membership->raft, before);
-        out->next = mend->next;
-        out->next_term = mend->next_term;
+        out->next = repair->next;
+        out->next_term = repair->next_term;
         out->birth = membership->core->birth;
         comms_flush(membership->comms);
         core_count(membership->core, CONSENSUS_COUNT_MENDS_ASKED, 1);
@@ -144,7 +144,7 @@ static bool take_answer(struct remnants *remnants, const struct wire_mend *in) {
 // ---------------------------------------------------------------- writing
 
 // Without an entry: removes the one before `index`.
-static void repair(struct membership *membership, uint64_t index, uint64_t prev_term,
+static void add_repair_event(struct membership *membership, uint64_t index, uint64_t prev_term,
                    const struct raft_entry *entry) {
     struct raft_event *event = raft_io_add_event(membership->io, RAFT_EVENT_REPAIR_LOG);
     event->repair.index = index;
@@ -153,15 +153,15 @@ static void repair(struct membership *membership, uint64_t index, uint64_t prev_
 }
 
 static void continue_log(struct membership *membership, uint64_t last) {
-    const struct mend *mend = &membership->mend;
+    const struct log_repair *repair = &membership->repair;
     uint64_t term = raft_term_at(membership->raft, last);
-    if (last > mend->next && remnants_term(&mend->remnants, last) != term) {
-        repair(membership, last + 1, term, NULL);
+    if (last > repair->next && remnants_term(&repair->remnants, last) != term) {
+        add_repair_event(membership, last + 1, term, NULL);
         return;
     }
-    for (uint64_t i = last + 1; i <= last + APPEND_EVENTS && i <= mend->remnants.last; i++) {
-        const struct raft_entry *entry = &remnants_at(&mend->remnants, i)->entry;
-        repair(membership, i, term, entry);
+    for (uint64_t i = last + 1; i <= last + APPEND_EVENTS && i <= repair->remnants.last; i++) {
+        const struct raft_entry *entry = &remnants_at(&repair->remnants, i)->entry;
+        add_repair_event(membership, i, term, entry);
         term = entry->term;
     }
 }
@@ -169,45 +169,45 @@ static void continue_log(struct membership *membership, uint64_t last) {
 // The leader may be gone before it has sent everything. Then the repair begins again, with the same
 // remnants and the log as the leader has left it.
 static void leave_it_to_leader(struct membership *membership) {
-    struct mend *mend = &membership->mend;
+    struct log_repair *repair = &membership->repair;
     const struct raft_hard_state hard = raft_hard_state(membership->raft);
-    mend->next = hard.floor_index;
-    mend->next_term = hard.floor_term;
-    mend->joined = false;
-    if (membership->core->now_ns < mend->due_ns) return;
-    mend->progress_ns = membership->core->now_ns;
-    mend->due_ns = membership->core->now_ns + membership->core->options.heartbeat_ns;
+    repair->next = hard.floor_index;
+    repair->next_term = hard.floor_term;
+    repair->joined = false;
+    if (membership->core->now_ns < repair->due_ns) return;
+    repair->progress_ns = membership->core->now_ns;
+    repair->due_ns = membership->core->now_ns + membership->core->options.heartbeat_ns;
 }
 
-uint32_t mend_step(struct membership *membership) {
-    struct mend *mend = &membership->mend;
+uint32_t repair_step(struct membership *membership) {
+    struct log_repair *repair = &membership->repair;
     const struct raft *raft = membership->raft;
     uint64_t last = raft_last(raft);
     if (!raft_below_floor(raft)) {
-        *mend = (struct mend){0};
+        *repair = (struct log_repair){0};
         return 0;
     }
     if (raft_leader(raft) != 0) {
         leave_it_to_leader(membership);
         return 0;
     }
-    if (last == mend->end && membership->core->now_ns < mend->due_ns) return 0;
-    mend->end = last;
-    mend->due_ns = membership->core->now_ns + membership->core->options.heartbeat_ns;
+    if (last == repair->end && membership->core->now_ns < repair->due_ns) return 0;
+    repair->end = last;
+    repair->due_ns = membership->core->now_ns + membership->core->options.heartbeat_ns;
     // A node that does not vote only offers its remnants to the others.
-    if (raft_recovering(raft) || mend->remnants.slots == NULL) return 0;
-    mend->joined = mend->joined || trace_back(membership);
-    if (!mend->joined)
+    if (raft_recovering(raft) || repair->remnants.slots == NULL) return 0;
+    repair->joined = repair->joined || trace_back(membership);
+    if (!repair->joined)
         ask_for_gap(membership);
-    else if (membership->core->now_ns >= mend->turn_ns)
+    else if (membership->core->now_ns >= repair->turn_ns)
         continue_log(membership, last);
     return 1;
 }
 
-bool mend_is_stuck(const struct membership *membership) {
+bool repair_is_stuck(const struct membership *membership) {
     uint64_t turns = raft_members(membership->raft)->count + STUCK_TURNS;
-    return membership->mend.active &&
-           membership->core->now_ns - membership->mend.progress_ns >
+    return membership->repair.active &&
+           membership->core->now_ns - membership->repair.progress_ns >
                turns * TURN_ELECTIONS * membership->core->options.election_ns;
 }
 
@@ -236,7 +236,7 @@ static void offer_entries(struct offer *offer, const struct wire_mend *in, uint6
 
 static struct offer find_offer(const struct membership *membership, const struct wire_mend *in) {
     const struct raft *raft = membership->raft;
-    const struct remnants *remnants = &membership->mend.remnants;
+    const struct remnants *remnants = &membership->repair.remnants;
     struct offer offer = {0};
     uint64_t first = in->first > raft_first(raft) ? in->first : raft_first(raft);
     uint64_t newest = raft_last(raft) > remnants->last ? raft_last(raft) : remnants->last;
@@ -261,7 +261,7 @@ static struct offer find_offer(const struct membership *membership, const struct
 static struct raft_entry offered_entry(const struct membership *membership,
                                        const struct offer *offer, uint64_t index) {
     return index <= offer->logged ? raft_entry_at(membership->raft, index)
-                                  : remnants_at(&membership->mend.remnants, index)->entry;
+                                  : remnants_at(&membership->repair.remnants, index)->entry;
 }
 
 static void answer_with_entries(struct membership *membership, const struct wire_mend *in,
@@ -304,15 +304,15 @@ static void answer_with_entries(struct membership *membership, const struct wire
 
 void membership_on_mend(struct membership *membership, const struct wire_mend *in,
                         struct route back) {
-    struct mend *mend = &membership->mend;
+    struct log_repair *repair = &membership->repair;
     if ((in->head.flags & WIRE_MEND_ANSWER) == 0) {
         answer_with_entries(membership, in, back);
         return;
     }
     // Ignore answers that are not for this gap.
-    if (!mend->active || mend->joined || in->next != mend->next ||
-        in->next_term != mend->next_term || in->birth != membership->core->birth ||
-        !take_answer(&mend->remnants, in))
+    if (!repair->active || repair->joined || in->next != repair->next ||
+        in->next_term != repair->next_term || in->birth != membership->core->birth ||
+        !take_answer(&repair->remnants, in))
         return;
-    mend->progress_ns = mend->due_ns = membership->core->now_ns;
+    repair->progress_ns = repair->due_ns = membership->core->now_ns;
 }

@@ -1,5 +1,5 @@
 // Repair of a log that damage has cut, and answers to a node that repairs its log
-// (dataplane/node/raft/members/mend.c).
+// (dataplane/node/raft/members/repair.c).
 #include "one_fixture.h"
 #include "suite.h"
 
@@ -125,7 +125,7 @@ static void expect_log(const char *terms) {
     assert_int_equal(raft_hard_state(raft()).floor_index, 0);
 }
 
-static void a_cut_log_is_mended(void **state) {
+static void a_cut_log_is_repaired(void **state) {
     follow();
     restart_with_rotten(3, 3);
     assert_int_equal(raft_last(raft()), 2);
@@ -139,7 +139,7 @@ static void a_cut_log_is_mended(void **state) {
     assert_int_equal(one_count(2, WIRE_MEND), 0);
 }
 
-static void two_gaps_are_mended_before_anything_is_written(void **state) {
+static void two_gaps_are_repaired_before_anything_is_written(void **state) {
     follow();
     restart_with_rotten(2, 5);
     expect_question(5, 2, 6, 2);
@@ -150,7 +150,7 @@ static void two_gaps_are_mended_before_anything_is_written(void **state) {
     expect_log("111222");
 }
 
-static void the_newest_entry_is_mended(void **state) {
+static void the_newest_entry_is_repaired(void **state) {
     follow();
     one_wait(50); // until log-end has it
     restart_with_rotten(6, 6);
@@ -222,17 +222,17 @@ static void it_rests_while_a_leader_is_heard(void **state) {
     assert_int_equal(raft_last(raft()), 2);
 }
 
-SUITE(one_mend) {
+SUITE(one_repair) {
     const struct CMUnitTest tests[] = {
         THREE(entries_go_to_who_had_the_same),
         THREE(entries_behind_the_damage_are_offered),
-        THREE(a_cut_log_is_mended),
-        THREE(two_gaps_are_mended_before_anything_is_written),
-        THREE(the_newest_entry_is_mended),
+        THREE(a_cut_log_is_repaired),
+        THREE(two_gaps_are_repaired_before_anything_is_written),
+        THREE(the_newest_entry_is_repaired),
         THREE(what_was_replaced_does_not_come_back),
         THREE(a_node_says_when_nobody_has_its_entries),
         THREE(it_rests_while_a_leader_is_heard),
         THREE(it_goes_on_if_the_leader_disappears),
     };
-    return cmocka_run_group_tests_name("one_mend", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("one_repair", tests, NULL, NULL);
 }
