@@ -161,7 +161,7 @@ static uint32_t poll_round(void *context) {
     uint32_t work = writer_collect(shared->writer, raft_snapshots_completed, stage->snapshots);
     take_command(stage);
     raft_service_upkeep(stage->service);
-    raft_service_release_held(stage->service);
+    raft_service_release_paced(stage->service);
     raft_service_release_tries(stage->service);
     uint32_t received = stage_raft_receive(stage);
     // Read the clock again after the last message was taken, see raft_step().

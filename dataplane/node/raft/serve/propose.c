@@ -18,11 +18,11 @@ void raft_service_propose(struct raft_service *service, uint64_t endpoint,
                           const struct wire_request *request) {
     bool ready = raft_leader_ready(service->raft) && !service->core->restoring &&
                  !membership_awaits_birth(service->membership);
-    if (ready && !service->held.holding) {
+    if (ready && !service->paced.pacing) {
         if (tracer_is_armed(service->tracer))
             tracer_request(service->tracer, request, service->proposals.count);
         raft_service_add_proposal(service, endpoint, request);
-    } else if (ready && raft_service_hold(service, endpoint, request)) {
+    } else if (ready && raft_service_pace(service, endpoint, request)) {
         return;
     } else if (ready && request->head.flags != 0 &&
                (request->op == WIRE_OP_LEASE_KEEPALIVE || request->op == WIRE_OP_KEEPALIVE_MANY)) {

@@ -55,11 +55,11 @@ static bool take_tables(struct raft_service *service, char error[256]) {
     proposals->pending_mask = core->options.log_entries - 1;
     proposals->pending =
         core_take(core, core->options.log_entries * sizeof *proposals->pending, error);
-    service->held.queue = core_take(core, HELD_BYTES(core->options.log_bytes), error);
+    service->paced.queue = core_take(core, PACED_BYTES(core->options.log_bytes), error);
     service->reads.waiting = core_take(core, READS_MAX * sizeof *service->reads.waiting, error);
     service->tries.waiting = core_take(core, TRIES_MAX * sizeof *service->tries.waiting, error);
     return proposals->pending != NULL && service->tries.waiting != NULL &&
-           service->held.queue != NULL && service->reads.waiting != NULL;
+           service->paced.queue != NULL && service->reads.waiting != NULL;
 }
 
 struct raft_service *raft_service_open(struct stage_consensus *stage,
@@ -90,7 +90,7 @@ void raft_service_stepped(struct raft_service *service) {
 }
 
 uint64_t raft_service_wake_ns(const struct raft_service *service) {
-    bool due = raft_service_held_due(service) || raft_service_apply_due(service) ||
+    bool due = raft_service_paced_due(service) || raft_service_apply_due(service) ||
                raft_service_reads_due(service);
     if (due) return 0;
     return min_u64(
@@ -100,7 +100,7 @@ uint64_t raft_service_wake_ns(const struct raft_service *service) {
 
 const char *raft_service_check(const struct raft_service *service) {
     const struct reads *reads = &service->reads;
-    const struct held_commands *held = &service->held;
+    const struct paced_commands *paced = &service->paced;
     if (service->proposals.count != 0 || service->proposals.own_count != 0)
         return "a proposal has missed its step of Raft";
     if (reads->last - reads->first > READS_MAX ||
@@ -108,7 +108,7 @@ const char *raft_service_check(const struct raft_service *service) {
         return "the queue of reads is out of order";
     if (reads->ready != reads->last && raft_role(service->raft) != WIRE_ROLE_LEADER)
         return "a read waits to be confirmed by a node that does not lead";
-    if (held->first > held->end || (held->first < held->end && !held->holding))
+    if (paced->first > paced->end || (paced->first < paced->end && !paced->pacing))
         return "new commands can overtake those that wait";
     if (!service->core->restoring && machine_applied(service->machine) > raft_commit(service->raft))
         return "an entry was applied before it was committed";

@@ -29,7 +29,7 @@ const char *raft_service_check(const struct raft_service *service); // see node_
 
 void raft_service_upkeep(struct raft_service *service); // what a leader proposes by itself
 // Commands that have waited for a snapshot, and tries that have waited for kept locks.
-void raft_service_release_held(struct raft_service *service);
+void raft_service_release_paced(struct raft_service *service);
 void raft_service_release_tries(struct raft_service *service);
 void raft_service_take_frame(struct raft_service *service, struct packet *packet); // from a client
 // For a frame that a follower has passed on. `endpoint` is from comms_relayed_client().

@@ -1,7 +1,7 @@
 // The state of raft_service.h, and the files that share it:
 //
 //   requests.c  where each request goes           callers.c      when its sender can be judged
-//   propose.c   commands for the log              hold.c         commands that wait for a snapshot
+//   propose.c   commands for the log              paced.c        commands that wait for a snapshot
 //   apply.c     committed entries                 tries.c        tries that wait for kept locks
 //   reads.c     linearizable reads                seek.c         clients that miss their leader
 //   upkeep.c    what a leader proposes by itself  state_limit.c  full disks
@@ -38,10 +38,10 @@ struct proposals {
 
 // Commands that have waited fill at most so many events of a round. Other nodes need the rest.
 #define RELEASE_MAX           128u
-#define HELD_BYTES(log_bytes) ((log_bytes) / 16)
+#define PACED_BYTES(log_bytes) ((log_bytes) / 16)
 
-struct held_commands {
-    bool holding;        // new commands must wait
+struct paced_commands {
+    bool pacing;         // new commands must wait
     uint32_t first, end; // offsets in `queue`
     uint8_t *queue;      // for each command the client's endpoint, then the request
 };
@@ -135,7 +135,7 @@ struct raft_service {
     struct reads reads;
     struct upkeep upkeep;
     struct state_limit limit;
-    struct held_commands held;
+    struct paced_commands paced;
     struct proposals proposals;
     struct seekers seekers;
 };
@@ -158,11 +158,11 @@ bool raft_service_keep_seeker(struct raft_service *service, uint64_t endpoint,
                               const struct wire_request *request);
 void raft_service_answer_seekers(struct raft_service *service);
 
-// ---- propose.c, hold.c and tries.c
+// ---- propose.c, paced.c and tries.c
 
 void raft_service_propose(struct raft_service *service, uint64_t endpoint,
                           const struct wire_request *request);
-// The same for a command that has waited for its turn (hold.c).
+// The same for a command that has waited for its turn (paced.c).
 void raft_service_add_proposal(struct raft_service *service, uint64_t endpoint,
                                const struct wire_request *request);
 // After raft_step(): remembers the clients whose proposals are in the log, and refuses the others.
@@ -176,9 +176,9 @@ static inline uint64_t proposer_of(const struct proposals *proposals, uint64_t i
     return pending->index == index && pending->term == term ? pending->endpoint : 0;
 }
 
-bool raft_service_held_due(const struct raft_service *service); // one could be proposed now
+bool raft_service_paced_due(const struct raft_service *service); // one could be proposed now
 // False: too many commands wait already.
-bool raft_service_hold(struct raft_service *service, uint64_t endpoint,
+bool raft_service_pace(struct raft_service *service, uint64_t endpoint,
                        const struct wire_request *request);
 // False: the caller proposes it now.
 bool raft_service_delay_try(struct raft_service *service, uint64_t endpoint,

@@ -2,7 +2,7 @@
 //
 // Only a complete snapshot frees room in the log. If the disk is too slow for the load, the log would
 // be full before that, and all clients would stand still. Instead, the log may grow only as fast as
-// the snapshot advances. Commands that come earlier wait in raft/serve/hold.c, in order, for a few
+// the snapshot advances. Commands that come earlier wait in raft/serve/paced.c, in order, for a few
 // milliseconds each.
 #include "raft_snapshots_internal.h"
 
