@@ -66,7 +66,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "protocol/register": ("register_format.h register_warnings.h register_warnings.def", "protocol/wire"),
     "protocol/backup": ("backup_format.h", ""),
     "security": ("acceptor.h authority.h cleanup.h dialer.h gateway_identity.h handshake.h handshake_queue.h "
-                 "keeper.h key_file.h key_text.h notary.h renewal.h summary.h tls.h voters.h", "protocol/wire"),
+                 "handshaker.h key_file.h key_text.h notary.h renewal.h summary.h tls.h voters.h", "protocol/wire"),
     "monitor/counters": ("descriptions.h", ""),
     "monitor/health": ("health.h", "protocol/wire protocol/register"),
     "monitor/http": ("http.h", "protocol/names"),

@@ -9,8 +9,8 @@
 #define NODE_ROOM  48u // that clients leave free
 #define NODE_STEPS 8u  // of one node's address
 
-const char *keeper_counter_name(uint32_t counter) {
-    static const char *const names[KEEPER_COUNTERS] = {
+const char *handshaker_counter_name(uint32_t counter) {
+    static const char *const names[HANDSHAKER_COUNTERS] = {
         "handshakes",   "handshakes_failed", "expelled",     "calls",      "calls_failed",
         "secret_links", "keys_made",         "drop_outward", "pre_shared", "certificate_end_s"};
     return names[counter];
@@ -96,7 +96,7 @@ bool handshake_queue_is_busy(const struct handshake_queue *queue) {
 
 void handshake_queue_put_output(struct handshake_queue *queue, const struct handshake_step *step) {
     if (queue->produced - queue->consumed == HANDSHAKE_QUEUE_STEPS) {
-        queue->counters[KEEPER_COUNT_DROP_OUTWARD]++;
+        queue->counters[HANDSHAKER_COUNT_DROP_OUTWARD]++;
         return;
     }
     queue->outward[queue->produced % HANDSHAKE_QUEUE_STEPS] = *step;

@@ -1,4 +1,4 @@
-// The queues between a node's port stage and the thread that does its handshakes (keeper.h). They have no locks,
+// The queues between a node's port stage and the thread that does its handshakes (handshaker.h). They have no locks,
 // and nothing here allocates or calls the system.
 //
 // A handshake costs a thousand times as much as its datagram, and needs no key to begin. So the way to the
@@ -25,25 +25,25 @@ struct handshake_step {
     };
 };
 
-enum keeper_counter {        // the thread writes them, and the node shows them
-    KEEPER_COUNT_HANDSHAKES, // that it has served
-    KEEPER_COUNT_HANDSHAKES_FAILED,
-    KEEPER_COUNT_EXPELLED, // those of them that came with the certificate of a removed node
-    KEEPER_COUNT_CALLS,    // its own handshakes with other nodes
-    KEEPER_COUNT_CALLS_FAILED,
-    KEEPER_COUNT_SECRET_LINKS, // not a sum: the members that it now reaches by the secret
-    KEEPER_COUNT_KEYS_MADE,
-    KEEPER_COUNT_DROP_OUTWARD,      // the queue to the port stage was full
-    KEEPER_COUNT_PRE_SHARED,        // 1 if the node accepts what comes from the secret, else 0
-    KEEPER_COUNT_CERTIFICATE_END_S, // seconds since 1970. 0: it has none
-    KEEPER_COUNTERS
+enum handshaker_counter {        // the thread writes them, and the node shows them
+    HANDSHAKER_COUNT_HANDSHAKES, // that it has served
+    HANDSHAKER_COUNT_HANDSHAKES_FAILED,
+    HANDSHAKER_COUNT_EXPELLED, // those of them that came with the certificate of a removed node
+    HANDSHAKER_COUNT_CALLS,    // its own handshakes with other nodes
+    HANDSHAKER_COUNT_CALLS_FAILED,
+    HANDSHAKER_COUNT_SECRET_LINKS, // not a sum: the members that it now reaches by the secret
+    HANDSHAKER_COUNT_KEYS_MADE,
+    HANDSHAKER_COUNT_DROP_OUTWARD,      // the queue to the port stage was full
+    HANDSHAKER_COUNT_PRE_SHARED,        // 1 if the node accepts what comes from the secret, else 0
+    HANDSHAKER_COUNT_CERTIFICATE_END_S, // seconds since 1970. 0: it has none
+    HANDSHAKER_COUNTERS
 };
-const char *keeper_counter_name(uint32_t counter);
+const char *handshaker_counter_name(uint32_t counter);
 
 struct handshake_queue {         // the owner zeroes it, and sets the first two fields
     void (*wake)(void *context); // the port stage calls it after each step that it has put in
     void *context;
-    _Atomic uint64_t counters[KEEPER_COUNTERS];
+    _Atomic uint64_t counters[HANDSHAKER_COUNTERS];
 
     // For the log: a client whose ticket has ended. The port stage fills both while the address is 0, and the
     // reader sets it to 0 again.

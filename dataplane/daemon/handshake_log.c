@@ -31,7 +31,7 @@ static bool may_log(struct handshake_log_limit *limit, uint32_t a_second, uint64
     return true;
 }
 
-static const char *who(const struct keeper_report *report, char text[WHO_BYTES]) {
+static const char *who(const struct handshaker_report *report, char text[WHO_BYTES]) {
     const struct handshake_outcome *outcome = &report->outcome;
     char address[ENDPOINT_TEXT_BYTES], name[AUDIT_NAME_BYTES] = "a client or node";
     if (outcome->node != 0)
@@ -61,7 +61,7 @@ static bool is_news(struct handshake_log *log, uint64_t mark, uint64_t pause_s, 
     return true;
 }
 
-static void log_served(struct handshake_log *log, const struct keeper_report *report,
+static void log_served(struct handshake_log *log, const struct handshaker_report *report,
                        uint64_t wall_s) {
     const struct handshake_outcome *outcome = &report->outcome;
     uint64_t mark = outcome->fingerprint ^
@@ -81,33 +81,33 @@ static void log_served(struct handshake_log *log, const struct keeper_report *re
                  (outcome->end_s - min_u64(wall_s, outcome->end_s)) / 3600 + 1, more);
 }
 
-void handshake_log_report(struct handshake_log *log, const struct keeper_report *report,
+void handshake_log_report(struct handshake_log *log, const struct handshaker_report *report,
                           uint64_t wall_s) {
     const char *reason = report->outcome.reason;
     char text[WHO_BYTES], more[64];
     switch (report->event) {
-    case KEEPER_SERVED:
+    case HANDSHAKER_SERVED:
         log_served(log, report, wall_s);
         break;
-    case KEEPER_REFUSED:
+    case HANDSHAKER_REFUSED:
         if (may_log(&log->refused, REFUSED_A_SECOND, wall_s, more))
             log_line(LEVEL_WARNING, "%s: audit: refused the handshake of %s: %s%s", log->name,
                      who(report, text), reason, more);
         break;
-    case KEEPER_CALL_FAILED:
+    case HANDSHAKER_CALL_FAILED:
         log_line(LEVEL_WARNING,
                  "%s: the handshake with %s has failed: %s. Check the certificates and clocks of "
                  "both nodes",
                  log->name, who(report, text), reason);
         break;
-    case KEEPER_USES_SECRET:
+    case HANDSHAKER_USES_SECRET:
         log_line(LEVEL_WARNING, "%s: uses the cluster's secret instead of certificates for %s: %s",
                  log->name, who(report, text), reason);
         break;
-    case KEEPER_CALL_WORKS:
+    case HANDSHAKER_CALL_WORKS:
         log_line(LEVEL_INFO, "%s: the handshake with %s works now", log->name, who(report, text));
         break;
-    case KEEPER_REMOVED: // the node's health says it
+    case HANDSHAKER_REMOVED: // the node's health says it
         break;
     }
 }

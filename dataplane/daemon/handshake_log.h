@@ -2,7 +2,7 @@
 #ifndef CONCLAVE_HANDSHAKE_LOG_H
 #define CONCLAVE_HANDSHAKE_LOG_H
 
-#include "keeper.h"
+#include "handshaker.h"
 
 #define HANDSHAKE_LOG_KNOWN 4096u
 
@@ -16,7 +16,7 @@ struct handshake_log { // zeroed, apart from the name
     } known[HANDSHAKE_LOG_KNOWN];
 };
 
-void handshake_log_report(struct handshake_log *log, const struct keeper_report *report,
+void handshake_log_report(struct handshake_log *log, const struct handshaker_report *report,
                           uint64_t wall_s);
 
 #endif

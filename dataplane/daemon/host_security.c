@@ -28,7 +28,7 @@ struct host_security {
     const struct config *config;
     struct node *node;
     struct handshake_server *server;
-    struct keeper *keeper;
+    struct handshaker *handshaker;
     struct voter_keys voter; // these two only in the Byzantine mode
     struct notary notary;
     // Of the thread that calls host_security_tend().
@@ -39,13 +39,13 @@ struct host_security {
     uint64_t store_failed_s; // 0: the last write has worked
     // Between the two threads.
     pthread_mutex_t lock;
-    struct keeper_cluster cluster;
+    struct handshaker_cluster cluster;
     struct keyring_file file;
     bool has_file;
     bool cluster_changed;
     atomic_bool stops;
     sem_t steps;
-    // Of the keeper's thread.
+    // Of the handshaker's thread.
     pthread_t thread;
     bool started;
     struct stat credentials; // when they were last read
@@ -58,10 +58,10 @@ static uint64_t wall_s(void) {
     return (uint64_t)time(NULL);
 }
 
-static struct keeper_time time_now(void) {
+static struct handshaker_time time_now(void) {
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
-    return (struct keeper_time){(uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec, wall_s()};
+    return (struct handshaker_time){(uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec, wall_s()};
 }
 
 // ---------------------------------------------------------------- the node's certificate
@@ -120,16 +120,16 @@ static void warn_of_end(struct host_security *security, uint64_t now_s) {
         security->name, (uintmax_t)(end_s > now_s ? (end_s - now_s) / 3600 + 1 : 1));
 }
 
-// ---------------------------------------------------------------- the keeper's thread
+// ---------------------------------------------------------------- the handshaker's thread
 
 // Once the kernel has given random numbers, it always does.
 static void draw_seed(void *context, uint8_t seed[CIPHER_SECRET_BYTES]) {
     if (getrandom(seed, CIPHER_SECRET_BYTES, 0) != CIPHER_SECRET_BYTES) abort();
 }
 
-static void take_report(void *context, const struct keeper_report *report) {
+static void take_report(void *context, const struct handshaker_report *report) {
     struct host_security *security = context;
-    if (report->event == KEEPER_REMOVED) node_tell_removed(security->node);
+    if (report->event == HANDSHAKER_REMOVED) node_tell_removed(security->node);
     handshake_log_report(&security->log, report, wall_s());
 }
 
@@ -137,18 +137,18 @@ static void wake(void *context) {
     sem_post(&((struct host_security *)context)->steps);
 }
 
-static void exchange_with_host(struct host_security *security, struct keeper_time time) {
+static void exchange_with_host(struct host_security *security, struct handshaker_time time) {
     pthread_mutex_lock(&security->lock);
-    if (security->cluster_changed) keeper_follow(security->keeper, time, &security->cluster);
+    if (security->cluster_changed) handshaker_follow(security->handshaker, time, &security->cluster);
     security->cluster_changed = false;
-    security->has_file |= keeper_take_file(security->keeper, &security->file);
+    security->has_file |= handshaker_take_file(security->handshaker, &security->file);
     pthread_mutex_unlock(&security->lock);
 }
 
-static void *run_keeper(void *context) {
+static void *run_handshaker(void *context) {
     struct host_security *security = context;
     while (!atomic_load(&security->stops)) {
-        struct keeper_time time = time_now();
+        struct handshaker_time time = time_now();
         if (time.wall_s != security->looked_s) {
             security->looked_s = time.wall_s;
             reload_credentials(security);
@@ -156,8 +156,8 @@ static void *run_keeper(void *context) {
         }
         exchange_with_host(security, time);
         bool signed_one = notary_sign_next(&security->notary);
-        if (keeper_poll(security->keeper, time) || signed_one) continue;
-        uint64_t wake_ns = min_u64(keeper_wake_ns(security->keeper), time.now_ns + SECOND_NS / 2);
+        if (handshaker_poll(security->handshaker, time) || signed_one) continue;
+        uint64_t wake_ns = min_u64(handshaker_wake_ns(security->handshaker), time.now_ns + SECOND_NS / 2);
         const struct timespec until = {(time_t)(wake_ns / SECOND_NS), (long)(wake_ns % SECOND_NS)};
         (void)sem_clockwait(&security->steps, CLOCK_MONOTONIC, &until);
         while (sem_trywait(&security->steps) == 0) continue;
@@ -189,7 +189,7 @@ static void log_refusals(struct host_security *security, uint64_t now_s) {
 }
 
 static void log_expired_ticket(struct host_security *security, uint64_t now_s) {
-    struct handshake_queue *queue = keeper_queue(security->keeper);
+    struct handshake_queue *queue = handshaker_queue(security->handshaker);
     char address[ENDPOINT_TEXT_BYTES], name[AUDIT_NAME_BYTES];
     if (queue->expired_address == 0 || now_s - security->expired_s < REFUSAL_PAUSE_S) return;
     security->expired_s = now_s;
@@ -220,7 +220,7 @@ static void store_keyring(struct host_security *security, uint64_t now_s) {
     security->store_failed_s = failure != 0 ? now_s : 0;
 }
 
-static void tell_keeper(struct host_security *security, const struct keeper_cluster *cluster) {
+static void tell_handshaker(struct host_security *security, const struct handshaker_cluster *cluster) {
     if (memcmp(&security->cluster, cluster, sizeof *cluster) == 0) return;
     pthread_mutex_lock(&security->lock);
     security->cluster = *cluster;
@@ -229,12 +229,12 @@ static void tell_keeper(struct host_security *security, const struct keeper_clus
     wake(security);
 }
 
-void host_security_tend(struct host_security *security, const struct keeper_cluster *cluster) {
+void host_security_tend(struct host_security *security, const struct handshaker_cluster *cluster) {
     uint64_t now_s = wall_s();
     node_set_wall_clock(security->node, now_s);
     log_refusals(security, now_s);
     log_expired_ticket(security, now_s);
-    tell_keeper(security, cluster);
+    tell_handshaker(security, cluster);
     store_keyring(security, now_s);
 }
 
@@ -286,12 +286,12 @@ bool host_security_check(const struct config *config, char error[256]) {
     return valid;
 }
 
-static bool open_keeper(struct host_security *security, char error[256]) {
+static bool open_handshaker(struct host_security *security, char error[256]) {
     const struct node_options *node = &security->config->node;
     struct secrets secrets = {0};
     (void)credentials_have_changed(security);
     security->server = open_server(security->config, &secrets, error);
-    struct keeper_options options = {.place = {node->cluster, node->group, node->id},
+    struct handshaker_options options = {.place = {node->cluster, node->group, node->id},
                                      .server = security->server,
                                      .secrets = &secrets,
                                      .distrusts_nodes = security->config->consensus.bft,
@@ -300,9 +300,9 @@ static bool open_keeper(struct host_security *security, char error[256]) {
                                      .wake = wake,
                                      .context = security};
     for (uint32_t i = 0; i < node->node_count; i++) options.listed[i] = node->nodes[i].id;
-    if (security->server != NULL) security->keeper = keeper_create(&options, error);
+    if (security->server != NULL) security->handshaker = handshaker_create(&options, error);
     explicit_bzero(&secrets, sizeof secrets);
-    return security->keeper != NULL;
+    return security->handshaker != NULL;
 }
 
 struct host_security *host_security_open(struct config *config, const char *name, char error[256]) {
@@ -323,22 +323,22 @@ struct host_security *host_security_open(struct config *config, const char *name
     pthread_mutex_init(&security->lock, NULL);
     snprintf(error, 256, "the kernel returned no random numbers");
     if (getrandom(options->seed, sizeof options->seed, 0) != sizeof options->seed ||
-        !open_keeper(security, error) || !read_voter(config, &security->voter, error)) {
+        !open_handshaker(security, error) || !read_voter(config, &security->voter, error)) {
         host_security_close(security);
         return NULL;
     }
-    options->handshakes = keeper_queue(security->keeper);
+    options->handshakes = handshaker_queue(security->handshaker);
     options->accepts_open = config->security.accept == CONFIG_BOTH;
     return security;
 }
 
 // A file of another birth is no trouble: the cluster was restored or recovered.
-static void begin_keeper(struct host_security *security) {
+static void begin_handshaker(struct host_security *security) {
     const struct keyring_file *file = &security->file;
     int failure = keyring_store_read(security->config->data_dir, &security->file);
     node_cluster(security->node, &security->cluster);
     bool used =
-        keeper_begin(security->keeper, time_now(), &security->cluster, failure == 0 ? file : NULL);
+        handshaker_begin(security->handshaker, time_now(), &security->cluster, failure == 0 ? file : NULL);
     if (used || failure == ENOENT ||
         (failure == 0 && file->roster.birth != security->cluster.roster.birth))
         return;
@@ -352,8 +352,8 @@ bool host_security_start(struct host_security *security, struct node *node, char
     security->node = node;
     node_set_wall_clock(node, wall_s());
     show_certificate(security);
-    begin_keeper(security);
-    int failed = pthread_create(&security->thread, NULL, run_keeper, security);
+    begin_handshaker(security);
+    int failed = pthread_create(&security->thread, NULL, run_handshaker, security);
     if (failed)
         snprintf(error, 256, "cannot create the thread for handshakes: %s", strerror(failed));
     if (!failed) pthread_setname_np(security->thread, "handshakes");
@@ -369,7 +369,7 @@ void host_security_close(struct host_security *security) {
         exchange_with_host(security, time_now());
         store_keyring(security, wall_s());
     }
-    keeper_destroy(security->keeper);
+    handshaker_destroy(security->handshaker);
     handshake_server_destroy(security->server);
     sem_destroy(&security->steps);
     pthread_mutex_destroy(&security->lock);

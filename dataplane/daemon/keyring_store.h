@@ -2,7 +2,7 @@
 #ifndef CONCLAVE_KEYRING_STORE_H
 #define CONCLAVE_KEYRING_STORE_H
 
-#include "keeper.h"
+#include "handshaker.h"
 
 // These return 0 or an errno. EBADMSG: the file has another length.
 int keyring_store_read(const char *directory, struct keyring_file *file);

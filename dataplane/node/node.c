@@ -301,10 +301,10 @@ void node_hold_level(struct node *node, bool holds) {
 const struct wire_members *node_members(const struct node *node) {
     return node->consensus.protocol->members(node->consensus.context);
 }
-void node_cluster(const struct node *node, struct keeper_cluster *cluster) {
+void node_cluster(const struct node *node, struct handshaker_cluster *cluster) {
     const struct wire_members *members = node_members(node);
     *cluster =
-        (struct keeper_cluster){.roster = {node->consensus.core.birth,
+        (struct handshaker_cluster){.roster = {node->consensus.core.birth,
                                            .former = machine_former_nodes(node->consensus.machine)},
                                 .level = machine_level(node->consensus.machine),
                                 .holds = (node_release(node).flags & WIRE_RELEASE_HOLDS) != 0};

@@ -80,7 +80,7 @@ enum sim_fault {
     SIM_LATE_WRITE,   // sim_kills.c
     SIM_SCATTER,      // sim_scatter.c
     SIM_ACCESS,       // sim_access.c. Without it, all clients are administrators
-    SIM_AUTHORITY,    // sim_keeper.c
+    SIM_AUTHORITY,    // sim_handshaker.c
     SIM_HOURS,
     SIM_KEEP, // sim_kept.c
     SIM_CONVERT,

@@ -336,12 +336,12 @@ void sim_seal_sent(struct sim_seal *seal, const void *bytes, uint32_t length);
 uint64_t sim_seal_hash(const void *bytes, uint32_t length); // before it is opened
 void sim_seal_opened(struct sim_seal *seal, uint64_t hash);
 
-// sim_keeper.c
-struct handshake_queue *sim_keeper_create(struct sim_machine *machine,
+// sim_handshaker.c
+struct handshake_queue *sim_handshaker_create(struct sim_machine *machine,
                                           const struct node_options *node);
-void sim_keeper_begin(struct sim_machine *machine); // its node has been opened
-void sim_keeper_poll(struct sim_machine *machine);  // after its port stage
-uint64_t sim_keeper_wake_ns(const struct sim_machine *machine);
+void sim_handshaker_begin(struct sim_machine *machine); // its node has been opened
+void sim_handshaker_poll(struct sim_machine *machine);  // after its port stage
+uint64_t sim_handshaker_wake_ns(const struct sim_machine *machine);
 bool sim_seal_rotate(struct sim_seal *seal); // false: not now
 bool sim_seal_skip_hours(struct sim_seal *seal);
 

@@ -70,7 +70,7 @@ static uint64_t stage_wakes(struct sim *sim, const struct sim_machine *machine,
     switch (stage) {
     case STAGE_PORT:
         return earlier(earlier(node_wake_port(machine->node), sim_net_next(machine->port)),
-                       sim->seal != NULL ? sim_keeper_wake_ns(machine) : UINT64_MAX);
+                       sim->seal != NULL ? sim_handshaker_wake_ns(machine) : UINT64_MAX);
     case STAGE_CONSENSUS:
         return sim_when(machine, node_wake_consensus(machine->node));
     case STAGE_WAL:
@@ -148,7 +148,7 @@ static void poll_machine(struct sim *sim, struct sim_machine *machine, enum node
         enum wire_role before = replica_role(node_replica(machine->node));
         if (stage == STAGE_CONSENSUS) give_sign_of_crash(sim, machine);
         (void)poll_stage(sim, machine, stage);
-        if (stage == STAGE_PORT && sim->seal != NULL) sim_keeper_poll(machine);
+        if (stage == STAGE_PORT && sim->seal != NULL) sim_handshaker_poll(machine);
         if (stage == STAGE_CONSENSUS) { // the other stages change neither log nor state
             sim_check_node(sim, machine);
             sim_check_hash(sim, machine);

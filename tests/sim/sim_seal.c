@@ -32,7 +32,7 @@ struct sim_seal *sim_seal_create(struct sim *sim) {
 }
 
 void sim_seal_destroy(struct sim_seal *seal) {
-    for (uint32_t i = 0; i < SIM_MACHINES_MAX; i++) sim_keeper_destroy(seal->keepers[i]);
+    for (uint32_t i = 0; i < SIM_MACHINES_MAX; i++) sim_handshaker_destroy(seal->handshakers[i]);
     free(seal->thief);
     free(seal->sent);
     free(seal);
@@ -41,7 +41,7 @@ void sim_seal_destroy(struct sim_seal *seal) {
 
 void sim_seal_configure(struct sim_machine *machine, struct node_options *options) {
     struct node_security *security = &options->security;
-    *security = (struct node_security){sim_keeper_create(machine, options),
+    *security = (struct node_security){sim_handshaker_create(machine, options),
                                        .administrator_count = 1, .administrators = {client}};
     cipher_draw(&machine->sim->seal->random, security->seed, sizeof security->seed);
 }
@@ -144,7 +144,7 @@ static const struct sim_machine *machine_of(const struct gate *gate) {
 static void check_open(struct gate *gate, const struct sealed_open *open) {
     struct ticket ticket;
     if (ticket_open(&gate->acceptor.keys, current->cipher, &open->ticket, &ticket))
-        sim_keeper_check_ticket(machine_of(gate), &ticket);
+        sim_handshaker_check_ticket(machine_of(gate), &ticket);
 }
 
 // NOLINTBEGIN(bugprone-reserved-identifier)
@@ -173,7 +173,7 @@ enum gate_verdict __wrap_gate_receive(struct gate *gate, uint64_t now_ns, struct
     if (verdict != GATE_OPENED) return verdict;
     sim_seal_opened(current, hash);
     check_intent(current, gate->acceptor.options.node, packet);
-    sim_keeper_check_frame(machine_of(gate), ((const struct wire_frame *)packet->data)->source);
+    sim_handshaker_check_frame(machine_of(gate), ((const struct wire_frame *)packet->data)->source);
     return verdict;
 }
 

@@ -1,9 +1,9 @@
-// Security in the simulator, shared by its files. Keepers, keyrings, gates and dialers are the product's.
+// Security in the simulator, shared by its files. Handshakers, keyrings, gates and dialers are the product's.
 // Only TLS is a model (sim_handshake.c), because it needs real randomness and a thousand times the time.
 #ifndef CONCLAVE_SIM_SECURITY_H
 #define CONCLAVE_SIM_SECURITY_H
 
-#include "keeper.h"
+#include "handshaker.h"
 #include "sim_internal.h"
 
 enum sim_keying {
@@ -27,7 +27,7 @@ struct sim_seal {
     struct identity identity; // of new clients
     uint64_t skipped_s;       // of the wall clock
     uint32_t rotation;        // steps so far. Three of them replace the authority
-    struct sim_keeper *keepers[SIM_MACHINES_MAX];
+    struct sim_handshaker *handshakers[SIM_MACHINES_MAX];
     struct sim_thief *thief; // NULL: the secret would let it in
     uint32_t count, mask;
     uint64_t *sent; // a set of hashes. The lowest bit says that the frame was opened
@@ -54,25 +54,25 @@ static inline uint32_t sim_issuer_of(uint32_t authority) {
     return authority << 1 | TICKET_BY_AUTHORITY;
 }
 
-// ---------------------------------------------------------------- sim_keeper.c
+// ---------------------------------------------------------------- sim_handshaker.c
 
 // What the operator hands out at this time.
 struct sim_key_file sim_key_file_now(const struct sim_seal *seal,
                                      const struct sim_credentials *credentials, uint16_t node);
 uint64_t sim_wall_s(const struct sim_seal *seal, const struct sim_machine *machine);
 // Rules: the machine's node has accepted this ticket, or a frame of this node.
-void sim_keeper_check_ticket(const struct sim_machine *machine, const struct ticket *ticket);
-void sim_keeper_check_frame(const struct sim_machine *machine, uint16_t source);
+void sim_handshaker_check_ticket(const struct sim_machine *machine, const struct ticket *ticket);
+void sim_handshaker_check_frame(const struct sim_machine *machine, uint16_t source);
 // Has the node known of this removal for longer than the grace of its keys?
-bool sim_keeper_has_expelled(const struct sim_machine *machine, uint16_t node);
+bool sim_handshaker_has_expelled(const struct sim_machine *machine, uint16_t node);
 struct sim_loot {
     struct sim_key_file key_file;
     const struct keyring_file *file; // NULL: it has none
     const struct keyring *memory;
 };
-bool sim_keeper_loot(const struct sim_machine *machine,
+bool sim_handshaker_loot(const struct sim_machine *machine,
                      struct sim_loot *loot);        // false: it never ran
-void sim_keeper_destroy(struct sim_keeper *keeper); // may be NULL
+void sim_handshaker_destroy(struct sim_handshaker *handshaker); // may be NULL
 
 // ---------------------------------------------------------------- sim_thief.c
 

@@ -4,7 +4,7 @@
 //
 // Rules: no node ever accepts a ticket made from the files, and the files open no ticket of anybody. A node
 // that knows of the removal issues no ticket that the thief's other keys open, and after the grace it accepts
-// none that they have sealed. sim_keeper.c has the rules for the certificate.
+// none that they have sealed. sim_handshaker.c has the rules for the certificate.
 //
 // An accepted channel could read and change everything, so the thief need not use it.
 #include <stdlib.h>
@@ -63,7 +63,7 @@ static void rob(struct sim_thief *thief, const struct sim_machine *machine) {
     struct sim *sim = thief->seal->sim;
     struct sim_loot loot;
     if (machine->id >= 64 || thief->robbed >> machine->id & 1 ||
-        !members_have_retired(&sim->members.table, machine->id) || !sim_keeper_loot(machine, &loot))
+        !members_have_retired(&sim->members.table, machine->id) || !sim_handshaker_loot(machine, &loot))
         return;
     sim_trace(sim, "a thief has the files of node %u", machine->id);
     sim->stats.keys[SIM_ROBBED]++;
@@ -99,7 +99,7 @@ void sim_thief_check_accepted(const struct sim_thief *thief, const struct sim_ma
     if (source == FROM_FILES)
         sim_broken(thief->seal->sim, "node %u accepts a ticket made from a removed node's files",
                    machine->id);
-    if (source == FROM_MEMORY && sim_keeper_has_expelled(machine, (uint16_t)ticket->fingerprint))
+    if (source == FROM_MEMORY && sim_handshaker_has_expelled(machine, (uint16_t)ticket->fingerprint))
         sim_broken(thief->seal->sim, "node %u accepts a key of a removed node after the grace",
                    machine->id);
 }
@@ -142,7 +142,7 @@ static void forge(struct sim_thief *thief, const struct sim_machine *target, uin
     ticket_issue(&keys->list[sim_draw(sim, keys->count)], seal->cipher, &seal->random, ticket,
                  &pass);
     if (source == FROM_FILES) sim->stats.keys[SIM_FORGED_FROM_FILES]++;
-    if (source == FROM_MEMORY && sim_keeper_has_expelled(target, thief->certificate.node))
+    if (source == FROM_MEMORY && sim_handshaker_has_expelled(target, thief->certificate.node))
         sim->stats.keys[SIM_FORGED_AFTER_GRACE]++;
     open_channel(thief, target->endpoint, &pass);
 }

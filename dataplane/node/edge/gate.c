@@ -254,7 +254,7 @@ const char *gate_counter_name(uint32_t counter) {
     if (counter < ACCEPTOR_COUNTERS) return acceptor_counter_name(counter);
     counter -= ACCEPTOR_COUNTERS;
     return counter < DIALER_COUNTERS ? dialer_counter_name(counter)
-                                     : keeper_counter_name(counter - DIALER_COUNTERS);
+                                     : handshaker_counter_name(counter - DIALER_COUNTERS);
 }
 
 uint64_t gate_counter(const void *owner, uint32_t counter) {

@@ -4,7 +4,7 @@
 // A frame from another node keeps its endpoint, and its source is what that node has proved. A client's
 // endpoint is replaced by its channel (address.h), so a reply can only reach the identity that has asked.
 // A node sends to other nodes only on channels that it has opened itself, and that the node in the packet's
-// `to_node` has accepted. The node's keeper (security/keeper.h) provides their passes, and the keys of tickets.
+// `to_node` has accepted. The node's handshaker (security/handshaker.h) provides their passes, and the keys of tickets.
 #ifndef CONCLAVE_NODE_GATE_H
 #define CONCLAVE_NODE_GATE_H
 
@@ -21,7 +21,7 @@ enum gate_counter {
     GATE_COUNT_DROP_HANDSHAKE, // the sender had its share of the queue
     GATE_COUNT_OVER_RATE,      // requests that got BUSY because of their identity's quota
     GATE_OWN_COUNTERS,
-    GATE_COUNTERS = GATE_OWN_COUNTERS + ACCEPTOR_COUNTERS + DIALER_COUNTERS + KEEPER_COUNTERS
+    GATE_COUNTERS = GATE_OWN_COUNTERS + ACCEPTOR_COUNTERS + DIALER_COUNTERS + HANDSHAKER_COUNTERS
 };
 
 struct gate {

@@ -1,9 +1,9 @@
-// What keeper.c and keeper_calls.c share.
-#ifndef CONCLAVE_SECURITY_KEEPER_INTERNAL_H
-#define CONCLAVE_SECURITY_KEEPER_INTERNAL_H
+// What handshaker.c and handshaker_calls.c share.
+#ifndef CONCLAVE_SECURITY_HANDSHAKER_INTERNAL_H
+#define CONCLAVE_SECURITY_HANDSHAKER_INTERNAL_H
 
 #include "dialer.h"
-#include "keeper.h"
+#include "handshaker.h"
 
 struct call {                // this node's handshakes with another node, at one address
     struct dialer_peer peer; // node 0: the place is free
@@ -17,9 +17,9 @@ struct call {                // this node's handshakes with another node, at one
     bool uses_secret; // the link's pass is made from the secret
 };
 
-struct keeper {
-    struct keeper_options options;
-    struct keeper_time time;
+struct handshaker {
+    struct handshaker_options options;
+    struct handshaker_time time;
     struct cipher *cipher;
     struct cipher_random random;
     uint32_t secret_count;
@@ -36,22 +36,22 @@ struct keeper {
     struct handshake_queue queue;
 };
 
-// keeper.c
-struct cipher_random *keeper_fresh_random(struct keeper *keeper);
-void keeper_publish(struct keeper *keeper); // gives changed keys to the port stage
-void keeper_send(void *keeper, uint64_t to, const void *bytes, uint32_t length);
+// handshaker.c
+struct cipher_random *handshaker_fresh_random(struct handshaker *handshaker);
+void handshaker_publish(struct handshaker *handshaker); // gives changed keys to the port stage
+void handshaker_send(void *handshaker, uint64_t to, const void *bytes, uint32_t length);
 
-// keeper_calls.c
-void calls_want(struct keeper *keeper, struct dialer_peer peer);
-void calls_receive(struct keeper *keeper,
+// handshaker_calls.c
+void calls_want(struct handshaker *handshaker, struct dialer_peer peer);
+void calls_receive(struct handshaker *handshaker,
                    const struct handshake_step *step); // a COOKIE or an ANSWER
-void calls_pursue(struct keeper *keeper);              // those that are due
-void calls_follow_roster(struct keeper *keeper);
-void calls_fetch_keys(struct keeper *keeper); // from the nodes whose keys have ended
-bool calls_reach_for(const struct keeper *keeper, uint16_t node);
-void calls_note_caller(struct keeper *keeper,
+void calls_pursue(struct handshaker *handshaker);              // those that are due
+void calls_follow_roster(struct handshaker *handshaker);
+void calls_fetch_keys(struct handshaker *handshaker); // from the nodes whose keys have ended
+bool calls_reach_for(const struct handshaker *handshaker, uint16_t node);
+void calls_note_caller(struct handshaker *handshaker,
                        uint16_t node);                 // its handshake with this node has worked
-uint32_t calls_by_secret(const struct keeper *keeper); // members that need the secret
-void calls_end(struct keeper *keeper);
+uint32_t calls_by_secret(const struct handshaker *handshaker); // members that need the secret
+void calls_end(struct handshaker *handshaker);
 
 #endif
