@@ -63,7 +63,8 @@ static void follow_trust(struct handshaker *handshaker, const struct handshake_t
     for (uint32_t i = 0; i < keys->issuer_count && count < TICKET_ISSUERS_MAX; i++) {
         struct ticket_issuer old = keys->issuers[i];
         old.end_s = min_u64(old.end_s, handshaker->time.wall_s + KEYRING_GRACE_S);
-        if (!is_trusted(trust, old.id) && old.end_s > handshaker->time.wall_s) issuers[count++] = old;
+        if (!is_trusted(trust, old.id) && old.end_s > handshaker->time.wall_s)
+            issuers[count++] = old;
     }
     memcpy(keys->issuers, issuers, sizeof issuers);
     keys->issuer_count = count;
@@ -76,12 +77,13 @@ static void follow_trust(struct handshaker *handshaker, const struct handshake_t
 static void tend(struct handshaker *handshaker) {
     const struct handshake_trust *trust = handshake_server_trust(handshaker->options.server);
     handshaker->tended_s = handshaker->time.wall_s;
-    if (trust->end_s != handshaker->trust.end_s || trust->issuer_count != handshaker->trust.issuer_count ||
+    if (trust->end_s != handshaker->trust.end_s ||
+        trust->issuer_count != handshaker->trust.issuer_count ||
         memcmp(trust->issuers, handshaker->trust.issuers, sizeof trust->issuers) != 0)
         follow_trust(handshaker, trust);
     if (handshaker->keys.certified)
-        handshaker->queue.counters[HANDSHAKER_COUNT_KEYS_MADE] +=
-            keyring_tend(&handshaker->ring, handshaker_fresh_random(handshaker), handshaker->time.wall_s);
+        handshaker->queue.counters[HANDSHAKER_COUNT_KEYS_MADE] += keyring_tend(
+            &handshaker->ring, handshaker_fresh_random(handshaker), handshaker->time.wall_s);
     if (!handshaker->options.distrusts_nodes) calls_fetch_keys(handshaker);
     handshaker->queue.counters[HANDSHAKER_COUNT_SECRET_LINKS] = calls_by_secret(handshaker);
     handshaker_publish(handshaker);
@@ -90,7 +92,7 @@ static void tend(struct handshaker *handshaker) {
 // Tickets of older releases have no fingerprint, so a revocation could miss them. They get their grace when the level
 // rises, and not again at each start.
 void handshaker_follow(struct handshaker *handshaker, struct handshaker_time time,
-                   const struct handshaker_cluster *cluster) {
+                       const struct handshaker_cluster *cluster) {
     handshaker->time = time;
     handshaker->may_go_back =
         cluster->holds && cluster->level < FEATURE_RANDOM_KEYS && handshaker->secret_count > 0;
@@ -145,8 +147,8 @@ static bool is_left_behind(const struct handshaker *handshaker, uint16_t node) {
 
 // Its table may be out of date, so it must not judge other nodes by it.
 static bool is_removed(const struct handshaker *handshaker) {
-    return handshaker->removed ||
-           members_have_retired(&handshaker->ring.roster.members, (uint16_t)handshaker->options.place.node);
+    return handshaker->removed || members_have_retired(&handshaker->ring.roster.members,
+                                                       (uint16_t)handshaker->options.place.node);
 }
 
 // A removed node is told so within TLS, because it would not believe anything else.
@@ -164,13 +166,15 @@ static const char *grant_ticket(void *context, const struct ticket *ticket, uint
     serving->expelled = node != 0 && members_have_retired(&handshaker->ring.roster.members, node);
     if (to_node) {
         struct keyring_offer offer = {0};
-        if (!handshaker->options.distrusts_nodes) keyring_make_offer(&handshaker->ring, node, &offer);
+        if (!handshaker->options.distrusts_nodes)
+            keyring_make_offer(&handshaker->ring, node, &offer);
         memcpy(grant->extra, &offer, grant->extra_bytes = sizeof offer);
         explicit_bzero(&offer, sizeof offer);
     }
     if (serving->expelled) return to_node ? NULL : EXPELLED;
     struct ticket_key key = choose_key(handshaker, to_node ? TICKET_FOR_NODES : TICKET_FOR_CLIENTS);
-    ticket_seal(&key, handshaker->cipher, handshaker_fresh_random(handshaker), ticket, &grant->ticket);
+    ticket_seal(&key, handshaker->cipher, handshaker_fresh_random(handshaker), ticket,
+                &grant->ticket);
     explicit_bzero(&key, sizeof key);
     return NULL;
 }
@@ -186,7 +190,8 @@ static void serve(struct handshaker *handshaker, struct handshake_step *step) {
     bool served = report.outcome.result == HANDSHAKE_DONE && !serving.expelled;
     if (serving.expelled) report.outcome.reason = EXPELLED;
     handshaker->queue.counters[HANDSHAKER_COUNT_EXPELLED] += serving.expelled;
-    handshaker->queue.counters[served ? HANDSHAKER_COUNT_HANDSHAKES : HANDSHAKER_COUNT_HANDSHAKES_FAILED]++;
+    handshaker->queue
+        .counters[served ? HANDSHAKER_COUNT_HANDSHAKES : HANDSHAKER_COUNT_HANDSHAKES_FAILED]++;
     if (served && report.outcome.node != 0) calls_note_caller(handshaker, report.outcome.node);
     report.event = served ? HANDSHAKER_SERVED : HANDSHAKER_REFUSED;
     handshaker->options.report(handshaker->options.context, &report);
@@ -210,7 +215,8 @@ bool handshaker_poll(struct handshaker *handshaker, struct handshaker_time time)
 
 uint64_t handshaker_wake_ns(const struct handshaker *handshaker) {
     uint64_t wake_ns = handshaker->unpublished ? handshaker->time.now_ns + MS_NS : UINT64_MAX;
-    for (const struct call *call = handshaker->calls; call < handshaker->calls + DIALER_LINKS; call++)
+    for (const struct call *call = handshaker->calls; call < handshaker->calls + DIALER_LINKS;
+         call++)
         if (call->peer.node != 0) wake_ns = min_u64(wake_ns, call->due_ns);
     return wake_ns;
 }
@@ -241,12 +247,13 @@ struct handshaker *handshaker_create(const struct handshaker_options *options, c
     for (uint32_t i = 0; i < handshaker->secret_count; i++)
         handshaker->secret_keys[i] =
             ticket_key_of_secret(options->secrets->list[i], options->place.cluster);
-    keyring_begin(&handshaker->ring, options->place, handshaker->cipher, handshaker_fresh_random(handshaker));
+    keyring_begin(&handshaker->ring, options->place, handshaker->cipher,
+                  handshaker_fresh_random(handshaker));
     return handshaker;
 }
 
 bool handshaker_begin(struct handshaker *handshaker, struct handshaker_time time,
-                  const struct handshaker_cluster *cluster, const struct keyring_file *file) {
+                      const struct handshaker_cluster *cluster, const struct keyring_file *file) {
     bool loaded =
         file != NULL && keyring_load(&handshaker->ring, file, cluster->roster.birth, time.wall_s);
     handshaker->began_ns = time.now_ns;

@@ -36,7 +36,8 @@ struct handshaker_options {
     // memory does not repeat an IV.
     void (*draw_seed)(void *context, uint8_t seed[CIPHER_SECRET_BYTES]);
     void (*report)(void *context, const struct handshaker_report *report);
-    void (*wake)(void *context); // the port stage calls it when handshaker_poll() has work. May be NULL
+    void (*wake)(
+        void *context); // the port stage calls it when handshaker_poll() has work. May be NULL
     void *context;
 };
 
@@ -47,8 +48,8 @@ struct handshaker_time {
 
 struct handshaker;
 struct handshaker *handshaker_create(const struct handshaker_options *options,
-                             char error[256]); // NULL: see `error`
-void handshaker_destroy(struct handshaker *handshaker);    // may be NULL
+                                     char error[256]);  // NULL: see `error`
+void handshaker_destroy(struct handshaker *handshaker); // may be NULL
 struct handshake_queue *handshaker_queue(struct handshaker *handshaker);
 
 // What the node knows now. Pass it again and again.
@@ -59,9 +60,9 @@ struct handshaker_cluster {
 };
 // Before the first poll. `file` is the last one of handshaker_take_file(), or NULL. False: it was of no use.
 bool handshaker_begin(struct handshaker *handshaker, struct handshaker_time time,
-                  const struct handshaker_cluster *cluster, const struct keyring_file *file);
+                      const struct handshaker_cluster *cluster, const struct keyring_file *file);
 void handshaker_follow(struct handshaker *handshaker, struct handshaker_time time,
-                   const struct handshaker_cluster *cluster);
+                       const struct handshaker_cluster *cluster);
 
 // Does what is due, and at most one step of the queue. True: call it again.
 bool handshaker_poll(struct handshaker *handshaker, struct handshaker_time time);

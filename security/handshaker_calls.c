@@ -17,9 +17,9 @@
 #define RENEWAL_NS  (3600 * SECOND_NS)
 static_assert(2 * RENEWAL_NS <= KEYRING_AHEAD_S * SECOND_NS, "a key is fetched before it seals");
 
-#define EACH_CALL(handshaker, call)                                                                    \
-    for (__typeof__(&(handshaker)->calls[0]) call = (handshaker)->calls;                                   \
-         call < (handshaker)->calls + DIALER_LINKS; call++)                                            \
+#define EACH_CALL(handshaker, call)                                                                \
+    for (__typeof__(&(handshaker)->calls[0]) call = (handshaker)->calls;                           \
+         call < (handshaker)->calls + DIALER_LINKS; call++)                                        \
         if (call->peer.node != 0)
 
 static void end_call(struct call *call) {
@@ -38,8 +38,8 @@ static struct call *find_or_add(struct handshaker *handshaker, struct dialer_pee
         if (call->wanted_ns < oldest->wanted_ns) oldest = call;
     }
     end_call(oldest);
-    *oldest =
-        (struct call){peer, {NULL, &handshaker->random, handshaker_send, handshaker}, UINT64_MAX, PAUSE_NS};
+    *oldest = (struct call){
+        peer, {NULL, &handshaker->random, handshaker_send, handshaker}, UINT64_MAX, PAUSE_NS};
     return oldest;
 }
 
@@ -47,16 +47,17 @@ static void hurry(const struct handshaker *handshaker, struct call *call) {
     call->due_ns = min_u64(call->due_ns, max_u64(handshaker->time.now_ns, call->rest_ns));
 }
 
-static void report(const struct handshaker *handshaker, const struct call *call, enum handshaker_event event,
-                   const char *reason) {
-    const struct handshaker_report report = {event, call->peer.address,
-                                         .outcome = {.node = call->peer.node, .reason = reason}};
+static void report(const struct handshaker *handshaker, const struct call *call,
+                   enum handshaker_event event, const char *reason) {
+    const struct handshaker_report report = {
+        event, call->peer.address, .outcome = {.node = call->peer.node, .reason = reason}};
     handshaker->options.report(handshaker->options.context, &report);
 }
 
 // ---------------------------------------------------------------- passes
 
-static void give_pass(struct handshaker *handshaker, struct dialer_peer peer, const struct pass *pass) {
+static void give_pass(struct handshaker *handshaker, struct dialer_peer peer,
+                      const struct pass *pass) {
     struct handshake_step step = {.address = peer.address, .node = peer.node, .pass = *pass};
     handshake_queue_put_output(&handshaker->queue, &step);
     explicit_bzero(&step.pass, sizeof step.pass);
@@ -67,7 +68,8 @@ static void give_secret_pass(struct handshaker *handshaker, struct dialer_peer p
         .expires_s = UINT64_MAX,
         .origin = {.node = (uint16_t)handshaker->options.place.node, .version = 1}};
     struct pass pass;
-    ticket_issue(&handshaker->secret_keys[0], handshaker->cipher, handshaker_fresh_random(handshaker), own, &pass);
+    ticket_issue(&handshaker->secret_keys[0], handshaker->cipher,
+                 handshaker_fresh_random(handshaker), own, &pass);
     give_pass(handshaker, peer, &pass);
     explicit_bzero(&pass, sizeof pass);
 }
@@ -160,7 +162,8 @@ void calls_pursue(struct handshaker *handshaker) {
 // ---------------------------------------------------------------- how it ends
 
 // A failure can be forged, so the secret replaces no pass that still works.
-static void on_failure(struct handshaker *handshaker, struct call *call, const struct handshake_end *end) {
+static void on_failure(struct handshaker *handshaker, struct call *call,
+                       const struct handshake_end *end) {
     bool falls_back = call->wanted && handshaker->secret_count > 0,
          is_news = !call->failing || (falls_back && !call->uses_secret);
     handshaker->queue.counters[HANDSHAKER_COUNT_CALLS_FAILED]++;
@@ -171,12 +174,12 @@ static void on_failure(struct handshaker *handshaker, struct call *call, const s
         handshaker->expects_keys_ns = 0;
     }
     if (is_news)
-        report(handshaker, call, call->uses_secret ? HANDSHAKER_USES_SECRET : HANDSHAKER_CALL_FAILED,
-               end->error);
+        report(handshaker, call,
+               call->uses_secret ? HANDSHAKER_USES_SECRET : HANDSHAKER_CALL_FAILED, end->error);
     call->failing = true;
     call->complete = false;
-    call->rest_ns =
-        handshaker->time.now_ns + (end->uncertified ? REST_NS : min_u64(call->pause_ns, REST_NS_MAX));
+    call->rest_ns = handshaker->time.now_ns +
+                    (end->uncertified ? REST_NS : min_u64(call->pause_ns, REST_NS_MAX));
     pause_call(handshaker, call);
 }
 
@@ -194,7 +197,8 @@ static enum keyring_taken take_offer(struct handshaker *handshaker, const struct
 }
 
 // The node has been found, so it is not looked for at its other addresses any longer.
-static void on_success(struct handshaker *handshaker, struct call *call, const struct handshake_end *end) {
+static void on_success(struct handshaker *handshaker, struct call *call,
+                       const struct handshake_end *end) {
     handshaker->queue.counters[HANDSHAKER_COUNT_CALLS]++;
     give_pass(handshaker, call->peer, &end->pass);
     if (call->failing) report(handshaker, call, HANDSHAKER_CALL_WORKS, NULL);
@@ -235,8 +239,8 @@ void calls_receive(struct handshaker *handshaker, const struct handshake_step *s
     }
     if (call == NULL) return;
     handshake_call_as_node(handshaker->options.server, &call->client, call->peer.node);
-    enum handshake_result result =
-        handshake_receive(&call->client, handshaker->time.now_ns, step->address, &step->datagram, &end);
+    enum handshake_result result = handshake_receive(&call->client, handshaker->time.now_ns,
+                                                     step->address, &step->datagram, &end);
     if (result == HANDSHAKE_DONE) on_grant(handshaker, call, &end);
     if (result == HANDSHAKE_FAILED) on_failure(handshaker, call, &end);
     if (result == HANDSHAKE_GOES_ON)

@@ -45,12 +45,12 @@ void handshaker_send(void *handshaker, uint64_t to, const void *bytes, uint32_t 
 void calls_want(struct handshaker *handshaker, struct dialer_peer peer);
 void calls_receive(struct handshaker *handshaker,
                    const struct handshake_step *step); // a COOKIE or an ANSWER
-void calls_pursue(struct handshaker *handshaker);              // those that are due
+void calls_pursue(struct handshaker *handshaker);      // those that are due
 void calls_follow_roster(struct handshaker *handshaker);
 void calls_fetch_keys(struct handshaker *handshaker); // from the nodes whose keys have ended
 bool calls_reach_for(const struct handshaker *handshaker, uint16_t node);
 void calls_note_caller(struct handshaker *handshaker,
-                       uint16_t node);                 // its handshake with this node has worked
+                       uint16_t node); // its handshake with this node has worked
 uint32_t calls_by_secret(const struct handshaker *handshaker); // members that need the secret
 void calls_end(struct handshaker *handshaker);
 

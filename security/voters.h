@@ -19,7 +19,7 @@ struct voter {
 
 struct voter_list {
     uint64_t cluster;
-    uint64_t count;                    // 0: there is no list
+    uint64_t count;                     // 0: there is no list
     struct voter voters[BFT_NODES_MAX]; // sorted by id. A file has only those in use
 };
 

@@ -23,7 +23,7 @@ struct bft_assembly { // a batch of which parts have arrived
     _Alignas(8) uint8_t bytes[BFT_BATCH_BYTES];
 };
 
-struct bft_voter {      // what a node has said. This node is one of them
+struct bft_voter {     // what a node has said. This node is one of them
     uint64_t heard_ns; // 0: never
     struct wire_bft_state state;
     struct wire_bft_vote votes[2]; // by round % 2: others may still need the one before the newest
@@ -118,8 +118,8 @@ struct bft {
     struct bft_voter *self, voters[BFT_NODES_MAX];
 };
 
-#define EACH_VOTER(bft, voter)                                                                       \
-    for (__typeof__(&(bft)->voters[0]) voter = (bft)->voters;                                         \
+#define EACH_VOTER(bft, voter)                                                                     \
+    for (__typeof__(&(bft)->voters[0]) voter = (bft)->voters;                                      \
          voter < (bft)->voters + (bft)->options.node_count; voter++)
 
 static inline uint32_t bft_number_of(const struct bft *bft, const struct bft_voter *voter) {
@@ -177,8 +177,8 @@ uint64_t bft_weight_limit(const struct bft *bft); // for new batches, unless the
 void bft_on_part(struct bft *bft, struct bft_voter *from, const struct wire_bft_batch *part);
 void bft_fetch_step(struct bft *bft);
 // Sends at most `budget` parts of the batch, and returns their number.
-uint32_t bft_send_batch(struct bft *bft, uint32_t voters, const struct chain *chain, uint64_t height,
-                        uint32_t offset, uint32_t budget);
+uint32_t bft_send_batch(struct bft *bft, uint32_t voters, const struct chain *chain,
+                        uint64_t height, uint32_t offset, uint32_t budget);
 
 // propose.c
 void bft_propose_step(struct bft *bft, const struct bft_event *proposal); // which may be NULL
@@ -206,7 +206,8 @@ void bft_views_step(struct bft *bft);
 
 // view_change.c
 void bft_on_report(struct bft *bft, struct bft_voter *from, const struct wire_bft_report *report);
-void bft_on_endorse(struct bft *bft, struct bft_voter *from, const struct wire_bft_endorse *endorse);
+void bft_on_endorse(struct bft *bft, struct bft_voter *from,
+                    const struct wire_bft_endorse *endorse);
 void bft_view_change_step(struct bft *bft);
 bool bft_is_safe_base(const struct bft *bft, const struct bft_point *point);
 // For the primary: this voter's log, if all correct nodes will accept it as the base. Otherwise NULL.
@@ -220,8 +221,9 @@ bool bft_clock_allows(struct bft *bft, const struct bft_point *point);
 void bft_clock_pass(struct bft *bft,
                     const struct bft_point *point); // a correct node has voted for it
 void bft_clock_reset(struct bft *bft, const struct bft_point *point);
-void bft_clock_compare(struct bft *bft, const struct bft_voter *from); // after its state has arrived
-void bft_clock_open_view(struct bft *bft);                            // for the primary
+void bft_clock_compare(struct bft *bft,
+                       const struct bft_voter *from); // after its state has arrived
+void bft_clock_open_view(struct bft *bft);            // for the primary
 
 // send.c
 void bft_emit(struct bft *bft, uint32_t voters, const struct wire_head *head);

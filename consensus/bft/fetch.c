@@ -12,8 +12,8 @@ static uint64_t mark_of(const struct bft_point *point) {
 
 // ---------------------------------------------------------------- sending
 
-uint32_t bft_send_batch(struct bft *bft, uint32_t voters, const struct chain *chain, uint64_t height,
-                        uint32_t offset, uint32_t budget) {
+uint32_t bft_send_batch(struct bft *bft, uint32_t voters, const struct chain *chain,
+                        uint64_t height, uint32_t offset, uint32_t budget) {
     struct bft_batch batch = chain_batch(chain, height);
     struct bft_effects *effects = bft->effects;
     uint32_t total = (uint32_t)(batch.end - batch.at), sent = 0;

@@ -14,7 +14,8 @@ static uint64_t find_first_view(const struct bft *bft) {
     uint64_t views[BFT_NODES_MAX];
     uint32_t count = 0;
     EACH_VOTER(bft, voter) {
-        if (has_answered(bft, voter) && bft_voter_is_whole(voter)) views[count++] = voter->state.view;
+        if (has_answered(bft, voter) && bft_voter_is_whole(voter))
+            views[count++] = voter->state.view;
     }
     if (count < bft->quorum) return BFT_NEVER;
     return min_u64(bft_reached_by(views, count, count - bft->quorum + 1), BFT_NEVER - 3) + 2;

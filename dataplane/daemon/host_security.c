@@ -61,7 +61,8 @@ static uint64_t wall_s(void) {
 static struct handshaker_time time_now(void) {
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
-    return (struct handshaker_time){(uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec, wall_s()};
+    return (struct handshaker_time){(uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec,
+                                    wall_s()};
 }
 
 // ---------------------------------------------------------------- the node's certificate
@@ -139,7 +140,8 @@ static void wake(void *context) {
 
 static void exchange_with_host(struct host_security *security, struct handshaker_time time) {
     pthread_mutex_lock(&security->lock);
-    if (security->cluster_changed) handshaker_follow(security->handshaker, time, &security->cluster);
+    if (security->cluster_changed)
+        handshaker_follow(security->handshaker, time, &security->cluster);
     security->cluster_changed = false;
     security->has_file |= handshaker_take_file(security->handshaker, &security->file);
     pthread_mutex_unlock(&security->lock);
@@ -157,7 +159,8 @@ static void *run_handshaker(void *context) {
         exchange_with_host(security, time);
         bool signed_one = notary_sign_next(&security->notary);
         if (handshaker_poll(security->handshaker, time) || signed_one) continue;
-        uint64_t wake_ns = min_u64(handshaker_wake_ns(security->handshaker), time.now_ns + SECOND_NS / 2);
+        uint64_t wake_ns =
+            min_u64(handshaker_wake_ns(security->handshaker), time.now_ns + SECOND_NS / 2);
         const struct timespec until = {(time_t)(wake_ns / SECOND_NS), (long)(wake_ns % SECOND_NS)};
         (void)sem_clockwait(&security->steps, CLOCK_MONOTONIC, &until);
         while (sem_trywait(&security->steps) == 0) continue;
@@ -220,7 +223,8 @@ static void store_keyring(struct host_security *security, uint64_t now_s) {
     security->store_failed_s = failure != 0 ? now_s : 0;
 }
 
-static void tell_handshaker(struct host_security *security, const struct handshaker_cluster *cluster) {
+static void tell_handshaker(struct host_security *security,
+                            const struct handshaker_cluster *cluster) {
     if (memcmp(&security->cluster, cluster, sizeof *cluster) == 0) return;
     pthread_mutex_lock(&security->lock);
     security->cluster = *cluster;
@@ -292,13 +296,13 @@ static bool open_handshaker(struct host_security *security, char error[256]) {
     (void)credentials_have_changed(security);
     security->server = open_server(security->config, &secrets, error);
     struct handshaker_options options = {.place = {node->cluster, node->group, node->id},
-                                     .server = security->server,
-                                     .secrets = &secrets,
-                                     .distrusts_nodes = security->config->consensus.bft,
-                                     .draw_seed = draw_seed,
-                                     .report = take_report,
-                                     .wake = wake,
-                                     .context = security};
+                                         .server = security->server,
+                                         .secrets = &secrets,
+                                         .distrusts_nodes = security->config->consensus.bft,
+                                         .draw_seed = draw_seed,
+                                         .report = take_report,
+                                         .wake = wake,
+                                         .context = security};
     for (uint32_t i = 0; i < node->node_count; i++) options.listed[i] = node->nodes[i].id;
     if (security->server != NULL) security->handshaker = handshaker_create(&options, error);
     explicit_bzero(&secrets, sizeof secrets);
@@ -337,8 +341,8 @@ static void begin_handshaker(struct host_security *security) {
     const struct keyring_file *file = &security->file;
     int failure = keyring_store_read(security->config->data_dir, &security->file);
     node_cluster(security->node, &security->cluster);
-    bool used =
-        handshaker_begin(security->handshaker, time_now(), &security->cluster, failure == 0 ? file : NULL);
+    bool used = handshaker_begin(security->handshaker, time_now(), &security->cluster,
+                                 failure == 0 ? file : NULL);
     if (used || failure == ENOENT ||
         (failure == 0 && file->roster.birth != security->cluster.roster.birth))
         return;

@@ -303,11 +303,11 @@ const struct wire_members *node_members(const struct node *node) {
 }
 void node_cluster(const struct node *node, struct handshaker_cluster *cluster) {
     const struct wire_members *members = node_members(node);
-    *cluster =
-        (struct handshaker_cluster){.roster = {node->consensus.core.birth,
-                                           .former = machine_former_nodes(node->consensus.machine)},
-                                .level = machine_level(node->consensus.machine),
-                                .holds = (node_release(node).flags & WIRE_RELEASE_HOLDS) != 0};
+    *cluster = (struct handshaker_cluster){
+        .roster = {node->consensus.core.birth,
+                   .former = machine_former_nodes(node->consensus.machine)},
+        .level = machine_level(node->consensus.machine),
+        .holds = (node_release(node).flags & WIRE_RELEASE_HOLDS) != 0};
     if (members != NULL) cluster->roster.members = *members;
 }
 struct node_lies node_lies(const struct node *node) {

@@ -82,8 +82,9 @@ void node_status(const struct node *node, struct wire_status *status);
 void node_health(const struct node *node, struct wire_health *health);
 struct wire_release node_release(const struct node *node);
 const struct wire_members *node_members(const struct node *node); // committed. NULL: none yet
-void node_cluster(const struct node *node, struct handshaker_cluster *cluster); // for its handshaker
-bool node_has_members(const struct node *node); // in its log, perhaps not applied yet
+void node_cluster(const struct node *node,
+                  struct handshaker_cluster *cluster); // for its handshaker
+bool node_has_members(const struct node *node);        // in its log, perhaps not applied yet
 // The ids of the members that do not answer, padded with zeros. False: only the leader knows them.
 bool node_find_silent(const struct node *node, uint16_t ids[WIRE_MEMBERS_MAX]);
 struct node_misplaced node_misplaced(const struct node *node);

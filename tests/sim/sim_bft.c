@@ -41,8 +41,8 @@ static void draw_liars(struct sim *sim) {
         liar->random = sim_draw(sim, UINT64_MAX);
     }
     if (count > 0) sim->faults.rate[SIM_MOVE_ALL] = 0; // that needs the word of all nodes
-    sim_trace(sim, "%u nodes; the machines %#x tell the lies %#x, in %u %%", bft->voters, bft->liars,
-              lies, percent);
+    sim_trace(sim, "%u nodes; the machines %#x tell the lies %#x, in %u %%", bft->voters,
+              bft->liars, lies, percent);
 }
 
 static void follow_script(struct sim *sim, const struct sim_bft_script *script) {
@@ -65,8 +65,8 @@ void sim_bft_create(struct sim *sim) {
     current = sim;
     sim->options.open |= sim->options.seed % 4 != 0; // twins can't share channels
     sim->node_count = bft->voters = sim->options.nodes >= BFT_NODES_MIN
-                                       ? sim->options.nodes
-                                       : sizes[sim_draw(sim, sizeof sizes / sizeof *sizes)];
+                                        ? sim->options.nodes
+                                        : sizes[sim_draw(sim, sizeof sizes / sizeof *sizes)];
     sim->lease_reads = false;
     bft->turn_ns = sim_draw(sim, 3) == 0 ? 10 * SECOND_NS : (50 + sim_draw(sim, 1000)) * SIM_MS;
     bft->client_lies = sim_draw(sim, 5) == 0;

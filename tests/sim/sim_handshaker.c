@@ -214,12 +214,13 @@ static void draw_seed(void *context, uint8_t seed[CIPHER_SECRET_BYTES]) {
 }
 
 struct handshake_queue *sim_handshaker_create(struct sim_machine *machine,
-                                          const struct node_options *node) {
+                                              const struct node_options *node) {
     static const struct secrets none;
     struct sim *sim = machine->sim;
     enum sim_keying keying = sim->seal->keying;
     struct sim_handshaker **place = &sim->seal->handshakers[machine - sim->machines];
-    struct sim_handshaker *handshaker = *place = *place != NULL ? *place : calloc(1, sizeof **place);
+    struct sim_handshaker *handshaker = *place =
+        *place != NULL ? *place : calloc(1, sizeof **place);
     char error[256];
     handshaker_destroy(handshaker->handshaker);
     handshaker->machine = machine;
@@ -227,16 +228,17 @@ struct handshake_queue *sim_handshaker_create(struct sim_machine *machine,
     handshaker->server = (struct handshake_server){
         .has_secret = keying != KEYING_CERTIFICATES, .granted = check_grant, .context = handshaker};
     read_key_file(handshaker, keying == KEYING_CERTIFICATES ||
-                              (keying == KEYING_MIXED && sim_draw(sim, 4) != 0));
+                                  (keying == KEYING_MIXED && sim_draw(sim, 4) != 0));
     struct handshaker_options options = {{node->cluster, node->group, node->id},
-                                     &handshaker->server,
-                                     handshaker->server.has_secret ? &sim_secrets : &none,
-                                     .distrusts_nodes = sim->bft != NULL,
-                                     .draw_seed = draw_seed,
-                                     .report = take_report,
-                                     .context = handshaker};
+                                         &handshaker->server,
+                                         handshaker->server.has_secret ? &sim_secrets : &none,
+                                         .distrusts_nodes = sim->bft != NULL,
+                                         .draw_seed = draw_seed,
+                                         .report = take_report,
+                                         .context = handshaker};
     for (uint32_t i = 0; i < node->node_count; i++) options.listed[i] = node->nodes[i].id;
-    if ((handshaker->handshaker = handshaker_create(&options, error)) == NULL) sim_broken(sim, "%s", error);
+    if ((handshaker->handshaker = handshaker_create(&options, error)) == NULL)
+        sim_broken(sim, "%s", error);
     return handshaker_queue(handshaker->handshaker);
 }
 
@@ -248,7 +250,9 @@ void sim_handshaker_begin(struct sim_machine *machine) {
     if (age == 2) handshaker->file_count = 0;
     const struct keyring_file *file = handshaker->file_count > 0 ? &handshaker->files[0] : NULL;
     node_cluster(machine->node, &handshaker->cluster);
-    if (handshaker_begin(handshaker->handshaker, read_clocks(handshaker), &handshaker->cluster, file) && file != NULL) {
+    if (handshaker_begin(handshaker->handshaker, read_clocks(handshaker), &handshaker->cluster,
+                         file) &&
+        file != NULL) {
         machine->sim->stats.keys[SIM_KEY_FILES]++;
         note_removals(handshaker, &file->roster);
     }

@@ -338,7 +338,7 @@ void sim_seal_opened(struct sim_seal *seal, uint64_t hash);
 
 // sim_handshaker.c
 struct handshake_queue *sim_handshaker_create(struct sim_machine *machine,
-                                          const struct node_options *node);
+                                              const struct node_options *node);
 void sim_handshaker_begin(struct sim_machine *machine); // its node has been opened
 void sim_handshaker_poll(struct sim_machine *machine);  // after its port stage
 uint64_t sim_handshaker_wake_ns(const struct sim_machine *machine);

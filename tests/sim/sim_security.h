@@ -71,7 +71,7 @@ struct sim_loot {
     const struct keyring *memory;
 };
 bool sim_handshaker_loot(const struct sim_machine *machine,
-                     struct sim_loot *loot);        // false: it never ran
+                         struct sim_loot *loot);                // false: it never ran
 void sim_handshaker_destroy(struct sim_handshaker *handshaker); // may be NULL
 
 // ---------------------------------------------------------------- sim_thief.c

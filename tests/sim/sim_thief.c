@@ -63,7 +63,8 @@ static void rob(struct sim_thief *thief, const struct sim_machine *machine) {
     struct sim *sim = thief->seal->sim;
     struct sim_loot loot;
     if (machine->id >= 64 || thief->robbed >> machine->id & 1 ||
-        !members_have_retired(&sim->members.table, machine->id) || !sim_handshaker_loot(machine, &loot))
+        !members_have_retired(&sim->members.table, machine->id) ||
+        !sim_handshaker_loot(machine, &loot))
         return;
     sim_trace(sim, "a thief has the files of node %u", machine->id);
     sim->stats.keys[SIM_ROBBED]++;
@@ -99,7 +100,8 @@ void sim_thief_check_accepted(const struct sim_thief *thief, const struct sim_ma
     if (source == FROM_FILES)
         sim_broken(thief->seal->sim, "node %u accepts a ticket made from a removed node's files",
                    machine->id);
-    if (source == FROM_MEMORY && sim_handshaker_has_expelled(machine, (uint16_t)ticket->fingerprint))
+    if (source == FROM_MEMORY &&
+        sim_handshaker_has_expelled(machine, (uint16_t)ticket->fingerprint))
         sim_broken(thief->seal->sim, "node %u accepts a key of a removed node after the grace",
                    machine->id);
 }

@@ -44,9 +44,9 @@ struct ballot { // the replies to one request, by voter
     uint32_t witnesses, quorum;
 };
 
-#define EACH_VOTER_IN(voters, voter)                                                                  \
-    for (uint32_t rest_##voter = (voters), voter;                                                     \
-         rest_##voter != 0 && (voter = (uint32_t)__builtin_ctz(rest_##voter), true);                  \
+#define EACH_VOTER_IN(voters, voter)                                                               \
+    for (uint32_t rest_##voter = (voters), voter;                                                  \
+         rest_##voter != 0 && (voter = (uint32_t)__builtin_ctz(rest_##voter), true);               \
          rest_##voter &= rest_##voter - 1)
 
 // For a reply or an event from *endpoint. Returns what the engine may believe now, or NULL. Sets

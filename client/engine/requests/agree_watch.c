@@ -34,7 +34,8 @@ static bool supports(const struct ballot *ballot, uint32_t voter, uint32_t other
                                          .value_length = reply->value_length};
     uint32_t first = header_bytes(reply), end = first;
     if (ends_before(reply, claim) || reply->value_length < claim->value_length) return false;
-    if (first > 0 && !have_same_rights(feed_of(ballot, voter), feed_of(ballot, other))) return false;
+    if (first > 0 && !have_same_rights(feed_of(ballot, voter), feed_of(ballot, other)))
+        return false;
     for (uint32_t at = first;; end = at) {
         const struct wire_happened *event = answer_next_event(&answer, &at);
         if (event == NULL || !is_before_end(event->revision, event->number, claim)) break;

@@ -75,7 +75,8 @@ void transfer_choose(struct checkpoints *checkpoints) {
     for (uint32_t i = 1; i <= core->replica.voters.count; i++) {
         uint32_t voter = (checkpoints->transfer.source + i) % core->replica.voters.count;
         const struct bft_checkpoint *offered = &checkpoints->offers[voter].stored;
-        if (voter == core->replica.voter || offered->bytes == 0 || !is_needed(checkpoints, offered) ||
+        if (voter == core->replica.voter || offered->bytes == 0 ||
+            !is_needed(checkpoints, offered) ||
             bft_peer(core->replica.bft, voter, core->now_ns) == NULL ||
             checkpoint_vouchers(checkpoints, offered) <
                 bft_vouchers_needed(core->replica.bft, &offered->point))

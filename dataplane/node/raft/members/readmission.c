@@ -81,7 +81,7 @@ static uint16_t find_wait(const struct membership *membership, const struct tall
         return leaderless && !begins && tally->silent == 0 && tally->whole < half
                    ? WIRE_WAIT_OPERATOR
                : repair_is_stuck(membership) ? WIRE_WAIT_ENTRIES
-                                           : WIRE_WAIT_NOTHING;
+                                             : WIRE_WAIT_NOTHING;
     if (!leaderless || tally->whole > half) return WIRE_WAIT_LEADER;
     if (tally->silent == 0 && (tally->with_data > 0 || tally->lost > 0 || tally->all == 0))
         return WIRE_WAIT_OPERATOR;

@@ -75,7 +75,8 @@ void repair_begin(struct membership *membership, struct store *store) {
 // The term of the entry before this one of the wanted log. 0: not known.
 static uint64_t term_before(const struct membership *membership,
                             const struct store_remnant *known) {
-    const struct store_remnant *before = remnants_at(&membership->repair.remnants, known->index - 1);
+    const struct store_remnant *before =
+        remnants_at(&membership->repair.remnants, known->index - 1);
     uint64_t term = known->entry.term;
     if (known->prev_term != 0) return known->prev_term;
     if (before != NULL && (before->written == REMNANT_CONFIRMED || before->entry.term == term))
@@ -145,7 +146,7 @@ static bool take_answer(struct remnants *remnants, const struct wire_mend *in) {
 
 // Without an entry: removes the one before `index`.
 static void add_repair_event(struct membership *membership, uint64_t index, uint64_t prev_term,
-                   const struct raft_entry *entry) {
+                             const struct raft_entry *entry) {
     struct raft_event *event = raft_io_add_event(membership->io, RAFT_EVENT_REPAIR_LOG);
     event->repair.index = index;
     event->repair.prev_term = prev_term;

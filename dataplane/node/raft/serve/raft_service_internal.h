@@ -37,7 +37,7 @@ struct proposals {
 };
 
 // Commands that have waited fill at most so many events of a round. Other nodes need the rest.
-#define RELEASE_MAX           128u
+#define RELEASE_MAX            128u
 #define PACED_BYTES(log_bytes) ((log_bytes) / 16)
 
 struct paced_commands {
