@@ -27,7 +27,8 @@ struct watch_question {
     bool has_hidden; // since its last frame: see WIRE_FEED_HIDDEN
     uint8_t name[WIRE_NAME_MAX];
 };
-static_assert(sizeof(struct watch_question) == 336, "docs/reference/settings.md counts with this size");
+static_assert(sizeof(struct watch_question) == 336,
+              "docs/reference/settings.md counts with this size");
 static_assert(WIRE_FEED_FRAMES_MAX <= UINT8_MAX, "frames are counted in a byte");
 
 // The lists after the buckets.
