@@ -22,8 +22,7 @@ SOURCES = ("*.c", "*.cc", "*.h", "*.def")
 
 
 NODE = "dataplane/node/"
-# The words that make a name one protocol's. Only the Byzantine mode has seats.
-PROTOCOL_WORDS = {"raft": {"raft"}, "bft": {"bft", "seat", "seats"}}
+PROTOCOLS = ("raft", "bft")  # their folders, and the word that makes a name theirs
 NAMES_OF_BOTH = {  # raft.h defines them, but the store and both cores use them
     "raft_entry", "raft_hard_state", "raft_log_end", "RAFT_ENTRY_COMMAND", "RAFT_ENTRY_MEMBERS",
     "RAFT_ENTRY_NOOP", "RAFT_EVENTS_MAX", "RAFT_NODES_MAX"}
@@ -287,8 +286,8 @@ def foreign_names(source: str) -> list[str]:
     code = re.sub(r'''//.*|(?s:/\*.*?\*/)|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*\'''', "", text)
     return [f"{source} names {name}, which belongs in {NODE}{protocol}/: use a hook or replica.h"
             for name in sorted(set(re.findall(r"\w+", code)) - NAMES_OF_BOTH)
-            for protocol, words in PROTOCOL_WORDS.items()
-            if words & set(name.lower().split("_")) and not path.startswith(f"{protocol}/")]
+            for protocol in PROTOCOLS
+            if protocol in name.lower().split("_") and not path.startswith(f"{protocol}/")]
 
 
 def files(*patterns: str) -> list[str]:
