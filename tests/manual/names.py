@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Checks that the counters, metrics, settings, verbs, options and C names in the manual exist. It takes the first three
-from the reference, which scripts/reference generates. pages.py checks the form of the pages.
+from the reference, which scripts/reference generates. So must the files that the pages for developers name.
+pages.py checks the form of the pages.
 
     tests/manual/names.py CONCLAVE
 """
@@ -12,7 +13,7 @@ from pathlib import Path
 from typing import Iterator
 
 ROOT = Path(__file__).resolve().parents[2]
-PAGES = [ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))]
+PAGES = [*sorted(ROOT.glob("*.md")), *sorted(ROOT.glob("docs/**/*.md"))]
 FILE_ENDINGS = {"c", "h", "md", "ini", "pem"}
 METRICS, SETTINGS = ((ROOT / "docs/reference" / name).read_text() for name in ("metrics.md", "settings.md"))
 (CONCLAVE,) = sys.argv[1:]
@@ -44,6 +45,23 @@ def settings() -> set[tuple[str, str]]:
 @functools.cache
 def public_names() -> set[str]:
     return {name for header in ROOT.glob("include/**/*.h") for name in re.findall(r"\w+", header.read_text())}
+
+
+@functools.cache
+def source_paths() -> set[str]:
+    """All files and folders. Each begins with a slash."""
+    command = ["git", "ls-files", "--cached", "--others", "--exclude-standard"]
+    files = [Path("/", name) for name in subprocess.check_output(command, cwd=ROOT, text=True).splitlines()]
+    return {str(path) for file in files for path in (file, *file.parents)}
+
+
+def wrong_paths(text: str) -> Iterator[str]:
+    """A page may leave out the beginning of a file's path."""
+    for name in re.findall(r"`([a-z_][a-z0-9_./-]*?)/?`", text):
+        is_file = re.search(r"\.(c|h|def|py|sh|lua|pml|proto|txt)$", name)
+        is_below_root = "/" in name and f"/{name.split('/')[0]}" in source_paths()
+        if (is_file or is_below_root) and not any(path.endswith(f"/{name}") for path in source_paths()):
+            yield f"there is no {name} in the sources"
 
 
 def wrong_counters(text: str) -> Iterator[str]:
@@ -93,6 +111,8 @@ def problems(page: Path) -> Iterator[str]:
         text = re.sub(r"```.*?```", "", text, flags=re.S)
     for check in wrong_counters, wrong_metrics, wrong_settings, wrong_commands, wrong_functions:
         yield from check(text)
+    if page.parent.name == "internals" or page.name == "CONTRIBUTING.md":
+        yield from wrong_paths(text)
 
 
 sys.exit("\n".join(f"{page.relative_to(ROOT)}: {problem}" for page in PAGES for problem in problems(page)) or 0)
