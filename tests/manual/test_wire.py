@@ -32,7 +32,7 @@ pieces = 4096
 watches = 64
 """
 LOCK, KEY = b"{job}/lock", b"{job}/state"
-WOULD_BLOCK, TOO_LARGE, STALE_SEQUENCE, CONFLICT, OTHER_GROUP = 7, 10, 18, 20, 25
+NOT_HOLDER, WOULD_BLOCK, TOO_LARGE, BAD_REQUEST, STALE_SEQUENCE, CONFLICT, OTHER_GROUP = 6, 7, 10, 13, 18, 20, 25
 WAS_PUT = 7
 
 
@@ -84,6 +84,7 @@ class Cluster(unittest.TestCase):
         self.assertTrue(client.fenced_put(LOCK, grant.first, KEY, b"fenced"))
         self.assertEqual(client.get(KEY), (KEY, b"fenced", 1, 0))
         self.assertEqual(client.change(wire.RELEASE, name=LOCK, token=grant.first).status, wire.OK)
+        self.assertEqual(client.change(wire.RELEASE, name=LOCK, token=grant.first).status, NOT_HOLDER)
         self.assertFalse(client.fenced_put(LOCK, grant.first, KEY, b"too late"))
         get = [CONCLAVE, "get", KEY, "--timeout", "90s", "-e", "%s:%d" % self.nodes[0], *options]
         self.assertEqual(subprocess.check_output(get), b"fenced\n")
@@ -114,6 +115,14 @@ class Open(Cluster):
         client.sequence = reply.sequence + 31
         client.change(wire.PUT, name=b"{job}/later")
         self.assertEqual(client.exchange(message).status, STALE_SEQUENCE)
+
+    def test_a_renewal_and_wrong_fields(self):
+        client = self.client()
+        renewal = client.change(wire.LEASE_KEEPALIVE, lease=client.lease)
+        self.assertEqual((renewal.status, renewal.second), (wire.OK, 600_000))
+        for op, lease in (wire.LEASE_KEEPALIVE, client.lease), (wire.LEASE_GRANT, 0):  # an unused field; a TTL of 1 ms
+            refusal = client.change(op, lease=lease, amount=1)
+            self.assertEqual((refusal.status, refusal.index), (BAD_REQUEST, 0))
 
     def test_a_waiter_gets_the_lock(self):
         holder, waiter, name = self.client(), self.client(), b"{job}/busy"
