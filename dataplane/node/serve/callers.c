@@ -101,8 +101,7 @@ void service_deny(struct service *service, uint64_t endpoint, const struct wire_
 static bool admit_anybody(struct service *service, uint64_t endpoint,
                           const struct wire_request *request, const struct caller_stamp *caller) {
     if (request->op != WIRE_OP_MEMBERS || caller->denial == 0) return true;
-    core_count(service->core, CONSENSUS_COUNT_DENIED, 1);
-    comms_refuse(service->comms, endpoint, request, WIRE_NOT_FOUND);
+    service_refuse(service, endpoint, request, WIRE_NOT_FOUND, CONSENSUS_COUNT_DENIED);
     return false;
 }
 

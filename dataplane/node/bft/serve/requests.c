@@ -102,8 +102,8 @@ static void submit(struct bft_service *service, uint64_t endpoint,
         answer_busy(service, endpoint, request);
         return;
     case ORDER_DECLINED:
-        core_count(service->core, CONSENSUS_COUNT_SESSIONS_SAVED, 1);
-        comms_refuse(service->comms, endpoint, request, WIRE_FULL);
+        service_refuse(service->shared, endpoint, request, WIRE_FULL,
+                       CONSENSUS_COUNT_SESSIONS_SAVED);
         return;
     }
 }
@@ -127,8 +127,8 @@ static void refuse_unready(struct bft_service *service, uint64_t endpoint,
         answer_busy(service, endpoint, request);
         return;
     }
-    core_count(service->core, CONSENSUS_COUNT_BAD_REQUEST, 1);
-    comms_refuse(service->comms, endpoint, request, WIRE_BAD_REQUEST);
+    service_refuse(service->shared, endpoint, request, WIRE_BAD_REQUEST,
+                   CONSENSUS_COUNT_BAD_REQUEST);
 }
 
 void bft_service_route(void *context, uint64_t endpoint, const struct wire_request *request) {

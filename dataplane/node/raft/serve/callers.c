@@ -57,8 +57,8 @@ static bool is_behind_watch(const struct raft_service *service,
 static void note_early(struct raft_service *service, uint64_t endpoint,
                        const struct wire_request *request, const struct packet_sender *sender) {
     bool leads = raft_role(service->raft) == WIRE_ROLE_LEADER;
-    core_count(service->core, CONSENSUS_COUNT_EARLY_CREDENTIALS, 1);
-    comms_refuse(service->comms, endpoint, request, leads ? WIRE_BUSY : WIRE_NOT_LEADER);
+    service_refuse(service->shared, endpoint, request, leads ? WIRE_BUSY : WIRE_NOT_LEADER,
+                   CONSENSUS_COUNT_EARLY_CREDENTIALS);
     if (!leads || may_be_behind(service) || service->core->now_ns < service->next_note_ns) return;
     struct wire_request *note =
         service_propose_own(service->shared, WIRE_OP_NOTE_EARLY, sender->name_length);

@@ -29,8 +29,7 @@ void raft_service_propose(struct raft_service *service, uint64_t endpoint,
         raft_service_add_proposal(service, endpoint,
                                   request); // others have filled the queue, but not the log
     } else {
-        core_count(service->core, CONSENSUS_COUNT_BUSY_LOG, 1);
-        comms_refuse(service->comms, endpoint, request, WIRE_BUSY);
+        service_refuse(service->shared, endpoint, request, WIRE_BUSY, CONSENSUS_COUNT_BUSY_LOG);
     }
 }
 

@@ -13,8 +13,7 @@ void raft_service_queue_read(struct raft_service *service, uint64_t endpoint,
     // While the cluster still awaits its first number, a read would report a number that is about
     // to change.
     if (reads->last - reads->first == READS_MAX || membership_awaits_birth(service->membership)) {
-        core_count(service->core, CONSENSUS_COUNT_BUSY_READS, 1);
-        comms_refuse(service->comms, endpoint, request, WIRE_BUSY);
+        service_refuse(service->shared, endpoint, request, WIRE_BUSY, CONSENSUS_COUNT_BUSY_READS);
         return;
     }
     (void)raft_io_add_event(service->io, RAFT_EVENT_READ);
@@ -101,8 +100,8 @@ static void answer_read(struct raft_service *service, const struct waiting_read 
     struct machine_reply reply;
     uint32_t bytes = machine_query(service->machine, time_ns, request, &reply, value);
     if (expiry_is_uncommitted(service->machine, request, &reply)) {
-        core_count(service->core, CONSENSUS_COUNT_BUSY_EXPIRING, 1);
-        comms_refuse(service->comms, read->endpoint, request, WIRE_BUSY);
+        service_refuse(service->shared, read->endpoint, request, WIRE_BUSY,
+                       CONSENSUS_COUNT_BUSY_EXPIRING);
         return;
     }
     service_complete_read(service->shared, request, &reply, bytes > 0 ? value : NULL);

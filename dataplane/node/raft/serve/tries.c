@@ -47,8 +47,7 @@ bool raft_service_delay_try(struct raft_service *service, uint64_t endpoint,
         return true;
     }
     if (tries->count == TRIES_MAX) {
-        core_count(core, CONSENSUS_COUNT_BUSY_TRIES, 1);
-        comms_refuse(service->comms, endpoint, request, WIRE_BUSY);
+        service_refuse(service->shared, endpoint, request, WIRE_BUSY, CONSENSUS_COUNT_BUSY_TRIES);
         return true;
     }
     try = &tries->waiting[tries->count++];
