@@ -147,10 +147,8 @@ bool raft_service_admit(void *context, uint64_t endpoint, struct wire_request *r
 void raft_service_route(void *context, uint64_t endpoint, const struct wire_request *request);
 void *raft_service_own_command(void *context, uint32_t length);
 
-// ---- requests.c, callers.c and seek.c
+// ---- callers.c and seek.c
 
-void raft_service_answer_locally(struct raft_service *service, uint64_t endpoint,
-                                 const struct wire_request *request);
 // Stamps the requests of a frame for the leader. False: it must not be passed on.
 bool raft_service_stamp_frame(struct raft_service *service, struct packet *packet);
 // Keeps the client's STATUS request until another leader is known. False: answer it now.

@@ -48,14 +48,6 @@ static void answer_traces(struct raft_service *service, uint64_t endpoint,
     comms_send_reply(service->comms, endpoint, &reply, 0, traces, count * (uint32_t)sizeof *traces);
 }
 
-void raft_service_answer_locally(struct raft_service *service, uint64_t endpoint,
-                                 const struct wire_request *request) {
-    if (request->op == WIRE_OP_TRACES)
-        answer_traces(service, endpoint, request);
-    else
-        service_answer_locally(service->shared, endpoint, request);
-}
-
 void raft_service_route(void *context, uint64_t endpoint, const struct wire_request *request) {
     struct raft_service *service = context;
     if (!wire_op_is_for_any_node(request->op) && !leads_for(service, endpoint, request)) return;
@@ -85,8 +77,11 @@ void raft_service_route(void *context, uint64_t endpoint, const struct wire_requ
         return;
     case WIRE_BY_NODE:
     case WIRE_BY_NODE_FOR_ALL:
-        if (!raft_service_keep_seeker(service, endpoint, request))
-            raft_service_answer_locally(service, endpoint, request);
+        if (raft_service_keep_seeker(service, endpoint, request)) return;
+        if (request->op == WIRE_OP_TRACES)
+            answer_traces(service, endpoint, request);
+        else
+            service_answer_locally(service->shared, endpoint, request);
         return;
     case WIRE_BY_LEADER_ITSELF: // wire_request_check() has refused it
         return;
