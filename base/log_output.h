@@ -1,4 +1,4 @@
-// The log of conclaved, on standard error:
+// The log of a node or a gateway, on standard error:
 //
 //     2026-03-01T14:05:09.123+01:00 warning node 1: knows no leader, term 4
 //

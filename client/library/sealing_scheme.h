@@ -21,6 +21,7 @@
 // Operations do not fail for this long after the ticket has ended, or while the file may be half
 // written.
 #define GRACE_NS (2 * SECOND_NS)
+
 struct file_version {
     uint64_t device, inode, bytes;
     struct timespec changed;

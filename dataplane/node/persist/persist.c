@@ -14,11 +14,8 @@
 struct writer *writer_open(struct core *core, struct stage_wal *wal, char error[256]) {
     struct writer *writer = core_take(core, sizeof *writer, error);
     if (writer == NULL) return NULL;
-    *writer = (struct writer){.core = core,
-
-                              .wal = wal,
-                              .to_wal = wal->from_consensus,
-                              .from_wal = wal->to_consensus};
+    *writer = (struct writer){
+        .core = core, .wal = wal, .to_wal = wal->from_consensus, .from_wal = wal->to_consensus};
     struct store_request *all[STAGE_WAL_REQUESTS];
     for (uint32_t i = 0; i < STAGE_WAL_REQUESTS; i++) {
         struct store_request *request = all[i] = &writer->requests[i];
