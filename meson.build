@@ -136,7 +136,8 @@ if not meson.is_subproject()
       install_data(folder / name, install_dir: doc_dir / folder)
     endforeach
   endforeach
-  # Where earlier releases had the unit and the pages.
+  # Where earlier releases had the unit, a plot and the pages.
+  install_data('docs/images/compare.svg', install_dir: doc_dir / 'docs')
   install_data('packaging/systemd/conclave.service', install_dir: doc_dir / 'scripts')
   subdir('packaging/manual')
   subdir('packaging')

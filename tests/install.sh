@@ -20,6 +20,9 @@ prefix=$work/all$(meson introspect "$build" --buildoptions | jq -r '.[] | select
 for file in bin/conclave{d,-gateway,-bench} lib/systemd/system/conclave{,-gateway}.service share/doc/conclave/{configuration.md,docs/{README,cli}.md,examples/leader.c}; do
     [ -e "$prefix/$file" ] || die "$file is not installed"
 done
+for file in $(git ls-tree -r --name-only 1d3f1e13cb68 docs 2> /dev/null) scripts/conclave.service; do
+    [ -e "$prefix/share/doc/conclave/$file" ] || die "$file is no longer installed where release 0.6.0 had it"
+done
 while IFS=: read -r page link; do
     [ -e "$(dirname "$page")/$link" ] || die "$page links to $link, which is not installed"
 done < <(cd "$work" && grep -roP --include='*.md' '\]\(\K(?!\w+://)[^)#]+' "$prefix/share/doc/conclave")
