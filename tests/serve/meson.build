@@ -6,6 +6,8 @@ probe_dep = declare_dependency(sources: probe_code[1], include_directories: incl
   link_with: static_library('probe', 'probe.c', probe_code, dependencies: gateway_serve_dep,
     c_args: '-Wno-cast-qual')) # for the generated code
 probe_server = executable('probe_server', 'probe_server.c', dependencies: [probe_dep, jemalloc_dep])
+test('serve_postponed', executable('test_postponed', 'test_postponed.c', dependencies: [cmocka, gateway_serve_dep],
+  link_args: '-Wl,--wrap=budget_has_room'), suite: 'unit')
 
 serve_python = find_program('python3', native: true)
 serve_environment = {'PYTHONPATH': meson.current_source_dir(), 'PYTHONDONTWRITEBYTECODE': '1',
