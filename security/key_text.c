@@ -111,7 +111,15 @@ static const char *const parts[] = {"tls.key", "tls.crt", "ca.crt"};
 #define PART_BYTES (PATH_MAX + sizeof "/tls.key")
 #define READS_MAX  4u // of a directory that changes meanwhile
 
-// A hash of all that shows a change of the files.
+// Adds all that shows a change of the file to a hash.
+static uint64_t mix_in(uint64_t hash, const struct stat *file) {
+    const uint64_t facts[] = {file->st_dev, file->st_ino, (uint64_t)file->st_size,
+                              (uint64_t)file->st_ctim.tv_sec, (uint64_t)file->st_ctim.tv_nsec};
+    for (size_t i = 0; i < sizeof facts / sizeof *facts; i++)
+        hash = (hash ^ hash >> 32 ^ facts[i]) * 0x9e3779b97f4a7c15u;
+    return hash;
+}
+
 static uint64_t version_of_parts(const char *directory) {
     uint64_t hash = 0;
     for (size_t i = 0; i < PARTS; i++) {
@@ -119,19 +127,21 @@ static uint64_t version_of_parts(const char *directory) {
         struct stat file;
         snprintf(path, sizeof path, "%s/%s", directory, parts[i]);
         if (stat(path, &file) != 0) file = (struct stat){0};
-        const uint64_t facts[] = {file.st_dev, file.st_ino, (uint64_t)file.st_size,
-                                  (uint64_t)file.st_ctim.tv_sec, (uint64_t)file.st_ctim.tv_nsec};
-        for (size_t k = 0; k < sizeof facts / sizeof *facts; k++)
-            hash = (hash ^ hash >> 32 ^ facts[k]) * 0x9e3779b97f4a7c15u;
+        hash = mix_in(hash, &file);
     }
     return hash;
 }
 
-int key_text_stat(const char *path, struct stat *status) {
-    if (stat(path, status) != 0) return -1;
-    if (S_ISDIR(status->st_mode))
-        *status = (struct stat){.st_mode = S_IFREG, .st_ino = (ino_t)version_of_parts(path)};
-    return 0;
+bool key_text_has_changed(const char *path, uint64_t *version) {
+    uint64_t before = *version;
+    struct stat file;
+    if (stat(path, &file) != 0)
+        *version = KEY_TEXT_MISSING;
+    else if (S_ISDIR(file.st_mode))
+        *version = version_of_parts(path) | 1;
+    else if (S_ISREG(file.st_mode))
+        *version = mix_in(0, &file) | 1;
+    return *version != before;
 }
 
 static ssize_t read_parts(const char *directory, enum secrecy of_key, char text[KEY_TEXT_BYTES],

@@ -9,7 +9,7 @@
 #define CONCLAVE_SECURITY_KEY_TEXT_H
 
 #include <stdbool.h>
-#include <sys/stat.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 #define KEY_TEXT_BYTES (64u << 10)
@@ -23,9 +23,11 @@ void key_text_set_group_access(bool allowed);
 ssize_t key_text_read(const char *path, char text[KEY_TEXT_BYTES], char error[256]);
 // The same for a file that is only described. Anybody may have access to it, and nothing is kept.
 ssize_t key_text_inspect(const char *path, char text[KEY_TEXT_BYTES], char error[256]);
-// Like stat(), for those who wait for a new text. A directory appears as a regular file whose
-// st_ino changes whenever one of its three files does. Links are followed.
-int key_text_stat(const char *path, struct stat *status);
+// For those who wait for a new text. *version is 0 at first, and this updates it. Links are
+// followed, because tools that hand out certificates replace those. A directory changes with each
+// of its three files. A pipe never changes.
+#define KEY_TEXT_MISSING 0u // the version of a path that leads nowhere
+bool key_text_has_changed(const char *path, uint64_t *version);
 // A path such as /dev/fd/5 can lead elsewhere later. If the text of `path` is kept, this returns a name
 // that key_text_read() always resolves to that text, and otherwise NULL. The name is valid forever.
 const char *key_text_kept_name(const char *path);

@@ -6,7 +6,6 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/random.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "engine.h"
@@ -35,16 +34,10 @@ static void flush(struct sealing *sealing) {
 
 // A file that is missing for a moment has not changed.
 static bool note_version(struct sealing *sealing) {
-    struct stat status;
-    if (key_text_stat(sealing->path, &status) != 0 || !S_ISREG(status.st_mode)) return false;
-    const struct file_version version = {status.st_dev, status.st_ino, (uint64_t)status.st_size,
-                                         status.st_ctim},
-                              *old = &sealing->version;
-    bool same = version.device == old->device && version.inode == old->inode &&
-                version.bytes == old->bytes && version.changed.tv_sec == old->changed.tv_sec &&
-                version.changed.tv_nsec == old->changed.tv_nsec;
+    uint64_t version = sealing->version;
+    if (!key_text_has_changed(sealing->path, &version) || version == KEY_TEXT_MISSING) return false;
     sealing->version = version;
-    return !same;
+    return true;
 }
 
 bool sealing_look_at_file(struct sealing *sealing) {

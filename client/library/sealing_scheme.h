@@ -22,11 +22,6 @@
 // written.
 #define GRACE_NS (2 * SECOND_NS)
 
-struct file_version {
-    uint64_t device, inode, bytes;
-    struct timespec changed;
-};
-
 struct sealing { // the first field of its scheme's own struct
     const struct sealing_scheme *scheme;
     struct transport *transport;
@@ -37,7 +32,7 @@ struct sealing { // the first field of its scheme's own struct
     bool broke_train;   // the last datagram of the engine is not the last one that was sent
     bool sent;          // a datagram of its own, since the last flush()
     char *path;
-    struct file_version version;
+    uint64_t version; // of the file
     _Alignas(8) uint8_t frame[WIRE_FRAME_MAX];
     struct handshake_user user;
     uint8_t user_bytes[HANDSHAKE_USER_MAX];

@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
-#include <sys/stat.h>
 #include <time.h>
 
 #include "audit_text.h"
@@ -48,7 +47,7 @@ struct host_security {
     // Of the handshaker's thread.
     pthread_t thread;
     bool started;
-    struct stat credentials; // when they were last read
+    uint64_t credentials;    // their version when they were last read
     uint64_t failures;       // to use that version
     uint64_t looked_s, warned_s;
     struct handshake_log log;
@@ -67,18 +66,8 @@ static struct handshaker_time time_now(void) {
 
 // ---------------------------------------------------------------- the node's certificate
 
-// Follows links, because tools that hand out certificates replace those. A pipe never changes.
 static bool credentials_have_changed(struct host_security *security) {
-    struct stat now, *old = &security->credentials;
-    if (key_text_stat(security->config->security.credentials, &now) != 0)
-        now = (struct stat){0};
-    else if (!S_ISREG(now.st_mode))
-        return false;
-    bool same = now.st_dev == old->st_dev && now.st_ino == old->st_ino &&
-                now.st_size == old->st_size &&
-                memcmp(&now.st_ctim, &old->st_ctim, sizeof now.st_ctim) == 0;
-    *old = now;
-    return !same;
+    return key_text_has_changed(security->config->security.credentials, &security->credentials);
 }
 
 static void show_certificate(struct host_security *security) {

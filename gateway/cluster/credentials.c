@@ -1,6 +1,5 @@
 // Whether the gateway's own credentials are of use. The handle reads their file again by itself.
 #include <conclave/access.h>
-#include <sys/stat.h>
 
 #include "cluster_internal.h"
 #include "common/own_warnings.h"
@@ -17,27 +16,13 @@ bool cluster_can_use_credentials(const char *path, char error[CONCLAVE_ERROR_BYT
     return good;
 }
 
-// A pipe can be read only once, and the handle has done that.
-static bool has_changed(struct standing *standing, const char *path) {
-    struct stat file;
-    if (key_text_stat(path, &file) != 0)
-        file = (struct stat){0};
-    else if (!S_ISREG(file.st_mode))
-        return false;
-    bool same = file.st_ino == standing->inode &&
-                memcmp(&file.st_ctim, &standing->changed, sizeof file.st_ctim) == 0;
-    standing->inode = file.st_ino;
-    standing->changed = file.st_ctim;
-    return !same;
-}
-
 // A file may be half written, so only the second failure counts.
 static void read_file(struct cluster *cluster) {
     struct standing *standing = &cluster->standing;
     struct conclave_credentials credentials;
     char error[CONCLAVE_ERROR_BYTES];
     const char *path = cluster->options->credentials;
-    if (!has_changed(standing, path) && standing->failures == 0) return;
+    if (!key_text_has_changed(path, &standing->version) && standing->failures == 0) return;
     if (conclave_credentials_read(path, &credentials, error) == CONCLAVE_OK) {
         metrics[GAUGE_CREDENTIALS_BEGIN] = credentials.valid_from_s;
         metrics[GAUGE_CREDENTIALS_EXPIRY] = standing->end_s = credentials.valid_until_s;

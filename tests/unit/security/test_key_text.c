@@ -133,15 +133,25 @@ static void remove_secret(const char *directory) {
     assert_int_equal(chdir("/") | system(command), 0);
 }
 
-static bool has_changed(struct stat *last) {
-    ino_t before = last->st_ino;
-    assert_true(key_text_stat(".", last) == 0 && S_ISREG(last->st_mode));
-    return last->st_ino != before;
+static bool has_changed(uint64_t *version) {
+    return key_text_has_changed(".", version);
+}
+
+static void a_file_changes_and_a_pipe_does_not(void **state) {
+    char directory[32];
+    uint64_t version = 0;
+    make_secret(directory);
+    assert_true(key_text_has_changed("tls.key", &version));
+    assert_false(key_text_has_changed("tls.key", &version));
+    assert_true(swap_to("b") && key_text_has_changed("tls.key", &version));
+    assert_true(mkfifo("pipe", 0600) == 0 && !key_text_has_changed("pipe", &version));
+    assert_true(key_text_has_changed("missing", &version) && version == KEY_TEXT_MISSING);
+    remove_secret(directory);
 }
 
 static void a_directory_stands_for_three_files(void **state) {
     char directory[32], text[KEY_TEXT_BYTES];
-    struct stat last = {0};
+    uint64_t last = 0;
     make_secret(directory);
     assert_true(has_text(".", TEXT_A) && has_changed(&last) && !has_changed(&last));
     assert_true(swap_to("b") && has_text(".", TEXT_B) && has_changed(&last));
@@ -188,6 +198,7 @@ SUITE(security_key_text) {
         cmocka_unit_test(a_stream_can_be_read_again),
         cmocka_unit_test(threads_and_children_share_a_named_pipe),
         cmocka_unit_test(the_group_may_read_only_if_that_is_allowed),
+        cmocka_unit_test(a_file_changes_and_a_pipe_does_not),
         cmocka_unit_test(a_directory_stands_for_three_files),
         cmocka_unit_test(a_swap_never_mixes_two_versions),
     };
