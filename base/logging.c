@@ -25,3 +25,15 @@ void log_line(enum log_level level, const char *format, ...) {
     va_end(list);
     write_text(level, text);
 }
+
+const char *log_quote(const void *name, size_t length, char out[LOG_NAME_BYTES]) {
+    char *at = out;
+    *at++ = '"';
+    for (size_t i = 0; i < length && i < LOG_NAME_MAX; i++) {
+        unsigned char c = ((const unsigned char *)name)[i];
+        at += sprintf(at, c > ' ' && c <= '~' && c != '\\' && c != '"' ? "%c" : "\\x%02x", c);
+    }
+    *at++ = '"';
+    *at = 0;
+    return out;
+}

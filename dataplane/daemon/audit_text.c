@@ -6,21 +6,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "logging.h"
 #include "names.h"
 #include "operations.h"
-
-const char *audit_quote(const void *name, uint32_t length, char out[AUDIT_NAME_BYTES]) {
-    char *at = stpcpy(out, "\"");
-    for (const uint8_t *c = name; c < (const uint8_t *)name + length; c++)
-        at += sprintf(at, *c > 0x20 && *c < 0x7f && *c != '\\' && *c != '"' ? "%c" : "\\x%02x", *c);
-    memcpy(at, "\"", 2);
-    return out;
-}
 
 struct line {
     char *text;
     size_t bytes;
-    char room[AUDIT_NAME_BYTES];
+    char room[LOG_NAME_BYTES];
 };
 
 __attribute__((format(printf, 2, 3))) static void say(struct line *line, const char *format, ...) {
@@ -32,7 +25,7 @@ __attribute__((format(printf, 2, 3))) static void say(struct line *line, const c
 }
 
 static const char *quote(struct line *line, const void *name, uint32_t length) {
-    return audit_quote(name, length, line->room);
+    return log_quote(name, length, line->room);
 }
 
 static void say_who(struct line *line, const struct node_audit *record) {

@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "audit_text.h"
 #include "clocks.h"
 #include "logging.h"
 #include "names.h"
@@ -13,7 +12,7 @@
 #define REFUSED_A_SECOND 10u
 #define KNOWN_S          3600u
 #define WARNED_S         86400u
-#define WHO_BYTES        (2 * AUDIT_NAME_BYTES + ENDPOINT_TEXT_BYTES + 72)
+#define WHO_BYTES        (2 * LOG_NAME_BYTES + ENDPOINT_TEXT_BYTES + 72)
 
 // False: the line is left out. Otherwise `more` says how many were.
 static bool may_log(struct handshake_log_limit *limit, uint32_t a_second, uint64_t wall_s,
@@ -33,11 +32,11 @@ static bool may_log(struct handshake_log_limit *limit, uint32_t a_second, uint64
 
 static const char *who(const struct handshaker_report *report, char text[WHO_BYTES]) {
     const struct handshake_outcome *outcome = &report->outcome;
-    char address[ENDPOINT_TEXT_BYTES], name[AUDIT_NAME_BYTES] = "a client or node";
+    char address[ENDPOINT_TEXT_BYTES], name[LOG_NAME_BYTES] = "a client or node";
     if (outcome->node != 0)
         snprintf(name, sizeof name, "node %u", outcome->node);
     else if (outcome->identity.name_length > 0)
-        (void)audit_quote(outcome->identity.name, outcome->identity.name_length, name);
+        (void)log_quote(outcome->identity.name, outcome->identity.name_length, name);
     int length =
         snprintf(text, WHO_BYTES, "%s at %s", name, endpoint_text(report->address, address));
     if (outcome->fingerprint != 0)
@@ -45,7 +44,7 @@ static const char *who(const struct handshaker_report *report, char text[WHO_BYT
                            " with fingerprint %016" PRIx64, outcome->fingerprint);
     if (outcome->gateway.name_length > 0)
         snprintf(text + length, WHO_BYTES - (size_t)length, " through the gateway %s",
-                 audit_quote(outcome->gateway.name, outcome->gateway.name_length, name));
+                 log_quote(outcome->gateway.name, outcome->gateway.name_length, name));
     return text;
 }
 

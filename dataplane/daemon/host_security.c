@@ -182,13 +182,13 @@ static void log_refusals(struct host_security *security, uint64_t now_s) {
 
 static void log_expired_ticket(struct host_security *security, uint64_t now_s) {
     struct handshake_queue *queue = handshaker_queue(security->handshaker);
-    char address[ENDPOINT_TEXT_BYTES], name[AUDIT_NAME_BYTES];
+    char address[ENDPOINT_TEXT_BYTES], name[LOG_NAME_BYTES];
     if (queue->expired_address == 0 || now_s - security->expired_s < REFUSAL_PAUSE_S) return;
     security->expired_s = now_s;
     log_line(LEVEL_WARNING,
              "%s: audit: refused %s at %s: its ticket has ended. If no handshake follows, its "
              "credentials have expired",
-             security->name, audit_quote(queue->expired.name, queue->expired.name_length, name),
+             security->name, log_quote(queue->expired.name, queue->expired.name_length, name),
              endpoint_text(queue->expired_address, address));
     queue->expired_address = 0;
 }

@@ -27,27 +27,14 @@ static bool take_allowance(uint64_t *used_ns, uint64_t now_ns) {
 // ---------------------------------------------------------------- the gateway's log
 
 // In the form of a node's audit log.
-static void add_quoted(GString *line, struct bytes name) {
-    g_string_append_c(line, '"');
-    for (size_t i = 0; i < name.length; i++) {
-        uint8_t c = name.data[i];
-        g_string_append_printf(line, g_ascii_isgraph(c) && c != '\\' && c != '"' ? "%c" : "\\x%02x",
-                               c);
-    }
-    g_string_append_c(line, '"');
-}
-
 static void log_here(struct upstream *upstream, const struct denial *denial) {
     if (!take_allowance(&upstream->keyspace->denials_ns, upstream_now_ns(upstream))) return;
     const char *permission = denial->permission == WIRE_MAY_READ ? "read" : "write";
-    g_autoptr(GString) line = g_string_new("");
-    if (upstream == upstream->keyspace->own)
-        g_string_append(line, "a client with the gateway's identity");
-    else
-        add_quoted(line, bytes_of_text(upstream->identity));
-    g_string_append_printf(line, " was denied %s ", permission);
-    add_quoted(line, stored_bytes(&denial->name));
-    log_line(LEVEL_WARNING, "audit: %s: %s lacks the permission %s", line->str,
+    char who[LOG_NAME_BYTES] = "a client with the gateway's identity", name[LOG_NAME_BYTES];
+    if (upstream != upstream->keyspace->own)
+        (void)log_quote(upstream->identity, strlen(upstream->identity), who);
+    log_line(LEVEL_WARNING, "audit: %s was denied %s %s: %s lacks the permission %s", who,
+             permission, log_quote(denial->name.data, denial->name.length, name),
              denial->is_for_gateway ? "the gateway's own identity" : "it", permission);
 }
 
