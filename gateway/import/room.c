@@ -6,6 +6,7 @@
 
 #include "commit.h"
 
+// As in the state machine, which the importer does not link. A test compares the counts.
 #define PIECE_BYTES       60
 #define NAME_INLINE       38
 #define PIECES_PER_RECORD 8

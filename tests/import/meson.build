@@ -1,5 +1,6 @@
 # conclave import etcd. The tests with a real etcd run only with ./scripts/test --clients.
-test('import_parts', executable('test_import', 'test_import.c', dependencies: [cmocka, gateway_import_dep]), suite: 'unit')
+test('import_parts', executable('test_import', 'test_import.c',
+  dependencies: [cmocka, gateway_import_dep, machine_dep]), suite: 'unit')
 import_programs = [conclaved, conclave_cli, conclave_gateway, conclave_import,
   executable('fill', 'fill.c', dependencies: [glib, etcd_messages_dep, grpc_dep])]
 test('import_keys', find_program('keys.sh'), args: meson.project_build_root(), depends: import_programs,

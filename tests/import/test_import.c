@@ -8,6 +8,7 @@
 #include <glib.h>
 
 #include "events.h"
+#include "machine/keys/keys.h"
 #include "order.h"
 #include "room.h"
 
@@ -75,11 +76,25 @@ static void a_shortage_names_the_setting(void **state) {
     assert_non_null(strstr(leases, "leases is 1, and must be at least 5000000, but cannot be"));
 }
 
+static void room_is_counted_as_the_nodes_count_it(void **state) {
+    for (uint32_t name = 1; name <= WIRE_NAME_MAX; name++) {
+        for (uint32_t value = 0; value < 4 * WIRE_VALUE_MAX; value += 7) {
+            struct room_need need = {0};
+            uint32_t pieces = label_pieces(name) + upload_pieces(value);
+            if (value > WIRE_VALUE_MAX)
+                pieces += text_pieces(name) + text_pieces(sizeof(struct wire_large));
+            room_count_key(&need, name, value, 1);
+            assert_int_equal(need.pieces, pieces);
+        }
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(events_come_sorted_from_many_runs),
         cmocka_unit_test(an_import_continues_at_the_first_event_out_of_place),
         cmocka_unit_test(a_shortage_names_the_setting),
+        cmocka_unit_test(room_is_counted_as_the_nodes_count_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
