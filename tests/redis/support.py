@@ -11,7 +11,7 @@ import urllib.request
 import warnings
 from contextlib import contextmanager
 
-PATIENCE_S = 60
+PATIENCE_S = int(os.environ.get("PATIENCE_S", 60))
 ENDPOINTS = "127.0.0.1:7100"
 
 

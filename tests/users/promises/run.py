@@ -1,7 +1,7 @@
 """Checks each promise of the pages on security (a row) at each door (a column), and prints the table.
 
 A cell is `ok`, `FAILED`, or `-` if the door lacks the operation.
-Run it through tests/own_network.sh.
+Run it through tests/own_network.sh. The variable TEST_CASE names the only row to run.
 """
 import argparse
 import importlib
@@ -46,7 +46,9 @@ def run_table(world, rows, doors):
         for row in rows:
             cells = list(pool.map(lambda kind: run_cell(world, row, kind), doors))
             print(f"{row.group + ': ' + row.__name__:66}" + "".join(f"{cell:16}" for cell, _ in cells), flush=True)
-            failures += [f"{row.__name__} at {kind.name}: {why}" for kind, (_, why) in zip(doors, cells) if why]
+            failures += [
+                f"FAIL: test_{row.__name__} at {kind.name}: {why}" for kind, (_, why) in zip(doors, cells) if why
+            ]
             if doors == DOORS and all(cell == "-" for cell, _ in cells):
                 failures.append(f"{row.__name__} has run at no door")
     return failures
@@ -68,6 +70,7 @@ def main():
         importlib.import_module(path.stem)
     rows = [row for row in ROWS if re.search(options.rows, f"{row.group}: {row.__name__}")]
     rows = [row for row in rows if row.is_quick or not options.quick]
+    rows = [row for row in rows if os.environ.get("TEST_CASE", "") in ("", row.__name__)]
     doors = [kind for kind in DOORS if re.search(options.doors, kind.name)]
     assert rows and doors, "nothing was chosen"
     os.umask(0o077)
