@@ -5,7 +5,7 @@
 #   cli -> client, dataplane; gateway -> client
 # No build file of the product names a path outside its folder. It uses the variables of other folders instead.
 project('conclave', 'c',
-  # The only source of the release's number: see docs/versions.md. Scripts read the next line.
+  # conclave.h repeats this number: see docs/versions.md. Scripts read the next line.
   version: '0.6.0',
   meson_version: '>= 1.0.0',
   default_options: [

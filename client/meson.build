@@ -44,7 +44,7 @@ conclave_whole = static_library('conclave_whole',
   link_whole: [conclave_engine, conclave_announce, conclave_names, conclave_wire, conclave_operations]
     + (openssl.found() ? [conclave_security] : []), dependencies: threads,
   # With exceptions, a cancelled thread would end its turn twice.
-  c_args: ['-fno-exceptions', '-DCONCLAVE_VERSION="' + meson.project_version() + '"'])
+  c_args: '-fno-exceptions')
 export_map_argument = '-Wl,--version-script=' + meson.current_source_dir() / 'conclave.map'
 libconclave_shared = shared_library('conclave', link_whole: conclave_whole,
   dependencies: [threads, openssl_linked], version: meson.project_version(), soversion: '0',
@@ -88,8 +88,7 @@ endif
 
 # cli/meson.build describes this program. Meson puts it into the folder that links it.
 if server or (not meson.is_subproject() and cli_deps[0].found() and cli_deps[1].found())
-  conclave_cli = executable('conclave', cli_sources, include_directories: inc_cli,
-    c_args: '-DCONCLAVE_VERSION="' + meson.project_version() + '"', install: true,
+  conclave_cli = executable('conclave', cli_sources, include_directories: inc_cli, install: true,
     dependencies: [cli_deps, server ? client_dpdk_dep : client_dep, names_dep, view_dep, descriptions_dep,
       declare_dependency(link_with: conclave_announce, include_directories: inc_announce)])
 endif

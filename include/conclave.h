@@ -535,4 +535,10 @@ uint64_t conclave_client_counter(const conclave_t *handle, uint32_t index);
 #include "conclave/trace.h"
 #include "conclave/watch.h"
 
+// The release of these headers. A program may run with a later library: see conclave_version().
+#define CONCLAVE_VERSION_MAJOR 0
+#define CONCLAVE_VERSION_MINOR 6
+#define CONCLAVE_VERSION_PATCH 0
+#define CONCLAVE_VERSION       "0.6.0"
+
 #endif

@@ -13,6 +13,7 @@
 #include "base.h"
 #include "cleanup.h"
 #include "clocks.h"
+#include "release_number.h"
 #include "revocation.h"
 #include "wire.h"
 
@@ -423,6 +424,10 @@ const char *conclave_problem(const conclave_t *handle) {
     HANDLE_READ(handle);
     return handle_problem(handle);
 }
+
+static_assert(CONCLAVE_VERSION_MAJOR == RELEASE_MAJOR && CONCLAVE_VERSION_MINOR == RELEASE_MINOR &&
+                  CONCLAVE_VERSION_PATCH == RELEASE_PATCH,
+              "conclave.h must have the version of meson.build");
 
 const char *conclave_version(void) {
     return CONCLAVE_VERSION;

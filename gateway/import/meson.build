@@ -4,6 +4,6 @@ gateway_import_dep = declare_dependency(dependencies: import_uses, include_direc
   link_with: static_library('gateway_import', 'accounts.c', 'console.c', 'copy.c', 'events.c', 'extras.c', 'grants.c',
     'import.c', 'renewer.c', 'leases.c', 'order.c', 'pages.c', 'report.c', 'room.c', 'scratch.c', 'source.c', 'spool.c',
     'survey.c', 'target.c', 'writer.c', cli_base_sources, cli_without_dpdk_source,
-    c_args: '-DCONCLAVE_VERSION="' + meson.project_version() + '"', include_directories: inc_cli,
+    include_directories: inc_cli,
     dependencies: import_uses))
 conclave_import = executable('conclave-import', 'main.c', dependencies: gateway_import_dep, install: true)
