@@ -185,7 +185,7 @@ MODULES: dict[str, tuple[str, str]] = {
                            "gateway/common gateway/mirror"),
     "gateway/program": ("", f"{PUBLIC} protocol/names base/settings gateway/common "
                             "gateway/serve gateway/register gateway/cluster gateway/loan gateway/etcd "
-                            "gateway/redis gateway/redis/data"),
+                            "gateway/mirror gateway/redis gateway/redis/data"),
     "bindings/python": ("", PUBLIC),
 }
 

@@ -7,11 +7,12 @@
 #include "settings.h"
 
 #define CONFIGURATION_LIST_BYTES    2048u
-#define CONFIGURATION_NAME_BYTES    224u // a longer key is stored under a part of its name
+#define CONFIGURATION_NAME_BYTES    224u
 #define CONFIGURATION_LISTENERS_MAX 16u
 #define CONFIGURATION_KEYS_MAX      64u
 #define CONFIGURATION_INSTANCES_MAX 9u
-#define CONFIGURATION_PREFIX_MAX    64u
+#define CONFIGURATION_PREFIX_MAX    64u  // of [redis]
+#define CONFIGURATION_MIRROR_MAX    128u // of [mirror] prefix
 
 struct listen_address {
     struct host_port address;
@@ -33,7 +34,7 @@ struct configuration {
         bool without_tls;
     } security;
     struct {
-        char prefix[CONFIGURATION_NAME_BYTES], data_dir[CONFIG_PATH_BYTES];
+        char prefix[CONFIGURATION_MIRROR_MAX + 1], data_dir[CONFIG_PATH_BYTES];
         uint64_t history_bytes;
     } mirror;
     struct {

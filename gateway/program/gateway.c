@@ -17,6 +17,7 @@
 #include "loan/borrower.h"
 #include "loan/lender.h"
 #include "logging.h"
+#include "mirror/names.h"
 #include "program/contact.h"
 #include "program/own_entry.h"
 #include "redis/data/layout.h"
@@ -28,7 +29,8 @@
 #define SPARE_FILES 256u  // for handles of the cluster, files, and the status port
 
 static_assert(CONFIGURATION_INSTANCES_MAX == LAYOUT_INSTANCES &&
-                  CONFIGURATION_PREFIX_MAX == LAYOUT_PREFIX_MAX,
+                  CONFIGURATION_PREFIX_MAX == LAYOUT_PREFIX_MAX &&
+                  CONFIGURATION_MIRROR_MAX == NAMES_PREFIX_MAX,
               "the same limits");
 
 static const int signal_numbers[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGUSR2};

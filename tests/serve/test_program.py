@@ -47,6 +47,7 @@ class Program(unittest.TestCase):
         for text, message in [
             ("[etcd]\nport = 1", "g.ini:2: [etcd] port: no such key; allowed: listen, "),
             ("[mirror]\nhistory = 64MB", 'g.ini:2: [mirror] history: "64MB" is not a size'),
+            ("[mirror]\nprefix = " + "a" * 129, "is too long; allowed: 0 to 128 bytes"),
             ("[etcd]\nlisten = 2379", 'g.ini:2: [etcd] listen: "2379" is not an address with a port'),
             ("[etcd]\nlisten = https://a:1", "needs [tls] certificate and key"),
             ("[etcd]\nlisten = off", "would serve nobody"),
