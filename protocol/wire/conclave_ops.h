@@ -72,8 +72,8 @@ enum wire_mode { // how a lock is held
 };
 
 enum wire_lease_flag { // bits in the `mode` of LEASE_GRANT
-    // The lease outlasts outages, and lives until an entry ends it: see docs/reference/semantics.md. It is
-    // for the clients of other protocols. LEASE_KEEPALIVE can add this flag.
+    // The lease outlasts outages, and lives until an entry ends it. It is for the clients of other
+    // protocols (docs/reference/internal-keys.md). LEASE_KEEPALIVE can add this flag.
     WIRE_LEASE_PATIENT = 1,
     WIRE_LEASE_FOR_SHARED = 2, // for shared keys (commit.h), so `read` for some prefix is enough
 };
