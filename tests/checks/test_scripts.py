@@ -19,3 +19,16 @@ class Scripts(CheckoutTest):
         self.write("scripts/setup", "#!/bin/sh\necho installing; exit 1\n")
         self.write("bin/python3", "#!/bin/sh\nexit 127\n")
         self.assertIn("installing", self.run_line("chmod +x bin/python3; PATH=$PWD/bin:$PATH scripts/test"))
+
+    def test_the_status_of_check(self):
+        self.write("new/a.c", "\n" * 1001)
+        self.assertRegex(self.run_line("scripts/check --only printing"), "^0: ")
+        self.assertRegex(self.run_line("scripts/check --only lengths,printing new"), "(?s)^1: .*new/a.c: 1001 lines")
+
+    def test_a_path_without_files_does_not_pass(self):
+        self.write("build/a.c", "")
+        for path in "build", "..":
+            self.assertRegex(self.run_line(f"scripts/check --only lengths {path}"), "(?s)^2: .*lists no file")
+
+    def test_without_git(self):
+        self.assertRegex(self.run_line("GIT_DIR=gone scripts/check"), "^1: the checks need a checkout")
