@@ -46,17 +46,16 @@ def file_lengths(tree):
 
 
 def function_lengths(tree):
-    """A function begins with a line that starts with a letter, and ends with a line that starts with }."""
-    for path in (path for path in tree.files("c") if path.endswith(".c")):
-        start, inside = 0, False
+    """The formatter indents all lines of a function, except for its name, its labels and its last brace."""
+    for path in tree.files("c"):
+        start = 0
         for number, line in enumerate(tree.text(path).split("\n"), 1):
             if line.startswith("}"):
-                if inside and not line.startswith("};"):  # which ends a table
+                if start and line.partition(" //")[0] == "}":  # a type or a table has a semicolon
                     yield number - start + 1, f"{path}:{start}"
-                start, inside = 0, False
-            elif not inside and line.endswith(("(", "{", ",")):
-                start = number if line[0].isalpha() else start
-                inside = start != 0 and re.fullmatch(r"[^ \t#/].*\{| +.*\) \{", line) is not None
+                start = 0
+            elif re.match(r"(?!\w+:)\w", line):
+                start = number
 
 
 def lengths(tree):
