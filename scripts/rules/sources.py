@@ -65,8 +65,9 @@ def lengths(tree):
 
 def columns(tree, since=COLUMNS_SINCE):
     """The formatter leaves comments alone. A file that has moved keeps its age."""
+    sources = "*.[ch]", "*.cc", "*.def"
     try:
-        added = tree.git("diff", "-M30%", "-l0", "--diff-filter=A", "--name-only", since, "--", "*.[ch]", "*.def")
+        added = tree.git("diff", "-M30%", "-l0", "--diff-filter=A", "--name-only", since, "--", *sources)
     except subprocess.CalledProcessError:
         raise Skipped(f"this repository does not contain commit {since}") from None
     new = set((added + tree.git("ls-files", "--others", "--exclude-standard")).splitlines())

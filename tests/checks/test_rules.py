@@ -27,9 +27,9 @@ class Sources(CheckoutTest):
         self.git("commit", "-m", "release")
         self.git("mv", "old.c", "moved.c")
         self.refuses(lambda tree: sources.columns(tree, "HEAD"), "new/a.h", "/" * 101, "/" * 100)
-        self.write("added.c", "// " + "word " * 20)
+        self.write("added.cc", "// " + "word " * 20)
         self.git("add", ".")
-        self.assertIn("added.c:1", self.problems(sources.columns, "HEAD"))
+        self.assertIn("added.cc:1", self.problems(sources.columns, "HEAD"))
 
     def test_headers_of_libraries(self):
         self.refuses(sources.libraries, "consensus/new/a.c", "#include <time.h>", "#include <string.h>")
