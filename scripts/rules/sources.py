@@ -9,7 +9,7 @@ FILE_LINES, FUNCTION_LINES, COLUMNS = 1000, 70, 100
 COLUMNS_SINCE = "1d3f1e13cb68"  # release 0.6.0; its files may keep their longer comments
 PURE_HEADERS = "assert|limits|stdbool|stddef|stdint|string|xxhash"
 PRINTS = (
-    r"\b(?:stderr|stdout|STD(?:ERR|OUT)_FILENO)\b|\b(?:v?d?printf|puts|putchar|perror|v?syslog)\("
+    r"\b(?:stderr|stdout|STD(?:ERR|OUT)_FILENO)\b|\b(?:v?d?printf|puts|putchar|perror|v?syslog|g_print\w*)\("
     r"|<err\.h>"  # warn() and err() by their header, because a file may have a function of that name
 )
 

@@ -39,6 +39,7 @@ class Sources(CheckoutTest):
 
     def test_printing(self):
         self.refuses(sources.printing, "gateway/new/a.c", 'puts("a");', 'snprintf(a, 1, "a"); // not to stdout')
+        self.refuses(sources.printing, "gateway/new/a.c", 'g_printerr("a");', "")
         self.accepts(sources.printing, "cli/a.c", 'puts("a");')
 
     def test_exemptions(self):
