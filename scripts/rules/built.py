@@ -15,7 +15,8 @@ def described(tree, what):
 
 
 def symbols(option, libraries):
-    listing = subprocess.run(["nm", "--format=posix", option, *libraries], capture_output=True, text=True, check=True)
+    command = ["nm", "--format=posix", "--extern-only", option, *libraries]
+    listing = subprocess.run(command, capture_output=True, text=True, check=True)
     return {line.split()[0] for line in listing.stdout.splitlines() if line and not line.endswith(":")}
 
 

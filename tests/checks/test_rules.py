@@ -51,10 +51,10 @@ class Sources(CheckoutTest):
 
 
 class Built(CheckoutTest):
-    def build_library(self, code):
+    def build_library(self, code, name="a"):
         library = self.root / "build/consensus/new/libnew.a"
-        self.write("build/consensus/new/a.c", "#include <string.h>\n#include <time.h>\n" + code)
-        subprocess.run(f"cc -c a.c && ar r {library.name} a.o", shell=True, cwd=library.parent, check=True)
+        self.write(f"build/consensus/new/{name}.c", "#include <string.h>\n#include <time.h>\n" + code)
+        subprocess.run(f"cc -c {name}.c && ar r libnew.a {name}.o", shell=True, cwd=library.parent, check=True)
         self.write("build/meson-info/intro-targets.json", json.dumps([{"filename": [str(library)]}]))
 
     def test_purity_of_a_new_library(self):
@@ -62,6 +62,8 @@ class Built(CheckoutTest):
         self.build_library("void f(char *a, int n) { memset(a, 0, n); }")
         self.assertEqual(self.problems(built.purity), "")
         self.build_library("long f(void) { return time(0); }")
+        self.assertEqual(self.problems(built.purity), "libnew.a must not use time")
+        self.build_library('static int own __asm__("time"); int *g(void) { return &own; }', "b")
         self.assertEqual(self.problems(built.purity), "libnew.a must not use time")
 
     def upgrades(self, **suites):
