@@ -1,12 +1,20 @@
 """The files of a checkout, by language. Files that git does not know yet count too."""
 import functools
+import re
 import subprocess
 from pathlib import PurePosixPath
 
 from .exempt import Exempt
 
-SUFFIXES = {".c": "c", ".h": "c", ".cc": "c", ".def": "table", ".py": "python", ".sh": "shell", ".bash": "shell"}
-SUFFIXES |= {".lua": "lua"} | dict.fromkeys(".cpp .cs .go .java .js .kt .mjs .php .rb .rs .ts .zig".split(), "other")
+ENDINGS = {
+    "c": ".c .h .cc",
+    "table": ".def",
+    "python": ".py .pyi",
+    "shell": ".sh .bash",
+    "lua": ".lua",
+    "other": ".cjs .cpp .cs .ex .go .hpp .java .js .jsx .kt .mjs .php .pl .rb .rs .scala .swift .ts .tsx .zig",
+}
+SUFFIXES = {suffix: language for language, suffixes in ENDINGS.items() for suffix in suffixes.split()}
 
 
 class Skipped(Exception):
@@ -43,10 +51,10 @@ class Tree:
         if suffix in SUFFIXES or "/corpus/" in path:  # inputs of fuzzers can look like anything
             return SUFFIXES.get(suffix)
         with (self.root / path).open("rb") as file:
-            first = file.readline(80).rstrip()
+            first = file.readline(80)
         if not first.startswith(b"#!"):
             return None
-        return "python" if b"python" in first else "shell" if first.endswith(b"sh") else None
+        return "python" if b"python" in first else "shell" if re.search(rb"\b(ba|da)?sh\b", first) else "other"
 
     def files(self, *languages, check=None):
         """The files in these languages that are not exempt from the check."""

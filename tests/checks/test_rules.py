@@ -4,6 +4,7 @@ import subprocess
 
 from checkout import CheckoutTest
 from rules import built, sources
+from rules.tree import Tree
 
 
 def function_of(lines):
@@ -41,6 +42,11 @@ class Sources(CheckoutTest):
         self.refuses(sources.printing, "gateway/new/a.c", 'puts("a");', 'snprintf(a, 1, "a"); // not to stdout')
         self.refuses(sources.printing, "gateway/new/a.c", 'g_printerr("a");', "")
         self.accepts(sources.printing, "cli/a.c", 'puts("a");')
+
+    def test_languages_of_scripts(self):
+        for first, language in {"/bin/sh -e": "shell", "/usr/bin/env bash": "shell", "/bin/node": "other"}.items():
+            self.write("new/program", f"#!{first}\n")
+            self.assertEqual(Tree(self.root).files(language), ["new/program"])
 
     def test_exemptions(self):
         self.write("scripts/exempt.ini", "[printing]\nA reason:\n    a/* !a/b.c\n    gone.c\n")
