@@ -32,8 +32,9 @@ class Tools(CheckoutTest):
         self.refuses(tools.luacheck, "new/a.lua", "return unknown\n", "return 1\n")
 
     def test_other_languages(self):
-        self.write("bindings/go/a.go", "")
-        self.assertIn("bindings/go/a.go", self.problems(tools.other_languages))
+        for path in "bindings/go/a.go", "tests/clients/new.go":
+            self.write(path, "")
+            self.assertIn(path, self.problems(tools.other_languages))
 
     def test_only_the_product_needs_types(self):
         self.write("tests/new/b.py", "def f(a):\n    return a\n")
