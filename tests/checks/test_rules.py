@@ -34,8 +34,8 @@ class Sources(CheckoutTest):
 
     def test_headers_of_libraries(self):
         self.refuses(sources.libraries, "consensus/new/a.c", "#include <time.h>", "#include <string.h>")
-        self.refuses(sources.libraries, "new/a.c", "#include <rte_ring.h>", "")
-        self.refuses(sources.libraries, "dataplane/new/a.c", "#include <rte_eal.h>", "#include <rte_ring.h>")
+        self.refuses(sources.libraries, "dataplane/new/a.c", "#include <rte_ring.h>", "")
+        self.refuses(sources.libraries, "dataplane/node/rings/a.c", "#include <rte_eal.h>", "#include <rte_ring.h>")
         self.refuses(sources.libraries, "dataplane/a.c", "#include <liburing.h>", "")
 
     def test_printing(self):
