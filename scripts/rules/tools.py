@@ -1,6 +1,7 @@
 """Rules that other programs check: formatters, linters, static analysis and types.
 
-build/checks remembers which files have passed, so a tool sees only what has changed since.
+build/checks remembers which files have passed, so a tool sees only what has changed since. The tools must not
+look for settings by themselves: those could exempt a folder in secret, and the memory would not notice a change.
 """
 import functools
 import hashlib
@@ -81,7 +82,7 @@ def run_on_changed(tree, command, paths, inputs=lambda path: [path]):
 
 def clang_format(tree):
     require_major("clang-format", 14)
-    command = ["clang-format", "--dry-run", "--Werror", "--ferror-limit=1"]
+    command = ["clang-format", "--style=file:.clang-format", "--dry-run", "--Werror", "--ferror-limit=1"]
     lines = list(run_on_changed(tree, command, tree.files("c"), lambda path: [path, ".clang-format"]))
     unformatted = [f"{line.partition(':')[0]}: run clang-format -i" for line in lines if "-Wclang-format" in line]
     return unformatted or lines
@@ -94,23 +95,23 @@ def cppcheck(tree):
 
 def black(tree):
     require_major("black", 23)
-    command = ["black", "--quiet", "--check", "--diff", "--line-length", "120"]
+    command = ["black", "--config", os.devnull, "--quiet", "--check", "--diff", "--line-length", "120"]
     return run_on_changed(tree, command, tree.files("python", check="python-style"))
 
 
 def flake8(tree):
-    command = ["flake8", "--max-line-length", "120", "--extend-ignore", "E203"]
+    command = ["flake8", "--isolated", "--max-line-length", "120", "--extend-ignore", "E203"]
     return run_on_changed(tree, command, tree.files("python", check="python-style"))
 
 
 def mypy(tree):
     command = ["mypy", "--strict", "--python-version", "3.9", "--scripts-are-modules", "--cache-dir=build/checks/mypy"]
     paths = tree.files("python", check="mypy")
-    return tree.run(*command, *paths) if paths else []
+    return tree.run(*command, "--config-file=", *paths) if paths else []
 
 
 def shellcheck(tree):
-    command = ["shellcheck", "--severity=warning", "--external-sources", "--format=gcc"]
+    command = ["shellcheck", "--norc", "--severity=warning", "--external-sources", "--format=gcc"]
     return run_on_changed(tree, command, tree.files("shell", check="shellcheck"), with_included(tree))
 
 

@@ -21,6 +21,16 @@ class Tools(CheckoutTest):
         self.write("new/deeper.h", "#define SIZE 3\n")
         self.assertIn("arrayIndexOutOfBounds", self.problems(tools.cppcheck))
 
+    def test_stray_settings_exempt_nothing(self):
+        self.write("new/.clang-format", "DisableFormat: true\n")
+        self.refuses(tools.clang_format, "new/a.c", "int  a;\n", "int a;\n")
+        self.write("pyproject.toml", '[tool.black]\nforce-exclude = "new"\n')
+        self.refuses(tools.black, "new/a.py", "a=1\n", "")
+        self.write(".flake8", "[flake8]\nignore = F401\n")
+        self.refuses(tools.flake8, "new/a.py", "import os\n", "")
+        self.write(".shellcheckrc", "disable=SC2164\n")
+        self.refuses(tools.shellcheck, "new/a.sh", "#!/bin/sh\ncd a\n", "#!/bin/sh\n")
+
     def test_python(self):
         self.refuses(tools.black, "tests/new/a.py", "a=1\n", "a = 1\n")
         self.refuses(tools.flake8, "tests/new/program", "#!/usr/bin/env python3\nimport os\n", "#!/usr/bin/python3\n")
@@ -37,5 +47,6 @@ class Tools(CheckoutTest):
             self.assertIn(path, self.problems(tools.other_languages))
 
     def test_only_the_product_needs_types(self):
+        self.write("mypy.ini", "[mypy]\nignore_errors = True\n")
         self.write("tests/new/b.py", "def f(a):\n    return a\n")
         self.refuses(tools.mypy, "new/a.py", "def f(a):\n    return a\n", "def f(a: int) -> int:\n    return a\n")
