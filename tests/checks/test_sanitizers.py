@@ -28,3 +28,7 @@ class Reports(unittest.TestCase):
                 done = subprocess.run([ROOT / "tests/sanitizer_reports.sh", reports], capture_output=True, text=True)
                 self.assertEqual(done.returncode, 1 if said else 0)
                 self.assertIn(said, done.stdout)
+
+    def test_reports_that_cannot_be_read(self):
+        done = subprocess.run([ROOT / "tests/sanitizer_reports.sh", ROOT / "no such folder"], capture_output=True)
+        self.assertEqual(done.returncode, 2)
