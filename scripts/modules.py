@@ -296,7 +296,7 @@ def files(*patterns: str) -> list[str]:
     return [name for name in names if (ROOT / name).is_file()]
 
 
-def main() -> int:
+def problems() -> list[str]:
     listed = files(*SOURCES)
     product = [f for f in listed if f.split("/")[0] in {name.split("/")[0] for name in MODULES}]
     strangers = sorted({str(PurePosixPath(f).parent) for f in product} - set(MODULES))
@@ -309,6 +309,11 @@ def main() -> int:
         found += foreign_names(source)
     for build_file in (f for f in files("*meson.build") if f.split("/")[0] not in NOT_PRODUCT):
         found += paths_outside(build_file)
+    return found
+
+
+def main() -> int:
+    found = problems()
     print("\n".join(found), end="\n" if found else "")
     return 1 if found else 0
 
