@@ -193,8 +193,7 @@ MODULES: dict[str, tuple[str, str]] = {
 @functools.cache
 def headers_included(source: str) -> list[str]:
     text = (ROOT / source).read_text(encoding="utf-8")
-    # Of the project's headers, only the public ones can stand in angle brackets.
-    return re.findall(r'^\s*#\s*include\s*(?:"|<(?=conclave))([^">]+)[">]', text, re.M)
+    return re.findall(r'^\s*#\s*include\s*["<]([^">]+)[">]', text, re.M)
 
 
 @functools.cache

@@ -52,7 +52,7 @@ class Modules(CheckoutTest):
         self.says("new is not among the top-level folders", "new/a.c", "")
 
     def test_a_module_that_may_not_be_used(self):
-        for name in '"port.h"', '"port/port.h"', '"../../port/port.h"':
+        for name in '"port.h"', '"port/port.h"', '"../../port/port.h"', "<port.h>":
             self.says("dataplane/node/serve may not use dataplane/port", SERVE, f"#include {name}")
 
     def test_an_internal_header(self):
