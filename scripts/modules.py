@@ -297,7 +297,7 @@ def files(*patterns: str) -> list[str]:
 
 def problems() -> list[str]:
     listed = files(*SOURCES)
-    product = [f for f in listed if f.split("/")[0] in {name.split("/")[0] for name in MODULES}]
+    product = [f for f in listed if f.split("/")[0] not in (*NOT_PRODUCT, "bench")]
     strangers = sorted({str(PurePosixPath(f).parent) for f in product} - set(MODULES))
     found = [f"{folder} is not in scripts/modules.py" for folder in strangers]
     found += wrong_order() + sorted({text for source in listed for text in upward_includes(source)})

@@ -50,6 +50,7 @@ class Modules(CheckoutTest):
     def test_new_folders(self):
         self.says("storage/new is not in", "storage/new/a.c", "")
         self.says("new is not among the top-level folders", "new/a.c", "")
+        self.says("security is not in", "security/a.c", "")
 
     def test_a_module_that_may_not_be_used(self):
         for name in '"port.h"', '"port/port.h"', '"../../port/port.h"', "<port.h>":
