@@ -33,7 +33,7 @@ HISTORY = (
     r"(?:earlier|older|old|former) releases|(?:first|older|old) release|this release or",
     r"releases? (?:before|without|up to)|(?:before|since|until) release",
     r"(?<!sync )(?:levels?|formats?) \d+|(?:below|before|from) feature level",
-    r"formerly|used to be",
+    r"formerly|used to be|(?:release|conclave) 0\.\d+(?:\.\d+)?",
 )
 LINK = re.compile(r"\]\(([^)\s]+)\)")
 # A table's row, a tag of HTML, or a single link or word with its punctuation.
@@ -120,6 +120,8 @@ class Manual:
     def history(self):
         """Finds the number of any release, level or format, and the usual phrases. Only a reader finds past runs."""
         releases = re.findall(r"^\| (\d+\.\d+\.\d+) \|", self.pages.get(VERSIONS, ""), re.M)
+        if not releases:
+            yield VERSIONS, 1, "no row of a table begins with the number of a release, so none can be searched for"
         phrases = "|".join([*HISTORY, *map(re.escape, releases)]).replace(" ", r"\s")
         for page, text in self.pages.items():
             if page not in MAY_HAVE_HISTORY:

@@ -33,8 +33,9 @@ class Pages(unittest.TestCase):
         self.assertIn("1,201 words", with_guide("word\n" * 1197))
 
     def test_words_of_all_pages(self):
-        more = {f"docs/new/{number}.md": "word\n" * 1000 for number in range(35)}
-        self.assertIn("words outside reference and internals", problems(more))
+        room = 35_000 - sum(len(GOOD[page].split()) for page in ("docs/README.md", "docs/versions.md", GUIDE))
+        self.assertNotIn("words outside", problems({"docs/new/a.md": "word\n" * room}))
+        self.assertIn("35,001 words outside", problems({"docs/new/a.md": "word\n" * (room + 1)}))
 
     def test_long_lines(self):
         for line in LONG, f"- {LONG}", f"see [it](../versions.md) {LONG}", f"```\n```\n{LONG}":
@@ -57,6 +58,9 @@ class Pages(unittest.TestCase):
     def test_history(self):
         for text in "Releases before that", "Nodes of 0.3.0.", "[feature level](../versions.md) 13", "older\nreleases":
             self.assertIn("belongs on the pages about upgrading", with_guide(text), text)
+        for text in "Release 0.9.0 adds it.", "as in Conclave 0.3":
+            self.assertIn("belongs on the pages about upgrading", with_guide(text), text)
+        self.assertIn("number of a release", problems({"docs/versions.md": "| v0.3.0 |\n"}))
         for text in "jetcd 0.8.7 at 10.0.3.0", "its earlier release of the lock", "```\nlevel 13\n```", "sync level 1":
             self.assertEqual(with_guide(text), "", text)
 
