@@ -32,3 +32,9 @@ class Scripts(CheckoutTest):
 
     def test_without_git(self):
         self.assertRegex(self.run_line("GIT_DIR=gone scripts/check"), "^1: the checks need a checkout")
+
+    def test_the_status_of_the_rules_on_pages(self):
+        shutil.copytree(ROOT / "tests/manual", self.root / "tests/manual")
+        self.write("new.md", "word " * 21)
+        for line in "scripts/check --only manual", "tests/manual/pages.py .":
+            self.assertRegex(self.run_line(line), "(?s)^1: .*new.md:1: 105 columns")

@@ -149,10 +149,10 @@ def main(chosen):
         print(__doc__.strip())
         return 0 if chosen[0] in ("-h", "--help") else 2
     manual = read_manual(Path(__file__).resolve().parents[2])
-    starts = tuple(posixpath.normpath(path) for path in chosen)
+    starts = tuple(posixpath.normpath(path) for path in chosen or ["."])
     if strangers := set(starts) - manual.paths:
         sys.exit(f"there is no {min(strangers)}: name files and folders from the root of the checkout")
-    problems = [problem for problem in manual.problems() if problem[0].startswith(starts or "")]
+    problems = [each for each in manual.problems() if any(map(Path(each[0]).is_relative_to, starts))]
     for problem in problems:
         print("%s:%d: %s" % problem)
     return 1 if problems else 0
