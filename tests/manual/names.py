@@ -105,14 +105,30 @@ def wrong_functions(text: str) -> Iterator[str]:
             yield f"there is no function {name}()"
 
 
+CHECKS = wrong_counters, wrong_metrics, wrong_settings, wrong_commands, wrong_functions
+PLANTED = (
+    "`node.planted`",
+    "`conclave_planted`",
+    "`[node] planted`",
+    "`conclave planted`",
+    "`conclave lease planted`",
+    "`conclave get --planted`",
+    "conclave_planted()",
+    "`base/planted.c`",
+)
+
+
 def problems(page: Path) -> Iterator[str]:
     text = page.read_text()
     if page.name == "commands.md":  # the programs have written its blocks
         text = re.sub(r"```.*?```", "", text, flags=re.S)
-    for check in wrong_counters, wrong_metrics, wrong_settings, wrong_commands, wrong_functions:
+    for check in CHECKS:
         yield from check(text)
     if page.parent.name == "internals" or page.name == "CONTRIBUTING.md":
         yield from wrong_paths(text)
 
 
+for fault in PLANTED:
+    if not any(any(check(fault)) for check in (*CHECKS, wrong_paths)):
+        sys.exit(f"no check notices {fault}: has the form of the reference or of the help changed?")
 sys.exit("\n".join(f"{page.relative_to(ROOT)}: {problem}" for page in PAGES for problem in problems(page)) or 0)
