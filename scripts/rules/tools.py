@@ -18,11 +18,20 @@ BATCH_FILES = 100
 # The file that a line of C includes, or that a line of shell sources.
 INCLUDED = re.compile(r"^\s*(?:#\s*include|\.|source)\s.*?([\w.-]+\.(?:h|def|sh|bash))\b", re.M)
 # clang-tidy would take several minutes. Its important warnings are errors in gcc and clang already (meson.build).
-CPPCHECK = """cppcheck --quiet --error-exitcode=1 --std=c11 --force --max-configs=2 --inline-suppr
+# Never suppress unknownMacro, internalAstError or the like: they say that cppcheck has given up on a whole file.
+# Add the folder of the macro's header instead, or a definition. cppcheck can't parse __typeof__ in a `for`.
+# In security/, it takes the results of functions in the table `openssl` for integers.
+CPPCHECK = """cppcheck --quiet --error-exitcode=1 --std=c11 --max-configs=2 --inline-suppr
     --enable=warning,performance,portability --suppress=missingInclude --suppress=normalCheckLevelMaxBranches
-    --suppress=internalAstError --suppress=unknownMacro --suppress=preprocessorErrorDirective
     -Ibase -Iinclude -Iconsensus -Istorage -Isecurity -Idataplane -Igateway -Iprotocol/wire -Idataplane/node
-    -Idataplane/port""".split()
+    -Idataplane/port -Iclient/engine -D__typeof__(x)=any_t -DTAILQ_FOREACH(v,h,f)=for(v=first(h);v;v=next(v))
+    -Djson_array_foreach(a,i,v)=for(i=0;(v=json_array_get(a,i));i++)
+    --suppress=CastIntegerToAddressAtReturn:security/*""".split()
+# The exception: it still gives up on the files that see G_GNUC_PRINTF here.
+CPPCHECK += [
+    f"--suppress=unknownMacro:*{name}"
+    for name in ("gateway/redis/resp/reply.h", "gateway/serve/state.h", "gateway/serve/message_from_json.c")
+]
 
 
 @functools.cache

@@ -21,6 +21,11 @@ class Tools(CheckoutTest):
         self.write("new/deeper.h", "#define SIZE 3\n")
         self.assertIn("arrayIndexOutOfBounds", self.problems(tools.cppcheck))
 
+    def test_a_file_that_cannot_be_analysed(self):
+        loop = "void f(int *list) {\n    EACH(one, list) one->a = 0;\n}\n"
+        macro = "#define EACH(one, list) for (__typeof__(&list[0]) one = list; one; one++)\n"
+        self.refuses(tools.cppcheck, "new/a.c", loop, macro + loop)
+
     def test_stray_settings_exempt_nothing(self):
         self.write("new/.clang-format", "DisableFormat: true\n")
         self.refuses(tools.clang_format, "new/a.c", "int  a;\n", "int a;\n")
