@@ -25,13 +25,8 @@ CPPCHECK = """cppcheck --quiet --error-exitcode=1 --std=c11 --max-configs=2 --in
     --enable=warning,performance,portability --suppress=missingInclude --suppress=normalCheckLevelMaxBranches
     -Ibase -Iinclude -Iconsensus -Istorage -Isecurity -Idataplane -Igateway -Iprotocol/wire -Idataplane/node
     -Idataplane/port -Iclient/engine -D__typeof__(x)=any_t -DTAILQ_FOREACH(v,h,f)=for(v=first(h);v;v=next(v))
-    -Djson_array_foreach(a,i,v)=for(i=0;(v=json_array_get(a,i));i++)
+    -Djson_array_foreach(a,i,v)=for(i=0;(v=json_array_get(a,i));i++) -DG_GNUC_PRINTF(a,b)=
     --suppress=CastIntegerToAddressAtReturn:security/*""".split()
-# The exception: it still gives up on the files that see G_GNUC_PRINTF here.
-CPPCHECK += [
-    f"--suppress=unknownMacro:*{name}"
-    for name in ("gateway/redis/resp/reply.h", "gateway/serve/state.h", "gateway/serve/message_from_json.c")
-]
 
 
 @functools.cache
