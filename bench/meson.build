@@ -74,8 +74,8 @@ endif
 # Google Benchmark needs C++. Only harness.cc is written in it.
 add_languages('cpp', native: false)
 bench_worlds = files('micro/bench_wire.c', 'micro/bench_raft.c', 'micro/burst.c', 'micro/bench_lock.c', 'micro/bench_key.c',
-  'micro/bench_commit.c', 'micro/bench_wal.c', 'micro/bench_client.c', 'micro/bench_node.c')
-micro = executable('micro', 'micro/harness.cc', 'micro/bench_ring.c', bench_worlds,
+  'micro/bench_commit.c', 'micro/bench_wal.c', 'micro/bench_client.c', 'micro/bench_node.c', 'micro/bench_ring.c')
+micro = executable('micro', 'micro/harness.cc', bench_worlds,
   cpp_args: ['-Wshadow', '-fno-exceptions'],
   dependencies: [fakes_dep, node_dep, engine_dep, threads, dependency('benchmark')])
 
@@ -88,7 +88,7 @@ if get_option('b_sanitize') == 'none' and not get_option('b_coverage')
       c_args: ['-fno-builtin', '-fno-tree-loop-distribute-patterns'])
     instructions = executable('instructions', 'micro/instructions.c', bench_worlds,
       c_args: '-DBUILD="@0@ @1@, @2@"'.format(cc.get_id(), cc.version(), get_option('buildtype')),
-      dependencies: [fakes_dep, node_dep, engine_dep], link_with: memory_lib)
+      dependencies: [fakes_dep, node_dep, engine_dep, threads], link_with: memory_lib)
     test('instructions', find_program('instructions.py'), args: instructions,
       suite: 'instructions', timeout: 120)
   else

@@ -2,9 +2,6 @@
 // to the callback. This file plays the cluster: it answers all requests of a datagram with one
 // datagram.
 #include <assert.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "base.h"
 #include "engine.h"
@@ -87,15 +84,8 @@ static void *setup(uint64_t batch) {
                                      .leases = 64,
                                      .locks = 256,
                                      .watches = 64};
-    struct client *c = calloc(1, sizeof *c);
-    void *memory = aligned_alloc(CACHE_LINE_BYTES, engine_bytes(&options));
-    if (c == NULL || memory == NULL) {
-        fprintf(stderr, "client: not enough memory\n");
-        free(c);
-        free(memory);
-        return NULL;
-    }
-    memset(memory, 0, engine_bytes(&options));
+    struct client *c = BENCH_NEW(struct client);
+    void *memory = bench_allocate(CACHE_LINE_BYTES, engine_bytes(&options));
     c->now_ns = 1;
     c->batch = (uint32_t)batch;
     c->engine = engine_create(memory, &options, c->now_ns);
@@ -109,12 +99,7 @@ static void teardown(void *context) {
     free(c);
 }
 
-void bench_client(void) {
-    static const struct bench put = {.name = "client/put",
-                                     .setup = setup,
-                                     .run = run_puts,
-                                     .teardown = teardown,
-                                     .argument_count = 2,
-                                     .arguments = {1, 16}};
-    bench_register(&put);
-}
+const struct bench bench_client[] = {
+    {"client/put", setup, run_puts, teardown, 0, {1, 16}},
+    {0},
+};

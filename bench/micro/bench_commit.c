@@ -1,8 +1,6 @@
 // Micro benchmark of commits in the state machine: a single put as a gateway sends it, 128 puts in one commit,
 // and the whole life of the largest value.
 #include <assert.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "burst.h"
 #include "commit.h"
@@ -13,11 +11,6 @@
 #define STEP_BYTES     ((uint32_t)sizeof(struct wire_step) + NAME_BYTES + VALUE_BYTES)
 #define STEPS_PER_PART (WIRE_VALUE_MAX / STEP_BYTES)
 #define LONG_STEPS     128u
-
-struct world {
-    struct burst *burst;
-    uint64_t count; // of keys
-};
 
 static struct wire_step *add_put(struct wire_request *request, uint64_t number,
                                  uint16_t value_length) {
@@ -35,55 +28,42 @@ static struct wire_step *add_put(struct wire_request *request, uint64_t number,
     return step;
 }
 
-static void teardown(void *context) {
-    struct world *w = context;
-    burst_close(w->burst);
-    free(w);
-}
-
 static void *setup(uint64_t keys) {
-    struct world *w = calloc(1, sizeof *w);
-    if (w == NULL) return NULL;
-    w->burst = burst_open(0, keys + WIRE_LARGE_MAX / 50); // with the pieces of one large value
-    w->count = keys;
-    if (w->burst == NULL) {
-        free(w);
-        return NULL;
-    }
+    struct burst *b = burst_open(0, keys + WIRE_LARGE_MAX / 50); // with room for one large value
+    b->count = keys;
     for (uint64_t i = 0; i < keys; i++) {
-        (void)add_put(burst_command(w->burst, 0, WIRE_OP_COMMIT), i * 0x9e3779b1u % keys,
-                      VALUE_BYTES);
-        burst_apply(w->burst, 1);
+        (void)add_put(burst_command(b, 0, WIRE_OP_COMMIT), i * 0x9e3779b1u % keys, VALUE_BYTES);
+        burst_apply(b, 1);
     }
-    return w;
+    return b;
 }
 
 static void commit_one(void *context, uint64_t iterations) {
-    struct world *w = context;
+    struct burst *b = context;
     while (iterations-- > 0) {
         for (uint32_t i = 0; i < BURST; i++)
-            (void)add_put(burst_command(w->burst, i, WIRE_OP_COMMIT),
-                          burst_draw(w->burst, w->count), VALUE_BYTES);
-        burst_apply(w->burst, BURST);
+            (void)add_put(burst_command(b, i, WIRE_OP_COMMIT), burst_draw(b, b->count),
+                          VALUE_BYTES);
+        burst_apply(b, BURST);
     }
 }
 
 static void commit_long(void *context, uint64_t iterations) {
-    struct world *w = context;
+    struct burst *b = context;
     const uint32_t parts = LONG_STEPS / STEPS_PER_PART; // the commit itself has the rest
     while (iterations-- > 0) {
-        uint64_t first = burst_draw(w->burst, w->count);
+        uint64_t first = burst_draw(b, b->count);
         for (uint32_t part = 0, i = 0; part <= parts; part++) {
             struct wire_request *request =
-                burst_command(w->burst, part, part < parts ? WIRE_OP_UPLOAD : WIRE_OP_COMMIT);
+                burst_command(b, part, part < parts ? WIRE_OP_UPLOAD : WIRE_OP_COMMIT);
             request->upload = 1;
             if (part < parts)
                 request->mode = WIRE_UPLOAD_STEPS, request->count = (uint16_t)part,
                 request->total = parts;
             for (; i < LONG_STEPS && i < (part + 1) * STEPS_PER_PART; i++)
-                (void)add_put(request, (first + i * 7919) % w->count, VALUE_BYTES);
+                (void)add_put(request, (first + i * 7919) % b->count, VALUE_BYTES);
         }
-        burst_apply(w->burst, parts + 1);
+        burst_apply(b, parts + 1);
     }
 }
 
@@ -116,7 +96,7 @@ static void free_uploads(struct burst *b) {
 }
 
 static void large_value(void *context, uint64_t iterations) {
-    struct burst *b = ((struct world *)context)->burst;
+    struct burst *b = context;
     const struct wire_large large = {1, WIRE_LARGE_MAX};
     while (iterations-- > 0) {
         upload_largest(b);
@@ -130,29 +110,9 @@ static void large_value(void *context, uint64_t iterations) {
     }
 }
 
-void bench_commit(void) {
-    static const struct bench benches[] = {
-        {.name = "machine/commit",
-         .setup = setup,
-         .run = commit_one,
-         .teardown = teardown,
-         .items = BURST,
-         .argument_count = 2,
-         .arguments = {1000, 1000000}},
-        {.name = "machine/commit_128",
-         .setup = setup,
-         .run = commit_long,
-         .teardown = teardown,
-         .items = 1,
-         .argument_count = 2,
-         .arguments = {1000, 1000000}},
-        {.name = "machine/large_value",
-         .setup = setup,
-         .run = large_value,
-         .teardown = teardown,
-         .items = 1,
-         .argument_count = 1,
-         .arguments = {1000}},
-    };
-    for (uint32_t i = 0; i < sizeof benches / sizeof benches[0]; i++) bench_register(&benches[i]);
-}
+const struct bench bench_commit[] = {
+    {"machine/commit", setup, commit_one, burst_close, BURST, {1000, 1000000}},
+    {"machine/commit_128", setup, commit_long, burst_close, 1, {1000, 1000000}},
+    {"machine/large_value", setup, large_value, burst_close, 1, {1000}},
+    {0},
+};

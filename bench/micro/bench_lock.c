@@ -2,9 +2,8 @@
 // table is full of held locks, and names come in random order. So with a million names, the data of
 // a command is rarely in a cache, as in a large cluster.
 #include <assert.h>
-#include <stdlib.h>
-#include <string.h>
 
+#include "base.h"
 #include "burst.h"
 #include "harness.h"
 
@@ -28,16 +27,12 @@ static void teardown(void *context) {
 }
 
 static struct world *create(uint64_t count) {
-    struct world *w = calloc(1, sizeof *w);
-    if (w == NULL) return NULL;
+    struct world *w = BENCH_NEW(struct world);
     w->burst = burst_open(count, 0);
-    w->tokens = calloc(count, sizeof *w->tokens);
+    w->tokens = bench_allocate(CACHE_LINE_BYTES, count * sizeof *w->tokens);
     w->count = count;
     for (uint32_t i = 0; i < BURST; i++) w->next[i] = i;
-    if (w->burst != NULL && w->tokens != NULL) return w;
-    free(w->tokens);
-    free(w);
-    return NULL;
+    return w;
 }
 
 static void grant(struct world *w, uint32_t place) {
@@ -69,7 +64,6 @@ static void draw(struct world *w, uint64_t numbers[BURST]) {
 
 static void *locks_setup(uint64_t names) {
     struct world *w = create(names);
-    if (w == NULL) return NULL;
     assert(names <= (uint64_t)LEASES_MAX * LOCKS_PER_LEASE);
     for (uint64_t i = 0; i * LOCKS_PER_LEASE < names; i++) {
         grant(w, 0);
@@ -89,7 +83,6 @@ static void *locks_setup(uint64_t names) {
 
 static void *leases_setup(uint64_t leases) {
     struct world *w = create(leases);
-    if (w == NULL) return NULL;
     for (uint64_t i = 0; i < leases; i++) {
         grant(w, 0);
         burst_apply(w->burst, 1);
@@ -138,13 +131,11 @@ static void grant_revoke(void *context, uint64_t iterations) {
 // The floor: accesses to as much memory as this number of held locks takes. Each access reads where
 // the next one goes.
 #define LOCK_BYTES 192u
-#define LINE_BYTES 64u
 
 static void *accesses_setup(uint64_t names) {
-    uint64_t lines = names * LOCK_BYTES / LINE_BYTES, random = 1;
-    uint64_t *memory = burst_memory(lines * LINE_BYTES);
-    if (memory == NULL) return NULL;
-    const uint64_t step = LINE_BYTES / sizeof *memory;
+    uint64_t lines = names * LOCK_BYTES / CACHE_LINE_BYTES, random = 1;
+    uint64_t *memory = burst_memory(lines * CACHE_LINE_BYTES);
+    const uint64_t step = CACHE_LINE_BYTES / sizeof *memory;
     for (uint64_t i = 0; i < lines; i++) memory[i * step] = i * step;
     for (uint64_t i = lines - 1; i > 0; i--) { // a single cycle through all of them (Sattolo 1986)
         random = random * 6364136223846793005ull + 1442695040888963407ull;
@@ -163,35 +154,10 @@ static void accesses(void *memory, uint64_t iterations) {
     bench_keep(&words[at]);
 }
 
-void bench_lock(void) {
-    static const struct bench benches[] = {
-        {.name = "machine/acquire_release",
-         .setup = locks_setup,
-         .run = release_acquire,
-         .teardown = teardown,
-         .items = 2 * BURST,
-         .argument_count = 3,
-         .arguments = {1000, 100000, 1000000}},
-        {.name = "machine/keepalive",
-         .setup = leases_setup,
-         .run = keepalive,
-         .teardown = teardown,
-         .items = BURST,
-         .argument_count = 3,
-         .arguments = {1000, 100000, 1000000}},
-        {.name = "machine/grant_revoke",
-         .setup = leases_setup,
-         .run = grant_revoke,
-         .teardown = teardown,
-         .items = 2 * BURST,
-         .argument_count = 3,
-         .arguments = {1000, 100000, 1000000}},
-        {.name = "machine/floor_access",
-         .setup = accesses_setup,
-         .run = accesses,
-         .items = 1,
-         .argument_count = 3,
-         .arguments = {1000, 100000, 1000000}},
-    };
-    for (uint32_t i = 0; i < sizeof benches / sizeof benches[0]; i++) bench_register(&benches[i]);
-}
+const struct bench bench_lock[] = {
+    {"machine/acquire_release", locks_setup, release_acquire, teardown, 2 * BURST, {BURST_SIZES}},
+    {"machine/keepalive", leases_setup, keepalive, teardown, BURST, {BURST_SIZES}},
+    {"machine/grant_revoke", leases_setup, grant_revoke, teardown, 2 * BURST, {BURST_SIZES}},
+    {"machine/floor_access", accesses_setup, accesses, free, 1, {BURST_SIZES}},
+    {0},
+};

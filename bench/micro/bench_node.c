@@ -3,21 +3,19 @@
 // kernel, the network and waiting do not count. Runs a second time with `conclave trace` active.
 #include <assert.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
+#include "base.h"
 #include "cables.h"
 #include "disk_memory.h"
 #include "harness.h"
 #include "node.h"
 #include "wire.h"
 
-#define MS       1000000ull
 #define ROUND_NS 5000u // a put takes about 10 rounds, as long as over the kernel's loopback
 #define CLUSTER  0xc0c1u
 #define NODES    3u // the cables also have an end for the client
 #define NAME     "orders/7"
-#define ASK_NS   (100 * MS) // interval between requests for traces
+#define ASK_NS   (100 * MS_NS) // interval between requests for traces
 
 struct cluster {
     struct cables cables;
@@ -37,8 +35,8 @@ static bool open_node(struct cluster *c, uint32_t i) {
         .cluster = CLUSTER,
         .id = (uint16_t)(i + 1),
         .node_count = NODES,
-        .election_ns = 150 * MS,
-        .heartbeat_ns = 30 * MS,
+        .election_ns = 150 * MS_NS,
+        .heartbeat_ns = 30 * MS_NS,
         .log_entries = 4096,
         .log_bytes = 1u << 20,
         .window_entries = 1024,
@@ -165,11 +163,10 @@ static bool elect(struct cluster *c) {
 }
 
 static void *create(uint64_t batch, bool traced) {
-    struct cluster *c = calloc(1, sizeof *c);
-    if (c == NULL) return NULL;
+    struct cluster *c = BENCH_NEW(struct cluster);
     bool good = true;
     cables_create(&c->cables);
-    c->now_ns = MS;
+    c->now_ns = MS_NS;
     c->batch = (uint32_t)batch;
     for (uint32_t i = 0; i < NODES && good; i++) good = open_node(c, i);
     if (!good || !elect(c)) {
@@ -184,7 +181,7 @@ static void *create(uint64_t batch, bool traced) {
     }
     c->traced = traced;
     c->asked_ns = c->now_ns - ASK_NS;
-    run_puts(c, 20 * MS / ROUND_NS / 4); // nodes start tracing after 10 ms
+    run_puts(c, 20 * MS_NS / ROUND_NS / 4); // nodes start tracing after 10 ms
     return c;
 }
 
@@ -195,20 +192,8 @@ static void *setup_traced(uint64_t batch) {
     return create(batch, true);
 }
 
-void bench_node(void) {
-    static const struct bench benches[] = {
-        {.name = "node/put",
-         .setup = setup,
-         .run = run_puts,
-         .teardown = teardown,
-         .argument_count = 2,
-         .arguments = {1, 32}},
-        {.name = "node/put_traced",
-         .setup = setup_traced,
-         .run = run_puts,
-         .teardown = teardown,
-         .argument_count = 2,
-         .arguments = {1, 32}},
-    };
-    for (uint32_t i = 0; i < sizeof benches / sizeof benches[0]; i++) bench_register(&benches[i]);
-}
+const struct bench bench_node[] = {
+    {"node/put", setup, run_puts, teardown, 0, {1, 32}},
+    {"node/put_traced", setup_traced, run_puts, teardown, 0, {1, 32}},
+    {0},
+};

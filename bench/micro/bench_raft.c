@@ -4,14 +4,11 @@
 // followers, which always agree.
 #include <assert.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "base.h"
 #include "harness.h"
 #include "raft/raft.h"
 
-#define MS            1000000ull
 #define COMMAND_BYTES 64u
 #define LOG_ENTRIES   65536u
 
@@ -82,8 +79,8 @@ static void *setup(uint64_t batch) {
     struct raft_options options = {.id = 1,
                                    .node_count = 3,
                                    .nodes = {1, 2, 3},
-                                   .election_ns = 150 * MS,
-                                   .heartbeat_ns = 30 * MS,
+                                   .election_ns = 150 * MS_NS,
+                                   .heartbeat_ns = 30 * MS_NS,
                                    .log_entries = LOG_ENTRIES,
                                    .log_bytes = 16u << 20,
                                    .window_entries = 4096,
@@ -91,16 +88,13 @@ static void *setup(uint64_t batch) {
                                    .noop = &noop,
                                    .noop_length = sizeof noop};
     size_t bytes = ROUND_UP(sizeof(struct leader), CACHE_LINE_BYTES);
-    struct leader *l =
-        aligned_alloc(CACHE_LINE_BYTES, ROUND_UP(bytes + raft_bytes(&options), CACHE_LINE_BYTES));
-    if (l == NULL) return NULL;
-    memset(l, 0, bytes);
+    struct leader *l = bench_allocate(CACHE_LINE_BYTES, bytes + raft_bytes(&options));
     l->batch = (uint32_t)batch;
     l->now_ns = 1;
     l->raft = raft_create((uint8_t *)l + bytes, &options);
     assert(l->raft != NULL);
     raft_start(l->raft, l->now_ns);
-    l->now_ns += 400 * MS; // without a leader, this node starts an election
+    l->now_ns += 400 * MS_NS; // without a leader, this node starts an election
     for (uint32_t i = 0; i < 100 && !raft_leader_ready(l->raft); i++) {
         step(l);
         answer(l);
@@ -131,11 +125,7 @@ static void run_commits(void *context, uint64_t iterations) {
     }
 }
 
-void bench_raft(void) {
-    static const struct bench leader = {.name = "raft/leader_commit",
-                                        .setup = setup,
-                                        .run = run_commits,
-                                        .argument_count = 2,
-                                        .arguments = {1, 32}};
-    bench_register(&leader);
-}
+const struct bench bench_raft[] = {
+    {"raft/leader_commit", setup, run_commits, free, 0, {1, 32}},
+    {0},
+};

@@ -5,8 +5,6 @@
 #include <sched.h>
 #include <stdatomic.h>
 #include <stdbool.h>
-#include <stdio.h>
-#include <stdlib.h>
 
 #include "harness.h"
 #include "rings/rings.h"
@@ -23,14 +21,12 @@ struct hop {
 };
 
 static void *hop_setup(uint64_t burst) {
-    struct hop *hop = calloc(1, sizeof *hop);
-    if (hop == NULL) return NULL;
+    struct hop *hop = BENCH_NEW(struct hop);
     hop->burst = (uint32_t)burst;
     hop->ring = ring_create("bench", CAPACITY);
     for (uint32_t i = 0; i < PACKET_BURST; i++) hop->objects[i] = &hop->objects[i];
-    if (hop->ring != NULL) return hop;
-    free(hop);
-    return NULL;
+    if (hop->ring == NULL) errx(1, "ring: not enough memory");
+    return hop;
 }
 
 static void hop_teardown(void *context) {
@@ -69,11 +65,9 @@ static void *consume(void *context) {
 
 static void *pair_setup(uint64_t burst) {
     struct hop *hop = hop_setup(burst);
-    if (hop == NULL) return NULL;
-    if (pthread_create(&hop->consumer, NULL, consume, hop) == 0) return hop;
-    fprintf(stderr, "ring: cannot start a thread\n");
-    hop_teardown(hop);
-    return NULL;
+    if (pthread_create(&hop->consumer, NULL, consume, hop) != 0)
+        errx(1, "ring: cannot start a thread");
+    return hop;
 }
 
 static void pair_teardown(void *context) {
@@ -94,19 +88,8 @@ static void pair_run(void *context, uint64_t iterations) {
     while (atomic_load_explicit(&hop->taken, memory_order_acquire) != until) sched_yield();
 }
 
-void bench_ring(void) {
-    static const struct bench one = {.name = "ring/hop",
-                                     .setup = hop_setup,
-                                     .run = hop_run,
-                                     .teardown = hop_teardown,
-                                     .argument_count = 2,
-                                     .arguments = {1, PACKET_BURST}};
-    static const struct bench two = {.name = "ring/two_threads",
-                                     .setup = pair_setup,
-                                     .run = pair_run,
-                                     .teardown = pair_teardown,
-                                     .argument_count = 2,
-                                     .arguments = {1, PACKET_BURST}};
-    bench_register(&one);
-    bench_register(&two);
-}
+const struct bench bench_ring[] = {
+    {"ring/hop", hop_setup, hop_run, hop_teardown, 0, {1, PACKET_BURST}},
+    {"ring/two_threads", pair_setup, pair_run, pair_teardown, 0, {1, PACKET_BURST}},
+    {0},
+};

@@ -6,8 +6,6 @@
 #include <errno.h>
 #include <sched.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base.h"
@@ -45,17 +43,11 @@ static void build(struct log *log) {
 }
 
 static void *build_setup(uint64_t entries) {
-    struct log *log = calloc(1, sizeof *log);
-    if (log == NULL) return NULL;
+    struct log *log = BENCH_NEW(struct log);
     log->entries = (uint32_t)entries;
     log->request.type = STORE_APPEND;
-    log->request.data = aligned_alloc(STORE_BLOCK, STORE_BATCH_BYTES);
-    if (log->request.data != NULL) {
-        memset(log->request.data, 0, STORE_BATCH_BYTES);
-        return log;
-    }
-    free(log);
-    return NULL;
+    log->request.data = bench_allocate(STORE_BLOCK, STORE_BATCH_BYTES);
+    return log;
 }
 
 static void build_teardown(void *context) {
@@ -91,9 +83,8 @@ static void wait_for_store(struct log *log, struct store_request *request) {
     assert(submitted && "the ring of segments is emptied in time");
     while (store_poll(log->store, &done, 1) == 0) sched_yield();
     assert(done == request);
-    if (request->status == 0) return;
-    fprintf(stderr, "wal: writing in %s failed: %s\n", log->directory, strerror(-request->status));
-    exit(1);
+    if (request->status != 0)
+        errx(1, "wal: writing in %s failed: %s", log->directory, strerror(-request->status));
 }
 
 static bool open_store(struct log *log) {
@@ -110,19 +101,10 @@ static bool open_store(struct log *log) {
         .cluster = 1, .node = 1, .segment_bytes = 4u << 20, .segment_count = 4};
     struct store_recovered found;
     options.disk = log->disk = disk_uring_open(log->directory, error);
-    size_t bytes = ROUND_UP(store_bytes(&options), 4096u);
-    log->memory = aligned_alloc(4096, bytes);
-    log->snapshot.data = aligned_alloc(4096, STORE_BATCH_BYTES);
-    log->hard.data = aligned_alloc(4096, STORE_BLOCK);
-    if (log->disk == NULL || log->memory == NULL || log->snapshot.data == NULL ||
-        log->hard.data == NULL) {
-        fprintf(stderr, "wal: %s\n", error[0] != 0 ? error : "not enough memory");
-        return false;
-    }
-    memset(log->memory, 0, bytes);
-    memset(log->snapshot.data, 0, STORE_SNAPSHOT_BYTES);
-    memset(log->hard.data, 0, STORE_BLOCK);
-    if (store_open(log->memory, &options, &log->store, &found, error) != 0) {
+    log->memory = bench_allocate(STORE_BLOCK, ROUND_UP(store_bytes(&options), STORE_BLOCK));
+    log->snapshot.data = bench_allocate(STORE_BLOCK, STORE_BATCH_BYTES);
+    log->hard.data = bench_allocate(STORE_BLOCK, STORE_BLOCK);
+    if (log->disk == NULL || store_open(log->memory, &options, &log->store, &found, error) != 0) {
         fprintf(stderr, "wal: %s\n", error);
         return false;
     }
@@ -145,7 +127,6 @@ static void append_teardown(void *context) {
 
 static void *append_setup(uint64_t entries) {
     struct log *log = build_setup(entries);
-    if (log == NULL) return NULL;
     log->snapshot.type = STORE_SNAPSHOT_WRITE;
     log->hard.type = STORE_HARD_STATE;
     if (!open_store(log)) {
@@ -180,20 +161,8 @@ static void append_run(void *context, uint64_t iterations) {
     }
 }
 
-void bench_wal(void) {
-    static const struct bench build_batch = {.name = "wal/batch_build",
-                                             .setup = build_setup,
-                                             .run = build_run,
-                                             .teardown = build_teardown,
-                                             .argument_count = 3,
-                                             .arguments = {1, 32, 256}};
-    static const struct bench durable = {.name = "wal/append_durable_4k",
-                                         .setup = append_setup,
-                                         .run = append_run,
-                                         .teardown = append_teardown,
-                                         .items = 1,
-                                         .argument_count = 1,
-                                         .arguments = {16}};
-    bench_register(&build_batch);
-    bench_register(&durable);
-}
+const struct bench bench_wal[] = {
+    {"wal/batch_build", build_setup, build_run, build_teardown, 0, {1, 32, 256}},
+    {"wal/append_durable_4k", append_setup, append_run, append_teardown, 1, {16}},
+    {0},
+};

@@ -1,8 +1,6 @@
 // Micro benchmark of the wire format: building and checking a frame. The entries are acquires with
 // names of eight bytes, of which 15 fill a frame (see WIRE_APPEND_ENTRY_BYTES).
 #include <assert.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "base.h"
 #include "harness.h"
@@ -67,9 +65,7 @@ static uint32_t encode_request(struct codec *c, uint64_t sequence) {
 }
 
 static void *setup(uint64_t entries) {
-    struct codec *c = aligned_alloc(CACHE_LINE_BYTES, ROUND_UP(sizeof *c, CACHE_LINE_BYTES));
-    if (c == NULL) return NULL;
-    memset(c, 0, sizeof *c);
+    struct codec *c = BENCH_NEW(struct codec);
     c->entries = (uint32_t)entries;
     fill_command(c);
     c->length = entries > 0 ? encode_append(c, 100) : encode_request(c, 1);
@@ -120,22 +116,10 @@ static void request_decode(void *context, uint64_t iterations) {
     }
 }
 
-void bench_wire(void) {
-    static const struct bench benches[] = {
-        {.name = "wire/append_encode",
-         .setup = setup,
-         .run = append_encode,
-         .items = 1,
-         .argument_count = 3,
-         .arguments = {1, 8, 15}},
-        {.name = "wire/append_decode",
-         .setup = setup,
-         .run = append_decode,
-         .items = 1,
-         .argument_count = 3,
-         .arguments = {1, 8, 15}},
-        {.name = "wire/request_encode", .setup = setup, .run = request_encode, .items = 1},
-        {.name = "wire/request_decode", .setup = setup, .run = request_decode, .items = 1},
-    };
-    for (uint32_t i = 0; i < sizeof benches / sizeof benches[0]; i++) bench_register(&benches[i]);
-}
+const struct bench bench_wire[] = {
+    {"wire/append_encode", setup, append_encode, free, 1, {1, 8, 15}},
+    {"wire/append_decode", setup, append_decode, free, 1, {1, 8, 15}},
+    {"wire/request_encode", setup, request_encode, free, 1, {0}},
+    {"wire/request_decode", setup, request_decode, free, 1, {0}},
+    {0},
+};

@@ -2,13 +2,10 @@
 #include "burst.h"
 
 #include <assert.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include <sys/mman.h>
 
 #include "base.h"
+#include "harness.h"
 #include "raft/raft.h"
 
 #define HISTORY_BYTES   (4u << 20) // the default of a node
@@ -68,10 +65,9 @@ void burst_apply(struct burst *b, uint32_t count) {
 void *burst_memory(size_t bytes) {
     size_t rounded = (bytes + HUGE_PAGE_BYTES - 1) & ~(size_t)(HUGE_PAGE_BYTES - 1);
     void *memory = aligned_alloc(HUGE_PAGE_BYTES, rounded);
-    if (memory == NULL) return NULL;
+    if (memory == NULL) errx(1, "not enough memory");
     madvise(memory, rounded, MADV_HUGEPAGE);
-    memset(memory, 0, rounded);
-    return memory;
+    return memset(memory, 0, rounded);
 }
 
 // Raises the feature level, as a cluster does when all its nodes run this release.
@@ -95,18 +91,10 @@ struct burst *burst_open(uint64_t locks, uint64_t keys) {
                                     .claims = lock_room,
                                     .keys = key_room,
                                     .pieces = key_room};
-    struct burst *b = calloc(1, sizeof *b);
-    void *memory = burst_memory(machine_bytes(&limits)), *history = burst_memory(HISTORY_BYTES);
-    if (b == NULL || memory == NULL || history == NULL) {
-        fprintf(stderr, "no memory for a machine with %u locks and %u keys\n", lock_room, key_room);
-        free(b);
-        free(memory);
-        free(history);
-        return NULL;
-    }
-    b->machine = machine_create(memory, &limits);
-    b->history = history;
-    journal_create(&b->journal, history, HISTORY_BYTES);
+    struct burst *b = BENCH_NEW(struct burst);
+    b->machine = machine_create(burst_memory(machine_bytes(&limits)), &limits);
+    b->history = burst_memory(HISTORY_BYTES);
+    journal_create(&b->journal, b->history, HISTORY_BYTES);
     machine_set_journal(b->machine, &b->journal);
     b->random = 1;
     for (uint32_t i = 0; i < BURST; i++)

@@ -6,7 +6,8 @@
 #include "machine/journal.h"
 #include "machine/machine.h"
 
-#define BURST MACHINE_WARM_MAX
+#define BURST       MACHINE_WARM_MAX
+#define BURST_SIZES 1000, 100000, 1000000 // the numbers of names that most benchmarks have
 
 struct burst {
     struct machine *machine;
@@ -14,6 +15,7 @@ struct burst {
     void *history;
     uint64_t index, time_ns, random;
     uint64_t session, sequence;
+    uint64_t count; // of the names that the benchmark has stored
     uint32_t stamp; // of the commands
     _Alignas(8) uint8_t commands[BURST][WIRE_COMMAND_MAX];
     const struct wire_request *requests[BURST];
@@ -21,13 +23,12 @@ struct burst {
 };
 
 // Creates a machine with an open session and room for this many leases, locks, claims, keys and
-// pieces. Returns NULL after printing an error.
+// pieces. Without enough memory, the program ends.
 struct burst *burst_open(uint64_t locks, uint64_t keys);
 void burst_close(void *burst);
 // From now on, the commands come from an identity whose role allows the names of burst_name().
 void burst_take_role(struct burst *burst);
-// Zeroed memory in huge pages, like the tables of a node; NULL: there is none. Release it with
-// free().
+// Zeroed memory in huge pages, like the tables of a node. Release it with free().
 void *burst_memory(size_t bytes);
 uint64_t burst_draw(struct burst *burst, uint64_t below);
 // The command at this position. It has no name yet; the caller fills in the rest.
@@ -36,7 +37,7 @@ struct wire_request *burst_command(struct burst *burst, uint32_t place, uint16_t
 // bytes.
 void burst_name(struct wire_request *request, uint64_t number);
 void burst_value(struct wire_request *request, uint32_t bytes);
-void burst_apply(struct burst *burst,
-                 uint32_t count); // applies the first `count` commands; all must succeed
+// Applies the first `count` commands. All must succeed.
+void burst_apply(struct burst *burst, uint32_t count);
 
 #endif

@@ -9,8 +9,6 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
-#include <cstdlib>
-#include <cstring>
 #include <string>
 #include <vector>
 
@@ -28,12 +26,7 @@ struct Current {
     void *context = nullptr;
 
     void end() {
-        if (bench != nullptr && context != nullptr) {
-            if (bench->teardown != nullptr)
-                bench->teardown(context);
-            else
-                free(context);
-        }
+        if (context != nullptr) bench->teardown(context);
         bench = nullptr;
         context = nullptr;
     }
@@ -47,10 +40,6 @@ struct Current {
     }
 } current;
 
-uint64_t items_of(const struct bench *bench, uint64_t argument) {
-    return bench->items != 0 ? bench->items : argument;
-}
-
 const char SETUP_FAILED[] = "could not be set up";
 
 void run(benchmark::State &state, const struct bench *bench, uint64_t argument) {
@@ -63,8 +52,15 @@ void run(benchmark::State &state, const struct bench *bench, uint64_t argument) 
     // One call for all iterations: the loop is in the C file.
     while (state.KeepRunningBatch(state.max_iterations))
         bench->run(context, static_cast<uint64_t>(state.max_iterations));
-    state.SetItemsProcessed(static_cast<int64_t>(static_cast<uint64_t>(state.iterations()) *
-                                                 items_of(bench, argument)));
+    uint64_t items = bench->items != 0 ? bench->items : argument;
+    state.SetItemsProcessed(state.iterations() * static_cast<int64_t>(items));
+}
+
+void add(const struct bench *bench, uint64_t argument) {
+    std::string name = bench->name;
+    if (argument != 0) name += "/" + std::to_string(argument);
+    longest_name = std::max(longest_name, name.size());
+    benchmark::RegisterBenchmark(name.c_str(), run, bench, argument)->UseRealTime();
 }
 
 // Three digits, and the first of four units that has room for the value.
@@ -72,11 +68,8 @@ std::string scaled(double value, const std::array<const char *, 4> &units) {
     unsigned unit = 0;
     for (; value >= 1000 && unit + 1 < units.size(); unit++) value /= 1000;
     char text[32];
-    snprintf(text, sizeof text, "%.*f %s",
-             value < 10    ? 2
-             : value < 100 ? 1
-                           : 0,
-             value, units[unit]);
+    int decimals = (value < 10) + (value < 100);
+    snprintf(text, sizeof text, "%.*f %s", decimals, value, units[unit]);
     return text;
 }
 
@@ -132,17 +125,6 @@ bool has_flag(int argc, char **argv, const char *prefix) {
 
 } // namespace
 
-extern "C" void bench_register(const struct bench *bench) {
-    uint32_t count = std::max(bench->argument_count, 1u);
-    for (uint32_t i = 0; i < count; i++) {
-        uint64_t argument = bench->argument_count > 0 ? bench->arguments[i] : 0;
-        std::string name = bench->name;
-        if (bench->argument_count > 0) name += "/" + std::to_string(argument);
-        longest_name = std::max(longest_name, name.size());
-        benchmark::RegisterBenchmark(name.c_str(), run, bench, argument)->UseRealTime();
-    }
-}
-
 extern "C" void bench_part(const char *, uint64_t) {}
 
 int main(int argc, char **argv) {
@@ -151,15 +133,10 @@ int main(int argc, char **argv) {
                      !has_flag(argc, argv, "--benchmark_list_tests");
     benchmark::Initialize(&argc, argv);
     if (benchmark::ReportUnrecognizedArguments(argc, argv)) return 2;
-    bench_ring();
-    bench_wire();
-    bench_raft();
-    bench_lock();
-    bench_key();
-    bench_commit();
-    bench_wal();
-    bench_client();
-    bench_node();
+    for (const struct bench *bench : {BENCH_TABLES})
+        for (; bench->name != nullptr; bench++)
+            for (int i = 0; i == 0 || bench->arguments[i] != 0; i++)
+                add(bench, bench->arguments[i]);
     Table table;
     size_t matched =
         own_table ? benchmark::RunSpecifiedBenchmarks(&table) : benchmark::RunSpecifiedBenchmarks();

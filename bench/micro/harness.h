@@ -1,4 +1,4 @@
-// A C interface to Google Benchmark. A C file describes and registers its benchmarks. The harness
+// A C interface to Google Benchmark. Each C file has a table of benchmarks. The harness
 // runs each for as long as needed, and prints a table. harness.cc is the only C++ file of the
 // project.
 //
@@ -12,27 +12,32 @@
 #ifndef CONCLAVE_BENCH_HARNESS_H
 #define CONCLAVE_BENCH_HARNESS_H
 
+#include <err.h>
 #include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
 
 #ifdef __cplusplus
 extern "C" {
 #endif
-
-#define BENCH_ARGUMENTS_MAX 4u
 
 struct bench {
     const char *name; // "area/what"; the argument follows it: "area/what/32"
     // Returns NULL after printing an error. The program then ends with status 1.
     void *(*setup)(uint64_t argument);
     void (*run)(void *context, uint64_t iterations);
-    void (*teardown)(void *context); // NULL: uses free()
-    uint64_t items;                  // per iteration; 0: the argument
-    uint32_t argument_count;         // 0: runs once, with argument 0
-    uint64_t arguments[BENCH_ARGUMENTS_MAX];
+    void (*teardown)(void *context);
+    uint64_t items;        // per iteration; 0: the argument
+    uint64_t arguments[4]; // up to three. {0}: it runs once, with argument 0
 };
 
-// `bench` must stay valid.
-void bench_register(const struct bench *bench);
+// The last entry of a table has no name. They run in the order of BENCH_TABLES.
+extern const struct bench bench_ring[], bench_wire[], bench_raft[], bench_lock[], bench_key[],
+    bench_commit[], bench_wal[], bench_client[], bench_node[];
+#define BENCH_TABLES                                                                               \
+    bench_ring, bench_wire, bench_raft, bench_lock, bench_key, bench_commit, bench_wal,            \
+        bench_client, bench_node
+
 // Everything since the last call, or since run() began, was this many items with this name. Only
 // instructions.c uses it; times are always those of the whole run.
 void bench_part(const char *name, uint64_t items);
@@ -41,16 +46,13 @@ static inline void bench_keep(const void *pointer) {
     __asm__ volatile("" : : "r"(pointer) : "memory");
 }
 
-// Each C file has one. main() in harness.cc calls them in this order.
-void bench_ring(void);
-void bench_wire(void);
-void bench_raft(void);
-void bench_lock(void);
-void bench_key(void);
-void bench_commit(void);
-void bench_wal(void);
-void bench_client(void);
-void bench_node(void);
+// Zeroed memory, for free(). Without it, the program ends.
+static inline void *bench_allocate(size_t alignment, size_t bytes) {
+    void *memory;
+    if (posix_memalign(&memory, alignment, bytes) != 0) errx(1, "not enough memory");
+    return memset(memory, 0, bytes);
+}
+#define BENCH_NEW(type) ((type *)bench_allocate(64, sizeof(type)))
 
 #ifdef __cplusplus
 }

@@ -8,8 +8,6 @@
 // loops (instructions_memory.c).
 #include <stdbool.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include <valgrind/callgrind.h>
 
@@ -18,8 +16,7 @@
 struct path {
     const char *name; // of a benchmark
     uint64_t argument;
-    uint64_t
-        rounds; // the counts repeat, so a few rounds are enough to average over searches in tables
+    uint64_t rounds; // the counts repeat, so a few are enough to average over searches in tables
 };
 
 static const struct path paths[] = {
@@ -48,9 +45,7 @@ static const struct path paths[] = {
     {"node/put_traced", 1, 100},
     {"node/put_traced", 32, 20},
 };
-#define PATHS (sizeof paths / sizeof paths[0])
 
-static uint32_t counted;
 static uint64_t argument; // of the current path
 static bool counting;
 static bool in_parts;
@@ -67,7 +62,16 @@ void bench_part(const char *name, uint64_t items) {
     CALLGRIND_DUMP_STATS_AT(words);
 }
 
-static void count_path(const struct bench *bench, const struct path *path) {
+static const struct bench *find_bench(const char *name) {
+    static const struct bench *const tables[] = {BENCH_TABLES};
+    for (size_t i = 0; i < sizeof tables / sizeof *tables; i++)
+        for (const struct bench *bench = tables[i]; bench->name != NULL; bench++)
+            if (strcmp(bench->name, name) == 0) return bench;
+    errx(1, "the benchmark %s in `paths` has another name now", name);
+}
+
+static void count_path(const struct path *path) {
+    const struct bench *bench = find_bench(path->name);
     void *context = bench->setup(path->argument);
     if (context == NULL) exit(1); // setup() has printed the reason
     bench->run(context, path->rounds);
@@ -81,29 +85,11 @@ static void count_path(const struct bench *bench, const struct path *path) {
     counting = false;
     CALLGRIND_STOP_INSTRUMENTATION;
     CALLGRIND_ZERO_STATS;
-    if (bench->teardown != NULL)
-        bench->teardown(context);
-    else
-        free(context);
-    counted++;
-}
-
-void bench_register(const struct bench *bench) {
-    for (uint32_t i = 0; i < PATHS; i++)
-        if (strcmp(bench->name, paths[i].name) == 0) count_path(bench, &paths[i]);
+    bench->teardown(context);
 }
 
 int main(void) {
     printf("%s\n", BUILD); // counts are only comparable for the same compiler
-    bench_wire();
-    bench_raft();
-    bench_lock();
-    bench_key();
-    bench_commit();
-    bench_wal();
-    bench_client();
-    bench_node();
-    if (counted == PATHS) return 0;
-    fprintf(stderr, "instructions: a benchmark in `paths` has another name now\n");
-    return 1;
+    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) count_path(&paths[i]);
+    return 0;
 }
