@@ -3,17 +3,13 @@
 // One thread sends a datagram over loopback at even intervals. Another one answers it, after a synced write of 4 KiB if
 // a file is named. Times count from when a datagram was due, as in the open loop of bench/load.
 #include <arpa/inet.h>
-#include <err.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <sys/prctl.h>
-#include <time.h>
 #include <unistd.h>
 
-#include "clocks.h"
 #include "load/histogram.h"
+#include "tool.h"
 
 #define GAP_NS      (2 * MS_NS) // more often would disturb the programs that it runs beside
 #define BLOCK_BYTES 4096
@@ -22,10 +18,6 @@ struct server {
     int socket;
     int file; // -1: none
 };
-
-static uint64_t clock_ns(void) {
-    return clock_read_ns(CLOCK_MONOTONIC);
-}
 
 static void connect_pair(int sockets[2]) {
     struct sockaddr_in addresses[2];
@@ -59,12 +51,12 @@ static void ask(int socket) {
 
 // One datagram stands for all that are due, like a batch.
 static void measure(int socket, uint64_t length_ns, struct histogram *times) {
-    for (uint64_t due_ns = clock_ns(), end_ns = due_ns + length_ns; due_ns < end_ns;) {
+    for (uint64_t due_ns = tool_now_ns(), end_ns = due_ns + length_ns; due_ns < end_ns;) {
         const struct timespec due = {(time_t)(due_ns / SECOND_NS), (long)(due_ns % SECOND_NS)};
         clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &due, NULL);
-        uint64_t sent_ns = clock_ns();
+        uint64_t sent_ns = tool_now_ns();
         ask(socket);
-        for (; due_ns <= sent_ns; due_ns += GAP_NS) histogram_add(times, clock_ns() - due_ns);
+        for (; due_ns <= sent_ns; due_ns += GAP_NS) histogram_add(times, tool_now_ns() - due_ns);
     }
 }
 

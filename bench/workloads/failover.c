@@ -6,10 +6,9 @@
 // first entry, and the client finds it.
 #include <getopt.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
 
 #include "locker.h"
+#include "tool.h"
 
 #define BEFORE_MS 50u  // of grants before the signal
 #define AFTER_MS  400u // if grants continue for longer after the signal, the node did not lead
@@ -42,10 +41,7 @@ static double longest_pause_ms(pid_t pid, int number) {
     while (last_ms < began_ms + BEFORE_MS) last_ms = grant_ms();
     double ended_ms = last_ms = now_ms();
     uint64_t changes = locker_leader_changes();
-    if (kill(pid, number) != 0) {
-        perror("failover: the signal was not sent");
-        exit(EXIT_UNFINISHED);
-    }
+    if (kill(pid, number) != 0) err(EXIT_UNFINISHED, "the signal was not sent");
     while (locker_leader_changes() == changes) {
         if (last_ms > ended_ms + AFTER_MS) exit(EXIT_NO_LEADER);
         double granted_ms = grant_ms();
@@ -59,22 +55,18 @@ int main(int argc, char **argv) {
     static const struct option words[] = {{"bare", no_argument, NULL, 'B'}, {0}};
     const struct driver_kind *kind = &driver_conclave;
     struct driver_options options = {.timeout_ms = 20000};
-    long pid = 0, number = SIGKILL;
+    int pid = 0, number = SIGKILL;
     for (int option; (option = getopt_long(argc, argv, "e:p:s:h", words, NULL)) != -1;) {
         if (option == 'e') options.endpoints = optarg;
         if (option == 'B') kind = &driver_bare;
-        if (option == 'p') pid = strtol(optarg, NULL, 10);
-        if (option == 's') number = strtol(optarg, NULL, 10);
-        if (option == 'h') fputs(help, stdout);
-        if (option == 'h') return 0;
+        if (option == 'p') pid = (int)tool_number("-p", optarg, 2, INT32_MAX);
+        if (option == 's') number = (int)tool_number("-s", optarg, 1, 64);
+        if (option == 'h' || option == '?') tool_usage(help, option == 'h');
     }
-    if (options.endpoints == NULL || pid <= 1 || number < 1 || number > 64 || optind != argc) {
-        fputs(help, stderr);
-        return EXIT_USAGE;
-    }
+    if (options.endpoints == NULL || pid == 0 || optind != argc) tool_usage(help, false);
     locker_open(kind, options);
     locker_acquire();
-    printf("%.2f\n", longest_pause_ms((pid_t)pid, (int)number));
+    printf("%.2f\n", longest_pause_ms(pid, number));
     locker_close();
     return 0;
 }

@@ -10,22 +10,11 @@
 #include <getopt.h>
 #include <inttypes.h>
 #include <math.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "base.h"
 #include "load/report.h"
 #include "locker.h"
-
-#define PAIRS_MAX 100000000ull
-
-struct request {
-    uint64_t pairs;
-    double seconds; // 0: no limit
-    const struct driver_kind *kind;
-    struct driver_options driver;
-    bool json;
-};
+#include "tool.h"
 
 struct result {
     struct histogram acquire, pair;
@@ -34,10 +23,10 @@ struct result {
     double seconds;
 };
 
-// Runs until all pairs are done or the time is over.
-static void run_pairs(const struct request *a, struct result *result) {
+// Runs until all pairs are done or the time is over. 0 seconds: no limit.
+static void run_pairs(uint64_t pairs, double seconds, struct result *result) {
     uint64_t begun_ns = driver_now_ns(), last_ns = begun_ns;
-    uint64_t end_ns = a->seconds > 0 ? begun_ns + (uint64_t)(a->seconds * 1e9) : UINT64_MAX;
+    uint64_t end_ns = seconds > 0 ? begun_ns + (uint64_t)(seconds * 1e9) : UINT64_MAX;
     do {
         uint64_t t0 = driver_now_ns();
         locker_acquire();
@@ -50,7 +39,7 @@ static void run_pairs(const struct request *a, struct result *result) {
         if (t1 - last_ns > result->pause_ns) result->pause_ns = t1 - last_ns;
         if (t2 - t1 > result->pause_ns) result->pause_ns = t2 - t1;
         last_ns = t2;
-    } while (result->pair.count < a->pairs && last_ns < end_ns);
+    } while (result->pair.count < pairs && last_ns < end_ns);
     result->seconds = (double)(last_ns - begun_ns) / 1e9;
     result->resent = locker_resent();
 }
@@ -133,89 +122,33 @@ static const char help[] =
     "answer.\n"
     "example: pairs -e 127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103 -n 20000\n";
 
-static void exit_with_usage(const char *what, const char *value) {
-    fprintf(stderr, "pairs: %s, and not '%s'; see pairs --help\n", what, value);
-    exit(EXIT_USAGE);
-}
-
-static double parse_seconds(const char *text, const char *what) {
-    char *end;
-    double seconds = strtod(text, &end);
-    if (*end != 0 || !(seconds > 0) || seconds > 1e6) exit_with_usage(what, text);
-    return seconds;
-}
-
-static uint64_t parse_count(const char *text) {
-    char *end;
-    uint64_t count = strtoull(text, &end, 10);
-    if (*end != 0 || count == 0 || count > PAIRS_MAX)
-        exit_with_usage("-n takes a number from 1 to 100000000", text);
-    return count;
-}
-
-static bool parse_format(const char *text) {
-    if (strcmp(text, "json") != 0 && strcmp(text, "simple") != 0)
-        exit_with_usage("-w takes simple or json", text);
-    return strcmp(text, "json") == 0;
-}
-
-static void parse_option(struct request *a, int option, char *value) {
-    switch (option) {
-    case 'e':
-        a->driver.endpoints = value;
-        break;
-    case 'B':
-        a->kind = &driver_bare;
-        break;
-    case 'n':
-        a->pairs = parse_count(value);
-        break;
-    case 't':
-        a->seconds = parse_seconds(value, "-t takes seconds above 0");
-        break;
-    case 'P':
-        a->driver.timeout_ms =
-            (uint32_t)fmin(ceil(1e3 * parse_seconds(value, "--patience takes seconds above 0")),
-                           CONCLAVE_TTL_MS_MAX);
-        break;
-    case 'l':
-        a->driver.own = value;
-        break;
-    case 'E':
-        a->driver.eal = value;
-        break;
-    case 'D':
-        a->driver.device = value;
-        break;
-    case 'w':
-        a->json = parse_format(value);
-        break;
-    case 'h':
-        fputs(help, stdout);
-        exit(EXIT_DONE);
-    default:
-        fputs(help, stderr);
-        exit(EXIT_USAGE);
-    }
-}
-
 int main(int argc, char **argv) {
     static struct result result;
-    struct request a = {.pairs = 20000, .kind = &driver_conclave, .driver.timeout_ms = 20000};
     static const struct option options[] = {
         {"eal", required_argument, NULL, 'E'},      {"device", required_argument, NULL, 'D'},
         {"patience", required_argument, NULL, 'P'}, {"bare", no_argument, NULL, 'B'},
         {"help", no_argument, NULL, 'h'},           {0}};
-    for (int o; (o = getopt_long(argc, argv, "e:n:t:l:w:h", options, NULL)) != -1;)
-        parse_option(&a, o, optarg);
-    if (a.driver.endpoints == NULL || optind != argc) {
-        fputs(help, stderr);
-        return EXIT_USAGE;
+    struct driver_options driver = {0};
+    double pairs = 20000, seconds = 0, patience = 20;
+    bool bare = false, json = false;
+    for (int o; (o = getopt_long(argc, argv, "e:n:t:l:w:h", options, NULL)) != -1;) {
+        if (o == 'e') driver.endpoints = optarg;
+        if (o == 'B') bare = true;
+        if (o == 'n') pairs = tool_number("-n", optarg, 1, 1e8);
+        if (o == 't') seconds = tool_number("-t", optarg, 0.001, 1e6);
+        if (o == 'P') patience = tool_number("--patience", optarg, 0.001, 1e6);
+        if (o == 'l') driver.own = optarg;
+        if (o == 'E') driver.eal = optarg;
+        if (o == 'D') driver.device = optarg;
+        if (o == 'w') json = tool_wants_json(optarg);
+        if (o == 'h' || o == '?') tool_usage(help, o == 'h');
     }
-    if (a.driver.own && !a.driver.eal) a.kind = &driver_bare; // the library can't bind its socket
-    locker_open(a.kind, a.driver);
-    run_pairs(&a, &result);
+    if (driver.endpoints == NULL || optind != argc) tool_usage(help, false);
+    if (driver.own && !driver.eal) bare = true; // the library can't bind its socket
+    driver.timeout_ms = (uint32_t)fmin(ceil(1e3 * patience), CONCLAVE_TTL_MS_MAX);
+    locker_open(bare ? &driver_bare : &driver_conclave, driver);
+    run_pairs((uint64_t)pairs, seconds, &result);
     locker_close();
-    (a.json ? print_json : print_table)(&result);
+    (json ? print_json : print_table)(&result);
     return EXIT_DONE;
 }

@@ -1,0 +1,36 @@
+// What the floors and the workloads share. A wrong argument ends the program with status 2.
+#ifndef CONCLAVE_BENCH_TOOL_H
+#define CONCLAVE_BENCH_TOOL_H
+
+#include <err.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "clocks.h"
+
+static inline uint64_t tool_now_ns(void) {
+    return clock_read_ns(CLOCK_MONOTONIC);
+}
+
+// asked: the user wants the help, and has made no mistake.
+static inline _Noreturn void tool_usage(const char *help, bool asked) {
+    fputs(help, asked ? stdout : stderr);
+    exit(asked ? 0 : 2);
+}
+
+static inline double tool_number(const char *option, const char *text, double least, double most) {
+    char *end;
+    double value = strtod(text, &end);
+    if (end != text && *end == 0 && value >= least && value <= most) return value;
+    errx(2, "usage: %s takes a number from %.10g to %.10g, not '%s'", option, least, most, text);
+}
+
+static inline bool tool_wants_json(const char *format) {
+    if (strcmp(format, "json") != 0 && strcmp(format, "simple") != 0)
+        errx(2, "usage: -w takes simple or json, not '%s'", format);
+    return strcmp(format, "json") == 0;
+}
+
+#endif
