@@ -64,12 +64,10 @@ foreach name : ['crowd', 'kept', 'large', 'snapshot']
 endforeach
 growth_client = executable('growth_client', 'workloads/growth/main.c', 'workloads/growth/run.c',
   'workloads/growth/kinds.c', dependencies: workload_deps)
-executable('watch_conclave', 'workloads/watch/main.c', 'workloads/watch/conclave.c', dependencies: workload_deps)
-
-if 'etcd' in load_drivers
-  executable('watch_etcd', 'workloads/watch/main.c', 'workloads/watch/etcd.c', link_with: load_lib,
+foreach name : 'etcd' in load_drivers ? ['conclave', 'etcd'] : ['conclave']
+  executable('watch_' + name, 'workloads/watch.c', c_args: '-DDRIVER=driver_' + name, link_with: load_lib,
     dependencies: load_deps)
-endif
+endforeach
 
 # Google Benchmark needs C++. Only harness.cc is written in it.
 add_languages('cpp', native: false)

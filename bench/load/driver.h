@@ -31,6 +31,9 @@ enum load_op {
     LOAD_PUT,    // write a value of 16 bytes, which ends with the lease
     LOAD_CAMPAIGN,
     LOAD_RESIGN,
+    // Only the library and etcd, after a put: it never ends, and done() reports each change of the
+    // name. No mix has it.
+    LOAD_WATCH,
     LOAD_OPS
 };
 
@@ -70,6 +73,7 @@ struct driver_options {
     bool take_over;                           // as in conclave_dpdk_options
     uint32_t group;                           // conclave: with several groups, use this one's names
     uint32_t timeout_ms;                      // conclave: of a request; 0: the default
+    const char *watch_at;                     // conclave: the node for LOAD_WATCH
     // Conclave, with one place that only takes and releases a lock: like a program without an event
     // loop. The library's calls block, and the bare client polls.
     bool blocks;

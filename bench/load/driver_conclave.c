@@ -27,10 +27,11 @@ struct place {
 struct library {
     struct driver driver; // must be first: the interface uses a pointer to it
     struct driver_options options;
-    conclave_t *handles[HANDLES_MAX];
+    conclave_t *handles[HANDLES_MAX]; // with watch_at, the last one is for that node
     uint32_t handle_count;
     struct place *places;
     uint64_t *leases;
+    uint64_t revision; // of the last put
     char base[DRIVER_BASE_BYTES];
     char braces[8];    // with several groups: the part of all names that chooses the group
     bool is_byzantine; // known only for describe()
@@ -56,6 +57,7 @@ static void on_result(void *context, const struct conclave_result *result) {
     enum conclave_status status = result->status;
     if (status == CONCLAVE_CLOSED) return; // the run is over
     if (place->op == LOAD_GRANT) *place->lease = result->lease;
+    if (place->op == LOAD_PUT) place->library->revision = result->revision;
     if (place->op == LOAD_RENEW_MANY && status == CONCLAVE_OK &&
         (result->renewed[0] & result->renewed[1]) != UINT64_MAX)
         status = CONCLAVE_NO_LEASE;
@@ -72,6 +74,20 @@ static void set_name(struct place *place, uint32_t number) {
     if (place->text[0] != 0 && place->name == number) return;
     place->name = number;
     driver_name(place->text, place->library->base, place->library->braces, number);
+}
+
+static void on_event(void *place, const struct conclave_event *event) {
+    on_result(place, &(struct conclave_result){.status = CONCLAVE_OK});
+}
+
+// A watch from a known revision does not ask the leader, so it stays with its one node.
+static enum conclave_status open_watch(const struct library *library, struct place *place) {
+    const struct conclave_watch watch = {.space = CONCLAVE_SPACE_KEY,
+                                         .name = place->text,
+                                         .from = library->revision,
+                                         .on_event = on_event,
+                                         .context = place};
+    return conclave_watch_open(library->handles[library->handle_count - 1], &watch, NULL);
 }
 
 static enum conclave_status start_call(conclave_t *handle, struct place *place) {
@@ -103,6 +119,8 @@ static enum conclave_status start_call(conclave_t *handle, struct place *place) 
         return conclave_campaign_start(handle, name, *lease, &campaign, on_result, place);
     case LOAD_RESIGN:
         return conclave_resign_start(handle, name, place->token, on_result, place);
+    case LOAD_WATCH:
+        return open_watch(place->library, place);
     case LOAD_HOLDER:
         return conclave_lock_holders_start(handle, name, on_result, place);
     default:
@@ -261,6 +279,11 @@ static bool open_handles(struct library *library, char error[256]) {
     for (uint32_t i = 0; i < library->handle_count; i++) {
         library->handles[i] = open_handle(given, given->group, error);
         if (library->handles[i] == NULL) return false;
+    }
+    if (given->watch_at != NULL) {
+        conclave_t **watcher = &library->handles[library->handle_count++];
+        const struct conclave_options options = {.endpoints = given->watch_at};
+        if (conclave_open(&options, watcher, error) != CONCLAVE_OK) return false;
     }
     return answers(library->handles[0], error);
 }

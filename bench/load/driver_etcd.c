@@ -67,6 +67,8 @@ static struct etcd_request request_for(struct etcd *e, struct place *place, int6
         return e->own_locks ? etcd_unlock(&place->key) : etcd_delete(&place->key);
     case LOAD_HOLDER:
         return etcd_get(&place->key);
+    case LOAD_WATCH:
+        return etcd_watch(&place->name);
     case LOAD_CAMPAIGN:
         return etcd_campaign(&place->name, lease, DRIVER_VALUE);
     case LOAD_RESIGN:
@@ -99,7 +101,11 @@ static void etcd_start(struct driver *driver, const struct load_call *call) {
     }
     place->name.length = driver_name((char *)place->name.bytes, e->base, "", call->name);
     struct etcd_request request = request_for(e, place, e->leases[call->lease]);
-    grpc_call(c->grpc, request.path, call->place, request.bytes, request.length);
+    if (call->op == LOAD_WATCH)
+        grpc_stream_send(c->grpc, grpc_open_stream(c->grpc, request.path, call->place),
+                         request.bytes, request.length);
+    else
+        grpc_call(c->grpc, request.path, call->place, request.bytes, request.length);
 }
 
 // ---------------------------------------------------------------- answers
