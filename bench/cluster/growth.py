@@ -1,7 +1,7 @@
 """Measures how a cluster's speed depends on what it stores.
 
 Each row compares a filled cluster with an empty one, which has 512 objects: one for each write in flight.
-The two take turns, so noise of the machine affects both. bench/workloads/growth/kinds.h describes the writes.
+The two take turns, so noise of the machine affects both. bench/workloads/growth.c describes the writes.
 """
 import argparse
 import json

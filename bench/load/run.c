@@ -12,7 +12,7 @@
 #define HURRY_NS 3000000000u // the patience after a stop
 
 struct place {
-    uint64_t due_ns;
+    uint64_t due_ns, step_ns; // of the operation, and of its current step
     uint32_t step;
     bool busy;
     enum load_op chore; // LOAD_OPS: it runs a measured operation
@@ -164,7 +164,7 @@ static void begin_step(struct run *run, uint32_t place) {
 
 static void start_operation(struct run *run, uint64_t due_ns) {
     uint32_t place = take_free(run);
-    run->places[place].due_ns = due_ns;
+    run->places[place].due_ns = run->places[place].step_ns = due_ns;
     run->places[place].step = 0;
     run->places[place].chore = LOAD_OPS;
     begin_step(run, place);
@@ -176,6 +176,9 @@ static void on_step(void *context, uint32_t at, enum load_outcome outcome) {
     struct run_result *result = run->result;
     uint64_t now_ns = driver_now_ns();
     bool counts = place->due_ns >= run->from_ns && place->due_ns < run->until_ns;
+    if (now_ns >= run->from_ns && now_ns - place->step_ns > result->longest_step_ns)
+        result->longest_step_ns = now_ns - place->step_ns;
+    place->step_ns = now_ns;
     if (counts && place->step == 0 && outcome != LOAD_FAILED)
         histogram_add(&result->first, now_ns - place->due_ns);
     if (outcome == LOAD_DONE && place->step + 1 < run->options->mix->step_count) {

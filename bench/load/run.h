@@ -51,9 +51,10 @@ struct run_result {
     // Latencies of the operations that were due in the window. `first` covers only their first
     // step.
     struct histogram first, whole;
-    uint64_t ended;     // in the window, with result done or held
-    uint64_t held;      // tries in the window that found the name taken
-    uint64_t failed;    // operations that failed or had no reply
+    uint64_t longest_step_ns; // of all steps that ended after the warm-up
+    uint64_t ended;           // in the window, with result done or held
+    uint64_t held;            // tries in the window that found the name taken
+    uint64_t failed;          // operations that failed or had no reply
     uint64_t late;      // due, but never started; both histograms contain their time until the end
     uint64_t resent;    // requests that were sent again because there was no reply
     uint64_t refused;   // requests that were sent again because the system was busy

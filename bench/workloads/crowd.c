@@ -10,9 +10,6 @@
 //   handshakes    The answer is the number of handshakes that the endpoints have counted since their start. The
 //                 first client asks them, so this needs no further handshake.
 #include <conclave/keys.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/epoll.h>
 #include <sys/resource.h>
 

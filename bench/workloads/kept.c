@@ -1,9 +1,6 @@
 // For ./scripts/bench kept: one round of all its figures, as JSON in microseconds.
 //
 //     kept ENDPOINTS
-#include <stdio.h>
-#include <stdlib.h>
-
 #include "workload.h"
 
 #define LOCAL_PAIRS 1000000u

@@ -1,7 +1,6 @@
 // large: replaces a value of the largest size ten times per second, until it is killed. It prints a
 // line after the first time. `scripts/bench etcd` measures other clients meanwhile.
 #include <conclave/commit.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #include "workload.h"

@@ -4,9 +4,8 @@
 #define CONCLAVE_WORKLOAD_H
 
 #include <conclave.h>
-#include <err.h>
 
-#include "clocks.h"
+#include "tool.h"
 
 static inline void workload_require(enum conclave_status status, const char *what) {
     if (status != CONCLAVE_OK) errx(1, "%s: %s", what, conclave_status_sentence(status));
@@ -17,10 +16,6 @@ static inline conclave_t *workload_open(struct conclave_options options) {
     conclave_t *handle;
     if (conclave_open(&options, &handle, error) != CONCLAVE_OK) errx(1, "%s", error);
     return handle;
-}
-
-static inline double workload_now_s(void) {
-    return (double)clock_read_ns(CLOCK_MONOTONIC) / 1e9;
 }
 
 #endif
