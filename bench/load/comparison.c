@@ -41,7 +41,7 @@ bool comparison_add(struct series *series, const struct measurement *m) {
     if (none_done && (result->late == 0 || result->failed + wrongly_held > 0)) return false;
     series->late += result->late;
     series->round[series->rounds++] =
-        (struct round_figures){.p50_us = (double)histogram_at(&result->first, 500000) / 1e3,
+        (struct round_figures){.p50_us = histogram_us(&result->first, 500000),
                                .rate = report_achieved(&m->run, result),
                                .steal_percent = report_steal_percent(result),
                                .own_percent = report_own_percent(&m->run, result)};
@@ -75,6 +75,10 @@ struct spread comparison_rate(const struct series *series) {
     double values[ROUNDS_MAX];
     for (uint32_t i = 0; i < series->rounds; i++) values[i] = series->round[i].rate;
     return spread_of(values, series->rounds);
+}
+
+struct spread comparison_figure(const struct series *series, enum load_shape shape) {
+    return shape == SHAPE_MANY ? comparison_rate(series) : comparison_latency(series);
 }
 
 struct spread comparison_ratio(const struct comparison *comparison, uint32_t system,
@@ -150,8 +154,7 @@ static void note_measurements(const struct compared *system, struct notes *notes
     bool wide = false;
     for (enum load_shape shape = 0; shape < SHAPES; shape++) {
         const struct series *series = &system->series[shape];
-        struct spread spread =
-            shape == SHAPE_MANY ? comparison_rate(series) : comparison_latency(series);
+        struct spread spread = comparison_figure(series, shape);
         wide = wide || spread.most > WIDE_SPREAD * spread.least;
         errors += series->errors;
         for (uint32_t i = 0; i < series->rounds; i++)

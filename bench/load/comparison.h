@@ -57,6 +57,8 @@ bool comparison_add(struct series *series, const struct measurement *measurement
 
 struct spread comparison_latency(const struct series *series); // the p50 of the rounds
 struct spread comparison_rate(const struct series *series);
+// What this load is about: the rate with many clients, else the p50.
+struct spread comparison_figure(const struct series *series, enum load_shape shape);
 // How many times as fast Conclave was in the same rounds: by rate with many clients, else by p50.
 struct spread comparison_ratio(const struct comparison *comparison, uint32_t system,
                                enum load_shape shape);

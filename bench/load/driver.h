@@ -15,6 +15,7 @@
 #include <poll.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 #include "login.h"
 
@@ -152,6 +153,13 @@ driver_conclave_outcome(struct driver *driver, enum conclave_status status, uint
 #define DRIVER_BASE_BYTES (DRIVER_PREFIX_MAX + 24u)
 #define DRIVER_NAME_BYTES (DRIVER_BASE_BYTES + 16u)
 #define DRIVER_VALUE      "0123456789abcdef" // the value for LOAD_PUT
+
+// Zeroed memory, for free(). Without it, the program ends.
+static inline void *driver_allocate(size_t count, size_t bytes) {
+    void *memory = calloc(count, bytes);
+    if (memory == NULL) abort();
+    return memory;
+}
 
 // Writes "PREFIXbench/RUN/", with which all names of a run begin. Returns `base`.
 const char *driver_base(char base[DRIVER_BASE_BYTES], const struct driver_options *options);

@@ -3,7 +3,6 @@
 #include <assert.h>
 #include <conclave.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base.h"
 #include "driver.h"
@@ -138,12 +137,10 @@ static struct port *open_port(const struct driver_options *options, char error[2
 }
 
 static struct driver *bare_open(const struct driver_options *options, char error[256]) {
-    struct bare *c = calloc(1, sizeof *c);
-    if (c == NULL) abort();
+    struct bare *c = driver_allocate(1, sizeof *c);
     c->ttl_ms = options->ttl_ms;
-    c->places = calloc(options->places, sizeof *c->places);
-    c->leases = calloc(options->leases, sizeof *c->leases);
-    if (c->places == NULL || c->leases == NULL) abort();
+    c->places = driver_allocate(options->places, sizeof *c->places);
+    c->leases = driver_allocate(options->leases, sizeof *c->leases);
     driver_base(c->base, options);
     const struct wire_client_options client = {
         .endpoints = options->endpoints,

@@ -4,7 +4,6 @@
 #include <conclave.h>
 #include <conclave/dpdk.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base.h"
@@ -333,13 +332,11 @@ static void describe(struct library *library) {
 }
 
 static struct driver *library_open(const struct driver_options *options, char error[256]) {
-    struct library *library = calloc(1, sizeof *library);
-    if (library == NULL) abort();
+    struct library *library = driver_allocate(1, sizeof *library);
     library->options = *options;
     library->handle_count = (options->places + HANDLE_PLACES - 1) / HANDLE_PLACES;
-    library->places = calloc(options->places, sizeof *library->places);
-    library->leases = calloc(options->leases, sizeof *library->leases);
-    if (library->places == NULL || library->leases == NULL) abort();
+    library->places = driver_allocate(options->places, sizeof *library->places);
+    library->leases = driver_allocate(options->leases, sizeof *library->leases);
     library->resent_counter = find_counter("requests_resent");
     library->busy_counter = find_counter("busy");
     library->not_leader_counter = find_counter("not_leader");

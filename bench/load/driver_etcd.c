@@ -5,7 +5,6 @@
 // Leases are renewed as in etcd's clients: each connection has one stream, which answers in order.
 #include <assert.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base.h"
@@ -266,8 +265,8 @@ static bool connect_all(struct etcd *e, const struct driver_options *options, ch
         struct connection *c = &e->connections[i];
         grpc_close(c->grpc);
         *c = (struct connection){.owner = e, .renewing = c->renewing, .unsent = true};
-        if (c->renewing == NULL) c->renewing = calloc(options->places, sizeof *c->renewing);
-        if (c->renewing == NULL) abort();
+        if (c->renewing == NULL)
+            c->renewing = driver_allocate(options->places, sizeof *c->renewing);
         c->grpc = etcd_members_connect(&members, i, on_reply, c, error);
         good = c->grpc != NULL;
     }
@@ -284,14 +283,12 @@ static bool etcd_reconnect(struct driver *driver) {
 
 static struct etcd *open_any(const struct driver_options *options, bool own_locks,
                              char error[256]) {
-    struct etcd *e = calloc(1, sizeof *e);
-    if (e == NULL) abort();
+    struct etcd *e = driver_allocate(1, sizeof *e);
     e->options = *options;
     e->own_locks = own_locks;
-    e->connections = calloc(options->connections, sizeof *e->connections);
-    e->places = calloc(options->places, sizeof *e->places);
-    e->leases = calloc(options->leases, sizeof *e->leases);
-    if (e->connections == NULL || e->places == NULL || e->leases == NULL) abort();
+    e->connections = driver_allocate(options->connections, sizeof *e->connections);
+    e->places = driver_allocate(options->places, sizeof *e->places);
+    e->leases = driver_allocate(options->leases, sizeof *e->leases);
     driver_base(e->base, options);
     if (connect_all(e, options, error)) return e;
     etcd_close(&e->driver);

@@ -9,7 +9,6 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "driver.h"
@@ -205,8 +204,7 @@ static bool connect_all(struct redis *r, char error[256]) {
         struct connection *c = &r->connections[i];
         redis_disconnect(&c->client);
         *c = (struct connection){.ring = c->ring};
-        if (c->ring == NULL) c->ring = calloc(r->ring_length, sizeof *c->ring);
-        if (c->ring == NULL) abort();
+        if (c->ring == NULL) c->ring = driver_allocate(r->ring_length, sizeof *c->ring);
         good = redis_connect(&c->client, &r->server, error);
     }
     return good;
@@ -220,13 +218,11 @@ static bool redis_reconnect(struct driver *driver) {
 }
 
 static struct driver *redis_open(const struct driver_options *options, char error[256]) {
-    struct redis *r = calloc(1, sizeof *r);
-    if (r == NULL) abort();
+    struct redis *r = driver_allocate(1, sizeof *r);
     r->options = *options;
     r->ring_length = 2;
     while (r->ring_length < 2 * options->places + 2) r->ring_length *= 2;
-    r->connections = calloc(options->connections, sizeof *r->connections);
-    if (r->connections == NULL) abort();
+    r->connections = driver_allocate(options->connections, sizeof *r->connections);
     driver_base(r->base, options);
     if (connect_all(r, error)) return &r->driver;
     redis_close(&r->driver);

@@ -5,7 +5,6 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "driver.h"
@@ -242,13 +241,11 @@ static bool connect_all(struct zookeeper *z, char error[256]) {
 }
 
 static struct driver *open_any(const struct driver_options *options, bool queues, char error[256]) {
-    struct zookeeper *z = calloc(1, sizeof *z);
-    if (z == NULL) abort();
+    struct zookeeper *z = driver_allocate(1, sizeof *z);
     z->options = *options;
     z->queues = queues;
-    z->handles = calloc(options->connections, sizeof(zhandle_t *));
-    z->places = calloc(options->places, sizeof *z->places);
-    if (z->handles == NULL || z->places == NULL) abort();
+    z->handles = driver_allocate(options->connections, sizeof(zhandle_t *));
+    z->places = driver_allocate(options->places, sizeof *z->places);
     name_parent(z);
     if (connect_all(z, error)) return &z->driver;
     zookeeper_end(&z->driver);

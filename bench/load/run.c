@@ -4,7 +4,6 @@
 
 #include <assert.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "schedule.h"
 
@@ -285,10 +284,9 @@ static bool prepare(struct run *run, char error[256]) {
 bool run_measure(const struct run_options *options, const struct driver_kind *kind,
                  struct driver *driver, struct run_result *result, char error[256]) {
     struct run run = {.options = options, .kind = kind, .driver = driver, .result = result};
-    run.places = calloc(options->places, sizeof *run.places);
-    run.free = calloc(options->places, sizeof *run.free);
-    run.granted = calloc(options->leases, sizeof *run.granted);
-    assert(run.places != NULL && run.free != NULL && run.granted != NULL);
+    run.places = driver_allocate(options->places, sizeof *run.places);
+    run.free = driver_allocate(options->places, sizeof *run.free);
+    run.granted = driver_allocate(options->leases, sizeof *run.granted);
     assert(options->leases >= options->places);
     free_all(&run);
     driver->context = &run;

@@ -12,7 +12,7 @@ static json_t *spread_json(struct spread spread) {
 
 static json_t *percentile_json(const struct histogram *histogram, uint32_t per_million) {
     if (!histogram_resolves(histogram, per_million)) return json_null();
-    return json_real((double)histogram_at(histogram, per_million) / 1e3);
+    return json_real(histogram_us(histogram, per_million));
 }
 
 static json_t *text_json(const char *text) {

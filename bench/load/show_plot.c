@@ -73,7 +73,7 @@ static struct decades choose_axis(const struct comparison *comparison) {
         for (enum load_shape shape = 0; shape < SHAPE_MANY; shape++) {
             const struct histogram *first = &comparison->systems[i].series[shape].first;
             if (first->count == 0) continue;
-            least = fmin(least, (double)histogram_at(first, 500000) / 1e3);
+            least = fmin(least, histogram_us(first, 500000));
             most = fmax(most, (double)first->max_ns / 1e3);
         }
     }
@@ -86,7 +86,7 @@ static void put_curve(const struct comparison *comparison, uint32_t system, enum
     double last_x = 0, last_y = 0;
     for (uint32_t m = 0; first->count > 0 && m < MARKS; m++) {
         if (m + 1 < MARKS && !histogram_resolves(first, marks[m].per_million)) continue;
-        double us = (double)histogram_at(first, marks[m].per_million) / 1e3;
+        double us = histogram_us(first, marks[m].per_million);
         double x = mark_x(shape, m), y = height_of(us, axis);
         if (last_x > 0)
             fprintf(file, "<path d='M%.1f %.1f L%.1f %.1f' stroke='%s' stroke-width='2'/>\n",

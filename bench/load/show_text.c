@@ -52,13 +52,11 @@ static void print_row(const struct comparison *comparison, uint32_t i, enum load
     struct spread ratio = comparison_ratio(comparison, i, shape);
     bool by_rate = shape == SHAPE_MANY;
     fprintf(file, "%-9s", comparison->systems[i].target->title);
-    print_spread(by_rate ? comparison_rate(series) : comparison_latency(series), 25, file);
-    fprintf(
-        file, " %8s",
-        show_number((by_rate ? comparison_latency(series) : comparison_rate(series)).median).text);
+    print_spread(comparison_figure(series, shape), 25, file);
+    struct spread other = comparison_figure(series, by_rate ? SHAPE_ONE : SHAPE_MANY);
+    fprintf(file, " %8s", show_number(other.median).text);
     for (uint32_t p = 0; p < 2; p++) {
-        struct show_number us =
-            show_number((double)histogram_at(&series->first, percentiles[p]) / 1e3);
+        struct show_number us = show_number(histogram_us(&series->first, percentiles[p]));
         fprintf(file, " %7s", histogram_resolves(&series->first, percentiles[p]) ? us.text : "-");
     }
     fprintf(file, " %7s %6" PRIu64, show_number((double)series->first.max_ns / 1e3).text,
@@ -86,9 +84,7 @@ static void print_bars(const struct comparison *comparison, enum load_shape shap
     char load[COMPARISON_TEXT_BYTES];
     double values[SYSTEMS_MAX], most = 0;
     for (uint32_t i = 0; i < comparison->count; i++) {
-        const struct series *series = &comparison->systems[i].series[shape];
-        values[i] =
-            (shape == SHAPE_MANY ? comparison_rate(series) : comparison_latency(series)).median;
+        values[i] = comparison_figure(&comparison->systems[i].series[shape], shape).median;
         if (values[i] > most) most = values[i];
     }
     if (most == 0) return;

@@ -4,13 +4,8 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 
-static uint64_t cpu_ns(clockid_t clock) {
-    struct timespec spent;
-    if (clock_gettime(clock, &spent) != 0) return 0;
-    return (uint64_t)spent.tv_sec * 1000000000u + (uint64_t)spent.tv_nsec;
-}
+#include "clocks.h"
 
 static void read_steal(struct usage *usage) {
     uint64_t ticks[8] = {0}; // user nice system idle iowait irq softirq steal
@@ -24,10 +19,10 @@ static void read_steal(struct usage *usage) {
 }
 
 void usage_read(struct usage *usage, const pid_t *servers, uint32_t count) {
-    *usage = (struct usage){.own_ns = cpu_ns(CLOCK_PROCESS_CPUTIME_ID)};
+    *usage = (struct usage){.own_ns = clock_read_ns(CLOCK_PROCESS_CPUTIME_ID)};
     for (uint32_t i = 0; i < count; i++) {
         clockid_t clock;
-        if (clock_getcpuclockid(servers[i], &clock) == 0) usage->servers_ns += cpu_ns(clock);
+        if (clock_getcpuclockid(servers[i], &clock) == 0) usage->servers_ns += clock_read_ns(clock);
     }
     read_steal(usage);
 }

@@ -3,7 +3,6 @@
 #include "zookeeper_servers.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base.h"
@@ -204,8 +203,7 @@ static void try_removal(struct removal *removal) {
 
 static void begin_removal(struct sweep *sweep, const char *path, const char *child) {
     size_t bytes = strlen(path) + strlen(child) + 2;
-    struct removal *removal = calloc(1, sizeof *removal + bytes);
-    if (removal == NULL) abort();
+    struct removal *removal = driver_allocate(1, sizeof *removal + bytes);
     snprintf(removal->path, bytes, "%s%s%s", path, child[0] != 0 ? "/" : "", child);
     removal->sweep = sweep;
     sweep->open++;
