@@ -23,17 +23,18 @@ bft_side() {
 
 bft() {
     take_options "--rounds=" "$@"
-    local durability side round figures=$PWD/build-release/bft.jsonl
+    local durability side round
     release_build
+    new_figures bft
     say "medians of ${OPTION[--rounds]:-5} rounds; the client and all nodes share $(nproc) cores"
     printf '  %-42s %9s %9s %10s %6s %13s\n' '' raft bft difference ratio quartiles
     for durability in disk memory; do
         for ((round = 0; round < ${OPTION[--rounds]:-5}; round++)); do
             for side in raft bft down hesitant; do (bft_side $side $durability); done | jq -sc .
-        done > "$figures"
-        jq -c '[.[0, 1][0]]' "$figures" | sealed_row "put, $durability, p50 in us" .0f
-        jq -c '[.[0, 1][1]]' "$figures" | sealed_row "put/s, $durability, 512 in flight" .0f
-        jq -c '[.[0, 2][1]]' "$figures" | sealed_row "  bft with the primary killed" .0f
-        jq -c '[.[0, 3][1]]' "$figures" | sealed_row "  bft with a hesitant primary" .0f
+        done > "$FIGURES"
+        jq -c '[.[0, 1][0]]' "$FIGURES" | report cost "put, $durability, p50 in us" 0
+        jq -c '[.[0, 1][1]]' "$FIGURES" | report cost "put/s, $durability, 512 in flight" 0
+        jq -c '[.[0, 2][1]]' "$FIGURES" | report cost "  bft with the primary killed" 0
+        jq -c '[.[0, 3][1]]' "$FIGURES" | report cost "  bft with a hesitant primary" 0
     done
 }

@@ -5,7 +5,7 @@
 # A *setting* is SYSTEM:DURABILITY:PORT, for example conclave:disk:udp. Each round starts every setting
 # once, warms it up, and takes the same measurements (*points*). Every second round runs the settings in
 # reverse order, so that a slow minute of the machine does not always affect the same setting. Each point
-# is a line of JSON in $COMPARE_LINES. compare.py turns the lines into tables, a plot and a page.
+# is a line of JSON in $FIGURES. compare.py turns the lines into tables, a plot and a page.
 
 # Other operations than acquire and release. They are measured in every second round.
 COMPARE_MIXES="contended try keepalive holder put campaign"
@@ -44,9 +44,7 @@ compare_settings() {
     done
 }
 
-compare_trouble() { # SETTING WORDS
-    jq -c -n --arg setting "$1" --arg words "$2" '{point: "trouble", $setting, $words}' >> "$COMPARE_LINES"
-}
+compare_trouble() { record point=trouble setting="$1" words="$2"; } # SETTING WORDS
 
 compare_drivers() { "$BIN/bench/load" --drivers | cut -d' ' -f1; }
 
@@ -67,7 +65,7 @@ compare_load() { # LOAD-ARGUMENT...
         aeron_load --pids "$PIDS" "$@"
     else
         in_net "$BIN/bench/load" -d "${SYSTEM#gateway-}" -e "$AT" --pids "$PIDS" -w json "${EXTRA[@]}" "$@"
-    fi 2>> "$COMPARE_LINES.log"
+    fi 2>> "$FIGURES.log"
 }
 
 # compare_point POINT LOAD-ARGUMENTS...: runs the load generator once and adds one line.
@@ -77,22 +75,21 @@ compare_point() {
     if ! line=$(compare_load --warm "$COMPARE_LEAD" -t "$COMPARE_SECONDS" "$@"); then
         compare_trouble "$SETTING" "the measurement '$point' failed in round $ROUND"
         printf ' %s: failed;' "$point"
-        echo '{}' > "$COMPARE_LINES.last"
+        echo '{}' > "$FIGURES.last"
         return 0
     fi
-    jq -c --arg point "$point" --arg setting "$SETTING" --argjson round "$ROUND" \
-        '{setting: $setting, round: $round, point: $point} + .' <<< "$line" | tee -a "$COMPARE_LINES" > "$COMPARE_LINES.last"
+    json setting="$SETTING" round:="$ROUND" point="$point" "$line" | tee -a "$FIGURES" > "$FIGURES.last"
 }
-compare_last() { jq -r "$1 | if . == null then \"-\" else round end" "$COMPARE_LINES.last"; }
+compare_last() { jq -r "$1 | if . == null then \"-\" else round end" "$FIGURES.last"; }
 
 # Whether this round measures the curves and Conclave's CPU time.
 compare_wants_details() { [ -z "${OPTION[--brief]:-}" ] || [ "$ROUND" = 1 ]; }
 
 # Latency at rising request rates. The highest throughput of the first round decides the rates.
 compare_curve() {
-    local file="$COMPARE_LINES.most.${SETTING//:/-}" share
+    local file="$FIGURES.most.${SETTING//:/-}" share
     [ -f "$file" ] || jq -s --arg s "$SETTING" '[.[] | select(.setting == $s and .point == "most") | .achieved] | max' \
-        "$COMPARE_LINES" > "$file"
+        "$FIGURES" > "$file"
     awk "BEGIN {exit !($(cat "$file") >= 10)}" || return 0 # the setting did not answer
     for share in $COMPARE_SHARES; do
         compare_point "rate $share" -c 1024 -r "$(awk "BEGIN {print $share * $(cat "$file")}")"
@@ -183,17 +180,15 @@ compare_conclave() { # DURABILITY PORT
     done
 }
 
-compare_peer() { # DURABILITY
-    (
-        in_net() { "$@"; }
-        trap peer_stop EXIT
-        peer_start "$SYSTEM" "$1"
-        AT=$PEER_ENDPOINTS PIDS=$(commas "${PEER_PIDS[@]}") EXTRA=()
-        LEADER=${PEER_PIDS[${PEER_ENDPOINTS##*:} - PEER_PORT - 1]}
-        [ "$SYSTEM:$1" != redis:memory ] || EXTRA=(--replicas 1)
-        compare_points
-    )
-}
+compare_peer() ( # DURABILITY
+    in_net() { "$@"; }
+    trap peer_stop EXIT
+    peer_start "$SYSTEM" "$1"
+    AT=$PEER_ENDPOINTS PIDS=$(commas "${PEER_PIDS[@]}") EXTRA=()
+    LEADER=${PEER_PIDS[${PEER_ENDPOINTS##*:} - PEER_PORT - 1]}
+    [ "$SYSTEM:$1" != redis:memory ] || EXTRA=(--replicas 1)
+    compare_points
+)
 
 compare_setting() { # SETTING
     local durability port started=$SECONDS
@@ -212,12 +207,10 @@ compare_setting() { # SETTING
     printf ' %s%s s%s\n' "$DIM" $((SECONDS - started)) "$PLAIN"
 }
 
-compare_pingpong() { # PORT: its p50 in microseconds
-    (
-        compare_cluster "$1" memory
-        cluster_pingpong -w json | jq .p50_us
-    )
-}
+compare_pingpong() ( # PORT: its p50 in microseconds
+    compare_cluster "$1" memory
+    cluster_pingpong -w json | jq .p50_us
+)
 
 compare_floors() {
     local disk udp dpdk=null memif=null load
@@ -225,29 +218,26 @@ compare_floors() {
     disk=$(build-release/bench/floor_disk build-release -n 1000 -w json | jq .three_writers.p50_us)
     udp=$(compare_pingpong udp)
     if [ "$(id -u)" = 0 ]; then dpdk=$(compare_pingpong dpdk) memif=$(compare_pingpong memif) || true; fi
-    jq -c -n --argjson round "$ROUND" --argjson disk "$disk" --argjson udp "$udp" --argjson dpdk "${dpdk:-null}" --argjson memif "${memif:-null}" --argjson load "$load" \
-        '{point: "floor", round: $round, disk: $disk, udp: $udp, dpdk: $dpdk, memif: $memif, load: $load}' >> "$COMPARE_LINES"
+    record point=floor round:="$ROUND" disk:="$disk" udp:="$udp" dpdk:="${dpdk:-null}" memif:="${memif:-null}" load:="$load"
     say "floors in us: synced write with three writers $disk; round trip over UDP $udp, DPDK on veth $dpdk, memif $memif; load $load"
 }
 
 compare_machine() {
-    jq -c -n --arg commit "$(git rev-parse --short HEAD 2> /dev/null)" --arg date "$(date +%F)" \
-        --arg cpu "$(sed -n 's/^model name.*: //p' /proc/cpuinfo | head -n 1)" --arg cores "$(nproc)" \
-        --arg kernel "$(uname -r)" --arg disk "$(findmnt -n -o FSTYPE -T . | tail -n 1)" \
-        '{point: "machine", commit: $commit, date: $date, cpu: $cpu, cores: $cores, kernel: $kernel, file_system: $disk}'
+    json point=machine commit="$(git rev-parse --short HEAD 2> /dev/null)" date="$(date +%F)" \
+        cpu="$(sed -n 's/^model name.*: //p' /proc/cpuinfo | head -n 1)" cores="$(nproc)" \
+        kernel="$(uname -r)" file_system="$(findmnt -n -o FSTYPE -T . | tail -n 1)"
 }
 
 # Adds lines about the machine and the settings, for the page and compare.json.
 compare_describe() { # SETTINGS
     local setting name durability port words
-    compare_machine >> "$COMPARE_LINES"
+    compare_machine >> "$FIGURES"
     for setting in $1; do
         IFS=: read -r name durability port <<< "$setting"
         words="$(peer_settings "$name" "$durability")"
         [ "$port" != dpdk ] || words="$words, $COMPARE_VDEV on veth and a bridge"
         [ "$port" != memif ] || words="$words, DPDK ports joined by shared memory (net_memif), the client's too"
-        jq -c -n --arg setting "$setting" --arg words "$words" \
-            '{point: "settings", setting: $setting, words: $words}' >> "$COMPARE_LINES"
+        record point=settings setting="$setting" words="$words"
         say "${setting//:/ }: $words"
     done
 }
@@ -274,9 +264,9 @@ compare() { # quick|compare ARGUMENT...
     [ "$1" = compare ] && [ -z "${OPTION[--no-page]:-}${OPTION[--systems]:-}" ] || page=''
     compare_prepare
     peers_build_aeron
-    COMPARE_LINES=$PWD/build/bench/compare.jsonl
+    FIGURES=$PWD/build/bench/compare.jsonl
     mkdir -p build/bench
-    rm -f "$COMPARE_LINES"*
+    rm -f "$FIGURES"*
     settings=$(compare_settings)
     headline "Settings"
     compare_describe "$settings"
@@ -287,6 +277,6 @@ compare() { # quick|compare ARGUMENT...
         [ $((ROUND % 2)) = 1 ] || order=tac
         for setting in $(echo "$settings" | $order); do compare_setting "$setting"; done
     done
-    python3 bench/cluster/compare.py "$COMPARE_LINES" "$page"
+    python3 bench/cluster/compare.py "$FIGURES" "$page"
     say "total: $(((SECONDS - started) / 60)) min $(((SECONDS - started) % 60)) s"
 }

@@ -21,37 +21,33 @@ kill_and_run_command() { # NODE
 }
 
 # failovers PORT DURABILITY PROFILE SIGNAL|command COUNT: adds one line of JSON for each to $FIGURES.
-failovers() {
-    (
-        local realtime=${OPTION[--realtime]:-} i leader pause
-        export CLUSTER_PROFILE=$3
-        [ "$1" != dpdk ] || export CLUSTER_BEACONS=1@127.0.0.1:7201,2@127.0.0.1:7202,3@127.0.0.1:7203
-        [ -z "${OPTION[--secure]:-}" ] || export CLUSTER_SEALED=1
-        [ -z "$realtime" ] || export CLUSTER_IDLE="sleep"
-        running_cluster "$1" "$2"
-        for i in 1 2 3; do raise_priority "${CLUSTER_PID[$i]}"; done
-        for i in $(seq "$5"); do
-            wait_for 20 "three nodes that vote" all_nodes_vote
-            leader=$(cluster_leader)
-            [ -n "$leader" ] || continue
-            # Nothing is measured if this node has lost the leadership in the meantime.
-            if [ "$4" = command ]; then
-                pause=$(kill_and_run_command "$leader") || pause=""
-            else
-                pause=$(in_net ${realtime:+chrt -f 10} "$BIN/bench/failover" ${OPTION[--bare]:+--bare} \
-                    -e "$ENDPOINTS" -p "${CLUSTER_PID[$leader]}" -s "$4") || pause=""
-            fi
-            [ -z "$pause" ] ||
-                jq -c -n --arg port "$1" --arg durability "$2" --arg profile "$3" --arg signal "$4" \
-                --argjson ms "$pause" '{failover: {port: $port, durability: $durability,
-                    profile: $profile, signal: $signal}, ms: $ms}' >> "$FIGURES"
-            cluster_reap "$leader" 2> /dev/null
-            cluster_start "$leader"
-            sleep 0.3
-            raise_priority "${CLUSTER_PID[$leader]}"
-        done
-    )
-}
+failovers() (
+    local realtime=${OPTION[--realtime]:-} i leader pause
+    export CLUSTER_PROFILE=$3
+    [ "$1" != dpdk ] || export CLUSTER_BEACONS=1@127.0.0.1:7201,2@127.0.0.1:7202,3@127.0.0.1:7203
+    [ -z "${OPTION[--secure]:-}" ] || export CLUSTER_SEALED=1
+    [ -z "$realtime" ] || export CLUSTER_IDLE="sleep"
+    running_cluster "$1" "$2"
+    for i in 1 2 3; do raise_priority "${CLUSTER_PID[$i]}"; done
+    for i in $(seq "$5"); do
+        wait_for 20 "three nodes that vote" all_nodes_vote
+        leader=$(cluster_leader)
+        [ -n "$leader" ] || continue
+        # Nothing is measured if this node has lost the leadership in the meantime.
+        if [ "$4" = command ]; then
+            pause=$(kill_and_run_command "$leader") || pause=""
+        else
+            pause=$(in_net ${realtime:+chrt -f 10} "$BIN/bench/failover" ${OPTION[--bare]:+--bare} \
+                -e "$ENDPOINTS" -p "${CLUSTER_PID[$leader]}" -s "$4") || pause=""
+        fi
+        [ -z "$pause" ] ||
+            record failover:="$(json port="$1" durability="$2" profile="$3" signal="$4")" ms:="$pause"
+        cluster_reap "$leader" 2> /dev/null
+        cluster_start "$leader"
+        sleep 0.3
+        raise_priority "${CLUSTER_PID[$leader]}"
+    done
+)
 
 failover() {
     take_options "--kills= --profile= --only= --realtime --bare --dpdk --secure" "$@"
@@ -59,8 +55,7 @@ failover() {
     [ -z "${OPTION[--dpdk]:-}" ] || port=dpdk
     [ -z "${OPTION[--secure]:-}" ] || [ -z "${OPTION[--bare]:-}" ] || die "a bare client has no credentials: leave out --bare or --secure"
     release_build
-    FIGURES=$PWD/build-release/failover.jsonl
-    : > "$FIGURES"
+    new_figures failover
     for profile in ${OPTION[--profile]:-fast default}; do
         for durability in ${OPTION[--only]:-memory disk}; do
             say "profile $profile, durability $durability: $count times SIGKILL, the same for a new command, then SIGTERM"
@@ -69,5 +64,5 @@ failover() {
             failovers $port "$durability" "$profile" 15 "$(((count + 4) / 5))"
         done
     done
-    python3 bench/cluster/figures.py "$FIGURES"
+    report figures < "$FIGURES"
 }

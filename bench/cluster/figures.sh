@@ -3,28 +3,23 @@
 # shellcheck shell=bash disable=SC2034
 
 # Measures one setting with a new cluster, and adds a line of JSON to $FIGURES.
-figures_of_setting() { # PORT DURABILITY DRIVER LINKS library|bare
-    (
-        CLUSTER_LINKS=$4 # for cluster_init
-        release_cluster "$1" "$2" "$3"
-        if [ "$2" = disk ]; then
-            "$BIN/bench/floor_disk" "$CLUSTER_DIR" -n 2000 -w json > "$CLUSTER_DIR/floor.json"
-        else
-            cluster_pingpong -w json > "$CLUSTER_DIR/floor.json"
-        fi
-        start_nodes
-        local own=()
-        [ "$4" != memif ] || own=(-l 10.77.0.100:7100 --eal "$(cluster_eal 0)" --device "$(cluster_devices 0)")
-        [ "$5" = library ] || own+=(--bare)
-        bind_leader "$(cluster_leader_process)" "${CLUSTER_PID[@]}"
-        in_net "$BIN/bench/pairs" -e "$ENDPOINTS" -n 10000 -w json "${own[@]}" > "$CLUSTER_DIR/pairs.json"
-        jq -c -n --arg port "$1" --arg durability "$2" --arg driver "$3" --arg links "$4" --arg client "$5" \
-            --slurpfile floor "$CLUSTER_DIR/floor.json" --slurpfile pairs "$CLUSTER_DIR/pairs.json" \
-            '{port: $port, durability: $durability, driver: $driver, links: $links, client: $client,
-              pairs: $pairs[0], floor: $floor[0]}' \
-            >> "$FIGURES"
-    )
-}
+figures_of_setting() ( # PORT DURABILITY DRIVER LINKS library|bare
+    local floor pairs own=()
+    CLUSTER_LINKS=$4 # for cluster_init
+    release_cluster "$1" "$2" "$3"
+    if [ "$2" = disk ]; then
+        "$BIN/bench/floor_disk" "$CLUSTER_DIR" -n 2000 -w json
+    else
+        cluster_pingpong -w json
+    fi > "$CLUSTER_DIR/floor.json"
+    floor=$(< "$CLUSTER_DIR/floor.json")
+    start_nodes
+    [ "$4" != memif ] || own=(-l 10.77.0.100:7100 --eal "$(cluster_eal 0)" --device "$(cluster_devices 0)")
+    [ "$5" = library ] || own+=(--bare)
+    bind_leader "$(cluster_leader_process)" "${CLUSTER_PID[@]}"
+    pairs=$(in_net "$BIN/bench/pairs" -e "$ENDPOINTS" -n 10000 -w json "${own[@]}")
+    record port="$1" durability="$2" driver="$3" links="$4" client="$5" pairs:="$pairs" floor:="$floor"
+)
 
 # The DRIVER:LINKS of a port. Only the switch (bridge) is also measured with durability disk: the disk
 # hides the difference between the others.
@@ -45,8 +40,7 @@ figures() {
         ports=udp
     fi
     release_build
-    FIGURES=$PWD/build-release/figures.jsonl
-    : > "$FIGURES"
+    new_figures figures
     local layout='the leader has one CPU alone, all other processes share the rest'
     [ -z "${OPTION[--split]:-}" ] || layout='each stage has a pinned thread'
     say "$(nproc) cores, load $(cut -d' ' -f1 /proc/loadavg); idle = ${CLUSTER_IDLE:-yield}; $layout"
@@ -65,5 +59,5 @@ figures() {
             [ -n "$only" ] || failovers "$port" disk default 9 3
         done
     done
-    python3 bench/cluster/figures.py "$FIGURES"
+    report figures < "$FIGURES"
 }

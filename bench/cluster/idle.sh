@@ -5,31 +5,30 @@
 # The cluster has one node, because each spinning thread needs a CPU. scripts/cluster.sh gives a node with one thread
 # the second CPU, and split stages the first three. The client gets the next CPU that is free, if there is one.
 
-idle_measure() { # CPU NEIGHBOURS JSON-OF-THE-SETTING
+idle_measure() { # CPU FIELD...
     local result
     result=$(in_net taskset -c "$1" "$BIN/bench/load" -e "$ENDPOINTS" --warm 0.3 -t "${OPTION[--seconds]:-1}" -w json) ||
         result=null
-    jq -c --arg neighbours "$2" --argjson result "$result" '. + {$neighbours, $result}' <<< "$3" >> "$FIGURES"
+    record "${@:2}" result:="$result"
 }
 
 # Measures a new node, and adds two lines of JSON to $FIGURES.
 idle_setting() ( # PORT DURABILITY one|split POLICY
-    local cpus client=0 used=2 cpu setting
+    local cpus client=0 used=2 cpu setting=(port="$1" durability="$2" stages="$3" idle="$4")
     CLUSTER_IDLE=$4 CLUSTER_PIN=1 CLUSTER_LINKS=mesh CLUSTER_NODES=1 CLUSTER_LOG=4MiB CLUSTER_SEGMENT=4MiB
     [ "$3" = one ] || CLUSTER_PIN='split' client=3 used=4
     release_cluster "$1" "$2"
     mapfile -t cpus < <(allowed_cpus)
     cluster_start 1
     cluster_wait_leader
-    setting=$(jq -cn --arg port "$1" --arg durability "$2" --arg stages "$3" --arg idle "$4" '$ARGS.named')
     client=${cpus[client % ${#cpus[@]}]}
-    idle_measure "$client" none "$setting"
+    idle_measure "$client" "${setting[@]}" neighbours=none
     for cpu in "${cpus[@]:0:used}"; do
         # cluster_remove ends them. If it cannot, they end with the node's directory or with this shell.
         # shellcheck disable=SC2016 # for the inner shell
         taskset -c "$cpu" bash -c 'while [ -d "$1" ] && [ -d "/proc/$PPID" ]; do :; done' - "$CLUSTER_DIR" &
     done
-    idle_measure "$client" busy "$setting"
+    idle_measure "$client" "${setting[@]}" neighbours=busy
 )
 
 idle_policies() {
@@ -42,8 +41,7 @@ idle_policies() {
         ports=udp
     fi
     release_build
-    FIGURES=$BIN/idle.jsonl
-    : > "$FIGURES"
+    new_figures idle
     say "$(nproc) cores, load $(cut -d' ' -f1 /proc/loadavg); one node, and one client with a kernel socket"
     for round in $(seq "$rounds"); do
         for port in ${ports//,/ }; do
@@ -55,5 +53,5 @@ idle_policies() {
             done
         done
     done
-    python3 -B bench/cluster/idle.py "$FIGURES" "$(nproc)"
+    report idle "$(nproc)" < "$FIGURES"
 }

@@ -43,8 +43,20 @@ in_turns() {
     done
 }
 
-# statistics FILTER [FILE]: jq on the list of all lines, with the functions `median` and `at(SHARE)` for other quantiles.
-statistics() {
-    jq -rs 'def at(share): sort | (.[(length - 1) * share | floor] + .[(length - 1) * share | ceil]) / 2;
-        def median: at(0.5); '"$1" "${@:2}"
+# json FIELD...: prints an object in one line. A field is NAME=TEXT, NAME:=JSON, or one object whose fields are added.
+json() {
+    local field arguments=() more='{}'
+    for field in "$@"; do
+        case ${field%%=*} in
+        \{*) more=$field ;;
+        *:) arguments+=(--argjson "${field%%:=*}" "${field#*=}") ;;
+        *) arguments+=(--arg "${field%%=*}" "${field#*=}") ;;
+        esac
+    done
+    jq -c "${arguments[@]}" '$ARGS.named + .' <<< "$more"
 }
+
+# A benchmark records its measurements in the file $FIGURES, and report.py turns them into a table.
+new_figures() { FIGURES=$BIN/$1.jsonl && : > "$FIGURES"; } # NAME
+record() { json "$@" >> "$FIGURES"; }
+report() { python3 -B bench/cluster/report.py "$@"; }

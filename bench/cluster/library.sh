@@ -12,10 +12,7 @@ library_rows() { # DURABILITY
     local in_flight counts=${OPTION[--in-flight]:-1,16,64,512,4096}
     running_cluster udp "$1"
     for in_flight in ${counts//,/ }; do
-        in_turns "${OPTION[--rounds]:-10}" library_rate "$in_flight" |
-            statistics '[(map(.[0]), map(.[1]) | median), (map(.[0] / .[1]) | median, min, max)] | @tsv' |
-            awk -v durability="$1" -v in_flight="$in_flight" \
-                '{printf "  %-10s %9d %10.0f %10.0f %6.2f %7.2f %7.2f\n", durability, in_flight, $1, $2, $3, $4, $5}'
+        in_turns "${OPTION[--rounds]:-10}" library_rate "$in_flight" | report library "$1" "$in_flight"
     done
 }
 
@@ -36,10 +33,7 @@ library_over_memif() {
     CLUSTER_LINKS=memif
     running_cluster dpdk memory
     bind_leader "$(cluster_leader_process)" "${CLUSTER_PID[@]}"
-    in_turns "${OPTION[--rounds]:-30}" library_latency |
-        statistics '[length, (map(.[0]), map(.[1]) | median), (map(.[0] - .[1]) | median, at(0.25), at(0.75))] | @tsv' |
-        awk '{printf "  net_memif, %d pairs: library %.1f us, bare %.1f us, difference %.1f us (quartiles %.1f and %.1f)\n",
-              $1, $2, $3, $4, $5, $6}'
+    in_turns "${OPTION[--rounds]:-30}" library_latency | report memif
 }
 
 library() {
@@ -53,7 +47,5 @@ library() {
     fi
     say "medians of ${OPTION[--rounds]:-10} pairs of runs; the client and three nodes share $(nproc) cores"
     printf '  %-10s %9s %10s %10s %6s %7s %7s\n' durability 'in flight' library/s bare/s ratio lowest highest
-    for durability in ${OPTION[--only]:-disk memory}; do
-        (library_rows "$durability")
-    done
+    for durability in ${OPTION[--only]:-disk memory}; do (library_rows "$durability"); done
 }

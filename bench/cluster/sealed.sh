@@ -5,14 +5,6 @@
 # other's.
 # shellcheck shell=bash
 
-# sealed_row WORDS FORMAT: reads pairs of figures, the open one first.
-sealed_row() {
-    statistics 'select(length > 0) |
-        [(map(.[0]), map(.[1]), map(.[1] - .[0]) | at(0.5)), (map(.[1] / .[0]) | at(0.5), at(0.25), at(0.75))] | @tsv' |
-        awk -v words="$1" -v f="$2" \
-            '{printf "  %-42s %9" f " %9" f " %+10" f " %6.2f %6.2f - %.2f\n", words, $1, $2, $3, $4, $5, $6}'
-}
-
 # sealed_life FUNCTION 0|1: the function starts an open or a sealed cluster, and prints one figure.
 sealed_life() { CLUSTER_SEALED=${2#0} "$1"; }
 
@@ -116,10 +108,9 @@ sealed_load() { # IN-FLIGHT
 sealed_acquires() { memif_pairs start_in_net -n 1000000 -t 3; }
 
 sealed_failover() {
-    FIGURES=$PWD/build-release/failover.jsonl
-    : > "$FIGURES"
+    new_figures failover
     failovers udp memory fast 9 7 2> /dev/null
-    statistics 'map(.ms) | median' "$FIGURES"
+    jq .ms "$FIGURES" | report middle
 }
 
 # All nodes are killed and started again. The clients return when there is a leader. They need a whole CPU, so the
@@ -134,7 +125,7 @@ sealed_crowd() {
         crowd_ask write
         echo "${CROWD_SAID[0]}" >> "$CLUSTER_DIR/crowd"
     done
-    statistics median "$CLUSTER_DIR/crowd"
+    report middle < "$CLUSTER_DIR/crowd"
 }
 
 sealed() {
@@ -149,14 +140,14 @@ sealed() {
         for in_flight in 64 512; do
             [[ $parts != *throughput* ]] ||
                 sealed_pairs udp $durability "$rate" sealed_load $in_flight |
-                sealed_row "${OPTION[--mix]:-put}/s, $durability, $in_flight in flight" .0f
+                report cost "${OPTION[--mix]:-put}/s, $durability, $in_flight in flight" 0
         done
     done
     [[ $parts != *latency* || $(id -u) != 0 ]] || sealed_pairs dpdk memory .acquire.p50_us sealed_acquires |
-        sealed_row "acquire over net_memif, p50 in us" .1f
+        report cost "acquire over net_memif, p50 in us" 1
     [[ $parts != *failover* ]] || in_turns "${OPTION[--rounds]:-10}" sealed_life sealed_failover |
-        sealed_row "failover with profile fast, ms" .1f
+        report cost "failover with profile fast, ms" 1
     # Only one round, because the handshakes take a minute.
     [[ $parts != *crowd* ]] || in_turns 1 sealed_life sealed_crowd |
-        sealed_row "${OPTION[--clients]:-10000} clients return after a restart, ms" .0f
+        report cost "${OPTION[--clients]:-10000} clients return after a restart, ms" 0
 }

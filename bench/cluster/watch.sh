@@ -7,9 +7,9 @@ watch_cpu_ns() { # PROCESS...
     for process in "$@"; do cat /proc/"$process"/task/*/schedstat; done | awk '{ns += $1} END {printf "%.0f", ns}'
 }
 
-# Measures the CPU time of a second without clients, then a watcher at each node. Adds lines to $WATCH_LINES.
+# Measures the CPU time of a second without clients, then a watcher at each node. Adds lines to $FIGURES.
 watch_nodes() { # TITLE PROGRAM LEADER ENDPOINTS PROCESS...
-    local title=$1 program=$2 leader=$3 endpoints=$4 endpoint node followers=0 idle_ns
+    local title=$1 program=$2 leader=$3 endpoints=$4 endpoint node followers=0 idle_ns puts
     shift 4
     sleep 1.1 # a node that was used within the last second sleeps only lightly
     idle_ns=$(watch_cpu_ns "$@")
@@ -17,9 +17,8 @@ watch_nodes() { # TITLE PROGRAM LEADER ENDPOINTS PROCESS...
     idle_ns=$((($(watch_cpu_ns "$@") - idle_ns) / $#))
     for endpoint in ${endpoints//,/ }; do
         if [ "$endpoint" = "$leader" ]; then node=leader; else node="follower $((++followers))"; fi
-        "$BIN/bench/$program" "$leader" "$endpoint" 60 |
-            jq -sc --arg title "$title" --arg node "$node" --argjson idle_ns "$idle_ns" \
-                '{$title, $node, $idle_ns, puts: .}' >> "$WATCH_LINES"
+        puts=$("$BIN/bench/$program" "$leader" "$endpoint" 60 | jq -sc .)
+        record title="$title" node="$node" idle_ns:="$idle_ns" puts:="$puts"
     done
 }
 
@@ -43,8 +42,7 @@ watch() {
     if [ -n "${OPTION[--build]:-}" ]; then release_build; else compare_prepare; fi
     if [ -x "$BIN/bench/watch_etcd" ] && [ -x "$PEERS_BUILD/etcd" ]; then etcd=$(peer_settings etcd disk); fi
     say "etcd ${etcd:-is left out: it or its client is not built}"
-    WATCH_LINES=$BIN/watch.jsonl
-    : > "$WATCH_LINES"
+    new_figures watch
     for round in $(seq "$rounds"); do
         say "round $round of $rounds"
         for durability in ${OPTION[--only]:-disk memory}; do
@@ -53,5 +51,5 @@ watch() {
             [ -z "$etcd" ] || watch_etcd "$durability"
         done
     done
-    python3 bench/cluster/watch.py "$WATCH_LINES"
+    report watch < "$FIGURES"
 }

@@ -1,0 +1,182 @@
+"""Prints the tables of the benchmarks that are written in shell: report.py TABLE [ARGUMENT...]
+
+Each table is a function here. It gets the lines of standard input, one measurement in JSON on each, and the arguments.
+A cell with brackets shows the median of the rounds, with the lowest and the highest value. Ratios are calculated
+within each round, before the median."""
+import json
+import math
+import sys
+from collections import defaultdict
+from operator import itemgetter, sub, truediv
+from statistics import median, quantiles
+
+from tables import markdown, spread, table
+
+SIGNALS = {"9": "kill -9", "command": "kill -9, new command", "15": "SIGTERM"}
+PERCENTILES = "p50_us", "p99_us", "p999_us"
+
+
+def grouped(lines, key):
+    groups = defaultdict(list)
+    for line in lines:
+        groups[key(line)].append(line)
+    return groups
+
+
+def column(lines, *path):
+    for key in path:
+        lines = [line[key] for line in lines]
+    return lines
+
+
+def quartiles(values):
+    """The lower and the upper one. Between two values, it is their mean."""
+    values = sorted(values)
+    places = (share * (len(values) - 1) for share in (0.25, 0.75))
+    return [(values[math.floor(at)] + values[math.ceil(at)]) / 2 for at in places]
+
+
+def latency_setting(line):
+    port = "udp" if line["driver"] == "-" else line["driver"]
+    return line["durability"], f"{port}, {line['links']}", line["client"]
+
+
+def latencies(lines):
+    settings = grouped(lines, latency_setting)
+    rows = [["durability", "port", "client", "acquire p50", "p99", "p99.9", "pair p50", "floor p50", "multiple"]]
+    for setting, rounds in sorted(settings.items()):
+        p50, p99, p999 = (column(rounds, "pairs", "acquire", key) for key in PERCENTILES)
+        pair = column(rounds, "pairs", "acquire_release", "p50_us")
+        floor = [each.get("three_writers", each)["p50_us"] for each in column(rounds, "floor")]
+        multiple = spread(list(map(truediv, p50, floor)), 2)
+        rows.append([*setting, spread(p50), spread(p99), spread(p999, 0), spread(pair), spread(floor), multiple])
+    count = max(map(len, settings.values()))
+    print(f"\n  microseconds; one client, one request at a time; median (lowest - highest) of {count} rounds\n")
+    table(rows)
+    print("\n  floor, for durability disk: p50 of overwriting 4 KiB with sync on this disk, three writers at once")
+    print("         for durability memory: p50 of a round trip through the port alone")
+
+
+def failovers(lines):
+    """Percentiles by nearest rank."""
+    settings = grouped(lines, lambda line: itemgetter("profile", "signal", "port", "durability")(line["failover"]))
+    rows = [["profile", "durability, port", "signal", "times", "p50", "p90", "p99", "max"]]
+    for (profile, signal, port, durability), kills in sorted(settings.items()):
+        ms = sorted(column(kills, "ms"))
+        ranks = (f"{ms[math.ceil(len(ms) * percent / 100) - 1]:.1f}" for percent in (50, 90, 99, 100))
+        rows.append([profile, f"{durability}, {port}", SIGNALS[signal], str(len(ms)), *ranks])
+    print("\n  milliseconds without a grant after the leader was killed or stopped\n")
+    table(rows)
+
+
+def figures(lines):
+    parts = grouped(lines, lambda line: failovers if "failover" in line else latencies)
+    for part in filter(parts.get, (latencies, failovers)):
+        part(parts[part])
+
+
+def core(lines):
+    measured = "Operations/s, measured", "Leader's core busy, %", "Leader's CPU, us/op"
+    rows = [["Durability", *measured, "Operations/s of a full core, projected"]]
+    for durability, runs in grouped(lines, itemgetter("durability")).items():
+        rates, cpu_us = column(runs, "achieved"), column(runs, "server_cpu_us")
+        busy = spread([rate * us / 1e4 for rate, us in zip(rates, cpu_us)], 0)
+        projected = spread([round(1e6 / us, -3) for us in cpu_us], 0)
+        rows.append([durability, spread([round(rate, -3) for rate in rates], 0), busy, spread(cpu_us, 2), projected])
+    print(markdown(rows))
+
+
+def kept(lines):
+    def short(value):
+        return f"{value:.0f}" if value >= 10 else f"{round(value, 2):g}"
+
+    def times(key):
+        return "{} ({} - {})".format(*(short(pick(column(lines, key))) for pick in (median, min, max)))
+
+    def row(title, key):
+        return f"| {title} | {times(key)} | {short(median(line[key] / line['ordinary'] for line in lines))} |"
+
+    print("| | Microseconds | Multiple of an ordinary acquire |\n|---|---|---|")
+    print(f"| acquire and release of a kept lock | {times('alone')} | |")
+    print(f"| the same with a background thread | {times('shared')} | |")
+    print(row("an ordinary acquire", "ordinary"))
+    print(row("acquire of a lock that another client keeps", "recalled"))
+    print(row("the same as a try", "tried"))
+
+
+def idle(lines, cpus):
+    """Exit status 1 if a measurement has failed."""
+
+    def acquires_us(runs, key):
+        results = column(runs, "result")
+        good = all(result and result["failed"] == 0 and result["first"]["count"] > 0 for result in results)
+        return column(results, "first", key) if good else None
+
+    titles = "port", "durability", "stages", "idle"
+    rows = [[*titles, "alone: p50", "p99", "beside: p50", "p99", "slowdown"]]
+    for setting, runs in grouped(lines, itemgetter(*titles)).items():
+        cells, p50s = [], []
+        for side in grouped(runs, itemgetter("neighbours")).values():
+            p50s.append(p50 := acquires_us(side, "p50_us"))
+            cells += [spread(p50, 0), f"{median(acquires_us(side, 'p99_us')):,.0f}"] if p50 else ["failed", "-"]
+        alone, beside = p50s
+        rows.append([*setting, *cells, f"{median(map(truediv, beside, alone)):.1f}" if alone and beside else "-"])
+    print("\n  An acquire in microseconds: alone, and beside a busy process on each CPU in use.\n")
+    table(rows, left=len(titles))
+    if int(cpus) < 4:
+        print("\n  Split stages and their client need 4 CPUs. Here they share them, which spinning suits least.")
+    return any("failed" in row for row in rows)
+
+
+def watch(lines):
+    def cell(runs, field):
+        times = [put[field] for run in runs for put in run["puts"]]
+        return f"{median(times):,.0f} ({quantiles(times, n=10)[-1]:,.0f})"
+
+    nodes = "leader", "follower 1", "follower 2"
+    rows = [["", "reply", *nodes, "CPU of an idle node"]]
+    for title, runs in grouped(lines, itemgetter("title")).items():
+        events = (cell(grouped(runs, itemgetter("node"))[node], "event_us") for node in nodes)
+        rows.append([title, cell(runs, "reply_us"), *events, f"{median(column(runs, 'idle_ns')) / 1e7:.1f} %"])
+    print("\nMicroseconds from the start of a put to its reply, and to the event at each node: median (p90)\n")
+    table(rows, left=1)
+
+
+def soak(lines):
+    print(f"  {'half':7} {'pairs/s':>9} {'p50 us':>9} {'p99 us':>9} {'p99.9 us':>9} {'worst p99.9':>14}")
+    for title, half in ("first", lines[: len(lines) // 2]), ("second", lines[len(lines) // 2 :]):
+        columns = [column(half, "achieved"), *(column(half, "operation", key) for key in PERCENTILES)]
+        print(f"  {title:7}", *(f"{median(values):9.0f}" for values in columns), f"{max(columns[-1]):14.0f}")
+
+
+def middle(numbers):
+    print(median(numbers))
+
+
+# Each line of the following tables is a pair of figures, as from in_turns in lib.sh.
+
+
+def library(lines, durability, in_flight):
+    ours, bare = zip(*lines)
+    ratios = list(map(truediv, ours, bare))
+    rates = f"{median(ours):10.0f} {median(bare):10.0f}"
+    print(f"  {durability:10} {in_flight:>9} {rates} {median(ratios):6.2f} {min(ratios):7.2f} {max(ratios):7.2f}")
+
+
+def memif(lines):
+    ours, bare = zip(*lines)
+    more = list(map(sub, ours, bare))
+    print(f"  net_memif, {len(lines)} pairs: library {median(ours):.1f} us, bare {median(bare):.1f} us,", end=" ")
+    print("difference {:.1f} us (quartiles {:.1f} and {:.1f})".format(median(more), *quartiles(more)))
+
+
+def cost(lines, title, digits):
+    """A row of `sealed` or `bft`: what the second figure costs beside the first."""
+    base, other = zip(*lines)
+    ratios = list(map(truediv, other, base))
+    both = f"{median(base):9.{digits}f} {median(other):9.{digits}f} {median(map(sub, other, base)):+10.{digits}f}"
+    print(f"  {title:42} {both} {median(ratios):6.2f}", "{:6.2f} - {:.2f}".format(*quartiles(ratios)))
+
+
+if __name__ == "__main__" and (measurements := [json.loads(line) for line in sys.stdin]):
+    sys.exit(globals()[sys.argv[1]](measurements, *sys.argv[2:]))
