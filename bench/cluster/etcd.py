@@ -1,17 +1,15 @@
 """The measurements of ./scripts/bench etcd: the same clients with etcd, with a gateway, and with a server that answers
 at once. Native clients use a second cluster, which has no gateway."""
-import argparse
 import json
 import re
 import subprocess
 import time
-from contextlib import ExitStack, suppress
-from pathlib import Path
+from contextlib import ExitStack
 from statistics import median
 from urllib.request import ProxyHandler, build_opener
 
 from local_cluster import PATIENCE_S, Failure
-from programs import free_address, measuring, new_cluster, new_gateway, output, running
+from programs import first_answer, free_address, measuring, new_cluster, new_gateway, output, parse_options, running
 from side_by_side import SideBySide, print_rows, print_targets, ratio
 from tables import spread
 
@@ -33,15 +31,9 @@ STEADY_RATE = 5000  # of the native puts beside large values
 
 
 def count_keys(address):
-    """Waits until the gateway serves."""
-    deadline = time.monotonic() + PATIENCE_S
-    everything = b'{"key": "AA==", "range_end": "AA==", "count_only": true}'
-    while time.monotonic() < deadline:
-        with suppress(OSError):
-            with build_opener(ProxyHandler({})).open(f"http://{address}/v3/kv/range", everything, PATIENCE_S) as reply:
-                return int(json.load(reply).get("count", 0))
-        time.sleep(0.01)
-    raise Failure(f"the gateway did not answer within {PATIENCE_S} s")
+    opener, everything = build_opener(ProxyHandler({})), b'{"key": "AA==", "range_end": "AA==", "count_only": true}'
+    with first_answer(lambda: opener.open(f"http://{address}/v3/kv/range", everything, PATIENCE_S)) as reply:
+        return int(json.load(reply).get("count", 0))
 
 
 class Measurements(SideBySide):
@@ -93,7 +85,7 @@ def compare(options):
     with ExitStack() as stack:
         served, native = (stack.enter_context(new_cluster(options, {})) for _ in range(2))
         gateway = stack.enter_context(new_gateway(served, "--listen"))
-        addresses = {"etcd": options.etcd, "gateway": gateway, "instant": free_address(), "native": native.endpoints}
+        addresses = {"etcd": options.peer, "gateway": gateway, "instant": free_address(), "native": native.endpoints}
         stack.enter_context(running(options.tools / "instant", addresses["instant"]))
         count_keys(gateway)
         return Measurements(options, addresses).take_all()
@@ -134,15 +126,7 @@ def report(figures, durability):
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="./scripts/bench etcd")
-    parser.add_argument("--etcd")
-    parser.add_argument("--tools", type=Path)
-    parser.add_argument("--build", type=Path)
-    parser.add_argument("--only", default="disk")
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=1)
-    parser.add_argument("--keys", type=int, default=1_000_000)
-    options = parser.parse_args()
+    options = parse_options(only="disk", rounds=5, seconds=1, keys=1_000_000)
     with measuring():
         report(compare(options), options.only)
         print(f"  A gateway loads {options.keys:,} keys in {seconds_to_load(options):.1f} s (target: 10 s for a million).")

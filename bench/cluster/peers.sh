@@ -107,6 +107,16 @@ peer_wait() { # DESCRIPTION COMMAND...: until the command succeeds
     done
 }
 
+# peer_find_leader TEST: sets PEER_ENDPOINTS to the node that reports itself as the leader. TEST takes a port.
+peer_find_leader() {
+    local i
+    for i in 1 2 3; do
+        PEER_ENDPOINTS=127.0.0.1:$((PEER_PORT + i))
+        if "$1" $((PEER_PORT + i)); then return 0; fi
+    done
+    return 1
+}
+
 start_etcd() {
     local i port cluster='' more=()
     [ "$1" = disk ] || more=(--unsafe-no-fsync)
@@ -120,19 +130,11 @@ start_etcd() {
             --initial-cluster "$cluster" --initial-cluster-state new --logger zap --log-level error \
             ${more[@]+"${more[@]}"}
     done
-    peer_wait "leader of etcd" etcd_find_leader
-    etcd_find_leader
+    peer_wait "leader of etcd" peer_find_leader etcd_leads
 }
 
-etcd_find_leader() { # the node that reports itself as the leader
-    local i
-    for i in 1 2 3; do
-        curl -sf -m 1 -d '{}' "http://127.0.0.1:$((PEER_PORT + i))/v3/maintenance/status" |
-            jq -e '.leader != null and .leader == .header.member_id' > /dev/null || continue
-        PEER_ENDPOINTS=127.0.0.1:$((PEER_PORT + i))
-        return 0
-    done
-    return 1
+etcd_leads() {
+    curl -sf -m 1 -d '{}' "http://127.0.0.1:$1/v3/maintenance/status" | jq -e '.leader != null and .leader == .header.member_id'
 }
 
 start_zookeeper() {
@@ -150,23 +152,14 @@ start_zookeeper() {
         peer_launch $i java -Xmx1000m -Dzookeeper.forceSync=$force -cp /usr/share/java/zookeeper.jar \
             org.apache.zookeeper.server.quorum.QuorumPeerMain "$PEER_DIR/$i.cfg"
     done
-    peer_wait "leader of ZooKeeper" zookeeper_find_leader
-    zookeeper_find_leader
+    peer_wait "leader of ZooKeeper" peer_find_leader zookeeper_leads
 }
 
-zookeeper_find_leader() {
-    local i
-    for i in 1 2 3; do
-        (
-            exec 3<> "/dev/tcp/127.0.0.1/$((PEER_PORT + i))"
-            printf srvr >&3
-            timeout 1 cat <&3 | grep -q 'Mode: leader'
-        ) 2> /dev/null || continue
-        PEER_ENDPOINTS=127.0.0.1:$((PEER_PORT + i))
-        return 0
-    done
-    return 1
-}
+zookeeper_leads() (
+    exec 3<> "/dev/tcp/127.0.0.1/$1"
+    printf srvr >&3
+    timeout 1 cat <&3 | grep -q 'Mode: leader'
+)
 
 # redis-server and redis-check-rdb are the same program, which acts according to its name. Debian's
 # package redis-server is not used, because it also starts a server of its own.

@@ -4,12 +4,24 @@ import json
 import socket
 import subprocess
 import sys
-from collections.abc import Iterator
-from contextlib import closing, contextmanager
+import time
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
 from local_cluster import NODES, PATIENCE_S, Failure, LocalCluster
+
+# `peer` is the address of etcd or Redis, and `tools` the folder with etcd's programs.
+OPTIONS = {"build": Path, "only": str, "rounds": int, "seconds": float, "keys": int, "markdown": Path, "peer": str, "tools": Path}
+
+
+def parse_options(**defaults: object) -> argparse.Namespace:
+    """scripts/bench has already refused those that the benchmark does not take."""
+    parser = argparse.ArgumentParser(prog="./scripts/bench")
+    for name, kind in OPTIONS.items():
+        parser.add_argument(f"--{name}", type=kind, default=defaults.get(name))
+    return parser.parse_args()
 
 
 def output(*command: object) -> str:
@@ -54,6 +66,16 @@ def new_gateway(cluster: LocalCluster, *listen: str) -> Iterator[str]:
     program = cluster.build / "gateway/program/conclave-gateway"
     with running(program, "--endpoints", cluster.endpoints, *listen, address, stderr=subprocess.DEVNULL):
         yield address
+
+
+def first_answer(ask_gateway: Callable[[], Any]) -> Any:
+    """Waits until the gateway serves."""
+    deadline = time.monotonic() + PATIENCE_S
+    while time.monotonic() < deadline:
+        with suppress(OSError, Failure):
+            return ask_gateway()
+        time.sleep(0.01)
+    raise Failure(f"the gateway did not answer within {PATIENCE_S} s")
 
 
 def cpu_ticks() -> list[int]:

@@ -3,15 +3,13 @@ Native clients use a second cluster, which has no gateway. Idle nodes poll for a
 measured are frozen."""
 import argparse
 import subprocess
-import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
-from pathlib import Path
+from contextlib import ExitStack, contextmanager
 from statistics import median
 from typing import Any
 
-from local_cluster import PATIENCE_S, Failure, LocalCluster
-from programs import measuring, new_cluster, new_gateway, output, running
+from local_cluster import LocalCluster
+from programs import first_answer, measuring, new_cluster, new_gateway, output, parse_options, running
 from side_by_side import Figures, SideBySide, print_rows, print_targets, ratio
 
 SYSTEMS = ("redis", "gateway", "native")
@@ -36,13 +34,7 @@ def address_options(address: str) -> tuple[str, ...]:
 
 
 def wait_until_serving(address: str) -> None:
-    deadline = time.monotonic() + PATIENCE_S
-    while time.monotonic() < deadline:
-        with suppress(Failure):
-            output("redis-cli", "-e", *address_options(address), "DBSIZE")
-            return
-        time.sleep(0.01)
-    raise Failure(f"the gateway did not answer within {PATIENCE_S} s")
+    first_answer(lambda: output("redis-cli", "-e", *address_options(address), "DBSIZE"))
 
 
 class Measurements(SideBySide):
@@ -90,7 +82,7 @@ def compare(options: argparse.Namespace) -> Figures:
         served, native = (stack.enter_context(new_cluster(options, {"keys": 200_000})) for _ in range(2))
         gateway = stack.enter_context(new_gateway(served, "--listen", "off", "--redis-listen"))
         wait_until_serving(gateway)
-        addresses = {"redis": options.redis, "gateway": gateway, "native": native.endpoints}
+        addresses = {"redis": options.peer, "gateway": gateway, "native": native.endpoints}
         for cluster in served, native:
             with cluster.running():
                 cluster.check_alive()
@@ -112,13 +104,7 @@ def report(figures: Figures) -> None:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(prog="./scripts/bench redis")
-    parser.add_argument("--redis")
-    parser.add_argument("--build", type=Path)
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=1)
-    parser.set_defaults(only="disk")
-    options = parser.parse_args()
+    options = parse_options(only="disk", rounds=5, seconds=1)
     with measuring():
         report(compare(options))
 

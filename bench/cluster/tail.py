@@ -10,12 +10,11 @@ from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from itertools import product
-from pathlib import Path
 from statistics import median
 from typing import Any
 
 from local_cluster import Failure, LocalCluster
-from programs import load, measuring, new_cluster, output
+from programs import load, measuring, new_cluster, output, parse_options
 from tables import markdown
 from tail_neighbours import ALONE, NEIGHBOURS, beside, take_snapshot
 
@@ -87,13 +86,7 @@ def measure_rows(options: argparse.Namespace) -> list[list[str]]:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(prog="./scripts/bench tail")
-    parser.add_argument("--build", type=Path)
-    parser.add_argument("--only")
-    parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--seconds", type=float, default=1.5)
-    parser.add_argument("--markdown", type=Path)
-    options = parser.parse_args()
+    options = parse_options(rounds=3, seconds=1.5)
     rates = (title for percent in PERCENTS for title in (f"At {percent} %, ms", "Floor"))
     rows = [["Highest rate", "Beside", *rates, "p99.9 at 50 % / alone"]]
     with measuring():
