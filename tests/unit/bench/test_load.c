@@ -186,6 +186,7 @@ static void test_closed_loop(void **state) {
     assert_in_range(r->ended, 64 * 4990, 64 * 5000);
     assert_in_range(histogram_at(&r->first, 500000), 100 * US, 101 * US);
     assert_in_range(histogram_at(&r->whole, 1000000), 200 * US, 202 * US);
+    assert_in_range(r->longest_step_ns, 100 * US, 101 * US);
     assert_int_equal(r->failed + r->held + r->late, 0);
     assert_int_equal(fake.leases, PLACES); // each place has its own lease ...
     assert_int_equal(fake.kept, 0);        // ... and all of them are revoked
