@@ -17,7 +17,7 @@ MISSING = "Not measured in this run."
 # Only ports that are fit for production.
 README_ROWS = {"conclave:udp": "Conclave, kernel UDP", "conclave:dpdk": "Conclave, DPDK with af_xdp",
                "aeron:udp": "Aeron Cluster, tuned, with a minimal lock table", "etcd:tcp": "etcd",
-               "zookeeper:tcp": "ZooKeeper", "redis:tcp": "Redis (durable: one node)"}
+               "zookeeper:tcp": "ZooKeeper", "redis:tcp": "Redis"}
 FAILOVER_ROWS = {"udp": "kernel UDP", "dpdk": "DPDK (`net_af_packet`), with beacons",
                  "timeouts": "by timeouts alone, as after the loss of a host"}
 FAILOVER_COLUMNS = {"9": "kill -9", "command": "New command", "15": "SIGTERM"}
@@ -57,6 +57,7 @@ def readme_chart(settings: list[compare.Setting], picture: Path) -> str:
     figures: bars.Figures = {}
     for (durability, tier), (key, title) in product(compare.TIERS.items(), README_ROWS.items()):
         if setting := by_key.get((key, durability)):
+            title += ", one node" if setting.key == "redis:disk:tcp" else ""
             figures.setdefault(tier, {})[title] = rounded(setting.latency()), rounded(setting.rate())
     picture.write_text(bars.draw(figures), encoding="utf-8")
     return "![Latency and rate of locks, beside other systems](docs/images/speed.svg)" if figures else ""
