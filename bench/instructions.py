@@ -4,8 +4,8 @@
   bench/instructions.py [--accept] PROGRAM     PROGRAM: build/bench/instructions
 
 bench/instructions.json has the counts of the last release. Exit status 0: no path takes over 10 % more. 1: one does,
-or a path has no baseline, or the baseline is that of another release than the one in meson.build. With another
-compiler, a path may take twice as many. 77: nothing was compared, because this is another kind of build.
+or a path has no baseline or under a tenth of it, or the baseline is that of another release than the one in meson.build.
+With another compiler, a path may take twice as many. 77: nothing was compared: it is another kind of build.
 --accept saves the current counts, which is a step of a release. './scripts/bench instructions' builds the program first.
 """
 import argparse
@@ -96,7 +96,10 @@ def compare(paths: dict[str, Costs], released: Costs, growth_max: float) -> int:
         print(f'FAILED: a path has no baseline. Add this to bench/{BASELINE.name}: "{name}": {totals[name]}')
     for name in sorted(released.keys() - totals.keys()):
         print(f"FAILED: {name} is no longer measured. If that is intended, remove it from bench/{BASELINE.name}.")
-    return 1 if grown or totals.keys() != released.keys() else 0
+    lost = [name for name in drift if drift[name] < -0.9]
+    for name in lost:
+        print(f"FAILED: {name} takes under a tenth of its baseline. Are its functions still counted?")
+    return 1 if grown or lost or totals.keys() != released.keys() else 0
 
 
 def judge(build: str, paths: dict[str, Costs], baseline: dict, release: str) -> int:

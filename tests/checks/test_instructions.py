@@ -18,6 +18,7 @@ def status(build=BASELINE["build"], release="1.0.0", **counts):
 class Instructions(unittest.TestCase):
     def test_growth(self):
         self.assertEqual((status(put=109), status(put=111)), (0, 1))
+        self.assertEqual((status(put=11), status(put=0)), (0, 1))
 
     def test_a_path_without_a_baseline_and_the_reverse(self):
         self.assertEqual((status(put=100, get=1), status()), (1, 1))
