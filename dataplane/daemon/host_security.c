@@ -47,8 +47,8 @@ struct host_security {
     // Of the handshaker's thread.
     pthread_t thread;
     bool started;
-    uint64_t credentials;    // their version when they were last read
-    uint64_t failures;       // to use that version
+    uint64_t credentials; // their version when they were last read
+    uint64_t failures;    // to use that version
     uint64_t looked_s, warned_s;
     struct handshake_log log;
 };

@@ -6,11 +6,11 @@
 
 #define TELL_NS (5 * SECOND_NS) // between log lines about a load or a failure
 
-struct standing {   // of the gateway's credentials
-    uint64_t end_s; // since 1970. 0: not known
+struct standing {              // of the gateway's credentials
+    uint64_t end_s;            // since 1970. 0: not known
     uint64_t version, look_ns; // of their file, and when to look at it again
-    uint64_t failures; // to use their file, in a row
-    bool was_refused;  // in the feeder's last failure
+    uint64_t failures;         // to use their file, in a row
+    bool was_refused;          // in the feeder's last failure
 };
 
 struct cluster {
