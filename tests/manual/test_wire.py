@@ -15,7 +15,7 @@ from pathlib import Path
 import wire_client as wire
 
 PAGES = Path(__file__).resolve().parents[2] / "docs/reference"
-CONCLAVE, CONCLAVED = sys.argv[1:3]
+CONCLAVE, CONCLAVED = (Path(program).resolve() for program in sys.argv[1:3])
 SMALL = """
 [topology]
 idle = sleep
