@@ -17,7 +17,8 @@ isolated = find_program('run_isolated.sh')
 foreach name, seconds : {'kills': 10, 'groups': 10, 'pause': 8, 'exclusion': 11, 'garbage': 4, 'damage': 7,
     'recover': 22, 'disk_full': 5, 'security': 20, 'beacons': 8}
   test(name + '_udp', find_program(name + '.sh'), args: [meson.project_build_root(), 'udp'],
-    depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: seconds)
+    depends: cluster_programs, suite: name == 'groups' ? ['cluster', 'full'] : 'cluster',
+    timeout: cluster_timeout, priority: seconds)
   # Only one test uses hugepages, because such tests must wait for each other.
   test(name + '_dpdk', find_program(name + '.sh'), args: [meson.project_build_root(), 'dpdk'],
     env: {'CLUSTER_HUGEPAGES': name == 'kills' ? '1' : '0'}, depends: cluster_programs,
@@ -71,9 +72,9 @@ test('credentials', find_program('credentials.sh'), args: [meson.project_build_r
 # Secure clusters from `conclave cluster new`. Tests with `grace` wait for the 60 s in which withdrawn tickets still work.
 rush = executable('rush', 'rush.c', dependencies: security_dep)
 foreach name, how : {
-    'expel_udp': [12, 'expel', 'udp'], 'expel_dpdk': [21, 'expel', 'dpdk'], 'expel_grace': [75, 'expel', 'udp', 'grace'],
+    'expel_udp': [30, 'expel', 'udp'], 'expel_dpdk': [21, 'expel', 'dpdk'], 'expel_grace': [75, 'expel', 'udp', 'grace'],
     'expel_restore': [12, 'expel_restore', 'udp'],
-    'ticket_keys': [21, 'ticket_keys', 'udp', '3', '1'], 'ticket_keys_alone': [6, 'ticket_keys', 'udp', '1', '1'],
+    'ticket_keys': [21, 'ticket_keys', 'udp', '3', '1'], 'ticket_keys_alone': [21, 'ticket_keys', 'udp', '1', '1'],
     'ticket_keys_groups': [21, 'ticket_keys', 'udp', '3', '2'], 'ticket_keys_dpdk': [25, 'ticket_keys', 'dpdk', '3', '1'],
     'certificates': [15, 'certificates', 'udp'], 'certificates_grace': [75, 'certificates', 'udp', 'grace'],
     'own_authority': [3, 'own_authority', 'udp'], 'pre_shared': [21, 'pre_shared', 'udp'],

@@ -3,9 +3,9 @@ foreach name, how : {
     'status_port': [14, 'status_port', 'udp', {}],
     'status_port_secure': [25, 'status_port', 'udp', {'CLUSTER_SEALED': '1', 'CLUSTER_GROUPS': '2'}],
     'status_port_dpdk': [21, 'status_port', 'dpdk', {}],
-    'bad_http': [14, 'bad_http', 'udp', {}],
-    'prometheus': [18, 'prometheus', 'udp', {}],
-    'status_page': [10, 'page', 'udp', {}]}
+    'bad_http': [21, 'bad_http', 'udp', {}],
+    'prometheus': [40, 'prometheus', 'udp', {}],
+    'status_page': [25, 'page', 'udp', {}]}
   test(name, find_program(how[1] + '.sh'), args: [meson.project_build_root(), how[2]], env: how[3],
     depends: cluster_programs, suite: how[0] > 20 ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout,
     priority: how[0])

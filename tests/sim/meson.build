@@ -18,7 +18,7 @@ sim = executable('sim', 'main.c', sim_sources, link_args: sim_wraps,
 # compare two runs need that, to notice memory that was not initialized.
 unfilled = {'MALLOC_PERTURB_': '0'}
 # A hundred lives take about 10 s on one core. Sanitizers make each life five times slower.
-first = get_option('b_sanitize') == 'none' ? 300 : 20
+first = get_option('b_sanitize') == 'none' ? 150 : 20
 last = get_option('b_sanitize') == 'none' ? 900 : 100
 test('sim', sim, env: unfilled, args: ['--seeds', first.to_string()], suite: 'sim', timeout: 480, priority: 50)
 test('sim_more', sim, env: unfilled, args: ['--seeds', (last - first).to_string(), '--from', (first + 1).to_string()],
