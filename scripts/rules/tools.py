@@ -20,12 +20,13 @@ INCLUDED = re.compile(r"^\s*(?:#\s*include|\.|source)\s.*?([\w.-]+\.(?:h|def|sh|
 # clang-tidy would take several minutes. Its important warnings are errors in gcc and clang already (meson.build).
 # Never suppress unknownMacro, internalAstError or the like: they say that cppcheck has given up on a whole file.
 # Add the folder of the macro's header instead, or a definition. cppcheck can't parse __typeof__ in a `for`.
+# A semicolon in a definition makes it skip every file without a word.
 # In security/, it takes the results of functions in the table `openssl` for integers.
 CPPCHECK = """cppcheck --quiet --error-exitcode=1 --std=c11 --max-configs=2 --inline-suppr
     --enable=warning,performance,portability --suppress=missingInclude --suppress=normalCheckLevelMaxBranches
     -Ibase -Iinclude -Iconsensus -Istorage -Isecurity -Idataplane -Igateway -Iprotocol/wire -Idataplane/node
-    -Idataplane/port -Iclient/engine -D__typeof__(x)=any_t -DTAILQ_FOREACH(v,h,f)=for(v=first(h);v;v=next(v))
-    -Djson_array_foreach(a,i,v)=for(i=0;(v=json_array_get(a,i));i++) -DG_GNUC_PRINTF(a,b)=
+    -Idataplane/port -Iclient/engine -D__typeof__(x)=any_t -DTAILQ_FOREACH(v,h,f)=while((v=next(h)))
+    -Djson_array_foreach(a,i,v)=while((v=json_array_get(a,i=next(a)))) -DG_GNUC_PRINTF(a,b)=
     --suppress=CastIntegerToAddressAtReturn:security/*""".split()
 
 
