@@ -98,7 +98,7 @@ static bool read_query(struct run *run, bool is_general, struct query *query) {
 
 static void reply_range(struct run *run, bool is_general, struct query query) {
     SCOPED_COLLECTION(set);
-    struct span span;
+    struct span span = {0};
     if (read_query(run, is_general, &query) &&
         (query.is_by_score ? open_by_score : open_by_rank)(&set, run, query.is_reverse, &span))
         reply_members(&set, query.is_by_score ? limit(span, query) : span, query);
@@ -131,7 +131,7 @@ void sorted_count(struct run *run) {
 
 static void remove_range(struct run *run, bool is_by_score) {
     SCOPED_COLLECTION(set);
-    struct span span;
+    struct span span = {0};
     if (!(is_by_score ? open_by_score : open_by_rank)(&set, run, false, &span)) return;
     collection_remove_span(&set, span);
     collection_save(&set);

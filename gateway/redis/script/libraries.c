@@ -84,12 +84,13 @@ union float_bits {
 
 uint64_t bits_of_float(double number, size_t size) {
     assert(size == sizeof(float) || size == sizeof(double));
-    return size == sizeof(float) ? (union float_bits){.narrow = (float)number}.narrow_bits
-                                 : (union float_bits){.wide = number}.wide_bits;
+    if (size == sizeof(float)) return (union float_bits){.narrow = (float)number}.narrow_bits;
+    return (union float_bits){.wide = number}.wide_bits;
 }
 
 double float_of_bits(uint64_t bits, size_t size) {
     assert(size == sizeof(float) || size == sizeof(double));
-    return size == sizeof(float) ? (double)(union float_bits){.narrow_bits = (uint32_t)bits}.narrow
-                                 : (union float_bits){.wide_bits = bits}.wide;
+    if (size == sizeof(float))
+        return (double)(union float_bits){.narrow_bits = (uint32_t)bits}.narrow;
+    return (union float_bits){.wide_bits = bits}.wide;
 }

@@ -34,6 +34,7 @@ static void pack_sized(struct output *output, uint8_t form, size_t size, uint64_
 }
 
 static void pack_number(struct output *output, double number) {
+    // cppcheck-suppress incorrectLogicOperator ; it misreads the sign of a hexadecimal float
     if (number != floor(number) || number < -0x1p63 || number >= 0x1p63) {
         size_t size = (double)(float)number == number ? sizeof(float) : sizeof(double);
         output_add_byte(output, size == sizeof(float) ? FLOAT_32 : FLOAT_64);

@@ -117,6 +117,7 @@ static void write_table(struct writer *writer) {
 
 // What does not fit becomes the lowest integer, as in Redis on x86.
 static int64_t integer_of(double number) {
+    // cppcheck-suppress incorrectLogicOperator ; it misreads the sign of a hexadecimal float
     return number >= -0x1p63 && number < 0x1p63 ? (int64_t)number : INT64_MIN;
 }
 

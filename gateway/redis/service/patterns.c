@@ -40,6 +40,7 @@ bool patterns_check(struct run *run, struct place place) {
 }
 
 static void charge(const struct topic *topic, int64_t sign) {
+    // cppcheck-suppress signConversion ; both factors are signed
     share_hold(topic->payer, SHARE_SEARCH_BYTES, sign * (int64_t)pattern_search_bytes(topic->text));
 }
 
