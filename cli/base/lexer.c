@@ -138,9 +138,12 @@ bool tokens_read(struct tokens *tokens, const char *text, size_t length, const c
     if (!tokens->bytes) output_no_memory();
     if (length >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0) reader.at += 3; // byte order mark
     if (is_utf16(text, length)) reader.trouble = "This is UTF-16: save the text as UTF-8.";
+    size_t room = 0;
     for (skip_space(&reader); reader.at < reader.end && !reader.trouble; skip_space(&reader)) {
-        size_t room = (size_t)tokens->count + 1;
-        tokens->list = reallocarray(tokens->list, room, sizeof *tokens->list);
+        if ((size_t)tokens->count >= room) {
+            room = 2 * (size_t)tokens->count + 16;
+            tokens->list = reallocarray(tokens->list, room, sizeof *tokens->list);
+        }
         if (!tokens->list) output_no_memory();
         take_word(&reader, &tokens->list[tokens->count++]);
     }
