@@ -134,9 +134,9 @@ counter() { # NODE NAME, as 'conclave counters' shows it, in the first group
 counter_above() { [ "$(counter "$1" "$2")" -gt "$3" ]; } # NODE NAME NUMBER
 
 # Prints these fields of `conclave status` for each node and group that answers, with 0 for a missing field. Tests call
-# this in loops, and awk starts much faster than jq.
+# this in loops, and awk starts much faster than jq. A sanitized client needs longer for its handshakes.
 status_fields() { # FIELD...
-    { conclave status --timeout 500ms 2> /dev/null || true; } | awk -v fields="$*" '
+    { conclave status --timeout "${CLUSTER_STATUS_MS:-500}ms" 2> /dev/null || true; } | awk -v fields="$*" '
         / reachable=yes / {
             split("", value)
             for (i = 2; i <= NF; i++) if (split($i, pair, "=") == 2) value[pair[1]] = pair[2]

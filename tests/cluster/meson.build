@@ -119,7 +119,7 @@ endforeach
 foreach port : ['udp', 'dpdk']
   foreach kind : ['open', 'secure']
     test('split_@0@_@1@'.format(port, kind), find_program('split.sh'), args: [meson.project_build_root(), port, kind],
-      env: {'CLUSTER_PROFILE': sanitized ? 'wide-area' : 'default'},
+      env: sanitized ? {'CLUSTER_PROFILE': 'wide-area', 'CLUSTER_STATUS_MS': '4000'} : {'CLUSTER_PROFILE': 'default'},
       depends: cluster_programs, suite: ['cluster', 'split'] + ((port == 'udp') == (kind == 'open') ? [] : ['full']),
       timeout: cluster_timeout, priority: 10)
   endforeach
