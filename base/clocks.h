@@ -1,6 +1,6 @@
 // The clocks of nodes and clients. Leases need clocks whose rates differ by at most 1/1000
-// (docs/reference/semantics.md). A time daemon may slew CLOCK_MONOTONIC and CLOCK_BOOTTIME by up to a tenth, so
-// both clocks here are based on CLOCK_MONOTONIC_RAW, which it can't change.
+// (docs/reference/semantics.md). A time daemon may slew CLOCK_MONOTONIC and CLOCK_BOOTTIME by up to
+// a tenth, so both clocks here are based on CLOCK_MONOTONIC_RAW, which it can't change.
 //
 // The kernel's timers can't use that clock. Never give them one of these times, only a duration. If
 // waking late would do harm, shorten it with clock_safe_wait_ns().

@@ -36,8 +36,8 @@
 // changed. Below, "CONCLAVE_OK, _FULL" is short for CONCLAVE_OK and CONCLAVE_FULL.
 //
 // Fill in structs from zeros, which select the defaults; `size` can stay 0. The library copies what
-// you pass. What a callback gets is valid until it returns. docs/reference/c.md explains threads, signals,
-// fork(), exit() and symbol versions.
+// you pass. What a callback gets is valid until it returns. docs/reference/c.md explains threads,
+// signals, fork(), exit() and symbol versions.
 //
 // This header has handles, leases and locks. It includes the others, except for the last three:
 //

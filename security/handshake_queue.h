@@ -1,5 +1,5 @@
-// The queues between a node's port stage and the thread that does its handshakes (handshaker.h). They have no locks,
-// and nothing here allocates or calls the system.
+// The queues between a node's port stage and the thread that does its handshakes (handshaker.h).
+// They have no locks, and nothing here allocates or calls the system.
 //
 // A handshake costs a thousand times as much as its datagram, and needs no key to begin. So the way to the
 // thread is fair: each network has at most as many steps waiting as are left free, and the networks take turns.

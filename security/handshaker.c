@@ -8,9 +8,10 @@
 #include "handshaker_internal.h"
 #include "members.h"
 
-// A node that has restarted waits this long for another member, before it refuses tickets that it can't open.
+// A node that has restarted waits this long for another member, before it refuses tickets that it
+// can't open.
 #define EXPECT_KEYS_NS (30 * SECOND_NS)
-#define REPLAY_NS      (10 * SECOND_NS) // a level that it reaches so soon after its start may be old
+#define REPLAY_NS      (10 * SECOND_NS) // a level reached so soon after its start may be old
 
 static_assert(KEYRING_KEYS + SECRETS_MAX <= TICKET_KEYS_MAX, "room for all keys");
 static_assert(sizeof(struct keyring_offer) <= HANDSHAKE_EXTRA_MAX, "and for an offer");
@@ -53,7 +54,8 @@ static bool is_trusted(const struct handshake_trust *trust, uint64_t issuer) {
     return false;
 }
 
-// The clients of an authority that is no longer trusted may have new credentials, and get time to use them.
+// The clients of an authority that is no longer trusted may have new credentials, and get time to
+// use them.
 static void follow_trust(struct handshaker *handshaker, const struct handshake_trust *trust) {
     struct ticket_keys *keys = &handshaker->keys;
     struct ticket_issuer issuers[TICKET_ISSUERS_MAX] = {0};
@@ -89,8 +91,8 @@ static void tend(struct handshaker *handshaker) {
     handshaker_publish(handshaker);
 }
 
-// Tickets of older releases have no fingerprint, so a revocation could miss them. They get their grace when the level
-// rises, and not again at each start.
+// Tickets of older releases have no fingerprint, so a revocation could miss them. They get their
+// grace when the level rises, and not again at each start.
 void handshaker_follow(struct handshaker *handshaker, struct handshaker_time time,
                        const struct handshaker_cluster *cluster) {
     handshaker->time = time;
@@ -115,8 +117,8 @@ struct serving {
 };
 #define EXPELLED "it has the certificate of a node that was removed"
 
-// A member that is reached by the secret can't get this node's random keys, and neither can one that
-// returns to an older release.
+// A member that is reached by the secret can't get this node's random keys, and neither can one
+// that returns to an older release.
 static struct ticket_key choose_key(const struct handshaker *handshaker, enum ticket_use use) {
     if (use == TICKET_FOR_CLIENTS &&
         (!handshaker->keys.certified || handshaker->may_go_back || calls_by_secret(handshaker) > 0))
@@ -130,8 +132,8 @@ static bool is_listed(const struct handshaker *handshaker, uint16_t node) {
     return listed;
 }
 
-// A node without data does not know who was removed. So it talks to the nodes of its configuration, and to
-// those that it has learned of from them and calls itself.
+// A node without data does not know who was removed. So it talks to the nodes of its configuration,
+// and to those that it has learned of from them and calls itself.
 static bool may_talk_to(const struct handshaker *handshaker, uint16_t node) {
     return is_listed(handshaker, node) || handshaker->ring.roster.members.version != 0 ||
            handshaker->secret_count > 0 || calls_reach_for(handshaker, node);

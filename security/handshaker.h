@@ -1,8 +1,9 @@
-// A node's handshaker does all that is too slow for its port stage, and decides about keys. It serves the handshakes
-// of clients and other nodes, gets a ticket from each node that this one sends to, and owns the keyring. It talks
-// to the port stage through handshake_queue.h.
+// A node's handshaker does all that is too slow for its port stage, and decides about keys. It
+// serves the handshakes of clients and other nodes, gets a ticket from each node that this one
+// sends to, and owns the keyring. It talks to the port stage through handshake_queue.h.
 //
-// It has no thread, clock or file of its own, so the simulator runs it too. One thread at a time may use it.
+// It has no thread, clock or file of its own, so the simulator runs it too. One thread at a time
+// may use it.
 #ifndef CONCLAVE_SECURITY_HANDSHAKER_H
 #define CONCLAVE_SECURITY_HANDSHAKER_H
 
@@ -13,7 +14,7 @@
 enum handshaker_event {
     HANDSHAKER_SERVED,      // the other side has got a ticket
     HANDSHAKER_REFUSED,     // or not
-    HANDSHAKER_CALL_FAILED, // this node has got no ticket from that one. Once, until a call succeeds
+    HANDSHAKER_CALL_FAILED, // this node got no ticket from that one. Once, until a call succeeds
     HANDSHAKER_USES_SECRET, // the same, but the link works with the cluster's secret instead
     HANDSHAKER_CALL_WORKS,  // after one of these two
     HANDSHAKER_REMOVED,     // that node says that this one was removed
@@ -30,10 +31,11 @@ struct handshaker_options {
     struct handshake_server *server;   // the caller owns it, and may reload it between two calls
     const struct secrets *secrets;     // without any, nothing that comes from a secret is accepted
     uint16_t listed[WIRE_MEMBERS_MAX]; // the nodes in its configuration. The rest is 0
-    // Other nodes may lie. They get no keys, with which they could pose as clients, and their offers are ignored.
+    // Other nodes may lie. They get no keys, with which they could pose as clients, and their
+    // offers are ignored.
     bool distrusts_nodes;
-    // Gives a new seed before each ticket and key. So a process that is resumed twice from one image of its
-    // memory does not repeat an IV.
+    // Gives a new seed before each ticket and key. So a process that is resumed twice from one
+    // image of its memory does not repeat an IV.
     void (*draw_seed)(void *context, uint8_t seed[CIPHER_SECRET_BYTES]);
     void (*report)(void *context, const struct handshaker_report *report);
     void (*wake)(
@@ -58,7 +60,8 @@ struct handshaker_cluster {
     uint64_t level; // the feature level
     uint64_t holds; // 1: the node holds that level, so the cluster may return to an older release
 };
-// Before the first poll. `file` is the last one of handshaker_take_file(), or NULL. False: it was of no use.
+// Before the first poll. `file` is the last one of handshaker_take_file(), or NULL. False: it was
+// of no use.
 bool handshaker_begin(struct handshaker *handshaker, struct handshaker_time time,
                       const struct handshaker_cluster *cluster, const struct keyring_file *file);
 void handshaker_follow(struct handshaker *handshaker, struct handshaker_time time,

@@ -1,8 +1,8 @@
-// A node's own handshakes with the other nodes. The first one begins when the port stage wants a pass for a link.
-// Later ones renew that pass, and fetch the other node's new keys.
+// A node's own handshakes with the other nodes. The first one begins when the port stage wants a
+// pass for a link. Later ones renew that pass, and fetch the other node's new keys.
 //
-// A node that accepts the secret makes the pass itself if the handshake fails, or if it has no certificate. The
-// other node may run an older release, or have only the secret.
+// A node that accepts the secret makes the pass itself if the handshake fails, or if it has no
+// certificate. The other node may run an older release, or have only the secret.
 #include <string.h>
 
 #include "base.h"

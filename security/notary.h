@@ -1,5 +1,6 @@
-// Signs proofs of locks. That takes too long for a polling stage, so the handshaker's thread does it. The jobs go through one
-// ring: the consensus stage adds them, the handshaker's thread signs them in place, and the stage takes them back.
+// Signs proofs of locks. That takes too long for a polling stage, so the handshaker's thread does
+// it. The jobs go through one ring: the consensus stage adds them, the handshaker's thread signs
+// them in place, and the stage takes them back.
 #ifndef CONCLAVE_SECURITY_NOTARY_H
 #define CONCLAVE_SECURITY_NOTARY_H
 

@@ -1,4 +1,5 @@
-// The datagrams of a secure cluster. docs/internals/security-design.md explains how they work together.
+// The datagrams of a secure cluster. docs/internals/security-design.md explains how they work
+// together.
 //
 // They begin like the frames of conclave_wire.h, with another version. Older releases drop them.
 #ifndef CONCLAVE_SEALED_H

@@ -2,7 +2,8 @@
 //
 // Those behind the damage do not belong to the log any more, because entries before them are missing.
 // Others were replaced long ago. But each of them was once made by a leader, so its index and term
-// identify it. dataplane/node/raft/members/repair.c finds out which ones are needed, here or on another node.
+// identify it. dataplane/node/raft/members/repair.c finds out which ones are needed, here or on
+// another node.
 #include <string.h>
 
 #include "store_internal.h"

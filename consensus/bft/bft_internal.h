@@ -210,7 +210,8 @@ void bft_on_endorse(struct bft *bft, struct bft_voter *from,
                     const struct wire_bft_endorse *endorse);
 void bft_view_change_step(struct bft *bft);
 bool bft_is_safe_base(const struct bft *bft, const struct bft_point *point);
-// For the primary: this voter's log, if all correct nodes will accept it as the base. Otherwise NULL.
+// For the primary: this voter's log, if all correct nodes will accept it as the base. Otherwise
+// NULL.
 const struct bft_point *bft_candidate(const struct bft *bft, const struct bft_voter *voter);
 
 // recovery.c

@@ -2,8 +2,8 @@
 // that has not seen this itself believes f + 1 others.
 #include "bft_internal.h"
 
-// The height up to which this voter's disk agrees with the newest certificate. The certificates of one
-// view lie on one chain, so a later round includes it.
+// The height up to which this voter's disk agrees with the newest certificate. The certificates of
+// one view lie on one chain, so a later round includes it.
 static uint64_t stored_by(const struct bft *bft, const struct bft_voter *voter) {
     const struct bft_point *own = &bft->newest.point, *theirs = &voter->state.durable;
     if (theirs->view != own->view) return 0;

@@ -29,7 +29,8 @@
 #include "feature_levels.h"
 #include "node_report.h"
 
-// Clock rates differ by at most 1/1000 (e in docs/reference/semantics.md). The cluster adds this to each TTL.
+// Clock rates differ by at most 1/1000 (e in docs/reference/semantics.md). The cluster adds this to
+// each TTL.
 #define MACHINE_DRIFT_DIVISOR 1000u
 // If the table of sessions is full, a new session replaces one that has been idle for at least this
 // time. Clients do not retry for that long.

@@ -75,7 +75,8 @@ static bool has_shared_refusal(const struct beacon_probe *probe, uint64_t now_ns
            now_ns < last + probe->valid_ns;
 }
 
-// A late message of a dead leader interrupts a series. The refusal of its last knock is true all the same.
+// A late message of a dead leader interrupts a series. The refusal of its last knock is true all
+// the same.
 static bool continues_series(const struct beacon_probe *probe, uint64_t missed_ns) {
     return probe->knock_ns != 0 && missed_ns < probe->knock_ns + probe->valid_ns;
 }

@@ -14,8 +14,8 @@ struct host_security *host_security_open(struct config *config, const char *name
 bool host_security_start(struct host_security *security, struct node *node, char error[256]);
 void host_security_close(
     struct host_security *security); // after the last poll, before node_close()
-// Call this often. Sets the node's wall clock, tells the handshaker about the cluster, stores the keyring, and logs
-// refusals. It may block.
+// Call this often. Sets the node's wall clock, tells the handshaker about the cluster, stores the
+// keyring, and logs refusals. It may block.
 void host_security_tend(struct host_security *security, const struct handshaker_cluster *cluster);
 bool host_security_check(const struct config *config, char error[256]); // only reads the files
 

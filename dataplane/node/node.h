@@ -104,8 +104,8 @@ bool node_take_stranger(struct node *node, uint64_t *endpoint, uint64_t *cluster
 // thread may call this. It returns at once, and does not report whether the transfer succeeds.
 void node_transfer_leadership(struct node *node, uint16_t to);
 
-// Whether this node keeps the cluster's feature level from rising by itself (raft/members/release.c). Any
-// thread may call this, also before the first poll.
+// Whether this node keeps the cluster's feature level from rising by itself
+// (raft/members/release.c). Any thread may call this, also before the first poll.
 void node_hold_level(struct node *node, bool holds);
 
 // Large tables get their pages as they fill. Call this every few milliseconds on one thread that does

@@ -35,7 +35,8 @@ struct packet {
     uint16_t to_node; // of a packet to send: the id of the node that it is for. 0: a client
     uint16_t reserved;
     _Alignas(8) uint8_t data[WIRE_FRAME_MAX];
-    // When the port stage received or sent it. Only while requests are traced (node/raft/trace/trace.h).
+    // When the port stage received or sent it. Only while requests are traced
+    // (node/raft/trace/trace.h).
     _Atomic uint64_t ticks;
     struct packet_sender sender;
     uint8_t pad[2048 - 24 - WIRE_FRAME_MAX - sizeof(struct packet_sender)];

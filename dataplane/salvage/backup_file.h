@@ -1,4 +1,5 @@
-// Backup files: a header, then the snapshot of each group. docs/reference/storage-format.md has the layout.
+// Backup files: a header, then the snapshot of each group. docs/reference/storage-format.md has the
+// layout.
 //
 // These functions block and allocate memory. If one fails, `error` has the end of a sentence that begins
 // with the name of the file.

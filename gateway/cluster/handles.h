@@ -10,8 +10,8 @@ struct keyspace *cluster_keyspace(struct cluster *cluster);
 struct conclave_options cluster_handle_options(const struct cluster *cluster);
 // Drives an open handle, and owns it from now on. It copies the name of the identity.
 struct upstream *cluster_adopt(struct cluster *cluster, conclave_t *handle, const char *identity);
-// Ends the upstream's open requests, which runs their callbacks, and frees it. Not in a callback of a handle, and not
-// while a wait for the mirror uses the upstream.
+// Ends the upstream's open requests, which runs their callbacks, and frees it. Not in a callback of
+// a handle, and not while a wait for the mirror uses the upstream.
 void cluster_drop(struct upstream *upstream);
 // For functions of libconclave. Call upstream->wake() after one that starts something.
 conclave_t *upstream_handle(const struct upstream *upstream);

@@ -1,4 +1,5 @@
-// An upstream is the way of one identity to the cluster: its engine, its barriers, and what it may do.
+// An upstream is the way of one identity to the cluster: its engine, its barriers, and what it may
+// do.
 //
 // A barrier is a linearizable read of the newest change. All who wait before it is sent share it. When the mirror
 // has that change, whatever they read from the mirror is linearizable. No sockets and no clock are used here.
@@ -91,8 +92,9 @@ struct upstream_wait { // the caller's memory, until `done`. That may be called 
 };
 // Waits for a barrier, and then as upstream_await() does for its answer.
 void upstream_sync(struct upstream *upstream, struct upstream_wait *wait);
-// Waits until the mirror has all events up to `position`, and the upstream's rights are current. `changed` is as in
-// struct mirror_wait. An upstream whose credentials are not valid any more gets WIRE_DENIED or WIRE_UNAUTHENTICATED.
+// Waits until the mirror has all events up to `position`, and the upstream's rights are current.
+// `changed` is as in struct mirror_wait. An upstream whose credentials are not valid any more gets
+// WIRE_DENIED or WIRE_UNAUTHENTICATED.
 void upstream_await(struct upstream *upstream, struct upstream_wait *wait, uint64_t position,
                     uint64_t changed);
 // The same, but `done` is not called at once: see mirror_await_later().
@@ -107,7 +109,8 @@ void upstream_flush(struct upstream *upstream);
 // False after a change of roles, after some seconds, and at the end of the credentials. Also after
 // a refusal of the gateway's own, because the gateway then hears of no changes.
 bool upstream_rights_are_current(const struct upstream *upstream);
-// Begins to read them if they are not current, unless the upstream is refused. It calls nobody back.
+// Begins to read them if they are not current, unless the upstream is refused. It calls nobody
+// back.
 void upstream_refresh_rights(struct upstream *upstream);
 // May it do this (enum wire_permission) with all names of a range of the mirror? What the gateway itself may not
 // read is not in the mirror, so nobody may read it here.

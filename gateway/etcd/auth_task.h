@@ -1,5 +1,5 @@
-// A call that reads or changes roles and identities, step by step, through its caller's upstreams. The cluster checks
-// each step, and its audit log names the caller.
+// A call that reads or changes roles and identities, step by step, through its caller's upstreams.
+// The cluster checks each step, and its audit log names the caller.
 //
 // A step is a function that either starts one of the operations below, or ends the task. If an operation fails,
 // the task ends with its error.

@@ -1,7 +1,8 @@
 // Reads all keys of the mirror's prefix, and all internal keys, into the mirror.
 //
 // Each page is read at its own revision, so the result is exact only together with the events since the start.
-// Several scanners read at once: a scanner with many keys before it gives the second half of them to a new one.
+// Several scanners read at once: a scanner with many keys before it gives the second half of them
+// to a new one.
 #ifndef CONCLAVE_GATEWAY_SCAN_H
 #define CONCLAVE_GATEWAY_SCAN_H
 

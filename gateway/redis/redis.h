@@ -1,4 +1,5 @@
-// Redis' protocol, served from the mirror and with commits. docs/reference/redis-commands.md is its contract.
+// Redis' protocol, served from the mirror and with commits. docs/reference/redis-commands.md is its
+// contract.
 //
 //   resp/      requests and replies as bytes        data/      the commands, and how their values are stored
 //   script/    Lua                                  service/   connections, and when their commands run

@@ -39,8 +39,8 @@ struct user_login {
     bool has_password;        // or else certificates
     struct bytes credentials; // as in struct handshake_user. They are copied
     uint64_t network;         // that the client has come from
-    // May be called at once. With LOGIN_ACCEPTED there is an upstream with current rights, for users_release().
-    // Otherwise `reason` says why not, and what to do.
+    // May be called at once. With LOGIN_ACCEPTED there is an upstream with current rights, for
+    // users_release(). Otherwise `reason` says why not, and what to do.
     void (*done)(void *context, enum login_result result, struct upstream *upstream,
                  const char *reason);
     void *context;
@@ -55,8 +55,8 @@ void users_note_stranger(struct users *users, uint64_t network); // it has no cr
 void users_release(struct users *users,
                    struct upstream *upstream); // does nothing for the gateway's own upstream
 
-// The same user's upstream to any group of the cluster, only for upstream_call(). It lasts as long as `upstream`.
-// NULL: the system has refused a handle, and the log says why.
+// The same user's upstream to any group of the cluster, only for upstream_call(). It lasts as long
+// as `upstream`. NULL: the system has refused a handle, and the log says why.
 struct upstream *users_upstream_to_group(struct users *users, struct upstream *upstream,
                                          uint32_t group);
 

@@ -1,5 +1,5 @@
-// libconclave-dpdk: handles that use a DPDK port instead of a kernel socket (docs/guides/dpdk-client.md).
-// Build with `pkg-config --cflags --libs conclave-dpdk`.
+// libconclave-dpdk: handles that use a DPDK port instead of a kernel socket
+// (docs/guides/dpdk-client.md). Build with `pkg-config --cflags --libs conclave-dpdk`.
 //
 //     struct conclave_dpdk_options port = {.address = "10.0.0.9", .eal = "-a 0000:01:00.0"};
 //     conclave_dpdk_t *dpdk = NULL;

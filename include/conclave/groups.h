@@ -1,5 +1,5 @@
-// Clusters that divide their names among several Raft groups (docs/reference/semantics.md, "Groups"). Most
-// clusters have a single group and don't need this header.
+// Clusters that divide their names among several Raft groups (docs/reference/semantics.md,
+// "Groups"). Most clusters have a single group and don't need this header.
 //
 // Each name belongs to one group, and each handle works with one group. If your program uses one
 // name, or only names with the same part in braces, put that name into conclave_options.name. If it

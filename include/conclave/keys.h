@@ -381,9 +381,9 @@ enum conclave_status conclave_decisions_start(conclave_t *handle, const char *pr
                                               conclave_done_fn done, void *context);
 // Deletes an old decision to make room for others, if it has this revision; 0: any revision. The
 // name stays closed for a while: clients that propose a value for it, or read it, get
-// CONCLAVE_COMPACTED (see docs/reference/semantics.md). Result: result.revision. CONCLAVE_OK, _NOT_FOUND,
-// _CONFLICT (result.revision is the decision's revision), _BAD_REQUEST (upgrade all nodes of the
-// cluster first), _UNKNOWN, _TIMEOUT.
+// CONCLAVE_COMPACTED (see docs/reference/semantics.md). Result: result.revision. CONCLAVE_OK,
+// _NOT_FOUND, _CONFLICT (result.revision is the decision's revision), _BAD_REQUEST (upgrade all
+// nodes of the cluster first), _UNKNOWN, _TIMEOUT.
 enum conclave_status conclave_forget_start(conclave_t *handle, const char *name, uint64_t revision,
                                            conclave_done_fn done, void *context);
 // *decided_length: set it to the size of your buffer `decided`. The call replaces it with the

@@ -3,8 +3,8 @@
 // The leader validates the request of a logged operation once, and copies it to the log unchanged.
 // So `wire_request` is also the format of commands in the log.
 //
-// The layout rules of conclave_wire.h also apply here. docs/reference/semantics.md describes what each
-// operation promises.
+// The layout rules of conclave_wire.h also apply here. docs/reference/semantics.md describes what
+// each operation promises.
 #ifndef CONCLAVE_OPS_H
 #define CONCLAVE_OPS_H
 

@@ -1,6 +1,6 @@
-// The reference model: what the service must do, written from docs/reference/semantics.md and conclave_ops.h
-// with plain arrays and loops. It applies committed entries (history.h) and returns the answer that
-// each of them must get. It knows nothing of how the product stores its state.
+// The reference model: what the service must do, written from docs/reference/semantics.md and
+// conclave_ops.h with plain arrays and loops. It applies committed entries (history.h) and returns
+// the answer that each of them must get. It knows nothing of how the product stores its state.
 //
 // The simulator's replay checker and the random test of the state machine use it; judge.h compares
 // answers with it.

@@ -21,8 +21,8 @@ uint64_t client_clock(struct client *client) {
 }
 
 // Does this client's belief count? Not if its clock, or a node's clock, has broken the limits that
-// leases rely on (docs/reference/semantics.md). Until the leases of that time have certainly ended, only
-// tokens count.
+// leases rely on (docs/reference/semantics.md). Until the leases of that time have certainly ended,
+// only tokens count.
 bool client_in_doubt(const struct client *client) {
     return client->sim->now_ns < client->doubt_ns ||
            client->sim->now_ns < client->sim->faults.doubt_ns;

@@ -33,7 +33,8 @@
 //     damaged on another: a snapshot does not bring back single entries (sim_damage_all()). And
 //     only a minority loses its newest batch, after which a node may not know how far its log went.
 //   - If every log is damaged in several places, each entry stays intact on some disk (sim_scatter.c).
-//   - With durability in memory, a majority keeps running with its log (docs/reference/semantics.md).
+//   - With durability in memory, a majority keeps running with its log
+//     (docs/reference/semantics.md).
 //   - The operator asks only for changes of members that keep the life within its budget. "Majority"
 //     then means a majority of every set of voters that may be in force (sim_members.c).
 //   - If several nodes get new addresses, their lists of nodes are updated.

@@ -1,10 +1,12 @@
-// The handshaker of each simulated node, and what the server's other threads do for it: they tell it the members
-// a little late, store its file, and read the certificate again. The wall clock runs fast and jumps, so that
-// keys and tickets end within a life. The operator replaces the authority in the manual's three steps.
+// The handshaker of each simulated node, and what the server's other threads do for it: they tell
+// it the members a little late, store its file, and read the certificate again. The wall clock runs
+// fast and jumps, so that keys and tickets end within a life. The operator replaces the authority
+// in the manual's three steps.
 //
-// Rules: a node that knows of a removal gives that node no ticket, key or wrap, and accepts no new channel of
-// it, and after a second no frame. It accepts no ticket of a dropped authority after the grace. No node is
-// told that it was removed unless it was. Each ticket has a new seed, so a copy of a process repeats no IV.
+// Rules: a node that knows of a removal gives that node no ticket, key or wrap, and accepts no new
+// channel of it, and after a second no frame. It accepts no ticket of a dropped authority after the
+// grace. No node is told that it was removed unless it was. Each ticket has a new seed, so a copy
+// of a process repeats no IV.
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,7 +31,8 @@ struct sim_handshaker {
     struct handshaker_cluster cluster;
     uint32_t file_count;
     struct keyring_file files[2]; // the newest, and an older one
-    // Sets of ids, since its start: the removals that the handshaker knows of, and those that the port stage does.
+    // Sets of ids, since its start: the removals that the handshaker knows of, and those that the
+    // port stage does.
     uint64_t told, known;
     uint64_t known_ns, known_s; // when `known` last grew
     uint64_t dropped_s;         // when the handshaker saw that an authority was dropped. 0: not yet
@@ -52,7 +55,8 @@ bool sim_seal_skip_hours(struct sim_seal *seal) {
     return true;
 }
 
-// First all trust the next authority too, then it signs their certificates, and then they trust only that one.
+// First all trust the next authority too, then it signs their certificates, and then they trust
+// only that one.
 struct sim_key_file sim_key_file_now(const struct sim_seal *seal,
                                      const struct sim_credentials *credentials, uint16_t node) {
     uint32_t steps = seal->rotation;
@@ -181,7 +185,8 @@ static void tend(struct sim_handshaker *handshaker, struct handshaker_time time)
     note_removals(handshaker, &cluster.roster);
 }
 
-// The port stage has just been polled, so it has what the handshaker has published, unless more is to come.
+// The port stage has just been polled, so it has what the handshaker has published, unless more is
+// to come.
 void sim_handshaker_poll(struct sim_machine *machine) {
     struct sim_handshaker *handshaker = handshaker_of(machine);
     uint64_t now_ns = sim_clock(machine->sim, machine);

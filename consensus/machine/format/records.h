@@ -5,7 +5,8 @@
 // the disk format, and needs a feature level. Records refer to each other by slot number; 0 means none.
 //
 // `conclave snapshot save` of release 0.6.0 must accept and keep every state. So the structs must
-// not grow, and what is new lives in fields that 0.6.0 does not check: see docs/reference/storage-format.md.
+// not grow, and what is new lives in fields that 0.6.0 does not check: see
+// docs/reference/storage-format.md.
 #ifndef CONCLAVE_MACHINE_RECORDS_H
 #define CONCLAVE_MACHINE_RECORDS_H
 

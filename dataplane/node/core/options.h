@@ -54,7 +54,8 @@ struct node_lies {    // in the Byzantine mode
 #define NODE_ADMINISTRATORS_MAX 16u // and as many gateways
 
 struct node_security {
-    // To the node's handshaker (security/handshaker.h). NULL: the node is open, and the other fields do not count.
+    // To the node's handshaker (security/handshaker.h). NULL: the node is open, and the other
+    // fields do not count.
     struct handshake_queue *handshakes;
     uint8_t seed[CIPHER_SECRET_BYTES]; // random, and never the same twice. The node wipes its copy
     bool accepts_open;                 // unsealed frames are served too, without any check

@@ -4,7 +4,8 @@
 // A frame from another node keeps its endpoint, and its source is what that node has proved. A client's
 // endpoint is replaced by its channel (address.h), so a reply can only reach the identity that has asked.
 // A node sends to other nodes only on channels that it has opened itself, and that the node in the packet's
-// `to_node` has accepted. The node's handshaker (security/handshaker.h) provides their passes, and the keys of tickets.
+// `to_node` has accepted. The node's handshaker (security/handshaker.h) provides their passes, and
+// the keys of tickets.
 #ifndef CONCLAVE_NODE_GATE_H
 #define CONCLAVE_NODE_GATE_H
 

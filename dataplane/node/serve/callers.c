@@ -26,8 +26,8 @@ void service_complete_standing(const struct service *service, const struct wire_
                             request->name_length) != 0;
 }
 
-// A handshaker knows no revocations, so a revoked gateway still gets tickets. They are of no use, because it is
-// judged here like any caller. Returns 0, or the denial.
+// A handshaker knows no revocations, so a revoked gateway still gets tickets. They are of no use,
+// because it is judged here like any caller. Returns 0, or the denial.
 static uint16_t judge_gateway(const struct service *service, const struct packet_sender *sender) {
     const struct node_security *security = &service->core->options.security;
     const struct identity *one =

@@ -5,9 +5,9 @@
 // its lane. Requests join later only after a wait for a turn. The job's barrier is older than they
 // are, so it no longer counts.
 //
-// A batch *reserves* the keys that it writes, until the mirror has its commit. A request that reads such a key waits for
-// that, since its guard would fail. So the commands for a busy key gather, and share the next commit. Reservations are only
-// for speed: the guards make it correct.
+// A batch *reserves* the keys that it writes, until the mirror has its commit. A request that reads
+// such a key waits for that, since its guard would fail. So the commands for a busy key gather, and
+// share the next commit. Reservations are only for speed: the guards make it correct.
 #include "clocks.h"
 #include "commit/job.h"
 #include "redis/data/warnings.h"

@@ -1,4 +1,5 @@
-// Two gateways on a simulated cluster. Mirror, feeder, commits and etcd's transactions are the product's.
+// Two gateways on a simulated cluster. Mirror, feeder, commits and etcd's transactions are the
+// product's.
 //
 // Datagrams get lost, repeated and delayed. Nodes crash or are cut off. Gateways crash or stand still, and their
 // files are lost, cut or damaged. The nodes' history is short, so the gateways often have to load again.

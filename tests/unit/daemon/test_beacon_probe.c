@@ -1,4 +1,5 @@
-// Which refusals a beacon probe believes. This program has a send() and a recv() of its own, so no datagram leaves it.
+// Which refusals a beacon probe believes. This program has a send() and a recv() of its own, so no
+// datagram leaves it.
 #undef _FORTIFY_SOURCE
 #include <errno.h>
 #include <setjmp.h>

@@ -8,8 +8,8 @@
 //     a table of addresses with the same slots;
 //   - every command passes wire_request_check() first, as in a leader.
 //
-// The tests are written from machine.h, conclave_wire.h and docs/reference/semantics.md, not from the
-// implementation. If these allow several answers, a test accepts all of them.
+// The tests are written from machine.h, conclave_wire.h and docs/reference/semantics.md, not from
+// the implementation. If these allow several answers, a test accepts all of them.
 #ifndef MACHINE_HARNESS_H
 #define MACHINE_HARNESS_H
 

@@ -1,4 +1,5 @@
-// What a leader does for commits: it refuses them below their level, and ends keys by itself (serve/own.c).
+// What a leader does for commits: it refuses them below their level, and ends keys by itself
+// (serve/own.c).
 #include "one_fixture.h"
 #include "operations.h"
 #include "suite.h"

@@ -1,5 +1,5 @@
-// Roll calls (dataplane/node/raft/members/roll_call.c): when a node with a blank, copied or outdated disk
-// votes.
+// Roll calls (dataplane/node/raft/members/roll_call.c): when a node with a blank, copied or
+// outdated disk votes.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

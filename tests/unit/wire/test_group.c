@@ -16,8 +16,8 @@ static uint64_t hash(const char *name) {
     return wire_name_hash(name, (uint32_t)strlen(name));
 }
 
-// Worked out apart from the code, by docs/reference/semantics.md. Were one to change, locks held by old
-// clients would be free for new ones.
+// Worked out apart from the code, by docs/reference/semantics.md. Were one to change, locks held by
+// old clients would be free for new ones.
 static void hashes_never_change(void **state) {
     (void)state;
     assert_true(hash("backup") == 0x4c92ce431ed3321cu);

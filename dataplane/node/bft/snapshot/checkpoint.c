@@ -20,7 +20,8 @@ static const struct bft_point *next_point(const struct checkpoints *checkpoints)
                                checkpoints->asked);
 }
 
-// The log has room to leave out one checkpoint. The state then stays at the next one until that is stored.
+// The log has room to leave out one checkpoint. The state then stays at the next one until that is
+// stored.
 static bool must_stay(const struct checkpoints *checkpoints) {
     return checkpoints->failures +
                (checkpoints->shared->job == JOB_TAKE && !checkpoints->shared->taker.failed) >
@@ -33,7 +34,8 @@ uint64_t checkpoints_apply_limit(const struct checkpoints *checkpoints) {
     return next != NULL ? next->index : bft_commit(checkpoints->core->replica.bft);
 }
 
-// The cluster time from which a primary may ask for another one. A liar must not keep the nodes busy with them.
+// The cluster time from which a primary may ask for another one. A liar must not keep the nodes
+// busy with them.
 static uint64_t pause_end_ns(const struct checkpoints *checkpoints) {
     const struct bft_point *last = &checkpoints->last;
     if (last->index == 0) return 0;
@@ -78,8 +80,8 @@ static void begin_taking(struct checkpoints *checkpoints, const struct bft_point
     (void)bft_io_add_event(checkpoints->io, BFT_EVENT_RECORD_COMMIT);
 }
 
-// Only then is it certain that f + 1 correct nodes will vouch for it. The commit alone is not enough, because a liar can
-// keep some of them at the previous checkpoint.
+// Only then is it certain that f + 1 correct nodes will vouch for it. The commit alone is not
+// enough, because a liar can keep some of them at the previous checkpoint.
 static bool is_stable(const struct checkpoints *checkpoints) {
     const struct replica *replica = &checkpoints->core->replica;
     uint32_t hashed = 0;
@@ -89,7 +91,8 @@ static bool is_stable(const struct checkpoints *checkpoints) {
            bft_is_stable(replica->bft, checkpoints->last.index);
 }
 
-// Whoever reads the old one gets time until the next one is due. A liar could read for ever, so a backup waits less.
+// Whoever reads the old one gets time until the next one is due. A liar could read for ever, so a
+// backup waits less.
 static void finish_taking(struct checkpoints *checkpoints) {
     const struct core *core = checkpoints->core;
     bool awaited = checkpoints->shared->backup.wanted > checkpoints->shared->newest.index;
