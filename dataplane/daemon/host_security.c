@@ -10,7 +10,6 @@
 #include <sys/random.h>
 #include <time.h>
 
-#include "audit_text.h"
 #include "base.h"
 #include "handshake_log.h"
 #include "key_text.h"
