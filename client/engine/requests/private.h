@@ -111,6 +111,7 @@ void round_trip_measure(struct engine_requests *requests, const struct engine_re
 // group does not exist.
 bool route_set_cluster(struct engine_requests *requests, uint64_t cluster, uint32_t groups);
 void route_heard(struct engine_requests *requests, uint32_t endpoint);
+void route_silence_is_over(struct engine_requests *requests); // it no longer explains a failure
 // Where to ask the node of a configured endpoint, after so many attempts.
 uint32_t route_to_node(struct engine_requests *requests, uint32_t configured, uint32_t attempts);
 // Returns the longest time that the request should wait before its next attempt.

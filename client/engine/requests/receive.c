@@ -78,6 +78,7 @@ static void take_message(struct engine_requests *requests, uint32_t endpoint,
         request_reply(requests, endpoint, message);
     } else if (head->type == WIRE_EVENT) {
         requests_count(requests, ENGINE_COUNT_EVENTS);
+        route_silence_is_over(requests); // it may end a wait whose poll is unanswered
         if (!requests->hooks->event(requests, message))
             requests_count(requests, ENGINE_COUNT_EVENTS_STALE);
     } else if (head->type == WIRE_PROBE) {

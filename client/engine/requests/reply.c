@@ -130,8 +130,7 @@ void request_reply(struct engine_requests *requests, uint32_t from,
         if (revoked_postpone(requests, request)) return;
     }
     if (wire_op_watches(reply->op)) { // shows neither who leads nor how long a packet takes
-        if (requests->trouble == TROUBLE_SILENT || requests->trouble == TROUBLE_NO_AGREEMENT)
-            requests->trouble = TROUBLE_NONE;
+        route_silence_is_over(requests);
         note_refusal(requests, reply);
         if (reply->op == WIRE_OP_FEED && reply->status == WIRE_OK)
             requests->hooks->feed_frame(requests, request, reply);

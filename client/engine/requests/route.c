@@ -146,6 +146,11 @@ void route_silence(struct engine_requests *requests, uint32_t index, uint64_t si
     if (!keep && requests->leader == index) try_next_node(requests);
 }
 
+void route_silence_is_over(struct engine_requests *requests) {
+    if (requests->trouble == TROUBLE_SILENT || requests->trouble == TROUBLE_NO_AGREEMENT)
+        requests->trouble = TROUBLE_NONE;
+}
+
 // Until their election timeout, the followers of a dead leader still name it.
 static void note_named_leader(struct engine_requests *requests, uint64_t hint) {
     uint32_t named = route_find(requests, hint);

@@ -293,6 +293,22 @@ static void a_wait_ends_when_its_time_is_over(void **state) {
     }
 }
 
+static void an_event_shows_that_the_cluster_is_not_silent(void **state) {
+    struct harness *h = harness_open(9);
+    uint64_t holder = bare_lease(h), token = must_acquire(h, "a", holder);
+    struct outcome outcome;
+    acquire(h, "a", bare_lease(h), 20000, &outcome);
+    harness_run(h, SECOND);
+    h->deaf = true;
+    while (!engine_problem(h->engine)) harness_run(h, MS);
+    harness_run(h, 5 * MS); // the answer to the repeated poll is lost too
+    h->deaf = false;
+    fake_release(&h->fake, "a", token, holder);
+    assert_true(harness_until(h, &outcome.told, 2 * MS));
+    assert_null(engine_problem(h->engine));
+    harness_close(h);
+}
+
 static void a_wait_without_replies_is_unknown_and_ignores_late_events(void **state) {
     struct engine_options options = harness_options();
     options.timeout_ns = SECOND;
@@ -540,6 +556,7 @@ SUITE(client_locks) {
         cmocka_unit_test(polling_replaces_a_lost_event),
         cmocka_unit_test(a_new_leader_is_polled_at_once),
         cmocka_unit_test(a_wait_ends_when_its_time_is_over),
+        cmocka_unit_test(an_event_shows_that_the_cluster_is_not_silent),
         cmocka_unit_test(a_wait_without_replies_is_unknown_and_ignores_late_events),
         cmocka_unit_test(the_end_of_the_lease_ends_the_wait),
         cmocka_unit_test(a_grant_that_arrives_while_its_lease_is_closed_is_void),
