@@ -13,6 +13,7 @@ import socket
 import subprocess
 import sys
 import threading
+import time
 
 
 def read_settings():
@@ -23,6 +24,13 @@ def read_settings():
 
 def in_background(function, *arguments):
     threading.Thread(target=function, args=arguments, daemon=True).start()
+
+
+def end_with_the_test():
+    """A suite that has timed out does not end its servers. This command's link goes with the test's directory."""
+    while os.path.lexists(sys.argv[0]):
+        time.sleep(1)
+    os.kill(os.getpid(), signal.SIGTERM)
 
 
 def wait_for_port(gateway):
@@ -62,6 +70,7 @@ def serve(path, port):
 def main():
     settings = read_settings()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+    in_background(end_with_the_test)
     # With setpriv, the gateway also ends if a suite kills this program.
     command = ["setpriv", "--pdeathsig", "TERM", os.environ["GATEWAY"], "--prefix", os.urandom(8).hex() + "/"]
     command += ["--listen", "off", "--redis-listen", f"127.0.0.1:{settings['port']}", "--redis-flush", "on"]
