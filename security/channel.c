@@ -5,14 +5,14 @@
 
 #define SEEN_WORDS (2 * CHANNEL_WINDOW / 64)
 
-struct exchange {
+struct channel_exchange {
     uint8_t open[16]; // its proof stands for all its fields, and is faster to hash
     uint8_t accept[offsetof(struct sealed_accept, proof)];
 };
 
-static struct exchange exchange_of(const struct sealed_open *open,
-                                   const struct sealed_accept *accept) {
-    struct exchange exchange;
+static struct channel_exchange exchange_of(const struct sealed_open *open,
+                                           const struct sealed_accept *accept) {
+    struct channel_exchange exchange;
     memcpy(exchange.open, open->proof, sizeof exchange.open);
     memcpy(exchange.accept, accept, sizeof exchange.accept);
     return exchange;
@@ -25,14 +25,14 @@ void channel_prove_open(const uint8_t secret[CIPHER_SECRET_BYTES], const struct 
 
 void channel_prove_accept(const uint8_t secret[CIPHER_SECRET_BYTES], const struct sealed_open *open,
                           const struct sealed_accept *accept, uint8_t proof[16]) {
-    struct exchange exchange = exchange_of(open, accept);
+    struct channel_exchange exchange = exchange_of(open, accept);
     cipher_derive(secret, "accept", &exchange, sizeof exchange, proof, 16);
 }
 
 void channel_begin(struct channel *channel, const struct cipher *cipher,
                    const uint8_t secret[CIPHER_SECRET_BYTES], const struct sealed_open *open,
                    const struct sealed_accept *accept, bool opener, uint16_t source) {
-    struct exchange exchange = exchange_of(open, accept);
+    struct channel_exchange exchange = exchange_of(open, accept);
     uint8_t bytes[16 + CIPHER_IV_BYTES];
     memset(channel, 0, offsetof(struct channel, send));
     channel->peer_id = opener ? accept->channel : open->head.id;

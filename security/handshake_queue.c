@@ -18,16 +18,16 @@ const char *handshaker_counter_name(uint32_t counter) {
 
 // ---------------------------------------------------------------- inward
 
-struct census {
+struct queue_census {
     uint32_t free, first_free;
     uint32_t own; // steps of this sender
     uint64_t
         next_turn; // for it: after its own steps, and not before those of all others of its kind
 };
 
-static struct census take_census(const struct handshake_queue *queue, uint64_t sender,
-                                 bool of_node) {
-    struct census census = {HANDSHAKE_QUEUE_STEPS, HANDSHAKE_QUEUE_STEPS};
+static struct queue_census take_census(const struct handshake_queue *queue, uint64_t sender,
+                                       bool of_node) {
+    struct queue_census census = {HANDSHAKE_QUEUE_STEPS, HANDSHAKE_QUEUE_STEPS};
     uint64_t current = UINT64_MAX;
     for (uint32_t word = 0; word < WORDS; word++) {
         uint64_t bits = queue->waiting[word];
@@ -52,7 +52,7 @@ static struct census take_census(const struct handshake_queue *queue, uint64_t s
 bool handshake_queue_put(struct handshake_queue *queue, const struct handshake_step *step,
                          bool of_node) {
     uint64_t sender = !of_node ? step->network : step->node != 0 ? step->node : step->address;
-    struct census census = take_census(queue, sender, of_node);
+    struct queue_census census = take_census(queue, sender, of_node);
     if (of_node ? census.free == 0 || census.own == NODE_STEPS
                 : census.own + NODE_ROOM >= census.free)
         return false;

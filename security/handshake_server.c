@@ -31,7 +31,7 @@ struct handshake_server {
     struct handshake_trust trust;
     bool trusts_itself;
     uint64_t served;
-    struct place {
+    struct handshake_place {
         uint64_t from, network, id;
         uint64_t used; // `served` at its last ASK
         bool under_way;
@@ -231,10 +231,10 @@ static const char *send_grant(struct talk *talk, STACK_OF(X509) * chain,
 
 // ---------------------------------------------------------------- serving
 
-static struct place *least_needed(struct handshake_server *server, uint64_t network) {
-    struct place *oldest = server->places, *own = NULL;
+static struct handshake_place *least_needed(struct handshake_server *server, uint64_t network) {
+    struct handshake_place *oldest = server->places, *own = NULL;
     uint32_t own_count = 0;
-    for (struct place *place = server->places; place < server->places + TALKS; place++) {
+    for (struct handshake_place *place = server->places; place < server->places + TALKS; place++) {
         if (place->under_way != oldest->under_way ? oldest->under_way : place->used < oldest->used)
             oldest = place;
         if (!place->under_way || place->network != network) continue;
@@ -245,22 +245,23 @@ static struct place *least_needed(struct handshake_server *server, uint64_t netw
 }
 
 // NULL: the handshake is not known, and this is not its beginning.
-static struct place *find_place(struct handshake_server *server, const struct handshake_ask *ask,
-                                const struct sealed_tls *datagram) {
-    for (struct place *place = server->places; place < server->places + TALKS; place++)
+static struct handshake_place *find_place(struct handshake_server *server,
+                                          const struct handshake_ask *ask,
+                                          const struct sealed_tls *datagram) {
+    for (struct handshake_place *place = server->places; place < server->places + TALKS; place++)
         if (place->talk != NULL && place->from == ask->from && place->id == datagram->head.id)
             return place;
     if (datagram->offset != 0) return NULL;
-    struct place *place = least_needed(server, ask->network);
+    struct handshake_place *place = least_needed(server, ask->network);
     if (place->talk == NULL && (place->talk = calloc(1, sizeof *place->talk)) == NULL) return NULL;
     struct talk *talk = place->talk;
     tls_end(&talk->tls);
     memset(talk, 0, offsetof(struct talk, tls));
     talk->server = server;
     talk->protocol.version = 1;
-    *place = (struct place){ask->from, ask->network, datagram->head.id,
-                            .under_way = tls_begin(&talk->tls, server->context, true, talk),
-                            .talk = talk};
+    *place = (struct handshake_place){
+        ask->from, ask->network, datagram->head.id,
+        .under_way = tls_begin(&talk->tls, server->context, true, talk), .talk = talk};
     return place;
 }
 
@@ -301,7 +302,7 @@ static void advance(struct talk *talk, const struct handshake_ask *ask,
 
 bool handshake_serve(struct handshake_server *server, const struct handshake_ask *ask,
                      struct sealed_tls *datagram, struct handshake_outcome *outcome) {
-    struct place *place = find_place(server, ask, datagram);
+    struct handshake_place *place = find_place(server, ask, datagram);
     *outcome = (struct handshake_outcome){HANDSHAKE_GOES_ON};
     if (place == NULL) return false;
     place->used = ++server->served;
@@ -459,7 +460,7 @@ struct handshake_server *handshake_server_create(const struct handshake_server_o
 
 void handshake_server_destroy(struct handshake_server *server) {
     if (server == NULL) return;
-    for (struct place *place = server->places; place < server->places + TALKS; place++) {
+    for (struct handshake_place *place = server->places; place < server->places + TALKS; place++) {
         if (place->talk != NULL) tls_end(&place->talk->tls);
         free(place->talk);
     }

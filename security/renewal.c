@@ -211,7 +211,7 @@ bool rotation_prepare(const struct rotation *rotation, enum authority_key key, c
     return made;
 }
 
-struct change {
+struct renewal_change {
     enum rotation_step step;
     struct key_file old_file, new;
     X509 *old;
@@ -219,8 +219,8 @@ struct change {
 };
 
 // change_end() must follow in any case.
-static bool change_begin(struct change *change, const struct rotation *rotation, const char *path,
-                         char error[256]) {
+static bool change_begin(struct renewal_change *change, const struct rotation *rotation,
+                         const char *path, char error[256]) {
     assert(change->step >= ROTATION_TRUST && change->step <= ROTATION_END);
     if (!key_file_inspect(&change->old_file, rotation->old, error)) return false;
     snprintf(error, 256, "%.150s has no certificate", rotation->old);
@@ -229,14 +229,14 @@ static bool change_begin(struct change *change, const struct rotation *rotation,
            edit_begin(&change->edit, path, error);
 }
 
-static void change_end(struct change *change) {
+static void change_end(struct renewal_change *change) {
     key_file_close(&change->old_file);
     key_file_close(&change->new);
     edit_end(&change->edit);
 }
 
 // The file gets the new key, and trusts the old certificate.
-static bool hand_over(struct change *change, char error[256]) {
+static bool hand_over(struct renewal_change *change, char error[256]) {
     struct key_file *file = &change->edit.file, *new = &change->new;
     EVP_PKEY *old_key = file->key;
     X509 *old = file->own;
@@ -248,7 +248,7 @@ static bool hand_over(struct change *change, char error[256]) {
     return trust(file, old, change->edit.path, error);
 }
 
-static bool advance(struct change *change, enum rotation_step signs_from, char error[256]) {
+static bool advance(struct renewal_change *change, enum rotation_step signs_from, char error[256]) {
     struct key_file *file = &change->edit.file;
     bool is_old = file->key != NULL && openssl.X509_cmp(file->own, change->old) == 0;
     if (!is_old && (file->key == NULL || openssl.X509_cmp(file->own, change->new.own) != 0)) {
@@ -267,7 +267,7 @@ static bool advance(struct change *change, enum rotation_step signs_from, char e
 }
 
 bool rotation_advance(const struct rotation *rotation, enum rotation_step step, char error[256]) {
-    struct change change = {step};
+    struct renewal_change change = {step};
     if (!openssl_load(error)) return false;
     bool done =
         change_begin(&change, rotation, rotation->authority, error) &&
@@ -276,7 +276,7 @@ bool rotation_advance(const struct rotation *rotation, enum rotation_step step, 
     return done;
 }
 
-static bool is_due(const struct change *change) {
+static bool is_due(const struct renewal_change *change) {
     X509 *own = change->edit.file.own;
     return change->step >= (is_of_server(own) ? ROTATION_SERVERS : ROTATION_CLIENTS);
 }
@@ -291,7 +291,7 @@ static bool refuse_expired(const struct edit *edit, char error[256]) {
     return true;
 }
 
-static enum renewal_result apply(struct change *change, char error[256]) {
+static enum renewal_result apply(struct renewal_change *change, char error[256]) {
     struct edit *edit = &change->edit;
     struct key_file *file = &edit->file;
     const bool has_old = is_signed_by(file->own, change->old), renews = has_old && is_due(change);
@@ -311,7 +311,7 @@ static enum renewal_result apply(struct change *change, char error[256]) {
 
 enum renewal_result rotation_apply(const struct rotation *rotation, enum rotation_step step,
                                    const char *path, char error[256]) {
-    struct change change = {step};
+    struct renewal_change change = {step};
     if (!openssl_load(error)) return RENEWAL_FAILED;
     enum renewal_result result =
         change_begin(&change, rotation, path, error) ? apply(&change, error) : RENEWAL_FAILED;

@@ -65,7 +65,7 @@ enum ticket_standing ticket_judge(const struct ticket_keys *keys, struct ticket_
 
 // What is encrypted. Older releases must still read it during an upgrade, so the fingerprint is spread over
 // the bytes that they ignore: its first one is here, and the others are in `identity.reserved`.
-struct content {
+struct ticket_content {
     uint64_t expires_s;
     uint16_t node;
     uint8_t fingerprint;
@@ -74,16 +74,17 @@ struct content {
     uint8_t secret[CIPHER_SECRET_BYTES];
     struct identity identity;
 };
-static_assert(sizeof(struct content) == sizeof((struct sealed_ticket){0}.content), "no padding");
+static_assert(sizeof(struct ticket_content) == sizeof((struct sealed_ticket){0}.content),
+              "no padding");
 
-static void pack(const struct ticket *ticket, struct content *content) {
+static void pack(const struct ticket *ticket, struct ticket_content *content) {
     const uint8_t *fingerprint = (const uint8_t *)&ticket->fingerprint;
-    *content = (struct content){.expires_s = ticket->expires_s,
-                                .node = ticket->origin.node,
-                                .fingerprint = fingerprint[0],
-                                .version = ticket->origin.version,
-                                .issuer = ticket->origin.issuer,
-                                .identity = ticket->identity};
+    *content = (struct ticket_content){.expires_s = ticket->expires_s,
+                                       .node = ticket->origin.node,
+                                       .fingerprint = fingerprint[0],
+                                       .version = ticket->origin.version,
+                                       .issuer = ticket->origin.issuer,
+                                       .identity = ticket->identity};
     memcpy(content->identity.reserved, fingerprint + 1, sizeof content->identity.reserved);
     memcpy(content->secret, ticket->secret, sizeof content->secret);
     if (content->version == TICKET_VERSION_OF_GATEWAY)
@@ -91,7 +92,7 @@ static void pack(const struct ticket *ticket, struct content *content) {
                sizeof ticket->origin.gateway);
 }
 
-static void unpack(const struct content *content, uint32_t key, struct ticket *ticket) {
+static void unpack(const struct ticket_content *content, uint32_t key, struct ticket *ticket) {
     uint8_t *fingerprint = (uint8_t *)&ticket->fingerprint;
     *ticket = (struct ticket){.expires_s = content->expires_s,
                               .origin = {key, content->issuer, content->node, content->version},
@@ -117,7 +118,7 @@ static struct cipher_text text_of(const struct sealed_ticket *sealed, const void
 void ticket_seal(const struct ticket_key *key, struct cipher *cipher, struct cipher_random *random,
                  const struct ticket *ticket, struct sealed_ticket *sealed) {
     struct cipher_key schedule;
-    struct content content;
+    struct ticket_content content;
     sealed->key = key->id;
     cipher_draw(random, sealed->iv, sizeof sealed->iv);
     pack(ticket, &content);
@@ -132,7 +133,7 @@ bool ticket_open(const struct ticket_keys *keys, struct cipher *cipher,
                  const struct sealed_ticket *sealed, struct ticket *ticket) {
     const struct ticket_key *key = find_key(keys, sealed->key);
     struct cipher_key schedule;
-    struct content content;
+    struct ticket_content content;
     if (key == NULL) return false;
     struct cipher_text text = text_of(sealed, sealed->content, &content);
     cipher_set_key(cipher, &schedule, key->bytes);

@@ -32,7 +32,7 @@
 #define FILE_TAG       1u         // the place in all files but the lock file
 #define RESERVED_BYTES (1u << 20) // a node reserves more than this for each snapshot file
 
-struct record { // fits a sector: devices write it completely or not at all
+struct identity_record { // fits a sector: devices write it completely or not at all
     uint32_t magic;
     uint32_t sum; // over the rest
     uint64_t number;
@@ -43,7 +43,7 @@ struct record { // fits a sector: devices write it completely or not at all
     uint32_t rights; // hash of owner, group, mode and links of the lock file
     uint32_t tag; // its place in the lock file. 0: the files have no tags. Earlier releases keep it
 };
-static_assert(sizeof(struct record) <= 512, "one sector");
+static_assert(sizeof(struct identity_record) <= 512, "one sector");
 
 static uint32_t mix(uint64_t a, uint64_t b) {
     uint64_t z = (a + MIXER) * 0xbf58476d1ce4e5b9ull ^ (b * 0x94d049bb133111ebull + MIXER);
@@ -55,20 +55,20 @@ static uint64_t ns_of(const struct statx_timestamp *t) {
     return (uint64_t)t->tv_sec * SECOND_NS + t->tv_nsec;
 }
 
-static uint32_t sum_of(const struct record *record) {
+static uint32_t sum_of(const struct identity_record *record) {
     const uint32_t *words = (const uint32_t *)record;
     uint32_t sum = 0;
-    for (size_t i = offsetof(struct record, number) / 4; i < sizeof *record / 4; i++)
+    for (size_t i = offsetof(struct identity_record, number) / 4; i < sizeof *record / 4; i++)
         sum = mix(sum, words[i]);
     return sum;
 }
 
-static bool read_record(int lock_fd, struct record *record) {
+static bool read_record(int lock_fd, struct identity_record *record) {
     return pread(lock_fd, record, sizeof *record, 0) == (ssize_t)sizeof *record &&
            record->magic == RECORD_MAGIC && record->sum == sum_of(record);
 }
 
-static bool write_record(int lock_fd, struct record *record) {
+static bool write_record(int lock_fd, struct identity_record *record) {
     record->magic = RECORD_MAGIC;
     record->sum = sum_of(record);
     return pwrite(lock_fd, record, sizeof *record, 0) == (ssize_t)sizeof *record &&
@@ -95,15 +95,15 @@ static bool has_tag(uint32_t file) {
     return file != DISK_FILE_GROWING && file != DISK_FILE_GROWING + 1;
 }
 
-struct look { // at the files as they are now
+struct file_look { // at the files as they are now
     int lock_fd;
     const int *fds;
     struct statx info[DISK_FILES_MAX];
-    struct record record;
+    struct identity_record record;
 };
 
 // Updates look->record, except for the number and the tag.
-static bool look_at_files(struct look *look) {
+static bool look_at_files(struct file_look *look) {
     struct statx lock;
     if (!read_status(look->lock_fd, &lock)) return false;
     look->record.rights = mix((uint64_t)lock.stx_uid << 32 | lock.stx_gid,
@@ -119,25 +119,27 @@ static bool look_at_files(struct look *look) {
     return true;
 }
 
-static bool is_touched(const struct look *look, const struct record *was, uint32_t file) {
+static bool is_touched(const struct file_look *look, const struct identity_record *was,
+                       uint32_t file) {
     return look->record.files[file].status != was->files[file].status;
 }
 
 // A restore would have freed the space that the node had reserved behind the end of this file.
-static bool keeps_its_space(const struct look *look, uint32_t file) {
+static bool keeps_its_space(const struct file_look *look, uint32_t file) {
     const struct statx *info = &look->info[file];
     return look->fds[file] >= 0 && info->stx_blocks * 512 >= info->stx_size + RESERVED_BYTES;
 }
 
 // Has something changed the metadata of all files, and not their content?
-static bool only_metadata_changed(const struct look *look, const struct record *was) {
+static bool only_metadata_changed(const struct file_look *look, const struct identity_record *was) {
     bool swept = is_touched(look, was, DISK_FILE_STILL);
     for (uint32_t i = DISK_FILE_GROWING; i < DISK_FILE_GROWING + 2; i++)
         swept = swept && is_touched(look, was, i) && keeps_its_space(look, i);
     return swept || look->record.rights != was->rights;
 }
 
-static bool is_restored(const struct look *look, const struct record *was, uint32_t file) {
+static bool is_restored(const struct file_look *look, const struct identity_record *was,
+                        uint32_t file) {
     if (look->record.files[file].file != was->files[file].file) return true;
     if (!is_touched(look, was, file)) return false;
     if (was->tag != 0) return has_tag(file) && !disk_tag_is_at(look->fds[file], FILE_TAG);
@@ -145,7 +147,8 @@ static bool is_restored(const struct look *look, const struct record *was, uint3
            !only_metadata_changed(look, was);
 }
 
-static bool are_in_place(const struct look *look, const struct record *was, uint64_t ours) {
+static bool are_in_place(const struct file_look *look, const struct identity_record *was,
+                         uint64_t ours) {
     if (was->tag != 0 && !disk_tag_is_at(look->lock_fd, was->tag)) return false;
     for (uint32_t i = 0; i < DISK_FILES_MAX; i++)
         if (look->fds[i] >= 0 && was->files[i].file != 0 && !(ours >> i & 1) &&
@@ -157,7 +160,8 @@ static bool are_in_place(const struct look *look, const struct record *was, uint
 // Returns the new place of the lock file's tag, or 0. The record must not name a tag meanwhile.
 static uint32_t move_tag(int lock_fd, uint32_t from) {
     uint32_t to = (from != 0 ? from : (uint32_t)(new_number() >> 1)) % DISK_TAG_PLACES + 1;
-    return ftruncate(lock_fd, sizeof(struct record)) == 0 && disk_tag_add(lock_fd, to) ? to : 0;
+    return ftruncate(lock_fd, sizeof(struct identity_record)) == 0 && disk_tag_add(lock_fd, to) ? to
+                                                                                                : 0;
 }
 
 static bool tag_files(const int *fds) {
@@ -167,8 +171,8 @@ static bool tag_files(const int *fds) {
 }
 
 uint64_t disk_identity(int lock_fd, const int fds[DISK_FILES_MAX], uint64_t ours) {
-    struct look look = {.lock_fd = lock_fd, .fds = fds};
-    struct record was, *now = &look.record;
+    struct file_look look = {.lock_fd = lock_fd, .fds = fds};
+    struct identity_record was, *now = &look.record;
     bool known = read_record(lock_fd, &was);
     if (!known) memset(&was, 0, sizeof was);
     *now = was;
@@ -184,7 +188,7 @@ uint64_t disk_identity(int lock_fd, const int fds[DISK_FILES_MAX], uint64_t ours
 }
 
 void disk_identity_leave(int lock_fd) {
-    struct record record;
+    struct identity_record record;
     if (!read_record(lock_fd, &record) || !disk_tag_is_at(lock_fd, record.tag)) return;
     uint32_t from = record.tag;
     record.tag = 0;

@@ -16,8 +16,8 @@
 
 #define BLOCK 4096u
 
-struct written {
-    struct written *next;
+struct written_block {
+    struct written_block *next;
     uint32_t file;
     uint64_t offset;
     uint8_t bytes[BLOCK];
@@ -30,7 +30,7 @@ struct disk_view {
     int lock_fd;
     int fds[DISK_FILES_MAX]; // -1: only in memory
     int64_t sizes[DISK_FILES_MAX];
-    struct written *written;
+    struct written_block *written;
 };
 
 static int view_await_writes(struct disk *disk, uint32_t file, const char *name) {
@@ -61,8 +61,9 @@ static int64_t view_size(struct disk *disk, uint32_t file) {
     return ((struct disk_view *)disk)->sizes[file];
 }
 
-static struct written *find_written(const struct disk_view *d, uint32_t file, uint64_t offset) {
-    struct written *at = d->written;
+static struct written_block *find_written(const struct disk_view *d, uint32_t file,
+                                          uint64_t offset) {
+    struct written_block *at = d->written;
     while (at != NULL && (at->file != file || at->offset != offset)) at = at->next;
     return at;
 }
@@ -77,7 +78,7 @@ static int32_t view_read(struct disk *disk, uint32_t file, uint64_t offset, void
     if (got < 0) return -errno;
     memset((uint8_t *)buffer + got, 0, bytes - (size_t)got);
     for (uint32_t at = 0; d->written != NULL && at + BLOCK <= bytes; at += BLOCK) {
-        const struct written *block = find_written(d, file, offset + at);
+        const struct written_block *block = find_written(d, file, offset + at);
         if (block != NULL) memcpy((uint8_t *)buffer + at, block->bytes, BLOCK);
     }
     return (int32_t)bytes;
@@ -87,7 +88,7 @@ static int32_t view_write(struct disk *disk, uint32_t file, uint64_t offset, con
                           uint32_t bytes) {
     struct disk_view *d = (struct disk_view *)disk;
     for (uint32_t at = 0; at < bytes; at += BLOCK) {
-        struct written *block = find_written(d, file, offset + at);
+        struct written_block *block = find_written(d, file, offset + at);
         if (block == NULL) {
             block = calloc(1, sizeof *block);
             if (block == NULL) return -ENOMEM;
@@ -132,7 +133,7 @@ static int view_wait_fd(struct disk *disk) {
 static void view_close(struct disk *disk) {
     struct disk_view *d = (struct disk_view *)disk;
     while (d->written != NULL) {
-        struct written *next = d->written->next;
+        struct written_block *next = d->written->next;
         free(d->written);
         d->written = next;
     }

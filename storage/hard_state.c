@@ -14,25 +14,25 @@
 
 #include "store_internal.h"
 
-struct copy {
+struct hard_state_copy {
     struct hard_state_block block;
     struct hard_state_extension more; // zeros: written by format 1
 };
-static_assert(offsetof(struct copy, more) == sizeof(struct hard_state_block),
+static_assert(offsetof(struct hard_state_copy, more) == sizeof(struct hard_state_block),
               "the extension follows the block on disk");
-static_assert(sizeof(struct copy) <= HARD_STATE_SECTOR,
+static_assert(sizeof(struct hard_state_copy) <= HARD_STATE_SECTOR,
               "devices write a sector completely or not at all");
 
-// `sector` starts with struct copy. Later releases may have added fields after it.
+// `sector` starts with struct hard_state_copy. Later releases may have added fields after it.
 static bool extension_sound(const uint8_t sector[HARD_STATE_SECTOR]) {
-    struct copy copy;
+    struct hard_state_copy copy;
     uint8_t plain[HARD_STATE_SECTOR];
     memcpy(&copy, sector, sizeof copy);
     memcpy(plain, sector, sizeof plain);
     uint32_t bytes = (uint32_t)sizeof copy.block + copy.more.bytes;
     if (copy.more.magic != HARD_EXTENSION_MAGIC || bytes < sizeof copy || bytes > sizeof plain)
         return false;
-    memset(plain + offsetof(struct copy, more.crc), 0, sizeof copy.more.crc);
+    memset(plain + offsetof(struct hard_state_copy, more.crc), 0, sizeof copy.more.crc);
     return store_crc(plain, bytes) == copy.more.crc;
 }
 
@@ -42,8 +42,8 @@ static bool all_zero(const uint8_t *bytes, uint32_t count) {
     return true;
 }
 
-static bool read_copy(struct disk *disk, uint8_t *bytes, uint32_t number, struct copy *copy,
-                      bool *blank) {
+static bool read_copy(struct disk *disk, uint8_t *bytes, uint32_t number,
+                      struct hard_state_copy *copy, bool *blank) {
     int32_t got =
         disk->ops->read(disk, STORE_FILE_HARD, (uint64_t)number * STORE_BLOCK, bytes, STORE_BLOCK);
     *blank = got == (int32_t)STORE_BLOCK && all_zero(bytes, STORE_BLOCK);
@@ -60,13 +60,13 @@ static bool read_copy(struct disk *disk, uint8_t *bytes, uint32_t number, struct
     return extension_sound(bytes);
 }
 
-static uint32_t newest_of(const struct copy copies[2], const bool valid[2]) {
+static uint32_t newest_of(const struct hard_state_copy copies[2], const bool valid[2]) {
     return !valid[0] || (valid[1] && copies[1].block.sequence > copies[0].block.sequence);
 }
 
 bool hard_state_read(struct disk *disk, uint8_t *block, struct hard_state_block *state,
                      struct hard_state_extension *more) {
-    struct copy copies[2];
+    struct hard_state_copy copies[2];
     bool blank, valid[2];
     for (uint32_t i = 0; i < 2; i++) valid[i] = read_copy(disk, block, i, &copies[i], &blank);
     if (!valid[0] && !valid[1]) return false;
@@ -78,7 +78,7 @@ bool hard_state_read(struct disk *disk, uint8_t *block, struct hard_state_block 
 
 static void fill_block(struct store *store, uint64_t sequence, uint64_t term, uint16_t vote,
                        uint16_t flags) {
-    struct copy copy = {
+    struct hard_state_copy copy = {
         .block = {.magic = HARD_STATE_MAGIC,
                   .version = WAL_VERSION,
                   .node = store->options.node,
@@ -127,7 +127,7 @@ int hard_state_open(struct store *store, struct store_recovered *recovered, char
                  strerror(-result));
         return result;
     }
-    struct copy copies[2];
+    struct hard_state_copy copies[2];
     bool blank[2], valid[2];
     for (uint32_t i = 0; i < 2; i++)
         valid[i] = read_copy(store->disk, store->hard_block, i, &copies[i], &blank[i]);
@@ -152,7 +152,7 @@ int hard_state_open(struct store *store, struct store_recovered *recovered, char
 }
 
 int hard_state_settle(struct store *store, const struct store_recovered *recovered, char *error) {
-    struct copy was, now;
+    struct hard_state_copy was, now;
     bool unsafe = recovered->condition == STORE_LOST || recovered->condition == STORE_MOVED ||
                   recovered->floor_index > 0;
     uint16_t flags = store->found.hard_flags | (unsafe ? HARD_STATE_RECOVERING : 0);

@@ -40,7 +40,7 @@ static uint32_t order_segments(struct store *store, uint32_t order[STORE_SEGMENT
     return count;
 }
 
-struct chain {
+struct wal_chain {
     struct wal log;      // from the first batch that is needed
     uint64_t boot_count; // of the last batch
     uint64_t last;       // sequence of the last batch; 0: there is none
@@ -106,11 +106,11 @@ static void extend_log(struct store *store, const struct wal_place *place,
 
 // Follows the chain that starts at `first`. Raises reached[i] to the end of the chain in segment i.
 // It builds the chain's log in store->wal, so take_chain() must follow.
-static struct chain follow_chain(struct store *store, struct wal_place first,
-                                 uint64_t reached[STORE_SEGMENTS_MAX]) {
+static struct wal_chain follow_chain(struct store *store, struct wal_place first,
+                                     uint64_t reached[STORE_SEGMENTS_MAX]) {
     struct wal_batch_header header;
     struct wal_place place = first;
-    struct chain chain = {0};
+    struct wal_chain chain = {0};
     uint64_t covered = store->snapshot.header.index;
     if (!wal_read_batch(store, first, &header)) return chain;
     uint64_t hash, last = 0;
@@ -142,7 +142,7 @@ static struct chain follow_chain(struct store *store, struct wal_place first,
     return chain;
 }
 
-static bool is_better_chain(const struct chain *chain, const struct chain *than) {
+static bool is_better_chain(const struct wal_chain *chain, const struct wal_chain *than) {
     if (!chain->whole || chain->complete != than->complete) return chain->whole && chain->complete;
     return is_later(chain->boot_count, chain->last, than->boot_count, than->last);
 }
@@ -154,13 +154,13 @@ static bool is_better_chain(const struct chain *chain, const struct chain *than)
 // The chain does not always start in the oldest segment. If that segment was being overwritten when
 // the node stopped, its own chain is short, and the log starts in the next segment. The same can
 // happen if the last batch of a segment is damaged.
-static struct chain find_chain(struct store *store, uint64_t reached[STORE_SEGMENTS_MAX]) {
+static struct wal_chain find_chain(struct store *store, uint64_t reached[STORE_SEGMENTS_MAX]) {
     uint32_t order[STORE_SEGMENTS_MAX];
     uint32_t count = order_segments(store, order);
-    struct chain best = {0};
+    struct wal_chain best = {0};
     for (uint32_t i = 0; i < count; i++) {
         if (reached[order[i]] > 0) continue; // part of a chain that was followed already
-        struct chain chain = follow_chain(store, (struct wal_place){order[i], 0}, reached);
+        struct wal_chain chain = follow_chain(store, (struct wal_place){order[i], 0}, reached);
         if (is_better_chain(&chain, &best)) best = chain;
     }
     return best;
@@ -168,12 +168,12 @@ static struct chain find_chain(struct store *store, uint64_t reached[STORE_SEGME
 
 // Considers the chains that start after a damaged batch as well. The damage does no harm if the
 // snapshot covers it, and if the batch with the snapshot's last entry can be read.
-static struct chain find_chain_behind_damage(struct store *store, struct chain best,
-                                             uint64_t reached[STORE_SEGMENTS_MAX]) {
+static struct wal_chain find_chain_behind_damage(struct store *store, struct wal_chain best,
+                                                 uint64_t reached[STORE_SEGMENTS_MAX]) {
     for (uint32_t i = 0; i < store->options.segment_count; i++) {
         while (reached[i] < store->options.segment_bytes) {
             uint64_t at = reached[i];
-            struct chain chain = follow_chain(store, (struct wal_place){i, at}, reached);
+            struct wal_chain chain = follow_chain(store, (struct wal_place){i, at}, reached);
             if (is_better_chain(&chain, &best)) best = chain;
             if (reached[i] == at) reached[i] += STORE_BLOCK;
         }
@@ -182,7 +182,7 @@ static struct chain find_chain_behind_damage(struct store *store, struct chain b
 }
 
 // Makes this chain the log, which then continues at its end.
-static void take_chain(struct store *store, const struct chain *chain,
+static void take_chain(struct store *store, const struct wal_chain *chain,
                        struct store_recovered *recovered) {
     struct wal *wal = &store->wal;
     if (chain->last > 0)
@@ -211,7 +211,7 @@ void wal_recover(struct store *store, struct store_recovered *recovered) {
     struct wal *wal = &store->wal;
     struct wal_batch_header header;
     uint64_t reached[STORE_SEGMENTS_MAX] = {0};
-    struct chain chain = find_chain(store, reached);
+    struct wal_chain chain = find_chain(store, reached);
     take_chain(store, &chain, recovered);
     if (evidence_of_loss(store) && store->snapshot.header.index > 0) {
         chain = find_chain_behind_damage(store, chain, reached);
@@ -219,7 +219,7 @@ void wal_recover(struct store *store, struct store_recovered *recovered) {
         (void)evidence_of_loss(store);
     }
     if (exceeds_memory(store, recovered)) {
-        take_chain(store, &(struct chain){0}, recovered);
+        take_chain(store, &(struct wal_chain){0}, recovered);
         (void)evidence_of_loss(store);
     }
     struct wal_place end = {wal->current, wal->offset};

@@ -8,7 +8,7 @@
 #include "output.h"
 #include "values.h"
 
-struct reader {
+struct line_reader {
     const char *at, *end;
     const char *separators;
     int line, column;
@@ -16,7 +16,7 @@ struct reader {
     const char *trouble;
 };
 
-static char take_character(struct reader *reader) {
+static char take_character(struct line_reader *reader) {
     char c = *reader->at++;
     bool continues = ((unsigned char)c & 0xc0) == 0x80; // columns are counted in characters
     reader->column += !continues;
@@ -27,11 +27,11 @@ static char take_character(struct reader *reader) {
     return c;
 }
 
-static bool is_space(const struct reader *reader, char c) {
+static bool is_space(const struct line_reader *reader, char c) {
     return c && (strchr(" \t\r\n", c) || strchr(reader->separators, c));
 }
 
-static void skip_space(struct reader *reader) {
+static void skip_space(struct line_reader *reader) {
     while (reader->at < reader->end) {
         if (*reader->at == '#') {
             while (reader->at < reader->end && *reader->at != '\n') (void)take_character(reader);
@@ -44,7 +44,7 @@ static void skip_space(struct reader *reader) {
 }
 
 // Reads what follows a backslash.
-static void take_escape(struct reader *reader) {
+static void take_escape(struct line_reader *reader) {
     static const char letters[] = "n\nt\tr\r";
     if (reader->at == reader->end) {
         reader->trouble = "A character is missing after the backslash.";
@@ -67,7 +67,7 @@ static void take_escape(struct reader *reader) {
 }
 
 const char *unescape(char *text, size_t *length) {
-    struct reader reader = {.at = text, .end = text + strlen(text), .to = text};
+    struct line_reader reader = {.at = text, .end = text + strlen(text), .to = text};
     while (reader.at < reader.end && !reader.trouble) {
         char c = take_character(&reader);
         if (c == '\\') {
@@ -81,7 +81,7 @@ const char *unescape(char *text, size_t *length) {
     return reader.trouble;
 }
 
-static void take_quoted(struct reader *reader, char quote) {
+static void take_quoted(struct line_reader *reader, char quote) {
     int line = reader->line, column = reader->column;
     (void)take_character(reader);
     while (reader->at < reader->end && *reader->at != quote && !reader->trouble) {
@@ -102,7 +102,7 @@ static void take_quoted(struct reader *reader, char quote) {
     reader->column = column;
 }
 
-static void take_word(struct reader *reader, struct token *token) {
+static void take_word(struct line_reader *reader, struct token *token) {
     *token = (struct token){.text = reader->to, .line = reader->line, .column = reader->column};
     while (reader->at < reader->end && !is_space(reader, *reader->at) && !reader->trouble) {
         char c = *reader->at;
@@ -129,12 +129,12 @@ bool tokens_read(struct tokens *tokens, const char *text, size_t length, const c
     // Each word needs one more byte for its final zero: that of the space before it, or the extra
     // one at the end.
     *tokens = (struct tokens){.bytes = malloc(length + 2)};
-    struct reader reader = {.at = text,
-                            .end = text + length,
-                            .separators = separators,
-                            .line = 1,
-                            .column = 1,
-                            .to = tokens->bytes};
+    struct line_reader reader = {.at = text,
+                                 .end = text + length,
+                                 .separators = separators,
+                                 .line = 1,
+                                 .column = 1,
+                                 .to = tokens->bytes};
     if (!tokens->bytes) output_no_memory();
     if (length >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0) reader.at += 3; // byte order mark
     if (is_utf16(text, length)) reader.trouble = "This is UTF-16: save the text as UTF-8.";

@@ -21,7 +21,7 @@
 #define KILLING_MS        2000u
 #define KILL_PAUSE_MS_MAX 1000u
 
-struct run {
+struct command_run {
     pid_t command; // 0: it has ended
     int exit_status;
     bool stays; // conclave has returned
@@ -58,7 +58,7 @@ static void note_deadline(struct hold *hold) {
 }
 
 // Reaps the processes that have ended. False: none is left.
-static bool any_left(struct run *run) {
+static bool any_left(struct command_run *run) {
     int status;
     pid_t ended;
     while ((ended = waitpid(-1, &status, WNOHANG)) > 0) {
@@ -69,7 +69,7 @@ static bool any_left(struct run *run) {
     return ended == 0 || errno != ECHILD;
 }
 
-static void stay_behind(struct hold *hold, struct run *run) {
+static void stay_behind(struct hold *hold, struct command_run *run) {
     hold->process = getpid(); // so that `conclave holders` shows a process that exists
     struct conclave_lease_options described = hold_lease_options(hold);
     (void)conclave_lease_describe_start(hold->cli->handle, hold->lease, &described, NULL, NULL);
@@ -79,7 +79,7 @@ static void stay_behind(struct hold *hold, struct run *run) {
 
 // Returns when all processes have ended, or when they must be stopped. True: with --close, the
 // command has ended, and the others may run on.
-static bool supervise(struct hold *hold, struct run *run) {
+static bool supervise(struct hold *hold, struct command_run *run) {
     uint64_t return_ms = UINT64_MAX;
     while (any_left(run) && !hold->lost && !hold->ending) {
         enum guard_step step = guard_next_step((struct guard_situation){
@@ -107,7 +107,7 @@ static bool supervise(struct hold *hold, struct run *run) {
 }
 
 // Gives the processes the time that is left after a loss.
-static void terminate_all(struct hold *hold, struct run *run) {
+static void terminate_all(struct hold *hold, struct command_run *run) {
     uint64_t kill_ms = guard_kill_time_ms(hold->deadline_ms, hold->grace_ms);
     if (!guard_gives_grace(hold->lost_reason, loop_now_ms(), kill_ms)) return;
     guard_wake_at(kill_ms, kill_ms);
@@ -120,7 +120,7 @@ static void terminate_all(struct hold *hold, struct run *run) {
 // A process can start another one between being found and being killed, so this repeats. Processes
 // that cannot be killed keep the names held, and the lease is renewed all the time. False: the
 // names are lost, and some processes still run.
-static bool kill_all(struct hold *hold, struct run *run) {
+static bool kill_all(struct hold *hold, struct command_run *run) {
     uint64_t hopeless_ms = loop_now_ms() + KILLING_MS, pause_ms = 1;
     for (bool told = false; any_left(run);) {
         if (run->command) (void)kill(run->command, SIGKILL);
@@ -141,7 +141,7 @@ static bool kill_all(struct hold *hold, struct run *run) {
 }
 
 int hold_run_command(struct hold *hold) {
-    struct run run = {0};
+    struct command_run run = {0};
     set_environment(hold);
     note_deadline(hold);
     if (conclave_lease_remaining_ms(hold->cli->handle, hold->lease) == 0 || hold->lost)
@@ -149,7 +149,7 @@ int hold_run_command(struct hold *hold) {
                                 hold->lost ? hold->lost_reason : CONCLAVE_UNKNOWN);
     resignation_listen(hold);
     int error = guard_start_command(hold->command, &run.command);
-    if (error) run = (struct run){.exit_status = command_refuse(hold->command[0], error)};
+    if (error) run = (struct command_run){.exit_status = command_refuse(hold->command[0], error)};
     bool leaves = supervise(hold, &run);
     resignation_end(hold);
     if (leaves) guard_leave_processes();

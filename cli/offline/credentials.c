@@ -19,7 +19,7 @@
 #define ADMINISTRATOR "admin"
 #define EXITS         (1u << EXIT_SYSTEM)
 
-struct order {
+struct credentials_order {
     const char *nodes, *id, *directory, *data_dir, *out;
     uint64_t groups, valid_ms;
     bool pre_shared;
@@ -31,20 +31,20 @@ struct order {
     struct new_voters voters;
     char error[256];
 };
-#define AT(field) offsetof(struct order, field)
+#define AT(field) offsetof(struct credentials_order, field)
 
-static int print_file(bool made, const struct order *order, const char *path) {
+static int print_file(bool made, const struct credentials_order *order, const char *path) {
     return made ? files_print((const char *[]){path, NULL}) : files_failed(order->error);
 }
 
 // ---------------------------------------------------------------- a new cluster
 
-static bool make_directory(struct order *order, const char *path) {
+static bool make_directory(struct credentials_order *order, const char *path) {
     return files_make_directory(path, "--dir", order->error);
 }
 
 // The status port gets the number of the node's UDP port, so that nodes on one machine have different ones.
-static char *config_text(const struct order *order, unsigned node, const char *data_dir,
+static char *config_text(const struct credentials_order *order, unsigned node, const char *data_dir,
                          uint16_t port) {
     char *text;
     if (asprintf(&text,
@@ -68,7 +68,8 @@ static uint16_t port_of_node(const struct config *config, uint16_t id) {
 }
 
 // The parser of conclaved judges the options.
-static bool check_order(const struct order *order, unsigned node, struct config *config) {
+static bool check_order(const struct credentials_order *order, unsigned node,
+                        struct config *config) {
     static struct config_errors errors;
     char *text = config_text(order, node, order->data_dir ? order->data_dir : "data", 1);
     bool valid = config_parse(config, "options", text, strlen(text), &errors);
@@ -89,8 +90,8 @@ static bool is_local(const struct config *config) {
     return local;
 }
 
-static bool make_node(struct order *order, const struct config *config, const char *root,
-                      uint16_t id) {
+static bool make_node(struct credentials_order *order, const struct config *config,
+                      const char *root, uint16_t id) {
     const char *directory = PATH("%s/node-%u", root, id);
     const char *data_dir = order->data_dir    ? order->data_dir
                            : is_local(config) ? PATH("%s/data", directory)
@@ -111,11 +112,12 @@ static bool make_node(struct order *order, const struct config *config, const ch
     return made;
 }
 
-static enum authority_key key_of(const struct order *order, enum authority_key fallback) {
+static enum authority_key key_of(const struct credentials_order *order,
+                                 enum authority_key fallback) {
     return order->key != AUTHORITY_KEYS ? order->key : fallback;
 }
 
-static bool make_client(struct order *order, const char *authority, const char *name,
+static bool make_client(struct credentials_order *order, const char *authority, const char *name,
                         const char *path) {
     const struct authority_order credentials = {
         .name = name, .valid_s = order->valid_ms / 1000, .key = key_of(order, AUTHORITY_ED25519)};
@@ -131,15 +133,16 @@ static bool make_client(struct order *order, const char *authority, const char *
     return authority_certify(certifier, &credentials, path, order->error);
 }
 
-static bool make_voters(struct order *order, const struct config *config, const char *root) {
+static bool make_voters(struct credentials_order *order, const struct config *config,
+                        const char *root) {
     for (uint32_t i = 0; i < config->node.node_count; i++)
         if (!authority_add_voter(&order->voters, config->node.nodes[i].id, order->error))
             return false;
     return authority_write_voter(&order->voters, 0, PATH("%s/" VOTERS_FILE, root), order->error);
 }
 
-static bool make_cluster(struct order *order, const struct config *config, const char *root,
-                         const char *endpoints) {
+static bool make_cluster(struct credentials_order *order, const struct config *config,
+                         const char *root, const char *endpoints) {
     const char *authority = PATH("%s/authority", root),
                *pem = PATH("%s/" ADMINISTRATOR "/" ADMINISTRATOR ".pem", root);
     order->voters.list.cluster = config->node.cluster;
@@ -163,7 +166,7 @@ static bool make_cluster(struct order *order, const struct config *config, const
            gateway_files_make(&order->gateways, root, order->error);
 }
 
-static void print_cluster(const struct order *order, const struct config *config,
+static void print_cluster(const struct credentials_order *order, const struct config *config,
                           const char *endpoints) {
     const char *directory = order->directory;
     if (output_manner.format == OUTPUT_JSON) {
@@ -186,14 +189,14 @@ static void print_cluster(const struct order *order, const struct config *config
     (void)printf("\nKeep %s/authority safe: whoever has it can make credentials.\n", directory);
 }
 
-static bool check_key(const struct order *order) {
+static bool check_key(const struct credentials_order *order) {
     if (!order->pre_shared || (order->key == AUTHORITY_KEYS && !order->split)) return true;
     output_error("usage", "%s is for certificates, so it does not go with --pre-shared.",
                  order->split ? "--split" : "--key-type");
     return false;
 }
 
-static bool check_gateways(struct order *order) {
+static bool check_gateways(struct credentials_order *order) {
     struct gateway_order *gateways = &order->gateways;
     if (gateways->list && !order->pre_shared) order->gateway_names = GATEWAY_IDENTITY;
     gateways->valid_ms = order->valid_ms;
@@ -207,7 +210,7 @@ static bool check_gateways(struct order *order) {
 
 static int run_cluster_new(struct cli *cli, struct args *args) {
     static struct config config;
-    struct order order = {
+    struct credentials_order order = {
         .directory = "cluster", .groups = 1, .valid_ms = VALID_MS, .key = AUTHORITY_KEYS};
     struct words words;
     char id[24], root[PATH_MAX];
@@ -270,7 +273,7 @@ static void warn_of_other_settings(const struct config *model, const struct conf
     }
 }
 
-static void print_node(const struct order *order, uint16_t id, const char *node) {
+static void print_node(const struct credentials_order *order, uint16_t id, const char *node) {
     const char *directory = PATH("%s/node-%u", order->directory, id);
     if (output_manner.format == OUTPUT_JSON)
         output_json(
@@ -283,7 +286,8 @@ static void print_node(const struct order *order, uint16_t id, const char *node)
                      id, directory, directory, node);
 }
 
-static int extend_cluster(struct order *order, const struct config *model, const char *node) {
+static int extend_cluster(struct credentials_order *order, const struct config *model,
+                          const char *node) {
     static struct config config;
     char root[PATH_MAX];
     unsigned id = (unsigned)strtoul(node, NULL, 10);
@@ -306,7 +310,7 @@ static int extend_cluster(struct order *order, const struct config *model, const
 
 static int run_cluster_extend(struct cli *cli, struct args *args) {
     static struct config model;
-    struct order order = {.directory = "cluster", .valid_ms = VALID_MS};
+    struct credentials_order order = {.directory = "cluster", .valid_ms = VALID_MS};
     struct words words;
     char id[24];
     int ends = cli_read(cli, args, &order, &words);
@@ -339,7 +343,7 @@ static int run_cluster_extend(struct cli *cli, struct args *args) {
 // ---------------------------------------------------------------- single files
 
 // The names of the files are those that Kubernetes gives to the parts of a secret for TLS.
-static int make_split(struct order *order, const char *name, const char *directory) {
+static int make_split(struct credentials_order *order, const char *name, const char *directory) {
     const struct authority_order credentials = {
         .name = name, .valid_s = order->valid_ms / 1000, .key = key_of(order, AUTHORITY_P256)};
     const char *listeners = PATH("%s/" LISTENERS_FILE, order->directory);
@@ -368,7 +372,7 @@ static int make_split(struct order *order, const char *name, const char *directo
 }
 
 static int run_credentials_new(struct cli *cli, struct args *args) {
-    struct order order = {
+    struct credentials_order order = {
         .directory = "cluster/authority", .valid_ms = VALID_MS, .key = AUTHORITY_KEYS};
     struct words words;
     int ends = cli_read(cli, args, &order, &words);
@@ -387,7 +391,7 @@ static int run_credentials_new(struct cli *cli, struct args *args) {
 }
 
 static int run_credentials_node(struct cli *cli, struct args *args) {
-    struct order order = {
+    struct credentials_order order = {
         .directory = "cluster/authority", .out = "node.pem", .valid_ms = VALID_MS};
     struct words words;
     uint64_t id;
@@ -402,7 +406,7 @@ static int run_credentials_node(struct cli *cli, struct args *args) {
 }
 
 static int run_credentials_secret(struct cli *cli, struct args *args) {
-    struct order order = {0};
+    struct credentials_order order = {0};
     struct words words;
     int ends = cli_read(cli, args, NULL, &words);
     return ends >= 0 ? ends

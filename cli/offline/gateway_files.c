@@ -203,11 +203,11 @@ json_t *gateway_files_json(const struct gateway_order *order, const char *direct
 
 // ---------------------------------------------------------------- cluster gateway
 
-struct addition {
+struct gateway_addition {
     const char *directory, *nodes, *out;
     struct gateway_order gateways;
 };
-#define AT(field) offsetof(struct addition, field)
+#define AT(field) offsetof(struct gateway_addition, field)
 
 static bool check_nodes(const char *nodes) {
     const char *item;
@@ -251,7 +251,7 @@ static void warn_of_listing(const struct gateway_order *order, const struct conf
                  order->identity);
 }
 
-static int add_gateways(const struct addition *addition, const struct config *model) {
+static int add_gateways(const struct gateway_addition *addition, const struct config *model) {
     const struct gateway_order *order = &addition->gateways;
     char root[PATH_MAX], error[256];
     sigset_t all, before;
@@ -282,7 +282,7 @@ static int add_gateways(const struct addition *addition, const struct config *mo
 
 static int run_gateway(struct cli *cli, struct args *args) {
     static struct config model;
-    struct addition addition = {"cluster", .gateways.valid_ms = VALID_MS};
+    struct gateway_addition addition = {"cluster", .gateways.valid_ms = VALID_MS};
     struct gateway_order *order = &addition.gateways;
     struct words words;
     int ends = cli_read(cli, args, &addition, &words);
@@ -340,7 +340,8 @@ const struct verb verb_cluster_gateway = {
 // ---------------------------------------------------------------- cluster listener
 
 static int run_listener(struct cli *cli, struct args *args) {
-    struct addition order = {"cluster", .out = "listener.pem", .gateways.valid_ms = VALID_MS};
+    struct gateway_addition order = {"cluster", .out = "listener.pem",
+                                     .gateways.valid_ms = VALID_MS};
     struct authority_hosts hosts = {0};
     struct words words;
     char error[256];

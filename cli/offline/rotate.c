@@ -18,7 +18,7 @@
 enum { OF_CLUSTER, OF_LISTENERS, AUTHORITIES };
 static const char *const authority_files[AUTHORITIES] = {AUTHORITY_FILE, LISTENERS_FILE};
 
-struct walk {
+struct rotation_walk {
     const char *directory; // the value of --dir or --authority
     uint64_t valid_ms;
     unsigned key;
@@ -31,11 +31,11 @@ struct walk {
     struct records changed;
     bool has_failed;
 };
-#define AT(field) offsetof(struct walk, field)
+#define AT(field) offsetof(struct rotation_walk, field)
 
 // ---------------------------------------------------------------- files
 
-static void walk_begin(struct walk *walk, const char *authority) {
+static void walk_begin(struct rotation_walk *walk, const char *authority) {
     static const struct column columns[] = {{"file", "FILE", COLUMN_TEXT, true},
                                             {NULL, NULL, COLUMN_TEXT, false}};
     records_begin(&walk->changed, columns);
@@ -60,7 +60,7 @@ static enum renewal_result later(enum renewal_result a, enum renewal_result b) {
     return a > b ? a : b;
 }
 
-static enum renewal_result visit_file(struct walk *walk, const char *path) {
+static enum renewal_result visit_file(struct rotation_walk *walk, const char *path) {
     enum renewal_result result = RENEWAL_FOREIGN;
     char error[256];
     for (int i = 0; i < AUTHORITIES; i++)
@@ -89,7 +89,8 @@ static bool is_key_file(const char *name) {
 }
 
 // Visits the key files in a directory, and in those up to `depth` levels below it.
-static enum renewal_result visit_directory(struct walk *walk, const char *path, int depth) {
+static enum renewal_result visit_directory(struct rotation_walk *walk, const char *path,
+                                           int depth) {
     enum renewal_result result = RENEWAL_FOREIGN;
     struct dirent **entries;
     int count = scandir(path, &entries, NULL, versionsort), length = (int)strlen(path);
@@ -112,7 +113,7 @@ static enum renewal_result visit_directory(struct walk *walk, const char *path, 
 }
 
 // Whoever names a file expects that it changes, so one of another authority is an error.
-static void visit_words(struct walk *walk, char **words, int count) {
+static void visit_words(struct rotation_walk *walk, char **words, int count) {
     for (int i = 0; i < count; i++) {
         const char *path = words[i];
         if ((is_directory(path) ? visit_directory(walk, path, 0) : visit_file(walk, path)) !=
@@ -127,7 +128,7 @@ static void visit_words(struct walk *walk, char **words, int count) {
 // ---------------------------------------------------------------- credentials renew
 
 static int run_renew(struct cli *cli, struct args *args) {
-    struct walk walk = {"cluster/authority"};
+    struct rotation_walk walk = {"cluster/authority"};
     struct words words;
     int ends = cli_read(cli, args, &walk, &words);
     if (ends >= 0) return ends;
@@ -173,13 +174,13 @@ const struct verb verb_credentials_renew = {
 #define MARK(walk, step) PATH("%s/authority/rotation/step-%d", (walk)->directory, (int)(step))
 
 // Each step leaves an empty file, and step 0 is the making of the new keys. -1: there is none.
-static int last_step(const struct walk *walk) {
+static int last_step(const struct rotation_walk *walk) {
     int step = ROTATION_END;
     while (step >= 0 && !files_exist(MARK(walk, step))) step--;
     return step;
 }
 
-static bool mark_step(const struct walk *walk, int step, char error[256]) {
+static bool mark_step(const struct rotation_walk *walk, int step, char error[256]) {
     return files_exist(MARK(walk, step)) || files_write_text(MARK(walk, step), "", error);
 }
 
@@ -187,7 +188,7 @@ static bool begins_rotation(int step, int last) {
     return step == ROTATION_TRUST && (last < 0 || last == ROTATION_END);
 }
 
-static bool check_step(const struct walk *walk, int last) {
+static bool check_step(const struct rotation_walk *walk, int last) {
     const int step = (int)walk->step;
     if (walk->key != AUTHORITY_KEYS && step != ROTATION_TRUST)
         output_error("usage", "--key-type belongs to step 1, which makes the new authority.");
@@ -204,7 +205,7 @@ static bool check_step(const struct walk *walk, int last) {
     return false;
 }
 
-static bool prepare(const struct walk *walk, char error[256]) {
+static bool prepare(const struct rotation_walk *walk, char error[256]) {
     for (int step = 0; step <= ROTATION_END; step++) (void)unlink(MARK(walk, step));
     files_remove_directory(STATE(walk));
     bool made = files_make_directory(STATE(walk), "--dir", error);
@@ -215,7 +216,7 @@ static bool prepare(const struct walk *walk, char error[256]) {
     return made && mark_step(walk, 0, error);
 }
 
-static bool advance(const struct walk *walk, char error[256]) {
+static bool advance(const struct rotation_walk *walk, char error[256]) {
     for (int i = 0; i < AUTHORITIES; i++)
         if (walk->authorities[i].exists &&
             !rotation_advance(&walk->authorities[i].rotation, walk->step, error))
@@ -223,7 +224,7 @@ static bool advance(const struct walk *walk, char error[256]) {
     return true;
 }
 
-static void print_step(struct walk *walk) {
+static void print_step(struct rotation_walk *walk) {
     static const char *const texts[] = {
         [ROTATION_TRUST] = "the files trust both the old and the new authority.\n"
                            "A gateway that has no directory here needs authority.crt as its [tls] "
@@ -242,7 +243,7 @@ static void print_step(struct walk *walk) {
     (void)putchar('\n');
 }
 
-static int take_step(struct walk *walk, const struct words *words, int last) {
+static int take_step(struct rotation_walk *walk, const struct words *words, int last) {
     char error[256];
     if ((begins_rotation((int)walk->step, last) && !prepare(walk, error)) || !advance(walk, error))
         return files_failed(error);
@@ -263,7 +264,7 @@ static int take_step(struct walk *walk, const struct words *words, int last) {
 }
 
 static int run_rotate(struct cli *cli, struct args *args) {
-    struct walk walk = {"cluster", .key = AUTHORITY_KEYS};
+    struct rotation_walk walk = {"cluster", .key = AUTHORITY_KEYS};
     struct words words;
     uint64_t step;
     char error[256];

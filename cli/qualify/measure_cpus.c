@@ -8,7 +8,7 @@
 #define PAUSE_MIN_NS (2 * US_NS)
 #define PAUSES_MAX   (1u << 18)
 
-struct watcher {
+struct cpu_watcher {
     _Alignas(CACHE_LINE_BYTES) struct cpu_results *results;
     uint64_t duration_ns, began_ns, last_ns, rounds, queued_ns;
     struct samples pauses;
@@ -28,7 +28,7 @@ static uint64_t read_queued_ns(void) {
 
 // It always reports work, so that no idle policy adds pauses of its own.
 static uint32_t poll_watcher(void *context, uint64_t now_ns) {
-    struct watcher *watcher = context;
+    struct cpu_watcher *watcher = context;
     struct cpu_results *results = watcher->results;
     if (watcher->has_ended) return 0;
     if (watcher->began_ns == 0) {
@@ -74,7 +74,7 @@ bool measure_cpus_check(const struct qualify_run *run, char error[256]) {
 }
 
 void measure_cpus(struct qualify_run *run) {
-    struct watcher watchers[CPUS_MAX] = {0};
+    struct cpu_watcher watchers[CPUS_MAX] = {0};
     struct topology_stage stages[CPUS_MAX];
     int cpus[CPUS_MAX];
     char error[256] = "not enough memory to watch the CPUs";

@@ -14,7 +14,7 @@
 #define WRITES_MAX  (1u << 18)
 #define PREPARE_NS  (2 * SECOND_NS) // for the log of the temporary node
 
-struct writer {
+struct disk_writer {
     struct disk *disk;
     struct samples times;
     uint64_t duration_ns, until_ns; // 0: the first write has not ended
@@ -24,12 +24,12 @@ struct writer {
     _Alignas(BLOCK_BYTES) uint8_t block[BLOCK_BYTES];
 };
 
-static uint64_t next_offset(const struct writer *writer) {
+static uint64_t next_offset(const struct disk_writer *writer) {
     return (uint64_t)writer->times.count * BLOCK_BYTES % FILE_BYTES;
 }
 
 // The first write sets up the ring, and does not count. False: this was the last one.
-static bool note_write(struct writer *writer, int32_t result) {
+static bool note_write(struct disk_writer *writer, int32_t result) {
     uint64_t now_ns = node_clock_ns();
     writer->result = result;
     if (writer->until_ns == 0) {
@@ -41,7 +41,7 @@ static bool note_write(struct writer *writer, int32_t result) {
 }
 
 static uint32_t poll_writer(void *context, uint64_t now_ns) {
-    struct writer *writer = context;
+    struct disk_writer *writer = context;
     struct disk *disk = writer->disk;
     struct disk_completion completion;
     if (writer->has_ended) return 0;
@@ -57,15 +57,15 @@ static uint32_t poll_writer(void *context, uint64_t now_ns) {
 }
 
 static int writer_fd(void *context) {
-    struct disk *disk = ((struct writer *)context)->disk;
+    struct disk *disk = ((struct disk_writer *)context)->disk;
     return disk->ops->wait_fd(disk);
 }
 
 static bool writer_waits(void *context) {
-    return disk_uring_is_busy(((struct writer *)context)->disk);
+    return disk_uring_is_busy(((struct disk_writer *)context)->disk);
 }
 
-static struct spread write_plainly(const struct qualify_run *run, struct writer *writer) {
+static struct spread write_plainly(const struct qualify_run *run, struct disk_writer *writer) {
     struct disk *disk = writer->disk;
     do writer->submitted_ns = node_clock_ns();
     while (note_write(writer,
@@ -75,7 +75,7 @@ static struct spread write_plainly(const struct qualify_run *run, struct writer 
     return samples_spread(&writer->times);
 }
 
-static struct spread write_as_stage(struct qualify_run *run, struct writer *writer) {
+static struct spread write_as_stage(struct qualify_run *run, struct disk_writer *writer) {
     const struct topology_stage stage = {.name = "wal",
                                          .context = writer,
                                          .poll = poll_writer,
@@ -124,7 +124,8 @@ static uint64_t log_room_bytes(const struct disk_results *results, uint64_t file
     return results->knows_space ? min_u64(bytes, results->free_bytes / 2) : bytes;
 }
 
-static void write_both_ways(struct qualify_run *run, struct writer *writer, uint64_t duration_ns) {
+static void write_both_ways(struct qualify_run *run, struct disk_writer *writer,
+                            uint64_t duration_ns) {
     struct disk_results *results = &run->results.is.disk;
     char error[256];
     bool created;
@@ -141,7 +142,7 @@ static void write_both_ways(struct qualify_run *run, struct writer *writer, uint
 }
 
 void measure_disk(struct qualify_run *run) {
-    static struct writer writer; // the kernel may still read its block after a signal
+    static struct disk_writer writer; // the kernel may still read its block after a signal
     char error[256] = "not enough memory to measure the disk";
     uint64_t duration_ns = run_begin_step(run, STEP_DISK, 3);
     memset(writer.block, 0xc1, sizeof writer.block);

@@ -12,7 +12,7 @@
 #define LEADER_WAIT_NS (10 * SECOND_NS)
 #define LAST_PAIR_NS   (3 * SECOND_NS)
 
-struct trial {
+struct lock_trial {
     struct qualify_run *run;
     struct temporary temporary;
     struct host *host;
@@ -29,7 +29,7 @@ static uint64_t cluster_id(struct exchange *exchange) {
     return id | 1;
 }
 
-static bool open_locker(struct trial *trial, char error[256]) {
+static bool open_locker(struct lock_trial *trial, char error[256]) {
     const struct node_options *node = &trial->temporary.config.node;
     char endpoints[HOSTS_MAX * (ENDPOINT_TEXT_BYTES + 1)], *end = endpoints;
     for (uint32_t i = 0; i < node->node_count; i++) {
@@ -43,7 +43,7 @@ static bool open_locker(struct trial *trial, char error[256]) {
     return trial->locker != NULL;
 }
 
-static bool open_node(struct trial *trial, char error[256]) {
+static bool open_node(struct lock_trial *trial, char error[256]) {
     struct qualify_run *run = trial->run;
     if (!temporary_open(&trial->temporary, &run->first, cluster_id(&run->exchange),
                         run->log_room_bytes, error))
@@ -54,7 +54,7 @@ static bool open_node(struct trial *trial, char error[256]) {
     return trial->host != NULL && open_locker(trial, error);
 }
 
-static bool start_node(struct trial *trial, char error[256]) {
+static bool start_node(struct lock_trial *trial, char error[256]) {
     struct qualify_run *run = trial->run;
     trial->topology = topology_create();
     (void)snprintf(error, 256, "not enough memory for threads");
@@ -67,7 +67,7 @@ static bool start_node(struct trial *trial, char error[256]) {
     return topology_start(trial->topology, error);
 }
 
-static void stop_node(struct trial *trial) {
+static void stop_node(struct lock_trial *trial) {
     struct qualify_run *run = trial->run;
     char error[256];
     run_stop_stages(&trial->topology);
@@ -82,14 +82,14 @@ static void stop_node(struct trial *trial) {
     temporary_close(&trial->temporary);
 }
 
-static bool goes_on(struct trial *trial, uint64_t until_ns) {
+static bool goes_on(struct lock_trial *trial, uint64_t until_ns) {
     const char *failure = host_failure(trial->host);
     host_tend(trial->host, trial->host);
     if (failure != NULL) run_fail(trial->run, failure);
     return failure == NULL && run_allows_cluster(trial->run) && run_pause(trial->run, until_ns);
 }
 
-static bool await_leader(struct trial *trial) {
+static bool await_leader(struct lock_trial *trial) {
     struct qualify_run *run = trial->run;
     uint64_t until_ns = min_u64(node_clock_ns() + LEADER_WAIT_NS, run->end_ns);
     bool alone = run->config.node.node_count == 1;
@@ -105,7 +105,7 @@ static bool await_leader(struct trial *trial) {
     return false;
 }
 
-static void drive_locker(struct trial *trial) {
+static void drive_locker(struct lock_trial *trial) {
     struct qualify_run *run = trial->run;
     struct wire_status before, after;
     if (!await_leader(trial)) return;
@@ -134,7 +134,7 @@ static bool has_client_finished(struct exchange *exchange) {
 // The last step makes the results final, and the client's are known only when its node has stopped.
 // So the other nodes run until then.
 void measure_locks(struct qualify_run *run) {
-    static struct trial trial;
+    static struct lock_trial trial;
     char error[256];
     if (!run_allows_cluster(run)) return;
     trial.run = run;

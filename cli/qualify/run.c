@@ -52,7 +52,7 @@ static void *do_steps(void *context) {
 
 // ---------------------------------------------------------------- the main thread
 
-struct watch {
+struct signal_watch {
     struct qualify_run *run;
     sigset_t signals;
     int signal; // the first one that has arrived
@@ -60,7 +60,7 @@ struct watch {
     uint64_t shown_ns;
 };
 
-static void show_progress(struct watch *watch, uint64_t now_ns) {
+static void show_progress(struct signal_watch *watch, uint64_t now_ns) {
     struct qualify_run *run = watch->run;
     const struct meeting *meeting = &run->exchange.meeting;
     uint32_t step = run->step;
@@ -78,7 +78,7 @@ static void show_progress(struct watch *watch, uint64_t now_ns) {
                   step_name(step), missing);
 }
 
-static uint64_t watch_a_moment(struct watch *watch) {
+static uint64_t watch_a_moment(struct signal_watch *watch) {
     struct port *port = watch->run->exchange.groups[0];
     char text[PORT_TEXT_BYTES];
     int number = sigtimedwait(&watch->signals, NULL, &(struct timespec){.tv_nsec = WATCH_NS});
@@ -92,7 +92,7 @@ static uint64_t watch_a_moment(struct watch *watch) {
 }
 
 // False: it is stuck.
-static bool await_worker(struct watch *watch, pthread_t worker) {
+static bool await_worker(struct signal_watch *watch, pthread_t worker) {
     struct qualify_run *run = watch->run;
     uint64_t stopping_ns = UINT64_MAX;
     while (pthread_tryjoin_np(worker, NULL) != 0) {
@@ -119,7 +119,7 @@ static void give_up(struct qualify_run *run, const char *why) {
 }
 
 // A host that has given up early waits until the others have done their steps, but not for ever.
-static void exchange_results(struct watch *watch, uint64_t limit_ns) {
+static void exchange_results(struct signal_watch *watch, uint64_t limit_ns) {
     struct exchange *exchange = &watch->run->exchange;
     watch->run->step = STEPS;
     for (bool over = false; !over && watch->signal == 0 && watch_a_moment(watch) < limit_ns;) {
@@ -168,7 +168,7 @@ static void gather(struct qualify_run *run, struct gathered *gathered) {
 }
 
 int run_all(struct qualify_run *run, struct gathered *gathered) {
-    struct watch watch = {.run = run, .shown_step = UINT32_MAX};
+    struct signal_watch watch = {.run = run, .shown_step = UINT32_MAX};
     sigset_t before;
     pthread_t worker;
     (void)sigemptyset(&watch.signals);

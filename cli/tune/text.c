@@ -9,13 +9,13 @@
 
 #include "cli.h"
 
-static struct block {
-    struct block *next;
+static struct text_block {
+    struct text_block *next;
     max_align_t content[];
 } * blocks;
 
 void *text_allocate(size_t count, size_t each) {
-    struct block *block = calloc(1, sizeof *block + count * each);
+    struct text_block *block = calloc(1, sizeof *block + count * each);
     if (!block) output_no_memory();
     block->next = blocks;
     blocks = block;
@@ -24,7 +24,7 @@ void *text_allocate(size_t count, size_t each) {
 
 void text_free_all(void) {
     while (blocks) {
-        struct block *next = blocks->next;
+        struct text_block *next = blocks->next;
         free(blocks);
         blocks = next;
     }

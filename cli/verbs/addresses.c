@@ -15,7 +15,7 @@ struct probe {
     conclave_t *handle;
     bool open;
 };
-struct probes {
+struct address_probes {
     uint32_t count;
     struct probe list[PROBES_MAX];
 };
@@ -49,8 +49,8 @@ static struct resolved prefer(struct resolved all, unsigned families) {
     return kept.count > 0 ? kept : all;
 }
 
-static void begin_choice(struct cli *cli, struct probes *probes, struct address_choice *choice,
-                         struct resolved found) {
+static void begin_choice(struct cli *cli, struct address_probes *probes,
+                         struct address_choice *choice, struct resolved found) {
     if (found.count > 0) endpoint_text(found.endpoints[0], choice->address);
     choice->silent = found.count > 1;
     for (uint32_t i = 0; i < found.count && choice->silent; i++) {
@@ -61,7 +61,7 @@ static void begin_choice(struct cli *cli, struct probes *probes, struct address_
 }
 
 // False: no probe can change a choice any more.
-static bool drive_probes(struct probes *probes) {
+static bool drive_probes(struct address_probes *probes) {
     struct pollfd fds[PROBES_MAX];
     int timeout_ms = -1;
     nfds_t open = 0;
@@ -102,7 +102,7 @@ static void resolve(const struct cli *cli, struct address_choice *choices, uint3
 
 static void choose(struct cli *cli, struct address_choice *choices, uint32_t count,
                    unsigned families) {
-    struct probes probes = {0};
+    struct address_probes probes = {0};
     struct resolved found[CONCLAVE_ENDPOINTS_MAX] = {0};
     resolve(cli, choices, count, found);
     for (uint32_t i = 0; i < count; i++)

@@ -17,7 +17,7 @@
 
 typedef enum conclave_status visit_fn(void *context, const struct conclave_entry *key);
 
-struct walk {
+struct internal_walk {
     struct cli *cli;
     struct key_name prefix;
     uint32_t flags; // for reading
@@ -26,8 +26,8 @@ struct walk {
 };
 
 // by_scope: visits only the shared keys that belong to the walk's prefix.
-static enum conclave_status walk_names(const struct walk *walk, const char *start, size_t length,
-                                       bool by_scope) {
+static enum conclave_status walk_names(const struct internal_walk *walk, const char *start,
+                                       size_t length, bool by_scope) {
     char end[CONCLAVE_NAME_MAX], after[CONCLAVE_NAME_MAX];
     struct conclave_list_options options = {.name = start,
                                             .name_length = length,
@@ -53,7 +53,7 @@ static enum conclave_status walk_names(const struct walk *walk, const char *star
 }
 
 // Visits the keys of the group that is open, in the order of their names.
-static enum conclave_status walk_group(const struct walk *walk) {
+static enum conclave_status walk_group(const struct internal_walk *walk) {
     static const char shared[] = {WIRE_INTERNAL_SHARED};
     const struct key_name *prefix = &walk->prefix;
     enum conclave_status status = CONCLAVE_OK;
@@ -63,7 +63,7 @@ static enum conclave_status walk_group(const struct walk *walk) {
 }
 
 // Returns -1 to continue, or the exit status. An internal key can be in any group.
-static int begin_walk(struct walk *walk, struct args *args, void *options) {
+static int begin_walk(struct internal_walk *walk, struct args *args, void *options) {
     struct words words;
     int ends = cli_read(walk->cli, args, options, &words);
     if (ends >= 0) return ends;
@@ -143,7 +143,7 @@ static void print_inventory(struct inventory *inventory) {
 
 static int run_list(struct cli *cli, struct args *args) {
     struct inventory inventory = {.cli = cli};
-    struct walk walk = {cli, .visit = add_key, .context = &inventory};
+    struct internal_walk walk = {cli, .visit = add_key, .context = &inventory};
     int ends = begin_walk(&walk, args, &inventory);
     if (ends >= 0) return ends;
     records_begin(&inventory.records, inventory.count ? count_columns : key_columns);
@@ -249,7 +249,7 @@ static void print_cleanup(const struct cleanup *cleanup) {
 
 static int run_del(struct cli *cli, struct args *args) {
     struct cleanup cleanup = {.cli = cli};
-    struct walk walk = {cli, .flags = CONCLAVE_READ_NO_VALUES, delete_key, &cleanup};
+    struct internal_walk walk = {cli, .flags = CONCLAVE_READ_NO_VALUES, delete_key, &cleanup};
     int ends = begin_walk(&walk, args, &cleanup);
     if (ends >= 0) return ends;
     enum conclave_status status;

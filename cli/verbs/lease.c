@@ -16,7 +16,7 @@ static const struct column columns[] = {
 };
 enum { LEASE, TTL, REMAINING };
 
-struct lease {
+struct lease_options {
     struct cli *cli;
     bool once;
     uint64_t delay_ms;
@@ -26,7 +26,7 @@ struct lease {
     enum conclave_status lost_reason;
 };
 
-static void print_lease(const struct lease *lease, const uint64_t *ttl_ms,
+static void print_lease(const struct lease_options *lease, const uint64_t *ttl_ms,
                         const uint64_t *remaining_ms) {
     struct records records;
     records_begin(&records, columns);
@@ -38,7 +38,7 @@ static void print_lease(const struct lease *lease, const uint64_t *ttl_ms,
     (void)fflush(stdout);
 }
 
-static int report_failure(const struct lease *lease, enum conclave_status status) {
+static int report_failure(const struct lease_options *lease, enum conclave_status status) {
     return cli_failed(lease->cli, lease->what, status);
 }
 
@@ -50,7 +50,7 @@ static enum exit_status open_group(struct cli *cli) {
 }
 
 // Reads LEASE and opens the cluster. Returns -1 to continue, or the exit status.
-static int begin_lease_verb(struct lease *lease, struct args *args) {
+static int begin_lease_verb(struct lease_options *lease, struct args *args) {
     struct words words;
     int ends = cli_read(lease->cli, args, lease, &words);
     if (ends >= 0) return ends;
@@ -63,7 +63,7 @@ static int begin_lease_verb(struct lease *lease, struct args *args) {
 // ---------------------------------------------------------------- grant
 
 static int run_grant(struct cli *cli, struct args *args) {
-    struct lease lease = {.cli = cli, .what = "Cannot create a lease"};
+    struct lease_options lease = {.cli = cli, .what = "Cannot create a lease"};
     struct words words;
     uint64_t ttl_ms;
     int ends = cli_read(cli, args, &lease, &words);
@@ -84,7 +84,8 @@ static int run_grant(struct cli *cli, struct args *args) {
 }
 
 static const struct option_spec grant_options[] = {
-    {0, "delay", "DURATION", OPTION_MS, offsetof(struct lease, delay_ms), 0, CONCLAVE_DELAY_MS_MAX,
+    {0, "delay", "DURATION", OPTION_MS, offsetof(struct lease_options, delay_ms), 0,
+     CONCLAVE_DELAY_MS_MAX,
      "if the lease is lost, keep others out of its locks for this much longer"},
     {0},
 };
@@ -105,12 +106,12 @@ const struct verb verb_lease_grant = {
 // ---------------------------------------------------------------- keepalive
 
 static void on_lost(void *context, uint64_t number, enum conclave_status reason) {
-    struct lease *lease = context;
+    struct lease_options *lease = context;
     lease->lost = true;
     lease->lost_reason = reason;
 }
 
-static int keep_lease(struct lease *lease, struct loop *loop, struct outcome *adopting) {
+static int keep_lease(struct lease_options *lease, struct loop *loop, struct outcome *adopting) {
     struct conclave_lease_options keeping = {.on_lost = on_lost, .context = lease};
     int ending = 0;
     enum conclave_status started = conclave_lease_adopt_start(lease->cli->handle, lease->number,
@@ -134,7 +135,7 @@ static int keep_lease(struct lease *lease, struct loop *loop, struct outcome *ad
 }
 
 static int run_keepalive(struct cli *cli, struct args *args) {
-    struct lease lease = {.cli = cli};
+    struct lease_options lease = {.cli = cli};
     int ends = begin_lease_verb(&lease, args);
     if (ends >= 0) return ends;
     if (lease.once) {
@@ -154,7 +155,7 @@ static int run_keepalive(struct cli *cli, struct args *args) {
 }
 
 static const struct option_spec keepalive_options[] = {
-    {0, "once", NULL, OPTION_FLAG, offsetof(struct lease, once), 0, 0,
+    {0, "once", NULL, OPTION_FLAG, offsetof(struct lease_options, once), 0, 0,
      "renew the lease once, for its whole TTL, and exit"},
     {0},
 };
@@ -171,7 +172,7 @@ const struct verb verb_lease_keepalive = {
 // ---------------------------------------------------------------- revoke, ttl
 
 static int run_revoke(struct cli *cli, struct args *args) {
-    struct lease lease = {.cli = cli};
+    struct lease_options lease = {.cli = cli};
     int ends = begin_lease_verb(&lease, args);
     if (ends >= 0) return ends;
     enum conclave_status status = conclave_lease_revoke(cli->handle, lease.number);
@@ -190,7 +191,7 @@ const struct verb verb_lease_revoke = {
 };
 
 static int run_ttl(struct cli *cli, struct args *args) {
-    struct lease lease = {.cli = cli};
+    struct lease_options lease = {.cli = cli};
     int ends = begin_lease_verb(&lease, args);
     if (ends >= 0) return ends;
     uint64_t remaining_ms, ttl_ms;
@@ -227,14 +228,14 @@ static const struct column group_columns[] = { // if there are several groups
 // clang-format on
 enum { GROUP = 6 };
 
-struct leases {
+struct lease_listing {
     struct cli *cli;
     struct records records;
     uint64_t count;
 };
 
 static void read_page(void *context, const struct conclave_result *result) {
-    struct leases *leases = context;
+    struct lease_listing *leases = context;
     bool several = conclave_groups(leases->cli->handle) > 1;
     if (several && leases->records.columns != group_columns) // this is the first page
         records_begin(&leases->records, group_columns);
@@ -252,7 +253,7 @@ static void read_page(void *context, const struct conclave_result *result) {
 }
 
 // Reads the leases of one group, page by page.
-static enum conclave_status read_leases(struct leases *leases) {
+static enum conclave_status read_leases(struct lease_listing *leases) {
     size_t first = leases->records.count;
     uint64_t next = 0;
     enum conclave_status status;
@@ -278,7 +279,7 @@ static int run_list(struct cli *cli, struct args *args) {
     if (ends >= 0) return ends;
     enum exit_status opened = cli_open_prefix(cli, "");
     if (opened != EXIT_DONE) return (int)opened;
-    struct leases leases = {.cli = cli};
+    struct lease_listing leases = {.cli = cli};
     records_begin(&leases.records, list_columns);
     enum conclave_status status;
     do {

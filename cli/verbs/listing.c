@@ -14,38 +14,38 @@
 
 #define READERS 32u // or as many operations as the handle allows
 
-struct bound {
+struct name_bound {
     size_t length;
     char bytes[CONCLAVE_NAME_MAX + 1];
 };
 
-struct part { // the names after `after`, up to and including `until`
-    struct reading *reading;
-    struct part *next; // in the order of the names
+struct listing_part { // the names after `after`, up to and including `until`
+    struct listing_reading *reading;
+    struct listing_part *next; // in the order of the names
     struct listing_page *pages, **end;
     uint32_t reader; // position in reading.readers
     size_t shared;   // all names of its last page begin with the same so many bytes
-    struct bound after;
-    struct bound until; // empty: no end
+    struct name_bound after;
+    struct name_bound until; // empty: no end
 };
 
-struct reading {
+struct listing_reading {
     conclave_t *handle;
     const struct listing_options *options;
     enum conclave_status status;
-    struct part *readers[READERS]; // the parts that wait for a page
+    struct listing_part *readers[READERS]; // the parts that wait for a page
     uint32_t reader_count;
     uint64_t listed, total, revision;
 };
 
-static size_t shared_length(const char *name, size_t name_length, const struct bound *bound) {
+static size_t shared_length(const char *name, size_t name_length, const struct name_bound *bound) {
     size_t length = 0;
     while (length < name_length && length < bound->length && name[length] == bound->bytes[length])
         length++;
     return length;
 }
 
-static bool is_beyond(const struct conclave_entry *key, const struct bound *until) {
+static bool is_beyond(const struct conclave_entry *key, const struct name_bound *until) {
     size_t shared = shared_length(key->name, key->name_length, until);
     if (until->length == 0 || shared == key->name_length) return false;
     return shared == until->length || (uint8_t)key->name[shared] > (uint8_t)until->bytes[shared];
@@ -54,7 +54,7 @@ static bool is_beyond(const struct conclave_entry *key, const struct bound *unti
 // ---------------------------------------------------------------- reading a part
 
 // False: out of memory.
-static bool add_page(struct part *part, const struct conclave_entry *keys, uint32_t count) {
+static bool add_page(struct listing_part *part, const struct conclave_entry *keys, uint32_t count) {
     size_t bytes = sizeof(struct listing_page) + count * sizeof *keys;
     for (uint32_t i = 0; i < count; i++)
         bytes += keys[i].name_length + 1 + (keys[i].value ? keys[i].value_length : 0);
@@ -76,17 +76,18 @@ static bool add_page(struct part *part, const struct conclave_entry *keys, uint3
 }
 
 // How many keys of this page belong into the part.
-static uint32_t count_wanted(const struct part *part, const struct conclave_result *page) {
+static uint32_t count_wanted(const struct listing_part *part, const struct conclave_result *page) {
     uint64_t limit = part->reading->options->limit, listed = part->reading->listed;
     uint32_t count = page->listed;
     while (count > 0 && is_beyond(&page->entries[count - 1], &part->until)) count--;
     return limit && count > limit - listed ? (uint32_t)(limit - listed) : count;
 }
 
-static enum conclave_status ask_for_page(struct part *part);
+static enum conclave_status ask_for_page(struct listing_part *part);
 
-static enum conclave_status take_page(struct part *part, const struct conclave_result *page) {
-    struct reading *reading = part->reading;
+static enum conclave_status take_page(struct listing_part *part,
+                                      const struct conclave_result *page) {
+    struct listing_reading *reading = part->reading;
     if (page->status != CONCLAVE_OK) return page->status;
     uint32_t count = count_wanted(part, page);
     if (reading->revision == 0) reading->revision = page->index; // all others are asked for later
@@ -104,15 +105,15 @@ static enum conclave_status take_page(struct part *part, const struct conclave_r
 }
 
 static void on_page(void *context, const struct conclave_result *page) {
-    struct part *part = context;
-    struct reading *reading = part->reading;
-    struct part *moved = reading->readers[--reading->reader_count];
+    struct listing_part *part = context;
+    struct listing_reading *reading = part->reading;
+    struct listing_part *moved = reading->readers[--reading->reader_count];
     reading->readers[moved->reader = part->reader] = moved;
     if (reading->status == CONCLAVE_OK) reading->status = take_page(part, page);
 }
 
-static enum conclave_status ask_for_page(struct part *part) {
-    struct reading *reading = part->reading;
+static enum conclave_status ask_for_page(struct listing_part *part) {
+    struct listing_reading *reading = part->reading;
     const struct listing_options *options = reading->options;
     const struct conclave_list_options list = {
         .name = options->prefix,
@@ -138,8 +139,8 @@ static enum conclave_status ask_for_page(struct part *part) {
 
 // The part can be split at the first so many bytes of `after`, followed by the highest byte. That
 // name lies between `after` and `until`. SIZE_MAX: too few keys seem to be left.
-static size_t split_length(const struct part *part) {
-    const struct bound *after = &part->after;
+static size_t split_length(const struct listing_part *part) {
+    const struct name_bound *after = &part->after;
     size_t length =
         1 + (part->until.length ? shared_length(after->bytes, after->length, &part->until)
                                 : part->reading->options->prefix_length);
@@ -149,22 +150,22 @@ static size_t split_length(const struct part *part) {
 }
 
 // Splits the part that seems to be the largest. False: that is not possible now.
-static bool split_a_part(struct reading *reading) {
+static bool split_a_part(struct listing_reading *reading) {
     if (reading->reader_count == READERS || reading->status != CONCLAVE_OK) return false;
-    struct part *part = NULL;
+    struct listing_part *part = NULL;
     size_t length = CONCLAVE_NAME_MAX;
     for (uint32_t i = 0; i < reading->reader_count; i++) {
         if (split_length(reading->readers[i]) >= length) continue;
         part = reading->readers[i];
         length = split_length(part);
     }
-    struct part *rest = part ? malloc(sizeof *rest) : NULL;
+    struct listing_part *rest = part ? malloc(sizeof *rest) : NULL;
     if (!rest) return false;
-    *rest = (struct part){.reading = reading,
-                          .next = part->next,
-                          .end = &rest->pages,
-                          .after = part->after,
-                          .until = part->until};
+    *rest = (struct listing_part){.reading = reading,
+                                  .next = part->next,
+                                  .end = &rest->pages,
+                                  .after = part->after,
+                                  .until = part->until};
     rest->after.bytes[length] = '\xff';
     rest->after.length = length + 1;
     if (ask_for_page(rest) != CONCLAVE_OK) {
@@ -179,8 +180,8 @@ static bool split_a_part(struct reading *reading) {
 // ---------------------------------------------------------------- the whole listing
 
 // Moves the pages of all later parts to the first one, and frees those parts.
-static void join_parts(struct part *first) {
-    for (struct part *part; (part = first->next) != NULL; free(part)) {
+static void join_parts(struct listing_part *first) {
+    for (struct listing_part *part; (part = first->next) != NULL; free(part)) {
         *first->end = part->pages;
         if (part->pages) first->end = part->end;
         first->next = part->next;
@@ -189,8 +190,8 @@ static void join_parts(struct part *first) {
 
 enum conclave_status listing_read(conclave_t *handle, const struct listing_options *options,
                                   struct listing *listing) {
-    struct reading reading = {.handle = handle, .options = options};
-    struct part first = {.reading = &reading, .end = &first.pages};
+    struct listing_reading reading = {.handle = handle, .options = options};
+    struct listing_part first = {.reading = &reading, .end = &first.pages};
     reading.status = ask_for_page(&first);
     while (reading.reader_count > 0) {
         struct pollfd socket = {.fd = conclave_fd(handle), .events = POLLIN};

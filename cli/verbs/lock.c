@@ -6,17 +6,17 @@
 #include "hold.h"
 #include "verbs.h"
 
-struct lock {
+struct lock_options {
     struct hold hold;
     bool shared;
     uint64_t permits; // 0: a lock, not a semaphore
 };
 
 static const struct option_spec options[] = {
-    {0, "shared", NULL, OPTION_FLAG, offsetof(struct lock, shared), 0, 0,
+    {0, "shared", NULL, OPTION_FLAG, offsetof(struct lock_options, shared), 0, 0,
      "hold the lock together with other --shared holders; clients without --shared wait for all of "
      "them"},
-    {0, "permits", "N", OPTION_NUMBER, offsetof(struct lock, permits), 1, UINT16_MAX,
+    {0, "permits", "N", OPTION_NUMBER, offsetof(struct lock_options, permits), 1, UINT16_MAX,
      "use NAME as a semaphore with up to N holders; all clients must use the same N"},
     HOLD_OPTIONS,
     {0},
@@ -24,7 +24,7 @@ static const struct option_spec options[] = {
 
 static enum conclave_status start_acquire(struct hold *hold, uint64_t wait_ms,
                                           conclave_done_fn done, void *context) {
-    const struct lock *lock = (const struct lock *)hold; // its first member
+    const struct lock_options *lock = (const struct lock_options *)hold; // its first member
     conclave_t *handle = hold->cli->handle;
     const char *name = hold->names[0];
     if (hold->name_count > 1) {
@@ -52,7 +52,7 @@ static bool is_forgotten_command(const struct words *words) {
     return true;
 }
 
-static bool options_fit(const struct lock *lock, const struct words *words) {
+static bool options_fit(const struct lock_options *lock, const struct words *words) {
     if (is_forgotten_command(words)) return false;
     for (int i = 0; i < words->count; i++) {
         if (!check_name(words->word[i])) return false;
@@ -81,7 +81,7 @@ static bool options_fit(const struct lock *lock, const struct words *words) {
 }
 
 static int run_lock(struct cli *cli, struct args *args) {
-    struct lock lock = {
+    struct lock_options lock = {
         .hold = {HOLD_DEFAULTS, .cli = cli, .kind = "Lock", .space = CONCLAVE_SPACE_LOCK,
                  .variable = "CONCLAVE_LOCK", .looker = "holders",
                  .settings = "mode or number of permits", .manner = "holders",

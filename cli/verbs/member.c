@@ -17,12 +17,12 @@
 #define WAITS_START "the node to start"
 #define WAITS_MOVE  "the node to leave its old address"
 
-struct listing { // of all groups
+struct member_listing { // of all groups
     uint32_t groups;
     struct conclave_members group[CONCLAVE_GROUPS_MAX];
 };
 
-static enum exit_status list_groups(struct cli *cli, struct listing *listing) {
+static enum exit_status list_groups(struct cli *cli, struct member_listing *listing) {
     cli_close(cli);
     cli->one_group = cli->group != NULL;
     enum exit_status opened = cli_open(cli);
@@ -92,7 +92,7 @@ static void add_member(struct cell *cells, const struct conclave_members *member
     if (waits) cell_text(&cells[WAITS_FOR], waits);
 }
 
-static void print_listing(const struct listing *listing) {
+static void print_listing(const struct member_listing *listing) {
     struct records records;
     records_begin(&records, columns);
     if (listing->groups == 1) records.column_count = GROUP;
@@ -107,7 +107,7 @@ static void print_listing(const struct listing *listing) {
 }
 
 static int run_list(struct cli *cli, struct args *args) {
-    static struct listing listing;
+    static struct member_listing listing;
     struct words words;
     int ends = cli_read(cli, args, NULL, &words);
     if (ends >= 0) return ends;
@@ -118,7 +118,7 @@ static int run_list(struct cli *cli, struct args *args) {
 
 // ---------------------------------------------------------------- changes
 
-struct request {
+struct member_options {
     struct conclave_member_request change;
     const char *with;
     uint64_t wait_ms; // 0: not given
@@ -142,7 +142,7 @@ static bool parse_node(const char *text, uint16_t *id, const char **address) {
     return true;
 }
 
-static bool parse_words(struct request *request, const struct words *words) {
+static bool parse_words(struct member_options *request, const struct words *words) {
     struct conclave_member_request *change = &request->change;
     if (change->action == CONCLAVE_MEMBER_MOVE) change->address = words->word[1];
     if (change->action != CONCLAVE_MEMBER_REPLACE)
@@ -182,7 +182,7 @@ static enum exit_status send_change(struct cli *cli, struct conclave_member_requ
 }
 
 // What this change still waits for, in any group. NULL: nothing.
-static const char *change_waits_for(const struct listing *listing,
+static const char *change_waits_for(const struct member_listing *listing,
                                     const struct conclave_member_request *change,
                                     char text[WAITS_BYTES]) {
     for (const struct conclave_members *members = listing->group;
@@ -211,8 +211,8 @@ static const char *advice_for(const struct cli *cli, const char *waits) {
            "cluster extend' makes the right files.";
 }
 
-static enum exit_status await_change(struct cli *cli, const struct request *request) {
-    static struct listing listing;
+static enum exit_status await_change(struct cli *cli, const struct member_options *request) {
+    static struct member_listing listing;
     uint64_t until_ms = loop_now_ms() + (request->wait_ms ? request->wait_ms : SETTLE_MS);
     char text[WAITS_BYTES];
     const char *waits;
@@ -241,7 +241,7 @@ static enum exit_status await_change(struct cli *cli, const struct request *requ
 }
 
 static int run_change(struct cli *cli, struct args *args, enum conclave_member_action action) {
-    struct request request = {.change.action = action};
+    struct member_options request = {.change.action = action};
     struct words words;
     int ends = cli_read(cli, args, &request, &words);
     if (ends >= 0) return ends;
@@ -269,7 +269,7 @@ RUN(run_lead, CONCLAVE_MEMBER_LEAD)
 
 // ---------------------------------------------------------------- the verbs
 
-#define AT(field) offsetof(struct request, field)
+#define AT(field) offsetof(struct member_options, field)
 #define WAIT_OPTION                                                                                \
     {                                                                                              \
         0, "wait", "DURATION", OPTION_MS, AT(wait_ms), 1, CONCLAVE_TTL_MS_MAX,                     \

@@ -67,26 +67,26 @@ int transaction_failed(struct cli *cli, const char *what, enum conclave_status s
 
 // ---------------------------------------------------------------- put
 
-struct put {
+struct put_options {
     bool create, replace, sequential;
     uint64_t version, lease, ttl_ms;
     struct fences fences;
 };
 
 static const struct option_spec put_options[] = {
-    {0, "create", NULL, OPTION_FLAG, offsetof(struct put, create), 0, 0,
+    {0, "create", NULL, OPTION_FLAG, offsetof(struct put_options, create), 0, 0,
      "write only if the key does not exist"},
-    {0, "replace", NULL, OPTION_FLAG, offsetof(struct put, replace), 0, 0,
+    {0, "replace", NULL, OPTION_FLAG, offsetof(struct put_options, replace), 0, 0,
      "write only if the key exists"},
-    {0, "if-version", "N", OPTION_NUMBER, offsetof(struct put, version), 1, UINT64_MAX,
+    {0, "if-version", "N", OPTION_NUMBER, offsetof(struct put_options, version), 1, UINT64_MAX,
      "write only if the key has this version"},
-    {0, "sequential", NULL, OPTION_FLAG, offsetof(struct put, sequential), 0, 0,
+    {0, "sequential", NULL, OPTION_FLAG, offsetof(struct put_options, sequential), 0, 0,
      "create a new key, named NAME and a rising number of 20 digits; only its name is printed"},
-    {0, "lease", "LEASE", OPTION_NUMBER, offsetof(struct put, lease), 1, UINT64_MAX - 1,
+    {0, "lease", "LEASE", OPTION_NUMBER, offsetof(struct put_options, lease), 1, UINT64_MAX - 1,
      "delete the key when this lease ends (an ephemeral key)"},
-    {0, "ttl", "DURATION", OPTION_MS, offsetof(struct put, ttl_ms), 1, CONCLAVE_LONG_TTL_MS_MAX,
-     "delete the key after this time, unless it is written again"},
-    FENCE_OPTIONS(struct put),
+    {0, "ttl", "DURATION", OPTION_MS, offsetof(struct put_options, ttl_ms), 1,
+     CONCLAVE_LONG_TTL_MS_MAX, "delete the key after this time, unless it is written again"},
+    FENCE_OPTIONS(struct put_options),
     {0},
 };
 
@@ -108,7 +108,7 @@ int key_changed(struct cli *cli, const struct change *change) {
     return EXIT_DONE;
 }
 
-static const char *contradiction(const struct put *put) {
+static const char *contradiction(const struct put_options *put) {
     if (put->create + put->replace + put->sequential + (put->version > 0) > 1)
         return "--create, --replace, --if-version and --sequential cannot be combined: choose one.";
     const char *const *fences = put->fences.given;
@@ -120,7 +120,7 @@ static const char *contradiction(const struct put *put) {
 }
 
 static int run_put(struct cli *cli, struct args *args) {
-    struct put put = {0};
+    struct put_options put = {0};
     struct words words;
     struct key_name name;
     uint32_t length;

@@ -24,13 +24,13 @@
 // parallel with COMMIT.
 enum part { NETWORK, QUEUE, STEP, SEND, COMMIT, APPLY, ANSWER, WHOLE, REPLICA, DISK, PARTS };
 
-struct samples {
+struct hop_samples {
     uint64_t (*ns)[PARTS];
     size_t count, room;
 };
 
-struct node {
-    struct tracer *tracer;
+struct traced_node {
+    struct trace_run *tracer;
     uint32_t endpoint;
     bool open;
     uint64_t next; // number of the next trace to request
@@ -40,7 +40,7 @@ struct trace_answer {
     uint64_t index, whole_ns;
 };
 
-struct tracer {
+struct trace_run {
     char denial[CONCLAVE_ERROR_BYTES]; // why a node gives no traces
     struct cli *cli;
     uint64_t count, observe_ms; // from the options; observe_ms 0: send own operations
@@ -50,8 +50,8 @@ struct tracer {
     uint64_t asked_ns;
     enum conclave_status status;  // of the previous operation
     struct trace_answer *answers; // by index
-    struct node nodes[CONCLAVE_ENDPOINTS_MAX];
-    struct samples leader, follower;
+    struct traced_node nodes[CONCLAVE_ENDPOINTS_MAX];
+    struct hop_samples leader, follower;
     const struct health_group *group; // with the leader's times for each follower
 };
 
@@ -63,15 +63,15 @@ static uint64_t now_ns(void) {
 
 // ---------------------------------------------------------------- own operations
 
-static void start_operation(struct tracer *tracer);
+static void start_operation(struct trace_run *tracer);
 
-static void choose_name(struct tracer *tracer) {
+static void choose_name(struct trace_run *tracer) {
     (void)snprintf(tracer->name, sizeof tracer->name, "conclave-trace/%ju/%u",
                    (uintmax_t)tracer->lease, tracer->names++);
 }
 
 static void told_operation(void *context, const struct conclave_result *result) {
-    struct tracer *tracer = context;
+    struct trace_run *tracer = context;
     tracer->answers[result->index % ANSWERS] =
         (struct trace_answer){.index = result->index, .whole_ns = now_ns() - tracer->asked_ns};
     tracer->status = result->status;
@@ -85,7 +85,7 @@ static void told_operation(void *context, const struct conclave_result *result) 
     start_operation(tracer);
 }
 
-static void start_operation(struct tracer *tracer) {
+static void start_operation(struct trace_run *tracer) {
     conclave_t *handle = tracer->cli->handle;
     tracer->asked_ns = now_ns();
     tracer->status = tracer->token
@@ -97,7 +97,7 @@ static void start_operation(struct tracer *tracer) {
 
 // ---------------------------------------------------------------- traces
 
-static uint64_t *add_sample(struct samples *samples) {
+static uint64_t *add_sample(struct hop_samples *samples) {
     if (samples->count == samples->room) {
         samples->room = samples->room ? 2 * samples->room : 1024;
         samples->ns = reallocarray(samples->ns, samples->room, sizeof *samples->ns);
@@ -107,9 +107,9 @@ static uint64_t *add_sample(struct samples *samples) {
     return samples->ns[samples->count++];
 }
 
-static void take_trace(struct tracer *tracer, const struct conclave_trace *trace) {
+static void take_trace(struct trace_run *tracer, const struct conclave_trace *trace) {
     const struct trace_answer *answer = &tracer->answers[trace->index % ANSWERS];
-    struct samples *samples = trace->follower ? &tracer->follower : &tracer->leader;
+    struct hop_samples *samples = trace->follower ? &tracer->follower : &tracer->leader;
     bool own = !tracer->observe_ms && !trace->follower;
     if (own && answer->index != trace->index) return; // another client's
     if (samples->count == SAMPLES_MAX) return;
@@ -125,10 +125,10 @@ static void take_trace(struct tracer *tracer, const struct conclave_trace *trace
     ns[NETWORK] = ns[WHOLE] - inside_ns;
 }
 
-static void ask_for_traces(struct node *node);
+static void ask_for_traces(struct traced_node *node);
 
 static void told_traces(void *context, const struct conclave_result *result) {
-    struct node *node = context;
+    struct traced_node *node = context;
     node->open = false;
     if (result->status == CONCLAVE_DENIED && conclave_problem(node->tracer->cli->handle))
         (void)snprintf(node->tracer->denial, sizeof node->tracer->denial, "%s",
@@ -139,24 +139,25 @@ static void told_traces(void *context, const struct conclave_result *result) {
     if (result->listed) ask_for_traces(node); // there may be more
 }
 
-static void ask_for_traces(struct node *node) {
+static void ask_for_traces(struct traced_node *node) {
     node->open = conclave_node_traces_start(node->tracer->cli->handle, node->endpoint, node->next,
                                             told_traces, node) == CONCLAVE_OK;
 }
 
 // One round: asks for traces, and processes everything that arrives.
-static void ask_next_node(struct tracer *tracer) {
+static void ask_next_node(struct trace_run *tracer) {
     uint32_t count = conclave_endpoint_count(tracer->cli->handle);
     for (uint32_t i = 0; i < count; i++)
         if (!tracer->nodes[i].open) ask_for_traces(&tracer->nodes[i]);
     conclave_pump(tracer->cli->handle, TURN_MS);
 }
 
-static enum conclave_status collect_traces(struct tracer *tracer) {
+static enum conclave_status collect_traces(struct trace_run *tracer) {
     struct conclave_lease_options keep = {.ttl_ms = TTL_MS};
     uint64_t patience_ms = tracer->observe_ms;
     for (uint32_t i = 0; i < CONCLAVE_ENDPOINTS_MAX; i++)
-        tracer->nodes[i] = (struct node){.tracer = tracer, .endpoint = i, .next = UINT64_MAX};
+        tracer->nodes[i] =
+            (struct traced_node){.tracer = tracer, .endpoint = i, .next = UINT64_MAX};
     if (!tracer->observe_ms) {
         patience_ms = PATIENCE_MS;
         tracer->status = conclave_lease_open(tracer->cli->handle, &keep, &tracer->lease);
@@ -187,7 +188,7 @@ static const struct column columns[] = {
 };
 enum { NODE, HOP, P50, P99, MAX, MEAN, SHARE };
 
-static const struct row {
+static const struct hop_row {
     const char *node, *hop;
     enum part part;
 } rows[] = {
@@ -204,7 +205,7 @@ static int compare_numbers(const void *a, const void *b) {
     return x < y ? -1 : x > y;
 }
 
-static uint64_t mean_of(const struct samples *samples, enum part part) {
+static uint64_t mean_of(const struct hop_samples *samples, enum part part) {
     uint64_t sum = 0;
     for (size_t i = 0; i < samples->count; i++) sum += samples->ns[i][part];
     return sum / samples->count;
@@ -216,7 +217,7 @@ static int compare_whole(const void *a, const void *b) {
 
 // The share of the total time, in percent. Uses only the middle half of the operations, so that a
 // few very slow ones don't distort the picture. The samples are sorted by total time.
-static uint64_t share_of(const struct samples *samples, enum part part) {
+static uint64_t share_of(const struct hop_samples *samples, enum part part) {
     uint64_t sum = 0, whole = 0;
     for (size_t i = samples->count / 4; i < samples->count - samples->count / 4; i++) {
         sum += samples->ns[i][part];
@@ -225,7 +226,8 @@ static uint64_t share_of(const struct samples *samples, enum part part) {
     return whole ? (100 * sum + whole / 2) / whole : 0;
 }
 
-static void add_row(struct records *records, const struct samples *samples, const struct row *row) {
+static void add_row(struct records *records, const struct hop_samples *samples,
+                    const struct hop_row *row) {
     size_t count = samples->count;
     uint64_t *sorted = calloc(count, sizeof *sorted);
     if (!sorted) output_no_memory();
@@ -268,12 +270,12 @@ static void tell_of_followers(const struct health_group *group) {
     }
 }
 
-static void print_summary(const struct tracer *tracer) {
+static void print_summary(const struct trace_run *tracer) {
     struct records records;
     qsort(tracer->leader.ns, tracer->leader.count, sizeof *tracer->leader.ns, compare_whole);
     records_begin(&records, columns);
     for (uint32_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        const struct samples *samples = i < FOLLOWER_ROWS ? &tracer->leader : &tracer->follower;
+        const struct hop_samples *samples = i < FOLLOWER_ROWS ? &tracer->leader : &tracer->follower;
         if (samples->count == 0 || (rows[i].part == NETWORK && tracer->observe_ms)) continue;
         add_row(&records, samples, &rows[i]);
         struct cell *cells = &records.cells[(records.count - 1) * records.column_count];
@@ -294,7 +296,7 @@ static void print_summary(const struct tracer *tracer) {
 
 // ---------------------------------------------------------------- the verb
 
-static enum exit_status show_traces(struct tracer *tracer, enum conclave_status status) {
+static enum exit_status show_traces(struct trace_run *tracer, enum conclave_status status) {
     if (status != CONCLAVE_OK)
         return cli_failed(tracer->cli, "The lock for the measurement", status);
     if (tracer->leader.count > 0) {
@@ -343,7 +345,7 @@ static enum exit_status open_members(struct cli *cli, const struct survey *surve
     return network_open(&cli->network, &options, &cli->handle);
 }
 
-static enum exit_status trace_members(struct tracer *tracer, struct survey *survey) {
+static enum exit_status trace_members(struct trace_run *tracer, struct survey *survey) {
     survey_members(survey);
     enum exit_status exit_status = open_members(tracer->cli, survey);
     if (exit_status != EXIT_DONE) return exit_status;
@@ -358,7 +360,7 @@ static enum exit_status trace_members(struct tracer *tracer, struct survey *surv
 
 static int run_trace(struct cli *cli, struct args *args) {
     static struct survey survey;
-    struct tracer tracer = {.cli = cli, .count = 1000, .group = survey.groups};
+    struct trace_run tracer = {.cli = cli, .count = 1000, .group = survey.groups};
     struct words words;
     int ends = cli_read(cli, args, &tracer, &words);
     if (ends >= 0) return ends;
@@ -373,7 +375,7 @@ static int run_trace(struct cli *cli, struct args *args) {
     return (int)exit_status;
 }
 
-#define AT(field) offsetof(struct tracer, field)
+#define AT(field) offsetof(struct trace_run, field)
 static const struct option_spec options[] = {
     {0, "count", "N", OPTION_NUMBER, AT(count), 1, SAMPLES_MAX,
      "number of operations to trace (default 1000)"},

@@ -7,7 +7,7 @@
 
 #include "cli.h"
 
-struct reader {
+struct token_reader {
     struct txn_text *text;
     const struct token *at, *end;
     bool hex;
@@ -15,7 +15,7 @@ struct reader {
 };
 
 __attribute__((format(printf, 3, 4))) static bool
-fail(struct reader *reader, const struct token *where, const char *format, ...) {
+fail(struct token_reader *reader, const struct token *where, const char *format, ...) {
     va_list list;
     va_start(list, format);
     (void)vsnprintf(reader->text->trouble, sizeof reader->text->trouble, format, list);
@@ -24,11 +24,11 @@ fail(struct reader *reader, const struct token *where, const char *format, ...) 
     return false;
 }
 
-static bool word_is(const struct reader *reader, const char *word) {
+static bool word_is(const struct token_reader *reader, const char *word) {
     return reader->at < reader->end && !reader->at->quoted && strcmp(reader->at->text, word) == 0;
 }
 
-static bool take_word(struct reader *reader, const char *word) {
+static bool take_word(struct token_reader *reader, const char *word) {
     if (!word_is(reader, word)) return false;
     reader->at++;
     return true;
@@ -36,13 +36,15 @@ static bool take_word(struct reader *reader, const char *word) {
 
 // ---------------------------------------------------------------- words of any kind
 
-static const struct token *take_any(struct reader *reader, const char *what, const char *after) {
+static const struct token *take_any(struct token_reader *reader, const char *what,
+                                    const char *after) {
     if (reader->at < reader->end) return reader->at++;
     (void)fail(reader, reader->at, "%s is missing after '%s'.", what, after);
     return NULL;
 }
 
-static bool take_name(struct reader *reader, const char *after, const void **name, size_t *length) {
+static bool take_name(struct token_reader *reader, const char *after, const void **name,
+                      size_t *length) {
     const struct token *token = take_any(reader, "A name", after);
     if (!token) return false;
     *name = token->text;
@@ -51,7 +53,7 @@ static bool take_name(struct reader *reader, const char *after, const void **nam
            fail(reader, token, "A name has 1 to %d bytes.", CONCLAVE_NAME_MAX);
 }
 
-static bool take_number(struct reader *reader, const char *after, uint64_t *number) {
+static bool take_number(struct token_reader *reader, const char *after, uint64_t *number) {
     const struct token *token = take_any(reader, "A number", after);
     if (!token) return false;
     return number_of(token->text, number) ||
@@ -59,7 +61,7 @@ static bool take_number(struct reader *reader, const char *after, uint64_t *numb
                 token->text);
 }
 
-static bool take_value(struct reader *reader, const char *after, struct conclave_step *step) {
+static bool take_value(struct token_reader *reader, const char *after, struct conclave_step *step) {
     const struct token *token = take_any(reader, "A value", after);
     if (!token) return false;
     if (token->length > (reader->hex ? 2u : 1u) * CONCLAVE_LARGE_MAX)
@@ -81,7 +83,8 @@ struct keyword {
 };
 
 // Begins the step. NULL: the word is none of these.
-static const struct keyword *take_keyword(struct reader *reader, const struct keyword *keyword,
+static const struct keyword *take_keyword(struct token_reader *reader,
+                                          const struct keyword *keyword,
                                           struct conclave_step *step) {
     while (keyword->word && !take_word(reader, keyword->word)) keyword++;
     *step = (struct conclave_step){.kind = keyword->kind};
@@ -91,7 +94,7 @@ static const struct keyword *take_keyword(struct reader *reader, const struct ke
 
 // ---------------------------------------------------------------- compares
 
-static bool take_relation(struct reader *reader, const char *after, uint8_t *relation) {
+static bool take_relation(struct token_reader *reader, const char *after, uint8_t *relation) {
     static const char *const signs[] = {[CONCLAVE_EQUAL] = "=",
                                         [CONCLAVE_NOT_EQUAL] = "!=",
                                         [CONCLAVE_LESS] = "<",
@@ -104,7 +107,7 @@ static bool take_relation(struct reader *reader, const char *after, uint8_t *rel
     return fail(reader, reader->at, "Expected =, !=, < or > after '%s'.", after);
 }
 
-static bool read_compare(struct reader *reader, struct conclave_step *step) {
+static bool read_compare(struct token_reader *reader, struct conclave_step *step) {
     static const struct keyword keywords[] = {
         {"version", CONCLAVE_IF_VERSION},
         {"revision", CONCLAVE_IF_MODIFIED},
@@ -134,7 +137,7 @@ static bool read_compare(struct reader *reader, struct conclave_step *step) {
 
 // ---------------------------------------------------------------- actions
 
-static bool read_put(struct reader *reader, struct conclave_step *step) {
+static bool read_put(struct token_reader *reader, struct conclave_step *step) {
     if (!take_value(reader, step->name, step)) return false;
     if (take_word(reader, "lease")) return take_number(reader, "lease", &step->lease);
     if (!take_word(reader, "ttl")) return true;
@@ -146,7 +149,7 @@ static bool read_put(struct reader *reader, struct conclave_step *step) {
                 token->text);
 }
 
-static bool read_add(struct reader *reader, struct conclave_step *step) {
+static bool read_add(struct token_reader *reader, struct conclave_step *step) {
     const struct token *token = take_any(reader, "A number", step->name);
     if (!token) return false;
     return integer_of(token->text, &step->addend) ||
@@ -154,7 +157,7 @@ static bool read_add(struct reader *reader, struct conclave_step *step) {
                 token->text);
 }
 
-static bool read_action(struct reader *reader, struct conclave_step *step) {
+static bool read_action(struct token_reader *reader, struct conclave_step *step) {
     static const struct keyword keywords[] = {
         {"put", CONCLAVE_DO_PUT},
         {"create", CONCLAVE_DO_PUT, CONCLAVE_PUT_CREATE},
@@ -190,8 +193,8 @@ size_t txn_shared_length(const struct conclave_step *step) {
 
 // ---------------------------------------------------------------- the whole
 
-static bool read_part(struct reader *reader, bool (*read)(struct reader *, struct conclave_step *),
-                      int *count) {
+static bool read_part(struct token_reader *reader,
+                      bool (*read)(struct token_reader *, struct conclave_step *), int *count) {
     struct txn_text *text = reader->text;
     const struct token *word = reader->at;
     struct conclave_step step;
@@ -208,7 +211,7 @@ static bool read_part(struct reader *reader, bool (*read)(struct reader *, struc
     return true;
 }
 
-static bool read_actions(struct reader *reader, int *count) {
+static bool read_actions(struct token_reader *reader, int *count) {
     while (reader->at < reader->end && !word_is(reader, "else")) {
         if (*count > 0 && take_word(reader, "and")) continue;
         if (!read_part(reader, read_action, count)) return false;
@@ -216,7 +219,7 @@ static bool read_actions(struct reader *reader, int *count) {
     return true;
 }
 
-static bool read_conditions(struct reader *reader) {
+static bool read_conditions(struct token_reader *reader) {
     do {
         if (!read_part(reader, read_compare, &reader->text->condition_count)) return false;
     } while (take_word(reader, "and"));
@@ -226,7 +229,8 @@ static bool read_conditions(struct reader *reader) {
 
 bool txn_text_read(struct txn_text *text, const struct tokens *tokens, bool hex) {
     memset(text, 0, sizeof *text);
-    struct reader reader = {.text = text, .at = tokens->list, .end = tokens->list, .hex = hex};
+    struct token_reader reader = {
+        .text = text, .at = tokens->list, .end = tokens->list, .hex = hex};
     if (tokens->count > 0) reader.end += tokens->count; // an empty list is NULL
     if (take_word(&reader, "if") && !read_conditions(&reader)) return false;
     (void)take_word(&reader, "then");

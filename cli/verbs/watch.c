@@ -18,7 +18,7 @@
 // The system does not start a command with a much longer variable.
 #define VARIABLE_BYTES_MAX 65536u
 
-struct watch {
+struct watch_options {
     bool prefix, lock, election, decision, present;
     uint64_t from, count;
     struct key_name name;
@@ -40,13 +40,13 @@ struct watch {
 // ---------------------------------------------------------------- following
 
 static void on_end(void *context, enum conclave_status status, uint64_t revision) {
-    struct watch *watch = context;
+    struct watch_options *watch = context;
     watch->over = true;
     watch->reason = status;
     watch->oldest = revision;
 }
 
-static int ended(const struct watch *watch) {
+static int ended(const struct watch_options *watch) {
     if (watch->reason != CONCLAVE_COMPACTED)
         return (int)cli_failed(watch->cli, "The watch ended", watch->reason);
     if (watch->present) {
@@ -77,7 +77,8 @@ static int ended(const struct watch *watch) {
 
 // Runs the command for one event and waits for it. Returns the signal that arrived meanwhile and
 // must end this program, or 0.
-static int run_for(struct watch *watch, const struct cell *cells, const struct column *columns) {
+static int run_for(struct watch_options *watch, const struct cell *cells,
+                   const struct column *columns) {
     for (size_t i = 0; columns[i].key; i++) {
         char variable[40] = "CONCLAVE_", number[24];
         for (size_t j = 0; columns[i].key[j]; j++) {
@@ -111,7 +112,7 @@ static int run_for(struct watch *watch, const struct cell *cells, const struct c
     return 0;
 }
 
-static int run_waiting(struct watch *watch) {
+static int run_waiting(struct watch_options *watch) {
     struct records *waiting = &watch->waiting;
     if (waiting->count == 0) return 0;
     int ending = 0;
@@ -126,7 +127,7 @@ static int run_waiting(struct watch *watch) {
 
 // A watch follows one group only, because revisions of different groups can't be compared. The
 // number of groups is known before the first event arrives.
-static bool is_of_one_group(const struct watch *watch) {
+static bool is_of_one_group(const struct watch_options *watch) {
     uint32_t groups = conclave_groups(watch->cli->handle);
     if (!watch->prefix || watch->cli->one_group || groups <= 1) return true;
     output_error("other_group",
@@ -139,7 +140,7 @@ static bool is_of_one_group(const struct watch *watch) {
 
 // Without a word, a watch that has lost its cluster would look like one without events. Returns when
 // to look again.
-static uint64_t tell_of_contact(struct watch *watch) {
+static uint64_t tell_of_contact(struct watch_options *watch) {
     const char *problem = conclave_problem(watch->cli->handle);
     if (!problem) {
         if (watch->lost) output_error("connected", "The cluster answers again.");
@@ -160,7 +161,7 @@ static uint64_t tell_of_contact(struct watch *watch) {
 
 // Waits until a signal arrives, --count is reached, or the watch ends. Returns the exit status, or
 // -1 if the watch has ended.
-static int wait_for_events(struct watch *watch) {
+static int wait_for_events(struct watch_options *watch) {
     while (!watch->over) {
         int came = loop_wait(&watch->loop, tell_of_contact(watch));
         if (!is_of_one_group(watch)) return EXIT_REFUSED;
@@ -172,8 +173,8 @@ static int wait_for_events(struct watch *watch) {
     return -1;
 }
 
-static enum conclave_status open_key_watch(struct watch *watch, const struct conclave_watch *wanted,
-                                           uint64_t *id) {
+static enum conclave_status open_key_watch(struct watch_options *watch,
+                                           const struct conclave_watch *wanted, uint64_t *id) {
     const struct conclave_keys_watch_options keys = {.name = watch->name.bytes,
                                                      .name_length = watch->name.length,
                                                      .prefix = wanted->prefix,
@@ -185,7 +186,7 @@ static enum conclave_status open_key_watch(struct watch *watch, const struct con
     return conclave_keys_watch(watch->cli->handle, &keys, id);
 }
 
-static int follow_watch(struct watch *watch, const struct conclave_watch *wanted) {
+static int follow_watch(struct watch_options *watch, const struct conclave_watch *wanted) {
     uint64_t id;
     watch->over = false;
     enum conclave_status status = wanted->space == CONCLAVE_SPACE_KEY
@@ -197,7 +198,7 @@ static int follow_watch(struct watch *watch, const struct conclave_watch *wanted
     return exit_status;
 }
 
-static int follow_decisions(struct watch *watch, const struct conclave_watch *wanted) {
+static int follow_decisions(struct watch_options *watch, const struct conclave_watch *wanted) {
     struct conclave_follower follower;
     enum conclave_status status =
         conclave_follower_start(watch->cli->handle, wanted->space, wanted->name, wanted->prefix,
@@ -253,7 +254,7 @@ static void add_event(struct records *records, const struct conclave_event *even
 }
 
 static void on_event(void *context, const struct conclave_event *event) {
-    struct watch *watch = context;
+    struct watch_options *watch = context;
     if (watch->count && watch->seen >= watch->count) return;
     if (event->revision > watch->newest) watch->newest = event->revision;
     watch->seen++;
@@ -268,24 +269,24 @@ static void on_event(void *context, const struct conclave_event *event) {
 }
 
 static const struct option_spec options[] = {
-    {0, "prefix", NULL, OPTION_FLAG, offsetof(struct watch, prefix), 0, 0,
+    {0, "prefix", NULL, OPTION_FLAG, offsetof(struct watch_options, prefix), 0, 0,
      "watch all names that begin with NAME; without NAME, all names"},
-    {0, "lock", NULL, OPTION_FLAG, offsetof(struct watch, lock), 0, 0,
+    {0, "lock", NULL, OPTION_FLAG, offsetof(struct watch_options, lock), 0, 0,
      "watch locks instead of keys"},
-    {0, "election", NULL, OPTION_FLAG, offsetof(struct watch, election), 0, 0,
+    {0, "election", NULL, OPTION_FLAG, offsetof(struct watch_options, election), 0, 0,
      "watch elections instead of keys"},
-    {0, "decision", NULL, OPTION_FLAG, offsetof(struct watch, decision), 0, 0,
+    {0, "decision", NULL, OPTION_FLAG, offsetof(struct watch_options, decision), 0, 0,
      "watch decisions instead of keys"},
-    {0, "from", "REVISION", OPTION_NUMBER, offsetof(struct watch, from), 1, UINT64_MAX,
+    {0, "from", "REVISION", OPTION_NUMBER, offsetof(struct watch_options, from), 1, UINT64_MAX,
      "start with this revision (default: only new changes)"},
-    {0, "present", NULL, OPTION_FLAG, offsetof(struct watch, present), 0, 0,
+    {0, "present", NULL, OPTION_FLAG, offsetof(struct watch_options, present), 0, 0,
      "start with an event for each key or decision that exists"},
-    {0, "count", "N", OPTION_NUMBER, offsetof(struct watch, count), 1, UINT64_MAX,
+    {0, "count", "N", OPTION_NUMBER, offsetof(struct watch_options, count), 1, UINT64_MAX,
      "exit after N events"},
     {0},
 };
 
-static int begin_watch(struct watch *watch, struct args *args, struct words *words) {
+static int begin_watch(struct watch_options *watch, struct args *args, struct words *words) {
     int ends = cli_read(watch->cli, args, watch, words);
     if (ends >= 0) return ends;
     watch->command = words->command;
@@ -314,7 +315,7 @@ static int begin_watch(struct watch *watch, struct args *args, struct words *wor
 }
 
 static int run_watch(struct cli *cli, struct args *args) {
-    struct watch watch = {.cli = cli};
+    struct watch_options watch = {.cli = cli};
     struct words words;
     int ends = begin_watch(&watch, args, &words);
     if (ends >= 0) return ends;
@@ -391,7 +392,7 @@ static void print_leader(const char *reason, uint64_t revision, uint64_t token, 
 }
 
 static void on_leader(void *context, const struct conclave_event *event) {
-    struct watch *watch = context;
+    struct watch_options *watch = context;
     bool leads = event->what == CONCLAVE_GRANTED || event->what == CONCLAVE_PROCLAIMED;
     watch->seen++;
     print_leader(conclave_what_name(event->what), event->revision, leads ? event->token : 0,
@@ -399,14 +400,14 @@ static void on_leader(void *context, const struct conclave_event *event) {
 }
 
 static void on_present(void *context, const struct conclave_result *result) {
-    outcome_told(&((struct watch *)context)->reading, result);
+    outcome_told(&((struct watch_options *)context)->reading, result);
     if (result->status == CONCLAVE_OK || result->status == CONCLAVE_NOT_FOUND)
         print_leader("present", result->index, result->token, result->lease, result->value,
                      result->value_length);
 }
 
 static int run_observe(struct cli *cli, struct args *args) {
-    struct watch watch = {.cli = cli, .election = true};
+    struct watch_options watch = {.cli = cli, .election = true};
     struct words words;
     int ends = begin_watch(&watch, args, &words);
     bool told = false;
@@ -443,7 +444,7 @@ static int run_observe(struct cli *cli, struct args *args) {
 }
 
 static const struct option_spec observe_options[] = {
-    {0, "count", "N", OPTION_NUMBER, offsetof(struct watch, count), 1, UINT64_MAX,
+    {0, "count", "N", OPTION_NUMBER, offsetof(struct watch_options, count), 1, UINT64_MAX,
      "exit after N changes"},
     {0},
 };

@@ -17,7 +17,7 @@
 #define FORKED                                                                                     \
     "The DPDK port belongs to the parent process: use conclave_open() in a child process."
 
-struct channel {
+struct dpdk_channel {
     struct transport transport; // first: ops get this
     conclave_dpdk_t *dpdk;
     uint16_t port_offset;
@@ -30,7 +30,7 @@ struct channel {
 // ---------------------------------------------------------------- sending
 
 static void channel_flush(struct transport *transport, uint64_t now_ns) {
-    conclave_dpdk_t *dpdk = ((struct channel *)transport)->dpdk;
+    conclave_dpdk_t *dpdk = ((struct dpdk_channel *)transport)->dpdk;
     if (dpdk->staged_count == 0) return;
     uint32_t sent =
         dpdk->port->ops->tx_burst(dpdk->port, now_ns, dpdk->sending, dpdk->staged_count);
@@ -48,7 +48,7 @@ static struct packet *packet_for(conclave_dpdk_t *dpdk, uint64_t now_ns, uint64_
 
 static void channel_send(struct transport *transport, uint64_t now_ns,
                          const struct engine_datagram *datagram) {
-    struct channel *channel = (struct channel *)transport;
+    struct dpdk_channel *channel = (struct dpdk_channel *)transport;
     struct packet *packet = packet_for(channel->dpdk, now_ns, datagram->endpoint);
     packet->endpoint = datagram->endpoint;
     packet->port_offset = channel->port_offset;
@@ -79,7 +79,7 @@ static void send_held(conclave_dpdk_t *dpdk, uint64_t now_ns) {
 void channels_deliver(conclave_dpdk_t *dpdk, uint32_t count) {
     for (uint32_t i = 0; i < count; i++) {
         const struct packet *packet = &dpdk->received[i];
-        struct channel *channel = dpdk->channels[packet->port_offset];
+        struct dpdk_channel *channel = dpdk->channels[packet->port_offset];
         if (!channel) {
             port_count(dpdk->port, PORT_COUNT_RX_DROP_OTHER, 1);
         } else if (channel->count == INBOX_PACKETS) {
@@ -109,7 +109,7 @@ static void let_others_run(conclave_dpdk_t *dpdk) {
 
 static uint32_t channel_receive(struct transport *transport, uint64_t now_ns,
                                 struct engine_datagram datagrams[TRANSPORT_BURST]) {
-    struct channel *channel = (struct channel *)transport;
+    struct dpdk_channel *channel = (struct dpdk_channel *)transport;
     channel->count -= channel->lent;
     // An empty ring starts again at its first packet, which is still in the CPU's cache.
     channel->first = channel->count ? (channel->first + channel->lent) % INBOX_PACKETS : 0;
@@ -133,7 +133,7 @@ static bool channel_unshare(struct transport *transport) {
 }
 
 static void channel_close(struct transport *transport) {
-    struct channel *channel = (struct channel *)transport;
+    struct dpdk_channel *channel = (struct dpdk_channel *)transport;
     channel->dpdk->channels[channel->port_offset] = NULL;
     conclave_dpdk_stop(channel->dpdk); // only the last user stops it
     free(channel);
@@ -171,12 +171,12 @@ enum conclave_status channel_open(void *context, struct transport **transport,
                        dpdk->channel_count);
         return CONCLAVE_LIMIT;
     }
-    struct channel *channel = malloc(sizeof *channel + INBOX_PACKETS * sizeof *channel->inbox);
+    struct dpdk_channel *channel = malloc(sizeof *channel + INBOX_PACKETS * sizeof *channel->inbox);
     if (!channel) {
         (void)snprintf(error, CONCLAVE_ERROR_BYTES, "Not enough memory for a handle.");
         return CONCLAVE_SYSTEM;
     }
-    *channel = (struct channel){
+    *channel = (struct dpdk_channel){
         .transport = {.ops = &channel_ops, .fd = -1}, .dpdk = dpdk, .port_offset = offset};
     dpdk->channels[offset] = channel;
     dpdk->users++;

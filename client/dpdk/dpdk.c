@@ -39,7 +39,7 @@ static struct port *open_port(const struct port_dpdk_options *options, char *err
 }
 
 static conclave_dpdk_t *create(const struct conclave_dpdk_options *options, uint32_t channels) {
-    conclave_dpdk_t *dpdk = calloc(1, sizeof *dpdk + channels * sizeof(struct channel *));
+    conclave_dpdk_t *dpdk = calloc(1, sizeof *dpdk + channels * sizeof(struct dpdk_channel *));
     if (!dpdk) return NULL;
     if (options->queue) dpdk->queue = *options->queue;
     dpdk->yield = options->yield;

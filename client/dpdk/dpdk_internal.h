@@ -36,8 +36,8 @@ struct conclave_dpdk {
     uint32_t held_count;
 
     uint32_t channel_count;
-    uint32_t next_channel;      // where the search for a free one begins
-    struct channel *channels[]; // by packet.port_offset; NULL: free
+    uint32_t next_channel;           // where the search for a free one begins
+    struct dpdk_channel *channels[]; // by packet.port_offset; NULL: free
 };
 
 // ---- options.c

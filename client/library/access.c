@@ -23,12 +23,13 @@ const char *conclave_quota_name(enum conclave_quota quota) {
 
 // ---------------------------------------------------------------- changes
 
-struct value {
+struct principal_value {
     uint32_t length;
     uint8_t bytes[WIRE_VALUE_MAX];
 };
 
-static bool add_rule(struct value *value, uint32_t permissions, const char *text, size_t most) {
+static bool add_rule(struct principal_value *value, uint32_t permissions, const char *text,
+                     size_t most) {
     size_t length = strnlen(text, most + 1);
     struct wire_rule rule = {(uint8_t)permissions, (uint8_t)length};
     if (length > most || permissions > WIRE_MAY_ALL ||
@@ -41,7 +42,7 @@ static bool add_rule(struct value *value, uint32_t permissions, const char *text
 }
 
 static enum conclave_status change(conclave_t *handle, enum wire_access mode, const char *name,
-                                   const struct value *value) {
+                                   const struct principal_value *value) {
     size_t most = mode == WIRE_ACCESS_ROLE || mode == WIRE_ACCESS_REMOVE_ROLE
                       ? CONCLAVE_ROLE_MAX
                       : CONCLAVE_IDENTITY_MAX;
@@ -57,7 +58,7 @@ static enum conclave_status change(conclave_t *handle, enum wire_access mode, co
 }
 
 enum conclave_status conclave_role_set(conclave_t *handle, const struct conclave_role *role) {
-    struct value value = {0};
+    struct principal_value value = {0};
     bool fits = role->count <= CONCLAVE_RULES_MAX;
     for (uint32_t i = 0; fits && i < role->count; i++)
         fits =
@@ -68,7 +69,7 @@ enum conclave_status conclave_role_set(conclave_t *handle, const struct conclave
 
 enum conclave_status conclave_identity_set(conclave_t *handle,
                                            const struct conclave_identity *identity) {
-    struct value value = {.length = sizeof identity->quotas};
+    struct principal_value value = {.length = sizeof identity->quotas};
     bool fits = identity->count <= CONCLAVE_ROLES_MAX;
     memcpy(value.bytes, identity->quotas, sizeof identity->quotas);
     for (uint32_t i = 0; fits && i < identity->count; i++)
@@ -87,7 +88,7 @@ enum conclave_status conclave_identity_remove(conclave_t *handle, const char *na
 
 // ---------------------------------------------------------------- lists
 
-struct listed {
+struct listed_principal {
     struct wire_principal head;
     uint8_t text[WIRE_IDENTITY_MAX + WIRE_VALUE_MAX];
 };
@@ -99,7 +100,7 @@ static void copy_name(char *to, const void *from, size_t length) {
 
 // Replaces the name by the next one, after the answer has passed its check.
 static enum conclave_status fetch_next(conclave_t *handle, enum wire_access kind, char *name,
-                                       struct listed *next) {
+                                       struct listed_principal *next) {
     struct engine_call call = {.op = WIRE_OP_ACCESS_LIST,
                                .mode = (uint8_t)kind,
                                .name = name,
@@ -117,7 +118,7 @@ static enum conclave_status fetch_next(conclave_t *handle, enum wire_access kind
 }
 
 enum conclave_status conclave_role_next(conclave_t *handle, struct conclave_role *role) {
-    struct listed next;
+    struct listed_principal next;
     enum conclave_status status = fetch_next(handle, WIRE_ACCESS_ROLE, role->name, &next);
     if (status != CONCLAVE_OK) return status;
     const uint8_t *value = next.text + next.head.name_length;
@@ -132,7 +133,7 @@ enum conclave_status conclave_role_next(conclave_t *handle, struct conclave_role
 
 enum conclave_status conclave_identity_next(conclave_t *handle,
                                             struct conclave_identity *identity) {
-    struct listed next;
+    struct listed_principal next;
     enum conclave_status status = fetch_next(handle, WIRE_ACCESS_IDENTITY, identity->name, &next);
     if (status != CONCLAVE_OK) return status;
     const uint8_t *value = next.text + next.head.name_length;

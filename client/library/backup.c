@@ -11,12 +11,12 @@
 #define ATTEMPTS_MAX 8u
 #define ROUND_NS     SECOND_NS
 
-struct copy {
+struct backup_copy {
     uint64_t stream;
     uint32_t open;   // requests
     uint16_t status; // of the first one that failed
-    struct piece {
-        struct copy *copy;
+    struct backup_piece {
+        struct backup_copy *copy;
         uint32_t at, bytes; // in the block
     } pieces[BLOCK_PIECES];
     uint8_t block[WIRE_BACKUP_BLOCK];
@@ -24,8 +24,8 @@ struct copy {
 
 // An answer is longer than the piece if the stream has grown since the copy began.
 static void on_piece(void *context, const struct engine_result *result) {
-    struct piece *piece = context;
-    struct copy *copy = piece->copy;
+    struct backup_piece *piece = context;
+    struct backup_copy *copy = piece->copy;
     uint16_t status = result->status == WIRE_OK && result->value_length < piece->bytes
                           ? WIRE_COMPACTED
                           : result->status;
@@ -34,12 +34,13 @@ static void on_piece(void *context, const struct engine_result *result) {
     copy->open--;
 }
 
-static uint16_t read_block(conclave_t *handle, struct copy *copy, uint64_t offset, uint32_t bytes) {
+static uint16_t read_block(conclave_t *handle, struct backup_copy *copy, uint64_t offset,
+                           uint32_t bytes) {
     copy->status = WIRE_OK;
     for (uint32_t at = 0; copy->open > 0 || (at < bytes && copy->status == WIRE_OK);) {
         for (; at < bytes && copy->status == WIRE_OK; at += WIRE_BACKUP_BYTES, copy->open++) {
-            struct piece *piece = &copy->pieces[at / WIRE_BACKUP_BYTES];
-            *piece = (struct piece){
+            struct backup_piece *piece = &copy->pieces[at / WIRE_BACKUP_BYTES];
+            *piece = (struct backup_piece){
                 copy, at, bytes - at < WIRE_BACKUP_BYTES ? bytes - at : WIRE_BACKUP_BYTES};
             struct engine_call call = {
                 .op = WIRE_OP_BACKUP, .stream = copy->stream, .offset = offset + at};
@@ -55,7 +56,7 @@ static uint16_t read_block(conclave_t *handle, struct copy *copy, uint64_t offse
 }
 
 static bool write_block(conclave_t *handle, struct conclave_backup_sink *backup, uint64_t offset,
-                        const struct copy *copy, uint32_t bytes) {
+                        const struct backup_copy *copy, uint32_t bytes) {
     uint32_t depth = handle->background ? background_leave(handle->background) : 0;
     bool written = backup->write(backup->context, offset, copy->block, bytes);
     if (handle->background) background_return(handle->background, depth);
@@ -63,7 +64,7 @@ static bool write_block(conclave_t *handle, struct conclave_backup_sink *backup,
 }
 
 static uint16_t copy_stream(conclave_t *handle, struct conclave_backup_sink *backup,
-                            struct copy *copy) {
+                            struct backup_copy *copy) {
     // Any read tells a revision that contains all that was acknowledged before this call.
     struct engine_result result = blocking_request(
         handle, &(struct engine_call){.op = WIRE_OP_LEASE_TTL, .lease = UINT64_MAX}, NULL, 0);
@@ -90,7 +91,7 @@ enum conclave_status conclave_backup(conclave_t *handle, struct conclave_backup_
     if (!SIZED_FITS(backup)) return blocking_refuse(CONCLAVE_BAD_REQUEST);
     POSTPONE_CANCEL();
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
-    struct copy *copy = calloc(1, sizeof *copy);
+    struct backup_copy *copy = calloc(1, sizeof *copy);
     if (!copy) return CONCLAVE_SYSTEM;
     uint16_t status = WIRE_COMPACTED;
     for (uint32_t i = 0; i < ATTEMPTS_MAX && status == WIRE_COMPACTED; i++)

@@ -20,8 +20,8 @@
 #define FUTEX_SLEEP 128 // FUTEX_WAIT_PRIVATE and FUTEX_WAKE_PRIVATE; musl has no header for them
 #define FUTEX_ROUSE 129
 
-struct record {   // followed by the copies
-    size_t bytes; // with them
+struct queued_result { // followed by the copies
+    size_t bytes;      // with them
     const conclave_t *handle;
     uint8_t gain; // enum queue_gain
     bool withdrawn;
@@ -176,7 +176,7 @@ static void copy_parts(struct copier *copier, struct conclave_completion *comple
 }
 
 // Without memory it waits, because a loss must not be dropped. Leases then end by the clock.
-static void add(conclave_queue_t *queue, struct record record) {
+static void add(conclave_queue_t *queue, struct queued_result record) {
     POSTPONE_CANCEL();
     struct conclave_completion measured = record.completion;
     struct copier copier = {.bytes = sizeof record};
@@ -204,8 +204,9 @@ static void add(conclave_queue_t *queue, struct record record) {
 static void add_from_callback(struct conclave_completion completion) {
     assert(filler && "call conclave_use_queue() first");
     filler->has_added = true;
-    add(filler->queue,
-        (struct record){.handle = filler->handle, .gain = filler->gain, .completion = completion});
+    add(filler->queue, (struct queued_result){.handle = filler->handle,
+                                              .gain = filler->gain,
+                                              .completion = completion});
 }
 
 void conclave_queue_done(void *context, const struct conclave_result *result) {
@@ -246,17 +247,18 @@ void conclave_queue_taken(void *context, const char *name, uint64_t token,
 }
 
 void conclave_queue_post(conclave_queue_t *queue, void *context) {
-    add(queue, (struct record){.completion = {CONCLAVE_COMPLETION_POST, CONCLAVE_OK, context}});
+    add(queue,
+        (struct queued_result){.completion = {CONCLAVE_COMPLETION_POST, CONCLAVE_OK, context}});
 }
 
 // ---------------------------------------------------------------- taking
 
-static struct record *record_at(struct chunk *chunk, size_t offset) {
-    return (struct record *)(void *)(chunk->bytes + offset);
+static struct queued_result *record_at(struct chunk *chunk, size_t offset) {
+    return (struct queued_result *)(void *)(chunk->bytes + offset);
 }
 
 // With the mutex. The record that was taken before becomes invalid.
-static const struct record *take_record(conclave_queue_t *queue) {
+static const struct queued_result *take_record(conclave_queue_t *queue) {
     struct chunk *chunk;
     while ((chunk = queue->first) != NULL && chunk->taken == chunk->written) {
         queue->first = chunk->next;
@@ -267,7 +269,7 @@ static const struct record *take_record(conclave_queue_t *queue) {
             free(chunk);
     }
     if (!chunk) return NULL;
-    const struct record *record = record_at(chunk, chunk->taken);
+    const struct queued_result *record = record_at(chunk, chunk->taken);
     chunk->taken += record->bytes;
     queue->bytes -= record->bytes;
     return record;
@@ -275,7 +277,7 @@ static const struct record *take_record(conclave_queue_t *queue) {
 
 static const struct conclave_completion *take_now(conclave_queue_t *queue, bool waits) {
     POSTPONE_CANCEL();
-    const struct record *record;
+    const struct queued_result *record;
     (void)pthread_mutex_lock(&queue->mutex);
     while ((record = take_record(queue)) != NULL && record->withdrawn) continue;
     if (!record && queue->signalled) {
@@ -305,11 +307,11 @@ const struct conclave_completion *conclave_queue_take(conclave_queue_t *queue, u
     return completion;
 }
 
-static struct record *find_result(const conclave_queue_t *queue, const conclave_t *handle,
-                                  const void *context) {
+static struct queued_result *find_result(const conclave_queue_t *queue, const conclave_t *handle,
+                                         const void *context) {
     for (struct chunk *chunk = queue->first; chunk; chunk = chunk->next) {
         for (size_t at = chunk->taken; at < chunk->written; at += record_at(chunk, at)->bytes) {
-            struct record *record = record_at(chunk, at);
+            struct queued_result *record = record_at(chunk, at);
             if (record->completion.result && record->completion.context == context &&
                 record->handle == handle && !record->withdrawn)
                 return record;
@@ -321,7 +323,7 @@ static struct record *find_result(const conclave_queue_t *queue, const conclave_
 bool queue_withdraw(conclave_queue_t *queue, const conclave_t *handle, const void *context,
                     struct queue_gains *gains) {
     (void)pthread_mutex_lock(&queue->mutex);
-    struct record *record = find_result(queue, handle, context);
+    struct queued_result *record = find_result(queue, handle, context);
     uint8_t gain =
         record && record->completion.status == CONCLAVE_OK ? record->gain : QUEUE_GAIN_NOTHING;
     bool withdraws = record && gain != QUEUE_GAIN_TOKEN;

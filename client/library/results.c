@@ -20,7 +20,7 @@ static_assert(ROOM_RECORDS(struct wire_lease) <= CONCLAVE_LIST_MAX,
 static_assert(WIRE_ANSWER_MAX + 2 * CONCLAVE_LIST_MAX + 2 * WIRE_NAME_MAX <= CONCLAVE_ROOM_BYTES,
               "room for any answer");
 
-struct room {
+struct result_room {
     union {
         struct conclave_claim claims[ROOM_RECORDS(struct wire_claim)];
         struct conclave_counter counters[ROOM_RECORDS(struct wire_counter)];
@@ -44,7 +44,7 @@ struct room {
 };
 
 // Copies a text to the room, and adds a zero.
-static char *copy_text(struct room *room, const void *bytes, uint32_t length) {
+static char *copy_text(struct result_room *room, const void *bytes, uint32_t length) {
     char *text = room->text + room->used;
     assert(room->used + length + 1 <= sizeof room->text);
     room->used += length + 1;
@@ -199,7 +199,7 @@ static struct conclave_claim convert_claim(const struct engine_result *from,
 }
 
 static void take_claims(struct conclave_result *to, const struct engine_result *from,
-                        struct room *room) {
+                        struct result_room *room) {
     to->listed = records(from, sizeof(struct wire_claim));
     to->claims = room->claims;
     for (uint32_t i = 0; i < to->listed; i++) {
@@ -211,7 +211,7 @@ static void take_claims(struct conclave_result *to, const struct engine_result *
 
 // If the last record is incomplete, the list ends before it.
 static void take_places(struct conclave_result *to, const struct engine_result *from,
-                        struct room *room) {
+                        struct result_room *room) {
     struct wire_place place;
     to->places = room->places;
     for (uint32_t at = 0; at + sizeof place <= from->value_length;) {
@@ -230,14 +230,14 @@ static void take_places(struct conclave_result *to, const struct engine_result *
 }
 
 static void take_holder(struct conclave_result *to, const struct engine_result *from,
-                        struct room *room) {
+                        struct result_room *room) {
     room->holder =
         holder_read(copy_text(room, from->value, from->value_length), from->value_length);
     to->holder = &room->holder;
 }
 
 static void take_leases(struct conclave_result *to, const struct engine_result *from,
-                        struct room *room) {
+                        struct result_room *room) {
     to->listed = records(from, sizeof(struct wire_lease));
     to->leases = room->leases;
     for (uint32_t i = 0; i < to->listed; i++) {
@@ -255,7 +255,7 @@ static void take_leases(struct conclave_result *to, const struct engine_result *
 }
 
 static void take_counters(struct conclave_result *to, const struct engine_result *from,
-                          struct room *room) {
+                          struct result_room *room) {
     to->listed = records(from, sizeof(struct wire_counter));
     to->counters = room->counters;
     for (uint32_t i = 0; i < to->listed; i++) {
@@ -270,7 +270,7 @@ static void take_counters(struct conclave_result *to, const struct engine_result
 static_assert(CONCLAVE_HOPS == (int)WIRE_HOPS && CONCLAVE_HOP_ANSWER == (int)WIRE_HOP_ANSWER,
               "the same hops");
 static void take_traces(struct conclave_result *to, const struct engine_result *from,
-                        struct room *room) {
+                        struct result_room *room) {
     to->listed = records(from, sizeof(struct wire_trace));
     to->count = to->listed;
     to->traces = room->traces;
@@ -291,7 +291,7 @@ const char *conclave_hop_name(enum conclave_hop hop) {
 // ---------------------------------------------------------------- keys
 
 static void take_keys(struct conclave_result *to, const struct engine_result *from,
-                      struct room *room) {
+                      struct result_room *room) {
     to->entries = room->entries;
     if (from->op != WIRE_OP_SCAN) to->keys = room->keys;
     struct wire_large large;
@@ -312,7 +312,7 @@ static void take_keys(struct conclave_result *to, const struct engine_result *fr
 }
 
 static void take_key(struct conclave_result *to, const struct engine_result *from,
-                     struct room *room) {
+                     struct result_room *room) {
     take_keys(to, from, room);
     if (to->listed != 1) {
         to->status = CONCLAVE_BAD_REQUEST;
@@ -331,7 +331,7 @@ static void take_key(struct conclave_result *to, const struct engine_result *fro
 }
 
 static void take_results(struct conclave_result *to, const struct engine_result *from,
-                         struct room *room) {
+                         struct result_room *room) {
     uint32_t at = 0;
     to->results = room->results;
     while (at + sizeof(struct wire_result) <= from->value_length) {
@@ -352,7 +352,7 @@ static void take_results(struct conclave_result *to, const struct engine_result 
 }
 
 static void take_value(struct conclave_result *to, const struct engine_result *from,
-                       struct room *room) {
+                       struct result_room *room) {
     to->value = copy_text(room, from->value, from->value_length);
     to->value_length = from->value_length;
 }
@@ -365,7 +365,7 @@ static void take_time(struct conclave_result *to, const struct engine_result *fr
 
 // The name that was written. A sequential key's name ends with its revision.
 static void take_name(struct conclave_result *to, const struct engine_result *from,
-                      struct room *room) {
+                      struct result_room *room) {
     char *name = copy_text(room, from->name, from->name_length);
     to->name = name;
     if (from->op != WIRE_OP_PUT || from->mode != WIRE_PUT_SEQUENTIAL) return;
@@ -394,7 +394,7 @@ static void take_release(struct conclave_release *to, uint64_t amount) {
 }
 
 static void take_status(struct conclave_result *to, const struct engine_result *from,
-                        struct room *room) {
+                        struct result_room *room) {
     const uint8_t *value = from->value;
     if (from->value_length < sizeof(struct wire_status)) {
         to->status = CONCLAVE_BAD_REQUEST;
@@ -470,9 +470,9 @@ static void take_number(struct conclave_result *to, enum wire_tells tells, uint6
 }
 
 static void take_answer(struct conclave_result *to, const struct engine_result *from,
-                        struct room *room) {
+                        struct result_room *room) {
     static void (*const take[])(struct conclave_result *, const struct engine_result *,
-                                struct room *) = {
+                                struct result_room *) = {
         [TELL_VALUE] = take_value,     [TELL_NAME] = take_name,     [TELL_KEY] = take_key,
         [TELL_KEYS] = take_keys,       [TELL_CLAIMS] = take_claims, [TELL_LEASES] = take_leases,
         [TELL_RESULTS] = take_results, [TELL_STATUS] = take_status, [TELL_COUNTERS] = take_counters,
@@ -541,7 +541,7 @@ static void note_gain(struct handle_call *call, struct conclave_result *to,
 }
 
 void handle_tell(void *context, const struct engine_result *from) {
-    struct room room;
+    struct result_room room;
     room.used = 0;
     struct conclave_result result = {
         .status = (enum conclave_status)from->status,

@@ -27,7 +27,7 @@
 // The kernel may queue this much, if net.core.rmem_max and wmem_max allow it.
 #define QUEUE_BYTES (4 << 20)
 
-struct train { // all its datagrams except the last have `segment` bytes
+struct socket_train { // all its datagrams except the last have `segment` bytes
     uint64_t endpoint;
     uint8_t *bytes;
     uint32_t length;
@@ -44,15 +44,15 @@ struct transport_socket {
     enum trains_setting trains; // from the environment
     bool sends_trains;
     struct train_refusals refusals;
-    struct train departure;
-    struct train arrivals[ARRIVALS];
+    struct socket_train departure;
+    struct socket_train arrivals[ARRIVALS];
     uint32_t arrived, taken; // trains of the last system call, and how many the handle already has
     // Pages of these buffers use memory only when a train is long enough to reach them.
     uint8_t departure_bytes[TRANSPORT_BURST * WIRE_FRAME_MAX];
     _Alignas(8) uint8_t arrival_bytes[ARRIVALS][ARRIVAL_BYTES];
 };
 
-static struct engine_datagram take_datagram(struct train *train) {
+static struct engine_datagram take_datagram(struct socket_train *train) {
     uint32_t length = train->length < train->segment ? train->length : train->segment;
     struct engine_datagram datagram = {train->endpoint, length, train->bytes};
     train->bytes += length;
@@ -63,7 +63,7 @@ static struct engine_datagram take_datagram(struct train *train) {
 // ---------------------------------------------------------------- sending
 
 // Returns 0 or an errno.
-static int send_train(const struct transport_socket *udp, const struct train *train) {
+static int send_train(const struct transport_socket *udp, const struct socket_train *train) {
     union socket_address to;
     socklen_t to_length = endpoint_to_socket(train->endpoint, udp->family, &to);
     int fd = udp->transport.fd;
@@ -86,7 +86,7 @@ static int send_train(const struct transport_socket *udp, const struct train *tr
 static void socket_flush(struct transport *transport, uint64_t now_ns) {
     struct transport_socket *udp = (struct transport_socket *)transport;
     while (udp->departure.length > 0) {
-        struct train part = udp->departure;
+        struct socket_train part = udp->departure;
         if (part.length > part.segment &&
             (!udp->sends_trains || trains_are_paused(&udp->refusals, now_ns, part.endpoint)))
             part.length = part.segment;
@@ -106,13 +106,13 @@ static void socket_flush(struct transport *transport, uint64_t now_ns) {
 static void socket_send(struct transport *transport, uint64_t now_ns,
                         const struct engine_datagram *datagram) {
     struct transport_socket *udp = (struct transport_socket *)transport;
-    struct train *train = &udp->departure;
+    struct socket_train *train = &udp->departure;
     if (!datagram->joins || train->length == 0 ||
         train->length >= TRANSPORT_BURST * train->segment) {
         socket_flush(transport, now_ns);
-        *train = (struct train){.endpoint = datagram->endpoint,
-                                .bytes = udp->departure_bytes,
-                                .segment = datagram->length};
+        *train = (struct socket_train){.endpoint = datagram->endpoint,
+                                       .bytes = udp->departure_bytes,
+                                       .segment = datagram->length};
     }
     assert(train->endpoint == datagram->endpoint && datagram->length <= train->segment);
     memcpy(train->bytes + train->length, datagram->bytes, datagram->length);
@@ -149,7 +149,7 @@ static void receive_trains(struct transport_socket *udp) {
     udp->arrived = received > 0 ? (uint32_t)received : 0;
     udp->taken = 0;
     for (uint32_t i = 0; i < udp->arrived; i++) {
-        udp->arrivals[i] = (struct train){
+        udp->arrivals[i] = (struct socket_train){
             .endpoint = endpoint_from_socket(&from[i]),
             .bytes = udp->arrival_bytes[i],
             .length = messages[i].msg_len,
@@ -165,7 +165,7 @@ static uint32_t socket_receive(struct transport *transport, uint64_t now_ns,
     if (!left_over) receive_trains(udp);
     uint32_t count = 0;
     while (count < TRANSPORT_BURST && udp->taken < udp->arrived) {
-        struct train *train = &udp->arrivals[udp->taken];
+        struct socket_train *train = &udp->arrivals[udp->taken];
         datagrams[count++] = take_datagram(train);
         if (train->length == 0) udp->taken++;
     }

@@ -7,7 +7,7 @@
 #include "handle.h"
 #include "recipe.h"
 
-struct changes {
+struct seen_changes {
     bool any;
     bool watch_ended;            // open another one, if reason is CONCLAVE_OK
     enum conclave_status reason; // else the wait ends with it
@@ -15,20 +15,20 @@ struct changes {
 
 static void on_event(void *context, const struct conclave_event *event) {
     (void)event;
-    ((struct changes *)context)->any = true;
+    ((struct seen_changes *)context)->any = true;
 }
 
 static void on_end(void *context, enum conclave_status status, uint64_t revision) {
     (void)revision;
-    *(struct changes *)context =
-        (struct changes){.any = true,
-                         .watch_ended = true,
-                         .reason = status == CONCLAVE_COMPACTED ? CONCLAVE_OK : status};
+    *(struct seen_changes *)context =
+        (struct seen_changes){.any = true,
+                              .watch_ended = true,
+                              .reason = status == CONCLAVE_COMPACTED ? CONCLAVE_OK : status};
 }
 
 // CONCLAVE_QUEUED: something has changed. Meanwhile this also drives the handles of the other groups,
 // because their leases would be lost otherwise.
-static enum conclave_status wait_for_change(conclave_t *handle, const struct changes *changes,
+static enum conclave_status wait_for_change(conclave_t *handle, const struct seen_changes *changes,
                                             uint64_t end_ns) {
     while (!atomic_load(&handle->interrupted)) {
         if (changes->any) return CONCLAVE_QUEUED;
@@ -49,7 +49,7 @@ enum conclave_status recipe_wait(conclave_t *handle, const char *name, bool pref
     uint64_t now_ns = handle_now_ns();
     bool limited = wait_ms < (UINT64_MAX - now_ns) / MS_NS;
     uint64_t end_ns = limited ? now_ns + wait_ms * MS_NS : UINT64_MAX;
-    struct changes changes = {.watch_ended = true};
+    struct seen_changes changes = {.watch_ended = true};
     uint64_t watch = 0;
     struct conclave_keys_watch_options wanted = {
         .name = name,
@@ -68,7 +68,7 @@ enum conclave_status recipe_wait(conclave_t *handle, const char *name, bool pref
             handle->starts_blocking = false;
             if (status != CONCLAVE_OK) return status;
         }
-        changes = (struct changes){0};
+        changes = (struct seen_changes){0};
         status = check(handle, context);
         if (status == CONCLAVE_QUEUED) status = wait_for_change(handle, &changes, end_ns);
     } while (status == CONCLAVE_QUEUED);

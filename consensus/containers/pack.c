@@ -5,13 +5,13 @@
 
 #define NO_BYTES 0x8080808080808080ull
 
-struct column {               // the same word of all objects
+struct word_column {          // the same word of all objects
     uint64_t together, apart; // orders for shuffle()
     uint32_t width;           // packed bytes
 };
 
-static struct column column_of(uint8_t mask) {
-    struct column column = {.apart = NO_BYTES};
+static struct word_column column_of(uint8_t mask) {
+    struct word_column column = {.apart = NO_BYTES};
     for (; mask != 0; mask &= mask - 1, column.width++) {
         uint64_t byte = (uint64_t)__builtin_ctz(mask);
         column.together |= byte << 8 * column.width;
@@ -67,7 +67,7 @@ uint8_t *pack_objects(uint8_t *packed, const void *const *objects, uint32_t coun
         for (uint32_t i = 0; differing != 0; i++, differing >>= 8)
             mask |= (uint8_t)(((differing & 0xff) != 0) << i);
         *packed++ = mask;
-        struct column column = column_of(mask);
+        struct word_column column = column_of(mask);
         for (size_t i = 1; i < count && mask != 0; i++, packed += column.width)
             store(packed, 0, shuffle(load(objects[i], at) ^ first, column.together));
     }
@@ -80,7 +80,7 @@ const uint8_t *unpack_objects(const uint8_t *packed, void *const *objects, uint3
     for (size_t i = 0; i < count; i++) copy_words(objects[i], packed, bytes);
     for (size_t at = 0; at < bytes; at += 8) {
         uint64_t first = load(packed, at);
-        struct column column = column_of(*next++);
+        struct word_column column = column_of(*next++);
         for (size_t i = 1; i < count && column.width != 0; i++, next += column.width)
             store(objects[i], at, shuffle(load(next, 0), column.apart) ^ first);
     }

@@ -29,7 +29,7 @@
 
 const char *dpdk_advice_root = "";
 
-struct card { // a text is empty if sysfs lacks it
+struct pci_card { // a text is empty if sysfs lacks it
     char address[PCI_PRI_STR_SIZE];
     char vendor[WORD_BYTES], device[WORD_BYTES];
     char kernel[WORD_BYTES]; // the kernel's driver
@@ -63,7 +63,7 @@ static void read_link_name(const char *path, char word[WORD_BYTES]) {
 }
 
 // False: the name is no PCI address.
-static bool read_card(const char *name, struct card *card) {
+static bool read_card(const char *name, struct pci_card *card) {
     struct rte_pci_addr address;
     char kind[WORD_BYTES];
     if (rte_pci_addr_parse(name, &address) != 0) return false;
@@ -94,7 +94,7 @@ static bool has_firmware(const struct driver *driver) {
 }
 
 // Intel has many drivers, and only this one needs a file. 0x1889 is the virtual function.
-static bool is_e800(const struct card *card) {
+static bool is_e800(const struct pci_card *card) {
     static const uint16_t ranges[][2] = {{0x124c, 0x124f}, {0x12d1, 0x12de}, {0x151d, 0x151d},
                                          {0x1591, 0x159b}, {0x1888, 0x1888}, {0x188a, 0x189a},
                                          {0x579c, 0x579f}};
@@ -105,7 +105,7 @@ static bool is_e800(const struct card *card) {
 }
 
 // NULL: the vendor has no known driver, or several.
-static const struct driver *driver_of(const struct card *card) {
+static const struct driver *driver_of(const struct pci_card *card) {
     const struct driver *found = card_driver_beside_kernel(card->vendor, card->kernel);
     if (found != NULL) return found;
     if (is_e800(card)) return card_driver_named("ice");
@@ -120,10 +120,10 @@ static const struct driver *driver_of(const struct card *card) {
 // ---------------------------------------------------------------- causes
 // Each function continues the sentence "the card ADDRESS ...", or returns false.
 
-static bool is_not_allowed(const struct card *card, char why[WHY_BYTES]) {
+static bool is_not_allowed(const struct pci_card *card, char why[WHY_BYTES]) {
     bool restricted = false;
     struct rte_devargs *arguments;
-    struct card other;
+    struct pci_card other;
     if (!rte_eal_has_pci()) return SAY("is hidden by --no-pci: remove that from [port] eal");
     if (card->vendor[0] == 0) return SAY("does not exist: `lspci -D` lists the addresses");
     RTE_EAL_DEVARGS_FOREACH("pci", arguments) {
@@ -146,14 +146,15 @@ static bool lacks_files(const struct driver *driver, char why[WHY_BYTES]) {
                driver->firmware_package != NULL ? driver->firmware_package : "it");
 }
 
-static bool lacks_verbs(const struct card *card, const struct driver *driver, char why[WHY_BYTES]) {
+static bool lacks_verbs(const struct pci_card *card, const struct driver *driver,
+                        char why[WHY_BYTES]) {
     if (strcmp(card->kernel, driver->kernel) != 0)
         return SAY("must stay with the kernel's driver: bind it to %s", driver->kernel);
     return access(path_of(DEVICES "/%s/infiniband_verbs", card->address), F_OK) != 0 &&
            SAY("needs two modules: `modprobe -a %s ib_uverbs`", driver->verbs);
 }
 
-static bool lacks_addresses(const struct card *card, char why[WHY_BYTES]) {
+static bool lacks_addresses(const struct pci_card *card, char why[WHY_BYTES]) {
     return card->no_iommu && !rte_eal_using_phys_addrs() &&
            SAY("has no IOMMU, so DPDK needs hugepages and the right to read physical addresses: "
                "use the drop-in vfio-noiommu.conf, or turn the IOMMU on");
@@ -165,7 +166,7 @@ const char *dpdk_eal_missing_module(void) {
     return missing ? "load the module that vfio-pci lacks: `modprobe vfio_iommu_type1`" : NULL;
 }
 
-static bool lacks_vfio(const struct card *card, char why[WHY_BYTES]) {
+static bool lacks_vfio(const struct pci_card *card, char why[WHY_BYTES]) {
     const char *prefix = card->no_iommu ? "noiommu-" : "", *module = dpdk_eal_missing_module();
     if (strstr(card->kernel, "uio") != NULL) return false;
     if (strcmp(card->kernel, "vfio-pci") != 0)
@@ -181,9 +182,9 @@ static bool lacks_vfio(const struct card *card, char why[WHY_BYTES]) {
 }
 
 // A device has the name that -a has given it, which may lack the domain.
-static bool is_found(const struct card *card) {
+static bool is_found(const struct pci_card *card) {
     char name[RTE_ETH_NAME_MAX_LEN];
-    struct card other;
+    struct pci_card other;
     uint16_t id;
     RTE_ETH_FOREACH_DEV(id) {
         if (rte_eth_dev_get_name_by_port(id, name) == 0 && read_card(name, &other) &&
@@ -193,7 +194,7 @@ static bool is_found(const struct card *card) {
     return false;
 }
 
-static bool is_missing(const struct card *card, char why[WHY_BYTES]) {
+static bool is_missing(const struct pci_card *card, char why[WHY_BYTES]) {
     if (is_found(card)) return false;
     const struct driver *driver = driver_of(card);
     bool beside_kernel = driver != NULL && driver->kernel != NULL;
@@ -206,9 +207,10 @@ static bool is_missing(const struct card *card, char why[WHY_BYTES]) {
 
 // ---------------------------------------------------------------- choosing the card
 
-typedef bool cause_fn(const struct card *card, char why[WHY_BYTES]);
+typedef bool cause_fn(const struct pci_card *card, char why[WHY_BYTES]);
 
-static bool advise_on(const struct card *card, cause_fn *cause, char advice[DPDK_ADVICE_BYTES]) {
+static bool advise_on(const struct pci_card *card, cause_fn *cause,
+                      char advice[DPDK_ADVICE_BYTES]) {
     char why[WHY_BYTES];
     if (!cause(card, why)) return false;
     snprintf(advice, DPDK_ADVICE_BYTES, "the card %.16s %s", card->address, why);
@@ -220,7 +222,7 @@ static bool advise_on_bound(cause_fn *cause, char advice[DPDK_ADVICE_BYTES]) {
     if (directory == NULL) return false;
     bool found = false;
     for (const struct dirent *entry; !found && (entry = readdir(directory)) != NULL;) {
-        struct card card;
+        struct pci_card card;
         char class[WORD_BYTES];
         if (!read_card(entry->d_name, &card)) continue;
         read_word(path_of(DEVICES "/%s/class", card.address), class);
@@ -233,7 +235,7 @@ static bool advise_on_bound(cause_fn *cause, char advice[DPDK_ADVICE_BYTES]) {
 static bool advise_on_any(cause_fn *cause, char advice[DPDK_ADVICE_BYTES]) {
     bool restricted = false;
     struct rte_devargs *arguments;
-    struct card card;
+    struct pci_card card;
     RTE_EAL_DEVARGS_FOREACH("pci", arguments) {
         if (arguments->policy != RTE_DEV_ALLOWED || !read_card(arguments->name, &card)) continue;
         if (advise_on(&card, cause, advice)) return true;
@@ -243,7 +245,7 @@ static bool advise_on_any(cause_fn *cause, char advice[DPDK_ADVICE_BYTES]) {
 }
 
 bool dpdk_advise(const char *name, char advice[DPDK_ADVICE_BYTES]) {
-    struct card card;
+    struct pci_card card;
     if (name == NULL) return advise_on_any(is_missing, advice);
     return read_card(name, &card) && advise_on(&card, is_missing, advice);
 }

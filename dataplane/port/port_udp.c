@@ -41,13 +41,13 @@
 // cache set.
 #define RX_BUFFER_BYTES (65536u + 1472u)
 
-struct arrival { // a received train. All its datagrams except the last have `segment` bytes
+struct received_train { // a received train. All its datagrams except the last have `segment` bytes
     uint64_t endpoint;
     const uint8_t *at; // the next datagram
     uint32_t left, segment;
 };
 
-struct train { // datagrams that are sent together. They are neighbours in tx_data
+struct sent_train { // datagrams that are sent together. They are neighbours in tx_data
     uint64_t endpoint;
     uint32_t segment; // length of all datagrams except the last
     uint32_t first, count, bytes;
@@ -62,9 +62,9 @@ struct port_udp {
     bool takes_trains;           // the kernel can send trains
     uint32_t overruns;           // the last total that SO_RXQ_OVFL has reported
     struct udp_sources *sources; // NULL: the socket is bound to one address
-    struct arrival arrivals[PACKET_BURST];
+    struct received_train arrivals[PACKET_BURST];
     uint32_t arrived, taken; // trains of the last recvmmsg(), and how many the caller already has
-    struct train trains[PACKET_BURST];
+    struct sent_train trains[PACKET_BURST];
     uint32_t train_count;
     uint64_t now_ns;                         // of the burst that is being sent
     struct packet *tx_packets[PACKET_BURST]; // in the order of tx_data
@@ -102,7 +102,8 @@ static void note_asked(struct port_udp *udp, const struct cmsghdr *control, uint
 
 // The kernel reports the length of the datagrams in a train. After the socket buffer was full, it
 // also reports how many datagrams or trains were lost.
-static void read_control(struct port_udp *udp, struct msghdr *message, struct arrival *arrival) {
+static void read_control(struct port_udp *udp, struct msghdr *message,
+                         struct received_train *arrival) {
     for (struct cmsghdr *c = CMSG_FIRSTHDR(message); c != NULL; c = CMSG_NXTHDR(message, c)) {
         uint32_t value;
         memcpy(&value, CMSG_DATA(c), sizeof value); // no message is shorter
@@ -130,17 +131,19 @@ static void receive_trains(struct port_udp *udp, uint32_t room) {
         port_count(&udp->port, PORT_COUNT_RX_ERRORS, 1);
     for (uint32_t i = 0; i < udp->arrived; i++) {
         uint32_t bytes = udp->rx[i].msg_len;
-        udp->arrivals[i] = (struct arrival){.endpoint = endpoint_from_socket(&udp->rx_from[i]),
-                                            .at = udp->rx_buffers[i],
-                                            .left = bytes,
-                                            .segment = bytes};
+        udp->arrivals[i] =
+            (struct received_train){.endpoint = endpoint_from_socket(&udp->rx_from[i]),
+                                    .at = udp->rx_buffers[i],
+                                    .left = bytes,
+                                    .segment = bytes};
         if (udp->rx[i].msg_hdr.msg_controllen != 0)
             read_control(udp, &udp->rx[i].msg_hdr, &udp->arrivals[i]);
     }
 }
 
 // Copies the next datagram of the train into the packet. False: it was dropped.
-static bool take_datagram(struct port_udp *udp, struct arrival *arrival, struct packet *packet) {
+static bool take_datagram(struct port_udp *udp, struct received_train *arrival,
+                          struct packet *packet) {
     uint32_t bytes = arrival->left < arrival->segment ? arrival->left : arrival->segment;
     const uint8_t *from = arrival->at;
     arrival->at += bytes;
@@ -167,7 +170,7 @@ static uint32_t udp_rx_burst(struct port *port, uint64_t now_ns, struct packet *
     uint64_t bytes = 0;
     if (udp->taken == udp->arrived) receive_trains(udp, room);
     while (udp->taken < udp->arrived && filled < room) {
-        struct arrival *arrival = &udp->arrivals[udp->taken];
+        struct received_train *arrival = &udp->arrivals[udp->taken];
         if (take_datagram(udp, arrival, packets[filled])) bytes += packets[filled++]->length;
         if (arrival->left == 0) udp->taken++;
     }
@@ -183,9 +186,9 @@ static uint32_t udp_rx_burst(struct port *port, uint64_t now_ns, struct packet *
 
 // The train that this datagram can join. NULL: there is none. Only the last datagram of a train may
 // be shorter.
-static struct train *train_for(struct port_udp *udp, const struct packet *packet) {
+static struct sent_train *train_for(struct port_udp *udp, const struct packet *packet) {
     for (uint32_t i = udp->train_count; i-- > 0;) {
-        struct train *train = &udp->trains[i];
+        struct sent_train *train = &udp->trains[i];
         if (train->endpoint != packet->endpoint) continue;
         bool joins = udp->takes_trains && !train->closed && packet->length > 0 &&
                      packet->length <= train->segment &&
@@ -195,7 +198,8 @@ static struct train *train_for(struct port_udp *udp, const struct packet *packet
     return NULL;
 }
 
-static void add_source(struct port_udp *udp, const struct train *train, struct msghdr *message) {
+static void add_source(struct port_udp *udp, const struct sent_train *train,
+                       struct msghdr *message) {
     const struct in6_addr *source =
         udp_sources_choose(udp->sources, train->endpoint, train->to_node);
     if (source == NULL) return;
@@ -210,7 +214,7 @@ static void add_source(struct port_udp *udp, const struct train *train, struct m
 }
 
 static void prepare_train(struct port_udp *udp, uint32_t number) {
-    const struct train *train = &udp->trains[number];
+    const struct sent_train *train = &udp->trains[number];
     struct msghdr *message = &udp->tx[number].msg_hdr;
     // Without an address, the kernel refuses the train, and it is counted as an error.
     message->msg_namelen = endpoint_to_socket(train->endpoint, udp->family, &udp->tx_to[number]);
@@ -229,12 +233,12 @@ static void arrange_trains(struct port_udp *udp, struct packet *const *packets, 
     udp->train_count = 0;
     for (uint32_t i = 0; i < total; i++) {
         assert(packets[i]->length <= WIRE_FRAME_MAX);
-        struct train *train = train_for(udp, packets[i]);
+        struct sent_train *train = train_for(udp, packets[i]);
         if (train == NULL) {
             train = &udp->trains[udp->train_count++];
-            *train = (struct train){.endpoint = packets[i]->endpoint,
-                                    .segment = packets[i]->length,
-                                    .to_node = packets[i]->to_node != 0};
+            *train = (struct sent_train){.endpoint = packets[i]->endpoint,
+                                         .segment = packets[i]->length,
+                                         .to_node = packets[i]->to_node != 0};
         }
         train->closed = packets[i]->length < train->segment;
         train->count++;
@@ -258,7 +262,7 @@ static bool is_full(int error) {
 }
 
 // Counts sent trains, and returns the number of their datagrams.
-static uint32_t count_sent(struct port_udp *udp, const struct train *trains, uint32_t number) {
+static uint32_t count_sent(struct port_udp *udp, const struct sent_train *trains, uint32_t number) {
     uint32_t packets = 0, bytes = 0;
     for (uint32_t i = 0; i < number; i++) {
         packets += trains[i].count;
@@ -273,7 +277,7 @@ static uint32_t count_sent(struct port_udp *udp, const struct train *trains, uin
 // one by one. Returns how many datagrams have been sent or dropped.
 static uint32_t send_trains(struct port_udp *udp, uint32_t total, uint32_t *sent) {
     for (uint32_t next = 0; next < udp->train_count;) {
-        const struct train *train = &udp->trains[next];
+        const struct sent_train *train = &udp->trains[next];
         int done =
             sendmmsg(udp->fd, udp->tx + next, udp->train_count - next, MSG_DONTWAIT | MSG_NOSIGNAL);
         if (done > 0) {

@@ -56,7 +56,7 @@ struct restoring {
     char *error;
 };
 
-struct part {
+struct restored_group {
     struct salvage_state state;
     struct disk *disk;
 };
@@ -67,7 +67,7 @@ static bool cannot_restore(const struct restoring *r, const char *why) {
     return false;
 }
 
-static bool begin_part(const struct restoring *r, uint32_t group, struct part *part) {
+static bool begin_part(const struct restoring *r, uint32_t group, struct restored_group *part) {
     const struct backup_target *target = r->target;
     struct store_owner *owner = &part->state.owner;
     char path[SALVAGE_PATH_BYTES], why[SALVAGE_ERROR];
@@ -93,7 +93,7 @@ static void note_members(const struct machine *machine, struct backup_summary *s
         summary->members[summary->member_count++] = members->list[i].id;
 }
 
-static bool finish_part(const struct restoring *r, uint32_t group, struct part *part) {
+static bool finish_part(const struct restoring *r, uint32_t group, struct restored_group *part) {
     struct machine *machine = part->state.machine;
     uint64_t number = machine_number(machine);
     char why[SALVAGE_ERROR];
@@ -105,13 +105,13 @@ static bool finish_part(const struct restoring *r, uint32_t group, struct part *
     return salvage_finish(&part->state, r->birth, &r->plan, why) || cannot_restore(r, why);
 }
 
-static void end_part(struct part *part) {
+static void end_part(struct restored_group *part) {
     salvage_unload(&part->state);
     if (part->disk != NULL) part->disk->ops->close(part->disk);
 }
 
 static bool restore_groups(const struct restoring *r) {
-    struct part first, other;
+    struct restored_group first, other;
     struct leftovers leftovers[SALVAGE_GROUPS_MAX];
     char path[SALVAGE_PATH_BYTES];
     time_t began = time(NULL);

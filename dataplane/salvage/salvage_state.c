@@ -29,7 +29,7 @@ static bool no_memory(char *error) {
 
 // If the log has an index twice, the later record replaces the earlier one and all entries after
 // it. So the log is read twice: first to find out which records are valid, then to apply them.
-struct reading {
+struct log_reading {
     struct salvage_state *state;
     uint64_t base, last; // index of the snapshot, and of the newest entry so far
     uint64_t record;     // number of records read so far
@@ -41,7 +41,7 @@ struct reading {
 };
 
 static bool count_record(void *context, uint64_t index, const struct raft_entry *entry) {
-    struct reading *r = context;
+    struct log_reading *r = context;
     r->record++;
     machine_room_for_entry(entry->type, entry->data, entry->length, &r->room);
     if (index <= r->base + 1)
@@ -65,7 +65,7 @@ static bool count_record(void *context, uint64_t index, const struct raft_entry 
 }
 
 static bool apply_record(void *context, uint64_t index, const struct raft_entry *entry) {
-    struct reading *r = context;
+    struct log_reading *r = context;
     struct salvage_state *state = r->state;
     struct machine_reply reply;
     r->record++;
@@ -156,7 +156,7 @@ static bool load_snapshot(struct salvage_state *state, struct machine_limits *ro
     return false;
 }
 
-static bool load_state(struct salvage_state *state, struct reading *reading, char *error) {
+static bool load_state(struct salvage_state *state, struct log_reading *reading, char *error) {
     reading->base = reading->last = state->found.snapshot_index;
     state->last_term = state->found.snapshot_term;
     if (store_replay(state->store, count_record, reading) != 0 || reading->gap) {
@@ -179,7 +179,7 @@ static bool load_state(struct salvage_state *state, struct reading *reading, cha
 
 enum salvage_result salvage_load(struct salvage_state *state, struct disk *disk,
                                  char error[SALVAGE_ERROR]) {
-    struct reading reading = {.state = state};
+    struct log_reading reading = {.state = state};
     memset(state, 0, sizeof *state);
     if (!store_read_owner(disk, &state->owner)) {
         snprintf(error, SALVAGE_ERROR, "it is not the data directory of a node");

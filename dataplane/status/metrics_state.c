@@ -92,10 +92,10 @@ static void write_lags(FILE *out, const struct picture *picture) {
 
 // Findings with the same labels become one sample.
 #define SAMPLES_MAX (256u + 4 * HEALTH_GATEWAYS_MAX) // far more than a cluster in trouble has
-struct tally {
+struct finding_tally {
     struct readiness readiness;
     uint32_t count;
-    struct sample {
+    struct finding_sample {
         enum health_kind kind;
         enum health_severity severity;
         uint16_t node;
@@ -108,7 +108,8 @@ static bool is_same_text(const char *a, const char *b) {
     return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
 }
 
-static bool is_sample_of(const struct sample *sample, const struct health_finding *finding) {
+static bool is_sample_of(const struct finding_sample *sample,
+                         const struct health_finding *finding) {
     return sample->kind == finding->kind && sample->severity == finding->severity &&
            sample->node == finding->node && is_same_text(sample->cause, finding->cause) &&
            is_same_text(sample->gateway, finding->gateway);
@@ -121,7 +122,7 @@ static void write_gateway_label(FILE *out, const char *name) {
     json_decref(text);
 }
 
-static void write_sample(FILE *out, const struct sample *sample) {
+static void write_sample(FILE *out, const struct finding_sample *sample) {
     (void)fprintf(out, "conclave_findings{kind=\"%s\",level=\"%s\",member=\"%u\"",
                   health_kind_name(sample->kind), health_severity_name(sample->severity),
                   sample->node);
@@ -131,19 +132,19 @@ static void write_sample(FILE *out, const struct sample *sample) {
 }
 
 static void count_finding(void *context, const struct health_finding *finding) {
-    struct tally *tally = context;
-    struct sample *sample = tally->samples, *end = sample + tally->count;
+    struct finding_tally *tally = context;
+    struct finding_sample *sample = tally->samples, *end = sample + tally->count;
     readiness_note(&tally->readiness, finding);
     while (sample < end && !is_sample_of(sample, finding)) sample++;
     if (sample < end)
         sample->count++;
     else if (tally->count < SAMPLES_MAX)
-        tally->samples[tally->count++] = (struct sample){
+        tally->samples[tally->count++] = (struct finding_sample){
             finding->kind, finding->severity, finding->node, finding->cause, finding->gateway, 1};
 }
 
 static void write_health(FILE *out, const struct picture *picture) {
-    struct tally tally = {.readiness.node = picture->groups[0].nodes[0].id};
+    struct finding_tally tally = {.readiness.node = picture->groups[0].nodes[0].id};
     const struct health_verdict verdict = health_judge(&picture->cluster, count_finding, &tally);
     metrics_begin(out, "healthy", "gauge", "1 if this node finds no problem in the cluster");
     (void)fprintf(out, "conclave_healthy %d\n", verdict.counts[HEALTH_PROBLEM] == 0);
@@ -152,7 +153,7 @@ static void write_health(FILE *out, const struct picture *picture) {
     metrics_begin(out, "findings", "gauge",
                   "What this node finds in the cluster, as conclave status --check does. Member 0 "
                   "is the whole cluster");
-    for (const struct sample *s = tally.samples; s < tally.samples + tally.count; s++)
+    for (const struct finding_sample *s = tally.samples; s < tally.samples + tally.count; s++)
         write_sample(out, s);
 }
 

@@ -19,7 +19,7 @@
 #define GROWTH_MIN (64 * MIB) // before a file is replaced
 #define RETRY_NS   (10 * SECOND_NS)
 
-struct output {
+struct mirror_output {
     struct image_writer *writer; // NULL: it is not open
     int fd;
     uint64_t bytes;
@@ -30,7 +30,7 @@ struct mirror_file {
     int directory;
     struct mirror *mirror;
     uint64_t generation;
-    struct output present, next;
+    struct mirror_output present, next;
     uint64_t first_bytes; // of `present`
     uint64_t retry_ns;    // 0: the last attempt has not failed
     GByteArray *buffer;
@@ -78,11 +78,11 @@ struct mirror_file *mirror_file_open(const char *directory, struct mirror *mirro
 
 // ---------------------------------------------------------------- writing
 
-static void close_output(struct output *output) {
+static void close_output(struct mirror_output *output) {
     if (output->writer == NULL) return;
     image_end(output->writer);
     (void)close(output->fd);
-    *output = (struct output){0};
+    *output = (struct mirror_output){0};
 }
 
 static void close_outputs(struct mirror_file *file) {
@@ -92,7 +92,7 @@ static void close_outputs(struct mirror_file *file) {
 }
 
 // False after an error. Sets *more if the output lacks more.
-static bool write_step(struct mirror_file *file, struct output *output, bool *more) {
+static bool write_step(struct mirror_file *file, struct mirror_output *output, bool *more) {
     g_byte_array_set_size(file->buffer, 0);
     if (output->writer == NULL) return true;
     if (!image_write(output->writer, file->buffer, STEP_BYTES)) *more = true;
@@ -129,7 +129,7 @@ static bool adopt_next(struct mirror_file *file) {
     if (old >= 0) g_thread_unref(g_thread_new("close", close_descriptor, GINT_TO_POINTER(old)));
     if (renameat(file->directory, NEW_NAME, file->directory, NAME) != 0) return false;
     file->present = file->next;
-    file->next = (struct output){0};
+    file->next = (struct mirror_output){0};
     file->first_bytes = file->present.bytes;
     if (file->retry_ns != 0) log_line(LEVEL_INFO, "%s/" NAME " is written again", file->path);
     file->retry_ns = 0;

@@ -12,7 +12,7 @@ struct bid { // of another gateway
     uint64_t gateway, place, heard_ns;
 };
 
-struct sending {
+struct bid_request {
     struct bids *bids;
     struct plan plan;
     void *task;
@@ -126,7 +126,7 @@ static void note_refusal(struct bids *bids) {
     bids->is_asking = false;
 }
 
-static void end_sending(struct sending *sending, uint16_t status) {
+static void end_sending(struct bid_request *sending, uint16_t status) {
     g_assert(sending->bids->commits > 0);
     sending->bids->commits--;
     if (status != WIRE_OK) note_refusal(sending->bids);
@@ -136,7 +136,7 @@ static void end_sending(struct sending *sending, uint16_t status) {
 }
 
 static void take_result(void *context, struct conclave_result *result, uint16_t detail) {
-    struct sending *sending = context;
+    struct bid_request *sending = context;
     struct bids *bids = sending->bids;
     end_sending(sending, (uint16_t)result->status);
     bids->bidder->answered(bids);
@@ -144,8 +144,8 @@ static void take_result(void *context, struct conclave_result *result, uint16_t 
 
 // It takes the plan. A bid does not wait in the upstream's backlog, where it would get too old.
 static void send_plan(struct bids *bids, struct upstream *upstream, struct plan plan) {
-    struct sending *sending = g_new(struct sending, 1);
-    *sending = (struct sending){bids, plan, g_malloc(engine_task_bytes())};
+    struct bid_request *sending = g_new(struct bid_request, 1);
+    *sending = (struct bid_request){bids, plan, g_malloc(engine_task_bytes())};
     const struct engine_transaction transaction = {
         .steps = (const void *)plan.steps->data, .count = 1, .needs_no_results = true};
     bids->commits++;

@@ -23,29 +23,30 @@ static void count(const struct job *job, enum metric metric) {
 
 // Identities take turns in the gateway's room. Each also has a room of its own, for small commits.
 // One that its quota slows down has only that, or the others would wait for its parts.
-struct room {
+struct job_room {
     struct keyspace *keyspace;
     struct share *owner; // NULL: it is the gateway's
 };
 
-static struct room room_of(const struct job *job) {
-    return (struct room){job->upstream->keyspace, job->has_own_room ? job->upstream->share : NULL};
+static struct job_room room_of(const struct job *job) {
+    return (struct job_room){job->upstream->keyspace,
+                             job->has_own_room ? job->upstream->share : NULL};
 }
 
-static void fill_room(struct room room, int64_t bytes) {
+static void fill_room(struct job_room room, int64_t bytes) {
     if (room.owner != NULL)
         share_hold(room.owner, SHARE_UPLOAD_BYTES, bytes);
     else
         room.keyspace->upload_bytes += (uint64_t)bytes;
 }
 
-static bool has_room(struct room room, const struct job *job) {
+static bool has_room(struct job_room room, const struct job *job) {
     uint64_t taken = room.owner != NULL ? share_held(room.owner, SHARE_UPLOAD_BYTES)
                                         : room.keyspace->upload_bytes;
     return taken == 0 || taken + job->upload_bytes <= UPLOAD_BYTES_MAX;
 }
 
-static struct job *next_uploader(struct room room) {
+static struct job *next_uploader(struct job_room room) {
     GQueue *line = room.owner != NULL ? fair_line(&room.keyspace->paced_uploaders, room.owner)
                                       : fair_first(&room.keyspace->uploaders);
     return line != NULL ? g_queue_peek_head(line) : NULL;
@@ -75,7 +76,7 @@ static bool take_room(struct job *job) {
     return false;
 }
 
-static void pass_room(struct room room, uint64_t bytes) {
+static void pass_room(struct job_room room, uint64_t bytes) {
     fill_room(room, -(int64_t)bytes);
     for (struct job *next; (next = next_uploader(room)) != NULL && has_room(room, next);) {
         g_queue_pop_head(room.owner != NULL ? line_of(next) : fair_next(&room.keyspace->uploaders));
@@ -115,7 +116,7 @@ static bool take_turn_and_room(struct job *job) {
 // ---------------------------------------------------------------- steps
 
 static void finish(struct job *job, uint16_t status) {
-    const struct room room = room_of(job);
+    const struct job_room room = room_of(job);
     uint64_t upload_bytes = job->upload_bytes;
     mirror_unpin(mirror_of(job), &job->pin); // nothing is forgotten during `done`
     plan_clear(&job->plan);

@@ -11,7 +11,7 @@
 #define PACED_NS   (50 * MS_NS) // for which others wait for a holder that has the quota `requests`
 #define LOSSES_MAX 3u // with the first bid. A commit that was on its way can cause one of them
 
-struct turn {
+struct name_turn {
     struct bids bids; // first, so that a queue of bids is a turn
     struct turns *turns;
     struct bytes *name;
@@ -46,10 +46,10 @@ static void count(struct turns *turns, struct bytes name, uint32_t change) {
     turns->lengths[stem.length] += change;
 }
 
-static struct turn *obtain(struct turns *turns, struct bytes name) {
-    struct turn *turn = g_hash_table_lookup(turns->by_name, &name);
+static struct name_turn *obtain(struct turns *turns, struct bytes name) {
+    struct name_turn *turn = g_hash_table_lookup(turns->by_name, &name);
     if (turn != NULL) return turn;
-    turn = g_new0(struct turn, 1);
+    turn = g_new0(struct name_turn, 1);
     turn->turns = turns;
     turn->bids.bidder = &turns->bidder;
     turn->bids.turn = turn->name = bytes_copy(name);
@@ -59,7 +59,7 @@ static struct turn *obtain(struct turns *turns, struct bytes name) {
 }
 
 static void free_turn(gpointer value) {
-    struct turn *turn = value;
+    struct name_turn *turn = value;
     g_assert(turn->holder == NULL && turn->waiting.length + turn->writers.length == 0);
     count(turn->turns, *turn->name, UINT32_MAX);
     bids_forget(&turn->bids);
@@ -79,7 +79,7 @@ static struct stored_name name_for_guard(const struct turns *turns,
 
 // ---------------------------------------------------------------- deciding
 
-static struct contender *first_waiter(struct turn *turn) {
+static struct contender *first_waiter(struct name_turn *turn) {
     return g_queue_peek_head(turn->waiting.length > 0 ? &turn->waiting : &turn->writers);
 }
 
@@ -88,11 +88,11 @@ static void wake_first(GQueue *queue) {
     contender->wake(contender);
 }
 
-static gint compare_turns(const struct turn *a, const struct turn *b) {
+static gint compare_turns(const struct name_turn *a, const struct name_turn *b) {
     return bytes_compare(*a->name, *b->name);
 }
 
-static void hold(struct turn *turn, struct contender *contender) {
+static void hold(struct name_turn *turn, struct contender *contender) {
     g_assert(turn->holder == NULL);
     turn->holder = contender;
     turn->held_ns = now_ns(turn->turns);
@@ -104,13 +104,13 @@ static void hold(struct turn *turn, struct contender *contender) {
 }
 
 // Will the gateway have had its share after so much more time?
-static bool tenure_is_over(const struct turn *turn, uint64_t more_ns) {
+static bool tenure_is_over(const struct name_turn *turn, uint64_t more_ns) {
     return turn->bids.place == turn->begun_place && bids_have_others(&turn->bids) &&
            now_ns(turn->turns) + more_ns >= turn->begun_ns + TENURE_NS;
 }
 
 // A gateway that can't write a bid does not wait for others, or it would starve.
-static bool waits_for_others(struct turn *turn, struct upstream *upstream) {
+static bool waits_for_others(struct name_turn *turn, struct upstream *upstream) {
     struct bids *bids = &turn->bids;
     if (bids->is_asking) return true;
     if (bids->place != 0 && bids_are_ahead(bids)) return true;
@@ -119,7 +119,7 @@ static bool waits_for_others(struct turn *turn, struct upstream *upstream) {
     return asks && bids_ask(bids, upstream);
 }
 
-static void grant(struct turn *turn) {
+static void grant(struct name_turn *turn) {
     if (turn->begun_place != turn->bids.place) turn->begun_ns = now_ns(turn->turns);
     turn->begun_place = turn->bids.place;
     turn->needs_bid = false;
@@ -131,7 +131,7 @@ static void grant(struct turn *turn) {
 }
 
 // It may free the turn. `upstream` is one that has just used the turn, or NULL.
-static void review(struct turn *turn, struct upstream *upstream) {
+static void review(struct name_turn *turn, struct upstream *upstream) {
     struct bids *bids = &turn->bids;
     struct contender *first = first_waiter(turn);
     if (turn->holder != NULL || turn->turns->has_stopped) return;
@@ -149,12 +149,12 @@ static void review(struct turn *turn, struct upstream *upstream) {
 // ---------------------------------------------------------------- contenders
 
 // All of them if `first` is NULL, and otherwise that one and those with later names.
-static void release_from(struct contender *contender, const struct turn *first) {
+static void release_from(struct contender *contender, const struct name_turn *first) {
     GPtrArray *held = contender->held;
     if (held == NULL) return;
     while (held->len > 0 &&
            (first == NULL || compare_turns(held->pdata[held->len - 1], first) >= 0)) {
-        struct turn *turn = g_ptr_array_steal_index(held, held->len - 1);
+        struct name_turn *turn = g_ptr_array_steal_index(held, held->len - 1);
         g_assert(turn->holder == contender);
         turn->holder = NULL;
         if (turn != first) review(turn, contender->upstream);
@@ -166,7 +166,7 @@ void turns_release(struct contender *contender) {
     release_from(contender, NULL);
 }
 
-static void wait_in(struct contender *contender, struct turn *turn, GQueue *queue) {
+static void wait_in(struct contender *contender, struct name_turn *turn, GQueue *queue) {
     contender->node = (GList){.data = contender};
     (turn->holder == contender ? g_queue_push_head_link : g_queue_push_tail_link)(queue,
                                                                                   &contender->node);
@@ -174,26 +174,26 @@ static void wait_in(struct contender *contender, struct turn *turn, GQueue *queu
     review(turn, NULL);
 }
 
-struct need {
-    struct turn *turn;
+struct turn_need {
+    struct name_turn *turn;
     bool guards;
 };
 
 static gint compare_needs(gconstpointer left, gconstpointer right) {
-    const struct need *a = left, *b = right;
+    const struct turn_need *a = left, *b = right;
     return a->turn != b->turn ? compare_turns(a->turn, b->turn) : b->guards - a->guards;
 }
 
 static void add_need(GArray *needs, const struct turns *turns, struct stored_name stored,
                      bool guards) {
     struct bytes name = stored_bytes(&stored);
-    const struct need need = {g_hash_table_lookup(turns->by_name, &name), guards};
+    const struct turn_need need = {g_hash_table_lookup(turns->by_name, &name), guards};
     if (need.turn != NULL) g_array_append_val(needs, need);
 }
 
 // The deletion of a range counts as a write of its first name.
 static GArray *find_needs(const struct turns *turns, const struct plan *plan) {
-    GArray *needs = g_array_new(FALSE, FALSE, sizeof(struct need));
+    GArray *needs = g_array_new(FALSE, FALSE, sizeof(struct turn_need));
     for (uint32_t i = 0; i < plan->guards + plan->actions; i++) {
         const struct conclave_step *step = &g_array_index(plan->steps, struct conclave_step, i);
         const struct bytes name = {step->name, step->name_length};
@@ -216,8 +216,8 @@ bool turns_take(struct contender *contender, const struct plan *plan) {
     if (turns == NULL || g_hash_table_size(turns->by_name) == 0) return true;
     g_autoptr(GArray) needs = find_needs(turns, plan);
     for (guint i = 0; i < needs->len; i++) {
-        const struct need *need = &g_array_index(needs, struct need, i);
-        struct turn *turn = need->turn;
+        const struct turn_need *need = &g_array_index(needs, struct turn_need, i);
+        struct name_turn *turn = need->turn;
         if (turn->holder == contender ||
             (!need->guards && (contender->may_write || bids_are_idle(&turn->bids))))
             continue;
@@ -236,7 +236,7 @@ bool turns_lose(struct contender *contender, const struct conclave_step *guard) 
     struct turns *turns = turns_of(contender);
     if (turns == NULL) return false;
     struct stored_name name = name_for_guard(turns, guard);
-    struct turn *turn = obtain(turns, stored_bytes(&name));
+    struct name_turn *turn = obtain(turns, stored_bytes(&name));
     if (turn->holder == contender && turn->bids.place != 0 && ++turn->losses < LOSSES_MAX)
         return false;
     turn->needs_bid |= turn->holder == contender;
@@ -246,7 +246,7 @@ bool turns_lose(struct contender *contender, const struct conclave_step *guard) 
 
 // A gateway that has no more jobs for the key usually gets one soon. It queues again for that one,
 // unless a bid that it does not use would hold up the others for long.
-static void hand_over(struct turn *turn, bool is_first, struct plan *plan) {
+static void hand_over(struct name_turn *turn, bool is_first, struct plan *plan) {
     struct bids *bids = &turn->bids;
     const struct bidder *bidder = bids->bidder;
     bool has_waiters = first_waiter(turn) != NULL;
@@ -262,7 +262,7 @@ static void hand_over(struct turn *turn, bool is_first, struct plan *plan) {
 void turns_hand_over(const struct contender *contender, struct plan *plan) {
     uint32_t steps_max = wire_barrier_steps_max(&contender->upstream->keyspace->barrier);
     for (guint i = 0; contender->held != NULL && i < contender->held->len; i++) {
-        struct turn *turn = contender->held->pdata[i];
+        struct name_turn *turn = contender->held->pdata[i];
         if (turn->bids.place != 0 && plan_fits(plan, steps_max - 1) &&
             bids_may_write(&turn->bids, contender->upstream))
             hand_over(turn, i == 0, plan);
@@ -278,7 +278,7 @@ static void hear(void *context, const struct version *event) {
     if (turns->has_stopped || !names_read_bid(mirror_prefix(turns->bidder.keyspace->mirror),
                                               event->key->name, &name, &gateway))
         return;
-    struct turn *turn = obtain(turns, name);
+    struct name_turn *turn = obtain(turns, name);
     bids_hear(&turn->bids, gateway, event);
     review(turn, NULL);
 }
@@ -308,7 +308,7 @@ static bool let_others_pass(GQueue *queue, const struct share *share) {
 }
 
 // Its quota can make a commit take seconds. The commit goes on without the turn.
-static void hurry_holder(struct turn *turn) {
+static void hurry_holder(struct name_turn *turn) {
     struct contender *holder = turn->holder;
     if (holder == NULL || !share_is_paced(holder->upstream->share) ||
         now_ns(turn->turns) < turn->held_ns + PACED_NS)
@@ -326,7 +326,7 @@ static void forget_all(void *context) {
     GHashTableIter each;
     g_hash_table_iter_init(&each, ((struct turns *)context)->by_name);
     for (gpointer value; g_hash_table_iter_next(&each, NULL, &value);) {
-        struct turn *turn = value;
+        struct name_turn *turn = value;
         bids_forget(&turn->bids);
         wake_late(&turn->waiting, UINT64_MAX);
         wake_late(&turn->writers, UINT64_MAX);
@@ -346,7 +346,7 @@ struct turns *turns_create(struct keyspace *keyspace) {
 void turns_tick(struct turns *turns) {
     g_autoptr(GList) all = g_hash_table_get_values(turns->by_name);
     for (GList *each = all; each != NULL; each = each->next) {
-        struct turn *turn = each->data;
+        struct name_turn *turn = each->data;
         wake_late(&turn->waiting, now_ns(turns));
         wake_late(&turn->writers, now_ns(turns));
         hurry_holder(turn);

@@ -7,14 +7,14 @@
 
 // ---------------------------------------------------------------- changes
 
-struct change {
+struct leader_change {
     struct rpc_call *call;
     struct small_txn txn;
     enum etcd_error if_failed;
 };
 
 static void take_change(void *context, enum etcd_error error, const Etcd__ResponseOp *response) {
-    g_autofree struct change *change = context;
+    g_autofree struct leader_change *change = context;
     if (error == ETCD_OK && response->response_case == ETCD__RESPONSE_OP__RESPONSE_RESPONSE_TXN &&
         !response->response_txn->succeeded)
         error = change->if_failed;
@@ -24,14 +24,14 @@ static void take_change(void *context, enum etcd_error error, const Etcd__Respon
         etcd_finish(change->call, error);
 }
 
-static struct change *change_create(struct rpc_call *call, enum etcd_error if_failed) {
-    struct change *change = g_new(struct change, 1);
+static struct leader_change *change_create(struct rpc_call *call, enum etcd_error if_failed) {
+    struct leader_change *change = g_new(struct leader_change, 1);
     change->call = call;
     change->if_failed = if_failed;
     return change;
 }
 
-static void change_start(struct change *change, Etcd__RequestOp op) {
+static void change_start(struct leader_change *change, Etcd__RequestOp op) {
     if (kv_accept(change->call, op))
         txn_start(rpc_context(change->call), rpc_user(change->call), op, take_change, change);
     else
@@ -39,7 +39,7 @@ static void change_start(struct change *change, Etcd__RequestOp op) {
 }
 
 void lock_release_call(struct rpc_call *call, const ProtobufCMessage *request) {
-    struct change *change = change_create(call, ETCD_OK);
+    struct leader_change *change = change_create(call, ETCD_OK);
     (void)small_txn_delete(&change->txn, etcd_bytes(((const Etcd__UnlockRequest *)request)->key),
                            0);
     change_start(change, change->txn.write);
@@ -52,7 +52,7 @@ void election_proclaim(struct rpc_call *call, const ProtobufCMessage *message) {
         etcd_finish(call, ETCD_LEADER_MISSING);
         return;
     }
-    struct change *change = change_create(call, ETCD_NOT_LEADER_OF_ELECTION);
+    struct leader_change *change = change_create(call, ETCD_NOT_LEADER_OF_ELECTION);
     change_start(change, small_txn_put(&change->txn, etcd_bytes(leader->key), leader->rev,
                                        etcd_bytes(request->value), leader->lease));
 }
@@ -63,7 +63,7 @@ void election_resign(struct rpc_call *call, const ProtobufCMessage *request) {
         etcd_finish(call, ETCD_LEADER_MISSING);
         return;
     }
-    struct change *change = change_create(call, ETCD_OK);
+    struct leader_change *change = change_create(call, ETCD_OK);
     change_start(change, small_txn_delete(&change->txn, etcd_bytes(leader->key), leader->rev));
 }
 
@@ -86,14 +86,14 @@ static void send_leader(struct rpc_call *call, const struct version *leader, uin
     rpc_send(call, &response.base);
 }
 
-struct question {
+struct leader_question {
     struct rpc_call *call;
     struct view view;
     struct small_txn search;
 };
 
 static void take_answer(void *context, enum etcd_error error, const Etcd__ResponseOp *response) {
-    g_autofree struct question *question = context;
+    g_autofree struct leader_question *question = context;
     const struct etcd *etcd = rpc_context(question->call);
     if (error == ETCD_OK && small_txn_key(response) == NULL) error = ETCD_ELECTION_WITHOUT_LEADER;
     if (error == ETCD_OK) {
@@ -105,7 +105,7 @@ static void take_answer(void *context, enum etcd_error error, const Etcd__Respon
 }
 
 void election_leader(struct rpc_call *call, const ProtobufCMessage *request) {
-    struct question *question = g_new0(struct question, 1);
+    struct leader_question *question = g_new0(struct leader_question, 1);
     question->call = call;
     struct range queue = queue_range(&question->view, ((const Etcd__LeaderRequest *)request)->name);
     txn_start(rpc_context(call), rpc_user(call), small_txn_find_first(&question->search, queue),

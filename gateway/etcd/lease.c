@@ -24,7 +24,7 @@ uint8_t lease_flags(const struct upstream *upstream) {
 
 // ---------------------------------------------------------------- granting
 
-struct grant {
+struct grant_job {
     struct job job;
     int64_t id, ttl_s;
     uint64_t lease;
@@ -34,7 +34,7 @@ struct grant {
 };
 
 static void plan_grant(struct job *job) {
-    struct grant *grant = (struct grant *)job;
+    struct grant_job *grant = (struct grant_job *)job;
     struct stored_name name = names_of_lease(mirror_prefix(job->plan.mirror), grant->id);
     grant->exists = plan_read_internal(&job->plan, stored_bytes(&name)) != NULL;
     if (grant->exists) return;
@@ -47,7 +47,7 @@ static void plan_grant(struct job *job) {
 
 // If the revocation gets lost, the lease runs out.
 static void finish_grant(struct job *job, uint16_t status) {
-    g_autofree struct grant *grant = (struct grant *)job;
+    g_autofree struct grant_job *grant = (struct grant_job *)job;
     enum etcd_error error = status != WIRE_OK ? etcd_error_of(status)
                             : grant->exists   ? ETCD_LEASE_EXISTS
                                               : ETCD_OK;
@@ -59,7 +59,7 @@ static void finish_grant(struct job *job, uint16_t status) {
 }
 
 static void take_lease(void *context, const struct engine_result *result) {
-    struct grant *grant = context;
+    struct grant_job *grant = context;
     grant->job.upstream->was_full |= result->status == WIRE_FULL;
     if (result->status != WIRE_OK) {
         finish_grant(&grant->job, result->status);
@@ -77,13 +77,13 @@ static int64_t draw_id(void) {
 
 void lease_grant_id(struct upstream *upstream, int64_t id, int64_t ttl_s, lease_granted_fn *done,
                     void *context) {
-    struct grant *grant = g_new(struct grant, 1);
+    struct grant_job *grant = g_new(struct grant_job, 1);
     *grant =
-        (struct grant){{upstream, plan_grant, finish_grant},
-                       .id = id != 0 ? id : draw_id(),
-                       .ttl_s = CLAMP(ttl_s, TTL_S_MIN, (int64_t)(WIRE_LONG_TTL_MS_MAX / 1000)),
-                       .done = done,
-                       .context = context};
+        (struct grant_job){{upstream, plan_grant, finish_grant},
+                           .id = id != 0 ? id : draw_id(),
+                           .ttl_s = CLAMP(ttl_s, TTL_S_MIN, (int64_t)(WIRE_LONG_TTL_MS_MAX / 1000)),
+                           .done = done,
+                           .context = context};
     const struct engine_call call = {.op = WIRE_OP_LEASE_GRANT,
                                      .mode = lease_flags(upstream),
                                      .ttl_ms = (uint64_t)grant->ttl_s * 1000};
@@ -93,7 +93,7 @@ void lease_grant_id(struct upstream *upstream, int64_t id, int64_t ttl_s, lease_
 
 // ---------------------------------------------------------------- requests about a lease
 
-struct sending {
+struct lease_request {
     struct upstream *upstream;
     uint16_t op;
     int64_t id;
@@ -106,7 +106,7 @@ struct sending {
 static void attempt(void *context, uint16_t status);
 
 // The mirror may be out of date. So a lease is missing only if it is still missing behind a barrier.
-static void finish_sending(struct sending *sending, uint16_t status,
+static void finish_sending(struct lease_request *sending, uint16_t status,
                            const struct engine_result *result) {
     enum etcd_error error = etcd_error_of(status);
     if (error == ETCD_LEASE_NOT_FOUND && !sending->synced) {
@@ -124,7 +124,7 @@ static void take_answer(void *context, const struct engine_result *result) {
 }
 
 static void attempt(void *context, uint16_t status) {
-    struct sending *sending = context;
+    struct lease_request *sending = context;
     const struct mirror *mirror = sending->upstream->keyspace->mirror;
     const struct version *key = lease_find_key(mirror, sending->id);
     const struct engine_call call = {.op = sending->op, .lease = key != NULL ? key->lease : 0};
@@ -136,7 +136,7 @@ static void attempt(void *context, uint16_t status) {
 
 void lease_send(struct upstream *upstream, uint16_t op, int64_t id, lease_done_fn *done,
                 void *context) {
-    struct sending *sending = g_new(struct sending, 1);
-    *sending = (struct sending){upstream, op, id, done, context};
+    struct lease_request *sending = g_new(struct lease_request, 1);
+    *sending = (struct lease_request){upstream, op, id, done, context};
     attempt(sending, WIRE_OK);
 }

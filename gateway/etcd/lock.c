@@ -19,7 +19,7 @@
 #define FRESH_NS    (500 * MS_NS)
 #define REPEATS_MAX 2u
 
-struct claim {
+struct claim_call {
     struct long_call long_call;
     bool campaigns;
     ProtobufCBinaryData name;
@@ -36,18 +36,18 @@ struct claim {
     bool is_pending; // the key is certainly not that of a holder who has been told so
 };
 
-static void stop_watching(struct claim *claim) {
+static void stop_watching(struct claim_call *claim) {
     if (claim->watching) watcher_remove(claim->long_call.etcd->mirror, &claim->watcher);
     claim->watching = false;
     view_clear(&claim->ahead);
 }
 
-static void start_txn(struct claim *claim, Etcd__RequestOp op, txn_done_fn *done) {
+static void start_txn(struct claim_call *claim, Etcd__RequestOp op, txn_done_fn *done) {
     long_call_hold(&claim->long_call);
     txn_start(claim->long_call.etcd, claim->long_call.upstream, op, done, claim);
 }
 
-static void grant(struct claim *claim, uint64_t revision) {
+static void grant(struct claim_call *claim, uint64_t revision) {
     Etcd__ResponseHeader header = etcd_header(claim->long_call.etcd, revision);
     Etcd__LockResponse locked = ETCD__LOCK_RESPONSE__INIT;
     Etcd__CampaignResponse elected = ETCD__CAMPAIGN_RESPONSE__INIT;
@@ -67,8 +67,8 @@ static void grant(struct claim *claim, uint64_t revision) {
 
 static void look(struct long_call *long_call);
 
-static struct claim *claim_of(struct watcher *watcher) {
-    return OBJECT_OF(watcher, claim, watcher);
+static struct claim_call *claim_of(struct watcher *watcher) {
+    return OBJECT_OF(watcher, claim_call, watcher);
 }
 
 static bool take_events(struct watcher *watcher, const struct version *const *events,
@@ -81,13 +81,13 @@ static void take_compaction(struct watcher *watcher) {
     look(&claim_of(watcher)->long_call);
 }
 
-static bool has_lost_key(const struct claim *claim) {
+static bool has_lost_key(const struct claim_call *claim) {
     const struct mirror *mirror = claim->long_call.etcd->mirror;
     const struct version *own = mirror_get(mirror, claim->key, mirror_state(mirror)->revision);
     return own == NULL || (int64_t)own->created != claim->created;
 }
 
-static void watch_ahead(struct claim *claim, const Etcd__KeyValue *ahead, uint64_t revision) {
+static void watch_ahead(struct claim_call *claim, const Etcd__KeyValue *ahead, uint64_t revision) {
     static const struct watcher_hooks hooks = {take_events, take_compaction};
     struct range range = view_range(&claim->ahead, ahead->key, (ProtobufCBinaryData){0});
     claim->watcher =
@@ -99,7 +99,7 @@ static void watch_ahead(struct claim *claim, const Etcd__KeyValue *ahead, uint64
 
 // While the cluster does not answer, the client keeps its place, and the next tick looks again.
 static void take_look(void *context, enum etcd_error error, const Etcd__ResponseOp *response) {
-    struct claim *claim = context;
+    struct claim_call *claim = context;
     struct long_call *long_call = &claim->long_call;
     claim->looking = false;
     if (!long_call_let_go(long_call)) return;
@@ -119,7 +119,7 @@ static void take_look(void *context, enum etcd_error error, const Etcd__Response
 }
 
 static void look(struct long_call *long_call) {
-    struct claim *claim = (struct claim *)long_call;
+    struct claim_call *claim = (struct claim_call *)long_call;
     stop_watching(claim);
     if (claim->created == 0 || claim->looking || !mirror_state(long_call->etcd->mirror)->open)
         return;
@@ -130,7 +130,7 @@ static void look(struct long_call *long_call) {
 }
 
 static void tick(struct long_call *long_call) {
-    const struct claim *claim = (struct claim *)long_call;
+    const struct claim_call *claim = (struct claim_call *)long_call;
     if (!claim->watching || has_lost_key(claim) ||
         !upstream_may(long_call->upstream, WIRE_MAY_READ, claim->queue))
         look(long_call);
@@ -139,14 +139,14 @@ static void tick(struct long_call *long_call) {
 // ---------------------------------------------------------------- the key
 
 static void take_deleted(void *context, enum etcd_error error, const Etcd__ResponseOp *response) {
-    struct claim *claim = context;
+    struct claim_call *claim = context;
     if (small_txn_may_pass(error) && ++claim->deletions < DELETIONS_MAX)
         long_call_stop_again(&claim->long_call);
     (void)long_call_let_go(&claim->long_call);
 }
 
 static void stop(struct long_call *long_call) {
-    struct claim *claim = (struct claim *)long_call;
+    struct claim_call *claim = (struct claim_call *)long_call;
     stop_watching(claim);
     if (!claim->is_pending) return;
     Etcd__RequestOp op = small_txn_delete(&claim->txn, claim->key, 0);
@@ -156,7 +156,7 @@ static void stop(struct long_call *long_call) {
 
 // After an error the key stays, as in etcd, since it may be that of a holder.
 static void take_key(void *context, enum etcd_error error, const Etcd__ResponseOp *response) {
-    struct claim *claim = context;
+    struct claim_call *claim = context;
     struct long_call *long_call = &claim->long_call;
     if (error != ETCD_OK) {
         long_call_end(long_call, error);
@@ -169,7 +169,7 @@ static void take_key(void *context, enum etcd_error error, const Etcd__ResponseO
     if (long_call_let_go(long_call)) look(long_call);
 }
 
-static void write_key(struct claim *claim) {
+static void write_key(struct claim_call *claim) {
     struct bytes prefix = claim->queue.from;
     char *key = view_take(&claim->view, prefix.length + HEX_BYTES);
     memcpy(key, prefix.data, prefix.length);
@@ -183,20 +183,20 @@ static void write_key(struct claim *claim) {
 }
 
 static void take_lease(void *context, enum etcd_error error, int64_t id, int64_t ttl_s) {
-    struct claim *claim = context;
+    struct claim_call *claim = context;
     claim->lease = id;
     if (error != ETCD_OK) long_call_end(&claim->long_call, error);
     if (long_call_let_go(&claim->long_call)) write_key(claim);
 }
 
 static void clear(struct long_call *long_call) {
-    view_clear(&((struct claim *)long_call)->view);
+    view_clear(&((struct claim_call *)long_call)->view);
 }
 
 static void begin(struct rpc_call *call, ProtobufCBinaryData name, int64_t lease,
                   const ProtobufCBinaryData *value) {
     static const struct long_call_hooks hooks = {.tick = tick, .stop = stop, .clear = clear};
-    struct claim *claim = long_call_begin(call, &hooks, sizeof *claim);
+    struct claim_call *claim = long_call_begin(call, &hooks, sizeof *claim);
     claim->campaigns = value != NULL;
     claim->name = name;
     claim->lease = lease;

@@ -5,7 +5,7 @@
 #include "register/register.h"
 #include "service.h"
 
-struct listed {
+struct listed_member {
     uint64_t id;
     char *name, *url;
 };
@@ -22,7 +22,7 @@ uint64_t members_own_id(const struct etcd_options *options) {
 }
 
 static void clear_listed(gpointer pointer) {
-    struct listed *listed = pointer;
+    struct listed_member *listed = pointer;
     g_free(listed->name);
     g_free(listed->url);
 }
@@ -30,10 +30,10 @@ static void clear_listed(gpointer pointer) {
 // Gateways behind one balancer are one member.
 static void add_member(GArray *list, uint64_t id, const char *name, const char *url) {
     for (guint i = 0; i < list->len; i++) {
-        const struct listed *listed = &g_array_index(list, struct listed, i);
+        const struct listed_member *listed = &g_array_index(list, struct listed_member, i);
         if (listed->id == id || strcmp(listed->url, url) == 0) return;
     }
-    const struct listed listed = {id, g_utf8_make_valid(name, -1), g_strdup(url)};
+    const struct listed_member listed = {id, g_utf8_make_valid(name, -1), g_strdup(url)};
     g_array_append_val(list, listed);
 }
 
@@ -58,7 +58,7 @@ static GArray *find_members(const struct rpc_call *call) {
     const struct etcd *etcd = rpc_context(call);
     const char *advertise = etcd->options->advertise;
     g_auto(GStrv) urls = g_strsplit(advertise != NULL ? advertise : rpc_own_url(call), ",", -1);
-    GArray *list = g_array_new(false, false, sizeof(struct listed));
+    GArray *list = g_array_new(false, false, sizeof(struct listed_member));
     g_array_set_clear_func(list, clear_listed);
     g_assert(urls[0] != NULL);
     add_member(list, etcd->member_id, etcd->options->name, urls[0]);
@@ -74,7 +74,7 @@ uint64_t members_leader(const struct rpc_call *call) {
     for (guint i = 0; i < roster->len; i++) {
         const struct register_member *member = roster->pdata[i];
         for (guint j = 0; j < list->len; j++)
-            if (g_array_index(list, struct listed, j).id == member->entry.etcd_id)
+            if (g_array_index(list, struct listed_member, j).id == member->entry.etcd_id)
                 return member->entry.etcd_id;
     }
     return etcd->member_id;
@@ -85,7 +85,7 @@ static void reply_with_members(struct rpc_call *call, const ProtobufCMessage *re
     g_autofree Etcd__Member *members = g_new(Etcd__Member, list->len);
     g_autofree Etcd__Member **pointers = g_new(Etcd__Member *, list->len);
     for (guint i = 0; i < list->len; i++) {
-        struct listed *listed = &g_array_index(list, struct listed, i);
+        struct listed_member *listed = &g_array_index(list, struct listed_member, i);
         etcd__member__init(pointers[i] = &members[i]);
         members[i].name = listed->name;
         members[i].id = listed->id;

@@ -60,7 +60,7 @@ static const char *find_obstacle_to_stale_reads(const struct etcd *etcd) {
 }
 
 // etcd's checks. A probe runs all of its own, and PROBE/NAME runs one.
-static const struct check {
+static const struct probe_check {
     const char *probe, *name;
     const char *(*find_obstacle)(const struct etcd *etcd);
 } checks[] = {
@@ -71,7 +71,7 @@ static const struct check {
     {"/readyz", "serializable_read", find_obstacle_to_stale_reads},
 };
 
-static bool is_asked_for(const struct check *check, const char *path, const char *query) {
+static bool is_asked_for(const struct probe_check *check, const char *path, const char *query) {
     g_autofree char *own_path = g_strconcat(check->probe, "/", check->name, NULL);
     g_autofree char *exclusion = g_strconcat("exclude=", check->name, NULL);
     return strcmp(path, check->probe) == 0 ? !has_parameter(query, exclusion)
@@ -84,7 +84,7 @@ static bool report_probe(const struct etcd *etcd, const char *path, const char *
     g_autoptr(GString) lines = g_string_new("");
     const char *first = NULL;
     bool exists = false;
-    for (const struct check *check = checks; check < checks + G_N_ELEMENTS(checks); check++) {
+    for (const struct probe_check *check = checks; check < checks + G_N_ELEMENTS(checks); check++) {
         exists |= is_asked_for(check, path, NULL);
         if (!is_asked_for(check, path, query)) continue;
         const char *obstacle = check->find_obstacle(etcd);

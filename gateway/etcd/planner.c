@@ -9,7 +9,7 @@
 #define TXN_KEYS_MAX 2000000u
 #define OP_UNITS     8u
 
-struct frame {
+struct txn_frame {
     const Etcd__TxnRequest *txn;
     guint branch; // its place in planner->branches
     size_t compared, planned;
@@ -178,10 +178,10 @@ static void plan_deletion(struct planner *planner, const Etcd__DeleteRangeReques
 
 static void begin_txn(struct planner *planner, const Etcd__TxnRequest *txn) {
     if (planner->frames == NULL) {
-        planner->frames = g_array_new(FALSE, FALSE, sizeof(struct frame));
+        planner->frames = g_array_new(FALSE, FALSE, sizeof(struct txn_frame));
         planner->branches = g_byte_array_new();
     }
-    const struct frame frame = {txn, planner->branches->len};
+    const struct txn_frame frame = {txn, planner->branches->len};
     g_array_append_val(planner->frames, frame);
     g_byte_array_append(planner->branches, &(guint8){true}, 1);
 }
@@ -211,7 +211,8 @@ static bool plan_op(struct planner *planner, struct slice *slice) {
 
 // Does the next comparison of the innermost transaction, or chooses its next operation, or ends it.
 static bool advance_txn(struct planner *planner, struct slice *slice) {
-    struct frame *frame = &g_array_index(planner->frames, struct frame, planner->frames->len - 1);
+    struct txn_frame *frame =
+        &g_array_index(planner->frames, struct txn_frame, planner->frames->len - 1);
     const Etcd__TxnRequest *txn = frame->txn;
     guint8 *holds = &planner->branches->data[frame->branch];
     if (*holds && frame->compared < txn->n_compare) {

@@ -1,9 +1,9 @@
 // See reading.h.
 #include "reading.h"
 
-#define MESSAGE_BYTES (sizeof(struct entry) + sizeof(Etcd__KeyValue) + sizeof(void *))
+#define MESSAGE_BYTES (sizeof(struct ranked_version) + sizeof(Etcd__KeyValue) + sizeof(void *))
 
-struct entry {
+struct ranked_version {
     const struct version *version;
     uint64_t rank;   // in the requested order, unless that is by value
     uint64_t number; // in the order of names, which decides among equals
@@ -46,8 +46,8 @@ static uint64_t rank_of(const Etcd__RangeRequest *request, const struct version 
     return descends(request) ? ~ranks[request->sort_target] : ranks[request->sort_target];
 }
 
-static bool comes_later(const Etcd__RangeRequest *request, const struct entry *a,
-                        const struct entry *b, struct slice *slice) {
+static bool comes_later(const Etcd__RangeRequest *request, const struct ranked_version *a,
+                        const struct ranked_version *b, struct slice *slice) {
     int order = ORDER_OF(a->rank, b->rank);
     if (request->sort_target == ETCD__RANGE_REQUEST__SORT_TARGET__VALUE) {
         slice_spend(slice, 1 + MIN(a->version->length, b->version->length) / UNIT_BYTES);
@@ -57,14 +57,14 @@ static bool comes_later(const Etcd__RangeRequest *request, const struct entry *a
     return order != 0 ? order > 0 : a->number > b->number;
 }
 
-static struct entry *entries_of(const struct reading *reading) {
+static struct ranked_version *entries_of(const struct reading *reading) {
     return (void *)reading->found->data;
 }
 
 // The top of the heap is the entry that comes last.
-static void heap_add(struct reading *reading, struct entry entry, struct slice *slice) {
+static void heap_add(struct reading *reading, struct ranked_version entry, struct slice *slice) {
     g_array_append_val(reading->found, entry);
-    struct entry *heap = entries_of(reading);
+    struct ranked_version *heap = entries_of(reading);
     guint at = reading->unsorted++, levels = 0;
     for (; at > 0 && comes_later(reading->request, &entry, &heap[(at - 1) / 2], slice); levels++) {
         heap[at] = heap[(at - 1) / 2];
@@ -74,8 +74,9 @@ static void heap_add(struct reading *reading, struct entry entry, struct slice *
     slice_spend(slice, levels / 8);
 }
 
-static void heap_replace_top(struct reading *reading, struct entry entry, struct slice *slice) {
-    struct entry *heap = entries_of(reading);
+static void heap_replace_top(struct reading *reading, struct ranked_version entry,
+                             struct slice *slice) {
+    struct ranked_version *heap = entries_of(reading);
     guint at = 0, levels = 0;
     for (guint child; (child = 2 * at + 1) < reading->unsorted; at = child, levels++) {
         child += child + 1 < reading->unsorted &&
@@ -88,9 +89,9 @@ static void heap_replace_top(struct reading *reading, struct entry entry, struct
 }
 
 static bool sort(struct reading *reading, struct slice *slice) {
-    struct entry *heap = entries_of(reading);
+    struct ranked_version *heap = entries_of(reading);
     for (; reading->unsorted > 1 && !slice_is_over(slice); slice_spend(slice, 1)) {
-        struct entry last = heap[--reading->unsorted];
+        struct ranked_version last = heap[--reading->unsorted];
         heap[reading->unsorted] = heap[0];
         heap_replace_top(reading, last, slice);
     }
@@ -122,7 +123,7 @@ static const struct version *see_next(struct reading *reading, struct slice *sli
 static void keep(struct reading *reading, const struct version *version, struct slice *slice) {
     const Etcd__RangeRequest *request = reading->request;
     uint64_t number = reading->passed++;
-    struct entry entry = {version, rank_of(request, version, number), number};
+    struct ranked_version entry = {version, rank_of(request, version, number), number};
     bool has_room = request->limit <= 0 || number < (uint64_t)request->limit;
     if (number == 0) reading->first = version;
     if (has_room)
@@ -200,7 +201,7 @@ void reading_begin(struct reading *reading, struct view *view, const Etcd__Range
     *reading = (struct reading){
         view, request, response,
         .walk = walk_begin(view->mirror, view_range(view, request->key, request->range_end)),
-        .found = g_array_new(FALSE, FALSE, sizeof(struct entry))};
+        .found = g_array_new(FALSE, FALSE, sizeof(struct ranked_version))};
 }
 
 bool reading_continue(struct reading *reading, struct slice *slice) {

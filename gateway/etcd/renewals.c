@@ -28,7 +28,7 @@ struct way { // renewals with a request each, or those that share one
     uint32_t open; // requests
 };
 
-struct lane { // the renewals of one upstream. It exists while there are any
+struct renewal_lane { // the renewals of one upstream. It exists while there are any
     struct renewals *renewals;
     struct upstream *upstream;
     struct way singles, batches;
@@ -36,7 +36,7 @@ struct lane { // the renewals of one upstream. It exists while there are any
 };
 
 struct renewal {
-    struct lane *lane;
+    struct renewal_lane *lane;
     int64_t id, ttl_s;
     uint64_t lease; // 0: it must be looked up
     uint64_t deadline_ns;
@@ -45,8 +45,8 @@ struct renewal {
     void *context;
 };
 
-struct batch {
-    struct lane *lane;
+struct renewal_batch {
+    struct renewal_lane *lane;
     uint32_t count;
     struct renewal *renewals[BATCH_LEASES];
 };
@@ -90,7 +90,7 @@ static void finish(struct renewal *renewal, uint16_t status) {
 }
 
 static void enqueue(struct renewal *renewal, uint64_t lease) {
-    struct lane *lane = renewal->lane;
+    struct renewal_lane *lane = renewal->lane;
     renewal->lease = lease;
     renewal->ttl_s = find_ttl(lane->renewals, lease);
     g_queue_push_tail(renewal->ttl_s != 0 ? &lane->batches.waiting : &lane->singles.waiting,
@@ -125,7 +125,7 @@ static uint64_t scanned_lease(const struct renewal *renewal, const struct engine
 
 // ---------------------------------------------------------------- answers
 
-static void continue_lane(struct lane *lane);
+static void continue_lane(struct renewal_lane *lane);
 
 static void take_scan(struct renewal *renewal, const struct engine_result *result) {
     uint64_t lease = result->status == WIRE_OK ? scanned_lease(renewal, result) : 0;
@@ -138,7 +138,7 @@ static void take_scan(struct renewal *renewal, const struct engine_result *resul
 
 static void take_single(void *context, const struct engine_result *result) {
     struct renewal *renewal = context;
-    struct lane *lane = renewal->lane;
+    struct renewal_lane *lane = renewal->lane;
     bool was_held = lane->is_held;
     lane->is_held = true;
     lane->singles.open--;
@@ -154,8 +154,8 @@ static void take_single(void *context, const struct engine_result *result) {
 
 // One lease of another identity is enough to deny the whole request.
 static void take_batch(void *context, const struct engine_result *result) {
-    g_autofree struct batch *batch = context;
-    struct lane *lane = batch->lane;
+    g_autofree struct renewal_batch *batch = context;
+    struct renewal_lane *lane = batch->lane;
     bool was_held = lane->is_held;
     lane->is_held = true;
     lane->batches.open--;
@@ -173,7 +173,7 @@ static void take_batch(void *context, const struct engine_result *result) {
 
 // ---------------------------------------------------------------- requests
 
-static void send_call(struct lane *lane, struct engine_call call, engine_done_fn done,
+static void send_call(struct renewal_lane *lane, struct engine_call call, engine_done_fn done,
                       void *context) {
     call.urgent = call.spare = true;
     metrics[call.op == WIRE_OP_SCAN ? COUNT_RENEWAL_LOOKUPS : COUNT_RENEWAL_REQUESTS]++;
@@ -183,7 +183,7 @@ static void send_call(struct lane *lane, struct engine_call call, engine_done_fn
 }
 
 // NULL: none is waiting. During an outage, the queue must not grow for ever.
-static struct renewal *take_next(struct lane *lane, struct way *way) {
+static struct renewal *take_next(struct renewal_lane *lane, struct way *way) {
     struct renewal *next;
     while ((next = g_queue_pop_head(&way->waiting)) != NULL &&
            next->deadline_ns <= upstream_now_ns(lane->upstream))
@@ -191,7 +191,7 @@ static struct renewal *take_next(struct lane *lane, struct way *way) {
     return next;
 }
 
-static void send_single(struct lane *lane) {
+static void send_single(struct renewal_lane *lane) {
     struct renewal *renewal = take_next(lane, &lane->singles);
     if (renewal == NULL) return;
     const struct stored_name name = name_of(renewal);
@@ -207,11 +207,11 @@ static void send_single(struct lane *lane) {
     send_call(lane, renewal->lease == 0 ? scan : renew, take_single, renewal);
 }
 
-static void send_batch(struct lane *lane) {
+static void send_batch(struct renewal_lane *lane) {
     struct renewal *next = take_next(lane, &lane->batches);
     if (next == NULL) return;
     uint64_t leases[BATCH_LEASES];
-    struct batch *batch = g_new(struct batch, 1);
+    struct renewal_batch *batch = g_new(struct renewal_batch, 1);
     batch->lane = lane;
     batch->count = 0;
     do {
@@ -230,7 +230,7 @@ static bool can_send(const struct way *way, uint32_t most) {
 }
 
 // It may free the lane.
-static void continue_lane(struct lane *lane) {
+static void continue_lane(struct renewal_lane *lane) {
     if (lane->is_held) return;
     lane->is_held = true;
     for (;;) {
@@ -250,10 +250,10 @@ void renewals_start(struct renewals *renewals, struct upstream *upstream, int64_
                     renewal_done_fn *done, void *context) {
     const struct keyspace *keyspace = renewals->keyspace;
     uint64_t now_ns = upstream_now_ns(upstream);
-    struct lane *lane = g_hash_table_lookup(renewals->lanes, upstream);
+    struct renewal_lane *lane = g_hash_table_lookup(renewals->lanes, upstream);
     if (lane == NULL) {
-        lane = g_new(struct lane, 1);
-        *lane = (struct lane){renewals, upstream};
+        lane = g_new(struct renewal_lane, 1);
+        *lane = (struct renewal_lane){renewals, upstream};
         g_hash_table_insert(renewals->lanes, upstream, lane);
     }
     struct renewal *renewal = g_new(struct renewal, 1);

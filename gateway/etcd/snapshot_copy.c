@@ -15,7 +15,7 @@
 #define REPEATS_MAX 8u
 #define SNAPSHOT_NS (60 * SECOND_NS) // for the leader to write one
 
-struct copy {
+struct snapshot_copy {
     struct snapshot_order *order;
     struct upstream *upstream; // to the group header.groups
     int file;
@@ -25,33 +25,33 @@ struct copy {
     // The block that is being read
     uint32_t asked, open;
     uint16_t status; // of the first piece that failed
-    struct piece {
-        struct copy *copy;
+    struct copy_piece {
+        struct snapshot_copy *copy;
         uint32_t at;
     } pieces[PIECES];
     uint8_t block[WIRE_BACKUP_BLOCK];
 };
 
-static void begin_group(struct copy *copy);
-static void read_block(struct copy *copy);
+static void begin_group(struct snapshot_copy *copy);
+static void read_block(struct snapshot_copy *copy);
 
-static struct backup_stream *copied(struct copy *copy) {
+static struct backup_stream *copied(struct snapshot_copy *copy) {
     return &copy->header.streams[copy->header.groups];
 }
 
-static uint64_t file_bytes(struct copy *copy) {
+static uint64_t file_bytes(struct snapshot_copy *copy) {
     uint64_t bytes = sizeof copy->header;
     for (uint32_t i = 0; i < BACKUP_GROUPS_MAX; i++) bytes += copy->header.streams[i].bytes;
     return bytes;
 }
 
-static void end(struct copy *copy, uint16_t status) {
+static void end(struct snapshot_copy *copy, uint16_t status) {
     copy->order->done(copy->order->context, status, file_bytes(copy));
     g_free(copy);
 }
 
 // True: the copy has ended, or has begun the group again.
-static bool has_failed(struct copy *copy, uint16_t status) {
+static bool has_failed(struct snapshot_copy *copy, uint16_t status) {
     if (copy->order->is_cancelled) status = WIRE_CANCELLED;
     if (status == WIRE_COMPACTED && copy->repeats++ < REPEATS_MAX) {
         metrics[COUNT_SNAPSHOT_REPEATS]++;
@@ -62,14 +62,14 @@ static bool has_failed(struct copy *copy, uint16_t status) {
     return status != WIRE_OK;
 }
 
-static uint16_t write_at(const struct copy *copy, uint64_t offset, const void *bytes,
+static uint16_t write_at(const struct snapshot_copy *copy, uint64_t offset, const void *bytes,
                          size_t length) {
     errno = ENOSPC; // the reason for a short write
     return pwrite(copy->file, bytes, length, (off_t)offset) == (ssize_t)length ? WIRE_OK
                                                                                : CONCLAVE_SYSTEM;
 }
 
-static void end_group(struct copy *copy) {
+static void end_group(struct snapshot_copy *copy) {
     const conclave_t *handle = upstream_handle(copy->order->upstream);
     if (++copy->header.groups < conclave_groups(handle)) {
         begin_group(copy);
@@ -81,11 +81,11 @@ static void end_group(struct copy *copy) {
 
 // ---------------------------------------------------------------- blocks
 
-static uint32_t block_bytes(struct copy *copy) {
+static uint32_t block_bytes(struct snapshot_copy *copy) {
     return (uint32_t)min_u64(copy->stream_bytes - copied(copy)->bytes, WIRE_BACKUP_BLOCK);
 }
 
-static void end_block(struct copy *copy) {
+static void end_block(struct snapshot_copy *copy) {
     uint32_t bytes = block_bytes(copy);
     if (has_failed(copy, copy->status) ||
         has_failed(copy, write_at(copy, file_bytes(copy), copy->block, bytes)))
@@ -101,8 +101,8 @@ static void end_block(struct copy *copy) {
 
 // An answer is longer than the piece if the stream has grown since the copy began.
 static void take_piece(void *context, const struct engine_result *result) {
-    const struct piece *piece = context;
-    struct copy *copy = piece->copy;
+    const struct copy_piece *piece = context;
+    struct snapshot_copy *copy = piece->copy;
     uint32_t bytes = min_u32(block_bytes(copy) - piece->at, WIRE_BACKUP_BYTES);
     if (copy->status == WIRE_OK) copy->status = result->status;
     if (copy->status == WIRE_OK && result->value_length < bytes) copy->status = WIRE_COMPACTED;
@@ -111,13 +111,13 @@ static void take_piece(void *context, const struct engine_result *result) {
     read_block(copy);
 }
 
-static void read_block(struct copy *copy) {
+static void read_block(struct snapshot_copy *copy) {
     while (copy->status == WIRE_OK && copy->open < OPEN_MAX && copy->asked < block_bytes(copy)) {
-        struct piece *piece = &copy->pieces[copy->asked / WIRE_BACKUP_BYTES];
+        struct copy_piece *piece = &copy->pieces[copy->asked / WIRE_BACKUP_BYTES];
         const struct engine_call call = {.op = WIRE_OP_BACKUP,
                                          .stream = copy->stream,
                                          .offset = copied(copy)->bytes + copy->asked};
-        *piece = (struct piece){copy, copy->asked};
+        *piece = (struct copy_piece){copy, copy->asked};
         uint16_t status = upstream_call(copy->upstream, &call, take_piece, piece);
         if (status == ENGINE_LIMIT && copy->open > 0) break;
         copy->status = status;
@@ -130,7 +130,7 @@ static void read_block(struct copy *copy) {
 // ---------------------------------------------------------------- groups
 
 static void take_stream(void *context, const struct engine_result *result) {
-    struct copy *copy = context;
+    struct snapshot_copy *copy = context;
     if (has_failed(copy, result->status)) return;
     if (copy->file < 0 && (copy->file = copy->order->open(copy->order->context)) < 0) {
         end(copy, CONCLAVE_SYSTEM);
@@ -145,14 +145,14 @@ static void take_stream(void *context, const struct engine_result *result) {
 
 // The snapshot must have all that was acknowledged before this call.
 static void take_barrier(void *context, const struct engine_result *result) {
-    struct copy *copy = context;
+    struct snapshot_copy *copy = context;
     const struct engine_call call = {
         .op = WIRE_OP_BACKUP, .revision = result->index, .timeout_ns = SNAPSHOT_NS};
     if (!has_failed(copy, result->status))
         (void)has_failed(copy, upstream_call(copy->upstream, &call, take_stream, copy));
 }
 
-static void begin_group(struct copy *copy) {
+static void begin_group(struct snapshot_copy *copy) {
     *copied(copy) = (struct backup_stream){0};
     copy->upstream =
         users_upstream_to_group(copy->order->users, copy->order->upstream, copy->header.groups);
@@ -165,7 +165,7 @@ static void begin_group(struct copy *copy) {
 }
 
 void snapshot_copy(struct snapshot_order *order) {
-    struct copy *copy = g_new0(struct copy, 1);
+    struct snapshot_copy *copy = g_new0(struct snapshot_copy, 1);
     copy->order = order;
     copy->file = -1;
     copy->header.taken_s = time(NULL);

@@ -23,7 +23,7 @@ struct response { // to one operation
     Etcd__KeyValue previous;
 };
 
-struct run {
+struct txn_job {
     struct job job; // first, so that a job is a run
     struct etcd *etcd;
     Etcd__RequestOp op;
@@ -57,14 +57,14 @@ WRAP(txn_op_of_delete, Etcd__DeleteRangeRequest, request_delete_range, DELETE_RA
 WRAP(txn_op_of_txn, Etcd__TxnRequest, request_txn, TXN)
 
 // Only work that has needed several slices asks.
-static bool is_abandoned(const struct run *run) {
+static bool is_abandoned(const struct txn_job *run) {
     bool answer =
         run->has_paused && run->hooks.is_abandoned != NULL && run->hooks.is_abandoned(run->context);
     metrics[COUNT_REQUESTS_ABANDONED] += answer;
     return answer;
 }
 
-static void end_run(struct run *run, enum etcd_error error) {
+static void end_run(struct txn_job *run, enum etcd_error error) {
     mirror_unpin(run->etcd->mirror, &run->pin); // nothing is forgotten during `done`
     run->hooks.done(run->context, error, error == ETCD_OK ? &run->root.op : NULL);
     reading_clear(&run->reading);
@@ -76,13 +76,13 @@ static void end_run(struct run *run, enum etcd_error error) {
 // ---------------------------------------------------------------- planning
 
 static void make_plan(struct job *job) {
-    struct run *run = (struct run *)job;
+    struct txn_job *run = (struct txn_job *)job;
     run->has_paused = false;
     planner_begin(&run->planner, job, &run->op);
 }
 
 static bool continue_plan(struct job *job, struct slice *slice) {
-    struct run *run = (struct run *)job;
+    struct txn_job *run = (struct txn_job *)job;
     struct planner *planner = &run->planner;
     if (!job->synced && !job->serializable && check_only_reads(&run->op))
         return true; // it is planned behind the barrier
@@ -104,7 +104,7 @@ static bool continue_plan(struct job *job, struct slice *slice) {
 
 // ---------------------------------------------------------------- responses
 
-static bool read_range(struct run *run, const Etcd__RangeRequest *request,
+static bool read_range(struct txn_job *run, const Etcd__RangeRequest *request,
                        Etcd__RangeResponse *response, struct slice *slice) {
     if (run->reading.view == NULL) {
         etcd__range_response__init(response);
@@ -115,12 +115,12 @@ static bool read_range(struct run *run, const Etcd__RangeRequest *request,
     return true;
 }
 
-static void note_written(struct run *run, ProtobufCBinaryData key, ProtobufCBinaryData end) {
+static void note_written(struct txn_job *run, ProtobufCBinaryData key, ProtobufCBinaryData end) {
     if (run->job.wants_view && run->unfilled->next != NULL)
         range_set_add(&run->view.written, view_range(&run->view, key, end));
 }
 
-static bool fill_range(struct run *run, struct response *out, struct slice *slice) {
+static bool fill_range(struct txn_job *run, struct response *out, struct slice *slice) {
     if (!read_range(run, out->request->request_range, &out->range, slice)) return false;
     out->range.header = &out->header;
     out->op.response_case = ETCD__RESPONSE_OP__RESPONSE_RESPONSE_RANGE;
@@ -128,7 +128,7 @@ static bool fill_range(struct run *run, struct response *out, struct slice *slic
     return true;
 }
 
-static bool fill_put(struct run *run, struct response *out) {
+static bool fill_put(struct txn_job *run, struct response *out) {
     const Etcd__PutRequest *request = out->request->request_put;
     struct view *view = &run->view;
     etcd__put_response__init(&out->put);
@@ -147,7 +147,7 @@ static bool fill_put(struct run *run, struct response *out) {
     return true;
 }
 
-static bool fill_deletion(struct run *run, struct response *out, struct slice *slice) {
+static bool fill_deletion(struct txn_job *run, struct response *out, struct slice *slice) {
     const Etcd__DeleteRangeRequest *request = out->request->request_delete_range;
     etcd__delete_range_response__init(&out->deletion);
     out->deletion.deleted = (int64_t)run->job.changed_keys;
@@ -170,7 +170,7 @@ static bool fill_deletion(struct run *run, struct response *out, struct slice *s
 }
 
 // The header of an inner operation has only a revision, and that of an inner transaction is empty.
-static bool fill_all(struct run *run, struct slice *slice) {
+static bool fill_all(struct txn_job *run, struct slice *slice) {
     for (struct response *out; (out = run->unfilled) != NULL; run->unfilled = out->next) {
         if (slice_is_over(slice)) return false;
         Etcd__RequestOp__RequestCase kind = out->request->request_case;
@@ -186,7 +186,7 @@ static bool fill_all(struct run *run, struct slice *slice) {
 }
 
 // Makes the responses of the transactions, and lists the others.
-static void outline(struct run *run, const Etcd__RequestOp *op, struct response *out) {
+static void outline(struct txn_job *run, const Etcd__RequestOp *op, struct response *out) {
     *out = (struct response){op};
     etcd__response_op__init(&out->op);
     etcd__response_header__init(&out->header);
@@ -214,7 +214,7 @@ static void outline(struct run *run, const Etcd__RequestOp *op, struct response 
 }
 
 // After a commit, any other error would say that nothing has happened.
-static enum etcd_error find_error(const struct run *run, uint16_t status) {
+static enum etcd_error find_error(const struct txn_job *run, uint16_t status) {
     const struct job *job = &run->job;
     if (!job->committed) return status != WIRE_OK ? etcd_error_of(status) : run->planner.error;
     return status == WIRE_OK && (!job->wants_view || check_permissions(job->upstream, &run->op))
@@ -222,7 +222,7 @@ static enum etcd_error find_error(const struct run *run, uint16_t status) {
                : ETCD_TIMEOUT;
 }
 
-static bool offer(struct run *run, struct slice *slice) {
+static bool offer(struct txn_job *run, struct slice *slice) {
     if (run->hooks.take == NULL) return true;
     bool has_taken = run->hooks.take(run->context, &run->root.op);
     slice_spend(slice,
@@ -231,7 +231,7 @@ static bool offer(struct run *run, struct slice *slice) {
 }
 
 static bool respond(struct chore *chore, struct slice *slice) {
-    struct run *run = OBJECT_OF(chore, run, chore);
+    struct txn_job *run = OBJECT_OF(chore, txn_job, chore);
     const struct job *job = &run->job;
     uint16_t status = run->has_paused && job->wants_view
                           ? mirror_check(run->etcd->mirror, job->generation)
@@ -252,7 +252,7 @@ static bool respond(struct chore *chore, struct slice *slice) {
 }
 
 static void finish_job(struct job *job, uint16_t status) {
-    struct run *run = (struct run *)job;
+    struct txn_job *run = (struct txn_job *)job;
     enum etcd_error error = find_error(run, status);
     if (error != ETCD_OK) {
         if (error == ETCD_PERMISSION_DENIED && status == WIRE_OK)
@@ -271,15 +271,15 @@ static void finish_job(struct job *job, uint16_t status) {
 
 void txn_start_large(struct etcd *etcd, struct upstream *upstream, Etcd__RequestOp op,
                      struct txn_hooks hooks, void *context) {
-    struct run *run = g_new(struct run, 1);
-    *run =
-        (struct run){{upstream, make_plan, finish_job, continue_plan, check_is_serializable(&op)},
-                     etcd,
-                     op,
-                     hooks,
-                     context,
-                     .chore = {respond, .share = upstream->share},
-                     .view = {etcd->mirror, .counts = &etcd->counts}};
+    struct txn_job *run = g_new(struct txn_job, 1);
+    *run = (struct txn_job){
+        {upstream, make_plan, finish_job, continue_plan, check_is_serializable(&op)},
+        etcd,
+        op,
+        hooks,
+        context,
+        .chore = {respond, .share = upstream->share},
+        .view = {etcd->mirror, .counts = &etcd->counts}};
     job_run(&run->job);
 }
 

@@ -18,7 +18,7 @@ uint16_t large_fetch(struct upstream *upstream, struct bytes name, struct wire_l
                         (uint32_t)name.length, large, *buffer, done, context);
 }
 
-struct part {
+struct value_part {
     uint32_t number, length;
     uint8_t bytes[];
 };
@@ -44,8 +44,8 @@ void uploads_add_part(GHashTable *uploads, const struct wire_happened *event) {
         *upload = (struct upload){event->lease, g_ptr_array_new_with_free_func(g_free)};
         g_hash_table_insert(uploads, &upload->id, upload);
     }
-    struct part *part = g_malloc(sizeof *part + event->value_length);
-    *part = (struct part){(uint32_t)event->token, event->value_length};
+    struct value_part *part = g_malloc(sizeof *part + event->value_length);
+    *part = (struct value_part){(uint32_t)event->token, event->value_length};
     memcpy(part->bytes, (const uint8_t *)(event + 1) + event->name_length, part->length);
     g_ptr_array_add(upload->parts, part);
 }
@@ -55,7 +55,8 @@ void uploads_drop(GHashTable *uploads, uint64_t id) {
 }
 
 static gint compare_parts(gconstpointer a, gconstpointer b) {
-    return ORDER_OF((*(struct part *const *)a)->number, (*(struct part *const *)b)->number);
+    return ORDER_OF((*(struct value_part *const *)a)->number,
+                    (*(struct value_part *const *)b)->number);
 }
 
 uint8_t *uploads_take(GHashTable *uploads, struct wire_large large) {
@@ -65,7 +66,7 @@ uint8_t *uploads_take(GHashTable *uploads, struct wire_large large) {
     uint8_t *value = g_malloc(large.length);
     size_t length = 0;
     for (guint i = 0; i < upload->parts->len; i++) {
-        const struct part *part = upload->parts->pdata[i];
+        const struct value_part *part = upload->parts->pdata[i];
         if ((size_t)part->number * WIRE_VALUE_MAX != length || part->length > large.length - length)
             continue;
         memcpy(value + length, part->bytes, part->length);

@@ -8,7 +8,7 @@
 #define QUEUE_BYTES_MAX (1024 * MIB) // beyond this, the stream ends with ENGINE_LIMIT
 #define ITEM_UNITS      8u           // of applying an event
 
-struct item { // of the queue
+struct stream_item { // of the queue
     bool is_event;
     union {
         struct engine_progress progress;
@@ -113,7 +113,7 @@ static bool can_drain(const struct stream *stream) {
 
 static void drain_some(struct stream *stream, struct slice *slice) {
     for (; can_drain(stream) && !slice_is_over(slice); slice_spend(slice, ITEM_UNITS)) {
-        struct item *item = g_queue_peek_head(&stream->queue);
+        struct stream_item *item = g_queue_peek_head(&stream->queue);
         if (!item->is_event) {
             stream->hooks->progress(stream->context, &item->progress);
         } else if (!take_event(stream, &item->event)) {
@@ -151,7 +151,7 @@ static void take_fetched(void *context, const struct engine_result *result) {
     bool usable = gone || result->status == WIRE_OK;
     if (stream->hooks != NULL && gone) stream->hooks->missed(stream->context);
     if (stream->hooks != NULL && usable) {
-        g_autofree struct item *item = g_queue_pop_head(&stream->queue);
+        g_autofree struct stream_item *item = g_queue_pop_head(&stream->queue);
         g_assert(item != NULL && item->is_event);
         size_t length = gone ? 0 : large_of(value_of(&item->event)).length;
         apply(stream, &item->event, (struct bytes){stream->fetched, length});
@@ -174,8 +174,8 @@ static void on_event(void *context, const struct wire_happened *event) {
     struct stream *stream = context;
     if (!must_queue(stream) && take_event(stream, event)) return;
     size_t rest = (size_t)event->name_length + event->value_length;
-    struct item *item = g_malloc(sizeof *item + rest);
-    *item = (struct item){.is_event = true, .event = *event};
+    struct stream_item *item = g_malloc(sizeof *item + rest);
+    *item = (struct stream_item){.is_event = true, .event = *event};
     memcpy(item + 1, event + 1, rest);
     if (stream->queue.length == 0) stream->queued_bytes = 0;
     stream->queued_bytes += sizeof *item + rest;
@@ -188,7 +188,7 @@ static void on_event(void *context, const struct wire_happened *event) {
 
 static void on_progress(void *context, const struct engine_progress *progress) {
     struct stream *stream = context;
-    const struct item item = {.progress = *progress};
+    const struct stream_item item = {.progress = *progress};
     if (must_queue(stream))
         g_queue_push_tail(&stream->queue, g_memdup2(&item, sizeof item));
     else

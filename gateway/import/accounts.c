@@ -59,7 +59,7 @@ static json_t *describe_permission(const Etcd__Permission *permission, struct by
         "in_command", fits);
 }
 
-static json_t *read_role(struct source *source, char *name, struct bytes mirror_prefix) {
+static json_t *read_role(struct import_source *source, char *name, struct bytes mirror_prefix) {
     Etcd__AuthRoleRequest request = ETCD__AUTH_ROLE_REQUEST__INIT;
     request.role = name;
     Etcd__AuthRoleGetResponse *role = source_ask(
@@ -81,7 +81,7 @@ static json_t *read_role(struct source *source, char *name, struct bytes mirror_
 
 // ---------------------------------------------------------------- users
 
-static json_t *read_user(struct source *source, char *name) {
+static json_t *read_user(struct import_source *source, char *name) {
     Etcd__AuthNameRequest request = ETCD__AUTH_NAME_REQUEST__INIT;
     request.name = name;
     Etcd__AuthRolesResponse *user = source_ask(
@@ -106,7 +106,7 @@ static json_t *read_user(struct source *source, char *name) {
 
 // ---------------------------------------------------------------- both
 
-static bool read_all(struct source *source, struct bytes mirror_prefix, json_t *roles,
+static bool read_all(struct import_source *source, struct bytes mirror_prefix, json_t *roles,
                      json_t *users) {
     Etcd__AuthRolesResponse *role_list = source_ask(
         source, (struct source_method){AUTH "RoleList", &etcd__auth_roles_response__descriptor},
@@ -125,7 +125,7 @@ static bool read_all(struct source *source, struct bytes mirror_prefix, json_t *
     return good;
 }
 
-json_t *accounts_read(struct source *source, struct bytes mirror_prefix) {
+json_t *accounts_read(struct import_source *source, struct bytes mirror_prefix) {
     json_t *roles = json_array(), *users = json_array();
     json_t *accounts = json_pack("{s:o, s:o}", "roles", roles, "users", users);
     if (read_all(source, mirror_prefix, roles, users)) return accounts;

@@ -7,7 +7,7 @@
 
 // Returns {"roles": [...], "users": [...]}, as docs/reference/importing.md describes them. Each has
 // the commands that create it. If etcd does not tell them, both are null, and there is a warning.
-json_t *accounts_read(struct source *source, struct bytes mirror_prefix);
+json_t *accounts_read(struct import_source *source, struct bytes mirror_prefix);
 void accounts_print(const json_t *accounts); // as commands and comments for a shell
 
 #endif

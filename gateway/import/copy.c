@@ -25,7 +25,7 @@ static void take_key(void *context, const struct etcd_key *key) {
     }
 }
 
-void copy_take(struct copy *copy, struct source *source, struct bytes prefix) {
+void copy_take(struct copy *copy, struct import_source *source, struct bytes prefix) {
     *copy = (struct copy){source, prefix};
     for (;; note_restart(copy)) {
         copy->left_out = 0;

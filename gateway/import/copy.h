@@ -7,7 +7,7 @@
 #include "spool.h"
 
 struct copy {
-    struct source *source;
+    struct import_source *source;
     struct bytes prefix;
     struct spool spool;
     struct leases leases;
@@ -19,7 +19,7 @@ struct copy {
 };
 
 // Both begin again if etcd compacts their revision, and end the program if it keeps doing so.
-void copy_take(struct copy *copy, struct source *source, struct bytes prefix);
+void copy_take(struct copy *copy, struct import_source *source, struct bytes prefix);
 // Adds a DIFFERENCE_CHANGED for each key that etcd has put or deleted since. The end of a lease is
 // no such change: its client has been stopped for the move.
 void copy_find_changes(struct copy *copy, struct differences *differences);

@@ -8,7 +8,7 @@
 
 #define BUFFERED 256u
 
-struct run { // the numbers count events from the beginning of the file
+struct event_run { // the numbers count events from the beginning of the file
     uint64_t begin, end, at;
     struct event buffer[BUFFERED];
 };
@@ -18,7 +18,7 @@ struct events {
     uint32_t run_length;
     uint64_t count;
     GArray *unsorted; // struct event
-    GArray *runs;     // struct run
+    GArray *runs;     // struct event_run
 };
 
 static int compare(const void *left, const void *right) {
@@ -31,7 +31,7 @@ struct events *events_create(uint32_t run_length) {
     struct events *events = g_new(struct events, 1);
     *events = (struct events){scratch_open(), run_length,
                               .unsorted = g_array_new(FALSE, FALSE, sizeof(struct event)),
-                              .runs = g_array_new(FALSE, FALSE, sizeof(struct run))};
+                              .runs = g_array_new(FALSE, FALSE, sizeof(struct event_run))};
     return events;
 }
 
@@ -45,7 +45,7 @@ void events_free(struct events *events) {
 static void end_run(struct events *events) {
     GArray *unsorted = events->unsorted;
     if (unsorted->len == 0) return;
-    const struct run run = {events->count - unsorted->len, events->count};
+    const struct event_run run = {events->count - unsorted->len, events->count};
     g_array_append_val(events->runs, run);
     g_array_sort(unsorted, compare);
     scratch_append(&events->file, unsorted->data, unsorted->len * sizeof(struct event));
@@ -62,30 +62,30 @@ uint64_t events_count(const struct events *events) {
     return events->count;
 }
 
-static void move_to(struct events *events, struct run *run, uint64_t at) {
+static void move_to(struct events *events, struct event_run *run, uint64_t at) {
     run->at = at;
     if (at < run->end && (at - run->begin) % BUFFERED == 0)
         scratch_read(&events->file, at * sizeof(struct event), run->buffer,
                      MIN(BUFFERED, run->end - at) * sizeof(struct event));
 }
 
-static const struct event *head(const struct run *run) {
+static const struct event *head(const struct event_run *run) {
     return &run->buffer[(run->at - run->begin) % BUFFERED];
 }
 
 void events_rewind(struct events *events) {
     end_run(events);
     for (guint i = 0; i < events->runs->len; i++) {
-        struct run *run = &g_array_index(events->runs, struct run, i);
+        struct event_run *run = &g_array_index(events->runs, struct event_run, i);
         move_to(events, run, run->begin);
     }
 }
 
 // The most keys that a cluster can have make only a few dozen runs, so they need no heap.
 bool events_next(struct events *events, struct event *event) {
-    struct run *first = NULL;
+    struct event_run *first = NULL;
     for (guint i = 0; i < events->runs->len; i++) {
-        struct run *run = &g_array_index(events->runs, struct run, i);
+        struct event_run *run = &g_array_index(events->runs, struct event_run, i);
         if (run->at < run->end && (first == NULL || compare(head(run), head(first)) < 0))
             first = run;
     }

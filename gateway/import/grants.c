@@ -5,7 +5,7 @@
 
 #define AT_ONCE 256u
 
-struct grant {
+struct import_grant {
     struct target *target;
     struct import_lease *lease;
     uint64_t native;
@@ -13,20 +13,20 @@ struct grant {
     uint8_t value[sizeof(uint64_t) + CONCLAVE_IDENTITY_MAX];
 };
 
-struct batch {
+struct grant_batch {
     uint32_t count;
     guint next; // in leases->wanted
-    struct grant grants[AT_ONCE];
+    struct import_grant grants[AT_ONCE];
     struct conclave_step steps[AT_ONCE];
 };
 
 // Takes the next leases that have no counterpart. False: there are none.
-static bool fill(struct batch *batch, struct target *target, const struct leases *leases) {
+static bool fill(struct grant_batch *batch, struct target *target, const struct leases *leases) {
     for (batch->count = 0; batch->count < AT_ONCE && batch->next < leases->wanted->len;) {
         struct import_lease *lease = leases->wanted->pdata[batch->next++];
         if (lease->native != 0) continue;
-        batch->grants[batch->count++] =
-            (struct grant){target, lease, 0, names_of_lease(target->mirror_prefix, lease->id)};
+        batch->grants[batch->count++] = (struct import_grant){
+            target, lease, 0, names_of_lease(target->mirror_prefix, lease->id)};
     }
     return batch->count > 0;
 }
@@ -44,7 +44,7 @@ static struct conclave_credentials own_credentials(const struct target *target) 
 // ---------------------------------------------------------------- finding
 
 static void take_ttl(void *context, const struct conclave_result *result) {
-    struct grant *grant = context;
+    struct import_grant *grant = context;
     bool has_ended =
         result->status == CONCLAVE_NO_LEASE || result->status == CONCLAVE_LEASE_EXPIRED;
     target_ended(grant->target, has_ended ? NULL : result);
@@ -58,7 +58,7 @@ static void take_ttl(void *context, const struct conclave_result *result) {
 }
 
 static void take_key(void *context, const struct conclave_result *result) {
-    struct grant *grant = context;
+    struct import_grant *grant = context;
     target_ended(grant->target, result);
     if (result->status != CONCLAVE_OK || result->listed == 0) return;
     const struct conclave_entry *key = &result->entries[0];
@@ -68,7 +68,7 @@ static void take_key(void *context, const struct conclave_result *result) {
 }
 
 // Every identity may list this key, but a get needs `read` for all keys of the gateway.
-static void start_finding(struct grant *grant) {
+static void start_finding(struct import_grant *grant) {
     char end[CONCLAVE_NAME_MAX];
     const struct conclave_list_options options = {
         .name = grant->name.data,
@@ -81,7 +81,7 @@ static void start_finding(struct grant *grant) {
 }
 
 void grants_find(struct target *target, const struct leases *leases, struct room_need *need) {
-    g_autofree struct batch *batch = g_new0(struct batch, 1);
+    g_autofree struct grant_batch *batch = g_new0(struct grant_batch, 1);
     size_t value_length = sizeof(uint64_t) + strlen(own_credentials(target).name);
     while (fill(batch, target, leases)) {
         for (uint32_t i = 0; i < batch->count; i++) start_finding(&batch->grants[i]);
@@ -97,18 +97,19 @@ void grants_find(struct target *target, const struct leases *leases, struct room
 // ---------------------------------------------------------------- granting
 
 static void take_lease(void *context, const struct conclave_result *result) {
-    struct grant *grant = context;
+    struct import_grant *grant = context;
     target_ended(grant->target, result);
     if (result->status == CONCLAVE_OK) grant->lease->native = grant->native = result->lease;
 }
 
 void grants_make(struct target *target, const struct leases *leases) {
     static const char what[] = "Granting leases";
-    g_autofree struct batch *batch = g_new0(struct batch, 1);
+    g_autofree struct grant_batch *batch = g_new0(struct grant_batch, 1);
     const struct conclave_credentials own = own_credentials(target);
     progress_begin("granting leases");
     while (fill(batch, target, leases)) {
-        for (struct grant *grant = batch->grants; grant < batch->grants + batch->count; grant++) {
+        for (struct import_grant *grant = batch->grants; grant < batch->grants + batch->count;
+             grant++) {
             const struct conclave_request request = {.operation = CONCLAVE_OP_LEASE_GRANT,
                                                      .mode = WIRE_LEASE_PATIENT,
                                                      .ttl_ms =
@@ -117,7 +118,7 @@ void grants_make(struct target *target, const struct leases *leases) {
         }
         target_wait(target, what);
         for (uint32_t i = 0; i < batch->count; i++) {
-            struct grant *grant = &batch->grants[i];
+            struct import_grant *grant = &batch->grants[i];
             const struct bytes native = {(const uint8_t *)&grant->native, sizeof grant->native};
             const struct bytes value =
                 names_join(native, bytes_of_text(own.name), grant->value, sizeof grant->value);

@@ -145,7 +145,7 @@ int import_run(struct cli *cli, const struct import_options *options, char *cons
     const struct bytes prefix = {(const uint8_t *)options->prefix.bytes, options->prefix.length};
     bool writes = !options->compare && !options->dry_run;
     cli->timeout_ms = cli_timeout_ms(cli, TIMEOUT_MS);
-    struct source *source = source_open(options, (uint32_t)cli->timeout_ms);
+    struct import_source *source = source_open(options, (uint32_t)cli->timeout_ms);
     target_open(&import.target, cli, options);
     copy_take(&import.copy, source, prefix);
     if (import.copy.spool.keys == 0)

@@ -6,7 +6,8 @@
 #define AT_ONCE 256u
 
 // A lease that has ended has the TTL 0.
-static void read_ttls(struct source *source, const int64_t *ids, int64_t *ttls_s, size_t count) {
+static void read_ttls(struct import_source *source, const int64_t *ids, int64_t *ttls_s,
+                      size_t count) {
     const struct source_method method = {"/etcdserverpb.Lease/LeaseTimeToLive",
                                          &etcd__lease_time_to_live_response__descriptor};
     Etcd__LeaseTimeToLiveRequest requests[AT_ONCE];
@@ -26,7 +27,8 @@ static void read_ttls(struct source *source, const int64_t *ids, int64_t *ttls_s
     }
 }
 
-static void learn(struct leases *leases, struct source *source, const int64_t *ids, size_t count) {
+static void learn(struct leases *leases, struct import_source *source, const int64_t *ids,
+                  size_t count) {
     int64_t ttls_s[AT_ONCE];
     read_ttls(source, ids, ttls_s, count);
     for (size_t i = 0; i < count; i++) {
@@ -38,7 +40,7 @@ static void learn(struct leases *leases, struct source *source, const int64_t *i
     }
 }
 
-struct leases leases_read(struct source *source, bool wants_all) {
+struct leases leases_read(struct import_source *source, bool wants_all) {
     const struct source_method method = {"/etcdserverpb.Lease/LeaseLeases",
                                          &etcd__lease_leases_response__descriptor};
     struct leases leases = {g_hash_table_new_full(g_int64_hash, g_int64_equal, NULL, g_free),
@@ -73,7 +75,7 @@ struct import_lease *leases_find(const struct leases *leases, int64_t id) {
     return g_hash_table_lookup(leases->by_id, &id);
 }
 
-bool leases_want(struct leases *leases, struct source *source, int64_t id) {
+bool leases_want(struct leases *leases, struct import_source *source, int64_t id) {
     if (leases_find(leases, id) == NULL) learn(leases, source, &id, 1);
     struct import_lease *lease = leases_find(leases, id);
     if (lease->ttl_s == 0) return false;
@@ -82,7 +84,7 @@ bool leases_want(struct leases *leases, struct source *source, int64_t id) {
     return true;
 }
 
-bool lease_has_ended(struct import_lease *lease, struct source *source) {
+bool lease_has_ended(struct import_lease *lease, struct import_source *source) {
     int64_t ttl_s = 0;
     if (!lease->has_ended) read_ttls(source, &lease->id, &ttl_s, 1);
     lease->has_ended = ttl_s == 0;

@@ -21,12 +21,12 @@ struct leases {
 
 // Asks for the TTLs of all leases, before short ones end. If etcd does not let this user list
 // them, the table begins empty. `wants_all`: also import the leases that have no keys.
-struct leases leases_read(struct source *source, bool wants_all);
+struct leases leases_read(struct import_source *source, bool wants_all);
 void leases_free(struct leases *leases);
 // For the lease of a key. False: etcd does not know it, usually because it has just ended.
-bool leases_want(struct leases *leases, struct source *source, int64_t id);
+bool leases_want(struct leases *leases, struct import_source *source, int64_t id);
 struct import_lease *leases_find(const struct leases *leases, int64_t id); // NULL: unknown
 // Asks etcd again, unless the lease is known to have ended.
-bool lease_has_ended(struct import_lease *lease, struct source *source);
+bool lease_has_ended(struct import_lease *lease, struct import_source *source);
 
 #endif

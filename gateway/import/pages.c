@@ -9,7 +9,7 @@
 static const struct source_method range_method = {"/etcdserverpb.KV/Range",
                                                   &etcd__range_response__descriptor};
 
-struct reading {
+struct page_reading {
     const struct pages *pages;
     Etcd__RangeRequest request;
     GByteArray *from; // no key before this one is left
@@ -32,13 +32,13 @@ static _Noreturn void fail_nonsense(const char *what) {
                 "etcd has sent %s. Check that all endpoints are members of one etcd.", what);
 }
 
-static void check_header(struct source *source, const Etcd__ResponseHeader *header) {
+static void check_header(struct import_source *source, const Etcd__ResponseHeader *header) {
     if (header == NULL || header->revision <= 0) fail_nonsense("a response without a revision");
     source_check_cluster(source, header);
 }
 
 // Returns the bytes of the page.
-static size_t take_page(struct reading *reading, const Etcd__RangeResponse *page) {
+static size_t take_page(struct page_reading *reading, const Etcd__RangeResponse *page) {
     size_t bytes = 0;
     check_header(reading->pages->source, page->header);
     if (reading->request.revision == 0) reading->request.revision = page->header->revision;
@@ -65,7 +65,7 @@ static size_t take_page(struct reading *reading, const Etcd__RangeResponse *page
 int64_t pages_read(const struct pages *pages) {
     uint8_t end[CONCLAVE_NAME_MAX];
     g_autoptr(GByteArray) from = g_byte_array_new();
-    struct reading reading = {pages, ETCD__RANGE_REQUEST__INIT, from};
+    struct page_reading reading = {pages, ETCD__RANGE_REQUEST__INIT, from};
     Etcd__RangeRequest *request = &reading.request;
     g_byte_array_append(from, pages->prefix.data, (guint)pages->prefix.length);
     request->range_end = bound(range_of_prefix(pages->prefix, end).to);
@@ -92,7 +92,7 @@ int64_t pages_read(const struct pages *pages) {
     return request->revision;
 }
 
-int64_t pages_newest_revision(struct source *source, struct bytes prefix) {
+int64_t pages_newest_revision(struct import_source *source, struct bytes prefix) {
     Etcd__RangeRequest request = ETCD__RANGE_REQUEST__INIT;
     request.key = bound(prefix);
     request.count_only = true;

@@ -6,7 +6,7 @@
 #include "spool.h"
 
 struct pages {
-    struct source *source;
+    struct import_source *source;
     struct bytes prefix;
     bool names_only;
     // Gets the keys in the order of their names. It may use the source.
@@ -17,6 +17,6 @@ struct pages {
 // Returns the revision, which was etcd's newest one at the beginning. 0: etcd has compacted it
 // before the end.
 int64_t pages_read(const struct pages *pages);
-int64_t pages_newest_revision(struct source *source, struct bytes prefix);
+int64_t pages_newest_revision(struct import_source *source, struct bytes prefix);
 
 #endif

@@ -7,7 +7,7 @@
 
 #define PAUSE_US 250000u // before a retry
 
-struct source {
+struct import_source {
     struct login login;
     struct endpoints endpoints;
     struct tcp_security security;
@@ -30,7 +30,7 @@ void source_free(void *response) {
 
 // ---------------------------------------------------------------- one attempt
 
-static void note_failure(struct source *source, uint32_t status, const char *trouble) {
+static void note_failure(struct import_source *source, uint32_t status, const char *trouble) {
     if (source->status != GRPC_OK) return;
     source->status = status;
     remote_say(source->trouble, "%s", trouble[0] != 0 ? trouble : "no gRPC");
@@ -38,7 +38,7 @@ static void note_failure(struct source *source, uint32_t status, const char *tro
 
 static void on_reply(void *context, uint64_t tag, uint32_t status, const uint8_t *message,
                      uint32_t length) {
-    struct source *source = context;
+    struct import_source *source = context;
     source->open--;
     if (status != GRPC_OK) {
         note_failure(source, status,
@@ -52,7 +52,7 @@ static void on_reply(void *context, uint64_t tag, uint32_t status, const uint8_t
         note_failure(source, GRPC_UNIMPLEMENTED, "the response is not one of etcd");
 }
 
-static void send_request(struct source *source, const char *path, uint64_t tag,
+static void send_request(struct import_source *source, const char *path, uint64_t tag,
                          const ProtobufCMessage *request) {
     size_t length = request != NULL ? protobuf_c_message_get_packed_size(request) : 0;
     g_autofree uint8_t *packed = g_malloc(length + 1);
@@ -60,7 +60,7 @@ static void send_request(struct source *source, const char *path, uint64_t tag,
     grpc_call(source->grpc, path, tag, packed, (uint32_t)length);
 }
 
-static bool attempt(struct source *source, struct source_method method,
+static bool attempt(struct import_source *source, struct source_method method,
                     const ProtobufCMessage *const *requests, void **responses, size_t count) {
     struct tcp *tcp = grpc_tcp(source->grpc);
     source->type = method.response;
@@ -80,11 +80,11 @@ static bool attempt(struct source *source, struct source_method method,
     return source->status == GRPC_OK;
 }
 
-static bool says(const struct source *source, const char *words) {
+static bool says(const struct import_source *source, const char *words) {
     return strstr(source->trouble, words) != NULL;
 }
 
-static bool may_pass(const struct source *source) {
+static bool may_pass(const struct import_source *source) {
     return source->status == GRPC_UNAVAILABLE || source->status == GRPC_NO_LOGIN ||
            says(source, "too many requests") || says(source, "auth store is old") ||
            says(source, "learner") || says(source, "deadline exceeded");
@@ -92,7 +92,7 @@ static bool may_pass(const struct source *source) {
 
 // ---------------------------------------------------------------- connecting
 
-static bool log_in(struct source *source) {
+static bool log_in(struct import_source *source) {
     const struct remote_login *login = &source->login.remote;
     if (login->user == NULL) return true;
     const struct source_method method = {"/etcdserverpb.Auth/Authenticate",
@@ -115,7 +115,7 @@ static bool log_in(struct source *source) {
                 source->trouble);
 }
 
-void source_check_cluster(struct source *source, const Etcd__ResponseHeader *header) {
+void source_check_cluster(struct import_source *source, const Etcd__ResponseHeader *header) {
     if (header == NULL) return;
     if (source->cluster == 0) source->cluster = header->cluster_id;
     if (header->cluster_id != source->cluster)
@@ -124,7 +124,7 @@ void source_check_cluster(struct source *source, const Etcd__ResponseHeader *hea
 }
 
 // Any answer of etcd will do, also a refusal.
-static bool answers(struct source *source) {
+static bool answers(struct import_source *source) {
     const struct source_method method = {"/etcdserverpb.Maintenance/Status",
                                          &etcd__status_response__descriptor};
     void *response;
@@ -134,12 +134,12 @@ static bool answers(struct source *source) {
     return source->status != GRPC_UNAVAILABLE && source->status != GRPC_UNIMPLEMENTED;
 }
 
-static void give_up_endpoint(struct source *source) {
+static void give_up_endpoint(struct import_source *source) {
     g_clear_pointer(&source->grpc, grpc_close);
     source->endpoint = (source->endpoint + 1) % source->endpoints.count;
 }
 
-static bool connect_once(struct source *source) {
+static bool connect_once(struct import_source *source) {
     const struct host_port *at = &source->endpoints.list[source->endpoint];
     source->grpc = grpc_connect(at, &source->security, on_reply, source, source->trouble);
     if (source->grpc == NULL) return false;
@@ -154,13 +154,13 @@ static bool connect_once(struct source *source) {
     return false;
 }
 
-static _Noreturn void fail_unreachable(const struct source *source) {
+static _Noreturn void fail_unreachable(const struct import_source *source) {
     import_fail(EXIT_UNREACHABLE, "etcd_unreachable", "Cannot read etcd: %s.", source->trouble);
 }
 
-struct source *source_open(const struct import_options *options, uint32_t timeout_ms) {
+struct import_source *source_open(const struct import_options *options, uint32_t timeout_ms) {
     static const struct endpoints_style style = {"http://", "https://", .port = 2379};
-    struct source *source = g_new0(struct source, 1);
+    struct import_source *source = g_new0(struct import_source, 1);
     source->timeout_ms = timeout_ms;
     source->login.password_file = options->password_file;
     source->login.remote = (struct remote_login){.user = options->user,
@@ -179,14 +179,14 @@ struct source *source_open(const struct import_options *options, uint32_t timeou
     return source;
 }
 
-void source_close(struct source *source) {
+void source_close(struct import_source *source) {
     grpc_close(source->grpc);
     g_free(source);
 }
 
 // ---------------------------------------------------------------- asking
 
-bool source_ask_all(struct source *source, struct source_method method,
+bool source_ask_all(struct import_source *source, struct source_method method,
                     const ProtobufCMessage *const *requests, void **responses, size_t count) {
     for (uint64_t until_ms = 0;; g_usleep(PAUSE_US)) {
         if (source->grpc != NULL || connect_once(source)) {
@@ -200,21 +200,21 @@ bool source_ask_all(struct source *source, struct source_method method,
     }
 }
 
-void *source_ask(struct source *source, struct source_method method,
+void *source_ask(struct import_source *source, struct source_method method,
                  const ProtobufCMessage *request) {
     void *response;
     return source_ask_all(source, method, &request, &response, 1) ? response : NULL;
 }
 
-uint32_t source_status(const struct source *source) {
+uint32_t source_status(const struct import_source *source) {
     return source->status;
 }
 
-const char *source_trouble(const struct source *source) {
+const char *source_trouble(const struct import_source *source) {
     return source->trouble;
 }
 
-void source_fail(const struct source *source, const char *what) {
+void source_fail(const struct import_source *source, const char *what) {
     const char *advice = says(source, "user name is empty")
                              ? " Log in with --etcd-user, or with --etcd-cert."
                          : source->status == GRPC_DENIED
@@ -224,10 +224,10 @@ void source_fail(const struct source *source, const char *what) {
                 source->trouble, advice);
 }
 
-uint64_t source_cluster(const struct source *source) {
+uint64_t source_cluster(const struct import_source *source) {
     return source->cluster;
 }
 
-uint64_t source_retries(const struct source *source) {
+uint64_t source_retries(const struct import_source *source) {
     return source->retries;
 }

@@ -10,7 +10,7 @@
 
 #define SOURCE_REPLY_BYTES (32u << 20)
 
-struct source;
+struct import_source;
 
 struct source_method {
     const char *path;
@@ -18,23 +18,23 @@ struct source_method {
 };
 
 // These end the program if etcd gives no answer within the timeout.
-struct source *source_open(const struct import_options *options, uint32_t timeout_ms);
-void source_close(struct source *source);
+struct import_source *source_open(const struct import_options *options, uint32_t timeout_ms);
+void source_close(struct import_source *source);
 // Sends all requests at once. False: etcd has refused one, and all responses are NULL.
-bool source_ask_all(struct source *source, struct source_method method,
+bool source_ask_all(struct import_source *source, struct source_method method,
                     const ProtobufCMessage *const *requests, void **responses, size_t count);
 // The same for one request. NULL stands for an empty one.
-void *source_ask(struct source *source, struct source_method method,
+void *source_ask(struct import_source *source, struct source_method method,
                  const ProtobufCMessage *request);
 void source_free(void *response); // NULL is allowed
 // Ends the program if an earlier header came from another etcd.
-void source_check_cluster(struct source *source, const Etcd__ResponseHeader *header);
+void source_check_cluster(struct import_source *source, const Etcd__ResponseHeader *header);
 
-uint32_t source_status(const struct source *source);     // of the last refusal: GRPC_...
-const char *source_trouble(const struct source *source); // its text
+uint32_t source_status(const struct import_source *source);     // of the last refusal: GRPC_...
+const char *source_trouble(const struct import_source *source); // its text
 // Reports it.
-__attribute__((noreturn)) void source_fail(const struct source *source, const char *what);
-uint64_t source_cluster(const struct source *source); // its id
-uint64_t source_retries(const struct source *source);
+__attribute__((noreturn)) void source_fail(const struct import_source *source, const char *what);
+uint64_t source_cluster(const struct import_source *source); // its id
+uint64_t source_retries(const struct import_source *source);
 
 #endif

@@ -5,7 +5,7 @@
 
 #define RUN_LENGTH (1u << 18) // 4 MiB
 
-struct head { // followed by the name and the value
+struct spool_head { // followed by the name and the value
     int64_t created, modified, lease;
     uint32_t name_length, value_length;
 };
@@ -20,8 +20,8 @@ void spool_close(struct spool *spool) {
 }
 
 void spool_add(struct spool *spool, const struct etcd_key *key) {
-    const struct head head = {key->created, key->modified, key->lease, (uint32_t)key->name.length,
-                              (uint32_t)key->value.length};
+    const struct spool_head head = {key->created, key->modified, key->lease,
+                                    (uint32_t)key->name.length, (uint32_t)key->value.length};
     events_add(spool->events, (struct event){key->created, spool->file.length});
     if (key->modified != key->created)
         events_add(spool->events, (struct event){key->modified, spool->file.length});
@@ -33,7 +33,7 @@ void spool_add(struct spool *spool, const struct etcd_key *key) {
 }
 
 struct etcd_key *spool_read(struct spool *spool, uint64_t place) {
-    struct head head;
+    struct spool_head head;
     scratch_read(&spool->file, place, &head, sizeof head);
     size_t length = (size_t)head.name_length + head.value_length;
     struct etcd_key *key = g_malloc(sizeof *key + length);

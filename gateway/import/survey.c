@@ -6,7 +6,7 @@
 #define BATCH_BYTES (4u << 20)
 #define WHAT        "Reading the cluster's keys"
 
-struct look {
+struct key_look {
     struct target *target;
     struct stored_key key;
     struct order_event event;
@@ -22,7 +22,7 @@ struct surveyor {
     bool source_is_ours; // it is a gateway of the cluster, which must then have another prefix
 };
 
-static bool is_last_event(const struct look *look) {
+static bool is_last_event(const struct key_look *look) {
     return look->event.revision == look->event.modified;
 }
 
@@ -33,7 +33,7 @@ static bool is_equal(const struct stored_key *key, const struct conclave_entry *
 }
 
 static void take_entry(void *context, const struct conclave_result *result) {
-    struct look *look = context;
+    struct key_look *look = context;
     target_ended(look->target, result->status == CONCLAVE_NOT_FOUND ? NULL : result);
     if (result->status != CONCLAVE_OK) return;
     const struct conclave_entry *entry = &result->entries[0];
@@ -43,7 +43,7 @@ static void take_entry(void *context, const struct conclave_result *result) {
     look->length = entry->value_length;
 }
 
-static void start_look(struct look *look) {
+static void start_look(struct key_look *look) {
     bool needs_large = is_last_event(look) && look->key.value.length > CONCLAVE_VALUE_MAX;
     uint32_t flags = CONCLAVE_READ_DEADLINE | (needs_large ? 0 : CONCLAVE_READ_NO_LARGE);
     target_started(look->target,
@@ -51,7 +51,7 @@ static void start_look(struct look *look) {
                                           look->key.name.length, flags, take_entry, look));
 }
 
-static void judge(struct surveyor *surveyor, const struct look *look) {
+static void judge(struct surveyor *surveyor, const struct key_look *look) {
     const struct stored_key *key = &look->key;
     bool exists = look->event.cluster.created != 0, equal = look->event.cluster.is_equal;
     if (surveyor->source_is_ours && look->event.cluster.modified == (uint64_t)look->event.modified)
@@ -84,14 +84,14 @@ static uint64_t count_keys(struct target *target) {
     return count;
 }
 
-static uint32_t fill(struct look *looks, struct target *target, struct copy *copy) {
+static uint32_t fill(struct key_look *looks, struct target *target, struct copy *copy) {
     uint32_t count = 0;
     struct event event;
     for (size_t bytes = 0; count < TARGET_OPERATIONS && bytes < BATCH_BYTES &&
                            events_next(copy->spool.events, &event);) {
         struct stored_key key = stored_key_read(target, copy, event.place);
         looks[count++] =
-            (struct look){target, key, {event.revision, key.from->created, key.from->modified}};
+            (struct key_look){target, key, {event.revision, key.from->created, key.from->modified}};
         bytes += key.value.length;
     }
     return count;
@@ -104,7 +104,7 @@ struct import_survey survey_run(struct target *target, struct copy *copy, const 
     for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++) differences_forget(differences, kinds[i]);
     struct surveyor surveyor = {target, differences, need};
     surveyor.source_is_ours = source_cluster(copy->source) == conclave_cluster(target->handle);
-    g_autofree struct look *looks = g_new(struct look, TARGET_OPERATIONS);
+    g_autofree struct key_look *looks = g_new(struct key_look, TARGET_OPERATIONS);
     uint64_t keys = count_keys(target), done = 0;
     progress_begin(phase);
     events_rewind(copy->spool.events);

@@ -18,12 +18,12 @@ enum put_kind {
     PUT_CHANGES, // of a key that an earlier run has created
 };
 
-struct put {
+struct import_put {
     struct stored_key key;
     enum put_kind kind;
 };
 
-struct commit {
+struct import_commit {
     struct target *target;
     GArray *puts;
     size_t bytes;
@@ -32,7 +32,7 @@ struct commit {
     uint32_t failed_step;
 };
 
-struct writer {
+struct import_writer {
     struct target *target;
     struct copy *copy;
     int64_t from;
@@ -47,18 +47,19 @@ struct writer {
 
 // ---------------------------------------------------------------- commits
 
-static void advance(struct writer *writer) {
+static void advance(struct import_writer *writer) {
     writer->has_next = events_next(writer->copy->spool.events, &writer->next);
 }
 
-static struct commit *read_commit(struct writer *writer) {
-    struct commit *commit = g_new(struct commit, 1);
-    *commit = (struct commit){writer->target, g_array_new(FALSE, FALSE, sizeof(struct put))};
+static struct import_commit *read_commit(struct import_writer *writer) {
+    struct import_commit *commit = g_new(struct import_commit, 1);
+    *commit = (struct import_commit){writer->target,
+                                     g_array_new(FALSE, FALSE, sizeof(struct import_put))};
     int64_t revision = writer->next.revision;
     for (; writer->has_next && writer->next.revision == revision &&
            commit->puts->len < COMMIT_KEYS_MAX && commit->bytes < BYTES_MAX;
          advance(writer)) {
-        struct put put = {stored_key_read(writer->target, writer->copy, writer->next.place)};
+        struct import_put put = {stored_key_read(writer->target, writer->copy, writer->next.place)};
         int64_t created = put.key.from->created;
         put.kind = created == revision       ? PUT_CREATES
                    : created >= writer->from ? PUT_TOUCHES
@@ -69,11 +70,11 @@ static struct commit *read_commit(struct writer *writer) {
     return commit;
 }
 
-static struct put *put_at(const struct commit *commit, guint index) {
-    return &g_array_index(commit->puts, struct put, index);
+static struct import_put *put_at(const struct import_commit *commit, guint index) {
+    return &g_array_index(commit->puts, struct import_put, index);
 }
 
-static void finish_commit(struct writer *writer, struct commit *commit) {
+static void finish_commit(struct import_writer *writer, struct import_commit *commit) {
     for (guint i = 0; i < commit->puts->len; i++) {
         writer->written.keys += put_at(commit, i)->kind != PUT_TOUCHES;
         stored_key_clear(&put_at(commit, i)->key);
@@ -85,13 +86,13 @@ static void finish_commit(struct writer *writer, struct commit *commit) {
 
 // ---------------------------------------------------------------- steps
 
-static void add_step(GArray *steps, const struct put *put, struct conclave_step step) {
+static void add_step(GArray *steps, const struct import_put *put, struct conclave_step step) {
     step.name = put->key.name.data;
     step.name_length = put->key.name.length;
     g_array_append_val(steps, step);
 }
 
-static void guard_done(GArray *steps, const struct put *put, uint64_t start) {
+static void guard_done(GArray *steps, const struct import_put *put, uint64_t start) {
     add_step(steps, put,
              (struct conclave_step){CONCLAVE_IF_MODIFIED, .relation = CONCLAVE_GREATER,
                                     .revision = start});
@@ -99,7 +100,7 @@ static void guard_done(GArray *steps, const struct put *put, uint64_t start) {
         add_step(steps, put, (struct conclave_step){CONCLAVE_IF_VERSION, .version = 2});
 }
 
-static void guard_untouched(GArray *steps, const struct put *put, uint64_t start) {
+static void guard_untouched(GArray *steps, const struct import_put *put, uint64_t start) {
     add_step(steps, put,
              put->kind == PUT_TOUCHES
                  ? (struct conclave_step){CONCLAVE_IF_VERSION, .version = 1}
@@ -107,7 +108,7 @@ static void guard_untouched(GArray *steps, const struct put *put, uint64_t start
                                           .revision = start + 1});
 }
 
-static void add_action(GArray *steps, const struct put *put) {
+static void add_action(GArray *steps, const struct import_put *put) {
     const struct stored_key *key = &put->key;
     add_step(steps, put,
              put->kind == PUT_TOUCHES
@@ -132,15 +133,15 @@ static uint32_t count_packets(const GArray *steps) {
 // ---------------------------------------------------------------- batches
 
 static void take_result(void *context, const struct conclave_result *result) {
-    struct commit *commit = context;
+    struct import_commit *commit = context;
     target_ended(commit->target, result);
     commit->succeeded = result->status == CONCLAVE_OK && result->succeeded;
     commit->failed_step = result->step;
 }
 
 // `before` is NULL if all earlier commits are done. Returns count_packets().
-static uint32_t send_commit(struct writer *writer, struct commit *commit,
-                            const struct commit *before) {
+static uint32_t send_commit(struct import_writer *writer, struct import_commit *commit,
+                            const struct import_commit *before) {
     struct target *target = writer->target;
     GArray *steps = g_array_set_size(writer->steps, 0);
     if (before != NULL) guard_done(steps, put_at(before, 0), target->start);
@@ -154,7 +155,7 @@ static uint32_t send_commit(struct writer *writer, struct commit *commit,
 }
 
 // Returns the number of commits.
-static uint32_t send_batch(struct writer *writer) {
+static uint32_t send_batch(struct import_writer *writer) {
     uint32_t count = 0, packets = 0, last_packets = 0;
     size_t bytes = 0;
     conclave_batch_begin(writer->target->handle);
@@ -169,13 +170,13 @@ static uint32_t send_batch(struct writer *writer) {
         // Otherwise its packets would be made only after those of the following commits.
         if (last_packets > 0) conclave_process(writer->target->handle);
         packets += last_packets;
-        bytes += ((const struct commit *)link->data)->bytes;
+        bytes += ((const struct import_commit *)link->data)->bytes;
         last = link;
     }
     return count;
 }
 
-static _Noreturn void fail_conflict(const struct commit *commit) {
+static _Noreturn void fail_conflict(const struct import_commit *commit) {
     guint index = MIN(commit->failed_step - commit->order_guards, commit->puts->len - 1);
     import_fail(EXIT_CONFLICT, "conflict",
                 "The key '%s' has changed in the cluster during the import, and was not "
@@ -183,11 +184,11 @@ static _Noreturn void fail_conflict(const struct commit *commit) {
                 shown_name(put_at(commit, index)->key.from->name));
 }
 
-static void run_batch(struct writer *writer) {
+static void run_batch(struct import_writer *writer) {
     uint32_t sent = send_batch(writer), done = 0;
     target_wait(writer->target, WHAT);
     for (; done < sent; done++) {
-        const struct commit *commit = g_queue_peek_head(&writer->commits);
+        const struct import_commit *commit = g_queue_peek_head(&writer->commits);
         if (!commit->succeeded && commit->failed_step >= commit->order_guards)
             fail_conflict(commit);
         if (!commit->succeeded) break;
@@ -201,7 +202,7 @@ static void run_batch(struct writer *writer) {
 
 struct written writer_run(struct target *target, struct copy *copy, int64_t from) {
     g_autoptr(GArray) steps = g_array_new(FALSE, FALSE, sizeof(struct conclave_step));
-    struct writer writer = {target, copy, from, .steps = steps, .batch_max = 4 * BATCH_MIN};
+    struct import_writer writer = {target, copy, from, .steps = steps, .batch_max = 4 * BATCH_MIN};
     events_rewind(copy->spool.events);
     for (advance(&writer); writer.has_next && writer.next.revision < from; advance(&writer))
         writer.events++;

@@ -23,7 +23,7 @@ enum step {
     READS,
 };
 
-struct commit {                // it lives until the engine has answered
+struct receipt_commit {        // it lives until the engine has answered
     struct borrower *borrower; // NULL: the answer is of no interest any more
     struct loan_receipt receipt;
     struct conclave_step steps[2];
@@ -49,7 +49,7 @@ struct borrower {
     const char *ending; // why its connection has ended, or NULL
     struct loan_terms terms;
     struct loan_receipt receipt;
-    struct commit *commit;
+    struct receipt_commit *commit;
     GByteArray *input;
     struct image_reader reader;
     uint64_t silent_ns; // ticks in which it has waited for the lender
@@ -113,7 +113,7 @@ static void fail_in_cluster(struct borrower *borrower, uint16_t status) {
 }
 
 static void take_answer(void *context, struct conclave_result *result, uint16_t detail) {
-    g_autofree struct commit *commit = context;
+    g_autofree struct receipt_commit *commit = context;
     struct borrower *borrower = commit->borrower;
     if (borrower == NULL) return;
     borrower->commit = NULL;
@@ -130,8 +130,9 @@ static void take_answer(void *context, struct conclave_result *result, uint16_t 
 // Runs the action on the receipt if that has this version.
 static void commit_receipt(struct borrower *borrower, uint64_t version, uint8_t action) {
     struct upstream *upstream = borrower->keyspace->own;
-    struct commit *commit = borrower->commit = g_malloc(sizeof *commit + engine_task_bytes());
-    *commit = (struct commit){borrower, borrower->receipt};
+    struct receipt_commit *commit = borrower->commit =
+        g_malloc(sizeof *commit + engine_task_bytes());
+    *commit = (struct receipt_commit){borrower, borrower->receipt};
     const struct conclave_step named = {.flags = CONCLAVE_STEP_INTERNAL,
                                         .name = commit->receipt.name.data,
                                         .name_length = commit->receipt.name.length};

@@ -6,7 +6,7 @@
 #define LEAF_NAMES   64u
 #define MERGED_NAMES 48u // two neighbours with so few become one leaf
 
-struct entry {
+struct catalog_entry {
     uint64_t head; // the bytes after the shared ones, as a number with the same order
     struct bytes *name;
 };
@@ -16,7 +16,7 @@ struct leaf {          // its range begins where that of the previous one ends
     struct leaf *previous, *next;
     uint32_t shared; // so many first bytes are the same in its whole range
     uint32_t count;
-    struct entry entries[LEAF_NAMES];
+    struct catalog_entry entries[LEAF_NAMES];
 };
 
 void catalog_init(struct catalog *set) {
@@ -57,7 +57,7 @@ struct catalog_place catalog_seek(const struct catalog *set, struct bytes from) 
     uint32_t low = 0, high = leaf->count;
     while (low < high) {
         uint32_t middle = (low + high) / 2;
-        const struct entry *entry = &leaf->entries[middle];
+        const struct catalog_entry *entry = &leaf->entries[middle];
         if (entry->head != head ? entry->head < head : bytes_compare(*entry->name, from) < 0)
             low = middle + 1;
         else
@@ -69,7 +69,7 @@ struct catalog_place catalog_seek(const struct catalog *set, struct bytes from) 
 void *catalog_find(const struct catalog *set, struct bytes name) {
     const struct catalog_place place = catalog_seek(set, name);
     if (place.at == place.leaf->count) return NULL;
-    const struct entry *entry = &place.leaf->entries[place.at];
+    const struct catalog_entry *entry = &place.leaf->entries[place.at];
     return entry->head == head_of(place.leaf, name) && bytes_equal(*entry->name, name) ? entry->name
                                                                                        : NULL;
 }
@@ -99,7 +99,8 @@ static void renew_heads(struct leaf *leaf) {
 
 // Moves the entries from `from` on, so that they begin at `to`.
 static void shift(struct leaf *leaf, uint32_t from, uint32_t to) {
-    memmove(leaf->entries + to, leaf->entries + from, (leaf->count - from) * sizeof(struct entry));
+    memmove(leaf->entries + to, leaf->entries + from,
+            (leaf->count - from) * sizeof(struct catalog_entry));
     leaf->count = leaf->count - from + to;
 }
 
@@ -109,7 +110,7 @@ static void split(struct catalog *set, struct leaf *upper) {
     struct leaf *lower = g_new(struct leaf, 1);
     *lower = (struct leaf){bytes_copy(bytes_head(above, shared_bytes(below, above) + 1)),
                            upper->previous, upper, .count = half};
-    memcpy(lower->entries, upper->entries, half * sizeof(struct entry));
+    memcpy(lower->entries, upper->entries, half * sizeof(struct catalog_entry));
     shift(upper, half, 0);
     if (lower->previous != NULL) lower->previous->next = lower;
     upper->previous = lower;
@@ -121,7 +122,7 @@ static void split(struct catalog *set, struct leaf *upper) {
 void catalog_add(struct catalog *set, struct bytes *name) {
     const struct catalog_place place = catalog_seek(set, *name);
     shift(place.leaf, place.at, place.at + 1);
-    place.leaf->entries[place.at] = (struct entry){head_of(place.leaf, *name), name};
+    place.leaf->entries[place.at] = (struct catalog_entry){head_of(place.leaf, *name), name};
     set->count++;
     if (place.leaf->count == LEAF_NAMES) split(set, place.leaf);
 }
@@ -130,7 +131,7 @@ void catalog_add(struct catalog *set, struct bytes *name) {
 static void merge_if_small(struct catalog *set, struct leaf *lower, struct leaf *upper) {
     if (lower == NULL || upper == NULL || lower->count + upper->count > MERGED_NAMES) return;
     shift(upper, 0, lower->count);
-    memcpy(upper->entries, lower->entries, lower->count * sizeof(struct entry));
+    memcpy(upper->entries, lower->entries, lower->count * sizeof(struct catalog_entry));
     upper->previous = lower->previous;
     if (upper->previous != NULL) upper->previous->next = upper;
     g_tree_remove(set->leaves, lower->end);

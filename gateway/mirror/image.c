@@ -1,4 +1,4 @@
-// See image.h. A record is a struct frame, then the struct of its kind, and then bytes: the prefix, or a name and
+// See image.h. A record is a struct image_frame, then the struct of its kind, and then bytes: the prefix, or a name and
 // a value. Nothing is aligned. An image is only a cache, so a change of the format needs only a new FORMAT.
 #include "image.h"
 
@@ -13,13 +13,13 @@
 
 enum kind { HEAD = 1, KEY, EVENT, MARK };
 
-struct frame {
+struct image_frame {
     uint64_t sum; // of the rest of the record. The previous record's sum is the seed
     uint32_t kind;
     uint32_t length; // of what follows
 };
 
-struct head {
+struct image_head {
     uint64_t format;
     struct origin origin;
     uint64_t horizon, floor;
@@ -35,8 +35,8 @@ struct stored_version {
 struct mark {
     uint64_t complete, revision;
 };
-static_assert(sizeof(struct frame) + sizeof(struct head) + sizeof(struct stored_version) +
-                      sizeof(struct mark) ==
+static_assert(sizeof(struct image_frame) + sizeof(struct image_head) +
+                      sizeof(struct stored_version) + sizeof(struct mark) ==
                   112,
               "no padding");
 
@@ -47,7 +47,7 @@ enum phase { WRITES_HEAD, WRITES_INTERNAL, WRITES_KEYS, WRITES_EVENTS };
 
 struct image_writer {
     struct mirror *mirror;
-    struct head head;
+    struct image_head head;
     enum phase phase;
     struct mirror_pin pin;
     uint64_t base;      // the revision of the keys
@@ -86,7 +86,7 @@ void image_end(struct image_writer *writer) {
 static void write_record(struct image_writer *writer, GByteArray *out, enum kind kind,
                          const struct bytes *parts, size_t count) {
     guint start = out->len;
-    struct frame frame = {.kind = kind};
+    struct image_frame frame = {.kind = kind};
     for (size_t i = 0; i < count; i++) frame.length += (uint32_t)parts[i].length;
     g_byte_array_append(out, (const guint8 *)&frame, sizeof frame);
     for (size_t i = 0; i < count; i++)
@@ -177,10 +177,10 @@ bool image_write(struct image_writer *writer, GByteArray *out, size_t bytes) {
 
 // ---------------------------------------------------------------- reading
 
-struct item { // a record that has been read
+struct image_item { // a record that has been read
     enum kind kind;
     union {
-        struct head head;
+        struct image_head head;
         struct stored_version version;
         struct mark mark;
     };
@@ -188,12 +188,12 @@ struct item { // a record that has been read
 };
 
 // Takes the next record from the image. False: there is none, or it is malformed. `sum` may be NULL.
-static bool read_item(struct bytes *image, uint64_t *sum, struct item *item) {
+static bool read_item(struct bytes *image, uint64_t *sum, struct image_item *item) {
     static const size_t sizes[] = {[HEAD] = sizeof item->head,
                                    [KEY] = sizeof item->version,
                                    [EVENT] = sizeof item->version,
                                    [MARK] = sizeof item->mark};
-    struct frame frame;
+    struct image_frame frame;
     if (image->length < sizeof frame) return false;
     memcpy(&frame, image->data, sizeof frame);
     if (frame.kind < HEAD || frame.kind > MARK || frame.length < sizes[frame.kind] ||
@@ -218,7 +218,8 @@ static bool read_item(struct bytes *image, uint64_t *sum, struct item *item) {
 #define PAUSE_WORK  MIB
 #define RECORD_WORK 1024u // besides its bytes
 
-static void note_work(const struct image_pause *pause, const struct item *item, size_t *work) {
+static void note_work(const struct image_pause *pause, const struct image_item *item,
+                      size_t *work) {
     *work += RECORD_WORK + item->rest.length;
     if (pause == NULL || *work < PAUSE_WORK) return;
     *work = 0;
@@ -228,7 +229,7 @@ static void note_work(const struct image_pause *pause, const struct item *item, 
 // The length of the records up to the last mark that has only sound ones before it.
 static size_t usable_length(struct bytes records, uint64_t sum, const struct image_pause *pause) {
     size_t usable = 0, work = 0;
-    struct item item;
+    struct image_item item;
     for (struct bytes left = records; read_item(&left, &sum, &item) && item.kind != HEAD;) {
         if (item.kind == MARK) usable = records.length - left.length;
         note_work(pause, &item, &work);
@@ -236,7 +237,7 @@ static size_t usable_length(struct bytes records, uint64_t sum, const struct ima
     return usable;
 }
 
-static void store_item(struct mirror *mirror, const struct item *item) {
+static void store_item(struct mirror *mirror, const struct image_item *item) {
     g_assert(item->kind != HEAD);
     if (item->kind == MARK) {
         mirror_advance(mirror, item->mark.complete, item->mark.revision, 0);
@@ -256,7 +257,7 @@ static void store_item(struct mirror *mirror, const struct item *item) {
 
 static bool take_head(struct image_reader *reader, struct bytes *image) {
     struct bytes rest = *image;
-    struct item item;
+    struct image_item item;
     uint64_t sum = 0;
     if (!read_item(&rest, &sum, &item) || item.kind != HEAD || item.head.format != FORMAT ||
         item.head.origin.birth == 0 || !bytes_equal(item.rest, reader->mirror->prefix))
@@ -274,7 +275,7 @@ struct image_content image_read(struct mirror *mirror, struct bytes image,
     if (!take_head(&reader, &image)) return (struct image_content){0};
     image.length = usable_length(image, reader.sum, pause);
     if (image.length == 0) return (struct image_content){0};
-    for (struct item item; read_item(&image, NULL, &item);) {
+    for (struct image_item item; read_item(&image, NULL, &item);) {
         note_work(pause, &item, &work);
         store_item(mirror, &item);
         while (item.kind == MARK && history_trim(mirror)) continue;
@@ -286,7 +287,7 @@ bool image_take(struct image_reader *reader, struct bytes *bytes) {
     if (reader->content.origin.birth == 0 && !take_head(reader, bytes)) return false;
     for (;;) {
         struct bytes rest = *bytes;
-        struct item item;
+        struct image_item item;
         uint64_t sum = reader->sum;
         if (!read_item(&rest, &sum, &item) || item.kind == HEAD) return false;
         reader->sum = sum;

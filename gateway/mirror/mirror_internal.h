@@ -21,7 +21,7 @@ struct history {
 };
 
 struct watchers {
-    GHashTable *names, *prefixes;        // struct bucket
+    GHashTable *names, *prefixes;        // struct watcher_bucket
     uint32_t lengths[WIRE_NAME_MAX + 1]; // number of buckets for prefixes of each length
     struct fair_queue due, behind;       // those that are due hold events, the oldest first
     struct mirror_pin pin;               // for these events

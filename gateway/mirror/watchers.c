@@ -13,7 +13,7 @@
 // Pairs of watchers and new events that one call compares. Beyond that, the watchers read the history in turns.
 #define SHOWN_PAIRS_MAX 500000u
 
-struct bucket {
+struct watcher_bucket {
     const struct bytes *name; // the table owns it
     bool is_prefix;
     GQueue watchers;
@@ -25,11 +25,11 @@ static void join_bucket(struct watchers *watchers, struct watcher *watcher) {
     bool is_prefix = !range_is_one_name(watcher->range);
     struct bytes name = is_prefix ? names_shared_prefix(watcher->range) : watcher->range.from;
     GHashTable *table = is_prefix ? watchers->prefixes : watchers->names;
-    struct bucket *bucket = g_hash_table_lookup(table, &name);
+    struct watcher_bucket *bucket = g_hash_table_lookup(table, &name);
     if (bucket == NULL) {
         struct bytes *copy = bytes_copy(name);
-        bucket = g_new(struct bucket, 1);
-        *bucket = (struct bucket){.name = copy, .is_prefix = is_prefix};
+        bucket = g_new(struct watcher_bucket, 1);
+        *bucket = (struct watcher_bucket){.name = copy, .is_prefix = is_prefix};
         g_hash_table_insert(table, copy, bucket);
         if (is_prefix) watchers->lengths[name.length]++;
     }
@@ -39,7 +39,7 @@ static void join_bucket(struct watchers *watchers, struct watcher *watcher) {
 }
 
 static void leave_bucket(struct watchers *watchers, struct watcher *watcher) {
-    struct bucket *bucket = watcher->bucket;
+    struct watcher_bucket *bucket = watcher->bucket;
     g_queue_unlink(&bucket->watchers, &watcher->in_bucket);
     if (bucket->watchers.length > 0) return;
     if (bucket->is_prefix) watchers->lengths[bucket->name->length]--;
@@ -112,7 +112,8 @@ static void leave_table_behind(struct mirror *mirror, GHashTable *table, uint64_
     GHashTableIter each;
     g_hash_table_iter_init(&each, table);
     for (gpointer bucket; g_hash_table_iter_next(&each, NULL, &bucket);) {
-        for (GList *link = ((struct bucket *)bucket)->watchers.head; link; link = link->next) {
+        for (GList *link = ((struct watcher_bucket *)bucket)->watchers.head; link;
+             link = link->next) {
             struct watcher *watcher = link->data;
             watcher->is_excused |= watcher_has_all(watcher);
             leave_behind(mirror, watcher, next);
@@ -174,7 +175,7 @@ static bool concerns(const struct watcher *watcher, const struct version *event)
 // Returns the number of its watchers. `first` is the revision of the oldest new event.
 static guint show_to_bucket(struct mirror *mirror, GHashTable *table, struct bytes name,
                             struct version *event, uint64_t first) {
-    const struct bucket *bucket = g_hash_table_lookup(table, &name);
+    const struct watcher_bucket *bucket = g_hash_table_lookup(table, &name);
     for (GList *link = bucket != NULL ? bucket->watchers.head : NULL; link; link = link->next) {
         struct watcher *watcher = link->data;
         if (watcher->state != WATCHER_CURRENT || !concerns(watcher, event)) continue;

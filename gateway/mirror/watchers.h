@@ -28,7 +28,7 @@ struct watcher { // the caller's memory, as are the bytes of its range
     // Only watchers.c changes these.
     enum watcher_state state;
     bool is_excused; // it is behind because of others, so its share is not charged
-    struct bucket *bucket;
+    struct watcher_bucket *bucket;
     GPtrArray *events; // that it is about to get
     GList in_bucket, in_queue;
     GQueue *queue;

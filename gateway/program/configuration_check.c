@@ -71,7 +71,7 @@ bool listen_address_is_loopback(const struct listen_address *listener) {
            endpoint_is_loopback(host_port_literal(&listener->address));
 }
 
-struct service {
+struct service_settings {
     const char *section;
     struct schemes schemes;
     char *listen;
@@ -93,8 +93,8 @@ static bool ports_overlap(const struct listen_list *list, uint32_t each,
 }
 
 // Returns what is wrong, or NULL. The caller frees it.
-static char *add_listener(const struct configuration *configuration, const struct service *service,
-                          const char *item) {
+static char *add_listener(const struct configuration *configuration,
+                          const struct service_settings *service, const char *item) {
     struct listen_address listener = {.with_tls = configuration->tls.certificate[0] != 0 &&
                                                   !service->has_no_keys};
     if (service->listeners->count == CONFIGURATION_LISTENERS_MAX)
@@ -129,7 +129,7 @@ static char *add_listener(const struct configuration *configuration, const struc
 }
 
 // False: the service is off.
-static bool check_service(struct config_reader *reader, struct service service) {
+static bool check_service(struct config_reader *reader, struct service_settings service) {
     if (g_ascii_strcasecmp(service.listen, "off") == 0) return false;
     g_auto(GStrv) items = split_list(service.listen);
     for (char **item = items; *item != NULL; item++) {
@@ -142,13 +142,15 @@ static bool check_service(struct config_reader *reader, struct service service) 
 
 static void check_listeners(struct config_reader *reader) {
     struct configuration *all = reader->config;
-    bool has_etcd = check_service(
-        reader, (struct service){"etcd", etcd_schemes, all->etcd.listen, &all->etcd.listeners, 1});
-    bool has_redis =
-        check_service(reader, (struct service){"redis", redis_schemes, all->redis.listen,
-                                               &all->redis.listeners, all->redis.instances});
-    check_service(reader, (struct service){"status", etcd_schemes, all->status.listen,
-                                           &all->status.listeners, 1, .has_no_keys = true});
+    bool has_etcd =
+        check_service(reader, (struct service_settings){"etcd", etcd_schemes, all->etcd.listen,
+                                                        &all->etcd.listeners, 1});
+    bool has_redis = check_service(
+        reader, (struct service_settings){"redis", redis_schemes, all->redis.listen,
+                                          &all->redis.listeners, all->redis.instances});
+    check_service(reader,
+                  (struct service_settings){"status", etcd_schemes, all->status.listen,
+                                            &all->status.listeners, 1, .has_no_keys = true});
     if (!has_etcd && !has_redis)
         REFUSE(reader, "etcd", "listen",
                "is off, so the gateway would serve nobody; set it, or [redis] listen");

@@ -135,7 +135,7 @@ static bool is_within(size_t held, size_t limit, size_t own) {
 
 // ---------------------------------------------------------------- making room
 
-struct need {
+struct buffer_need {
     const struct connection *connection;
     enum direction direction;
     enum resource resource;
@@ -146,11 +146,11 @@ struct need {
     const struct share *largest;
 };
 
-static struct need need_of(const struct connection *connection, enum direction direction,
-                           size_t own) {
+static struct buffer_need need_of(const struct connection *connection, enum direction direction,
+                                  size_t own) {
     enum resource resource = direction == INPUT ? SHARE_INPUT_BYTES : SHARE_OUTPUT_BYTES;
     size_t limit = connection->server->options->buffer_bytes;
-    struct need need = {connection, direction, resource, own, limit};
+    struct buffer_need need = {connection, direction, resource, own, limit};
     if (!share_is_modest(connection->share, resource, direction == OUTPUT ? own : 0)) return need;
     need.limit += share_reserve(limit);
     need.largest = shares_largest(resource);
@@ -166,7 +166,8 @@ static bool is_slow(const struct connection *connection, uint64_t now_ns) {
 }
 
 // No identity loses a connection to one that holds more.
-static bool must_yield(const struct need *need, const struct connection *other, uint64_t now_ns) {
+static bool must_yield(const struct buffer_need *need, const struct connection *other,
+                       uint64_t now_ns) {
     if (need->displaces && other->share == need->largest) return true;
     return is_slow(other, now_ns) && share_held(other->share, need->resource) >=
                                          share_held(need->connection->share, need->resource);
@@ -174,7 +175,7 @@ static bool must_yield(const struct need *need, const struct connection *other, 
 
 // The connection that holds most among those that must yield, or NULL. *leaving gets what those
 // hold that are about to go.
-static struct connection *find_worst(const struct need *need, size_t *leaving) {
+static struct connection *find_worst(const struct buffer_need *need, size_t *leaving) {
     struct connection *worst = NULL;
     uint64_t now_ns = clock_read_ns(CLOCK_MONOTONIC_COARSE);
     size_t most = 0;
@@ -215,7 +216,7 @@ static bool make_room(const struct connection *connection, enum direction direct
     const struct server *server = connection->server;
     size_t total = amount(server->held, direction, own);
     if (is_within(total, server->options->buffer_bytes, own)) return true;
-    const struct need need = need_of(connection, direction, own);
+    const struct buffer_need need = need_of(connection, direction, own);
     if (is_within(total - need.excess, need.limit, own)) return true;
     for (size_t leaving;;) {
         struct connection *worst = find_worst(&need, &leaving);

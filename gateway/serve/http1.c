@@ -5,7 +5,7 @@
 
 #define HEAD_BYTES_MAX (80 * KIB) // llhttp has no limit
 
-struct session {
+struct http1_session {
     llhttp_t parser;
     struct rpc_call *call;
     struct buffer name, value; // of the header that is arriving. The path comes first
@@ -16,7 +16,7 @@ struct session {
     size_t chunk_left;
 };
 
-static struct session *session_of(const llhttp_t *parser) {
+static struct http1_session *session_of(const llhttp_t *parser) {
     return ((struct connection *)parser->data)->session;
 }
 
@@ -52,7 +52,7 @@ static char *as_text(struct buffer *buffer) {
 }
 
 static int on_begin(llhttp_t *parser) {
-    struct session *session = session_of(parser);
+    struct http1_session *session = session_of(parser);
     g_assert(session->call == NULL);
     session->call = call_create(parser->data);
     session->expects_continue = session->has_responded = false;
@@ -63,21 +63,21 @@ static int on_begin(llhttp_t *parser) {
 
 // Trailers are left out.
 static int on_name(llhttp_t *parser, const char *text, size_t length) {
-    struct session *session = session_of(parser);
+    struct http1_session *session = session_of(parser);
     if (!session->is_in_body)
         buffer_add(&session->name, (struct bytes){(const uint8_t *)text, length});
     return 0;
 }
 
 static int on_value(llhttp_t *parser, const char *text, size_t length) {
-    struct session *session = session_of(parser);
+    struct http1_session *session = session_of(parser);
     if (!session->is_in_body)
         buffer_add(&session->value, (struct bytes){(const uint8_t *)text, length});
     return 0;
 }
 
 static int on_value_end(llhttp_t *parser) {
-    struct session *session = session_of(parser);
+    struct http1_session *session = session_of(parser);
     if (session->is_in_body) return 0;
     g_autofree char *name = g_ascii_strdown(as_text(&session->name), -1);
     const char *value = g_strchomp(as_text(&session->value));
@@ -95,7 +95,7 @@ static bool knows_chunks(const llhttp_t *parser) {
 
 static int on_head(llhttp_t *parser) {
     struct connection *connection = parser->data;
-    struct session *session = connection->session;
+    struct http1_session *session = connection->session;
     session->is_in_body = true;
     session->head_bytes = 0;
     request_add_header(session->call, ":method", llhttp_method_name(parser->method));
@@ -119,7 +119,7 @@ static int on_end(llhttp_t *parser) {
 }
 
 static void refuse(struct connection *connection, int status, const char *why) {
-    const struct session *session = connection->session;
+    const struct http1_session *session = connection->session;
     metrics[COUNT_HTTP_ERRORS]++;
     if (session->call == NULL || !session->call->has_sent_head)
         buffer_print(&connection->output,
@@ -131,7 +131,7 @@ static void refuse(struct connection *connection, int status, const char *why) {
 
 // These return how many bytes they have taken.
 static size_t parse(struct connection *connection, struct bytes bytes) {
-    llhttp_t *parser = &((struct session *)connection->session)->parser;
+    llhttp_t *parser = &((struct http1_session *)connection->session)->parser;
     const char *text = (const char *)bytes.data;
     llhttp_errno_t problem = llhttp_execute(parser, text, bytes.length);
     if (problem == HPE_PAUSED) return (size_t)(llhttp_get_error_pos(parser) - text);
@@ -142,7 +142,7 @@ static size_t parse(struct connection *connection, struct bytes bytes) {
 // Releases of llhttp differ in what may end a line, and some can be made to see other lines than a
 // proxy has seen. So they only get CR LF. As with etcd, a client may leave out the CR.
 static size_t parse_head(struct connection *connection, struct bytes bytes) {
-    struct session *session = connection->session;
+    struct http1_session *session = connection->session;
     size_t length = 0;
     while (length < bytes.length && bytes.data[length] != '\r' && bytes.data[length] != '\n')
         length++;
@@ -160,13 +160,13 @@ static size_t parse_head(struct connection *connection, struct bytes bytes) {
 }
 
 static bool wants_input(const struct connection *connection) {
-    const struct rpc_call *call = ((const struct session *)connection->session)->call;
+    const struct rpc_call *call = ((const struct http1_session *)connection->session)->call;
     return !connection->is_ending &&
            (call == NULL || (!call->input_has_ended && call->uninvited_bytes < CALL_WINDOW_BYTES));
 }
 
 static size_t receive(struct connection *connection, struct bytes bytes) {
-    const struct session *session = connection->session;
+    const struct http1_session *session = connection->session;
     struct bytes rest = bytes;
     while (rest.length > 0 && wants_input(connection))
         rest = bytes_after(rest, (session->is_in_body ? parse : parse_head)(connection, rest));
@@ -180,7 +180,7 @@ static void invite(struct rpc_call *call) {
 
 // ---------------------------------------------------------------- responses
 
-static void write_head(struct session *session, struct buffer *out) {
+static void write_head(struct http1_session *session, struct buffer *out) {
     struct rpc_call *call = session->call;
     session->is_chunked = call_streams(call) && knows_chunks(&session->parser);
     buffer_print(out, "HTTP/1.1 %d %s\r\nContent-Type: %s\r\n%s%s", call->http_status,
@@ -194,7 +194,7 @@ static void write_head(struct session *session, struct buffer *out) {
 }
 
 // Each line is one chunk, because some clients parse chunk by chunk.
-static void write_part(struct session *session, struct buffer *out) {
+static void write_part(struct http1_session *session, struct buffer *out) {
     struct bytes body = buffer_bytes(&session->call->output);
     if (session->chunk_left == 0) {
         const uint8_t *end = session->is_chunked ? memchr(body.data, '\n', body.length) : NULL;
@@ -207,7 +207,7 @@ static void write_part(struct session *session, struct buffer *out) {
     if (session->chunk_left == 0 && session->is_chunked) buffer_add_text(out, "\r\n");
 }
 
-static void respond(struct session *session, struct buffer *out) {
+static void respond(struct http1_session *session, struct buffer *out) {
     struct rpc_call *call = session->call;
     if (!call->is_answered && !(call_streams(call) && buffer_length(&call->output) > 0)) return;
     if (!call->has_sent_head) write_head(session, out);
@@ -219,7 +219,7 @@ static void respond(struct session *session, struct buffer *out) {
 
 // After an early answer, the rest of the request is read and dropped, so that the client can finish writing.
 static void produce(struct connection *connection) {
-    struct session *session = connection->session;
+    struct http1_session *session = connection->session;
     if (session->call == NULL) return;
     if (!session->has_responded) respond(session, &connection->output);
     if (!session->has_responded) return;
@@ -248,20 +248,20 @@ static void open_session(struct connection *connection) {
                                                .on_headers_complete = on_head,
                                                .on_body = on_body,
                                                .on_message_complete = on_end};
-    struct session *session = g_new0(struct session, 1);
+    struct http1_session *session = g_new0(struct http1_session, 1);
     llhttp_init(&session->parser, HTTP_REQUEST, &settings);
     session->parser.data = connection;
     connection->session = session;
 }
 
 static void stop(struct connection *connection) {
-    struct session *session = connection->session;
+    struct http1_session *session = connection->session;
     session->is_last = true;
     if (session->call == NULL) connection->is_ending = true;
 }
 
 static void close_session(struct connection *connection) {
-    struct session *session = connection->session;
+    struct http1_session *session = connection->session;
     buffer_clear(&session->name);
     buffer_clear(&session->value);
     g_free(session);

@@ -5,7 +5,7 @@
 
 #include "serve/message.h"
 
-struct reader {
+struct json_reader {
     struct arena *arena;
     char *error;
     unsigned depth;
@@ -13,7 +13,7 @@ struct reader {
     enum { UNSEEN, ABSENT, PRESENT } short_forms;
 };
 
-G_GNUC_PRINTF(2, 3) static bool refuse(struct reader *reader, const char *format, ...) {
+G_GNUC_PRINTF(2, 3) static bool refuse(struct json_reader *reader, const char *format, ...) {
     va_list list;
     va_start(list, format);
     if (reader->error[0] == 0) g_vsnprintf(reader->error, MESSAGE_ERROR_BYTES, format, list);
@@ -74,7 +74,7 @@ static int base64_digit(char c) {
 }
 
 // Padding is optional, and line breaks are allowed. GLib's decoder would skip any other byte too.
-static bool read_base64(struct reader *reader, const char *text, ProtobufCBinaryData *value) {
+static bool read_base64(struct json_reader *reader, const char *text, ProtobufCBinaryData *value) {
     uint8_t *data = arena_take(reader->arena, strlen(text) / 4 * 3 + 2);
     size_t length = 0, digits = 0, padding = 0;
     if (data == NULL) return false;
@@ -93,11 +93,11 @@ static bool read_base64(struct reader *reader, const char *text, ProtobufCBinary
     return digits % 4 != 1 && (padding == 0 || padding == -digits % 4);
 }
 
-static ProtobufCMessage *read_message(struct reader *reader, json_t *json,
+static ProtobufCMessage *read_message(struct json_reader *reader, json_t *json,
                                       const ProtobufCMessageDescriptor *type);
 
-static bool read_value(struct reader *reader, json_t *json, const ProtobufCFieldDescriptor *field,
-                       void *value) {
+static bool read_value(struct json_reader *reader, json_t *json,
+                       const ProtobufCFieldDescriptor *field, void *value) {
     switch (field->type) {
     case PROTOBUF_C_TYPE_INT32:
         return read_number(json, INT32_MIN, INT32_MAX, value, sizeof(int32_t));
@@ -136,7 +136,7 @@ static bool is_short_form(const char *start, const char *mark) {
 }
 
 // jansson does not keep the text of a number, so this looks at all numbers of the object.
-static bool has_short_forms(struct reader *reader) {
+static bool has_short_forms(struct json_reader *reader) {
     const char *text = (const char *)reader->text.data;
     bool in_string = false;
     for (size_t i = 1; reader->short_forms == UNSEEN && i < reader->text.length; i++) {
@@ -152,7 +152,7 @@ static bool has_short_forms(struct reader *reader) {
 }
 
 // printf's %g writes numbers below a million in full.
-static bool may_be_rounded(struct reader *reader, const json_t *json, int64_t number) {
+static bool may_be_rounded(struct json_reader *reader, const json_t *json, int64_t number) {
     if (number < 1000000 || number % 10 != 0 || json_is_integer(json)) return false;
     if (!json_is_string(json)) return has_short_forms(reader);
     const char *text = text_of(json), *mark = strpbrk(text, "eE");
@@ -162,7 +162,7 @@ static bool may_be_rounded(struct reader *reader, const json_t *json, int64_t nu
 // Revisions have 16 digits, and Lua's cjson writes 14: 1.7985312000002e+15. A watch that begins too
 // early misses nothing, and a compaction that ends too early loses nothing. So these two get the
 // lowest number that rounds to the given one. Other requests would get a wrong answer.
-static bool check_revision(struct reader *reader, const json_t *json,
+static bool check_revision(struct json_reader *reader, const json_t *json,
                            const ProtobufCMessage *message, const char *name, int64_t *revision) {
     if (!g_str_has_suffix(name, "revision") && strcmp(name, "rev") != 0) return true;
     if (!may_be_rounded(reader, json, *revision)) return true;
@@ -180,8 +180,8 @@ static bool check_revision(struct reader *reader, const json_t *json,
 
 // ---------------------------------------------------------------- fields
 
-static bool read_list(struct reader *reader, json_t *json, const ProtobufCFieldDescriptor *field,
-                      ProtobufCMessage *message) {
+static bool read_list(struct json_reader *reader, json_t *json,
+                      const ProtobufCFieldDescriptor *field, ProtobufCMessage *message) {
     size_t count = json_array_size(json), width = message_value_bytes(field->type);
     uint8_t *values = arena_take(reader->arena, count * width);
     if (!json_is_array(json) || values == NULL) return false;
@@ -192,8 +192,8 @@ static bool read_list(struct reader *reader, json_t *json, const ProtobufCFieldD
     return true;
 }
 
-static bool read_field(struct reader *reader, json_t *json, const ProtobufCFieldDescriptor *field,
-                       ProtobufCMessage *message) {
+static bool read_field(struct json_reader *reader, json_t *json,
+                       const ProtobufCFieldDescriptor *field, ProtobufCMessage *message) {
     if (field->label == PROTOBUF_C_LABEL_REPEATED) return read_list(reader, json, field, message);
     if (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) {
         uint32_t *chosen = G_STRUCT_MEMBER_P(message, field->quantifier_offset);
@@ -219,7 +219,7 @@ static json_t *find_in_camel_case(const json_t *object, const char *name) {
     return json_object_get(object, camel);
 }
 
-static bool read_fields(struct reader *reader, json_t *object, ProtobufCMessage *message) {
+static bool read_fields(struct json_reader *reader, json_t *object, ProtobufCMessage *message) {
     const ProtobufCMessageDescriptor *type = message->descriptor;
     for (unsigned i = 0; i < type->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &type->fields[i];
@@ -237,7 +237,7 @@ static bool read_fields(struct reader *reader, json_t *object, ProtobufCMessage 
     return true;
 }
 
-static ProtobufCMessage *read_message(struct reader *reader, json_t *json,
+static ProtobufCMessage *read_message(struct json_reader *reader, json_t *json,
                                       const ProtobufCMessageDescriptor *type) {
     ProtobufCMessage *message = arena_take(reader->arena, type->sizeof_message);
     if (message == NULL || !json_is_object(json)) return NULL;
@@ -251,7 +251,7 @@ static ProtobufCMessage *read_message(struct reader *reader, json_t *json,
 
 ProtobufCMessage *message_from_json(const ProtobufCMessageDescriptor *type, struct bytes text,
                                     struct arena *arena, char error[MESSAGE_ERROR_BYTES]) {
-    struct reader reader = {.arena = arena, .error = error, .text = text};
+    struct json_reader reader = {.arena = arena, .error = error, .text = text};
     json_error_t syntax;
     json_auto_t *json = json_loadb((const char *)text.data, text.length,
                                    JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &syntax);

@@ -14,7 +14,7 @@
 
 struct server *server_create(struct event_base *loop, const struct server_options *options,
                              char error[SERVER_ERROR_BYTES]) {
-    struct tls *tls = NULL;
+    struct server_tls *tls = NULL;
     if (options->tls.certificate[0] != 0 && (tls = tls_open(&options->tls, error)) == NULL)
         return NULL;
     signal(SIGPIPE, SIG_IGN); // OpenSSL writes without MSG_NOSIGNAL

@@ -34,7 +34,7 @@ struct server {
     const struct rpc_service *service;
     const struct connection_protocol *for_peers; // NULL: none are admitted
     void *peers_context;
-    struct tls *tls; // NULL: no listener has TLS
+    struct server_tls *tls; // NULL: no listener has TLS
     GPtrArray *listeners;
     struct rpc_route *routes;            // one for each method of the service
     GHashTable *grpc_paths, *json_paths; // to routes

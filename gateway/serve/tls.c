@@ -20,7 +20,7 @@ struct versions { // of the three files
     } files[3];
 };
 
-struct tls {
+struct server_tls {
     const struct tls_options *options;
     SSL_CTX *context;
     time_t end_s;             // of the certificate
@@ -119,7 +119,7 @@ static bool read_files(SSL_CTX *context, const struct tls_options *options,
     return true;
 }
 
-static void note_expiry(struct tls *tls, const X509 *certificate) {
+static void note_expiry(struct server_tls *tls, const X509 *certificate) {
     struct tm begin, end;
     if (ASN1_TIME_to_tm(X509_get0_notBefore(certificate), &begin) == 1)
         metrics[GAUGE_TLS_BEGIN] = (uint64_t)MAX(timegm(&begin), 0);
@@ -131,7 +131,7 @@ static void note_expiry(struct tls *tls, const X509 *certificate) {
                  "[tls] certificate has expired, so clients will refuse it. Renew it");
 }
 
-static bool load(struct tls *tls, char error[SERVER_ERROR_BYTES]) {
+static bool load(struct server_tls *tls, char error[SERVER_ERROR_BYTES]) {
     tls->versions = find_versions(tls->options);
     ERR_clear_error(); // or an older error would be given as the reason
     SSL_CTX *context = SSL_CTX_new(TLS_server_method());
@@ -151,13 +151,13 @@ static bool load(struct tls *tls, char error[SERVER_ERROR_BYTES]) {
     return true;
 }
 
-struct tls *tls_open(const struct tls_options *options, char error[SERVER_ERROR_BYTES]) {
-    g_autofree struct tls *tls = g_new0(struct tls, 1);
+struct server_tls *tls_open(const struct tls_options *options, char error[SERVER_ERROR_BYTES]) {
+    g_autofree struct server_tls *tls = g_new0(struct server_tls, 1);
     tls->options = options;
     return load(tls, error) ? g_steal_pointer(&tls) : NULL;
 }
 
-void tls_reload(struct tls *tls) {
+void tls_reload(struct server_tls *tls) {
     char error[SERVER_ERROR_BYTES];
     if (!own_warning_set(WARNING_TLS_FILES, !load(tls, error))) {
         log_line(LEVEL_INFO, "read the files of [tls] again");
@@ -167,23 +167,23 @@ void tls_reload(struct tls *tls) {
     log_line(LEVEL_WARNING, "%s. The former files of [tls] stay in use", error);
 }
 
-static void refresh(struct tls *tls) {
+static void refresh(struct server_tls *tls) {
     struct versions now = find_versions(tls->options);
     if (memcmp(&now, &tls->versions, sizeof now) != 0) tls_reload(tls);
 }
 
-bool tls_has_expired(struct tls *tls) {
+bool tls_has_expired(struct server_tls *tls) {
     refresh(tls);
     return tls->end_s < time(NULL);
 }
 
-bool tls_names_host(const struct tls *tls, const char *host) {
+bool tls_names_host(const struct server_tls *tls, const char *host) {
     X509 *certificate = SSL_CTX_get0_certificate(tls->context);
     return X509_check_ip_asc(certificate, host, 0) == 1 ||
            X509_check_host(certificate, host, 0, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, NULL) == 1;
 }
 
-SSL *tls_accept(struct tls *tls, int fd, struct tls_use use) {
+SSL *tls_accept(struct server_tls *tls, int fd, struct tls_use use) {
     refresh(tls);
     SSL *ssl = SSL_new(tls->context);
     if (ssl == NULL || SSL_set_fd(ssl, fd) != 1) {
@@ -211,7 +211,7 @@ GByteArray *tls_peer_chain(const SSL *ssl) {
     return bytes;
 }
 
-void tls_free(struct tls *tls) {
+void tls_free(struct server_tls *tls) {
     SSL_CTX_free(tls->context);
     g_free(tls);
 }

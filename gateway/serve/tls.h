@@ -7,21 +7,21 @@
 
 #include "serve/server.h"
 
-struct tls;
+struct server_tls;
 
-struct tls *tls_open(const struct tls_options *options, char error[SERVER_ERROR_BYTES]);
+struct server_tls *tls_open(const struct tls_options *options, char error[SERVER_ERROR_BYTES]);
 // Logs the result. If the files cannot be used, the former ones stay in use.
-void tls_reload(struct tls *tls);
+void tls_reload(struct server_tls *tls);
 struct tls_use {
     bool asks_nobody;   // for a certificate
     bool prefers_http1; // if the client offers it
     bool admits_peers;  // see SERVER_PEER_NAME
 };
 // These reload the files first if they have changed.
-SSL *tls_accept(struct tls *tls, int fd, struct tls_use use); // NULL: not enough memory
-bool tls_has_expired(struct tls *tls);
-bool tls_names_host(const struct tls *tls, const char *host); // a name or an address
-void tls_free(struct tls *tls);
+SSL *tls_accept(struct server_tls *tls, int fd, struct tls_use use); // NULL: not enough memory
+bool tls_has_expired(struct server_tls *tls);
+bool tls_names_host(const struct server_tls *tls, const char *host); // a name or an address
+void tls_free(struct server_tls *tls);
 
 // Has the client said that it is another gateway? Then it was not asked for a certificate.
 bool tls_is_peer(const SSL *ssl);

@@ -21,7 +21,7 @@
 #define CPU_SHARE    10u
 #define CPU_BURST_NS (100 * MS_NS)
 
-struct connection {
+struct http_connection {
     bool used, ending, answered;
     int socket;
     uint64_t began_ns;
@@ -35,13 +35,13 @@ struct http_server {
     uint64_t endpoint;
     int stop; // an eventfd
     pthread_t thread;
-    struct connection connections[PLACES];
+    struct http_connection connections[PLACES];
     uint64_t counters[HTTP_COUNTERS];
 };
 
 // ---------------------------------------------------------------- connections
 
-static void end_connection(struct http_server *server, struct connection *connection,
+static void end_connection(struct http_server *server, struct http_connection *connection,
                            enum http_counter why) {
     (void)shutdown(connection->socket, SHUT_RDWR);
     connection->ending = true;
@@ -49,10 +49,10 @@ static void end_connection(struct http_server *server, struct connection *connec
 }
 
 // NULL: there is none. `count` gets the number of open connections.
-static struct connection *find_oldest(struct http_server *server, uint32_t *count) {
-    struct connection *oldest = NULL;
+static struct http_connection *find_oldest(struct http_server *server, uint32_t *count) {
+    struct http_connection *oldest = NULL;
     *count = 0;
-    for (struct connection *c = server->connections; c < server->connections + PLACES; c++) {
+    for (struct http_connection *c = server->connections; c < server->connections + PLACES; c++) {
         if (!c->used || c->ending) continue;
         ++*count;
         if (oldest == NULL || c->began_ns < oldest->began_ns) oldest = c;
@@ -60,12 +60,12 @@ static struct connection *find_oldest(struct http_server *server, uint32_t *coun
     return oldest;
 }
 
-static struct connection *add_connection(struct http_server *server, int socket) {
+static struct http_connection *add_connection(struct http_server *server, int socket) {
     uint32_t count;
-    struct connection *oldest = find_oldest(server, &count), *place = server->connections;
+    struct http_connection *oldest = find_oldest(server, &count), *place = server->connections;
     if (count >= HTTP_CONNECTIONS_MAX) end_connection(server, oldest, HTTP_COUNT_EVICTED);
     while (place->used) place++; // the library accepts no more than PLACES
-    *place = (struct connection){
+    *place = (struct http_connection){
         .used = true, .socket = socket, .began_ns = clock_read_ns(CLOCK_MONOTONIC)};
     server->counters[HTTP_COUNT_CONNECTIONS]++;
     return place;
@@ -74,7 +74,7 @@ static struct connection *add_connection(struct http_server *server, int socket)
 static void on_connection(void *context, struct MHD_Connection *from, void **own,
                           enum MHD_ConnectionNotificationCode code) {
     struct http_server *server = context;
-    struct connection *connection = *own;
+    struct http_connection *connection = *own;
     if (code == MHD_CONNECTION_NOTIFY_STARTED) {
         *own = add_connection(
             server,
@@ -90,7 +90,7 @@ static void on_connection(void *context, struct MHD_Connection *from, void **own
 static int end_late_connections(struct http_server *server) {
     uint64_t now_ns = clock_read_ns(CLOCK_MONOTONIC);
     uint32_t count;
-    for (struct connection *oldest; (oldest = find_oldest(server, &count)) != NULL;) {
+    for (struct http_connection *oldest; (oldest = find_oldest(server, &count)) != NULL;) {
         uint64_t end_ns = oldest->began_ns + HTTP_DEADLINE_S * SECOND_NS;
         if (now_ns < end_ns) return (int)((end_ns - now_ns) / MS_NS + 1);
         end_connection(server, oldest, HTTP_COUNT_TIMEOUTS);
@@ -137,7 +137,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *from, co
                                   size_t *upload_bytes, void **state) {
     (void)version, (void)upload, (void)upload_bytes, (void)state;
     struct http_server *server = context;
-    struct connection *connection =
+    struct http_connection *connection =
         server->mhd.get_connection_info(from, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
     char *text = NULL;
     size_t length = 0;

@@ -18,7 +18,7 @@ static_assert(ADDRESS_HEAD + REGISTER_HOST_MAX <= UINT8_MAX, "an address is one 
 
 enum { FIELD_NAME = 1, FIELD_RELEASE, FIELD_ADDRESS };
 
-struct numbers { // fields with consecutive types
+struct number_fields { // fields with consecutive types
     uint8_t first_type, count;
     const size_t *offsets;
 };
@@ -31,13 +31,13 @@ static const size_t entry_offsets[] = {IN_ENTRY(protocols),          IN_ENTRY(ma
                                        IN_ENTRY(has_time),           IN_ENTRY(skew_ms),
                                        IN_ENTRY(warnings),           IN_ENTRY(certificate_begin_s),
                                        IN_ENTRY(credentials_begin_s)};
-static const struct numbers entry_numbers = {FIELD_ADDRESS + 1, COUNT(entry_offsets),
-                                             entry_offsets};
+static const struct number_fields entry_numbers = {FIELD_ADDRESS + 1, COUNT(entry_offsets),
+                                                   entry_offsets};
 
 #define IN_CLOCK(member) offsetof(struct register_clock, member)
 static const size_t clock_offsets[] = {IN_CLOCK(birth),      IN_CLOCK(term),   IN_CLOCK(epoch),
                                        IN_CLOCK(cluster_ns), IN_CLOCK(day_ns), IN_CLOCK(slew_ns)};
-static const struct numbers clock_numbers = {1, COUNT(clock_offsets), clock_offsets};
+static const struct number_fields clock_numbers = {1, COUNT(clock_offsets), clock_offsets};
 
 // ---------------------------------------------------------------- names
 
@@ -118,7 +118,8 @@ static size_t add_field(uint8_t *value, size_t at, uint8_t type, const void *byt
 }
 
 // Zeros are written too, so a later value is never longer. It then fits into a full cluster.
-static size_t add_numbers(uint8_t *value, size_t at, struct numbers numbers, const void *from) {
+static size_t add_numbers(uint8_t *value, size_t at, struct number_fields numbers,
+                          const void *from) {
     for (uint8_t i = 0; i < numbers.count; i++)
         at = add_field(value, at, numbers.first_type + i,
                        (const uint8_t *)from + numbers.offsets[i], NUMBER_BYTES);
@@ -165,20 +166,21 @@ size_t register_write_clock(const struct register_clock *clock,
 
 // ---------------------------------------------------------------- reading
 
-struct field {
+struct register_field {
     uint8_t type, length;
     const uint8_t *bytes;
 };
 
 // False: the value ends in the middle of the field.
-static bool take_field(const uint8_t *value, size_t length, size_t *at, struct field *field) {
+static bool take_field(const uint8_t *value, size_t length, size_t *at,
+                       struct register_field *field) {
     if (length - *at < 2 || length - *at - 2 < value[*at + 1]) return false;
-    *field = (struct field){value[*at], value[*at + 1], value + *at + 2};
+    *field = (struct register_field){value[*at], value[*at + 1], value + *at + 2};
     *at += 2u + field->length;
     return true;
 }
 
-static bool read_number(struct field field, struct numbers numbers, void *into) {
+static bool read_number(struct register_field field, struct number_fields numbers, void *into) {
     int index = field.type - numbers.first_type;
     if (index < 0 || index >= numbers.count) return true; // of a later release
     if (field.length < NUMBER_BYTES) return false;
@@ -195,7 +197,7 @@ static bool read_text(const uint8_t *bytes, size_t length, char *text, size_t ro
     return true;
 }
 
-static bool read_address(struct field field, struct register_entry *entry) {
+static bool read_address(struct register_field field, struct register_entry *entry) {
     const uint8_t *bytes = field.bytes;
     if (field.length < ADDRESS_HEAD || field.length - ADDRESS_HEAD < bytes[ADDRESS_HEAD - 1])
         return false;
@@ -210,7 +212,7 @@ static bool read_address(struct field field, struct register_entry *entry) {
     return true;
 }
 
-static bool read_entry_field(struct field field, struct register_entry *entry) {
+static bool read_entry_field(struct register_field field, struct register_entry *entry) {
     switch (field.type) {
     case FIELD_NAME:
         return read_text(field.bytes, field.length, entry->name, sizeof entry->name);
@@ -228,7 +230,7 @@ static bool is_within(int64_t number, int64_t least, int64_t most) {
 }
 
 bool register_read_entry(const uint8_t *value, size_t length, struct register_entry *entry) {
-    struct field field;
+    struct register_field field;
     memset(entry, 0, sizeof *entry);
     for (size_t at = 0; at < length;)
         if (!take_field(value, length, &at, &field) || !read_entry_field(field, entry))
@@ -245,7 +247,7 @@ bool register_advertises(const struct register_entry *entry, enum register_proto
 }
 
 bool register_read_clock(const uint8_t *value, size_t length, struct register_clock *clock) {
-    struct field field;
+    struct register_field field;
     *clock = (struct register_clock){0};
     for (size_t at = 0; at < length;)
         if (!take_field(value, length, &at, &field) || !read_number(field, clock_numbers, clock))

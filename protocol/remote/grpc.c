@@ -195,7 +195,7 @@ void grpc_limit_replies(struct grpc *grpc, uint32_t bytes) {
     grpc->reply_bytes_max = bytes;
 }
 
-struct question {
+struct grpc_question {
     bool answered;
     uint32_t status;
     struct byte_array *reply;
@@ -203,7 +203,7 @@ struct question {
 
 static void on_answer(void *context, uint64_t tag, uint32_t status, const uint8_t *message,
                       uint32_t length) {
-    struct question *question = context;
+    struct grpc_question *question = context;
     question->answered = true;
     question->status = status;
     array_append(question->reply, message, length);
@@ -211,7 +211,7 @@ static void on_answer(void *context, uint64_t tag, uint32_t status, const uint8_
 
 uint32_t grpc_ask(struct grpc *grpc, const char *path, const void *message, uint32_t length,
                   struct byte_array *reply) {
-    struct question question = {.status = GRPC_UNAVAILABLE, .reply = reply};
+    struct grpc_question question = {.status = GRPC_UNAVAILABLE, .reply = reply};
     uint64_t until_ns = tcp_now_ns() + TCP_PATIENCE_NS;
     grpc_reply_fn usual = grpc->reply;
     void *context = grpc->context;

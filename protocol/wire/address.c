@@ -17,11 +17,11 @@
 struct ip {
     uint64_t high, low;
 };
-struct bucket {
+struct address_bucket {
     struct ip ways[WAYS];
 };
 
-static struct bucket nodes[NODE_BUCKETS], proved[SENDER_BUCKETS], senders[SENDER_BUCKETS];
+static struct address_bucket nodes[NODE_BUCKETS], proved[SENDER_BUCKETS], senders[SENDER_BUCKETS];
 static const uint8_t ipv4_prefix[12] = {[10] = 0xff, [11] = 0xff};
 
 static uint64_t hash_of(struct ip ip) {
@@ -38,7 +38,7 @@ static bool is_free(struct ip way) {
 }
 
 // Ways fill in order. Returns the number of the way, or WAYS.
-static uint32_t find_way(const struct bucket *bucket, uint64_t hash, struct ip *found) {
+static uint32_t find_way(const struct address_bucket *bucket, uint64_t hash, struct ip *found) {
     for (uint32_t i = 0; i < WAYS; i++) {
         *found = read_way(&bucket->ways[i]);
         if (hash_of(*found) == hash) return i;
@@ -47,12 +47,12 @@ static uint32_t find_way(const struct bucket *bucket, uint64_t hash, struct ip *
     return WAYS;
 }
 
-static bool find_hash(const struct bucket *book, uint32_t buckets, uint64_t hash,
+static bool find_hash(const struct address_bucket *book, uint32_t buckets, uint64_t hash,
                       struct ip *found) {
     return find_way(&book[hash % buckets], hash, found) < WAYS;
 }
 
-static bool has_ip(const struct bucket *bucket, struct ip ip) {
+static bool has_ip(const struct address_bucket *bucket, struct ip ip) {
     for (uint32_t i = 0; i < WAYS; i++) {
         struct ip there = read_way(&bucket->ways[i]);
         if (there.high == ip.high && there.low == ip.low) return true;
@@ -62,7 +62,7 @@ static bool has_ip(const struct bucket *bucket, struct ip ip) {
 
 // Takes the way of another address with this hash, which would hide the new one. Otherwise takes a free
 // way, or one that depends on the port. So two hosts don't always replace each other.
-static void insert(struct bucket *bucket, struct ip ip, uint16_t port) {
+static void insert(struct address_bucket *bucket, struct ip ip, uint16_t port) {
     struct ip other;
     uint32_t way = find_way(bucket, hash_of(ip), &other);
     for (uint32_t i = 0; i < WAYS && way == WAYS; i++)
@@ -81,7 +81,8 @@ static inline uint64_t enter(const uint8_t bytes[16], uint16_t port, bool of_nod
     struct ip ip;
     memcpy(&ip, bytes, sizeof ip);
     uint64_t hash = hash_of(ip);
-    struct bucket *bucket = of_node ? &nodes[hash % NODE_BUCKETS] : &senders[hash % SENDER_BUCKETS];
+    struct address_bucket *bucket =
+        of_node ? &nodes[hash % NODE_BUCKETS] : &senders[hash % SENDER_BUCKETS];
     bool is_proved = !of_node && has_ip(&proved[hash % SENDER_BUCKETS], ip);
     if (!is_proved && !has_ip(bucket, ip)) insert(bucket, ip, port);
     return ENDPOINT_IPV6 | hash << 16 | port;

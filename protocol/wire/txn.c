@@ -2,13 +2,13 @@
 // name twice. So the state machine can check a branch action by action before it changes anything.
 #include "operations.h"
 
-struct reader {
+struct txn_reader {
     const uint8_t *at;
     uint32_t left;
 };
 
 // The next part: a head, then name and value, then zeros. NULL if it is malformed.
-static const void *next_part(struct reader *reader, uint32_t head_bytes) {
+static const void *next_part(struct txn_reader *reader, uint32_t head_bytes) {
     const uint8_t *at = reader->at;
     if (reader->left < head_bytes) return NULL;
     uint32_t bytes = wire_part_bytes(at, head_bytes), name_length = at[WIRE_PART_NAME_LENGTH_AT];
@@ -53,7 +53,7 @@ static bool action_fits(const struct wire_action *action) {
     }
 }
 
-static bool branch_fits(struct reader *reader, uint32_t count) {
+static bool branch_fits(struct txn_reader *reader, uint32_t count) {
     const struct wire_action *changes[WIRE_TXN_MAX];
     uint32_t changed = 0;
     for (uint32_t i = 0; i < count; i++) {
@@ -76,7 +76,7 @@ bool wire_txn_fits(const void *value, uint32_t length) {
         if (txn->reserved[i] != 0) return false;
     uint32_t parts = (uint32_t)txn->compares + txn->thens + txn->elses;
     if (parts == 0 || parts > WIRE_TXN_MAX) return false;
-    struct reader reader = {.at = (const uint8_t *)(txn + 1), .left = length - sizeof *txn};
+    struct txn_reader reader = {.at = (const uint8_t *)(txn + 1), .left = length - sizeof *txn};
     for (uint32_t i = 0; i < txn->compares; i++) {
         const struct wire_compare *compare = next_part(&reader, sizeof *compare);
         if (compare == NULL || !compare_fits(compare)) return false;

@@ -14,7 +14,7 @@
 
 #define TRIES_MAX 4u
 
-struct commit {
+struct commit_transfer {
     struct transfer transfer;
     struct steps steps;
     uint8_t mode;        // enum wire_commit
@@ -29,10 +29,10 @@ struct commit {
     bool stored;         // the cluster has taken a part
     bool dropping;       // the uploads from `step` on remain to be dropped
 };
-static_assert(sizeof(struct commit) <= WIRE_VALUE_MAX, "it is stored in a block");
+static_assert(sizeof(struct commit_transfer) <= WIRE_VALUE_MAX, "it is stored in a block");
 
 // The ids must differ from those of a copy of this process.
-static void begin_uploads(struct commit *commit) {
+static void begin_uploads(struct commit_transfer *commit) {
     struct engine_transfers *transfers = commit->transfer.transfers;
     const struct engine_options *options = &transfers->requests->options;
     uint64_t drawn = options->draw_random ? options->draw_random(options->context) : options->nonce;
@@ -42,7 +42,7 @@ static void begin_uploads(struct commit *commit) {
 }
 
 // Moves `step` to the next one whose value is uploaded. False: there is none.
-static bool find_value(struct commit *commit) {
+static bool find_value(struct commit_transfer *commit) {
     const struct steps *steps = &commit->steps;
     while (commit->step < steps->count && !step_needs_upload(&steps->list[commit->step]))
         commit->step++;
@@ -50,11 +50,11 @@ static bool find_value(struct commit *commit) {
 }
 
 // Their ids follow those of the values.
-static uint32_t count_step_uploads(const struct commit *commit) {
+static uint32_t count_step_uploads(const struct commit_transfer *commit) {
     return (commit->packs + WIRE_STEPS_MAX - 1) / WIRE_STEPS_MAX;
 }
 
-static bool has_upload_to_drop(struct commit *commit) {
+static bool has_upload_to_drop(struct commit_transfer *commit) {
     // After a guard has failed, the cluster has freed the steps.
     uint32_t uploads =
         commit->transfer.result.status != WIRE_CONFLICT ? count_step_uploads(commit) : 0;
@@ -63,7 +63,7 @@ static bool has_upload_to_drop(struct commit *commit) {
 
 // ---------------------------------------------------------------- requests
 
-static struct engine_call upload_value_part(struct commit *commit) {
+static struct engine_call upload_value_part(struct commit_transfer *commit) {
     const struct conclave_step *step = &commit->steps.list[commit->step];
     uint32_t offset = commit->part * WIRE_VALUE_MAX, length = (uint32_t)step->value_length;
     struct engine_call call = {
@@ -85,7 +85,7 @@ static struct engine_call upload_value_part(struct commit *commit) {
     return call;
 }
 
-static struct engine_call upload_pack(struct commit *commit, void *room) {
+static struct engine_call upload_pack(struct commit_transfer *commit, void *room) {
     uint32_t upload = commit->pack / WIRE_STEPS_MAX, part = commit->pack++ % WIRE_STEPS_MAX;
     return (struct engine_call){
         .op = WIRE_OP_UPLOAD,
@@ -98,7 +98,7 @@ static struct engine_call upload_pack(struct commit *commit, void *room) {
     };
 }
 
-static struct engine_call try_commit(struct commit *commit, void *room) {
+static struct engine_call try_commit(struct commit_transfer *commit, void *room) {
     uint32_t first = commit->last_pack;
     commit->tries++;
     commit->committing = true;
@@ -113,7 +113,7 @@ static struct engine_call try_commit(struct commit *commit, void *room) {
     };
 }
 
-static struct engine_call drop_upload(struct commit *commit) {
+static struct engine_call drop_upload(struct commit_transfer *commit) {
     requests_count(commit->transfer.transfers->requests, ENGINE_COUNT_UPLOADS_DROPPED);
     return (struct engine_call){.op = WIRE_OP_UPLOAD,
                                 .mode = WIRE_UPLOAD_DROP,
@@ -123,7 +123,7 @@ static struct engine_call drop_upload(struct commit *commit) {
 // The label of a value's part is its step.
 static bool next_request(struct transfer *transfer, struct engine_call *call, uint32_t *label,
                          void *room) {
-    struct commit *commit = OBJECT_OF(transfer, commit, transfer);
+    struct commit_transfer *commit = OBJECT_OF(transfer, commit_transfer, transfer);
     *label = 0;
     if (transfer->decided) {
         if (!commit->dropping || !has_upload_to_drop(commit)) return false;
@@ -142,12 +142,12 @@ static bool next_request(struct transfer *transfer, struct engine_call *call, ui
 
 // ---------------------------------------------------------------- answers
 
-static void refuse_as_busy(struct commit *commit) {
+static void refuse_as_busy(struct commit_transfer *commit) {
     transfer_decide(&commit->transfer, &(struct engine_result){.status = WIRE_BUSY});
 }
 
 // If it is unknown whether the part has arrived, the commit finds that out.
-static void take_part_answer(struct commit *commit, uint32_t step,
+static void take_part_answer(struct commit_transfer *commit, uint32_t step,
                              const struct engine_result *answer) {
     if (answer->status == WIRE_OK || answer->status == WIRE_UNKNOWN) {
         commit->stored = true;
@@ -161,7 +161,7 @@ static void take_part_answer(struct commit *commit, uint32_t step,
     }
 }
 
-static void take_missing_part(struct commit *commit) {
+static void take_missing_part(struct commit_transfer *commit) {
     struct engine_transfers *transfers = commit->transfer.transfers;
     if (commit->transfer.decided) return; // the part was refused, and that is the reason
     if (commit->tries == TRIES_MAX) {
@@ -176,7 +176,7 @@ static void take_missing_part(struct commit *commit) {
 
 // A drop must not overtake a part, which would begin the upload again. True: nothing remains to be
 // done.
-static bool clean_up(struct commit *commit) {
+static bool clean_up(struct commit_transfer *commit) {
     if (commit->transfer.slots.count > 0) return false;
     if (!commit->dropping) commit->step = 0;
     commit->dropping = true;
@@ -185,7 +185,7 @@ static bool clean_up(struct commit *commit) {
 
 static bool take_answer(struct transfer *transfer, uint32_t label,
                         const struct engine_result *answer) {
-    struct commit *commit = OBJECT_OF(transfer, commit, transfer);
+    struct commit_transfer *commit = OBJECT_OF(transfer, commit_transfer, transfer);
     if (answer->op == WIRE_OP_UPLOAD) {
         take_part_answer(commit, label, answer);
     } else if (answer->status == WIRE_NOT_FOUND && answer->detail == WIRE_DETAIL_UPLOAD) {
@@ -204,10 +204,10 @@ static bool take_answer(struct transfer *transfer, uint32_t label,
 
 // ---------------------------------------------------------------- starting
 
-static uint16_t start_transfer(struct engine_transfers *transfers, const struct commit *plan,
-                               struct transfer_order order) {
+static uint16_t start_transfer(struct engine_transfers *transfers,
+                               const struct commit_transfer *plan, struct transfer_order order) {
     static const struct transfer_kind kind = {next_request, take_answer, WIRE_OP_COMMIT};
-    struct commit *commit = transfer_create(transfers, &kind, sizeof *commit, order);
+    struct commit_transfer *commit = transfer_create(transfers, &kind, sizeof *commit, order);
     if (!commit) return ENGINE_LIMIT;
     commit->steps = plan->steps;
     commit->mode = plan->mode;
@@ -219,7 +219,7 @@ static uint16_t start_transfer(struct engine_transfers *transfers, const struct 
 
 uint16_t commit_start(struct engine_transfers *transfers, const struct conclave_step *steps,
                       uint32_t count, enum wire_commit mode, struct transfer_order order) {
-    struct commit plan; // only what find_value() and start_transfer() read
+    struct commit_transfer plan; // only what find_value() and start_transfer() read
     plan.steps = (struct steps){.list = steps, .count = count, .first_upload = 1};
     plan.step = plan.packs = 0;
     plan.mode = (uint8_t)mode;

@@ -11,21 +11,21 @@
 // An issuer whose clock is ahead by at most this much can replace revoked credentials at once.
 #define TOLERATED_S 5u
 
-struct subject {
+struct revoked_subject {
     const char *name;
     uint32_t length;      // 0: all names
     uint64_t fingerprint; // 0: the record with the name's dates
 };
 
-static struct subject subject_of(const struct revocation *one) {
-    return (struct subject){one->name, one->name_length, one->fingerprint};
+static struct revoked_subject subject_of(const struct revocation *one) {
+    return (struct revoked_subject){one->name, one->name_length, one->fingerprint};
 }
 
-static uint32_t hash_of(struct subject subject) {
+static uint32_t hash_of(struct revoked_subject subject) {
     return (uint32_t)hash_bytes(subject.fingerprint, subject.name, subject.length);
 }
 
-static uint32_t find(const struct machine *m, struct subject subject) {
+static uint32_t find(const struct machine *m, struct revoked_subject subject) {
     if (m->pools[TABLE_REVOCATION].used == 0) return 0;
     uint32_t hash = hash_of(subject);
     for (struct index_at at = index_first(&m->revocations, hash); at.slot != 0;
@@ -42,7 +42,7 @@ static uint32_t find(const struct machine *m, struct subject subject) {
 static const struct revocation *dates_of(const struct machine *m, const char *name,
                                          uint32_t length) {
     static const struct revocation none;
-    uint32_t slot = find(m, (struct subject){name, length});
+    uint32_t slot = find(m, (struct revoked_subject){name, length});
     return slot != 0 ? revocation_at(m, slot) : &none;
 }
 
@@ -75,13 +75,13 @@ static uint32_t take_old_note(struct machine *m, uint64_t now_s) {
 
 // A quarter of the table is kept for limits, which can replace any number of fingerprints. The last place is kept
 // for the limit of all names.
-static uint32_t room_for(const struct machine *m, struct subject subject, bool is_limit) {
+static uint32_t room_for(const struct machine *m, struct revoked_subject subject, bool is_limit) {
     uint32_t all = m->pools[TABLE_REVOCATION].limit;
     return subject.length == 0 ? all : is_limit ? all - 1 : all - all / 4;
 }
 
 // Finds or creates the record. NULL: there is no room. now_s may be 0.
-static struct revocation *edit(struct machine *m, struct subject subject, bool is_limit,
+static struct revocation *edit(struct machine *m, struct revoked_subject subject, bool is_limit,
                                uint64_t now_s) {
     struct pool *pool = &m->pools[TABLE_REVOCATION];
     uint32_t slot = find(m, subject);
@@ -103,8 +103,8 @@ static void cover_everything(struct revocation *one, uint64_t now_s) {
 
 void revocation_add(struct machine *m, const struct wire_request *request,
                     struct machine_reply *reply) {
-    const struct subject subject = {wire_request_name(request), request->name_length,
-                                    request->fingerprint};
+    const struct revoked_subject subject = {wire_request_name(request), request->name_length,
+                                            request->fingerprint};
     struct revocation *one = edit(m, subject, request->fingerprint == 0, request->now_s);
     if (one == NULL) {
         reply->status = WIRE_FULL;
@@ -122,7 +122,8 @@ void revocation_adopt_limits(struct machine *m) {
     for (uint32_t slot = 1; slot <= principals->high; slot++) {
         if (!pool_is_live(principals, slot) || principal_at(m, slot)->before_s == 0) continue;
         struct principal *from = pool_edit(principals, slot);
-        struct revocation *to = edit(m, (struct subject){from->name, from->name_length}, true, 0);
+        struct revocation *to =
+            edit(m, (struct revoked_subject){from->name, from->name_length}, true, 0);
         assert(to != NULL && "the table was empty, and is larger than that of the principals");
         to->before_s = from->before_s;
         from->before_s = 0;
@@ -134,7 +135,7 @@ void revocation_cover_all_names(struct machine *m, uint64_t now_s) {
     for (uint32_t slot = 1; slot <= pool->high; slot++)
         if (pool_is_live(pool, slot) && revocation_at(m, slot)->noted_s >= wire_limit_at(now_s))
             cover_everything(pool_edit(pool, slot), now_s);
-    struct revocation *all = edit(m, (struct subject){""}, true, now_s);
+    struct revocation *all = edit(m, (struct revoked_subject){""}, true, now_s);
     if (all != NULL) cover_everything(all, now_s); // NULL: only with a forged state
 }
 
@@ -161,7 +162,7 @@ void revocation_note_early(struct machine *m, const struct wire_request *request
                            struct machine_reply *reply) {
     const struct machine_credentials given = {wire_request_name(request), request->name_length,
                                               request->issued_s, request->fingerprint};
-    struct subject subject = {given.name, given.name_length};
+    struct revoked_subject subject = {given.name, given.name_length};
     if (may_be_older_than_revocation(m, &given, request->now_s)) {
         subject.fingerprint = given.fingerprint;
         if (given.fingerprint != 0 && edit(m, subject, false, request->now_s) != NULL)
@@ -185,10 +186,11 @@ uint32_t machine_revocations_seen(const struct machine *m) {
 bool machine_fingerprint_is_revoked(const struct machine *m,
                                     const struct machine_credentials *given) {
     return given->fingerprint != 0 &&
-           find(m, (struct subject){given->name, given->name_length, given->fingerprint}) != 0;
+           find(m, (struct revoked_subject){given->name, given->name_length, given->fingerprint}) !=
+               0;
 }
 
-static void tell(struct wire_revocation *told, struct subject subject, uint64_t before_s) {
+static void tell(struct wire_revocation *told, struct revoked_subject subject, uint64_t before_s) {
     *told = (struct wire_revocation){before_s, subject.fingerprint, (uint8_t)subject.length};
     memcpy(told->name, subject.name, subject.length);
 }
@@ -201,7 +203,7 @@ uint64_t machine_next_revocation(const struct machine *m, uint64_t after,
     for (; after < principals->high; after++) {
         const struct principal *one = principal_at(m, (uint32_t)after + 1);
         if (!pool_is_live(principals, (uint32_t)after + 1) || one->before_s == 0) continue;
-        tell(told, (struct subject){one->name, one->name_length}, one->before_s);
+        tell(told, (struct revoked_subject){one->name, one->name_length}, one->before_s);
         return after + 1;
     }
     for (after = max_u64(after, WIRE_PRINCIPALS_MAX) - WIRE_PRINCIPALS_MAX; after < own->high;

@@ -102,7 +102,7 @@ static uint32_t barrier_read(const struct machine *m, uint64_t time_ns,
 }
 
 // The column `run` of operations.def. A row has one of the three functions, or none.
-static const struct run {
+static const struct operation_run {
     command_fn *in_session, *direct;
     query_fn *query;
 } runs[256] = {
@@ -139,7 +139,7 @@ static void execute_if_allowed(struct machine *m, const struct wire_request *req
 
 static void execute_command(struct machine *m, const struct wire_request *request,
                             struct machine_reply *reply) {
-    const struct run *run = &runs[WIRE_OPERATION_ROW(request->op)];
+    const struct operation_run *run = &runs[WIRE_OPERATION_ROW(request->op)];
     reply->session = request->session;
     reply->sequence = request->sequence;
     reply->op = request->op;

@@ -7,13 +7,13 @@
 // can't fail.
 #include "machine/apply/apply.h"
 
-struct step {
+struct txn_step {
     struct key_change change; // GET: value_length is the length of the value in the result
     uint16_t status;          // in the result
 };
 
-struct plan {
-    struct step steps[WIRE_TXN_MAX];
+struct txn_plan {
+    struct txn_step steps[WIRE_TXN_MAX];
     uint32_t count; // actions in the branch
     uint32_t done;  // actions that have been planned
     uint32_t bytes; // length of their results
@@ -33,7 +33,7 @@ static bool compare_holds(const struct machine *m, const struct wire_compare *co
 
 // Finds out what a GET will read: the key as it is now, or as earlier actions of the branch will
 // leave it.
-static void plan_get(const struct machine *m, const struct plan *plan, struct step *step) {
+static void plan_get(const struct machine *m, const struct txn_plan *plan, struct txn_step *step) {
     struct key_change *get = &step->change;
     uint32_t slot = key_find(m, WIRE_SPACE_KEY, get->name, get->name_length);
     bool there = slot != 0, large = there && key_at(m, slot)->form & WIRE_FORM_LARGE;
@@ -57,9 +57,9 @@ static void plan_get(const struct machine *m, const struct plan *plan, struct st
 
 // Returns WIRE_OK, or the reason why the branch can't be executed. With WIRE_FULL, *full is the
 // table.
-static uint16_t plan_step(const struct machine *m, struct plan *plan, struct key_room *room,
+static uint16_t plan_step(const struct machine *m, struct txn_plan *plan, struct key_room *room,
                           uint16_t *full) {
-    struct step *step = &plan->steps[plan->done];
+    struct txn_step *step = &plan->steps[plan->done];
     uint32_t value_length = 0;
     if (step->change.op == WIRE_OP_GET) {
         plan_get(m, plan, step);
@@ -76,7 +76,7 @@ static uint16_t plan_step(const struct machine *m, struct plan *plan, struct key
     return WIRE_OK;
 }
 
-static void read_actions(struct plan *plan, const uint8_t *at, uint32_t count) {
+static void read_actions(struct txn_plan *plan, const uint8_t *at, uint32_t count) {
     plan->count = count;
     for (uint32_t i = 0; i < count; i++) {
         const struct wire_action *action = (const struct wire_action *)(const void *)at;
@@ -106,7 +106,7 @@ static void execute_get(const struct machine *m, struct key_change *change, uint
     text_copy(m, key->value, value, change->value_length);
 }
 
-static uint32_t execute_step(struct machine *m, struct step *step, uint8_t *out) {
+static uint32_t execute_step(struct machine *m, struct txn_step *step, uint8_t *out) {
     struct key_change *change = &step->change;
     struct wire_result result = {.status = step->status};
     uint32_t bytes = sizeof result;
@@ -137,7 +137,7 @@ void txn_run(struct machine *m, const struct wire_request *request, struct machi
         at += wire_part_bytes(at, sizeof(struct wire_action));
 
     decision_update_quotas(m);
-    struct plan plan = {0};
+    struct txn_plan plan = {0};
     struct key_room room = key_room(m);
     read_actions(&plan, at, holds ? txn->thens : txn->elses);
     while (plan.done < plan.count && reply->status == WIRE_OK)

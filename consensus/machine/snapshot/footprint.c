@@ -30,12 +30,13 @@ uint64_t machine_state_bytes_max(uint64_t part_bytes) {
     return (part_bytes - PART_EXTRA_BYTES) * FRAMING_SHARE / (FRAMING_SHARE + 1);
 }
 
-struct sample {
+struct size_sample {
     uint64_t objects, bytes;
 };
 
 // Packs some neighbours among the slots from `from` to below `to`.
-static void take_sample(const struct pool *pool, uint32_t from, uint32_t to, struct sample *sum) {
+static void take_sample(const struct pool *pool, uint32_t from, uint32_t to,
+                        struct size_sample *sum) {
     const void *objects[SAMPLE_OBJECTS];
     uint8_t packed[PACK_BYTES_MAX(1, SAMPLE_BYTES)];
     uint32_t count = 0, bytes = pool->item_bytes;
@@ -51,7 +52,7 @@ uint64_t machine_packed_bytes(const struct machine *m) {
     uint64_t bytes = 0;
     for (uint32_t t = 0; t < TABLES; t++) {
         const struct pool *pool = &m->pools[t];
-        struct sample sum = {0};
+        struct size_sample sum = {0};
         for (uint64_t i = 0; i < SAMPLES; i++)
             take_sample(pool, (uint32_t)(1 + i * pool->high / SAMPLES),
                         (uint32_t)(1 + (i + 1) * pool->high / SAMPLES), &sum);

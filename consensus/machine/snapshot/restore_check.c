@@ -194,7 +194,7 @@ static bool totals_are_equal(const struct machine *m) {
 
 // ---------------------------------------------------------------- passes
 
-static const struct pass {
+static const struct check_pass {
     enum machine_table table;
     bool (*check)(struct machine *m, uint32_t slot);
 } passes[] = {
@@ -216,7 +216,7 @@ static const struct pass {
 // Returns the number of slots that it has seen, at most `budget`.
 static uint32_t continue_pass(struct machine *m, uint32_t budget) {
     struct snapshot_in *in = &m->in;
-    const struct pass *pass = &passes[in->pass];
+    const struct check_pass *pass = &passes[in->pass];
     const struct pool *pool = &m->pools[pass->table];
     uint32_t seen = 0;
     if (pass->check == restore_link_upload && m->upload_records == 0) in->checked = pool->high;

@@ -7,7 +7,7 @@
 #include "address.h"
 #include "containers/carve.h"
 
-struct watch_question {
+struct waiting_question {
     uint64_t endpoint;
     uint64_t sequence;
     uint64_t offset;            // of `place` in the history. 0: not known yet
@@ -27,14 +27,14 @@ struct watch_question {
     bool has_hidden; // since its last frame: see WIRE_FEED_HIDDEN
     uint8_t name[WIRE_NAME_MAX];
 };
-static_assert(sizeof(struct watch_question) == 336,
+static_assert(sizeof(struct waiting_question) == 336,
               "docs/reference/settings.md counts with this size");
 static_assert(WIRE_FEED_FRAMES_MAX <= UINT8_MAX, "frames are counted in a byte");
 
 // The lists after the buckets.
 enum { RUNNING = 1, MIRRORING, AHEAD, FREE };
 
-static struct watch_question *question_at(const struct watch_table *t, uint32_t slot) {
+static struct waiting_question *question_at(const struct watch_table *t, uint32_t slot) {
     return &t->questions[slot];
 }
 
@@ -59,7 +59,7 @@ static uint32_t buckets_of(uint32_t capacity) {
 }
 
 size_t watch_table_bytes(uint32_t capacity) {
-    return carve_bytes(((size_t)capacity + 1) * sizeof(struct watch_question)) +
+    return carve_bytes(((size_t)capacity + 1) * sizeof(struct waiting_question)) +
            carve_bytes(((size_t)buckets_of(capacity) + FREE) * sizeof(struct watch_list)) +
            index_bytes(capacity) + 2 * wheel_bytes(capacity) +
            watch_index_bytes(buckets_of(capacity));
@@ -82,7 +82,7 @@ void watch_table_create(struct watch_table *t, uint32_t capacity, struct journal
 
 static void list_append(struct watch_table *t, uint32_t slot, uint32_t number) {
     struct watch_list *list = &t->lists[number];
-    struct watch_question *q = question_at(t, slot);
+    struct waiting_question *q = question_at(t, slot);
     q->list = number;
     q->next = 0;
     q->prev = list->last;
@@ -94,7 +94,7 @@ static void list_append(struct watch_table *t, uint32_t slot, uint32_t number) {
 }
 
 static void list_remove(struct watch_table *t, uint32_t slot) {
-    const struct watch_question *q = question_at(t, slot);
+    const struct waiting_question *q = question_at(t, slot);
     struct watch_list *list = &t->lists[q->list];
     if (q->prev != 0)
         question_at(t, q->prev)->next = q->next;
@@ -106,16 +106,16 @@ static void list_remove(struct watch_table *t, uint32_t slot) {
         list->last = q->prev;
 }
 
-static bool is_waiting(const struct watch_table *t, const struct watch_question *q) {
+static bool is_waiting(const struct watch_table *t, const struct waiting_question *q) {
     return q->list <= t->mask;
 }
 
-static uint32_t *kind_count(struct watch_table *t, const struct watch_question *q) {
+static uint32_t *kind_count(struct watch_table *t, const struct waiting_question *q) {
     return q->mode & WIRE_WATCH_PREFIX ? &t->prefixes[q->name_length] : &t->whole;
 }
 
 static void leave_list(struct watch_table *t, uint32_t slot) {
-    const struct watch_question *q = question_at(t, slot);
+    const struct waiting_question *q = question_at(t, slot);
     if (is_waiting(t, q)) {
         t->waiting--;
         --*kind_count(t, q);
@@ -143,11 +143,11 @@ static uint32_t bucket_of_name(const struct watch_table *t, uint8_t mode, const 
     return bucket(t, hash, (mode & WIRE_WATCH_PREFIX) != 0);
 }
 
-static bool is_mirror(const struct watch_question *q) {
+static bool is_mirror(const struct waiting_question *q) {
     return (q->feed_flags & WIRE_FEED_MIRROR) != 0;
 }
 
-static bool event_matches(const struct watch_question *q, const struct wire_happened *event) {
+static bool event_matches(const struct waiting_question *q, const struct wire_happened *event) {
     if (event->space == WIRE_SPACE_INTERNAL) return is_mirror(q);
     if ((event->what == WIRE_WHAT_PART || event->what == WIRE_WHAT_DROPPED) &&
         !(q->feed_flags & WIRE_FEED_PARTS))
@@ -160,7 +160,7 @@ static bool event_matches(const struct watch_question *q, const struct wire_happ
 
 // The question has looked at all events. Buckets are sorted: later questions have looked at more.
 static void begin_waiting(struct watch_table *t, uint32_t slot) {
-    struct watch_question *q = question_at(t, slot);
+    struct waiting_question *q = question_at(t, slot);
     q->offset = t->journal->last;
     if (is_mirror(q)) {
         list_append(t, slot, t->mask + MIRRORING);
@@ -178,7 +178,7 @@ static void begin_waiting(struct watch_table *t, uint32_t slot) {
 
 // From waiting to running. The question continues after the last event that was compared with it.
 static void wake_question(struct watch_table *t, uint32_t slot) {
-    struct watch_question *q = question_at(t, slot);
+    struct waiting_question *q = question_at(t, slot);
     leave_list(t, slot);
     if (q->offset < t->gap_offset) {
         q->place = later(q->place, t->gap);
@@ -196,7 +196,7 @@ static uint32_t asker_hash(uint64_t endpoint, uint64_t sequence) {
 }
 
 static void remove_question(struct watch_table *t, uint32_t slot) {
-    const struct watch_question *q = question_at(t, slot);
+    const struct waiting_question *q = question_at(t, slot);
     leave_list(t, slot);
     wheel_remove(&t->deadlines, slot);
     wheel_remove(&t->revisions, slot);
@@ -210,7 +210,7 @@ static uint32_t find_question(const struct watch_table *t, uint64_t endpoint, ui
     uint32_t hash = asker_hash(endpoint, sequence);
     for (struct index_at found = index_first(&t->askers, hash); found.slot != 0;
          found = index_next(&t->askers, hash, found)) {
-        const struct watch_question *q = question_at(t, found.slot);
+        const struct waiting_question *q = question_at(t, found.slot);
         if (q->endpoint == endpoint && q->sequence == sequence) return found.slot;
     }
     return 0;
@@ -245,7 +245,7 @@ bool watch_table_ask(struct watch_table *t, uint64_t endpoint, const struct wire
     if (older != 0) remove_question(t, older);
     uint32_t slot = take_slot(t);
     if (slot == 0) return false;
-    struct watch_question *q = question_at(t, slot);
+    struct waiting_question *q = question_at(t, slot);
     q->endpoint = endpoint;
     q->sequence = request->sequence;
     q->offset = 0;
@@ -321,7 +321,7 @@ static bool show_to_bucket(struct watch_table *t, uint32_t number,
                            const struct wire_happened *event, uint32_t *budget) {
     (void)spend(budget, WATCH_STEPS_LOOKUP);
     for (uint32_t slot = t->lists[number].first, next; slot != 0; slot = next) {
-        const struct watch_question *q = question_at(t, slot);
+        const struct waiting_question *q = question_at(t, slot);
         next = q->next;
         // This question and all after it have already looked at the event.
         if (q->offset > t->shown_offset) return true;
@@ -408,14 +408,14 @@ static void extend_index(struct watch_table *t, uint32_t *budget) {
 }
 
 // Follows at most *steps links of the index. The event that is read next updates the place.
-static void skip_other_names(const struct watch_table *t, struct watch_question *q, uint32_t number,
-                             uint32_t *steps, uint32_t *budget) {
+static void skip_other_names(const struct watch_table *t, struct waiting_question *q,
+                             uint32_t number, uint32_t *steps, uint32_t *budget) {
     uint32_t before = *steps;
     q->offset = watch_index_skip(&t->events, number, q->offset, steps);
     (void)spend(budget, before - *steps);
 }
 
-static bool is_asked_for(const struct watch_table *t, struct watch_question *q,
+static bool is_asked_for(const struct watch_table *t, struct waiting_question *q,
                          const struct wire_happened *event) {
     if (!event_matches(q, event)) return false;
     if (q->stamp == 0 ||
@@ -436,7 +436,7 @@ static uint32_t hide_grantor(const struct watch_table *t, uint32_t stamp,
 
 // False: the answer ends before this event. Clients of WATCH know no forms: they would take a deadline for a
 // lease, and a wire_large for the value.
-static bool add_event(const struct watch_table *t, const struct watch_question *q,
+static bool add_event(const struct watch_table *t, const struct waiting_question *q,
                       const struct wire_happened *event, struct watch_answer *answer) {
     uint32_t bytes = journal_event_bytes(event->name_length, event->value_length);
     if (answer->bytes + bytes > sizeof answer->value) return false;
@@ -456,7 +456,7 @@ static bool add_event(const struct watch_table *t, const struct watch_question *
 
 // Looks at the next events, and adds the matching ones to the answer, until the slice or the answer
 // is full. True: the question has looked at all events.
-static bool read_events(struct watch_table *t, struct watch_question *q, uint32_t *budget,
+static bool read_events(struct watch_table *t, struct waiting_question *q, uint32_t *budget,
                         struct watch_answer *answer) {
     uint32_t steps = 0, number = 0;
     if (!(q->mode & WIRE_WATCH_PREFIX) && !is_mirror(q) &&
@@ -480,7 +480,7 @@ static bool read_events(struct watch_table *t, struct watch_question *q, uint32_
 
 // Finds the question's place in the history, which may have moved on or been replaced. False: it is
 // gone.
-static bool find_place(const struct watch_table *t, struct watch_question *q, uint32_t *budget) {
+static bool find_place(const struct watch_table *t, struct waiting_question *q, uint32_t *budget) {
     if (q->offset >= t->journal->first) return true;
     if (journal_before(q->place, journal_floor(t->journal))) return false;
     (void)spend(budget, WATCH_STEPS_ANSWER);
@@ -489,7 +489,7 @@ static bool find_place(const struct watch_table *t, struct watch_question *q, ui
 }
 
 // A revocation does not change an administrator's stamp. A node that has not applied any roles yet gives none.
-static bool needs_new_stamp(const struct watch_table *t, const struct watch_question *q) {
+static bool needs_new_stamp(const struct watch_table *t, const struct waiting_question *q) {
     if (t->machine == NULL || (q->stamp == 0 && !endpoint_is_channel(q->endpoint))) return false;
     if (q->stamp == 0 || wire_stamp_owner(q->stamp) == WIRE_OWNER_ADMINISTRATOR)
         return q->revocations != machine_revocations_seen(t->machine);
@@ -497,8 +497,8 @@ static bool needs_new_stamp(const struct watch_table *t, const struct watch_ques
 }
 
 // True: the question cannot go on, and the answer says why.
-static bool refuse_question(const struct watch_table *t, struct watch_question *q, uint32_t *budget,
-                            struct watch_answer *answer) {
+static bool refuse_question(const struct watch_table *t, struct waiting_question *q,
+                            uint32_t *budget, struct watch_answer *answer) {
     if (needs_new_stamp(t, q)) {
         answer->status = WIRE_BUSY;
         answer->next = (struct journal_place){0};
@@ -514,7 +514,7 @@ static bool refuse_question(const struct watch_table *t, struct watch_question *
 enum turn { TURN_SILENT, TURN_FRAME, TURN_LAST }; // what a turn has for the client
 
 // Completes the frame, if there is reason for one. `all`: the question has looked at all events.
-static enum turn finish_frame(const struct watch_table *t, struct watch_question *q, bool all,
+static enum turn finish_frame(const struct watch_table *t, struct waiting_question *q, bool all,
                               uint64_t applied, struct watch_answer *answer) {
     bool has_events = answer->bytes > sizeof(struct wire_feed);
     bool ends = all && (q->due || (!is_mirror(q) && (has_events || q->frames_sent > 0)));
@@ -537,7 +537,7 @@ static enum turn finish_frame(const struct watch_table *t, struct watch_question
 // One turn of a running question. It stays in the table, unless this was its last turn.
 static enum turn run_question(struct watch_table *t, uint32_t slot, uint64_t applied,
                               uint32_t *budget, struct watch_answer *answer) {
-    struct watch_question *q = question_at(t, slot);
+    struct waiting_question *q = question_at(t, slot);
     answer->status = WIRE_OK;
     answer->bytes = 0;
     if (refuse_question(t, q, budget, answer)) return TURN_LAST;
@@ -566,7 +566,7 @@ bool watch_table_answer(struct watch_table *t, uint64_t applied, uint32_t *budge
         enum turn turn = run_question(t, slot, applied, budget, answer);
         if (turn == TURN_SILENT) continue;
         (void)spend(budget, WATCH_STEPS_ANSWER);
-        const struct watch_question *q = question_at(t, slot);
+        const struct waiting_question *q = question_at(t, slot);
         answer->endpoint = q->endpoint;
         answer->sequence = q->sequence;
         answer->op = q->frames > 0 ? WIRE_OP_FEED : WIRE_OP_WATCH;

@@ -46,15 +46,15 @@
 // A question looks at this many events in a turn.
 #define WATCH_SLICE 128u
 
-struct watch_question;
+struct waiting_question;
 struct watch_list {
     uint32_t first, last;
 };
 
 struct watch_table {
     struct journal *journal;
-    const struct machine *machine;    // says what a stamp may read. NULL: no question has a stamp
-    struct watch_question *questions; // by slot, from 1
+    const struct machine *machine;      // says what a stamp may read. NULL: no question has a stamp
+    struct waiting_question *questions; // by slot, from 1
     struct watch_list *lists; // the buckets, then one for each other state, and the free ones
     uint32_t mask;            // buckets - 1
     uint32_t capacity;

@@ -7,7 +7,7 @@ enum operation { UNION, INTERSECTION, DIFFERENCE };
 enum aggregate { AGGREGATE_SUM, AGGREGATE_MIN, AGGREGATE_MAX };
 enum result { RESULT_REPLY, RESULT_STORE, RESULT_COUNT };
 
-struct source {
+struct weighted_set {
     struct collection set;
     double weight;
 };
@@ -20,15 +20,15 @@ struct combination {
     enum aggregate aggregate;
     bool with_scores;
     int64_t limit;   // of RESULT_COUNT. 0: none
-    GArray *sources; // struct source
+    GArray *sources; // struct weighted_set
 };
 
-static struct source *source_at(const struct combination *combination, guint index) {
-    return &g_array_index(combination->sources, struct source, index);
+static struct weighted_set *source_at(const struct combination *combination, guint index) {
+    return &g_array_index(combination->sources, struct weighted_set, index);
 }
 
 static void clear_source(gpointer source) {
-    collection_clear(&((struct source *)source)->set);
+    collection_clear(&((struct weighted_set *)source)->set);
 }
 
 // ---------------------------------------------------------------- arguments
@@ -60,7 +60,7 @@ static bool open_sources(struct combination *combination, uint32_t first, uint32
     struct run *run = combination->run;
     for (uint32_t at = first; at < first + count; at++) {
         struct redis_slot *slot = run_read_source(run, run->args[at]);
-        struct source source = {.weight = 1};
+        struct weighted_set source = {.weight = 1};
         if (!collection_open_slot(&source.set, run, slot,
                                   slot->now.type == TYPE_SET ? TYPE_SET : combination->type))
             return false;
@@ -129,7 +129,7 @@ static double zero_for_nan(double number) {
     return isnan(number) ? 0 : number;
 }
 
-static double score_of(const struct source *source, const struct item *item) {
+static double score_of(const struct weighted_set *source, const struct item *item) {
     return source->weight * (source->set.items->type == TYPE_SET ? 1 : item->score);
 }
 
@@ -145,7 +145,7 @@ static void put(struct items *result, const struct item *old, struct bytes name,
         items_add(result, name);
 }
 
-static void add_all(const struct combination *combination, const struct source *source,
+static void add_all(const struct combination *combination, const struct weighted_set *source,
                     struct items *result) {
     struct redis_store *store = combination->run->store;
     for (size_t i = 0; i < collection_length(&source->set) && store_may_go_on(store); i++) {
@@ -162,7 +162,7 @@ static void add_if_fitting(const struct combination *combination, const struct i
                            struct items *result) {
     double score = zero_for_nan(score_of(source_at(combination, 0), item));
     for (guint i = 1; i < combination->sources->len; i++) {
-        const struct source *source = source_at(combination, i);
+        const struct weighted_set *source = source_at(combination, i);
         const struct item *other = items_find(source->set.items, item->name);
         if ((other != NULL) == (combination->operation == DIFFERENCE)) return;
         if (other != NULL)
@@ -172,8 +172,8 @@ static void add_if_fitting(const struct combination *combination, const struct i
 }
 
 static gint compare_lengths(gconstpointer a, gconstpointer b) {
-    return ORDER_OF(collection_length(&((const struct source *)a)->set),
-                    collection_length(&((const struct source *)b)->set));
+    return ORDER_OF(collection_length(&((const struct weighted_set *)a)->set),
+                    collection_length(&((const struct weighted_set *)b)->set));
 }
 
 // The order of the sources also decides how sums are rounded. Redis takes the smallest first.
@@ -216,7 +216,7 @@ static void replace_target(struct run *run, struct items *result) {
 
 static void run_combination(struct run *run, enum value_type type, enum operation operation,
                             enum result kind) {
-    g_autoptr(GArray) sources = g_array_new(false, false, sizeof(struct source));
+    g_autoptr(GArray) sources = g_array_new(false, false, sizeof(struct weighted_set));
     struct combination combination = {run, type, operation, kind, .sources = sources};
     g_array_set_clear_func(sources, clear_source);
     if (!read_arguments(&combination)) return;

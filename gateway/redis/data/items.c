@@ -14,7 +14,7 @@
 #define ITEM_COST    96u // the memory of an added item, besides its strings
 #define WASTE_BYTES  (16 * KIB)
 
-struct change {
+struct item_change {
     size_t at;
     struct item *removed; // NULL: one was inserted
 };
@@ -208,7 +208,7 @@ static struct item *detach(struct items *items, size_t at) {
     return item;
 }
 
-static void note(struct items *items, struct change change) {
+static void note(struct items *items, struct item_change change) {
     if (items->undoing == NULL) items->undoing = g_array_new(false, false, sizeof change);
     g_array_append_val(items->undoing, change);
     items->changes++;
@@ -224,7 +224,7 @@ static const struct item *insert_copy(struct items *items, size_t at, struct ite
     g_ptr_array_add(items->added, item);
     items->added_bytes += ITEM_COST + length;
     attach(items, at, item);
-    note(items, (struct change){at});
+    note(items, (struct item_change){at});
     return item;
 }
 
@@ -267,7 +267,7 @@ const struct item *items_set_score(struct items *set, const struct item *old, st
 
 const struct item *items_remove(struct items *items, size_t at) {
     struct item *item = detach(items, at);
-    note(items, (struct change){at, item});
+    note(items, (struct item_change){at, item});
     return item;
 }
 
@@ -283,7 +283,7 @@ void items_keep(struct items *items) {
 
 void items_undo(struct items *items) {
     for (guint i = items->undoing != NULL ? items->undoing->len : 0; i > 0; i--) {
-        struct change change = g_array_index(items->undoing, struct change, i - 1);
+        struct item_change change = g_array_index(items->undoing, struct item_change, i - 1);
         if (change.removed != NULL)
             attach(items, change.at, change.removed);
         else

@@ -52,14 +52,14 @@ void list_range(struct run *run) {
         reply_string(run->reply, items_at(list.items, i)->name);
 }
 
-struct search {
+struct list_search {
     int64_t rank;
     int64_t count; // -1: the reply is no array. 0: all
     int64_t most;  // elements that it looks at. 0: all
 };
 
 // False: it has replied with an error.
-static bool read_search(struct run *run, struct search *search) {
+static bool read_search(struct run *run, struct list_search *search) {
     bool is_good = true;
     for (uint32_t at = 3; is_good && at < run->count; at += 2) {
         bool has_value = at + 1 < run->count;
@@ -84,7 +84,7 @@ static bool read_search(struct run *run, struct search *search) {
 
 void list_find(struct run *run) {
     SCOPED_COLLECTION(list);
-    struct search search = {.rank = 1, .count = -1};
+    struct list_search search = {.rank = 1, .count = -1};
     struct reply positions = {0};
     if (!read_search(run, &search) || !open_list(&list, run)) return;
     size_t length = collection_length(&list), found = 0;

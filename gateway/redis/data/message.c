@@ -5,17 +5,18 @@
 #define MARK         "\377m"
 #define SUFFIX_BYTES 4u
 
-struct head {
+struct published_head {
     uint32_t channel_length, text_length;
 };
-static_assert(sizeof(struct head) == 8, "no padding");
+static_assert(sizeof(struct published_head) == 8, "no padding");
 
 static struct bytes bytes_in(GBytes *packed) {
     return (struct bytes){g_bytes_get_data(packed, NULL), g_bytes_get_size(packed)};
 }
 
 GBytes *message_pack(struct message message) {
-    const struct head head = {(uint32_t)message.channel.length, (uint32_t)message.text.length};
+    const struct published_head head = {(uint32_t)message.channel.length,
+                                        (uint32_t)message.text.length};
     GByteArray *packed =
         g_byte_array_sized_new(sizeof head + head.channel_length + head.text_length);
     g_byte_array_append(packed, (const uint8_t *)&head, sizeof head);
@@ -25,7 +26,7 @@ GBytes *message_pack(struct message message) {
 }
 
 struct message message_unpack(GBytes *packed) {
-    struct head head;
+    struct published_head head;
     memcpy(&head, bytes_in(packed).data, sizeof head);
     struct bytes rest = bytes_after(bytes_in(packed), sizeof head);
     return (struct message){bytes_head(rest, head.channel_length),
@@ -88,11 +89,11 @@ GBytes *message_read(struct message_reader *reader, struct bytes prefix,
     if (reader->revision != event->modified || !bytes_equal(stem, stored_bytes(&reader->stem)))
         message_reader_clear(reader);
     if (reader->packed == NULL) {
-        if (event->length < sizeof(struct head)) return NULL;
+        if (event->length < sizeof(struct published_head)) return NULL;
         *reader = (struct message_reader){g_byte_array_new(), event->modified,
                                           stem_of((struct bytes){0}, stem)};
     }
-    struct head head;
+    struct published_head head;
     g_byte_array_append(reader->packed, event->value, event->length);
     memcpy(&head, reader->packed->data, sizeof head);
     return reader->packed->len == sizeof head + head.channel_length + head.text_length

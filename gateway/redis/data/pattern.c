@@ -39,15 +39,15 @@ static bool take_element(struct bytes *pattern, uint8_t c) {
 
 // ---------------------------------------------------------------- the parts between stars
 
-struct part {
+struct pattern_part {
     struct bytes elements;
     size_t count;
     bool is_last;
 };
 
 // Also takes the star after it.
-static struct part take_part(struct bytes *pattern) {
-    struct part part = {*pattern};
+static struct pattern_part take_part(struct bytes *pattern) {
+    struct pattern_part part = {*pattern};
     for (; pattern->length > 0 && pattern->data[0] != '*'; part.count++)
         (void)take_element(pattern, 0);
     part.elements.length -= pattern->length;
@@ -56,18 +56,18 @@ static struct part take_part(struct bytes *pattern) {
     return part;
 }
 
-static bool is_plain(struct part part) {
+static bool is_plain(struct pattern_part part) {
     return pattern_prefix(part.elements).length == part.elements.length;
 }
 
-static bool matches_at(struct part part, struct bytes text, size_t at) {
+static bool matches_at(struct pattern_part part, struct bytes text, size_t at) {
     while (part.elements.length > 0)
         if (at == text.length || !take_element(&part.elements, text.data[at++])) return false;
     return true;
 }
 
 // SIZE_MAX: the text does not have it.
-static size_t search(struct part part, struct bytes text) {
+static size_t search(struct pattern_part part, struct bytes text) {
     if (text.length > 0 && is_plain(part)) {
         const uint8_t *found = memmem(text.data, text.length, part.elements.data, part.count);
         return found != NULL ? (size_t)(found - text.data) : SIZE_MAX;
@@ -80,7 +80,7 @@ static size_t search(struct part part, struct bytes text) {
 size_t pattern_search_bytes(struct bytes pattern) {
     size_t most = 0;
     (void)take_part(&pattern);
-    for (struct part part; !(part = take_part(&pattern)).is_last;)
+    for (struct pattern_part part; !(part = take_part(&pattern)).is_last;)
         most = MAX(most, is_plain(part) ? 1 : part.elements.length);
     return most;
 }
@@ -92,7 +92,7 @@ bool pattern_is_within_limits(struct bytes pattern) {
 
 // The first part must be at the beginning, and the last at the end. The earliest place is the best for each other one.
 bool pattern_matches(struct bytes pattern, struct bytes text) {
-    struct part part = take_part(&pattern);
+    struct pattern_part part = take_part(&pattern);
     if (!matches_at(part, text, 0)) return false;
     if (part.is_last) return part.count == text.length;
     text = bytes_after(text, part.count);

@@ -51,7 +51,7 @@ static const struct bytes *find_cursor(const struct run *run, uint64_t number) {
 
 // ---------------------------------------------------------------- keys
 
-struct scan {
+struct scan_command {
     struct run *run;
     struct bytes pattern;
     uint32_t type_at;   // the argument that names a type, or 0
@@ -60,12 +60,12 @@ struct scan {
     size_t found;
 };
 
-static struct scan whole_scan(struct run *run) {
-    return (struct scan){run, bytes_of_text("*"), .left = INT64_MAX};
+static struct scan_command whole_scan(struct run *run) {
+    return (struct scan_command){run, bytes_of_text("*"), .left = INT64_MAX};
 }
 
 static bool visit(void *context, struct bytes name, enum value_type type) {
-    struct scan *scan = context;
+    struct scan_command *scan = context;
     struct bytes key;
     if (scan->left-- == 0) return false;
     if (!layout_key(*scan->run->place, name, &key) || !pattern_matches(scan->pattern, key))
@@ -77,14 +77,15 @@ static bool visit(void *context, struct bytes name, enum value_type type) {
     return true;
 }
 
-static struct store_walk slice_of(struct scan *scan) {
+static struct store_walk slice_of(struct scan_command *scan) {
     const struct mirror *mirror = scan->run->store->upstream->keyspace->mirror;
     return (struct store_walk){visit, scan, mirror_state(mirror)->revision, STORE_SLICE_KEYS,
                                1 + SEARCH_WORK * pattern_search_bytes(scan->pattern)};
 }
 
 // It begins at `from`, unless that is NULL. False: keys are left.
-static bool visit_keys(const struct scan *scan, struct store_walk *walk, const struct bytes *from) {
+static bool visit_keys(const struct scan_command *scan, struct store_walk *walk,
+                       const struct bytes *from) {
     struct ranges ranges;
     layout_ranges(*scan->run->place, pattern_prefix(scan->pattern), &ranges);
     for (struct range *range = ranges.items; range < ranges.items + ranges.count; range++) {
@@ -98,8 +99,8 @@ static bool visit_keys(const struct scan *scan, struct store_walk *walk, const s
 static void reply_all(struct run *run, struct bytes pattern, bool with_names) {
     const struct progress none = {0}, *done = run->is_nested ? &none : run->progress;
     struct progress slice = {0};
-    struct scan scan = {run, pattern, .left = INT64_MAX, with_names ? &slice.keys : NULL,
-                        done->count};
+    struct scan_command scan = {run, pattern, .left = INT64_MAX, with_names ? &slice.keys : NULL,
+                                done->count};
     struct store_walk walk = slice_of(&scan);
     if (done->revision != 0) walk.revision = done->revision;
     if (run->is_nested) walk.work = INT64_MAX;
@@ -143,7 +144,8 @@ static bool read_cursor(struct run *run, uint32_t at, int64_t *cursor) {
     return is_good;
 }
 
-static bool read_options(struct run *run, uint32_t first, bool takes_type, struct scan *scan) {
+static bool read_options(struct run *run, uint32_t first, bool takes_type,
+                         struct scan_command *scan) {
     scan->left = COUNT_DEFAULT;
     for (uint32_t at = first; at < run->count; at += 2) {
         bool is_good = at + 1 < run->count;
@@ -175,7 +177,7 @@ static void reply_page(struct reply *reply, uint64_t cursor, struct reply *strin
 
 void scan_some(struct run *run) {
     struct reply keys = {0};
-    struct scan scan = whole_scan(run);
+    struct scan_command scan = whole_scan(run);
     int64_t cursor;
     if (!read_cursor(run, 1, &cursor) || !read_options(run, 2, true, &scan)) return;
     const struct bytes *from = find_cursor(run, (uint64_t)cursor);
@@ -194,7 +196,7 @@ void scan_some(struct run *run) {
 static void scan_collection(struct run *run, enum value_type type) {
     SCOPED_COLLECTION(collection);
     struct reply strings = {0};
-    struct scan scan = whole_scan(run);
+    struct scan_command scan = whole_scan(run);
     int64_t cursor;
     if (!read_cursor(run, 2, &cursor) || !collection_open(&collection, run, run->args[1], type) ||
         (collection_length(&collection) > 0 && !read_options(run, 3, false, &scan)))

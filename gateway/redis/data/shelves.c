@@ -12,7 +12,7 @@ struct shelf {    // exists only while it has items
     char owner[];
 };
 
-struct item {
+struct shelf_item {
     struct bytes name; // its key, and then its owner
     GList node;
     struct shelf *shelf;
@@ -44,7 +44,7 @@ static uint32_t forget(struct shelves *shelves, struct shelf *shelf, size_t byte
     size_t goal = shelf->bytes - MIN(bytes, shelf->bytes);
     uint32_t count = 0;
     for (; shelf->bytes > goal; count++) {
-        struct item *item = g_queue_pop_head_link(&shelf->items)->data;
+        struct shelf_item *item = g_queue_pop_head_link(&shelf->items)->data;
         shelf->bytes -= item->bytes;
         shelves->bytes -= item->bytes;
         g_hash_table_remove(shelves->by_name, &item->name);
@@ -84,7 +84,7 @@ void shelves_clear(struct shelves *shelves, const struct upstream *user) {
 void *shelves_find(struct shelves *shelves, const struct upstream *user, struct bytes key) {
     uint8_t room[NAME_BYTES];
     struct bytes name = name_of(user, key, room);
-    struct item *item = g_hash_table_lookup(shelves->by_name, &name);
+    struct shelf_item *item = g_hash_table_lookup(shelves->by_name, &name);
     if (item == NULL) return NULL;
     g_queue_unlink(&item->shelf->items, &item->node);
     g_queue_push_tail_link(&item->shelf->items, &item->node);
@@ -107,8 +107,8 @@ uint32_t shelves_add(struct shelves *shelves, const struct upstream *user, struc
     bytes += ITEM_COST + name.length;
     uint32_t count = make_room(shelves, bytes);
     struct shelf *shelf = find_or_add_shelf(shelves, owner_of(user));
-    struct item *item = g_malloc(sizeof *item + name.length);
-    *item = (struct item){{item->room, name.length}, {item}, shelf, value, bytes};
+    struct shelf_item *item = g_malloc(sizeof *item + name.length);
+    *item = (struct shelf_item){{item->room, name.length}, {item}, shelf, value, bytes};
     memcpy(item->room, name.data, name.length);
     bool is_new = g_hash_table_insert(shelves->by_name, &item->name, item);
     g_assert(is_new);

@@ -9,13 +9,13 @@ struct query {
     int64_t offset, count; // of LIMIT. A negative count means all
 };
 
-struct bound {
+struct score_bound {
     double score;
     bool is_excluded;
 };
 
 // Redis takes whatever strtod() does, which is more than it takes for a score.
-static bool read_bound(struct bytes text, struct bound *bound) {
+static bool read_bound(struct bytes text, struct score_bound *bound) {
     g_autofree char *copy = g_strndup(text.length > 0 ? (const char *)text.data : "", text.length);
     char *end;
     bound->is_excluded = copy[0] == '(';
@@ -26,7 +26,7 @@ static bool read_bound(struct bytes text, struct bound *bound) {
 // These two open the set, and find the positions of the range in it. False: they have replied with an error.
 static bool open_by_score(struct collection *set, struct run *run, bool is_reverse,
                           struct span *span) {
-    struct bound low = {0}, high = {0};
+    struct score_bound low = {0}, high = {0};
     if (!read_bound(run->args[is_reverse ? 3 : 2], &low) ||
         !read_bound(run->args[is_reverse ? 2 : 3], &high)) {
         reply_error(run->reply, "ERR min or max is not a float");

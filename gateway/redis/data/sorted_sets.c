@@ -59,14 +59,14 @@ void sorted_remove(struct run *run) {
     collection_remove_names(run, TYPE_SORTED_SET);
 }
 
-struct addition {
+struct zadd_options {
     bool if_new, if_present, if_greater, if_less, counts_changes, increments;
     uint32_t first; // the argument of the first score
     int64_t added, changed;
     const struct item *last; // the member of the last pair, if the conditions have held for it
 };
 
-static void read_words(const struct run *run, struct addition *addition) {
+static void read_words(const struct run *run, struct zadd_options *addition) {
     static const char *const words[] = {"nx", "xx", "gt", "lt", "ch", "incr"};
     bool *const flags[] = {&addition->if_new,  &addition->if_present,     &addition->if_greater,
                            &addition->if_less, &addition->counts_changes, &addition->increments};
@@ -79,7 +79,7 @@ static void read_words(const struct run *run, struct addition *addition) {
 }
 
 // Returns what is wrong, or NULL.
-static const char *check_addition(const struct run *run, const struct addition *addition) {
+static const char *check_addition(const struct run *run, const struct zadd_options *addition) {
     uint32_t count = run->count - addition->first;
     if (count == 0 || count % 2 != 0) return "syntax error";
     if (addition->if_new && addition->if_present)
@@ -95,7 +95,7 @@ static const char *check_addition(const struct run *run, const struct addition *
 
 // False: the new score is not a number.
 static bool add_pair(struct collection *set, const struct bytes pair[2],
-                     struct addition *addition) {
+                     struct zadd_options *addition) {
     const struct item *item = items_find(set->items, pair[1]);
     double score;
     (void)number_read_double(pair[0], &score);
@@ -112,7 +112,7 @@ static bool add_pair(struct collection *set, const struct bytes pair[2],
     return true;
 }
 
-static void add(struct run *run, struct addition addition) {
+static void add(struct run *run, struct zadd_options addition) {
     SCOPED_COLLECTION(set);
     read_words(run, &addition);
     const char *problem = check_addition(run, &addition);
@@ -133,9 +133,9 @@ static void add(struct run *run, struct addition addition) {
 }
 
 void sorted_add(struct run *run) {
-    add(run, (struct addition){0});
+    add(run, (struct zadd_options){0});
 }
 
 void sorted_increment(struct run *run) {
-    add(run, (struct addition){.increments = true});
+    add(run, (struct zadd_options){.increments = true});
 }

@@ -7,18 +7,18 @@
 
 // ---------------------------------------------------------------- memory
 
-struct block {
+struct lua_block {
     GList link;
     _Alignas(8) uint8_t data[];
 };
 
 static size_t cost_of(size_t size) {
-    return size > 0 ? sizeof(struct block) + size : 0;
+    return size > 0 ? sizeof(struct lua_block) + size : 0;
 }
 
 static void *allocate(void *context, void *data, size_t old_size, size_t size) {
     struct interpreter *interpreter = context;
-    struct block *block = data != NULL ? (struct block *)data - 1 : NULL;
+    struct lua_block *block = data != NULL ? (struct lua_block *)data - 1 : NULL;
     watchdog_hold();
     interpreter->bytes += cost_of(MIN(size, interpreter->bytes_max)) - cost_of(old_size);
     if (interpreter->bytes > interpreter->bytes_max) watchdog_abandon();

@@ -110,26 +110,26 @@ static int pack(lua_State *lua) {
 
 // ---------------------------------------------------------------- unpacking
 
-struct input {
+struct msgpack_input {
     lua_State *lua;
     struct bytes rest;
     int depth;
 };
 
-static struct bytes take(struct input *input, uint64_t length) {
+static struct bytes take(struct msgpack_input *input, uint64_t length) {
     if (length > input->rest.length) luaL_error(input->lua, "Missing bytes in input.");
     struct bytes taken = bytes_head(input->rest, length);
     input->rest = bytes_after(input->rest, length);
     return taken;
 }
 
-static uint64_t take_integer(struct input *input, size_t size) {
+static uint64_t take_integer(struct msgpack_input *input, size_t size) {
     return integer_in(take(input, size), true);
 }
 
-static void push_value(struct input *input);
+static void push_value(struct msgpack_input *input);
 
-static void push_table(struct input *input, uint64_t count, bool has_keys) {
+static void push_table(struct msgpack_input *input, uint64_t count, bool has_keys) {
     lua_State *lua = input->lua;
     if (++input->depth > NESTING_MAX) luaL_error(lua, "Too many nested tables in input.");
     lua_newtable(lua);
@@ -145,7 +145,7 @@ static void push_table(struct input *input, uint64_t count, bool has_keys) {
 }
 
 // For a first byte that has a number of bytes after it.
-static void push_sized(struct input *input, uint8_t form) {
+static void push_sized(struct msgpack_input *input, uint8_t form) {
     lua_State *lua = input->lua;
     if (form == FLOAT_32 || form == FLOAT_64) {
         size_t size = sizeof(float) << (form - FLOAT_32);
@@ -164,7 +164,7 @@ static void push_sized(struct input *input, uint8_t form) {
     }
 }
 
-static void push_value(struct input *input) {
+static void push_value(struct msgpack_input *input) {
     lua_State *lua = input->lua;
     uint8_t form = take(input, 1).data[0];
     luaL_checkstack(lua, 3,
@@ -193,7 +193,7 @@ static int unpack_part(lua_State *lua, lua_Integer most, lua_Integer offset) {
     if ((size_t)offset > all.length)
         return luaL_error(lua, "Start offset %d greater than input length %d.", (int)offset,
                           (int)all.length);
-    struct input input = {lua, bytes_after(all, (size_t)offset)};
+    struct msgpack_input input = {lua, bytes_after(all, (size_t)offset)};
     lua_settop(lua, 1);
     while (input.rest.length > 0 && (is_whole || lua_gettop(lua) <= most)) push_value(&input);
     if (is_whole) return lua_gettop(lua) - 1;

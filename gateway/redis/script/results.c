@@ -4,40 +4,40 @@
 
 #define DEPTH_MAX 1000 // a table can contain itself
 
-struct writer {
+struct result_writer {
     lua_State *lua;
     struct reply *reply;
     bool has_booleans; // the script has chosen RESP 3
     unsigned depth;
 };
 
-static void write_value(struct writer *writer); // the top, which it pops
+static void write_value(struct result_writer *writer); // the top, which it pops
 
 // ---------------------------------------------------------------- tables that stand for something else
 
 // Each of these finds the table's field on top.
-static void write_error(struct writer *writer) {
+static void write_error(struct result_writer *writer) {
     const char *text = lua_tostring(writer->lua, -1);
     WATCHDOG_HELD(reply_line(writer->reply, '-', bytes_of_text(text)));
 }
 
-static void write_status(struct writer *writer) {
+static void write_status(struct result_writer *writer) {
     const char *text = lua_tostring(writer->lua, -1);
     WATCHDOG_HELD(reply_status(writer->reply, text));
 }
 
-static void write_double(struct writer *writer) {
+static void write_double(struct result_writer *writer) {
     char room[NUMBER_BYTES];
     double number = lua_tonumber(writer->lua, -1);
     WATCHDOG_HELD(reply_double(writer->reply, number_write_double(number, room)));
 }
 
-static void write_big_number(struct writer *writer) {
+static void write_big_number(struct result_writer *writer) {
     struct bytes text = string_at(writer->lua, -1);
     WATCHDOG_HELD(reply_big_number(writer->reply, text));
 }
 
-static void write_verbatim(struct writer *writer) {
+static void write_verbatim(struct result_writer *writer) {
     struct bytes parts[2] = {{0}};
     for (size_t i = 0; i < 2; i++) {
         if (!push_field(writer->lua, i == 0 ? "format" : "string", LUA_TSTRING)) {
@@ -51,7 +51,7 @@ static void write_verbatim(struct writer *writer) {
 }
 
 // The collector could remove entries of a weak table between counting and writing. A copy keeps them.
-static void write_entries(struct writer *writer, bool with_values) {
+static void write_entries(struct result_writer *writer, bool with_values) {
     lua_State *lua = writer->lua;
     int count = 0;
     lua_newtable(lua);
@@ -68,18 +68,18 @@ static void write_entries(struct writer *writer, bool with_values) {
     lua_pop(lua, 1);
 }
 
-static void write_map(struct writer *writer) {
+static void write_map(struct result_writer *writer) {
     write_entries(writer, true);
 }
 
-static void write_set(struct writer *writer) {
+static void write_set(struct result_writer *writer) {
     write_entries(writer, false);
 }
 
 // ---------------------------------------------------------------- all values
 
 // It ends before the first nil.
-static void write_array(struct writer *writer) {
+static void write_array(struct result_writer *writer) {
     lua_State *lua = writer->lua;
     int count = 0;
     for (bool has_more = true; has_more; count += has_more) {
@@ -94,11 +94,11 @@ static void write_array(struct writer *writer) {
     }
 }
 
-static void write_table(struct writer *writer) {
+static void write_table(struct result_writer *writer) {
     static const struct {
         const char *field;
         int type;
-        void (*write)(struct writer *writer);
+        void (*write)(struct result_writer *writer);
     } forms[] = {{"err", LUA_TSTRING, write_error},
                  {"ok", LUA_TSTRING, write_status},
                  {"double", LUA_TNUMBER, write_double},
@@ -122,7 +122,7 @@ static int64_t integer_of(double number) {
 }
 
 // It runs while the watchdog is held, and makes Lua allocate nothing.
-static void write_plain(const struct writer *writer) {
+static void write_plain(const struct result_writer *writer) {
     lua_State *lua = writer->lua;
     if (lua_type(lua, -1) == LUA_TSTRING)
         reply_string(writer->reply, string_at(lua, -1));
@@ -138,7 +138,7 @@ static void write_plain(const struct writer *writer) {
         reply_null(writer->reply);
 }
 
-static void write_value(struct writer *writer) {
+static void write_value(struct result_writer *writer) {
     writer->depth++;
     if (lua_istable(writer->lua, -1) && writer->depth <= DEPTH_MAX &&
         lua_checkstack(writer->lua, 8))
@@ -150,5 +150,5 @@ static void write_value(struct writer *writer) {
 }
 
 void results_reply(lua_State *lua, const struct execution *execution) {
-    write_value(&(struct writer){lua, execution->run->reply, execution->inner.version == 3});
+    write_value(&(struct result_writer){lua, execution->run->reply, execution->inner.version == 3});
 }

@@ -10,7 +10,7 @@
 
 enum field_kind { FIELD_SIGNED, FIELD_UNSIGNED, FIELD_FLOAT, FIELD_ZERO, FIELD_FIXED, FIELD_ENDED };
 
-struct field {
+struct packed_field {
     enum field_kind kind;
     size_t size; // of a string: 0 unless the format has it
 };
@@ -39,10 +39,10 @@ static size_t take_number(struct format *format, size_t otherwise) {
 }
 
 // False: the letter is no field.
-static bool take_field(struct format *format, char letter, struct field *field) {
+static bool take_field(struct format *format, char letter, struct packed_field *field) {
     static const struct {
         char letter;
-        struct field field;
+        struct packed_field field;
     } known[] = {{'b', {FIELD_SIGNED, 1}},   {'B', {FIELD_UNSIGNED, 1}}, {'h', {FIELD_SIGNED, 2}},
                  {'H', {FIELD_UNSIGNED, 2}}, {'i', {FIELD_SIGNED, 4}},   {'I', {FIELD_UNSIGNED, 4}},
                  {'l', {FIELD_SIGNED, 8}},   {'L', {FIELD_UNSIGNED, 8}}, {'T', {FIELD_UNSIGNED, 8}},
@@ -73,7 +73,7 @@ static void take_setting(struct format *format, char letter) {
 }
 
 // False: the format has ended.
-static bool next_field(struct format *format, struct field *field) {
+static bool next_field(struct format *format, struct packed_field *field) {
     while (*format->rest != 0) {
         char letter = *format->rest++;
         if (take_field(format, letter, field)) return true;
@@ -82,7 +82,8 @@ static bool next_field(struct format *format, struct field *field) {
     return false;
 }
 
-static size_t padding_before(const struct format *format, struct field field, size_t offset) {
+static size_t padding_before(const struct format *format, struct packed_field field,
+                             size_t offset) {
     if (field.size == 0 || field.kind == FIELD_FIXED) return 0;
     size_t unit = min_u64(field.size, format->alignment), mask = unit - 1;
     return (unit - (offset & mask)) & mask;
@@ -92,7 +93,7 @@ static int measure(lua_State *lua) {
     struct format format = format_of(lua);
     size_t size = 0;
     format.skips_letters = true;
-    for (struct field field; next_field(&format, &field);) {
+    for (struct packed_field field; next_field(&format, &field);) {
         luaL_argcheck(lua, field.kind != FIELD_ENDED, 1, "option 's' has no fixed size");
         luaL_argcheck(lua, field.kind != FIELD_FIXED || field.size > 0, 1,
                       "option 'c0' has no fixed size");
@@ -110,7 +111,8 @@ static uint64_t integer_of(double number) {
     return (uint64_t)(number > -0x1p63 ? (int64_t)number : INT64_MIN);
 }
 
-static void pack_field(struct output *output, struct field field, int index, bool is_big_endian) {
+static void pack_field(struct output *output, struct packed_field field, int index,
+                       bool is_big_endian) {
     lua_State *lua = output->lua;
     if (field.kind <= FIELD_FLOAT) {
         double number = luaL_checknumber(lua, index);
@@ -131,7 +133,7 @@ static int pack(lua_State *lua) {
     int index = 2;
     lua_pushnil(lua); // the first missing argument
     struct output output = output_open(lua);
-    for (struct field field; next_field(&format, &field);) {
+    for (struct packed_field field; next_field(&format, &field);) {
         size_t zeros = padding_before(&format, field, output.length) + (field.kind == FIELD_ZERO);
         output_add_integer(&output, 0, zeros, false);
         if (field.kind != FIELD_ZERO) pack_field(&output, field, index++, format.is_big_endian);
@@ -151,7 +153,7 @@ static size_t take_length(lua_State *lua, int results) {
     return length;
 }
 
-static void push_field_value(lua_State *lua, struct field field, struct bytes bytes,
+static void push_field_value(lua_State *lua, struct packed_field field, struct bytes bytes,
                              bool is_big_endian) {
     if (field.kind > FIELD_FLOAT) {
         if (field.kind != FIELD_ZERO) push_bytes(lua, bytes);
@@ -170,7 +172,7 @@ static int unpack(lua_State *lua) {
     int base = lua_gettop(lua);
     luaL_argcheck(lua, at != SIZE_MAX, 3, "offset must be 1 or greater");
     luaL_argcheck(lua, at <= data.length || *format.rest == 0, 2, "data string too short");
-    for (struct field field; next_field(&format, &field);) {
+    for (struct packed_field field; next_field(&format, &field);) {
         at += padding_before(&format, field, at);
         luaL_argcheck(lua, at <= data.length, 2, "data string too short");
         luaL_checkstack(lua, 2, "too many results");

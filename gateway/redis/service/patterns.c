@@ -95,7 +95,7 @@ void patterns_remove(struct redis_session *session, struct subscription *subscri
 
 // ---------------------------------------------------------------- publishing
 
-struct search {
+struct pattern_search {
     uint64_t number; // so that a pattern is tried only once for all audiences
     struct place place;
     struct bytes channel;
@@ -105,7 +105,7 @@ struct search {
 };
 
 static void visit_interest(void *context, void *data) {
-    struct search *search = context;
+    struct pattern_search *search = context;
     const struct interest *interest = data;
     struct topic *topic = interest->topic;
     if (topic->place.instance != search->place.instance) return;
@@ -132,7 +132,7 @@ static bool is_shut_out(const struct audience *audience, struct bytes name) {
 uint64_t patterns_visit(struct redis *redis, struct bytes name, subscription_visitor *visit,
                         void *context) {
     struct channels *channels = &redis->channels;
-    struct search search = {
+    struct pattern_search search = {
         ++channels->visits, {redis->options->prefix}, .visit = visit, .context = context};
     if (g_hash_table_size(channels->audiences) == 0 || !bytes_begin_with(name, search.place.prefix))
         return 0;

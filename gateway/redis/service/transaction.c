@@ -5,7 +5,7 @@
 #define QUEUED_BYTES_MAX (32 * MIB)
 #define WATCH_COST       128u // besides the name
 
-struct watch { // of the mirror when WATCH ran
+struct watched_key { // of the mirror when WATCH ran
     uint64_t generation, revision;
 };
 
@@ -84,7 +84,7 @@ static void watch_key(struct redis_session *session, struct bytes key) {
     if (transaction->watched == NULL)
         transaction->watched = table_of_bytes_with_values(g_free, g_free);
     if (g_hash_table_contains(transaction->watched, name)) return;
-    const struct watch watch = {state->generation, state->revision};
+    const struct watched_key watch = {state->generation, state->revision};
     transaction->watched_bytes += WATCH_COST + name->length;
     g_hash_table_insert(transaction->watched, g_steal_pointer(&name),
                         g_memdup2(&watch, sizeof watch));
@@ -114,7 +114,7 @@ static bool watched_key_has_changed(struct run *run) {
     g_hash_table_iter_init(&each, watched);
     for (gpointer name, value;
          store_may_go_on(run->store) && g_hash_table_iter_next(&each, &name, &value);) {
-        const struct watch *watch = value;
+        const struct watched_key *watch = value;
         struct redis_slot *slot = store_find(run->store, layout_copy(name));
         store_read(run->store, slot);
         if (content_is_changed(&slot->now) ||
