@@ -4,8 +4,8 @@
 A module is a folder. Others may include only its interface: the headers named here. All other
 headers are internal. Every module may use base/. Tests and benchmarks may include any header of the product.
 
-No build file of the product names a path outside its folder, and no two of its headers define a struct, union or
-enum of the same name.
+No build file of the product names a path outside its folder, and no two of its files define a struct of the same
+name. In headers, the same holds for unions and enums.
 
 In dataplane/node, only the folder of a protocol names that protocol or its core.
 """
@@ -266,12 +266,13 @@ def paths_outside(build_file: str) -> list[str]:
             if re.search(r"\.\./|[(\[,] *'\.\.'|'\.\.' */", line) and not line.lstrip().startswith("#")]
 
 
-def twice_defined(headers: list[str]) -> list[str]:
+def twice_defined(sources: list[str]) -> list[str]:
     places: dict[str, list[str]] = {}
-    for header in headers:
-        code = re.sub(r"//.*|(?s:/\*.*?\*/)", "", (ROOT / header).read_text(encoding="utf-8"))
-        for name in set(re.findall(r"\b(?:struct|union|enum)\s+(?:__attribute__\S+\s+)?(\w+)\s*\{", code)):
-            places.setdefault(name, []).append(header)
+    for source in sources:
+        code = re.sub(r"//.*|(?s:/\*.*?\*/)", "", (ROOT / source).read_text(encoding="utf-8"))
+        kinds = "struct|union|enum" if source.endswith(".h") else "struct"
+        for name in set(re.findall(rf"\b(?:{kinds})\s+(?:__attribute__\S+\s+)?(\w+)\s*\{{", code)):
+            places.setdefault(name, []).append(source)
     return [f"{' and '.join(found)} each define the type {name}: give one its module's name as a prefix"
             for name, found in sorted(places.items()) if len(found) > 1]
 
@@ -303,7 +304,7 @@ def problems() -> list[str]:
     found += wrong_order() + sorted({text for source in listed for text in upward_includes(source)})
     for source in (f for f in product if str(PurePosixPath(f).parent) in MODULES):
         found += filter(None, (trouble(source, include) for include in headers_included(source)))
-    found += forbidden_dataplane() + twice_defined([f for f in product if f.endswith(".h")])
+    found += forbidden_dataplane() + twice_defined(product)
     for source in (f for f in product if f.startswith(NODE)):
         found += foreign_names(source)
     for build_file in (f for f in files("*meson.build") if f.split("/")[0] not in NOT_PRODUCT):

@@ -77,6 +77,9 @@ class Modules(CheckoutTest):
         for text in "struct store {", "enum store {", "union __attribute__((packed)) store {":
             self.says("each define the type store", "client/a.h", text)
 
+    def test_a_struct_in_a_header_and_a_source(self):
+        self.says("each define the type store", "client/a.c", "static struct store {")
+
     def test_names_of_protocols(self):
         self.says("names raft_step", SERVE, "raft_step();")
         self.says("names bft,", SERVE, "if (replica->bft) {}")
