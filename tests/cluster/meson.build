@@ -42,7 +42,7 @@ foreach name, seconds : {'lost_disk': 11, 'first_start': 11, 'grown': 11, 'disks
     'disk_space': 19, 'networks': 40, 'health': 16, 'mistakes': 4,
     'owners': 4, 'removal_in_groups': 4, 'gauges': 2}
   test(name, find_program(name + '.sh'), args: [meson.project_build_root(), 'udp'], depends: cluster_programs,
-    suite: name in ['disk_space', 'disks_full', 'networks', 'gauges'] ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: seconds)
+    suite: name in ['disk_space', 'disks_full', 'networks', 'gauges', 'grown'] ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: seconds)
 endforeach
 test('restore_as_root', find_program('restore_as_root.sh'), args: [meson.project_build_root(), 'udp'],
   depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 2)
@@ -64,11 +64,11 @@ test('small_buffer', find_program('small_buffer.sh'), args: meson.project_build_
 test('trains', find_program('trains.sh'), args: [meson.project_build_root(), 'udp'],
   depends: [cluster_programs, accelerator_imitations], suite: 'cluster', timeout: cluster_timeout, priority: 3)
 test('silent_names', find_program('silent_names.sh'), args: meson.project_build_root(),
-  depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 12)
+  depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 12)
 test('revocation', find_program('revocation.sh'), args: [meson.project_build_root(), 'udp'],
   depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 20)
 test('credentials', find_program('credentials.sh'), args: [meson.project_build_root(), 'udp'],
-  depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 22)
+  depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 22)
 # Secure clusters from `conclave cluster new`. Tests with `grace` wait for the 60 s in which withdrawn tickets still work.
 rush = executable('rush', 'rush.c', dependencies: security_dep)
 foreach name, how : {
@@ -101,7 +101,7 @@ test('gateway_files', find_program('gateway_files.sh'), args: meson.project_buil
   suite: 'cluster', timeout: cluster_timeout, priority: 3)
 test('damaged_disk', isolated,
   args: [files('damaged_disk.py'), meson.project_build_root(), '--trials', '12', '--jobs', '2'],
-  depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 16)
+  depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 16)
 test('new_certificate', find_program('key_copies.sh'), args: meson.project_build_root(), depends: cluster_programs,
   suite: 'cluster', timeout: cluster_timeout, priority: 5)
 test('key_files', find_program('key_files.sh'), args: meson.project_build_root(), depends: cluster_programs,
@@ -142,7 +142,7 @@ endforeach
 # The Byzantine mode. examples/meson.build has the test with a liar.
 foreach name, words : {'bft_kills_udp': ['bft_kills', 'udp'], 'bft_kills_dpdk': ['bft_kills', 'dpdk'], 'bft_operating': ['bft_operating', 'udp']}
   test(name, find_program(words[0] + '.sh'), args: [meson.project_build_root(), words[1]], depends: cluster_programs,
-    suite: words[1] == 'udp' ? 'cluster' : ['cluster', 'full'], timeout: cluster_timeout, priority: 12)
+    suite: name == 'bft_kills_udp' ? 'cluster' : ['cluster', 'full'], timeout: cluster_timeout, priority: 12)
 endforeach
 # The idle policies, and captures of the ports.
 foreach policy : ['auto', 'spin', 'yield', 'sleep']
