@@ -58,7 +58,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "base": ("base.h clocks.h conclave_random.h duration.h histogram.h log_output.h logging.h "
              "program_path.h published.h standard_files.h yielding.h", ""),
     "base/settings": ("settings.h variables.h", ""),
-    "protocol/wire": ("address.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h path.h "
+    "protocol/wire": ("address.h command_pack.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h path.h "
                       "operations.def node_report.h wire.h commit.h feed.h byzantine.h", ""),
     "protocol/names": ("names.h trains.h", "protocol/wire"),
     "protocol/remote": ("grpc.h login.h", "protocol/names"),

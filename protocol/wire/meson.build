@@ -3,7 +3,7 @@ configure_file(input: 'release_number.h.in', output: 'release_number.h',
   configuration: {'major': release[0], 'minor': release[1], 'patch': release[2]})
 
 # The table of operations: pure, so the consensus core uses it too.
-conclave_operations = static_library('conclave_operations', 'operations.c', 'txn.c', 'steps.c', 'members.c', 'members_steps.c', 'byzantine.c',
+conclave_operations = static_library('conclave_operations', 'operations.c', 'txn.c', 'steps.c', 'members.c', 'members_steps.c', 'byzantine.c', 'command_pack.c',
   include_directories: inc_wire)
 operations_dep = declare_dependency(link_with: conclave_operations, include_directories: inc_wire)
 
