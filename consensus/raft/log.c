@@ -58,11 +58,13 @@ bool raft_log_append(struct raft_log *log, const struct raft_entry *entry) {
     if (position + length - log->tail > log->byte_count) return false;
     assert(entry->term >= raft_log_last_term(log));
 
+    uint32_t commands = raft_log_commands(log, log->last) + raft_entry_commands(entry);
     log->last++;
     struct raft_log_slot *slot = raft_log_slot_at(log, log->last);
     slot->term = entry->term;
     slot->time_ns = entry->time_ns;
     slot->position = position;
+    slot->commands = commands;
     slot->length = entry->length;
     slot->type = entry->type;
     if (entry->length > 0)
@@ -83,6 +85,7 @@ void raft_log_compact(struct raft_log *log, uint64_t upto) {
     const struct raft_log_slot *slot = raft_log_slot_at(log, upto);
     log->base_term = slot->term;
     log->base_time_ns = slot->time_ns;
+    log->base_commands = slot->commands;
     log->tail = upto == log->last ? log->head : raft_log_slot_at(log, upto + 1)->position;
     log->first = upto + 1;
 }

@@ -20,6 +20,7 @@ struct raft_log_slot {
     uint64_t term;
     uint64_t time_ns;
     uint64_t position; // of the bytes; see struct raft_log
+    uint32_t commands; // in this entry and all before it. Wraps around
     uint16_t length;
     uint8_t type;
 };
@@ -29,6 +30,7 @@ struct raft_log {
     uint64_t last;      // first - 1 if the log is empty
     uint64_t base_term; // of entry first - 1
     uint64_t base_time_ns;
+    uint32_t base_commands;
     // Positions only grow. In the ring, they are taken modulo byte_count.
     uint64_t head;       // end of the newest entry's bytes
     uint64_t tail;       // start of the oldest entry's bytes
@@ -58,6 +60,11 @@ uint32_t raft_log_share(const struct raft_log *log, uint64_t after, uint32_t sca
 static inline struct raft_log_slot *raft_log_slot_at(const struct raft_log *log, uint64_t index) {
     assert(index >= log->first && index <= log->last);
     return &log->slots[index & (log->slot_count - 1)];
+}
+
+// Only differences have a meaning. `index` is in the log, or the one before its first entry.
+static inline uint32_t raft_log_commands(const struct raft_log *log, uint64_t index) {
+    return index < log->first ? log->base_commands : raft_log_slot_at(log, index)->commands;
 }
 
 static inline struct raft_entry raft_log_entry(const struct raft_log *log, uint64_t index) {

@@ -129,6 +129,22 @@ uint32_t raft_log_used(const struct raft *raft, uint64_t after, uint32_t scale) 
     return raft_log_share(&raft->log, after, scale);
 }
 
+// For the part of the range that this log has: how many more commands than entries.
+static uint32_t packed_in(const struct raft_log *log, uint64_t after, uint64_t last) {
+    after = max_u64(after, log->first - 1);
+    last = min_u64(last, log->last);
+    if (last <= after) return 0;
+    return raft_log_commands(log, last) - raft_log_commands(log, after) - (uint32_t)(last - after);
+}
+
+uint64_t raft_commands(const struct raft *raft, uint64_t after, uint64_t last) {
+    if (last <= after) return 0;
+    uint64_t commands = last - after + packed_in(&raft->log, after, last);
+    if (after + 1 < raft->log.first && raft_oldest(raft) < raft->log.first)
+        commands += packed_in(&raft->backlog, after, last);
+    return commands;
+}
+
 uint64_t raft_term_at(const struct raft *raft, uint64_t index) {
     return raft_log_term(&raft->log, index);
 }

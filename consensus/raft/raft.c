@@ -170,9 +170,10 @@ static void receive_message(struct raft *raft, const struct raft_message *messag
 
 // False: refused. Then the later proposals of the step are refused as well, so the accepted ones
 // are the first, at consecutive indices.
-static bool append_proposal(struct raft *raft, const void *data, uint16_t length, bool refused) {
-    if (refused || !raft_can_propose(raft, 1, length) ||
-        !raft_append_own(raft, RAFT_ENTRY_COMMAND, data, length)) {
+static bool append_proposal(struct raft *raft, const struct raft_event *event, bool refused) {
+    uint8_t type = event->propose.is_pack ? RAFT_ENTRY_PACK : RAFT_ENTRY_COMMAND;
+    if (refused || !raft_can_propose(raft, 1, event->propose.length) ||
+        !raft_append_own(raft, type, event->propose.data, event->propose.length)) {
         RAFT_COUNT(raft, PROPOSALS_REFUSED);
         return false;
     }
@@ -189,7 +190,7 @@ static void handle_event(struct raft *raft, const struct raft_event *event, bool
         receive_message(raft, &event->message);
         break;
     case RAFT_EVENT_PROPOSE:
-        *refused = !append_proposal(raft, event->propose.data, event->propose.length, *refused);
+        *refused = !append_proposal(raft, event, *refused);
         break;
     case RAFT_EVENT_READ:
         raft_read_request(raft);

@@ -72,6 +72,7 @@ enum raft_entry_type {
     RAFT_ENTRY_NOOP = 1,    // the first entry of each leader
     RAFT_ENTRY_COMMAND = 2, // from RAFT_EVENT_PROPOSE
     RAFT_ENTRY_MEMBERS = 3, // struct wire_members
+    RAFT_ENTRY_PACK = 7,    // from RAFT_EVENT_PROPOSE too: several commands (command_pack.h)
 };
 
 struct raft_entry {
@@ -81,6 +82,12 @@ struct raft_entry {
     uint16_t length;
     uint8_t type; // enum raft_entry_type
 };
+
+// Windows count commands. Each entry that is no pack counts as one.
+static inline uint32_t raft_entry_commands(const struct raft_entry *entry) {
+    bool is_pack = entry->type == RAFT_ENTRY_PACK && entry->length > 0;
+    return is_pack ? max_u32(*(const uint8_t *)entry->data, 1) : 1;
+}
 
 struct raft_log_end { // the last entry of a log
     uint64_t term;
@@ -178,6 +185,7 @@ struct raft_event {
         struct {
             const void *data;
             uint16_t length;
+            bool is_pack;
         } propose;
         struct { // the last entry that was written, and the epoch from raft_unpersisted()
             uint64_t index;
@@ -271,7 +279,7 @@ struct raft_options {
     uint64_t pause_ns; // a longer gap between two steps means that the node stood still. 0: never
     uint32_t log_entries;    // in memory; a power of two
     uint32_t log_bytes;      // in memory; a power of two, at least 4 * RAFT_ENTRY_MAX
-    uint32_t window_entries; // that a peer may have not acknowledged yet
+    uint32_t window_entries; // commands that a peer may have not acknowledged yet
     uint64_t seed;           // for election timeouts; different for each node
     const void *noop;        // content of the first entry of each leader; the pointer stays in use
     uint16_t noop_length;
@@ -343,6 +351,8 @@ uint64_t raft_commit(const struct raft *raft);
 uint64_t raft_durable(const struct raft *raft); // this node's disk has the entries up to here
 struct raft_entry raft_entry_at(const struct raft *raft, uint64_t index); // in memory
 uint64_t raft_term_at(const struct raft *raft, uint64_t index);           // 0: not known
+// The commands in the entries after `after`, up to `last`. Compacted entries count as one each.
+uint64_t raft_commands(const struct raft *raft, uint64_t after, uint64_t last);
 // The part of the log's memory that the entries after `after` use, 0 to `scale`. The caller takes a
 // snapshot when the entries after the last snapshot use too much.
 uint32_t raft_log_used(const struct raft *raft, uint64_t after, uint32_t scale);

@@ -39,20 +39,21 @@ bool raft_append_own(struct raft *raft, uint8_t type, const void *data, uint16_t
     return raft_append(raft, &entry);
 }
 
-// Sends AppendEntries from peer->next on, with as many entries as fit into a frame, at most
-// `limit`.
+// Sends AppendEntries from peer->next on, with as many entries as fit into a frame. It adds
+// none once the message has `limit` commands.
 static bool send_append(struct raft *raft, struct raft_peer *peer, uint32_t limit) {
     struct raft_message *message = raft_send(raft, peer->id, WIRE_APPEND);
     if (message == NULL) return false;
     uint32_t room = WIRE_APPEND_ENTRY_BYTES;
-    uint32_t count = 0;
+    uint32_t count = 0, commands = 0;
     uint64_t index = peer->next;
     const struct raft_log *log = raft_log_with(raft, index);
-    while (count < limit && index <= log->last) {
-        uint32_t length = raft_log_entry(log, index).length;
-        uint32_t bytes = (uint32_t)sizeof(struct wire_entry) + PADDED(length);
+    while (commands < limit && index <= log->last) {
+        struct raft_entry entry = raft_log_entry(log, index);
+        uint32_t bytes = (uint32_t)sizeof(struct wire_entry) + PADDED(entry.length);
         if (bytes > room) break;
         room -= bytes;
+        commands += raft_entry_commands(&entry);
         count++;
         index++;
     }
@@ -81,7 +82,7 @@ static void send_bare_heartbeat(struct raft *raft, struct raft_peer *peer) {
 
 static void send_new_entries(struct raft *raft, struct raft_peer *peer) {
     for (uint32_t burst = 0; peer->next <= raft->log.last; burst++) {
-        uint64_t in_flight = peer->next - 1 - peer->match;
+        uint64_t in_flight = raft_commands(raft, peer->match, peer->next - 1);
         if (in_flight >= raft->options.window_entries) return;
         if (burst == RAFT_BURST) {
             raft->work_left = true;

@@ -29,9 +29,10 @@ static_assert(WIRE_APPEND_ENTRY_BYTES - sizeof(struct wire_entry) == 1344,
 
 // The shortest valid frame.
 #define FRAME_MIN ((uint32_t)(sizeof(struct wire_frame) + sizeof(struct wire_head)))
-// Entry types of the log: 1 no-op, 2 command, 3 members (enum raft_entry_type).
+// Entry types of the log: 1 no-op, 2 command, 3 members, 7 pack (enum raft_entry_type).
 #define ENTRY_TYPE_MIN     1u
 #define ENTRY_TYPE_MEMBERS 3u
+#define ENTRY_TYPE_PACK    7u
 
 const char *wire_verdict_name(enum wire_verdict verdict) {
     static const char *const names[WIRE_VERDICTS] = {
@@ -150,7 +151,9 @@ static bool entries_are_sound(const struct wire_head *head, uint32_t offset, uin
         if (end - offset < sizeof(struct wire_entry)) return false;
         const struct wire_entry *entry = (const struct wire_entry *)(const void *)(bytes + offset);
         offset += (uint32_t)sizeof *entry;
-        if (entry->type < ENTRY_TYPE_MIN || entry->type > ENTRY_TYPE_MEMBERS) return false;
+        if ((entry->type < ENTRY_TYPE_MIN || entry->type > ENTRY_TYPE_MEMBERS) &&
+            entry->type != ENTRY_TYPE_PACK)
+            return false;
         if (entry->reserved8 != 0 || entry->reserved != 0) return false;
         // An entry that fits into a frame has at most 1,344 bytes (RAFT_ENTRY_MAX).
         if (PADDED(entry->length) > end - offset) return false;

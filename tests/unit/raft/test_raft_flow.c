@@ -37,6 +37,34 @@ static void test_window_is_filled_and_not_exceeded(void **state) {
     solo_close(&s);
 }
 
+static void propose_pack(uint8_t commands) {
+    const uint8_t pack[8] = {commands};
+    solo_event(&s, (struct raft_event){.type = RAFT_EVENT_PROPOSE, .propose = {pack, 8, true}});
+    solo_step(&s);
+}
+
+static void test_window_counts_the_commands_of_packs(void **state) {
+    open_three();
+    solo_lead(&s);
+    for (uint32_t i = 0; i < 8; i++) propose_pack(WINDOW / 2);
+    assert_int_equal(raft_entry_at(s.raft, 2).type, RAFT_ENTRY_PACK);
+    assert_int_equal(raft_commands(s.raft, 0, 9), 1 + 4 * WINDOW);
+    assert_int_equal(highest_sent(2), 1 + 2);
+    solo_hear_ack(&s, 2, 2);
+    assert_int_equal(highest_sent(2), 1 + 3);
+    solo_close(&s);
+}
+
+static void test_a_pack_that_is_larger_than_the_window_is_sent(void **state) {
+    open_three();
+    solo_lead(&s);
+    for (uint32_t i = 0; i < 2; i++) propose_pack(WINDOW + 1);
+    assert_int_equal(highest_sent(2), 2);
+    solo_hear_ack(&s, 2, 2);
+    assert_int_equal(highest_sent(2), 3);
+    solo_close(&s);
+}
+
 // Entries that are received but not durable stay in the window: it limits unacknowledged entries.
 static void test_each_entry_is_sent_once_while_acks_come(void **state) {
     open_three();
@@ -517,6 +545,8 @@ static void test_truncation_in_a_full_log_leaves_nothing_unwritten(void **state)
 SUITE(raft_flow) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_window_is_filled_and_not_exceeded),
+        cmocka_unit_test(test_window_counts_the_commands_of_packs),
+        cmocka_unit_test(test_a_pack_that_is_larger_than_the_window_is_sent),
         cmocka_unit_test(test_each_entry_is_sent_once_while_acks_come),
         cmocka_unit_test(test_proposals_of_one_step_are_one_append),
         cmocka_unit_test(test_an_append_fits_its_frame),
