@@ -5,9 +5,12 @@
 // same entries have the same state, and their machine_hash() is equal.
 //
 // docs/reference/semantics.md describes what each operation promises. Some principles:
-//   - Fencing tokens come from log indices. So they rise strictly, even if the leader changes, a
-//     node restarts from a snapshot, or a lock's record is deleted in between (Kleppmann 2016, "How
-//     to do distributed locking").
+//   - Fencing tokens come from the places of commands in the log. So they rise strictly, even if
+//     the leader changes, a node restarts from a snapshot, or a lock's record is deleted in between
+//     (Kleppmann 2016, "How to do distributed locking").
+//   - A command in a pack has the same effect as in an entry of its own, and has a number of its
+//     own. Where the machine's comments speak of an entry and its number, they also mean such a
+//     command.
 //   - Each command of a session is executed exactly once (thesis section 6.3).
 //   - Time is the cluster time of the entry (raft.h). A lease is dead for every entry whose time
 //     has reached its deadline, even if EXPIRE_LEASES has not removed it yet. A patient
@@ -25,6 +28,7 @@
 #include <stdint.h>
 
 #include "base.h"
+#include "command_pack.h"
 #include "conclave_ops.h"
 #include "feature_levels.h"
 #include "node_report.h"
@@ -164,10 +168,17 @@ void machine_set_journal(struct machine *machine, struct journal *journal);
 uint32_t machine_level_of(const struct wire_request *request);
 
 // Applies entry `index`, which must be the one after the last applied entry. type is enum
-// raft_entry_type. There is always a reply. Check machine_fault() afterwards: after a fault the
-// machine does not change any more, and the node must stop.
+// raft_entry_type. There is always a reply; for a pack, that to its last command. Check
+// machine_fault() afterwards: after a fault the machine does not change any more, and the node must
+// stop.
 void machine_apply(struct machine *machine, uint64_t index, uint64_t term, uint64_t time_ns,
                    uint8_t type, const void *data, uint32_t length, struct machine_reply *reply);
+// The same in steps, for a caller that needs each reply of a pack. The first function checks the
+// pack and returns its commands; NULL after a fault. Then call the second one once for each of them.
+// In between, the machine may be read, but no snapshot may begin and its hash is not up to date.
+const struct wire_pack *machine_begin_pack(struct machine *machine, uint64_t index, uint64_t term,
+                                           uint64_t time_ns, const void *data, uint32_t length);
+void machine_apply_packed(struct machine *machine, struct machine_reply *reply);
 enum machine_fault machine_fault(const struct machine *machine);
 
 // Answers a read (wire_op_is_read) from the current state, at cluster time time_ns. Writes at most
@@ -297,10 +308,12 @@ bool machine_find_waits(const struct machine *machine, uint64_t time_ns, uint32_
 bool machine_sessions_are_scarce(const struct machine *machine);
 uint64_t machine_state_bytes(const struct machine *machine); // of all objects
 uint64_t machine_applied(const struct machine *machine);     // log index of the last applied entry
-// Its number: the log index plus the cluster's first number. Tokens, revisions and ids are such
-// numbers. If a cluster is set up again, it gets a first number above all tokens that it has used
-// before.
+// Its number. Each entry, and each further command of a pack, has the next one. Tokens, revisions
+// and ids are such numbers.
 uint64_t machine_number(const struct machine *machine);
+// The numbers count from here. If a cluster is set up again, it gets a first number above all tokens
+// that it has used before.
+uint64_t machine_first_number(const struct machine *machine);
 struct machine_changes { // see feed.h. All 0 below the level of FEATURE_COMMITS
     uint64_t changed, access, touched;
 };

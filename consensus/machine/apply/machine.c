@@ -35,21 +35,27 @@ static enum machine_fault check_tick(const struct machine *m, uint64_t index,
     return ours == request->state_hash ? MACHINE_FAULT_NONE : MACHINE_FAULT_DIVERGED;
 }
 
-static bool command_valid(const struct wire_request *request, uint32_t length) {
-    return wire_request_check(request, length, true) == WIRE_OK && wire_op_is_command(request->op);
+static inline bool command_is_valid(const struct machine *m, const struct wire_request *request,
+                                    uint32_t length) {
+    if (wire_request_check(request, length, true) != WIRE_OK || !wire_op_is_command(request->op))
+        return false;
+    // Older nodes could not apply a request for which the cluster's feature level is too low.
+    return m->cluster.level >= FEATURE_LEVEL_NEWEST ||
+           machine_level_of(request) <= m->cluster.level;
+}
+
+static bool entry_is_next(const struct machine *m, uint64_t index, uint64_t time_ns) {
+    return index == m->head.applied + 1 && time_ns >= m->head.time_ns;
 }
 
 // Finds everything that can be wrong with an entry, before the entry changes anything.
 static enum machine_fault check_entry(struct machine *m, uint64_t index, uint64_t time_ns,
                                       uint8_t type, const void *data, uint32_t length) {
-    if (index != m->head.applied + 1 || time_ns < m->head.time_ns) return MACHINE_FAULT_ENTRY;
+    if (!entry_is_next(m, index, time_ns)) return MACHINE_FAULT_ENTRY;
     if (type == RAFT_ENTRY_NOOP) return check_noop(m, data, length);
     if (type != RAFT_ENTRY_COMMAND) return level_check_members(m, type, data, length);
-    if (!limits_known(m) || !command_valid(data, length)) return MACHINE_FAULT_ENTRY;
+    if (!limits_known(m) || !command_is_valid(m, data, length)) return MACHINE_FAULT_ENTRY;
     const struct wire_request *request = data;
-    // The cluster's feature level is too low for this request: older nodes could not apply it.
-    if (m->cluster.level < FEATURE_LEVEL_NEWEST && machine_level_of(request) > m->cluster.level)
-        return MACHINE_FAULT_ENTRY;
     if (wire_op_is_logged(request->op)) return MACHINE_FAULT_NONE;
     switch (request->op) {
     case WIRE_OP_RAISE_LIMITS:
@@ -173,25 +179,98 @@ static void roll_hash(struct machine *m, uint8_t type, const void *data, uint32_
     m->hashes[m->head.applied % MACHINE_HASHES] = m->head.hash;
 }
 
+static void begin_entry(struct machine *m, uint64_t index, uint64_t term, uint64_t time_ns,
+                        uint8_t type) {
+    m->head.applied = index;
+    m->number = index + m->cluster.first_number;
+    outage_note_entry(m, type == RAFT_ENTRY_NOOP, time_ns);
+    m->head.time_ns = time_ns;
+    m->term = term;
+}
+
+static inline uint64_t hash_of_entry(const struct machine *m, uint8_t type, const void *data,
+                                     uint32_t length) {
+    bool stamped = type == RAFT_ENTRY_COMMAND && ((const struct wire_head *)data)->flags != 0;
+    if (stamped) return session_hash_stamped(data);
+    return m->cluster.level >= FEATURE_COMMAND_MARKS ? hash_bytes(0, data, length) : 0;
+}
+
+// ---------------------------------------------------------------- packs
+
+static bool pack_is_valid(struct machine *m, const void *data, uint32_t length) {
+    struct wire_pack *pack = &m->pack.read;
+    if (!machine_has(m, FEATURE_PACKS) || !wire_pack_read(pack, data, length)) return false;
+    for (uint32_t i = 0; i < pack->count; i++)
+        if (!command_is_valid(m, pack->commands[i], pack->commands[i]->head.length)) return false;
+    return true;
+}
+
+const struct wire_pack *machine_begin_pack(struct machine *m, uint64_t index, uint64_t term,
+                                           uint64_t time_ns, const void *data, uint32_t length) {
+    const struct wire_pack *pack = &m->pack.read;
+    if (m->fault == MACHINE_FAULT_NONE &&
+        !(entry_is_next(m, index, time_ns) && pack_is_valid(m, data, length)))
+        m->fault = MACHINE_FAULT_ENTRY;
+    if (m->fault != MACHINE_FAULT_NONE) return NULL;
+    begin_entry(m, index, term, time_ns, RAFT_ENTRY_PACK);
+    m->pack.next = 0;
+    m->pack.sum = 0;
+    return pack;
+}
+
+// The state's hash advances once for a pack. This sum has all that it needs of each command.
+static void add_to_sum(struct machine *m, const struct machine_reply *reply) {
+    uint64_t sum = m->pack.sum + m->entry_hash + (reply->status | (uint64_t)reply->detail << 16);
+    sum = random_mix(sum ^ reply->token) + reply->amount;
+    m->pack.sum =
+        reply->value_length > 0 ? hash_bytes(sum, reply->value, reply->value_length) : sum;
+}
+
+void machine_apply_packed(struct machine *m, struct machine_reply *reply) {
+    const struct wire_pack *pack = &m->pack.read;
+    uint32_t place = m->pack.next++;
+    assert(place < pack->count);
+    const struct wire_request *request = pack->commands[place];
+    if (place % MACHINE_WARM_MAX == 0)
+        machine_warm(m, pack->commands + place, min_u32(pack->count - place, MACHINE_WARM_MAX));
+    if (place > 0) {
+        m->number++;
+        m->cluster.first_number++;
+        m->packed++;
+    }
+    *reply = (struct machine_reply){.number = m->number, .claim_slot = UINT32_MAX};
+    m->entry_hash = hash_of_entry(m, RAFT_ENTRY_COMMAND, request, request->head.length);
+    execute_command(m, request, reply);
+    add_to_sum(m, reply);
+    if (m->pack.next < pack->count) return;
+    m->entry_hash = m->pack.sum | 1;
+    roll_hash(m, RAFT_ENTRY_PACK, NULL, 0, reply);
+}
+
+static void apply_whole_pack(struct machine *m, const struct wire_pack *pack,
+                             struct machine_reply *reply) {
+    if (pack == NULL) reply->status = WIRE_BAD_REQUEST;
+    for (uint32_t i = 0; pack != NULL && i < pack->count; i++) machine_apply_packed(m, reply);
+}
+
+// ---------------------------------------------------------------- entries and reads
+
 void machine_apply(struct machine *m, uint64_t index, uint64_t term, uint64_t time_ns, uint8_t type,
                    const void *data, uint32_t length, struct machine_reply *reply) {
     *reply = (struct machine_reply){.claim_slot = UINT32_MAX};
+    if (type == RAFT_ENTRY_PACK) {
+        apply_whole_pack(m, machine_begin_pack(m, index, term, time_ns, data, length), reply);
+        return;
+    }
     if (m->fault == MACHINE_FAULT_NONE)
         m->fault = check_entry(m, index, time_ns, type, data, length);
     if (m->fault != MACHINE_FAULT_NONE) {
         reply->status = WIRE_BAD_REQUEST;
         return;
     }
-    m->head.applied = index;
-    m->number = index + m->cluster.first_number;
+    begin_entry(m, index, term, time_ns, type);
     reply->number = m->number;
-    outage_note_entry(m, type == RAFT_ENTRY_NOOP, time_ns);
-    m->head.time_ns = time_ns;
-    m->term = term;
-    bool stamped = type == RAFT_ENTRY_COMMAND && ((const struct wire_head *)data)->flags != 0;
-    m->entry_hash = stamped                                 ? session_hash_stamped(data)
-                    : machine_has(m, FEATURE_COMMAND_MARKS) ? hash_bytes(0, data, length)
-                                                            : 0;
+    m->entry_hash = hash_of_entry(m, type, data, length);
     if (type == RAFT_ENTRY_COMMAND) {
         execute_command(m, data, reply);
     } else if (type == RAFT_ENTRY_MEMBERS) {

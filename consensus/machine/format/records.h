@@ -249,7 +249,7 @@ struct machine_cluster {
     uint32_t level;                       // feature level
     uint32_t room_kib;                    // see WIRE_OP_LIMIT_STATE
     uint64_t birth;                       // birth id
-    uint64_t first_number;                // added to log indices to get numbers
+    uint64_t first_number;                // added to the applied index to get its number
     struct wire_seen seen[WIRE_SEEN_MAX]; // newest acknowledged entry of each voter; node 0: unused
 };
 static_assert(sizeof(struct machine_cluster) == 24 + 24 * WIRE_SEEN_MAX, "no padding");

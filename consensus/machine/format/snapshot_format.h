@@ -53,19 +53,21 @@ static inline uint32_t snapshot_level_of(const struct machine_cluster *stored) {
     return max_u32(stored->level, stored->seen[0].reserved);
 }
 
-// The outages are in the same field of the next four entries, which that command keeps too.
-static inline void snapshot_store_outages(struct machine_cluster *stored,
-                                          struct machine_outages outages) {
-    stored->seen[1].reserved = (uint32_t)outages.paused_ms;
-    stored->seen[2].reserved = (uint32_t)(outages.paused_ms >> 32);
-    stored->seen[3].reserved = (uint32_t)outages.resumed_ns;
-    stored->seen[4].reserved = (uint32_t)(outages.resumed_ns >> 32);
+// More numbers are in the same field of the next entries, which that command keeps too. Each takes
+// two of them, beginning at this place.
+enum snapshot_spare { SPARE_PAUSED_MS = 1, SPARE_RESUMED_NS = 3, SPARE_PACKED = 5 };
+static inline void snapshot_put_spare(struct machine_cluster *stored, enum snapshot_spare place,
+                                      uint64_t number) {
+    stored->seen[place].reserved = (uint32_t)number;
+    stored->seen[place + 1].reserved = (uint32_t)(number >> 32);
 }
-static inline struct machine_outages snapshot_outages_of(const struct machine_cluster *stored) {
-    const struct wire_seen *seen = stored->seen;
-    return (struct machine_outages){
-        .paused_ms = (uint64_t)seen[2].reserved << 32 | seen[1].reserved,
-        .resumed_ns = (uint64_t)seen[4].reserved << 32 | seen[3].reserved};
+// Leaves zeros in its place.
+static inline uint64_t snapshot_take_spare(struct machine_cluster *stored,
+                                           enum snapshot_spare place) {
+    uint64_t number =
+        (uint64_t)stored->seen[place + 1].reserved << 32 | stored->seen[place].reserved;
+    snapshot_put_spare(stored, place, 0);
+    return number;
 }
 
 // A snapshot contains this much of the journal's newest events, so that clients can continue their

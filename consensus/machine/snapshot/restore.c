@@ -57,12 +57,14 @@ static bool take_cluster(struct machine *m, const struct machine_cluster *cluste
     m->cluster = *cluster;
     m->cluster.level = snapshot_level_of(cluster);
     m->cluster.seen[0].reserved = 0;
-    m->outages = snapshot_outages_of(cluster);
-    snapshot_store_outages(&m->cluster, (struct machine_outages){0});
+    m->outages.paused_ms = snapshot_take_spare(&m->cluster, SPARE_PAUSED_MS);
+    m->outages.resumed_ns = snapshot_take_spare(&m->cluster, SPARE_RESUMED_NS);
+    m->packed = snapshot_take_spare(&m->cluster, SPARE_PACKED);
     m->in.too_new = m->cluster.level > FEATURE_LEVEL_NEWEST;
     m->number = m->restored_number = m->in.header.head.applied + cluster->first_number;
     limits_maximize_shared(m); // until all decisions are here and their room is known
-    return level_is_valid(&m->cluster) && outages_are_valid(m);
+    return level_is_valid(&m->cluster) && outages_are_valid(m) &&
+           m->packed <= (machine_has(m, FEATURE_PACKS) ? cluster->first_number : 0);
 }
 
 // No part may be missing between two others. If needed parts are missing before the first one,

@@ -23,7 +23,9 @@ struct machine_part machine_snapshot_begin(struct machine *m, const struct machi
     out->header.format = format_of(m->cluster.level);
     out->cluster = m->cluster;
     if (m->cluster.level > SNAPSHOT_MASK_LEVEL) out->cluster.seen[0].reserved = m->cluster.level;
-    snapshot_store_outages(&out->cluster, m->outages);
+    snapshot_put_spare(&out->cluster, SPARE_PAUSED_MS, m->outages.paused_ms);
+    snapshot_put_spare(&out->cluster, SPARE_RESUMED_NS, m->outages.resumed_ns);
+    snapshot_put_spare(&out->cluster, SPARE_PACKED, m->packed);
     out->members = m->members;
     out->newest = m->newest;
     out->closed_until_ns = m->closed_until_ns;

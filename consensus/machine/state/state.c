@@ -45,7 +45,7 @@ void machine_clear(struct machine *m) {
     m->members = (struct wire_members){0};
     m->newest = (struct machine_newest){0};
     m->outages = (struct machine_outages){0};
-    m->number = m->closed_until_ns = m->former_nodes = 0;
+    m->number = m->packed = m->closed_until_ns = m->former_nodes = 0;
     m->fault = MACHINE_FAULT_NONE;
     m->hashes[0] = 0;
     m->hashes_from = 0;
@@ -103,6 +103,10 @@ uint32_t machine_room_kib(const struct machine *m) {
 }
 uint64_t machine_number(const struct machine *m) {
     return m->number;
+}
+
+uint64_t machine_first_number(const struct machine *m) {
+    return m->cluster.first_number - m->packed;
 }
 
 struct machine_changes machine_changes(const struct machine *m) {

@@ -150,13 +150,22 @@ struct retired_values { // only keys/retired.c changes it
     uint32_t slots[WIRE_RETIRED_MAX]; // of their heads, ordered by deadline and id
 };
 
+struct running_pack { // only apply/machine.c changes it
+    uint32_t next;    // the place of the next command
+    uint64_t sum;     // of the commands so far and their replies, for the state's hash
+    struct wire_pack read;
+};
+
 #define LARGE_PARTS_MAX (WIRE_LARGE_MAX / WIRE_VALUE_MAX)
 
 struct machine {
     struct machine_limits capacity; // limits of this node, for which it has memory
     struct machine_head head;
     struct machine_cluster cluster;
-    uint64_t number;              // of the last applied entry: its log index + cluster.first_number
+    uint64_t number; // of the last applied entry: its log index + cluster.first_number
+    // Replicated: the part of cluster.first_number that packs have added. Each of their commands but
+    // the first adds 1.
+    uint64_t packed;
     struct machine_newest newest; // replicated
     uint64_t closed_until_ns;     // replicated: see machine_closed_until()
     uint16_t former_nodes;        // replicated: see machine_former_nodes()
@@ -201,6 +210,7 @@ struct machine {
     uint64_t foreign;                           // for its reply, see access_note_use()
     uint64_t entry_hash;                        // of its bytes; 0 at level 0
     _Alignas(8) uint8_t answer[WIRE_VALUE_MAX]; // value of the reply
+    struct running_pack pack;
     struct snapshot_link stored; // of the last stored part, with its own index as `previous`
     bool unstored;               // another part has begun since then
     struct wire_members members; // version 0: there are none
