@@ -245,7 +245,8 @@ static uint32_t poll_round(void *context) {
     comms_flush(stage->comms);
     work += bft_io_persist(&stage->io, checkpoints_replace_log(stage->checkpoints));
     uint32_t applied = bft_service_apply(stage->service);
-    if (applied > 0) watches_note_past(shared->watches, bft_last(stage->bft));
+    if (applied > 0)
+        watches_note_past(shared->watches, bft_last(stage->bft) - machine_applied(shared->machine));
     work +=
         applied + bft_service_send_proofs(stage->service) + watches_answer(shared->watches, false);
     bool restoring = core->restoring;

@@ -180,7 +180,7 @@ static uint32_t poll_round(void *context) {
 
     uint32_t applied =
         raft_service_apply(stage->service, writes + stage->io.effects.message_count > 0);
-    if (applied > 0) watches_note_past(shared->watches, raft_last(stage->raft));
+    if (applied > 0) watches_note_past(shared->watches, raft_service_unapplied(stage->service));
     work += writes + applied;
     if (stage->core->birth == 0 || stage->core->founder) learn_birth(stage);
     work += raft_service_answer_reads(stage->service);

@@ -103,9 +103,10 @@ static bool announce_stream(struct snapshots *snapshots, uint64_t endpoint,
     if (!snapshots->hooks->may_begin_backup(snapshots->context) || snapshots->core->restoring ||
         request->revision > number)
         return false;
-    uint64_t index = applied - min_u64(number - request->revision, applied - 1);
-    if (index > backup->wanted) backup->wanted = index;
-    if (snapshots->newest.index < index || !snapshot_stream_stays(snapshots)) return false;
+    if (snapshots->newest.index == applied) snapshots->newest_number = number;
+    bool reaches = snapshots->newest_number >= max_u64(request->revision, 1);
+    if (!reaches && backup->wanted <= snapshots->newest.index) backup->wanted = applied;
+    if (!reaches || !snapshot_stream_stays(snapshots)) return false;
     if (backup->stream == 0) {
         backup->stream = snapshots->hooks->new_stream_id(snapshots->context);
         backup->block_bytes = 0;
@@ -116,8 +117,7 @@ static bool announce_stream(struct snapshots *snapshots, uint64_t endpoint,
                                         .op = WIRE_OP_BACKUP,
                                         .stream = backup->stream,
                                         .total = backup->total};
-    comms_send_reply(snapshots->comms, endpoint, &reply, number - applied + snapshots->newest.index,
-                     NULL, 0);
+    comms_send_reply(snapshots->comms, endpoint, &reply, snapshots->newest_number, NULL, 0);
     return true;
 }
 

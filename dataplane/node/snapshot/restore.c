@@ -46,6 +46,7 @@ static void finish_restore(struct snapshots *snapshots) {
         refuse_snapshot(snapshots);
         return;
     }
+    snapshots->newest_number = machine_number(snapshots->machine);
     snapshots->needs_whole = false;
     snapshots->job = JOB_NONE;
     snapshots->core->restoring = false;

@@ -19,9 +19,11 @@ void snapshots_set_hooks(struct snapshots *snapshots, const struct snapshot_hook
 }
 
 void snapshots_begin(struct snapshots *snapshots, const struct store_recovered *found) {
-    if (!snapshots->core->options.memory && found->snapshot_index != 0)
+    if (!snapshots->core->options.memory && found->snapshot_index != 0) {
         snapshots->newest = (struct snapshot_id){found->snapshot_index, found->snapshot_term,
                                                  found->snapshot_time_ns, found->snapshot_bytes};
+        snapshots->newest_number = machine_number(snapshots->machine);
+    }
     snapshot_scrub_begin(snapshots);
 }
 
@@ -47,6 +49,7 @@ void snapshot_submit(struct snapshots *snapshots, struct store_request *request,
 void snapshot_set_newest(struct snapshots *snapshots, const struct store_request *final) {
     snapshots->newest = (struct snapshot_id){final->snapshot.index, final->snapshot.term,
                                              final->snapshot.time_ns, final->snapshot.total};
+    snapshots->newest_number = 0;
     // Another node's objects have other slots than this node's, until it restores them.
     snapshots->needs_whole = final->snapshot.install;
     snapshots->space.missed_bytes = 0;

@@ -30,6 +30,7 @@ struct snapshot_id {
 
 struct snapshot_taker {
     struct snapshot_id id; // bytes: submitted so far
+    uint64_t number;       // of its last command
     enum store_part part;
     struct store_request *filling;    // NULL: no request was free yet
     uint32_t in_flight;               // requests that the wal stage is writing
@@ -93,6 +94,7 @@ struct snapshots {
 
     enum snapshot_job job;
     struct snapshot_id newest; // durable: taken or received
+    uint64_t newest_number;    // of its last command. 0: not known, because it was only received
     bool needs_whole;          // the next part can't continue the newest snapshot
     bool unreadable;           // the disk can't read the newest snapshot, so another one is needed
     struct snapshot_space space;

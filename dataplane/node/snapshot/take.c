@@ -28,6 +28,7 @@ void snapshot_take_begin(struct snapshots *snapshots, struct snapshot_terms term
     snapshots->job = JOB_TAKE;
     t->id = (struct snapshot_id){index, replica_term_at(&snapshots->core->replica, index),
                                  machine_time(snapshots->machine)};
+    t->number = machine_number(snapshots->machine);
     t->part = kind_of(machine_snapshot_begin(snapshots->machine, whole ? NULL : &rules));
     t->slice_bytes = 0;
     t->failed = false;
@@ -120,6 +121,7 @@ void snapshot_take_written(struct snapshots *snapshots, struct store_request *re
         machine_snapshot_stored(snapshots->machine);
         snapshot_space_part_stored(&snapshots->space, t->part, t->id.bytes);
         snapshot_set_newest(snapshots, request);
+        snapshots->newest_number = t->number;
         core_count(snapshots->core, CONSENSUS_COUNT_SNAPSHOTS, 1);
         core_count(snapshots->core, CONSENSUS_COUNT_DELTAS, t->part != STORE_PART_WHOLE);
         core_count(snapshots->core, CONSENSUS_COUNT_MERGES, t->part == STORE_PART_MERGE_END);

@@ -67,10 +67,10 @@ const char *watches_check(const struct watches *watches) {
     return counted ? NULL : "the numbers of watches contradict each other";
 }
 
-void watches_note_past(struct watches *watches, uint64_t logged) {
+void watches_note_past(struct watches *watches, uint64_t unapplied) {
     if (watches->core->restoring) return;
-    watch_past_note(&watches->past, watches->core->now_ns, machine_applied(watches->machine),
-                    machine_number(watches->machine), logged);
+    watch_past_note(&watches->past, watches->core->now_ns, machine_first_number(watches->machine),
+                    machine_number(watches->machine), unapplied);
 }
 
 static void answer_with_moments(struct watches *watches, uint64_t endpoint,
@@ -95,8 +95,7 @@ static const struct wire_request *correct_question(struct watches *watches, uint
                                                    const struct wire_request *request,
                                                    uint8_t room[WIRE_COMMAND_MAX]) {
     struct wire_request *copy = memcpy(room, request, request->head.length);
-    if (copy->revision == 1)
-        copy->revision = machine_number(watches->machine) - machine_applied(watches->machine) + 1;
+    if (copy->revision == 1) copy->revision = machine_first_number(watches->machine) + 1;
     if (copy->count > 1 && !endpoint_is_channel(endpoint) &&
         wire_feed_question_of(copy).proof != proof_for(watches, endpoint)) {
         core_count(watches->core, CONSENSUS_COUNT_FEEDS_UNPROVEN, 1);

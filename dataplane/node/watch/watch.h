@@ -15,8 +15,8 @@ struct watches *watches_create(struct core *core, struct machine *machine, char 
 void watches_connect(struct watches *watches, struct comms *comms); // before the first request
 
 void watches_ask(struct watches *watches, uint64_t endpoint, const struct wire_request *request);
-// Call this after a round has applied entries. `logged` is the end of the log.
-void watches_note_past(struct watches *watches, uint64_t logged);
+// Call this after a round has applied entries. `unapplied` more commands are in the log.
+void watches_note_past(struct watches *watches, uint64_t unapplied);
 uint32_t watches_answer(struct watches *watches, bool leads); // returns the work that was done
 uint64_t watches_wake_ns(const struct watches *watches);
 uint32_t watches_count(const struct watches *watches); // of the questions that wait

@@ -26,7 +26,7 @@ struct watch_moment {
 };
 
 struct watch_past {
-    uint64_t shift;  // revision minus log index
+    uint64_t first;  // see machine_first_number()
     uint64_t newest; // revision
     struct watch_ring {
         uint64_t count; // of all moments that were ever added
@@ -36,16 +36,16 @@ struct watch_past {
 
 void watch_past_add(struct watch_past *past, uint64_t now_ns, uint64_t revision);
 
-// Call this after a round has applied entries. `revision` belongs to log index `applied`. `logged`
-// is the end of the log. Entries that were in the log when the node started are older than any call
-// that a client can ask about.
-static inline void watch_past_note(struct watch_past *past, uint64_t now_ns, uint64_t applied,
-                                   uint64_t revision, uint64_t logged) {
-    bool begins = past->rings[0].count == 0 || revision - applied != past->shift;
+// Call this after a round has applied entries up to `revision`. `unapplied` more commands are in the
+// log. Those that were there when the node started are older than any call that a client can ask
+// about.
+static inline void watch_past_note(struct watch_past *past, uint64_t now_ns, uint64_t first,
+                                   uint64_t revision, uint64_t unapplied) {
+    bool begins = past->rings[0].count == 0 || first != past->first;
     if (!begins && revision <= past->newest) return;
     if (begins) {
-        *past = (struct watch_past){.shift = revision - applied};
-        if (revision < logged + past->shift) revision = logged + past->shift;
+        *past = (struct watch_past){.first = first};
+        revision += unapplied;
     }
     watch_past_add(past, now_ns, revision);
 }

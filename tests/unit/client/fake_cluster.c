@@ -117,7 +117,8 @@ void fake_open(struct fake_cluster *fake, uint64_t first_number) {
 void fake_tick(struct fake_cluster *fake, uint64_t now_ns) {
     struct wire_expiry leases[8];
     struct wire_wait_expiry waits[8];
-    watch_past_note(&fake->past, fake->now_ns, machine_applied(fake->machine), fake_revision(fake),
+    watch_past_note(&fake->past, fake->now_ns, machine_first_number(fake->machine),
+                    fake_revision(fake),
                     0); // as of the tick before
     fake->now_ns = now_ns;
     for (uint32_t due; (due = machine_due_leases(fake->machine, now_ns, leases, 8)) > 0;) {

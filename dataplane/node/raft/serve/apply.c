@@ -22,6 +22,11 @@ static uint64_t apply_limit(const struct raft_service *service) {
     return last;
 }
 
+uint64_t raft_service_unapplied(const struct raft_service *service) {
+    return raft_commands(service->raft, machine_applied(service->machine),
+                         raft_last(service->raft));
+}
+
 bool raft_service_apply_due(const struct raft_service *service) {
     return !service->core->restoring && apply_limit(service) > machine_applied(service->machine);
 }

@@ -41,6 +41,7 @@ void raft_service_stepped(struct raft_service *service);
 // for the other stages.
 uint32_t raft_service_apply(struct raft_service *service, bool output_waits);
 uint32_t raft_service_answer_reads(struct raft_service *service);
+uint64_t raft_service_unapplied(const struct raft_service *service); // commands in the log
 uint64_t raft_service_wake_ns(const struct raft_service *service);
 
 #endif

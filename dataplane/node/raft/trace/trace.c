@@ -82,6 +82,13 @@ static void give_up_trace(struct tracer *tracer, const struct trace *trace) {
         histogram_add(&tracer->core->timings.disk, ns);
 }
 
+// Clients know an entry by the number of its first command. A traced request is always the first.
+static uint64_t number_of(const struct tracer *tracer, uint64_t index) {
+    uint64_t applied = machine_applied(tracer->machine);
+    return machine_number(tracer->machine) + 1 + raft_commands(tracer->raft, applied, index - 1) -
+           raft_commands(tracer->raft, index - 1, applied);
+}
+
 static void keep_trace(struct tracer *tracer, struct trace *trace) {
     struct wire_trace *out = &tracer->kept[tracer->count++ % TRACE_KEPT];
     uint64_t ns[TRACE_MOMENTS]; // since the packet was received
@@ -90,9 +97,7 @@ static void keep_trace(struct tracer *tracer, struct trace *trace) {
     fill_gaps(trace);
     for (uint32_t m = 0; m < TRACE_MOMENTS; m++)
         ns[m] = (uint64_t)((double)(trace->ticks[m] - trace->ticks[TRACE_RECEIVED]) * scale);
-    // Clients know the entry by its number, not by its index.
-    uint64_t first_number = machine_number(tracer->machine) - machine_applied(tracer->machine);
-    *out = (struct wire_trace){.index = trace->index + first_number, .op = trace->op};
+    *out = (struct wire_trace){.index = number_of(tracer, trace->index), .op = trace->op};
     for (uint32_t hop = WIRE_HOP_QUEUE; hop <= WIRE_HOP_ANSWER; hop++)
         out->hop_ns[hop] = (uint32_t)(ns[TRACE_TAKEN + hop] - ns[TRACE_TAKEN + hop - 1]);
     out->hop_ns[WIRE_HOP_REPLICA] = (uint32_t)(ns[TRACE_FOLLOWED] - ns[TRACE_STEPPED]);
