@@ -160,8 +160,8 @@ struct history {
     uint32_t operation_count, entry_count, hold_count, part_count, state_count, name_count;
     uint32_t watch_count, told_count, use_count, effect_count, text_bytes;
     uint64_t lost; // records that did not fit
-    // Tokens, revisions, ids and the index of an answer are numbers: the log index of an entry plus
-    // this first number (struct wire_level).
+    // Tokens, revisions, ids and the index of an answer are numbers: the index of an entry plus
+    // this first number (struct wire_level). In a history, each command of a pack is an entry.
     uint64_t first_number;
     bool named;        // a client knows a number already, so first_number cannot change
     uint64_t grace_ns; // what the Byzantine mode adds to each TTL

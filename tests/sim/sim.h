@@ -259,7 +259,8 @@ struct sim_stats {
     uint64_t busy;                    // answers
     uint64_t slowest_ms; // until the slowest client made progress after healing: the maximum
     uint64_t requests, grants, reads, releases, refused, unknown, lost_leases, expired;
-    uint64_t elections, applied;
+    uint64_t elections, applied; // each command of a pack counts
+    uint64_t packed;             // commands that have joined another in a pack
     uint64_t checked, unchecked; // operations that the replay judged, and could not judge
     uint64_t histories_cut;      // lives that were too long for a history
     uint64_t opened, forged; // sealed frames that were accepted; datagrams of a party without keys

@@ -451,25 +451,61 @@ static uint32_t sender_of(const struct machine *m, const struct wire_request *re
     return find_identity(name, machine_identity_name(m, request->head.flags, name));
 }
 
-// NOLINTBEGIN(bugprone-reserved-identifier)
-__typeof__(machine_apply) __real_machine_apply, __wrap_machine_apply;
+struct coming_command {
+    bool is_first; // no other node has applied it
+    uint32_t identity;
+    uint64_t used[WIRE_QUOTAS];
+};
 
 // The ledger takes each command from the first node that applies it.
+static struct coming_command before_command(const struct machine *m,
+                                            const struct wire_request *command, uint64_t number) {
+    struct coming_command coming = {.is_first = current != NULL && number > current->number};
+    coming.identity = coming.is_first ? sender_of(m, command) : ACCESS_IDENTITIES;
+    if (coming.identity == ACCESS_GUEST) count_used(current, m, coming.used);
+    return coming;
+}
+
+static void after_command(const struct machine *m, const struct wire_request *command,
+                          const struct coming_command *coming, const struct machine_reply *reply) {
+    uint64_t index = machine_number(m) - machine_first_number(m); // in the history
+    sim_fenced_applied(m, index, command);
+    if (!coming->is_first) return;
+    current->number = machine_number(m);
+    take_entry(current, index, coming->identity, command, reply);
+    if (coming->identity == ACCESS_GUEST) check_quotas(current, m, coming->used);
+}
+
+// NOLINTBEGIN(bugprone-reserved-identifier)
+__typeof__(machine_apply) __real_machine_apply, __wrap_machine_apply;
+__typeof__(machine_begin_pack) __real_machine_begin_pack, __wrap_machine_begin_pack;
+__typeof__(machine_apply_packed) __real_machine_apply_packed, __wrap_machine_apply_packed;
+
 void __wrap_machine_apply(struct machine *m, uint64_t index, uint64_t term, uint64_t time_ns,
                           uint8_t type, const void *data, uint32_t length,
                           struct machine_reply *reply) {
-    struct access_ledger *ledger = current;
-    bool first =
-        ledger != NULL && type == RAFT_ENTRY_COMMAND && machine_number(m) >= ledger->number;
-    uint32_t identity = first ? sender_of(m, data) : ACCESS_IDENTITIES;
-    uint64_t before[WIRE_QUOTAS] = {0};
-    if (identity == ACCESS_GUEST) count_used(ledger, m, before);
+    struct coming_command coming = {0};
+    if (type == RAFT_ENTRY_COMMAND) coming = before_command(m, data, machine_number(m) + 1);
     __real_machine_apply(m, index, term, time_ns, type, data, length, reply);
-    if (type == RAFT_ENTRY_COMMAND) sim_fenced_applied(m, index, data);
-    if (!first) return;
-    ledger->number = machine_number(m);
-    take_entry(ledger, index, identity, data, reply);
-    if (identity == ACCESS_GUEST) check_quotas(ledger, m, before);
+    if (type == RAFT_ENTRY_COMMAND) after_command(m, data, &coming, reply);
+}
+
+static const struct wire_pack *running_pack;
+static uint32_t next_in_pack;
+
+const struct wire_pack *__wrap_machine_begin_pack(struct machine *m, uint64_t index, uint64_t term,
+                                                  uint64_t time_ns, const void *data,
+                                                  uint32_t length) {
+    next_in_pack = 0;
+    return running_pack = __real_machine_begin_pack(m, index, term, time_ns, data, length);
+}
+
+void __wrap_machine_apply_packed(struct machine *m, struct machine_reply *reply) {
+    uint64_t number = machine_number(m) + (next_in_pack > 0);
+    const struct wire_request *command = running_pack->commands[next_in_pack++];
+    struct coming_command coming = before_command(m, command, number);
+    __real_machine_apply_packed(m, reply);
+    after_command(m, command, &coming, reply);
 }
 // NOLINTEND(bugprone-reserved-identifier)
 

@@ -9,7 +9,8 @@
 #include "wire.h"
 
 // Records sizes of the state now and then, so that the reference model can compare them.
-static void sample(struct sim *sim, const struct machine *machine, uint64_t index) {
+static void sample(struct sim *sim, const struct machine *machine) {
+    uint64_t index = machine_number(machine) - machine_first_number(machine); // in the history
     if (index < sim->sampled + 512) return;
     struct machine_sizes sizes = machine_sizes(machine);
     struct history_state *state = history_add_state(sim->recorder.history);
@@ -25,7 +26,9 @@ void sim_check_hash(struct sim *sim, struct sim_machine *m) {
     if (index == m->checked || index == 0) return;
     m->checked = index;
     if (sim_lies(sim, m)) return;
-    if (index > sim->stats.applied) sim->stats.applied = index;
+    uint64_t commands = machine_number(machine) - machine_first_number(machine);
+    sim->stats.applied = max_u64(sim->stats.applied, commands);
+    sim->stats.packed = max_u64(sim->stats.packed, commands - index);
     if (sim->hashes[index % SIM_HASHES].index == index) {
         if (sim->hashes[index % SIM_HASHES].hash != hash)
             sim_broken(sim, "state of node %u at index %lu differs from another's", m->id,
@@ -34,7 +37,7 @@ void sim_check_hash(struct sim *sim, struct sim_machine *m) {
     }
     sim->hashes[index % SIM_HASHES].index = index;
     sim->hashes[index % SIM_HASHES].hash = hash;
-    sample(sim, machine, index);
+    sample(sim, machine);
 }
 
 // An empty node can only learn from all other nodes whether its cluster has already begun.

@@ -74,6 +74,8 @@ bool sim_report_coverage(const struct sim_options *options, const struct sim_tal
     missing += print_counts("  sent", kind_names, s->path_sent, SIM_SEALED_KINDS, all);
     missing += print_counts("  searched", (const char *[]){"datagrams"}, &s->searched, 1, all);
     missing += print_counts("uses", use_names, s->uses, SIM_USE_COUNTS, all);
+    missing +=
+        print_counts("packs", (const char *[]){"commands"}, &s->packed, 1, options->bft ? 0 : all);
     if (missing != 0)
         printf("the lives have never done what is marked MISSING: check what should cause it\n");
     return missing == 0;

@@ -21,6 +21,7 @@ struct print { // of an entry
 
 struct sim_logs {
     uint64_t committed; // all entries up to here are known
+    uint64_t packed;    // the history has so many more entries than the log
     struct print commits[INDICES];
     uint64_t commit_terms[INDICES]; // the term in which it was seen committed, or an earlier one
     struct print newest[INDICES];   // of the highest term seen at that index
@@ -87,6 +88,21 @@ static void check_majority(struct sim *sim, const struct sim_machine *machine, u
                (unsigned long)index, sim->logs->holders[index]);
 }
 
+static void record_entry(struct sim *sim, uint64_t index, const struct raft_entry *entry) {
+    struct history *history = sim->recorder.history;
+    struct wire_pack pack;
+    index += sim->logs->packed;
+    if (entry->type != RAFT_ENTRY_PACK) {
+        history_commit(history, index, entry->term, entry->time_ns, entry->type, entry->data);
+        return;
+    }
+    if (!wire_pack_read(&pack, entry->data, entry->length)) sim_broken(sim, "a pack is malformed");
+    for (uint32_t i = 0; i < pack.count; i++)
+        history_commit(history, index + i, entry->term, entry->time_ns, RAFT_ENTRY_COMMAND,
+                       pack.commands[i]);
+    sim->logs->packed += pack.count - 1;
+}
+
 static void check_commits(struct sim *sim, const struct sim_machine *machine,
                           const struct replica *replica, struct seen *seen) {
     struct sim_logs *logs = sim->logs;
@@ -101,9 +117,7 @@ static void check_commits(struct sim *sim, const struct sim_machine *machine,
             struct raft_entry entry = replica_entry_at(replica, i);
             *known = now;
             logs->commit_terms[i] = replica_term(replica);
-            if (sim->restored.at_ns == 0)
-                history_commit(sim->recorder.history, i, entry.term, entry.time_ns, entry.type,
-                               entry.data);
+            if (sim->restored.at_ns == 0) record_entry(sim, i, &entry);
             if (entry.type == RAFT_ENTRY_MEMBERS) sim_members_committed(sim, i, entry.data);
         } else if (known->term != now.term || known->hash != now.hash) {
             sim_broken(sim,

@@ -117,6 +117,21 @@ static void read_state(struct world *world) {
     }
 }
 
+static void apply_entry(struct world *world, uint64_t index, const struct raft_entry *entry) {
+    struct machine *machine = world->machine;
+    struct machine_reply reply;
+    if (entry->type == RAFT_ENTRY_PACK)
+        machine_begin_pack(machine, index, entry->term, entry->time_ns, entry->data, entry->length);
+    else
+        machine_apply(machine, index, entry->term, entry->time_ns, entry->type, entry->data,
+                      entry->length, &reply);
+    GIVEN(world->scenario, machine_fault(machine) == MACHINE_FAULT_NONE);
+    for (uint32_t i = 0; i < raft_entry_commands(entry); i++) {
+        if (entry->type == RAFT_ENTRY_PACK) machine_apply_packed(machine, &reply);
+        if (machine_changes(machine).changed == machine_number(machine)) read_state(world);
+    }
+}
+
 void truth_step(struct world *world) {
     for (uint32_t i = 0; i < world->sim->node_count; i++) {
         if (world->sim->machines[i].node == NULL) continue;
@@ -124,12 +139,7 @@ void truth_step(struct world *world) {
         for (uint64_t next; (next = machine_applied(world->machine) + 1) <= raft_commit(raft) &&
                             next >= raft_first(raft);) {
             struct raft_entry entry = raft_entry_at(raft, next);
-            struct machine_reply reply;
-            machine_apply(world->machine, next, entry.term, entry.time_ns, entry.type, entry.data,
-                          entry.length, &reply);
-            GIVEN(world->scenario, machine_fault(world->machine) == MACHINE_FAULT_NONE);
-            if (machine_changes(world->machine).changed == machine_number(world->machine))
-                read_state(world);
+            apply_entry(world, next, &entry);
         }
     }
 }
