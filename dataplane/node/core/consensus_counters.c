@@ -77,6 +77,8 @@ static const char *const names[CONSENSUS_COUNTERS] = {
     [CONSENSUS_COUNT_TRIES_IN_VAIN] = "tries_in_vain",
     [CONSENSUS_COUNT_BUSY_TRIES] = "busy_tries",
     [CONSENSUS_COUNT_PARTS_GONE] = "parts_gone",
+    [CONSENSUS_COUNT_PACKS] = "packs",
+    [CONSENSUS_COUNT_PACKED] = "packed",
 };
 
 const char *consensus_counter_name(uint32_t counter) {

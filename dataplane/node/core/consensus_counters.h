@@ -80,6 +80,8 @@ enum consensus_counter {
     CONSENSUS_COUNT_TRIES_IN_VAIN,
     CONSENSUS_COUNT_BUSY_TRIES,
     CONSENSUS_COUNT_PARTS_GONE, // reads of a large value or of results that had been freed
+    CONSENSUS_COUNT_PACKS,
+    CONSENSUS_COUNT_PACKED,
     CONSENSUS_COUNTERS
 };
 

@@ -1,11 +1,12 @@
 // Applying committed entries. The client that has proposed an entry gets the reply.
 #include "raft_service_internal.h"
 
-// Entries applied in a round, so that the next burst of packets does not wait long.
-#define APPLY_MAX      256u
+// Commands applied in a round, so that the next burst of packets does not wait long. A burst can
+// bring about as many.
+#define APPLY_MAX      512u
 #define APPLY_BYTES    (32u << 10) // the same for long entries
 #define POSTPONE_FROM  8u
-#define POSTPONE_UP_TO 512u
+#define POSTPONE_UP_TO 1024u
 
 // The last entry that may be applied now.
 static uint64_t apply_limit(const struct raft_service *service) {
@@ -34,43 +35,82 @@ bool raft_service_apply_due(const struct raft_service *service) {
 // On a thread with all three stages, a follower's write and acknowledgement leave only after this
 // round. Clients wait for them, but not for the follower's state. So a batch of entries waits for
 // a round without such output.
-static bool postpone(const struct raft_service *service, bool output_waits, uint64_t count) {
-    return count >= POSTPONE_FROM && count <= POSTPONE_UP_TO && output_waits &&
-           raft_role(service->raft) != WIRE_ROLE_LEADER;
+static bool postpone(const struct raft_service *service, bool output_waits, uint64_t first,
+                     uint64_t last) {
+    if (!output_waits || raft_role(service->raft) == WIRE_ROLE_LEADER) return false;
+    uint64_t count = raft_commands(service->raft, first - 1, last);
+    return count >= POSTPONE_FROM && count <= POSTPONE_UP_TO;
+}
+
+static void audit_command(struct raft_service *service, uint64_t endpoint,
+                          const struct wire_request *request, struct machine_reply *reply) {
+    uint64_t index = machine_applied(service->machine);
+    // Not for old entries, which a node executes again after its start.
+    if (reply->status == WIRE_FULL && endpoint != 0)
+        service_note_full(service->shared, reply->detail);
+    if (reply->op == WIRE_OP_ACCESS_CHANGE) service->access_index = index;
+    if (endpoint != 0) service_excuse_old_stamp(service->shared, request, reply);
+    audit_entry(service->audit, index, endpoint, request, reply);
+}
+
+// `endpoint` is 0 if no client waits for this node's reply.
+static inline void tell_result(struct raft_service *service, uint64_t index, uint64_t endpoint,
+                               const struct wire_request *request, struct machine_reply *reply) {
+    if (reply->duplicate) core_count(service->core, CONSENSUS_COUNT_DUPLICATES, 1);
+    if (audit_may_concern(reply)) audit_command(service, endpoint, request, reply);
+    if (endpoint == 0) return;
+    service_send_result(service->shared, endpoint, request, reply);
+    if (tracer_follows(service->tracer, index)) tracer_applied(service->tracer, endpoint);
+}
+
+// A reply must be sent before the next command runs, which may cause an event for its client.
+static void apply_pack(struct raft_service *service, uint64_t index,
+                       const struct raft_entry *entry) {
+    const struct pending_reply *clients = pending_find(&service->pending, index, entry->term);
+    const struct wire_pack *pack = machine_begin_pack(service->machine, index, entry->term,
+                                                      entry->time_ns, entry->data, entry->length);
+    for (uint32_t i = 0; pack != NULL && i < pack->count; i++) {
+        struct machine_reply reply;
+        machine_apply_packed(service->machine, &reply);
+        uint64_t endpoint = clients != NULL ? pending_in_pack(&service->pending, clients, i) : 0;
+        tell_result(service, index, endpoint, pack->commands[i], &reply);
+    }
+}
+
+// Returns the bytes that count for APPLY_BYTES.
+static uint32_t apply_entry(struct raft_service *service, uint64_t index,
+                            const struct raft_entry *entry) {
+    if (entry->type == RAFT_ENTRY_PACK) {
+        apply_pack(service, index, entry);
+        return entry->length;
+    }
+    struct machine_reply reply;
+    machine_apply(service->machine, index, entry->term, entry->time_ns, entry->type, entry->data,
+                  entry->length, &reply);
+    if (machine_fault(service->machine) != MACHINE_FAULT_NONE) return 0;
+    const struct pending_reply *client = pending_find(&service->pending, index, entry->term);
+    tell_result(service, index, client != NULL ? client->endpoint : 0, entry->data, &reply);
+    return reply.op == WIRE_OP_EXPIRE_KEYS ? APPLY_BYTES
+                                           : entry->length; // it frees about that much
 }
 
 uint32_t raft_service_apply(struct raft_service *service, bool output_waits) {
     if (service->core->restoring || service->core->failure != NULL) return 0;
-    uint64_t next = machine_applied(service->machine) + 1;
-    uint64_t last = apply_limit(service);
+    uint64_t first = machine_applied(service->machine) + 1, last = apply_limit(service);
     uint32_t applied = 0, bytes = 0;
-    if (next > last || postpone(service, output_waits, last + 1 - next)) return 0;
-    for (; next <= last && applied < APPLY_MAX && bytes < APPLY_BYTES; next++, applied++) {
-        if (applied % MACHINE_WARM_MAX == 0) service_prefetch_entries(service->shared, next, last);
+    if (first > last || postpone(service, output_waits, first, last)) return 0;
+    for (uint64_t next = first; next <= last && applied < APPLY_MAX && bytes < APPLY_BYTES;
+         next++) {
+        if ((next - first) % MACHINE_WARM_MAX == 0)
+            service_prefetch_entries(service->shared, next, last);
         struct raft_entry entry = raft_entry_at(service->raft, next);
-        struct machine_reply reply;
-        machine_apply(service->machine, next, entry.term, entry.time_ns, entry.type, entry.data,
-                      entry.length, &reply);
+        bytes += apply_entry(service, next, &entry);
         enum machine_fault fault = machine_fault(service->machine);
         if (fault != MACHINE_FAULT_NONE) {
             service_fail_at(service->shared, next, fault);
             return applied;
         }
-        bytes += reply.op == WIRE_OP_EXPIRE_KEYS ? APPLY_BYTES
-                                                 : entry.length; // it frees about that much
-        if (reply.duplicate) core_count(service->core, CONSENSUS_COUNT_DUPLICATES, 1);
-        uint64_t endpoint = proposer_of(&service->proposals, next, entry.term);
-        if (audit_may_concern(&reply)) {
-            // Not for old entries, which a node executes again after its start.
-            if (reply.status == WIRE_FULL && endpoint != 0)
-                service_note_full(service->shared, reply.detail);
-            if (reply.op == WIRE_OP_ACCESS_CHANGE) service->access_index = next;
-            if (endpoint != 0) service_excuse_old_stamp(service->shared, entry.data, &reply);
-            audit_entry(service->audit, next, endpoint, entry.data, &reply);
-        }
-        if (endpoint == 0) continue;
-        service_send_result(service->shared, endpoint, entry.data, &reply);
-        if (tracer_follows(service->tracer, next)) tracer_applied(service->tracer, endpoint);
+        applied += raft_entry_commands(&entry);
     }
     core_count(service->core, CONSENSUS_COUNT_APPLIED, applied);
     return applied;

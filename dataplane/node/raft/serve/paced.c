@@ -19,7 +19,7 @@ void raft_service_release_paced(struct raft_service *service) {
         paced->end -= paced->first;
         paced->first = 0;
     }
-    while (!ahead && paced->first < paced->end && service->io->event_count < RELEASE_MAX) {
+    while (!ahead && paced->first < paced->end && raft_service_may_release(service)) {
         const uint64_t *endpoint = (const void *)(paced->queue + paced->first);
         const struct wire_request *request = (const void *)(endpoint + 1);
         raft_service_add_proposal(service, *endpoint, request);

@@ -51,14 +51,14 @@ static const struct service_hooks hooks = {
 
 static bool take_tables(struct raft_service *service, char error[256]) {
     struct core *core = service->core;
-    struct proposals *proposals = &service->proposals;
-    proposals->pending_mask = core->options.log_entries - 1;
-    proposals->pending =
-        core_take(core, core->options.log_entries * sizeof *proposals->pending, error);
+    struct pending_replies *pending = &service->pending;
+    pending->mask = core->options.log_entries - 1;
+    pending->entries = core_take(core, core->options.log_entries * sizeof *pending->entries, error);
+    pending->packed = core_take(core, PENDING_PACKED * sizeof *pending->packed, error);
     service->paced.queue = core_take(core, PACED_BYTES(core->options.log_bytes), error);
     service->reads.waiting = core_take(core, READS_MAX * sizeof *service->reads.waiting, error);
     service->tries.waiting = core_take(core, TRIES_MAX * sizeof *service->tries.waiting, error);
-    return proposals->pending != NULL && service->tries.waiting != NULL &&
+    return pending->entries != NULL && pending->packed != NULL && service->tries.waiting != NULL &&
            service->paced.queue != NULL && service->reads.waiting != NULL;
 }
 

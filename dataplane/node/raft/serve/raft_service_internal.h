@@ -14,30 +14,51 @@
 
 #define OWN_COMMANDS_MAX 6u // commands of the leader itself in a round
 
+// Commands that have waited fill at most so many places of a round. Other nodes need the rest.
+#define RELEASE_MAX 128u
+#define PROPOSALS_MAX                                                                              \
+    (RELEASE_MAX + OWN_COMMANDS_MAX + PACKET_BURST * (WIRE_FRAME_MAX / sizeof(struct wire_request)))
+#define ROUND_PACK_BYTES (PACKET_BURST * WIRE_FRAME_MAX) // commands beyond them are not packed
+
 struct proposal {
     uint64_t endpoint; // of the client. 0: the leader's own command
     const struct wire_request *request;
 };
 
+struct proposals {      // of this round
+    uint32_t count;     // commands
+    uint32_t own_count; // the leader's own among them
+    uint32_t entries;
+    struct raft_event *open;           // of the last entry. NULL: no command may join it
+    struct wire_pack_writer pack;      // the last one
+    uint32_t pack_bytes;               // that the packs before it use
+    uint64_t packs_from;               // no entry before this index is a pack. 0: not decided yet
+    uint8_t commands[RAFT_EVENTS_MAX]; // of each entry
+    struct proposal made[PROPOSALS_MAX];
+    _Alignas(8) uint8_t own[OWN_COMMANDS_MAX][WIRE_COMMAND_MAX];
+    uint8_t packs[ROUND_PACK_BYTES];
+};
+
+// The leader packs commands only while fewer than this many wait to be applied.
+#define PENDING_PACKED 65536u
+
 struct pending_reply {
     uint64_t index;
     uint64_t term;
-    uint64_t endpoint;
+    union {
+        uint64_t endpoint; // of an entry with one command
+        uint64_t first;    // of a pack: where its clients begin in the ring
+    };
 };
 
-struct proposals {
-    uint32_t count;     // proposals in this round
-    uint32_t own_count; // the leader's own among them
-    // The clients that get a reply when their entry is applied: by index & pending_mask.
-    struct pending_reply *pending;
-    uint64_t pending_mask;
-    uint64_t pending_term; // the newest term in the table. Followers seldom have to read it
-    struct proposal made[RAFT_EVENTS_MAX]; // in the order of their events
-    _Alignas(8) uint8_t own[OWN_COMMANDS_MAX][WIRE_COMMAND_MAX];
+struct pending_replies {           // the clients that get a reply when their command is applied
+    struct pending_reply *entries; // by index & mask
+    uint64_t mask;
+    uint64_t term;       // the newest one in `entries`. Followers seldom have to read them
+    uint64_t *packed;    // a ring of PENDING_PACKED endpoints
+    uint64_t packed_end; // rises endlessly
 };
 
-// Commands that have waited fill at most so many events of a round. Other nodes need the rest.
-#define RELEASE_MAX            128u
 #define PACED_BYTES(log_bytes) ((log_bytes) / 16)
 
 struct paced_commands {
@@ -136,6 +157,7 @@ struct raft_service {
     struct upkeep upkeep;
     struct state_limit limit;
     struct paced_commands paced;
+    struct pending_replies pending;
     struct proposals proposals;
     struct seekers seekers;
 };
@@ -166,14 +188,10 @@ void raft_service_add_proposal(struct raft_service *service, uint64_t endpoint,
 // After raft_step(): remembers the clients whose proposals are in the log, and refuses the others.
 void raft_service_settle_proposals(struct raft_service *service);
 
-// The client that proposed this entry to this leader. 0: none did.
-static inline uint64_t proposer_of(const struct proposals *proposals, uint64_t index,
-                                   uint64_t term) {
-    if (term > proposals->pending_term) return 0;
-    const struct pending_reply *pending = &proposals->pending[index & proposals->pending_mask];
-    return pending->index == index && pending->term == term ? pending->endpoint : 0;
+// May this round take another command that has waited?
+static inline bool raft_service_may_release(const struct raft_service *service) {
+    return max_u32(service->io->event_count, service->proposals.count) < RELEASE_MAX;
 }
-
 bool raft_service_paced_due(const struct raft_service *service); // one could be proposed now
 // False: too many commands wait already.
 bool raft_service_pace(struct raft_service *service, uint64_t endpoint,
@@ -182,6 +200,22 @@ bool raft_service_pace(struct raft_service *service, uint64_t endpoint,
 bool raft_service_delay_try(struct raft_service *service, uint64_t endpoint,
                             const struct wire_request *request);
 uint64_t raft_service_tries_wake_ns(const struct raft_service *service);
+
+// ---- The clients that propose.c has remembered
+
+// NULL: this node has not proposed the entry.
+static inline const struct pending_reply *pending_find(const struct pending_replies *pending,
+                                                       uint64_t index, uint64_t term) {
+    if (term > pending->term) return NULL;
+    const struct pending_reply *entry = &pending->entries[index & pending->mask];
+    return entry->index == index && entry->term == term ? entry : NULL;
+}
+// The client of a command in a pack. 0: packs that were cut from the log have taken its place.
+static inline uint64_t pending_in_pack(const struct pending_replies *pending,
+                                       const struct pending_reply *pack, uint32_t place) {
+    bool kept = pending->packed_end - pack->first <= PENDING_PACKED;
+    return kept ? pending->packed[(pack->first + place) % PENDING_PACKED] : 0;
+}
 
 // ---- apply.c and reads.c
 

@@ -87,7 +87,7 @@ void raft_service_release_tries(struct raft_service *service) {
         bool waits =
             !over && machine_try_meets_keepers(service->machine, request, try->since, false);
         tries->due_ns = min_u64(tries->due_ns, waits ? try->until_ns : 0);
-        if (waits || service->io->event_count >= RELEASE_MAX) continue;
+        if (waits || !raft_service_may_release(service)) continue;
         core_count(core, CONSENSUS_COUNT_TRIES_IN_VAIN, over);
         raft_service_add_proposal(service, try->endpoint, request);
         try->endpoint = 0;

@@ -168,10 +168,11 @@ static struct trace *begin_trace(struct tracer *tracer) {
     return trace;
 }
 
-void tracer_request(struct tracer *tracer, const struct wire_request *request, uint32_t place) {
-    if (!current_is_stamped(tracer)) return;
+bool tracer_request(struct tracer *tracer, const struct wire_request *request, uint32_t place) {
+    if (!current_is_stamped(tracer)) return false;
     tracer->place = place;
     begin_trace(tracer)->op = request->op;
+    return true;
 }
 
 void tracer_entries(struct tracer *tracer, uint64_t last_index) {
