@@ -205,6 +205,15 @@ static bool pack_is_valid(struct machine *m, const void *data, uint32_t length) 
     return true;
 }
 
+// The index of locks has the size of their limit, so even a few locks miss the cache there.
+static uint32_t prefetch_lock(const struct machine *m, const struct wire_request *request) {
+    bool releases = request->op == WIRE_OP_RELEASE && request->mode == WIRE_SPACE_LOCK;
+    if (request->op != WIRE_OP_LOCK_ACQUIRE && !releases) return 0;
+    uint32_t hash = (uint32_t)label_hash(WIRE_SPACE_LOCK, request + 1, request->name_length);
+    __builtin_prefetch(index_home(&m->locks, hash));
+    return hash;
+}
+
 const struct wire_pack *machine_begin_pack(struct machine *m, uint64_t index, uint64_t term,
                                            uint64_t time_ns, const void *data, uint32_t length) {
     const struct wire_pack *pack = &m->pack.read;
@@ -215,6 +224,8 @@ const struct wire_pack *machine_begin_pack(struct machine *m, uint64_t index, ui
     begin_entry(m, index, term, time_ns, RAFT_ENTRY_PACK);
     m->pack.next = 0;
     m->pack.sum = 0;
+    for (uint32_t i = 0; i < pack->count; i++)
+        m->pack.name_hashes[i] = prefetch_lock(m, pack->commands[i]);
     return pack;
 }
 
@@ -240,9 +251,11 @@ void machine_apply_packed(struct machine *m, struct machine_reply *reply) {
     }
     *reply = (struct machine_reply){.number = m->number, .claim_slot = UINT32_MAX};
     m->entry_hash = hash_of_entry(m, RAFT_ENTRY_COMMAND, request, request->head.length);
+    m->pack.name_hash = m->pack.name_hashes[place];
     execute_command(m, request, reply);
     add_to_sum(m, reply);
     if (m->pack.next < pack->count) return;
+    m->pack.name_hash = 0;
     m->entry_hash = m->pack.sum | 1;
     roll_hash(m, RAFT_ENTRY_PACK, NULL, 0, reply);
 }

@@ -9,14 +9,10 @@
 #include "machine/access/access.h"
 #include "machine/locks/locks.h"
 
-static bool is_indexed(const struct machine *m, const struct claim *claim) {
-    return claim->token != claim->id || claim->mode != WIRE_MODE_EXCLUSIVE || claim->lease == 0 ||
-           claim->id <= m->restored_number;
-}
-
 void claim_index_if_needed(struct machine *m, uint32_t slot) {
     const struct claim *claim = claim_at(m, slot);
-    if (is_indexed(m, claim)) index_add(&m->claims, index_hash_id(&m->claims, claim->id), slot);
+    if (claim_is_indexed(m, claim))
+        index_add(&m->claims, index_hash_id(&m->claims, claim->id), slot);
 }
 
 uint32_t claim_find(const struct machine *m, uint64_t id, uint32_t place) {
@@ -82,7 +78,7 @@ uint32_t claim_create(struct machine *m, const struct claim_request *request, ui
     uint32_t slot = pool_take(&m->pools[TABLE_CLAIM]);
     assert(slot != 0 && "the caller has checked that there is room");
     struct claim *claim = claim_at(m, slot);
-    struct lease *lease = lease_edit(m, request->lease);
+    const struct lease *lease = lease_at(m, request->lease);
     *claim = (struct claim){
         .id = m->number,
         .session = request->session,
@@ -90,7 +86,6 @@ uint32_t claim_create(struct machine *m, const struct claim_request *request, ui
         .until_ns = UINT64_MAX,
         .lock = lock,
         .lease = request->lease,
-        .lease_next = lease->claims,
         .priority = request->priority,
         .mode = request->mode,
         .place = request->place,
@@ -99,40 +94,27 @@ uint32_t claim_create(struct machine *m, const struct claim_request *request, ui
     if (owner != lease->owner) claim->owner = (uint16_t)owner;
     owner_charge(m, owner, WIRE_QUOTA_CLAIMS, 1);
     if (request->value_length > 0) claim_set_value(m, slot, request->value, request->value_length);
-    if (lease->claims != 0) claim_edit_links(m, lease->claims)->lease_prev = slot;
-    lease->claims = slot;
-    lease->claim_count++;
+    claim_link_to_lease(m, slot);
     if (request->wishes != 0) claim_set_flags(m, slot, request->wishes);
     return slot;
 }
 
-static inline void unlink_from_lease(struct machine *m, const struct claim *claim) {
-    struct lease *lease = lease_edit(m, claim->lease);
-    if (claim->lease_prev != 0)
-        claim_edit_links(m, claim->lease_prev)->lease_next = claim->lease_next;
-    else
-        lease->claims = claim->lease_next;
-    if (claim->lease_next != 0)
-        claim_edit_links(m, claim->lease_next)->lease_prev = claim->lease_prev;
-    lease->claim_count--;
-}
-
 void claim_unbind(struct machine *m, uint32_t slot) {
     struct claim *claim = claim_edit(m, slot);
-    bool was_indexed = is_indexed(m, claim);
+    bool was_indexed = claim_is_indexed(m, claim);
     claim_set_flags(m, slot, 0);
     if (machine_has(m, FEATURE_WHOLE_QUOTAS))
         claim->owner = (uint16_t)claim_owner(m, claim);
     else
         owner_charge(m, claim_owner(m, claim), WIRE_QUOTA_CLAIMS, -1);
-    unlink_from_lease(m, claim);
+    claim_unlink_from_lease(m, claim);
     claim->lease = claim->lease_prev = claim->lease_next = 0;
     if (!was_indexed) claim_index_if_needed(m, slot);
 }
 
 void claim_make_shared(struct machine *m, uint32_t slot) {
     struct claim *claim = claim_edit(m, slot);
-    bool was_indexed = is_indexed(m, claim);
+    bool was_indexed = claim_is_indexed(m, claim);
     claim->mode = WIRE_MODE_SHARED;
     if (!was_indexed) claim_index_if_needed(m, slot);
 }
@@ -141,9 +123,10 @@ void claim_destroy(struct machine *m, uint32_t slot) {
     const struct claim *claim = claim_at(m, slot);
     owner_charge(m, claim_owner(m, claim), WIRE_QUOTA_CLAIMS, -1);
     if (claim->flags != 0) claim_count_flags(m, claim, -1);
-    if (claim->lease != 0) unlink_from_lease(m, claim);
+    if (claim->lease != 0) claim_unlink_from_lease(m, claim);
     if (claim->value != 0) claim_set_value(m, slot, NULL, 0);
-    if (is_indexed(m, claim)) index_remove(&m->claims, index_hash_id(&m->claims, claim->id), slot);
+    if (claim_is_indexed(m, claim))
+        index_remove(&m->claims, index_hash_id(&m->claims, claim->id), slot);
     // Most claims are not in the wheel. This check avoids a cache miss in wheel_remove().
     if (claim->until_ns != UINT64_MAX || claim->token == 0) wheel_remove(&m->wait_wheel, slot);
     pool_free(&m->pools[TABLE_CLAIM], slot);

@@ -132,6 +132,11 @@ void lock_end_all_of_lease(struct machine *m, uint32_t lease, uint16_t status, u
 // Another session than the grant's is about to end it, and has named its lease.
 void lock_warn_listener(const struct machine *m, uint32_t holder);
 
+// straight.c, for a command that has an m->pack.name_hash. False: it needs the general code.
+bool lock_acquire_straight(struct machine *m, const struct wire_request *request,
+                           struct machine_reply *reply);
+bool lock_release_straight(struct machine *m, const struct wire_request *request);
+
 // claim.c
 // `place` is 0, except for the claims of an ACQUIRE_ALL. Finds only claims in the index, see
 // claim.c.
@@ -154,6 +159,28 @@ static inline uint32_t claim_new_owner(const struct machine *m, const struct lea
 bool claim_alive(const struct machine *m, uint32_t slot, uint64_t time_ns); // is its lease alive?
 // WIRE_OK, or the reason why this waiter can't get the lock any more.
 uint16_t claim_wait_status(const struct machine *m, uint32_t slot);
+static inline bool claim_is_indexed(const struct machine *m, const struct claim *claim) {
+    return claim->token != claim->id || claim->mode != WIRE_MODE_EXCLUSIVE || claim->lease == 0 ||
+           claim->id <= m->restored_number;
+}
+static inline void claim_link_to_lease(struct machine *m, uint32_t slot) { // for a new claim
+    struct claim *claim = claim_at(m, slot);
+    struct lease *lease = lease_edit(m, claim->lease);
+    claim->lease_next = lease->claims;
+    if (lease->claims != 0) claim_edit_links(m, lease->claims)->lease_prev = slot;
+    lease->claims = slot;
+    lease->claim_count++;
+}
+static inline void claim_unlink_from_lease(struct machine *m, const struct claim *claim) {
+    struct lease *lease = lease_edit(m, claim->lease);
+    if (claim->lease_prev != 0)
+        claim_edit_links(m, claim->lease_prev)->lease_next = claim->lease_next;
+    else
+        lease->claims = claim->lease_next;
+    if (claim->lease_next != 0)
+        claim_edit_links(m, claim->lease_next)->lease_prev = claim->lease_prev;
+    lease->claim_count--;
+}
 // Adds the claim to the list of its lease. The caller then calls lock_grant() or claim_enqueue(),
 // and after that claim_index_if_needed().
 uint32_t claim_create(struct machine *m, const struct claim_request *request, uint32_t lock);

@@ -153,6 +153,9 @@ struct retired_values { // only keys/retired.c changes it
 struct running_pack { // only apply/machine.c changes it
     uint32_t next;    // the place of the next command
     uint64_t sum;     // of the commands so far and their replies, for the state's hash
+    // Of the lock that the running command acquires or releases. 0: it does not, or is not packed.
+    uint32_t name_hash;
+    uint32_t name_hashes[WIRE_PACK_COMMANDS];
     struct wire_pack read;
 };
 
