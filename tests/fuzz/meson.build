@@ -15,6 +15,7 @@ fuzz_targets = {
   'pcapng': pcapng_dep,
   'config': config_dep,
   'machine': machine_dep,
+  'packs': machine_dep,
   'steps': machine_dep,
   'units': machine_dep,
   'backup': salvage_dep,
