@@ -1,0 +1,166 @@
+// Packs at a whole node: when a leader makes them, and what depends on the numbers of commands.
+#include "one_fixture.h"
+#include "suite.h"
+
+#define OTHER_CLIENT (ONE_CLIENT + 1)
+
+static uint64_t session, sequence;
+
+static uint64_t number(void) {
+    return machine_number(node_machine(one_node()));
+}
+
+static void say(uint32_t who, struct wire_request request, const char *name) {
+    request.name_length = (uint8_t)strlen(name);
+    struct wire_request *out = one_say(who, WIRE_REQUEST, 0, sizeof *out + request.name_length);
+    request.head = out->head;
+    *out = request;
+    memcpy(out + 1, name, request.name_length);
+}
+
+static void change(uint32_t who, struct wire_request request, const char *name) {
+    request.session = session;
+    request.sequence = ++sequence;
+    say(who, request, name);
+}
+
+static void commit_all(void) {
+    one_run(3);
+    one_ack_all(term);
+    one_run(5);
+}
+
+// In one round. Returns the number of entries that they take.
+static uint64_t put_keys(uint32_t count) {
+    uint64_t last = raft_last(raft());
+    one_forget();
+    while (count-- > 0) change(ONE_CLIENT, (struct wire_request){.op = WIRE_OP_PUT}, "k");
+    commit_all();
+    return raft_last(raft()) - last;
+}
+
+static void begin_at(uint8_t level) {
+    one_lead(&term);
+    one_others_are(&(struct wire_hello){.state = WIRE_DISK_BLANK, .level = level}, false);
+    for (uint32_t i = 0; i < 1000 && machine_level(node_machine(one_node())) < level; i++) {
+        one_wait(10);
+        commit_all();
+    }
+    assert_int_equal(machine_level(node_machine(one_node())), level);
+    session = open_session(5);
+    sequence = 0;
+}
+
+static void begin(void) {
+    begin_at(FEATURE_PACKS);
+    for (uint32_t i = 0; i < 10; i++) put_keys(10);
+    assert_int_equal(put_keys(10), 1);
+}
+
+static void a_lower_level_has_no_packs(void **state) {
+    begin_at(FEATURE_PACKS - 1);
+    for (uint32_t i = 0; i < 10; i++) assert_int_equal(put_keys(10), 10);
+}
+
+// An older node drops such a frame, and would not learn that it is too old.
+static void no_frame_has_both_the_new_level_and_a_pack(void **state) {
+    begin_at(FEATURE_PACKS);
+    for (uint32_t i = 0; i < 5; i++) assert_int_equal(put_keys(10), 10);
+}
+
+static void each_client_of_a_pack_gets_its_own_reply(void **state) {
+    begin();
+    uint64_t before = number(), packs = one_counter("node.packs");
+    one_forget();
+    for (uint32_t i = 0; i < 5; i++)
+        change(i % 2 ? OTHER_CLIENT : ONE_CLIENT, (struct wire_request){.op = WIRE_OP_PUT}, "k");
+    commit_all();
+    assert_int_equal(one_counter("node.packs"), packs + 1);
+    assert_int_equal(one_count(ONE_CLIENT, WIRE_REPLY), 3);
+    assert_int_equal(one_count(OTHER_CLIENT, WIRE_REPLY), 2);
+    assert_int_equal(answer()->index, before + 5);
+    const struct wire_reply *other = one_newest(OTHER_CLIENT, WIRE_REPLY);
+    assert_int_equal(other->revision, before + 4);
+    assert_int_equal(other->sequence, sequence - 1);
+}
+
+static void a_command_that_comes_alone_has_an_ordinary_entry(void **state) {
+    begin();
+    assert_int_equal(put_keys(1), 1);
+    assert_int_equal(raft_entry_at(raft(), raft_last(raft())).type, RAFT_ENTRY_COMMAND);
+}
+
+static void a_waiter_hears_of_a_grant_by_the_same_pack(void **state) {
+    begin();
+    uint64_t leases[2];
+    for (uint32_t i = 0; i < 2; i++) {
+        change(ONE_CLIENT, (struct wire_request){.op = WIRE_OP_LEASE_GRANT, .ttl_ms = 60000}, "");
+        commit_all();
+        leases[i] = answer()->new_lease;
+    }
+    struct wire_request acquire = {.op = WIRE_OP_LOCK_ACQUIRE, .lease = leases[0], .wait_ms = 9000};
+    change(ONE_CLIENT, acquire, "l");
+    commit_all();
+    acquire.lease = leases[1];
+    change(OTHER_CLIENT, acquire, "l");
+    change(ONE_CLIENT, (struct wire_request){.op = WIRE_OP_RELEASE, .token = answer()->token}, "l");
+    commit_all();
+    assert_int_equal(raft_entry_at(raft(), raft_last(raft())).type, RAFT_ENTRY_PACK);
+    const struct wire_event *event = one_newest(OTHER_CLIENT, WIRE_EVENT);
+    assert_non_null(event);
+    assert_int_equal(event->token, number());
+}
+
+static void all_commands_of_a_refused_pack_are_refused(void **state) {
+    begin();
+    node_transfer_leadership(one_node(), 2);
+    one_run(3);
+    one_forget();
+    for (uint32_t i = 0; i < 10; i++)
+        change(ONE_CLIENT, (struct wire_request){.op = WIRE_OP_PUT}, "k");
+    one_run(3);
+    assert_int_equal(one_count(ONE_CLIENT, WIRE_REPLY), 10);
+    assert_int_equal(answer()->status, WIRE_BUSY);
+}
+
+static void a_watch_from_the_beginning_misses_nothing(void **state) {
+    begin();
+    say(ONE_CLIENT,
+        (struct wire_request){.op = WIRE_OP_WATCH, .mode = WIRE_SPACE_KEY, .revision = 1}, "k");
+    one_run(3);
+    assert_int_equal(answer()->op, WIRE_OP_WATCH);
+    assert_int_equal(((const struct wire_happened *)(const void *)(answer() + 1))->token, 1);
+}
+
+static uint64_t announce_backup(uint64_t revision) {
+    for (uint32_t i = 0; i < 100; i++) {
+        say(ONE_CLIENT, (struct wire_request){.op = WIRE_OP_BACKUP, .revision = revision}, "");
+        one_run(20);
+        if (answer()->status == WIRE_OK) return answer()->index;
+    }
+    return 0;
+}
+
+static void a_backup_has_the_revision_that_was_asked_for(void **state) {
+    begin();
+    uint64_t first = number();
+    assert_int_equal(announce_backup(first), first);
+    put_keys(10);
+    put_keys(10);
+    assert_int_equal(announce_backup(first), first);
+    assert_int_equal(announce_backup(first + 1), first + 20);
+}
+
+SUITE(one_pack) {
+    const struct CMUnitTest tests[] = {
+        THREE(a_lower_level_has_no_packs),
+        THREE(no_frame_has_both_the_new_level_and_a_pack),
+        THREE(each_client_of_a_pack_gets_its_own_reply),
+        THREE(a_command_that_comes_alone_has_an_ordinary_entry),
+        THREE(a_waiter_hears_of_a_grant_by_the_same_pack),
+        THREE(all_commands_of_a_refused_pack_are_refused),
+        THREE(a_watch_from_the_beginning_misses_nothing),
+        THREE(a_backup_has_the_revision_that_was_asked_for),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
