@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "command_pack.h"
 #include "offline.h"
 #include "operations.h"
 #include "store.h"
@@ -42,7 +43,7 @@ static enum exit_status read_segment(const char *path, struct segment *segment) 
 
 // ---------------------------------------------------------------- entries
 
-static bool print_entry(void *context, uint64_t index, const struct raft_entry *entry) {
+static void print_line(uint64_t index, const struct raft_entry *entry) {
     static const struct column columns[] = {{"index", "INDEX", COLUMN_NUMBER, true},
                                             {"term", "TERM", COLUMN_NUMBER, false},
                                             {"operation", "OPERATION", COLUMN_TEXT, false},
@@ -55,7 +56,6 @@ static bool print_entry(void *context, uint64_t index, const struct raft_entry *
     bool command = entry->type == RAFT_ENTRY_COMMAND;
     bool known = command && wire_request_check(request, entry->length, true) == WIRE_OK;
     struct records records;
-    (void)context;
     records_begin(&records, columns);
     struct cell *cells = records_add(&records);
     cell_number(&cells[INDEX], index);
@@ -68,6 +68,19 @@ static bool print_entry(void *context, uint64_t index, const struct raft_entry *
     if (known && request->session) cell_number(&cells[SESSION], request->session);
     cell_number(&cells[BYTES], entry->length);
     cli_print_lines(&records);
+}
+
+static bool print_entry(void *context, uint64_t index, const struct raft_entry *entry) {
+    struct wire_pack pack;
+    if (entry->type != RAFT_ENTRY_PACK || !wire_pack_read(&pack, entry->data, entry->length)) {
+        print_line(index, entry);
+        return true;
+    }
+    for (uint32_t i = 0; i < pack.count; i++)
+        print_line(index, &(struct raft_entry){.term = entry->term,
+                                               .data = pack.commands[i],
+                                               .length = pack.commands[i]->head.length,
+                                               .type = RAFT_ENTRY_COMMAND});
     return true;
 }
 
@@ -154,7 +167,7 @@ static int run_inspect(struct cli *cli, struct args *args) {
 
 static const struct option_spec options[] = {
     {0, "entries", NULL, OPTION_FLAG, 0, 0, 0,
-     "print one line for each entry instead. Values are not shown"},
+     "print one line for each entry instead, and for each command of a pack. Values are not shown"},
     {0},
 };
 
