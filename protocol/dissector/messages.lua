@@ -7,7 +7,7 @@
 --   flags               the labels of its flags
 --   words, numbers      its summary, in this order
 local layout, Span, structs = require("layout"), require("span"), require("structs")
-local values, calls = require("values"), require("calls")
+local values, calls, packs = require("values"), require("calls"), require("packs")
 local C = layout.constants
 local messages = {}
 
@@ -86,6 +86,12 @@ local function show_command(span, tree)
     return (show_message(span, tree, {is_command = true}):gsub("^request ", ""))
 end
 
+local function show_pack(span, tree)
+    local summaries = {}
+    for at, command in ipairs(packs.unpack(span)) do summaries[at] = show_command(command, tree) end
+    return ("pack of %d, %s ..."):format(#summaries, summaries[1])
+end
+
 local function show_entry(span, tree, index)
     local start, summary = span.at, nil
     structs.show_nested(span, tree, "wire_entry", "entry " .. tostring(index), function(subtree, entry)
@@ -95,6 +101,8 @@ local function show_entry(span, tree, index)
         summary = entry.type
         if entry.type == "command" then
             summary = show_command(content, subtree)
+        elseif entry.type == "pack" then
+            summary = show_pack(content, subtree)
         elseif entry.type == "members" then
             structs.show(content, subtree, "wire_members")
         else

@@ -57,8 +57,14 @@ def reply(op: str, status: int = 0, value: bytes = b"", numbers=(0, 0), sequence
     return message("WIRE_REPLY", fixed + value)
 
 
-def entry(command: bytes) -> bytes:
-    return struct.pack("<QQHB5x", 2, 0, len(command), 2) + command
+def entry(command: bytes, kind: int = 2) -> bytes:
+    return struct.pack("<QQHB5x", 2, 0, len(command), kind) + command + bytes(-len(command) % 8)
+
+
+def append_with_pack() -> bytes:
+    acquire = struct.pack("<3B3Q", 2 | 4 | 8, OPERATIONS["acquire"].number, 7, 9, 41, 5) + b"printer"
+    put = struct.pack("<3BH", 128, OPERATIONS["put"].number, 3, 2) + b"keyon"
+    return message("WIRE_APPEND", struct.pack("<5QII", 2, 10, 2, 8, 0, 1, 0) + entry(b"\2" + acquire + put, 7))
 
 
 def append(*commands: bytes) -> bytes:

@@ -12,7 +12,7 @@ import unittest
 from pathlib import Path
 
 from captures import CLIENT, HEADERS, NODE, OPERATIONS, ROOT, Packet
-from captures import append, fields, frame, message, of_each_type, reply, request, sealed, tshark
+from captures import append, append_with_pack, fields, frame, message, of_each_type, reply, request, sealed, tshark
 
 BUILD = sys.argv.pop(1)
 BACK = (NODE, CLIENT)
@@ -51,6 +51,7 @@ CASES = {
         Packet(frame(request("commit", value=struct.pack("<4BH2B2Q8s", 9, 0, 4, 0, 0, 1, 0, 7, 0, b"lock")))),
         Packet(frame(reply("commit", value=struct.pack("<IIQHH4x2Q", 3, 24, 0, 21, 0, 0, 0))), BACK),
     ],
+    "pack": [Packet(frame(append_with_pack(), source=1))],
     "append": [Packet(frame(append(ACQUIRE, request("delete", b"key")), source=1))],
     "trains": [Packet(frame(append(), source=1) * 40), Packet(sealed(1, bytes(1456)) * 3 + sealed(1, bytes(40)))],
     "names": [Packet(frame(request("put", name, name, sequence=50 + at))) for at, name in enumerate(NAMES)],
@@ -69,7 +70,7 @@ CASES = {
     "sealed": [Packet(sealed(1, bytes(32) + ACQUIRE))],
 }
 NOTES = ["cut", "malformed", "unknown", "bad_checksum"]
-FIELDS = "type op name value status time request_in reply_in retry_of entry.index sealed.kind".split() + NOTES
+FIELDS = "type op name sequence lease value status time request_in reply_in retry_of entry.index sealed.kind".split() + NOTES
 FIELDS += ["step.kind", "step.relation", "outcome.failed", "result.status"]
 
 
@@ -135,6 +136,12 @@ class Frames(unittest.TestCase):
         line = 'append term=2 commit=8 [11: acquire "printer" lease=5 wait_ms=forever] [12: delete "key"]'
         self.assertEqual(self.column("append", "info"), [line])
         self.assertEqual(self.column("append", "entry.index"), ["11,12"])
+
+    def test_a_pack_shows_its_commands(self):
+        line = 'append term=2 commit=8 [11: pack of 2, acquire "printer" lease=5 ...]'
+        self.assertEqual(self.column("pack", "info"), [line])
+        shown = [self.column("pack", field) for field in ("op", "name", "sequence", "lease")]
+        self.assertEqual(shown, [["acquire,put"], ["printer,key"], ["41,42"], ["5,5"]])
 
     def test_trains_are_divided(self):
         self.assertEqual(self.column("trains", "type")[0].split(","), ["append"] * 40)
