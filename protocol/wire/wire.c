@@ -85,20 +85,9 @@ void wire_begin(struct wire_writer *writer, void *data, uint32_t capacity, uint6
     writer->length = sizeof *frame;
 }
 
-uint32_t wire_room(const struct wire_writer *writer) {
-    return writer->capacity - writer->length;
-}
-
 void *wire_add(struct wire_writer *writer, uint16_t type, uint32_t flags, uint32_t length) {
-    assert(length >= sizeof(struct wire_head));
-    if (length > wire_room(writer)) return NULL; // first, so that rounding cannot wrap
-    uint32_t padded = PADDED(length);            // room is a multiple of 8, so this fits too
-    struct wire_head *head = (struct wire_head *)(void *)(writer->data + writer->length);
-    memset(head, 0, padded);
-    head->type = type;
-    head->length = (uint16_t)padded;
-    head->flags = flags;
-    writer->length += padded;
+    struct wire_head *head = wire_add_unfilled(writer, type, flags, length);
+    if (head != NULL) memset(head + 1, 0, length - sizeof *head);
     return head;
 }
 
@@ -124,13 +113,11 @@ uint32_t wire_finish(struct wire_writer *writer) {
 // ---------------------------------------------------------------- checking
 
 // True if bytes [used, padded end) of a message are zero and the padded end is the message's end.
-static bool ends_padded(const struct wire_head *head, uint32_t used) {
+static inline bool ends_padded(const struct wire_head *head, uint32_t used) {
     if (head->length != PADDED(used)) return false;
-    const uint8_t *bytes = (const uint8_t *)head;
-    for (uint32_t i = used; i < head->length; i++) {
-        if (bytes[i] != 0) return false;
-    }
-    return true;
+    uint64_t last;
+    memcpy(&last, (const uint8_t *)head + head->length - sizeof last, sizeof last);
+    return used % 8 == 0 || last >> 8 * (used % 8) == 0;
 }
 
 // A message must have an incarnation if it has this flag, and only then.
@@ -235,6 +222,9 @@ static enum wire_verdict verdict_of(const struct wire_head *head, bool sound, ui
 // the frame.
 static enum wire_verdict check_message(const struct wire_head *head, uint32_t stamps) {
     const void *message = head;
+    // Frames have many of these two, so they come before the switch.
+    if (head->type == WIRE_REQUEST) return verdict_of(head, request_is_sound(message), stamps);
+    if (head->type == WIRE_REPLY) return verdict_of(head, reply_is_sound(message), 0);
     switch (head->type) {
     case WIRE_VOTE:
         return verdict_of(head, head->length == sizeof(struct wire_vote),
@@ -266,10 +256,6 @@ static enum wire_verdict check_message(const struct wire_head *head, uint32_t st
         return verdict_of(head, half_is_sound(message), WIRE_HALF_SECOND);
     case WIRE_PADDING:
         return verdict_of(head, padding_is_sound(head), 0);
-    case WIRE_REQUEST:
-        return verdict_of(head, request_is_sound(message), stamps);
-    case WIRE_REPLY:
-        return verdict_of(head, reply_is_sound(message), 0);
     case WIRE_EVENT:
         return verdict_of(head, event_is_sound(message), 0);
     default:
@@ -341,19 +327,6 @@ enum wire_verdict wire_check_place(const void *data, uint64_t cluster, uint32_t 
 }
 
 // ---------------------------------------------------------------- reading checked frames
-
-const struct wire_head *wire_next(const void *data, uint32_t *offset) {
-    const struct wire_frame *frame = data;
-    if (*offset == 0) *offset = sizeof *frame;
-    const struct wire_head *head;
-    do {
-        assert(*offset <= frame->length);
-        if (*offset >= frame->length) return NULL;
-        head = (const struct wire_head *)(const void *)((const uint8_t *)data + *offset);
-        *offset += head->length;
-    } while (head->type == WIRE_PADDING);
-    return head;
-}
 
 static const struct wire_entry *next_entry(const struct wire_head *head, uint32_t first,
                                            uint32_t *offset) {

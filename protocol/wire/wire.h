@@ -6,9 +6,12 @@
 #ifndef CONCLAVE_WIRE_CODEC_H
 #define CONCLAVE_WIRE_CODEC_H
 
+#include <assert.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
+#include "base.h"
 #include "conclave_ops.h"
 
 enum wire_verdict {
@@ -47,7 +50,21 @@ void wire_begin(struct wire_writer *writer, void *data, uint32_t capacity, uint6
 // caller to fill in. NULL: the frame has no room for it.
 void *wire_add(struct wire_writer *writer, uint16_t type, uint32_t flags, uint32_t length);
 // The length of the longest message that still fits, including its head.
-uint32_t wire_room(const struct wire_writer *writer);
+static inline uint32_t wire_room(const struct wire_writer *writer) {
+    return writer->capacity - writer->length;
+}
+// Like wire_add(), but only the head and the padding are set. The caller writes all other bytes.
+static inline void *wire_add_unfilled(struct wire_writer *writer, uint16_t type, uint32_t flags,
+                                      uint32_t length) {
+    assert(length >= sizeof(struct wire_head));
+    if (length > wire_room(writer)) return NULL; // first, so that rounding cannot wrap
+    uint32_t padded = PADDED(length);            // room is a multiple of 8, so this fits too
+    struct wire_head *head = (struct wire_head *)(void *)(writer->data + writer->length);
+    memset((uint8_t *)head + padded - 8, 0, 8);
+    *head = (struct wire_head){type, (uint16_t)padded, flags};
+    writer->length += padded;
+    return head;
+}
 // Fills the rest of the frame with padding, so that all full frames have the same length.
 void wire_fill(struct wire_writer *writer);
 // Writes length and checksum. Returns the length of the frame, or 0 if it has no message.
@@ -74,7 +91,18 @@ static inline enum wire_verdict wire_check_for(const void *data, uint32_t length
     return verdict != WIRE_VALID ? verdict : wire_check_place(data, cluster, group);
 }
 // The next message of a checked frame. Skips padding. *offset starts at 0. NULL: there are no more.
-const struct wire_head *wire_next(const void *data, uint32_t *offset);
+static inline const struct wire_head *wire_next(const void *data, uint32_t *offset) {
+    const struct wire_frame *frame = data;
+    if (*offset == 0) *offset = sizeof *frame;
+    const struct wire_head *head;
+    do {
+        assert(*offset <= frame->length);
+        if (*offset >= frame->length) return NULL;
+        head = (const struct wire_head *)(const void *)((const uint8_t *)data + *offset);
+        *offset += head->length;
+    } while (head->type == WIRE_PADDING);
+    return head;
+}
 // The next entry of a checked message. *offset starts at 0. NULL: there are no more. The bytes of
 // the entry follow the returned struct.
 const struct wire_entry *wire_next_entry(const struct wire_append *append, uint32_t *offset);
