@@ -44,6 +44,8 @@ foreach name, seconds : {'lost_disk': 11, 'first_start': 11, 'grown': 11, 'disks
   test(name, find_program(name + '.sh'), args: [meson.project_build_root(), 'udp'], depends: cluster_programs,
     suite: name in ['disk_space', 'disks_full', 'networks', 'gauges', 'grown'] ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: seconds)
 endforeach
+test('packs', find_program('packs.sh'), args: [meson.project_build_root(), 'udp'],
+  depends: [cluster_programs, conclave_bench], suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 5)
 test('restore_as_root', find_program('restore_as_root.sh'), args: [meson.project_build_root(), 'udp'],
   depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 2)
 test('expiry', find_program('expiry.sh'), args: [meson.project_build_root(), 'udp'],
