@@ -238,6 +238,9 @@ uint32_t node_poll_port(struct node *node, uint64_t now_ns) {
 uint32_t node_poll_consensus(struct node *node, uint64_t now_ns) {
     return stage_consensus_poll(&node->consensus, now_ns);
 }
+uint32_t node_force_consensus(struct node *node, uint64_t now_ns) {
+    return stage_consensus_force(&node->consensus, now_ns);
+}
 uint32_t node_poll_wal(struct node *node, uint64_t now_ns) {
     return stage_wal_poll(&node->wal, now_ns);
 }
@@ -277,8 +280,7 @@ uint64_t node_endpoint_of(const struct node *node, uint16_t id) {
     return comms_endpoint_of(node->consensus.comms, id);
 }
 void node_tell_leader_gone(struct node *node, uint64_t term) {
-    if (node->consensus.core.failure == NULL)
-        node->consensus.protocol->tell_leader_gone(node->consensus.context, term);
+    stage_consensus_tell_leader_gone(&node->consensus, term);
 }
 void node_count_unreachable_beacon(struct node *node) {
     core_count(&node->consensus.core, CONSENSUS_COUNT_BEACON_UNREACHABLE, 1);

@@ -142,6 +142,8 @@ const struct store_recovered *node_recovered(const struct node *node);
 // For tests, between two polls of consensus: each part checks its own state. Returns what is wrong,
 // or NULL.
 const char *node_broken_invariant(const struct node *node);
+// For tests of the wake times: runs a round even if node_poll_consensus() would skip it.
+uint32_t node_force_consensus(struct node *node, uint64_t now_ns);
 const struct replica *node_replica(const struct node *node); // for tests, and before the first poll
 const struct machine *node_machine(const struct node *node); // for tests
 

@@ -215,7 +215,9 @@ static void check_idle(struct sim *sim) {
                 continue;
             // It will use the time that it read before its pause. That would be lost here.
             if (at % SIM_STAGES == STAGE_CONSENSUS && machine->looked_ns != 0) continue;
-            work = poll_stage(sim, machine, at % SIM_STAGES);
+            work = at % SIM_STAGES == STAGE_CONSENSUS
+                       ? node_force_consensus(machine->node, sim_clock(sim, machine))
+                       : poll_stage(sim, machine, at % SIM_STAGES);
         }
         sim->loop.idle_polls++;
         if (work != 0 || sim->random != random)

@@ -231,7 +231,7 @@ static void take_command(struct stage_bft *stage) {
         (void)bft_io_add_event(&stage->io, BFT_EVENT_SUSPECT);
 }
 
-static uint32_t poll_round(void *context) {
+static uint32_t poll_round(void *context, bool due) {
     struct stage_bft *stage = context;
     struct stage_consensus *shared = stage->shared;
     struct core *core = stage->core;
@@ -326,6 +326,7 @@ const struct node_protocol bft_protocol = {
     .add_counters = add_counters,
     .poll = poll_round,
     .wake_ns = round_wake_ns,
+    .wake_is_complete = false,
     .check = check_parts,
     .members = members,
     .follow_members = follow_members,

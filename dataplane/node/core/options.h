@@ -19,6 +19,11 @@ struct disk;
 // the log on disk is half full, and then the other half still has room for everything in memory.
 #define NODE_WAL_PER_LOG 4u
 
+// A poll of the consensus stage skips its round unless something has arrived or is due. But a round
+// is due at least this often. So a wrong wake time, or a value that another thread has changed,
+// delays the node by no more than this.
+#define NODE_QUIET_MAX_NS (100 * US_NS)
+
 struct node_peer {
     uint16_t id;
     uint64_t endpoint; // address.h. 0: its name does not resolve

@@ -153,14 +153,14 @@ static void learn_birth(struct stage_raft *stage) {
     writer_save_birth(stage->shared->writer);
 }
 
-static uint32_t poll_round(void *context) {
+static uint32_t poll_round(void *context, bool due) {
     struct stage_raft *stage = context;
     struct stage_consensus *shared = stage->shared;
     if (tracer_round_due(stage->tracer, stage->core->now_ns)) tracer_begin_round(stage->tracer);
 
     uint32_t work = writer_collect(shared->writer, raft_snapshots_completed, stage->snapshots);
     take_command(stage);
-    raft_service_upkeep(stage->service);
+    if (due) raft_service_upkeep(stage->service);
     raft_service_release_paced(stage->service);
     raft_service_release_tries(stage->service);
     uint32_t received = stage_raft_receive(stage);
@@ -274,6 +274,7 @@ const struct node_protocol raft_protocol = {
     .add_counters = add_counters,
     .poll = poll_round,
     .wake_ns = round_wake_ns,
+    .wake_is_complete = true,
     .check = check_parts,
     .members = members,
     .follow_members = follow_members,

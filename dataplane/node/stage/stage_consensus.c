@@ -26,26 +26,55 @@ void stage_consensus_read_clock(struct stage_consensus *stage) {
     if (o->clock != NULL) set_clock(stage, o->clock(o->clock_context));
 }
 
-uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
-    if (stage->core.failure != NULL) return 0;
+static uint32_t run_round(struct stage_consensus *stage, uint64_t now_ns, bool due) {
     set_clock(stage, now_ns);
     comms_begin_round(stage->comms);
-    uint32_t work = stage->protocol->poll(stage->context);
+    uint32_t work = stage->protocol->poll(stage->context, due);
     comms_end_round(stage->comms);
     return work;
+}
+
+static bool has_input(const struct stage_consensus *stage) {
+    return comms_has_packets(stage->comms) || writer_has_completions(stage->writer) ||
+           atomic_load_explicit(&stage->command, memory_order_relaxed) != 0;
 }
 
 // Every part of the round that can continue by itself, or at a certain time, must report it here.
 // Too early is harmless, too late is a bug. `sim --check-wake` finds it: the simulator also polls
 // stages that are not due, and checks that nothing happens.
-uint64_t stage_consensus_wake_ns(const struct stage_consensus *stage) {
-    if (stage->core.failure != NULL) return UINT64_MAX;
-    if (comms_has_packets(stage->comms) || writer_has_completions(stage->writer) ||
-        atomic_load_explicit(&stage->command, memory_order_relaxed) != 0)
-        return 0;
+static uint64_t parts_wake_ns(const struct stage_consensus *stage) {
     return min_u64(
         min_u64(stage->protocol->wake_ns(stage->context), watches_wake_ns(stage->watches)),
         stage->reports.due_ns);
+}
+
+// The parts are asked for their wake time once after each round, and only if no input waits.
+uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
+    if (stage->core.failure != NULL) return 0;
+    now_ns = max_u64(now_ns, stage->core.now_ns);
+    bool input = has_input(stage);
+    if (!input && stage->quiet_until_ns == 0 && now_ns < stage->latest_due_ns)
+        stage->quiet_until_ns = min_u64(parts_wake_ns(stage), stage->latest_due_ns);
+    bool due = now_ns >= stage->quiet_until_ns;
+    if (!input && !due) return 0;
+    stage->quiet_until_ns = 0;
+    if (due && stage->protocol->wake_is_complete) stage->latest_due_ns = now_ns + NODE_QUIET_MAX_NS;
+    return run_round(stage, now_ns, due);
+}
+
+uint32_t stage_consensus_force(struct stage_consensus *stage, uint64_t now_ns) {
+    return stage->core.failure == NULL ? run_round(stage, now_ns, true) : 0;
+}
+
+uint64_t stage_consensus_wake_ns(const struct stage_consensus *stage) {
+    if (stage->core.failure != NULL) return UINT64_MAX;
+    return has_input(stage) ? 0 : parts_wake_ns(stage);
+}
+
+void stage_consensus_tell_leader_gone(struct stage_consensus *stage, uint64_t term) {
+    if (stage->core.failure != NULL) return;
+    stage->protocol->tell_leader_gone(stage->context, term);
+    stage->quiet_until_ns = 0;
 }
 
 const char *stage_consensus_check(const struct stage_consensus *stage) {

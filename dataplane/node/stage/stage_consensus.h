@@ -44,6 +44,8 @@ struct stage_consensus {
     struct service *service;
     struct reports reports;
     _Atomic uint32_t command; // of another thread. 0: none
+    uint64_t quiet_until_ns;  // no round is due before. 0: the parts have not been asked
+    uint64_t latest_due_ns;   // a round is due then, whatever the parts say
     struct core core;
 
     // open.c
@@ -52,10 +54,13 @@ struct stage_consensus {
     size_t provided[MACHINE_REGIONS + SERVICE_REGIONS]; // bytes that have pages
 };
 
+// Runs a round if something has arrived or is due.
 uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns);
+uint32_t stage_consensus_force(struct stage_consensus *stage, uint64_t now_ns); // in any case
 // Before this time, a poll does nothing unless something arrives through a ring. 0: poll now.
 // UINT64_MAX: only a ring can bring work.
 uint64_t stage_consensus_wake_ns(const struct stage_consensus *stage);
+void stage_consensus_tell_leader_gone(struct stage_consensus *stage, uint64_t term);
 
 // See node_broken_invariant().
 const char *stage_consensus_check(const struct stage_consensus *stage);
