@@ -55,6 +55,7 @@ static bool open_node(struct cluster *c, uint32_t i) {
             (struct node_peer){.id = (uint16_t)(k + 1), .endpoint = cables_endpoint(k)};
     c->nodes[i] = node_open(&options, c->now_ns, error);
     if (c->nodes[i] == NULL) fprintf(stderr, "node: %s\n", error);
+    if (c->nodes[i] != NULL) node_share_thread(c->nodes[i]);
     return c->nodes[i] != NULL;
 }
 

@@ -104,10 +104,16 @@ static bool bind_stage(struct host *host, struct topology *topology, int lcore, 
     return false;
 }
 
-bool host_register_on(struct host *host, struct topology *topology, int lcore, char error[256]) {
+static bool bind_stages(struct host *host, struct topology *topology, const int lcores[STAGES],
+                        char error[256]) {
+    if (lcores[STAGE_PORT] == lcores[STAGE_CONSENSUS]) node_share_thread(host->node);
     for (uint32_t i = 0; i < STAGES; i++)
-        if (!bind_stage(host, topology, lcore, i, error)) return false;
+        if (!bind_stage(host, topology, lcores[i], i, error)) return false;
     return true;
+}
+
+bool host_register_on(struct host *host, struct topology *topology, int lcore, char error[256]) {
+    return bind_stages(host, topology, (const int[STAGES]){lcore, lcore, lcore}, error);
 }
 
 void host_save_cpu_time(struct host *host) {
@@ -137,11 +143,11 @@ bool host_register(struct host *host, struct topology *topology, char error[256]
     if (c->topology.port.count == 0 && !separate)
         return host_register_on(host, topology, topology_lcore(topology, -1, host_idle(c, -1)),
                                 error);
+    int lcores[STAGES];
     for (uint32_t i = 0; i < STAGES; i++) {
         int cpu = host_cpu(host, i);
-        int lcore =
+        lcores[i] =
             (separate ? topology_new_lcore : topology_lcore)(topology, cpu, host_idle(c, cpu));
-        if (!bind_stage(host, topology, lcore, i, error)) return false;
     }
-    return true;
+    return bind_stages(host, topology, lcores, error);
 }

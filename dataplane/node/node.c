@@ -23,6 +23,7 @@ enum node_ring {
 struct node {
     struct stage_port port;
     _Alignas(64) struct stage_consensus consensus;
+    uint64_t polled_ns; // the time that the caller has last given to consensus
     _Alignas(64) struct stage_wal wal;
     struct counters counters;
     struct node_memory memory; // includes this struct
@@ -236,6 +237,7 @@ uint32_t node_poll_port(struct node *node, uint64_t now_ns) {
     return stage_port_poll(&node->port, now_ns);
 }
 uint32_t node_poll_consensus(struct node *node, uint64_t now_ns) {
+    node->polled_ns = now_ns;
     return stage_consensus_poll(&node->consensus, now_ns);
 }
 uint32_t node_force_consensus(struct node *node, uint64_t now_ns) {
@@ -245,12 +247,20 @@ uint32_t node_poll_wal(struct node *node, uint64_t now_ns) {
     return stage_wal_poll(&node->wal, now_ns);
 }
 
+// Not with the stage's own time, which may be ahead of the next one that the port stage gets.
+static void send_frames(void *context) {
+    struct node *node = context;
+    (void)stage_port_send(&node->port, node->polled_ns);
+}
+void node_share_thread(struct node *node) {
+    comms_share_thread(node->consensus.comms, send_frames, node);
+}
 uint32_t node_send_port(struct node *node, uint64_t now_ns) {
     return stage_port_send(&node->port, now_ns);
 }
 uint32_t node_complete_consensus(struct node *node, uint64_t now_ns) {
     if (ring_is_empty(node->wal.to_consensus)) return 0;
-    return stage_consensus_poll(&node->consensus, now_ns);
+    return node_poll_consensus(node, now_ns);
 }
 
 uint64_t node_wake_port(const struct node *node) {

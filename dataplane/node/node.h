@@ -50,6 +50,9 @@ void node_close(struct node *node);
 uint32_t node_poll_port(struct node *node, uint64_t now_ns);
 uint32_t node_poll_consensus(struct node *node, uint64_t now_ns);
 uint32_t node_poll_wal(struct node *node, uint64_t now_ns);
+// Promises that one thread polls both port and consensus. Consensus then sends the frames that
+// requests wait for in the middle of its round. Call it before the first poll.
+void node_share_thread(struct node *node);
 // For a thread that runs all three stages. After it has polled them, it need not wait for the next
 // round to send the packets that consensus has made, and to handle the writes that wal has
 // finished.

@@ -399,6 +399,7 @@ static bool damage(struct sim *sim, struct sim_machine *machine, bool rot) {
 }
 
 static void hold_up(struct sim *sim, struct sim_machine *machine, uint64_t until_ns) {
+    if (sim_shares_thread(sim)) return; // its port stage could not have seen a later time
     if (until_ns % 2 == 0 && machine->looked_ns == 0) machine->looked_ns = sim_clock(sim, machine);
 }
 

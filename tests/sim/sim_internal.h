@@ -207,6 +207,10 @@ struct sim {
     } hashes[SIM_HASHES];
 };
 
+static inline bool sim_shares_thread(const struct sim *sim) { // see node_share_thread()
+    return sim->options.seed % 5 == 3;
+}
+
 // Sets of machines are bit masks.
 static inline uint32_t sim_bit(const struct sim *sim, const struct sim_machine *machine) {
     return 1u << (machine - sim->machines);

@@ -114,6 +114,7 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
         return;
     }
     machine->been = true;
+    if (sim_shares_thread(sim)) node_share_thread(machine->node);
     if (sim->seal != NULL) sim_handshaker_begin(machine);
     node_reserve_space(machine->node, node_state_bytes(machine->node));
     if (machine->must_tell && node_recovered(machine->node)->trouble[0] == 0)

@@ -242,7 +242,7 @@ static uint32_t poll_round(void *context, bool due) {
     if (received > 0) stage_consensus_read_clock(shared);
     work += received + step(stage);
     work += propose_and_vote(stage);
-    comms_flush(stage->comms);
+    comms_send_now(stage->comms);
     work += bft_io_persist(&stage->io, checkpoints_replace_log(stage->checkpoints));
     uint32_t applied = bft_service_apply(stage->service);
     if (applied > 0)

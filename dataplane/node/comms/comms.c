@@ -38,6 +38,17 @@ const struct packet *comms_current_packet(const struct comms *comms) {
     return comms->packets[comms->packet_count - 1];
 }
 
+void comms_share_thread(struct comms *comms, void (*send)(void *context), void *context) {
+    comms->send = send;
+    comms->context = context;
+}
+
+void comms_send_now(struct comms *comms) {
+    if (comms->outbox.open == 0) return;
+    comms_flush(comms);
+    if (comms->send != NULL) comms->send(comms->context);
+}
+
 void comms_end_round(struct comms *comms) {
     comms_flush(comms);
     if (comms->packet_count == 0) return;

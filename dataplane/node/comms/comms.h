@@ -155,6 +155,11 @@ void comms_refuse(struct comms *comms, uint64_t endpoint, const struct wire_requ
 uint32_t comms_free_packets(const struct comms *comms);
 // Closes all frames and hands them to the port stage.
 void comms_flush(struct comms *comms);
+// The same for frames that a request waits for. A port stage on this thread sends them before the
+// call returns, instead of after the round.
+void comms_send_now(struct comms *comms);
+// From now on, the port stage runs on this thread. `send` lets it send all frames that it has got.
+void comms_share_thread(struct comms *comms, void (*send)(void *context), void *context);
 struct route comms_route_to(const struct comms *comms, uint16_t node);
 // The packet of the frame that is being filled for this endpoint. NULL: there is none.
 struct packet *comms_packet_for(struct comms *comms, uint64_t endpoint);

@@ -37,6 +37,8 @@ struct comms {
     struct core *core;
     const struct machine *machine;
     struct comms_links links;
+    void (*send)(void *context); // see comms_share_thread(). NULL: it has not been called
+    void *context;
     uint32_t packet_count; // received in this round
     struct packet *packets[PACKET_BURST];
     struct outbox outbox;

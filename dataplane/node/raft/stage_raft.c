@@ -132,11 +132,15 @@ static uint32_t step_raft(struct stage_raft *stage) {
     return work;
 }
 
+// The frames for one node leave before those for the next one are written.
 static void send_raft_messages(struct stage_raft *stage) {
-    for (uint32_t i = 0; i < stage->io.effects.message_count; i++) {
-        const struct raft_message *message = &stage->io.effects.messages[i];
+    const struct raft_effects *effects = &stage->io.effects;
+    for (uint32_t i = 0; i < effects->message_count; i++) {
+        const struct raft_message *message = &effects->messages[i];
         raft_io_send(&stage->io, message, snapshots_room_kib(stage->shared->snapshots));
         if (tracer_is_open(stage->tracer)) tracer_message(stage->tracer, message);
+        if (i + 1 == effects->message_count || message[1].peer != message->peer)
+            comms_send_now(stage->comms);
     }
 }
 
@@ -174,7 +178,6 @@ static uint32_t poll_round(void *context, bool due) {
     }
     raft_service_stepped(stage->service);
     send_raft_messages(stage); // before this node's own write begins (thesis 10.2.1)
-    comms_flush(stage->comms);
     uint32_t writes = raft_io_persist(&stage->io, raft_snapshots_log_rules(stage->snapshots));
     raft_snapshots_stepped(stage->snapshots);
 
@@ -185,6 +188,7 @@ static uint32_t poll_round(void *context, bool due) {
     if (stage->core->birth == 0 || stage->core->founder) learn_birth(stage);
     work += raft_service_answer_reads(stage->service);
     work += watches_answer(shared->watches, raft_role(stage->raft) == WIRE_ROLE_LEADER);
+    comms_send_now(stage->comms); // no client waits for the rest of the round
     work += raft_snapshots_step(stage->snapshots, work > 0);
     work += membership_step(stage->membership);
     if (stage->io.effects.heartbeat) raft_io_probe_paths(&stage->io);

@@ -12,7 +12,8 @@
 // open.c chooses the protocol. The shared parts never ask which one it is: they read its log and
 // its role through core->replica, and serve/, snapshot/ and persist/ call the hooks that it sets.
 //
-// After stage_consensus_recover(), no part allocates memory, waits, or makes a system call.
+// After stage_consensus_recover(), no part allocates memory, waits, or makes a system call. Only
+// the port stage may make one, if comms_send_now() runs it.
 #ifndef CONCLAVE_NODE_STAGE_CONSENSUS_H
 #define CONCLAVE_NODE_STAGE_CONSENSUS_H
 

@@ -45,6 +45,7 @@ static struct {
     uint32_t in_first, in_last;
     struct sent *sent;
     uint32_t sent_count;
+    uint64_t applied_at_burst;
 } f;
 
 uint64_t one_who(uint32_t number) {
@@ -93,6 +94,7 @@ static void answer_hello(uint64_t to, const struct wire_hello *asked) {
 
 static uint32_t tx_burst(struct port *port, uint64_t now_ns, struct packet *const *packets,
                          uint32_t count) {
+    f.applied_at_burst = machine_applied(node_machine(f.node));
     for (uint32_t i = 0; i < count; i++) {
         uint32_t offset = 0;
         const struct wire_head *head;
@@ -147,6 +149,10 @@ const void *one_newest(uint32_t who, uint16_t type) {
             return message;
     }
     return NULL;
+}
+
+uint64_t one_applied_at_last_burst(void) {
+    return f.applied_at_burst;
 }
 
 void one_forget(void) {

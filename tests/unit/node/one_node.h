@@ -53,6 +53,7 @@ void one_hold_up(uint64_t ns);
 uint32_t one_count(uint32_t who, uint16_t type);
 const void *one_newest(uint32_t who, uint16_t type);
 void one_forget(void);
+uint64_t one_applied_at_last_burst(void); // the last applied entry when the port last sent
 
 // An AppendEntries of the leader of `term`, with one entry (NULL: none) after `prev`.
 void one_append(uint32_t who, uint64_t term, uint64_t prev, uint64_t prev_term, uint64_t commit,

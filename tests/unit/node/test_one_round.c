@@ -49,11 +49,40 @@ static void a_sign_of_a_crash_gets_a_round_at_once(void **state) {
     assert_int_not_equal(node_poll_consensus(one_node(), one_now()), 0);
 }
 
+static void a_follower_acknowledges_before_it_applies(void **state) {
+    const struct machine_limits limits = one_limits();
+    node_share_thread(one_node());
+    one_append(2, 1, 0, 0, 0, &(struct raft_entry){1, 1, &limits, sizeof limits, RAFT_ENTRY_NOOP});
+    one_wait(3);
+    one_forget();
+    one_append(2, 1, 1, 1, 1, NULL);
+    one_run(1);
+    assert_int_equal(machine_applied(node_machine(one_node())), 1);
+    assert_int_equal(one_count(2, WIRE_APPEND_REPLY), 1);
+    assert_int_equal(one_applied_at_last_burst(), 0);
+}
+
+static void a_leader_sends_within_its_round(void **state) {
+    node_share_thread(one_node());
+    one_lead(&term);
+    one_wait(1);
+    one_forget();
+    one_request(&(struct wire_request){.op = WIRE_OP_SESSION_OPEN, .sequence = 1, .token = 1}, "");
+    one_run(1);
+    assert_int_equal(one_count(2, WIRE_APPEND), 1);
+    one_run(2);
+    one_ack_all(term);
+    one_run(1);
+    assert_non_null(answer());
+}
+
 SUITE(one_round) {
     const struct CMUnitTest tests[] = {
         THREE(a_poll_skips_a_round_that_is_not_due),
         THREE(a_missed_wake_time_costs_little),
         THREE(a_sign_of_a_crash_gets_a_round_at_once),
+        THREE(a_follower_acknowledges_before_it_applies),
+        THREE(a_leader_sends_within_its_round),
     };
     return cmocka_run_group_tests_name("one_round", tests, NULL, NULL);
 }

@@ -67,6 +67,16 @@ static void put_slowly(void) {
     one_run(5);
 }
 
+static void frames_that_leave_within_the_round_are_timed(void **state) {
+    node_share_thread(one_node());
+    begin();
+    put_slowly();
+    const struct wire_trace *trace = only_trace();
+    assert_rounds(trace->hop_ns[WIRE_HOP_SEND], 0);
+    assert_rounds(trace->hop_ns[WIRE_HOP_COMMIT], 5);
+    assert_rounds(trace->hop_ns[WIRE_HOP_ANSWER], 0);
+}
+
 static void each_hop_is_as_long_as_it_was(void **state) {
     (void)state;
     begin();
@@ -235,10 +245,15 @@ static void it_ends_when_nobody_asks(void **state) {
 
 SUITE(one_trace) {
     const struct CMUnitTest tests[] = {
-        THREE(each_hop_is_as_long_as_it_was),  THREE(a_slow_disk_is_seen),
-        THREE(a_follower_tells_its_part),      THREE(of_many_at_once_one_is_followed),
-        THREE(what_is_never_answered_is_lost), THREE(the_newest_are_kept),
-        THREE(it_ends_when_nobody_asks),       THREE(what_is_refused_is_lost),
+        THREE(each_hop_is_as_long_as_it_was),
+        THREE(a_slow_disk_is_seen),
+        THREE(frames_that_leave_within_the_round_are_timed),
+        THREE(a_follower_tells_its_part),
+        THREE(of_many_at_once_one_is_followed),
+        THREE(what_is_never_answered_is_lost),
+        THREE(the_newest_are_kept),
+        THREE(it_ends_when_nobody_asks),
+        THREE(what_is_refused_is_lost),
         THREE(it_has_the_number_of_the_entry),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
