@@ -249,6 +249,18 @@ static inline uint16_t wire_request_check(const struct wire_request *request, ui
     return wire_request_fits(request, wire_request_value(request)) ? WIRE_OK : WIRE_BAD_REQUEST;
 }
 
+// The usual acquire and release: of an exclusive lock, and without wishes. If its head and its
+// padding are correct, such a request passes wire_request_check().
+static inline bool wire_request_is_plain_lock(const struct wire_request *r) {
+    static_assert(WIRE_MODE_EXCLUSIVE == 0 && WIRE_SPACE_LOCK == 0, "both operations have mode 0");
+    if ((r->mode | r->count | r->value_length) != 0 || r->name_length == 0 || r->session == 0 ||
+        r->sequence == 0)
+        return false;
+    if (r->op == WIRE_OP_RELEASE) return r->token != 0 && r->amount == 0;
+    return r->op == WIRE_OP_LOCK_ACQUIRE && r->lease != 0 && r->wishes == 0 &&
+           (r->wait_ms <= WIRE_WAIT_MS_MAX || r->wait_ms == WIRE_WAIT_FOREVER);
+}
+
 // Is this the value of a role or an identity (enum wire_access)?
 bool wire_principal_fits(uint8_t kind, uint32_t name_length, const uint8_t *value, uint32_t length);
 

@@ -3,7 +3,8 @@
 // code. The other gets the same commands in packs. For all inputs:
 //   - a pack gives back the bytes of its commands, and a damaged one is read without harm;
 //   - both machines give the same replies, notices and events, and have the same state;
-//   - the parts of a snapshot contain all that the packs have changed.
+//   - the parts of a snapshot contain all that the packs have changed;
+//   - a third machine, which restarts from them and so takes other paths, has the same hash.
 #include <string.h>
 
 #include "fuzz.h"
@@ -105,6 +106,11 @@ static struct result apply(struct side *side, uint8_t type, const void *data, ui
     return result_of(side, &reply);
 }
 
+static struct result apply_to_both(uint8_t type, const void *data, uint32_t length) {
+    (void)apply(&f.restored, type, data, length);
+    return apply(&f.packed, type, data, length);
+}
+
 static void compare_results(struct result one, struct result other) {
     const struct machine_reply *a = &one.reply, *b = &other.reply;
     MUST(a->session == b->session && a->sequence == b->sequence && a->op == b->op);
@@ -124,13 +130,19 @@ static void compare_events(void) {
     }
 }
 
-// Without what depends on the number of entries.
+// Without what depends on the number of entries, and without the marks of commands.
 static uint64_t digest_of(struct machine *m) {
+    static struct session sessions[1 + CLIENTS];
     const struct machine_head head = m->head;
     uint64_t packed = m->packed;
     m->head.applied = m->head.hash = m->packed = 0;
     m->cluster.first_number -= packed;
+    memcpy(sessions, m->pools[TABLE_SESSION].items, sizeof sessions);
+    for (uint32_t slot = 1; slot <= CLIENTS; slot++)
+        for (uint32_t i = 0; i < WIRE_SESSION_WINDOW; i++)
+            session_at(m, slot)->replies[i].command = 0;
     uint64_t digest = machine_digest(m);
+    memcpy(m->pools[TABLE_SESSION].items, sessions, sizeof sessions);
     m->cluster.first_number += packed;
     m->head = head;
     m->packed = packed;
@@ -148,6 +160,8 @@ static void apply_pack(void) {
         machine_apply_packed(m, &reply);
         compare_results(f.results[i], result_of(&f.packed, &reply));
     }
+    (void)apply(&f.restored, RAFT_ENTRY_PACK, f.pack, f.writer.length);
+    MUST(machine_hash(f.restored.machine) == machine_hash(m));
 }
 
 // The second machine catches up.
@@ -155,8 +169,8 @@ static void end_pack(void) {
     if (f.pack[0] > 1)
         apply_pack();
     else if (f.pack[0] == 1)
-        compare_results(f.results[0], apply(&f.packed, RAFT_ENTRY_COMMAND, f.commands,
-                                            f.commands->request.head.length));
+        compare_results(f.results[0], apply_to_both(RAFT_ENTRY_COMMAND, f.commands,
+                                                    f.commands->request.head.length));
     compare_events();
     MUST(machine_number(f.single.machine) == machine_number(f.packed.machine));
     MUST(digest_of(f.single.machine) == digest_of(f.packed.machine));
@@ -175,8 +189,7 @@ static struct machine_reply run(const union command *command) {
         memcpy(&f.commands[f.pack[0] - 1], command, request->head.length);
         f.results[f.pack[0] - 1] = result;
     } else {
-        compare_results(result,
-                        apply(&f.packed, RAFT_ENTRY_COMMAND, request, request->head.length));
+        compare_results(result, apply_to_both(RAFT_ENTRY_COMMAND, request, request->head.length));
     }
     return result.reply;
 }
@@ -240,6 +253,7 @@ static uint32_t add_identity(const char *name, uint64_t claims) {
 static void renew_lease(uint32_t place, uint32_t client, uint8_t how) {
     (void)ask(client, (struct wire_request){.op = WIRE_OP_LEASE_REVOKE, .lease = f.leases[place]},
               "", "");
+    if (how >= 192) return; // its clients go on with the one that has ended
     const struct wire_request grant = {
         .op = WIRE_OP_LEASE_GRANT, .ttl_ms = how & 1 ? 100 : 100000, .delay_ms = how & 2 ? 50 : 0};
     struct machine_reply reply = ask(client, grant, "", "");
@@ -296,6 +310,16 @@ static void write_key(uint32_t client, uint32_t name, uint8_t how) {
     (void)ask(client, request, names[name], value);
 }
 
+// Sometimes a copy of the client sends another command with the same sequence.
+static void retry(uint32_t client, uint8_t how) {
+    union command command = f.clients[client].last;
+    if (how % 4 == 0 && command.request.op == WIRE_OP_RELEASE) command.request.token++;
+    if (how % 4 == 1 && command.request.name_length > 0) command.bytes[sizeof command.request]++;
+    if (how % 4 == 2 && command.request.op == WIRE_OP_LOCK_ACQUIRE) command.request.lease++;
+    if (wire_request_check(&command.request, command.request.head.length, true) == WIRE_OK)
+        (void)run(&command);
+}
+
 // ---------------------------------------------------------------- between packs
 
 static void pass_time(uint8_t how) {
@@ -341,7 +365,9 @@ static void restart(void) {
 
 static void close_locks(void) {
     end_pack();
-    f.single.machine->closed_until_ns = f.packed.machine->closed_until_ns = f.time_ns + 40 * MS_NS;
+    uint64_t until_ns = f.time_ns + 40 * MS_NS;
+    f.single.machine->closed_until_ns = f.packed.machine->closed_until_ns = until_ns;
+    f.restored.machine->closed_until_ns = until_ns;
 }
 
 static void read_damaged(void) {
@@ -357,7 +383,8 @@ static void read_damaged(void) {
         const struct wire_request *request = pack.commands[i];
         MUST((const uint8_t *)request + request->head.length <= pack.bytes + sizeof pack.bytes);
         MUST(wire_op_may_be_packed(request->op));
-        (void)wire_request_check(request, request->head.length, true);
+        MUST(wire_request_check(request, request->head.length, true) == WIRE_OK ||
+             !wire_request_is_plain_lock(request));
     }
     free(copy);
 }
@@ -377,7 +404,7 @@ static void start_program(const uint8_t *data, size_t size) {
     open_side(&f.restored);
     wire_pack_begin(&f.writer, f.pack);
     compare_results(apply(&f.single, RAFT_ENTRY_NOOP, &limits, sizeof limits),
-                    apply(&f.packed, RAFT_ENTRY_NOOP, &limits, sizeof limits));
+                    apply_to_both(RAFT_ENTRY_NOOP, &limits, sizeof limits));
     propose(WIRE_OP_RAISE_LEVEL, FEATURE_LEVEL_NEWEST, &level, sizeof level);
     f.single.compared = f.single.journal.last;
     f.packed.compared = f.packed.journal.last;
@@ -400,7 +427,7 @@ static void run_step(void) {
     else if (what < 210)
         renew_lease(client % LEASES, client, how);
     else if (what < 222)
-        (void)run(&f.clients[client].last); // a retry
+        retry(client, how);
     else if (what < 234)
         end_pack();
     else if (what < 242)

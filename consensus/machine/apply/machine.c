@@ -188,74 +188,92 @@ static void begin_entry(struct machine *m, uint64_t index, uint64_t term, uint64
     m->term = term;
 }
 
-static inline uint64_t hash_of_entry(const struct machine *m, uint8_t type, const void *data,
-                                     uint32_t length) {
-    bool stamped = type == RAFT_ENTRY_COMMAND && ((const struct wire_head *)data)->flags != 0;
-    if (stamped) return session_hash_stamped(data);
-    return m->cluster.level >= FEATURE_COMMAND_MARKS ? hash_bytes(0, data, length) : 0;
-}
-
 // ---------------------------------------------------------------- packs
 
-static bool pack_is_valid(struct machine *m, const void *data, uint32_t length) {
+// Checks and hashes all commands. The index of locks has the size of their limit, so even a few
+// locks miss the cache there. Their buckets are loaded meanwhile.
+static bool read_pack(struct machine *m, const void *data, uint32_t length) {
     struct wire_pack *pack = &m->pack.read;
+    uint64_t plain = 0;
     if (!machine_has(m, FEATURE_PACKS) || !wire_pack_read(pack, data, length)) return false;
-    for (uint32_t i = 0; i < pack->count; i++)
-        if (!command_is_valid(m, pack->commands[i], pack->commands[i]->head.length)) return false;
+    for (uint32_t i = 0; i < pack->count; i++) {
+        const struct wire_request *request = pack->commands[i];
+        uint32_t hash = m->pack.text_hashes[i] = hash_of_text(request);
+        if (wire_request_is_plain_lock(request)) {
+            plain |= 1ull << i;
+            __builtin_prefetch(index_home(&m->locks, hash));
+        } else if (!command_is_valid(m, request, request->head.length)) {
+            return false;
+        }
+    }
+    m->pack.plain = plain;
     return true;
-}
-
-// The index of locks has the size of their limit, so even a few locks miss the cache there.
-static uint32_t prefetch_lock(const struct machine *m, const struct wire_request *request) {
-    bool releases = request->op == WIRE_OP_RELEASE && request->mode == WIRE_SPACE_LOCK;
-    if (request->op != WIRE_OP_LOCK_ACQUIRE && !releases) return 0;
-    uint32_t hash = (uint32_t)label_hash(WIRE_SPACE_LOCK, request + 1, request->name_length);
-    __builtin_prefetch(index_home(&m->locks, hash));
-    return hash;
 }
 
 const struct wire_pack *machine_begin_pack(struct machine *m, uint64_t index, uint64_t term,
                                            uint64_t time_ns, const void *data, uint32_t length) {
     const struct wire_pack *pack = &m->pack.read;
     if (m->fault == MACHINE_FAULT_NONE &&
-        !(entry_is_next(m, index, time_ns) && pack_is_valid(m, data, length)))
+        !(entry_is_next(m, index, time_ns) && read_pack(m, data, length)))
         m->fault = MACHINE_FAULT_ENTRY;
     if (m->fault != MACHINE_FAULT_NONE) return NULL;
     begin_entry(m, index, term, time_ns, RAFT_ENTRY_PACK);
     m->pack.next = 0;
-    m->pack.sum = 0;
-    for (uint32_t i = 0; i < pack->count; i++)
-        m->pack.name_hashes[i] = prefetch_lock(m, pack->commands[i]);
+    m->pack.sum = hash_bytes(0, data, length);
+    m->pack.session = m->pack.lease = (struct found_slot){0};
+    for (uint32_t i = 0; i < pack->count; i += MACHINE_WARM_MAX)
+        machine_warm(m, pack->commands + i, min_u32(pack->count - i, MACHINE_WARM_MAX));
     return pack;
 }
 
-// The state's hash advances once for a pack. This sum has all that it needs of each command.
-static void add_to_sum(struct machine *m, const struct machine_reply *reply) {
-    uint64_t sum = m->pack.sum + m->entry_hash + (reply->status | (uint64_t)reply->detail << 16);
-    sum = random_mix(sum ^ reply->token) + reply->amount;
+// Like execute_command(). False: nothing has changed, because the command needs that function.
+static inline bool execute_straight(struct machine *m, const struct wire_request *request,
+                                    uint32_t name_hash, struct machine_reply *reply) {
+    uint32_t stamp = request->head.flags;
+    m->owner = wire_stamp_owner(stamp);
+    if ((m->cluster.room_kib | m->retired.count) != 0) return false;
+    if (stamp != 0 && (access_check_stamp(m, stamp) != 0 ||
+                       (m->owner >= WIRE_OWNER_FIRST && access_check_names(m, request) != 0)))
+        return false;
+    return session_run_straight(m, request, name_hash, reply);
+}
+
+// Not inline, so that the straight path stays short.
+__attribute__((noinline)) static void
+execute_packed(struct machine *m, const struct wire_request *request, struct machine_reply *reply) {
+    execute_command(m, request, reply);
+    m->pack.session = m->pack.lease = (struct found_slot){0};
+}
+
+// The state's hash advances once for a pack. It must not show which path a command has taken: that
+// differs between a node that has restarted and the others.
+static inline void add_to_sum(struct machine *m, const struct machine_reply *reply) {
+    uint64_t sum = (m->pack.sum ^ reply->token) * 0x9e3779b97f4a7c15ull + reply->amount +
+                   (reply->status | (uint64_t)reply->detail << 16);
     m->pack.sum =
         reply->value_length > 0 ? hash_bytes(sum, reply->value, reply->value_length) : sum;
 }
 
 void machine_apply_packed(struct machine *m, struct machine_reply *reply) {
-    const struct wire_pack *pack = &m->pack.read;
     uint32_t place = m->pack.next++;
-    assert(place < pack->count);
-    const struct wire_request *request = pack->commands[place];
-    if (place % MACHINE_WARM_MAX == 0)
-        machine_warm(m, pack->commands + place, min_u32(pack->count - place, MACHINE_WARM_MAX));
+    assert(place < m->pack.read.count);
+    const struct wire_request *request = m->pack.read.commands[place];
+    uint32_t hash = m->pack.text_hashes[place];
     if (place > 0) {
         m->number++;
         m->cluster.first_number++;
         m->packed++;
     }
-    *reply = (struct machine_reply){.number = m->number, .claim_slot = UINT32_MAX};
-    m->entry_hash = hash_of_entry(m, RAFT_ENTRY_COMMAND, request, request->head.length);
-    m->pack.name_hash = m->pack.name_hashes[place];
-    execute_command(m, request, reply);
+    *reply = (struct machine_reply){.session = request->session,
+                                    .sequence = request->sequence,
+                                    .number = m->number,
+                                    .op = request->op,
+                                    .claim_slot = UINT32_MAX};
+    m->entry_hash = session_mark_packed(request, hash);
+    if (!(m->pack.plain >> place & 1 && execute_straight(m, request, hash, reply)))
+        execute_packed(m, request, reply);
     add_to_sum(m, reply);
-    if (m->pack.next < pack->count) return;
-    m->pack.name_hash = 0;
+    if (m->pack.next < m->pack.read.count) return;
     m->entry_hash = m->pack.sum | 1;
     roll_hash(m, RAFT_ENTRY_PACK, NULL, 0, reply);
 }
@@ -283,7 +301,10 @@ void machine_apply(struct machine *m, uint64_t index, uint64_t term, uint64_t ti
     }
     begin_entry(m, index, term, time_ns, type);
     reply->number = m->number;
-    m->entry_hash = hash_of_entry(m, type, data, length);
+    bool stamped = type == RAFT_ENTRY_COMMAND && ((const struct wire_head *)data)->flags != 0;
+    m->entry_hash = stamped                                 ? session_hash_stamped(data)
+                    : machine_has(m, FEATURE_COMMAND_MARKS) ? hash_bytes(0, data, length)
+                                                            : 0;
     if (type == RAFT_ENTRY_COMMAND) {
         execute_command(m, data, reply);
     } else if (type == RAFT_ENTRY_MEMBERS) {

@@ -149,7 +149,6 @@ static void request_claim(struct machine *m, const struct claim_request *request
 
 void lock_acquire(struct machine *m, const struct wire_request *request,
                   struct machine_reply *reply) {
-    if (m->pack.name_hash != 0 && lock_acquire_straight(m, request, reply)) return;
     struct claim_request asked = {
         .name = request + 1,
         .hash = label_hash(WIRE_SPACE_LOCK, request + 1, request->name_length),

@@ -132,10 +132,10 @@ void lock_end_all_of_lease(struct machine *m, uint32_t lease, uint16_t status, u
 // Another session than the grant's is about to end it, and has named its lease.
 void lock_warn_listener(const struct machine *m, uint32_t holder);
 
-// straight.c, for a command that has an m->pack.name_hash. False: it needs the general code.
-bool lock_acquire_straight(struct machine *m, const struct wire_request *request,
-                           struct machine_reply *reply);
-bool lock_release_straight(struct machine *m, const struct wire_request *request);
+// straight.c, for a request that wire_request_is_plain_lock(). `hash` is label_hash() of its name.
+// False: it needs the general code. An acquire gets the token m->number.
+bool lock_acquire_straight(struct machine *m, const struct wire_request *request, uint32_t hash);
+bool lock_release_straight(struct machine *m, const struct wire_request *request, uint32_t hash);
 
 // claim.c
 // `place` is 0, except for the claims of an ACQUIRE_ALL. Finds only claims in the index, see

@@ -96,7 +96,6 @@ __attribute__((noinline)) static void release_from_other_session(struct machine 
 
 void lock_release(struct machine *m, const struct wire_request *request,
                   struct machine_reply *reply) {
-    if (m->pack.name_hash != 0 && lock_release_straight(m, request)) return;
     uint32_t slot = lock_find(m, request->mode, request + 1, request->name_length), holder;
     uint16_t status = WIRE_NOT_HOLDER;
     if (slot != 0) status = find_holder(m, slot, request->token, request->lease, &holder);

@@ -1,5 +1,5 @@
 // Straight paths for the two most frequent commands of a pack: acquire a free lock, and release a
-// lock that nobody else wants. They take a third of the instructions of the general code.
+// lock that nobody else wants.
 //
 // Each one either changes nothing and returns false, or leaves exactly the state, the events and
 // the reply of the general code. Commands outside packs always take the general code, and the fuzz
@@ -13,14 +13,13 @@ static bool has_room(const struct machine *m, const struct lease *lease) {
            !owner_exceeds(m, lease->owner, WIRE_QUOTA_CLAIMS, 1);
 }
 
-bool lock_acquire_straight(struct machine *m, const struct wire_request *request,
-                           struct machine_reply *reply) {
-    uint32_t hash = m->pack.name_hash;
-    if (request->mode != WIRE_MODE_EXCLUSIVE || request->wishes != 0 ||
-        request->name_length > LABEL_INLINE || locks_are_closed(m) ||
+bool lock_acquire_straight(struct machine *restrict m, const struct wire_request *restrict request,
+                           uint32_t hash) {
+    if (request->name_length > LABEL_INLINE || locks_are_closed(m) ||
         index_first(&m->locks, hash).slot != 0)
         return false;
-    uint32_t lease_slot = lease_find(m, request->lease);
+    uint32_t lease_slot =
+        find_again(&m->pack.lease, &m->leases, &m->pools[TABLE_LEASE], request->lease);
     if (lease_slot == 0) return false;
     struct lease *lease = lease_at(m, lease_slot);
     if (lease->owner != m->owner || !lease_alive(m, lease, m->head.time_ns) || !has_room(m, lease))
@@ -44,12 +43,12 @@ bool lock_acquire_straight(struct machine *m, const struct wire_request *request
     claim_link_to_lease(m, holder);
     owner_charge(m, m->owner, WIRE_QUOTA_CLAIMS, 1);
     journal_write(m, WIRE_WHAT_GRANTED, &lock->label, request->lease, m->number, 0, 0);
-    reply->token = m->number;
     return true;
 }
 
-bool lock_release_straight(struct machine *m, const struct wire_request *request) {
-    uint32_t hash = m->pack.name_hash, slot = index_first(&m->locks, hash).slot;
+bool lock_release_straight(struct machine *restrict m, const struct wire_request *restrict request,
+                           uint32_t hash) {
+    uint32_t slot = index_first(&m->locks, hash).slot;
     if (slot == 0 || request->name_length > LABEL_INLINE) return false;
     const struct lock *lock = lock_at(m, slot);
     if (lock->holders != 1 || lock->first_waiter != 0 ||

@@ -255,12 +255,14 @@ uint64_t session_hash_stamped(const struct wire_request *request) {
     return hash_bytes(0, &request->head + 1, request->head.length - sizeof request->head);
 }
 
-// While a cluster becomes secure, one copy of a command can have a stamp, and another none.
+// One copy of a command can be in a pack, and another not. And while a cluster becomes secure, one
+// can have a stamp, and another none.
 static bool was_marked_otherwise(const struct wire_request *request, uint32_t mark) {
     _Alignas(8) uint8_t copy[WIRE_COMMAND_MAX];
     ((struct wire_request *)memcpy(copy, request, request->head.length))->head.flags = 0;
-    return mark == (uint32_t)(request->head.flags != 0 ? hash_bytes(0, copy, request->head.length)
-                                                       : session_hash_stamped(request));
+    return mark == (uint32_t)hash_bytes(0, copy, request->head.length) ||
+           mark == (uint32_t)session_hash_stamped(request) ||
+           mark == session_mark_packed(request, hash_of_text(request));
 }
 
 static void reply_from_cache(struct machine *m, const struct wire_request *request,
@@ -319,4 +321,26 @@ void session_run(struct machine *m, const struct wire_request *request, struct m
     };
     if (machine_has(m, FEATURE_RETRY_NUMBERS)) *executed = m->number;
     cache_value(m, request, reply, cached);
+}
+
+bool session_run_straight(struct machine *restrict m, const struct wire_request *restrict request,
+                          uint32_t name_hash, struct machine_reply *restrict reply) {
+    uint32_t slot =
+        find_again(&m->pack.session, &m->sessions, &m->pools[TABLE_SESSION], request->session);
+    if (slot == 0) return false;
+    struct session *session = session_at(m, slot);
+    uint64_t sequence = request->sequence;
+    struct cached_reply *cached = &session->replies[sequence % WIRE_SESSION_WINDOW];
+    if (session->owner != m->owner || sequence <= session->highest || cached->value_length != 0)
+        return false;
+    bool acquires = request->op == WIRE_OP_LOCK_ACQUIRE;
+    if (!(acquires ? lock_acquire_straight(m, request, name_hash)
+                   : lock_release_straight(m, request, name_hash)))
+        return false;
+    reply->token = acquires ? m->number : 0;
+    session_touch(m, slot)->highest = sequence;
+    session->executed[sequence % WIRE_SESSION_WINDOW] = m->number;
+    *cached = (struct cached_reply){
+        .sequence = sequence, .token = reply->token, .op = request->op, .command = command_mark(m)};
+    return true;
 }

@@ -13,6 +13,10 @@
 // or with a sequence below the session's window, are refused.
 void session_run(struct machine *m, const struct wire_request *request, struct machine_reply *reply,
                  command_fn *execute);
+// The same for a request of a pack that wire_request_is_plain_lock(), if it is new and can take a
+// straight path of locks/. False: it cannot, and nothing has changed.
+bool session_run_straight(struct machine *m, const struct wire_request *request, uint32_t name_hash,
+                          struct machine_reply *reply);
 command_fn session_open;
 command_fn session_close;
 // `op` is 0 in an unused place of the cache, and can be any number in a damaged snapshot.
@@ -21,6 +25,14 @@ static inline enum wire_retry session_retry_of(const struct cached_reply *cached
                                              : WIRE_RETRY_NUMBERS;
 }
 uint64_t session_hash_stamped(const struct wire_request *request); // for entry_hash
+// The entry_hash of a command in a pack. It uses the hash_of_text() that a lock needs anyway.
+static inline uint32_t session_mark_packed(const struct wire_request *request, uint32_t text_hash) {
+    uint64_t shape; // the operation, the mode, the lengths and the count
+    memcpy(&shape, &request->op, sizeof shape);
+    uint64_t sum = shape * 0x9e3779b97f4a7c15ull + request->lease * 0xbf58476d1ce4e5b9ull +
+                   request->token * 0x94d049bb133111ebull + request->amount * 0xd6e8feb86659fd93ull;
+    return (uint32_t)(sum >> 32) ^ text_hash;
+}
 bool session_evict_idle(struct machine *m); // false: no session has been idle for long enough
 void session_close_all_of(struct machine *m, uint32_t owner);
 void session_index(struct machine *m, uint32_t slot);

@@ -150,14 +150,20 @@ struct retired_values { // only keys/retired.c changes it
     uint32_t slots[WIRE_RETIRED_MAX]; // of their heads, ordered by deadline and id
 };
 
-struct running_pack { // only apply/machine.c changes it
+struct found_slot {
+    uint64_t id; // 0: none
+    uint32_t slot;
+};
+struct running_pack { // apply/machine.c changes it
     uint32_t next;    // the place of the next command
-    uint64_t sum;     // of the commands so far and their replies, for the state's hash
-    // Of the lock that the running command acquires or releases. 0: it does not, or is not packed.
-    uint32_t name_hash;
-    uint32_t name_hashes[WIRE_PACK_COMMANDS];
+    uint64_t plain;   // a bit for each command that wire_request_is_plain_lock()
+    uint64_t sum;     // of the pack and the replies so far, for the state's hash
+    // The straight paths remember these for the next command. Any other command may remove them.
+    struct found_slot session, lease;
+    uint32_t text_hashes[WIRE_PACK_COMMANDS]; // see hash_of_text()
     struct wire_pack read;
 };
+static_assert(WIRE_PACK_COMMANDS <= 64, "each command has a bit");
 
 #define LARGE_PARTS_MAX (WIRE_LARGE_MAX / WIRE_VALUE_MAX)
 
@@ -211,7 +217,7 @@ struct machine {
     uint64_t term;
     uint32_t owner;                             // of its stamp
     uint64_t foreign;                           // for its reply, see access_note_use()
-    uint64_t entry_hash;                        // of its bytes; 0 at level 0
+    uint64_t entry_hash;                        // of its bytes; 0 at level 0. In a pack: a mark
     _Alignas(8) uint8_t answer[WIRE_VALUE_MAX]; // value of the reply
     struct running_pack pack;
     struct snapshot_link stored; // of the last stored part, with its own index as `previous`
@@ -293,6 +299,12 @@ typedef uint32_t query_fn(const struct machine *m, uint64_t time_ns,
 void machine_clear(struct machine *m);
 static inline uint32_t lease_find(const struct machine *m, uint64_t id) {
     return index_find(&m->leases, &m->pools[TABLE_LEASE], id);
+}
+// The slot of a session or a lease whose id is not 0, for the straight paths.
+static inline uint32_t find_again(struct found_slot *found, const struct index *index,
+                                  const struct pool *pool, uint64_t id) {
+    if (found->id != id) *found = (struct found_slot){id, index_find(index, pool, id)};
+    return found->slot;
 }
 // Deadline of a lease that is granted or renewed at time_ns.
 uint64_t lease_deadline(uint64_t time_ns, uint64_t ttl_ms);

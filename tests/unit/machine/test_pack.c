@@ -114,6 +114,32 @@ static void a_faulty_pack_changes_nothing(void **state) {
     }
 }
 
+// Nodes don't check these any further.
+static void plain_requests_for_locks_are_valid(void **state) {
+    static const uint64_t numbers[] = {0, 1, WIRE_WAIT_MS_MAX + 1, WIRE_WAIT_FOREVER};
+    uint32_t plain = 0;
+    for (uint32_t bits = 0; bits < 1u << 18; bits++) {
+        union command command;
+        command_build(&command, &(struct ask){.op = bits >> 12,
+                                              .mode = bits & 1,
+                                              .count = bits >> 1 & 1,
+                                              .session = bits >> 2 & 1,
+                                              .sequence = bits >> 3 & 1,
+                                              .name = bits >> 4 & 1 ? "n" : NULL,
+                                              .value = "v",
+                                              .value_length = bits >> 5 & 1,
+                                              .lease = numbers[bits >> 6 & 3],
+                                              .token = numbers[bits >> 8 & 3],
+                                              .amount = numbers[bits >> 10 & 3]});
+        const struct wire_request *request = &command.request;
+        if (!wire_request_is_plain_lock(request)) continue;
+        assert_int_equal(wire_request_check(request, request->head.length, false), WIRE_OK);
+        assert_int_equal(machine_level_of(request), FEATURE_ORIGINAL);
+        plain++;
+    }
+    assert_int_equal(plain, 3 * 3 + 4 * 3); // acquires and releases
+}
+
 static void a_pack_has_limits(void **state) {
     static const uint8_t value[700];
     begin(FEATURE_PACKS);
@@ -137,6 +163,7 @@ SUITE(machine_pack) {
         cmocka_unit_test(the_hash_covers_each_command),
         cmocka_unit_test(a_retry_is_recognized_across_the_upgrade),
         cmocka_unit_test(a_faulty_pack_changes_nothing),
+        cmocka_unit_test(plain_requests_for_locks_are_valid),
         cmocka_unit_test(a_pack_has_limits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
