@@ -106,6 +106,11 @@ bool raft_service_admit(void *context, uint64_t endpoint, struct wire_request *r
     return false;
 }
 
+bool raft_service_admits_commands(struct raft_service *service, const struct caller_stamp *caller) {
+    return caller->denial == 0 && !caller->lacks_note && has_roles(service) &&
+           knows_all_changes(service);
+}
+
 // The leader sees only that this node has stored a revocation.
 static bool may_have_unapplied_change(const struct raft_service *service) {
     uint64_t applied = machine_applied(service->machine), last = raft_last(service->raft);

@@ -69,10 +69,18 @@ void raft_service_add_proposal(struct raft_service *service, uint64_t endpoint,
     if (!join_last_entry(service, request)) add_entry(service, request);
 }
 
+static bool is_ready(const struct raft_service *service) {
+    return raft_leader_ready(service->raft) && !service->core->restoring &&
+           !membership_awaits_birth(service->membership);
+}
+
+bool raft_service_proposes_at_once(const struct raft_service *service) {
+    return is_ready(service) && !service->paced.pacing;
+}
+
 void raft_service_propose(struct raft_service *service, uint64_t endpoint,
                           const struct wire_request *request) {
-    bool ready = raft_leader_ready(service->raft) && !service->core->restoring &&
-                 !membership_awaits_birth(service->membership);
+    bool ready = is_ready(service);
     if (ready && !service->paced.pacing) {
         if (tracer_is_armed(service->tracer) &&
             tracer_request(service->tracer, request, service->proposals.entries))

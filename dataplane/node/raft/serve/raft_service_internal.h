@@ -171,6 +171,8 @@ void *raft_service_own_command(void *context, uint32_t length);
 
 // ---- callers.c and seek.c
 
+// For a leader and a client's own frame. True: its requests for locks need only the caller's stamp.
+bool raft_service_admits_commands(struct raft_service *service, const struct caller_stamp *caller);
 // Stamps the requests of a frame for the leader. False: it must not be passed on.
 bool raft_service_stamp_frame(struct raft_service *service, struct packet *packet);
 // Keeps the client's STATUS request until another leader is known. False: answer it now.
@@ -182,7 +184,8 @@ void raft_service_answer_seekers(struct raft_service *service);
 
 void raft_service_propose(struct raft_service *service, uint64_t endpoint,
                           const struct wire_request *request);
-// The same for a command that has waited for its turn (paced.c).
+bool raft_service_proposes_at_once(const struct raft_service *service); // it leads, and is ready
+// The same for a command that has waited for its turn (paced.c), or need not wait.
 void raft_service_add_proposal(struct raft_service *service, uint64_t endpoint,
                                const struct wire_request *request);
 // After raft_step(): remembers the clients whose proposals are in the log, and refuses the others.

@@ -5,7 +5,8 @@
 // applied all committed entries yet, and one of them may raise the level.
 static uint16_t check_level(const struct raft_service *service,
                             const struct wire_request *request) {
-    if (machine_level_of(request) <= machine_level(service->machine)) return WIRE_OK;
+    uint32_t level = machine_level(service->machine);
+    if (level >= FEATURE_LEVEL_NEWEST || machine_level_of(request) <= level) return WIRE_OK;
     bool behind = !raft_leader_ready(service->raft) || service->core->restoring ||
                   machine_applied(service->machine) < raft_commit(service->raft);
     return behind ? WIRE_BUSY : WIRE_BAD_REQUEST;
@@ -107,11 +108,47 @@ void raft_service_take_relayed(struct raft_service *service, struct packet *pack
     }
 }
 
+// What is the same for all requests of a frame. True: this node would propose each of them that is a
+// plain acquire or release, unless it is another group's or has to wait for keepers.
+static bool proposes_plain_locks(struct raft_service *service, const struct caller_stamp *caller) {
+    return raft_service_proposes_at_once(service) && !tracer_is_armed(service->tracer) &&
+           (caller == NULL || raft_service_admits_commands(service, caller));
+}
+
+static inline bool is_plain_lock_of_group(const struct raft_service *service,
+                                          const struct wire_head *head) {
+    const struct wire_request *request = (const struct wire_request *)head;
+    uint32_t group = service->core->options.group;
+    return head->type == WIRE_REQUEST && wire_request_is_plain_lock(request) &&
+           (group == 0 || wire_request_is_of(request, group));
+}
+
+static void take_requests(struct raft_service *service, struct packet *packet) {
+    uint64_t endpoint = packet->endpoint;
+    struct caller_stamp identified;
+    if (endpoint_is_channel(endpoint)) identified = service_identify(service->shared, packet);
+    const struct caller_stamp *caller = endpoint_is_channel(endpoint) ? &identified : NULL;
+    bool proposes = proposes_plain_locks(service, caller);
+    uint32_t offset = 0, plain = 0;
+    for (struct wire_head *head; (head = packet_next_message(packet, &offset)) != NULL;) {
+        if (!proposes || !is_plain_lock_of_group(service, head)) {
+            service_take_message(service->shared, head, endpoint, caller);
+            continue;
+        }
+        const struct wire_request *request = (const struct wire_request *)head;
+        if (caller != NULL) head->flags = caller->stamp;
+        if (!request_is_try(request) || !raft_service_delay_try(service, endpoint, request))
+            raft_service_add_proposal(service, endpoint, request);
+        plain++;
+    }
+    core_count(service->core, CONSENSUS_COUNT_REQUESTS, plain);
+}
+
 void raft_service_take_frame(struct raft_service *service, struct packet *packet) {
     const struct wire_frame *frame = (const struct wire_frame *)packet->data;
     if (frame->flags & WIRE_FRAME_RELAY && comms_can_relay(service->comms) &&
         raft_service_stamp_frame(service, packet))
         comms_relay_to_leader(service->comms, packet);
     else
-        service_take_frame(service->shared, packet);
+        take_requests(service, packet);
 }
