@@ -43,36 +43,51 @@ __attribute__((always_inline)) static inline struct open_frame *open_frame(struc
     return frame;
 }
 
-__attribute__((always_inline)) static inline void *add_message(struct comms *comms,
-                                                               struct route route, uint16_t type,
-                                                               uint32_t flags, uint32_t length) {
-    for (uint32_t i = 0; i < OUTBOX_FRAMES; i++) {
-        struct open_frame *frame = &comms->outbox.frames[i];
-        if (frame->packet == NULL || frame->packet->endpoint != route.endpoint ||
-            (route.node != 0 && frame->packet->to_node != route.node))
-            continue;
-        void *message = wire_add(&frame->writer, type, flags, length);
-        if (message != NULL) return message;
-        wire_fill(&frame->writer);
-        close_frame(comms, frame);
+// `full` is the frame that is being filled for this route, or NULL.
+static void *add_to_new_frame(struct comms *comms, struct open_frame *full, struct route route,
+                              struct wire_head head) {
+    if (full != NULL) {
+        wire_fill(&full->writer);
+        close_frame(comms, full);
     }
     struct open_frame *frame = open_frame(comms, route);
-    if (frame == NULL) {
-        core_count(comms->core, CONSENSUS_COUNT_DROP_TX_FULL, 1);
-        return NULL;
-    }
-    return wire_add(&frame->writer, type, flags, length);
+    if (frame != NULL) return wire_add_unfilled(&frame->writer, head.type, head.flags, head.length);
+    core_count(comms->core, CONSENSUS_COUNT_DROP_TX_FULL, 1);
+    return NULL;
 }
 
-void *comms_new_message(struct comms *comms, uint64_t endpoint, uint16_t type, uint32_t flags,
-                        uint32_t length) {
-    return add_message(comms, (struct route){endpoint}, type, flags, length);
+static inline struct open_frame *find_frame(struct outbox *outbox, struct route route) {
+    for (uint32_t i = 0, left = outbox->open; left > 0; i++) {
+        struct open_frame *frame = &outbox->frames[i];
+        if (frame->packet == NULL) continue;
+        if (frame->packet->endpoint == route.endpoint &&
+            (route.node == 0 || frame->packet->to_node == route.node))
+            return frame;
+        left--;
+    }
+    return NULL;
+}
+
+// Sets only the head and the padding.
+static inline void *add_unfilled(struct comms *comms, struct route route, uint16_t type,
+                                 uint32_t flags, uint32_t length) {
+    struct open_frame *frame = find_frame(&comms->outbox, route);
+    void *message = frame != NULL ? wire_add_unfilled(&frame->writer, type, flags, length) : NULL;
+    if (message != NULL) return message;
+    return add_to_new_frame(comms, frame, route, (struct wire_head){type, (uint16_t)length, flags});
 }
 
 void *comms_node_message(struct comms *comms, struct route route, uint16_t type, uint32_t flags,
                          uint32_t length) {
     if (route.endpoint == 0) return NULL; // its name does not resolve
-    return add_message(comms, route, type, flags, length);
+    struct wire_head *head = add_unfilled(comms, route, type, flags, length);
+    if (head != NULL) memset(head + 1, 0, length - sizeof *head);
+    return head;
+}
+
+void *comms_new_message(struct comms *comms, uint64_t endpoint, uint16_t type, uint32_t flags,
+                        uint32_t length) {
+    return comms_node_message(comms, (struct route){endpoint}, type, flags, length);
 }
 
 void comms_flush(struct comms *comms) {
@@ -124,18 +139,19 @@ void comms_refuse(struct comms *comms, uint64_t endpoint, const struct wire_requ
 
 void comms_send_reply(struct comms *comms, uint64_t endpoint, const struct machine_reply *from,
                       uint64_t index, const void *value, uint32_t bytes) {
-    struct wire_reply *reply =
-        comms_new_message(comms, endpoint, WIRE_REPLY, 0, (uint32_t)sizeof *reply + bytes);
+    struct wire_reply *reply = add_unfilled(comms, (struct route){endpoint}, WIRE_REPLY, 0,
+                                            (uint32_t)sizeof *reply + bytes);
     if (reply == NULL) return;
     core_count(comms->core, CONSENSUS_COUNT_REPLIES, 1);
-    reply->session = from->session;
-    reply->sequence = from->sequence;
-    reply->op = from->op;
-    reply->status = from->status;
-    reply->detail = from->detail;
-    reply->token = from->token;
-    reply->amount = from->amount;
-    reply->index = index;
-    reply->value_length = (uint16_t)bytes;
+    *reply = (struct wire_reply){.head = reply->head,
+                                 .session = from->session,
+                                 .sequence = from->sequence,
+                                 .op = from->op,
+                                 .status = from->status,
+                                 .value_length = (uint16_t)bytes,
+                                 .detail = from->detail,
+                                 .token = from->token,
+                                 .amount = from->amount,
+                                 .index = index};
     if (bytes > 0) memcpy(reply + 1, value, bytes);
 }
