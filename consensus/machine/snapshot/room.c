@@ -23,7 +23,7 @@ void machine_room_for_entry(uint8_t type, const void *data, uint32_t length,
     const uint8_t *at = data;
     if (type != RAFT_ENTRY_NOOP) {
         struct wire_request request;
-        if (length != sizeof request + sizeof limits) return;
+        if (type != RAFT_ENTRY_COMMAND || length != sizeof request + sizeof limits) return;
         memcpy(&request, at, sizeof request);
         if (request.op != WIRE_OP_RAISE_LIMITS) return;
         at += sizeof request;

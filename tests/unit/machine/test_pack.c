@@ -140,6 +140,18 @@ static void plain_requests_for_locks_are_valid(void **state) {
     assert_int_equal(plain, 3 * 3 + 4 * 3); // acquires and releases
 }
 
+// Offline tools size their tables by the entries that raise the limits.
+static void a_pack_is_not_taken_for_higher_limits(void **state) {
+    union command raise;
+    struct machine_limits room = {0};
+    command_build(&raise, &(struct ask){WIRE_OP_RAISE_LIMITS, .value = &limits,
+                                        .value_length = sizeof limits});
+    machine_room_for_entry(RAFT_ENTRY_PACK, &raise, raise.request.head.length, &room);
+    assert_int_equal(room.keys, 0);
+    machine_room_for_entry(RAFT_ENTRY_COMMAND, &raise, raise.request.head.length, &room);
+    assert_int_equal(room.keys, limits.keys);
+}
+
 static void a_pack_has_limits(void **state) {
     static const uint8_t value[700];
     begin(FEATURE_PACKS);
@@ -164,6 +176,7 @@ SUITE(machine_pack) {
         cmocka_unit_test(a_retry_is_recognized_across_the_upgrade),
         cmocka_unit_test(a_faulty_pack_changes_nothing),
         cmocka_unit_test(plain_requests_for_locks_are_valid),
+        cmocka_unit_test(a_pack_is_not_taken_for_higher_limits),
         cmocka_unit_test(a_pack_has_limits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
