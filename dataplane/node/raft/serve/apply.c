@@ -1,12 +1,13 @@
 // Applying committed entries. The client that has proposed an entry gets the reply.
 #include "raft_service_internal.h"
 
-// Commands applied in a round, so that the next burst of packets does not wait long. A burst can
-// bring about as many.
-#define APPLY_MAX      512u
+// Commands applied in a round, so that the next burst of packets does not wait long.
+#define APPLY_MAX      384u
 #define APPLY_BYTES    (32u << 10) // the same for long entries
 #define POSTPONE_FROM  8u
 #define POSTPONE_UP_TO 1024u
+static_assert(APPLY_MAX + WIRE_PACK_COMMANDS < OUTBOX_PACKETS / 2,
+              "the packets that watches leave are enough for a reply to each command");
 
 // The last entry that may be applied now.
 static uint64_t apply_limit(const struct raft_service *service) {
