@@ -1,7 +1,7 @@
 // conclave trace: shows where the time of one operation goes.
 //
 // Acquires and releases a lock of its own, again and again. Meanwhile it reads the traces of the
-// nodes (conclave/trace.h). An answer and its trace have the same log index. So for each traced
+// nodes (conclave/trace.h). An answer and its trace have the same number. So for each traced
 // operation we know the total time and the time inside the leader; the difference was spent
 // outside. With --observe it sends no operations, and reads the traces of other clients' requests.
 #include <stddef.h>

@@ -142,7 +142,7 @@ static inline uint64_t index_hash(uint64_t number) {
     return random_mix(number);
 }
 
-// The hash of an id. Ids are log indices, and many objects are created one after the other. So 32
+// The hash of an id. Ids number commands, and many objects are created one after the other. So 32
 // ids in a row share 8 adjacent buckets, each at its own place, and touch few cache lines.
 // Neighbours are in different buckets, because reading a line is slow directly after a write to it.
 //

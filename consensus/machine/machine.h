@@ -174,8 +174,8 @@ uint32_t machine_level_of(const struct wire_request *request);
 void machine_apply(struct machine *machine, uint64_t index, uint64_t term, uint64_t time_ns,
                    uint8_t type, const void *data, uint32_t length, struct machine_reply *reply);
 // The same in steps, for a caller that needs each reply of a pack. The first function checks the
-// pack and returns its commands; NULL after a fault. Then call the second one once for each of them.
-// In between, the machine may be read, but no snapshot may begin and its hash is not up to date.
+// pack and returns its commands; NULL after a fault. Then call the second one for each of them. In
+// between, the machine may be read, but no snapshot may begin and its hash is not up to date.
 const struct wire_pack *machine_begin_pack(struct machine *machine, uint64_t index, uint64_t term,
                                            uint64_t time_ns, const void *data, uint32_t length);
 void machine_apply_packed(struct machine *machine, struct machine_reply *reply);
@@ -311,8 +311,8 @@ uint64_t machine_applied(const struct machine *machine);     // log index of the
 // Its number. Each entry, and each further command of a pack, has the next one. Tokens, revisions
 // and ids are such numbers.
 uint64_t machine_number(const struct machine *machine);
-// The numbers count from here. If a cluster is set up again, it gets a first number above all tokens
-// that it has used before.
+// The numbers count from here. If a cluster is set up again, it gets a first number above all
+// tokens that it has used before.
 uint64_t machine_first_number(const struct machine *machine);
 struct machine_changes { // see feed.h. All 0 below the level of FEATURE_COMMITS
     uint64_t changed, access, touched;

@@ -456,7 +456,7 @@ enum wire_what {           // what happened
     WIRE_WHATS
 };
 struct wire_happened { // followed by name, then value, then zero padding to 8
-    uint64_t revision; // number of the log entry: its index plus the cluster's first number
+    uint64_t revision; // the number of the command that has caused it
     uint64_t lease;
     uint64_t token;  // locks and elections: token of the grant; keys: version
     uint32_t number; // of the event in its revision, from 0
@@ -496,7 +496,7 @@ static_assert(sizeof(struct wire_wait_expiry) == 24, "wait expiry is 24 bytes");
 // RAISE_LEVEL: numbers that a cluster gets once, when a leader first raises its level above 0.
 struct wire_level {
     uint64_t birth;        // random id of this cluster, not 0; an existing one is kept
-    uint64_t first_number; // added to log indices to get numbers; only before the first session
+    uint64_t first_number; // numbers count from here; only before the first session
 };
 static_assert(sizeof(struct wire_level) == 16, "level is 16 bytes");
 #define WIRE_FIRST_NUMBER_MAX (1ull << 53) // so that doubles can store tokens exactly

@@ -172,8 +172,8 @@ struct machine {
     struct machine_head head;
     struct machine_cluster cluster;
     uint64_t number; // of the last applied entry: its log index + cluster.first_number
-    // Replicated: the part of cluster.first_number that packs have added. Each of their commands but
-    // the first adds 1.
+    // Replicated: the part of cluster.first_number that packs have added. Each of their commands
+    // but the first adds 1.
     uint64_t packed;
     struct machine_newest newest; // replicated
     uint64_t closed_until_ns;     // replicated: see machine_closed_until()

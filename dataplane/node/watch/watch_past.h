@@ -36,9 +36,9 @@ struct watch_past {
 
 void watch_past_add(struct watch_past *past, uint64_t now_ns, uint64_t revision);
 
-// Call this after a round has applied entries up to `revision`. `unapplied` more commands are in the
-// log. Those that were there when the node started are older than any call that a client can ask
-// about.
+// Call this after a round has applied entries up to `revision`. `unapplied` more commands are in
+// the log. Those that were there when the node started are older than any call that a client can
+// ask about.
 static inline void watch_past_note(struct watch_past *past, uint64_t now_ns, uint64_t first,
                                    uint64_t revision, uint64_t unapplied) {
     bool begins = past->rings[0].count == 0 || first != past->first;

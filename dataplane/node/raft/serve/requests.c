@@ -108,8 +108,8 @@ void raft_service_take_relayed(struct raft_service *service, struct packet *pack
     }
 }
 
-// What is the same for all requests of a frame. True: this node would propose each of them that is a
-// plain acquire or release, unless it is another group's or has to wait for keepers.
+// What is the same for all requests of a frame. True: this node would propose each of them that is
+// a plain acquire or release, unless it is another group's or has to wait for keepers.
 static bool proposes_plain_locks(struct raft_service *service, const struct caller_stamp *caller) {
     return raft_service_proposes_at_once(service) && !tracer_is_armed(service->tracer) &&
            (caller == NULL || raft_service_admits_commands(service, caller));
