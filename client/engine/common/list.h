@@ -68,6 +68,12 @@ static inline uint64_t hash_mix(uint64_t number) {
     return (uint64_t)product ^ (uint64_t)(product >> 64);
 }
 
+// The same for two numbers.
+static inline uint64_t hash_pair(uint64_t a, uint64_t b) {
+    __uint128_t product = (__uint128_t)(a ^ 0xd6e8feb86659fd93ull) * (b ^ 0x9e3779b97f4a7c15ull);
+    return (uint64_t)product ^ (uint64_t)(product >> 64);
+}
+
 // The list for objects with this key. It may also contain objects with other keys.
 static inline struct list *hash_bucket(const struct hash_table *table, uint64_t key) {
     uint64_t hash = key * 0x9e3779b97f4a7c15ull >> 32;

@@ -9,40 +9,77 @@
 #include "list.h"
 
 struct engine_name {
+    uint32_t hash; // of the text
     uint8_t space; // enum wire_space
     uint8_t length;
     char text[WIRE_NAME_MAX];
 };
 
+struct name_view { // the same without a copy of the text
+    const char *text;
+    uint32_t length;
+    uint32_t hash;
+    uint8_t space;
+};
+
+static inline uint64_t text_word(const char *text) {
+    uint64_t word;
+    memcpy(&word, text, sizeof word);
+    return word;
+}
 static inline bool text_equal(const char *a, uint32_t a_length, const char *b, uint32_t b_length) {
     return a_length == b_length && memcmp(a, b, a_length) == 0;
 }
-// Eight bytes at a time: each acquire and release hashes its name several times.
-static inline uint64_t text_hash(const char *text, uint32_t length) {
-    uint64_t hash = length, word = 0;
-    if (length < sizeof word) {
-        for (uint32_t i = 0; i < length; i++) word = word << 8 | (uint8_t)text[i];
+// Sixteen bytes at a time. The last ones may overlap those before them.
+static inline uint32_t text_hash(const char *text, uint32_t length) {
+    uint64_t hash = length, first = 0, last = 0;
+    uint32_t at = 0;
+    for (; at + 16 < length; at += 16)
+        hash = hash_pair(hash ^ text_word(text + at), text_word(text + at + 8));
+    if (length >= 8) {
+        first = text_word(text + (length < 16 ? 0 : length - 16));
+        last = text_word(text + length - 8);
     } else {
-        for (uint32_t at = 0; at + sizeof word < length; at += sizeof word) {
-            memcpy(&word, text + at, sizeof word);
-            hash = hash_mix(hash ^ word);
-        }
-        memcpy(&word, text + length - sizeof word, sizeof word); // may overlap the one before
+        for (; at < length; at++) last = last << 8 | (uint8_t)text[at];
     }
-    return hash_mix(hash ^ word);
+    return (uint32_t)hash_pair(hash ^ first, last);
 }
-static inline bool name_is(const struct engine_name *name, uint8_t space, const char *text,
-                           uint32_t length) {
-    return name->space == space && text_equal(name->text, name->length, text, length);
+// Like memcpy(), whose call costs more than the copy of a short text. `from` may be NULL if the
+// text is empty.
+static inline void text_copy(char *to, const char *from, size_t length) {
+    if (length >= 16 && length <= 32) {
+        memcpy(to, from, 16);
+        memcpy(to + length - 16, from + length - 16, 16);
+    } else if (length >= 8 && length < 16) {
+        memcpy(to, from, 8);
+        memcpy(to + length - 8, from + length - 8, 8);
+    } else if (length > 0) {
+        memcpy(to, from, length);
+    }
+}
+
+static inline struct name_view name_view(uint8_t space, const char *text, uint32_t length) {
+    return (struct name_view){text, length, text_hash(text, length), space};
+}
+static inline struct name_view name_view_of(const struct engine_name *name) {
+    return (struct name_view){name->text, name->length, name->hash, name->space};
+}
+static inline bool name_is(const struct engine_name *name, struct name_view view) {
+    return name->hash == view.hash && name->space == view.space &&
+           text_equal(name->text, name->length, view.text, view.length);
 }
 static inline bool name_equal(const struct engine_name *a, const struct engine_name *b) {
-    return name_is(a, b->space, b->text, b->length);
+    return name_is(a, name_view_of(b));
+}
+static inline void name_store(struct engine_name *name, struct name_view view) {
+    name->hash = view.hash;
+    name->space = view.space;
+    name->length = (uint8_t)view.length;
+    text_copy(name->text, view.text, view.length);
 }
 static inline void name_set(struct engine_name *name, uint8_t space, const char *text,
                             uint32_t length) {
-    name->space = space;
-    name->length = (uint8_t)length;
-    if (length) memcpy(name->text, text, length); // a watch of all names has no text
+    name_store(name, name_view(space, text, length));
 }
 
 struct wanted_lock { // one of several locks

@@ -131,6 +131,7 @@ struct engine_call {
     bool spare;            // takes one of ENGINE_SPARE_CALLS places, and not one of `operations`
     bool value_stays;      // only inside the engine: don't copy the value, it outlives the request
     uint32_t endpoint;     // the node to ask, for WIRE_OP_STATUS, _COUNTERS, _TRACES and _WATCH
+    uint32_t name_hash; // only inside the engine: text_hash() of the name, or 0 if it is not known
     const char *name;
     const void *value;
     WIRE_REQUEST_NUMBERS;

@@ -264,23 +264,22 @@ static void on_answered(void *context, const struct engine_result *result) {
 
 // ---------------------------------------------------------------- starting
 
-bool claim_wants(const struct engine_claim *claim, const struct engine_name *name) {
-    if (!claim->lock_count) return name_equal(&claim->name, name);
+bool claim_wants(const struct engine_claim *claim, struct name_view name) {
+    if (!claim->lock_count) return name_is(&claim->name, name);
     struct wanted_lock lock;
     for (uint32_t at = 0; wanted_next(claim->wanted, claim->wanted_length, &at, &lock);) {
-        if (name_equal(&lock.name, name)) return true;
+        if (name_is(&lock.name, name)) return true;
     }
     return false;
 }
 
-// name NULL: for claims of several locks.
-static struct list *name_bucket(const struct engine_locks *locks, const struct engine_name *name,
+// For claims of several locks, name_hash is 0.
+static struct list *name_bucket(const struct engine_locks *locks, uint32_t name_hash,
                                 uint64_t lease) {
-    return hash_bucket(&locks->claims_by_name,
-                       lease + (name ? text_hash(name->text, name->length) : 0));
+    return hash_bucket(&locks->claims_by_name, lease + name_hash);
 }
 
-static struct engine_claim *find_in(const struct list *bucket, const struct engine_name *name,
+static struct engine_claim *find_in(const struct list *bucket, struct name_view name,
                                     uint64_t lease) {
     EACH(engine_claim, claim, bucket, by_name) {
         if (claim->lease == lease && claim_wants(claim, name)) return claim;
@@ -288,14 +287,14 @@ static struct engine_claim *find_in(const struct list *bucket, const struct engi
     return NULL;
 }
 
-struct engine_claim *claim_for(const struct engine_locks *locks, const struct engine_name *name,
-                               uint64_t lease) {
-    struct engine_claim *claim = find_in(name_bucket(locks, name, lease), name, lease);
+struct engine_claim *claim_for_view(const struct engine_locks *locks, struct name_view name,
+                                    uint64_t lease) {
+    struct engine_claim *claim = find_in(name_bucket(locks, name.hash, lease), name, lease);
     if (claim || locks->claims_of_several == 0) return claim;
-    return find_in(name_bucket(locks, NULL, lease), name, lease);
+    return find_in(name_bucket(locks, 0, lease), name, lease);
 }
 
-struct engine_claim *claim_new(struct engine_locks *locks, const struct engine_name *name,
+struct engine_claim *claim_new(struct engine_locks *locks, const struct name_view *name,
                                uint32_t count, uint64_t lease, const struct engine_user *user) {
     // There must be slots for all grants if all claims are granted.
     bool room = locks->claimed + count <= locks->free_grants.count || keep_make_room(locks, count);
@@ -314,8 +313,8 @@ struct engine_claim *claim_new(struct engine_locks *locks, const struct engine_n
     claim->known_revision = locks->requests->newest;
     claim->locks = locks;
     if (user) claim->use = use_reserve(locks, parts, user);
-    if (name) name_set(&claim->name, name->space, name->text, name->length);
-    list_append(name_bucket(locks, name, lease), &claim->by_name);
+    if (name) name_store(&claim->name, *name);
+    list_append(name_bucket(locks, name ? name->hash : 0, lease), &claim->by_name);
     list_append(&locks->new_claims, &claim->by_lease);
     locks->requests->owned++;
     claim->reserved_grants = (uint8_t)count;
@@ -366,6 +365,7 @@ static void request_claim(struct engine_locks *locks, struct engine_claim *claim
         .count = options->permits,
         .name = options->name,
         .name_length = (uint8_t)options->name_length,
+        .name_hash = claim->name.hash,
         .value = options->value,
         .value_length = options->value_length,
         .lease = options->lease,
@@ -422,18 +422,16 @@ uint16_t claim_start(struct engine_locks *locks, const struct engine_acquire_opt
             .op = WIRE_OP_LOCK_ACQUIRE, .status = WIRE_LEASE_EXPIRED, .lease = options->lease};
         return request_finish_later(locks->requests, &lost, done, context);
     }
-    struct engine_name name;
-    name_set(&name, options->space, options->name, options->name_length);
+    const struct name_view name = name_view(options->space, options->name, options->name_length);
     bool kept = lease_remaining_ns(locks, locks->requests->now_ns, options->lease) > 0;
     if (!kept && (options->wishes.bits != 0 || options->user))
         return lease_status(locks, options->lease);
-    struct engine_grant *grant =
-        grant_table_is_empty(locks) ? NULL : grant_find(locks, &name, options->lease);
+    struct engine_grant *grant = grant_find_view(locks, name, options->lease);
     if (grant && grant->depth == 0 && options->space == WIRE_SPACE_ELECTION) { // it is going back
         if (!keep_evict(locks, grant)) return ENGINE_LIMIT;
         grant = NULL;
     }
-    const struct engine_claim *other = claim_for(locks, &name, options->lease);
+    const struct engine_claim *other = claim_for_view(locks, name, options->lease);
     bool local = takes_turns(options, grant, other);
     if (local && options->space == WIRE_SPACE_ELECTION) return WIRE_BUSY;
     if (!local && grant && kept) return acquire_again(locks, options, grant, done, context);
@@ -474,9 +472,7 @@ uint16_t claim_cancel_with(struct engine_locks *locks, const void *context) {
 uint16_t claim_cancel(struct engine_locks *locks, uint8_t space, const char *name,
                       uint32_t name_length, uint64_t lease) {
     if (name_length > WIRE_NAME_MAX) return WIRE_BAD_REQUEST;
-    struct engine_name key;
-    name_set(&key, space, name, name_length);
-    return cancel_soon(locks, claim_for(locks, &key, lease));
+    return cancel_soon(locks, claim_for_view(locks, name_view(space, name, name_length), lease));
 }
 
 static bool claim_is_queued(const struct engine_claim *claim) {

@@ -36,7 +36,8 @@ static uint16_t convert_up(struct engine_locks *locks, struct engine_grant *gran
                            void *context) {
     uint64_t wait_ms = options->wait_ms;
     if (wait_ms != WIRE_WAIT_FOREVER && wait_ms > WIRE_WAIT_MS_MAX) return WIRE_BAD_REQUEST;
-    struct engine_claim *claim = claim_new(locks, &grant->name, 0, grant->lease, NULL);
+    const struct name_view name = name_view_of(&grant->name);
+    struct engine_claim *claim = claim_new(locks, &name, 0, grant->lease, NULL);
     if (!claim) return ENGINE_LIMIT;
     claim_set_caller(locks, claim, wait_ms, done, context);
     claim->converts = grant->token;

@@ -9,20 +9,8 @@
 // lease are suspect, and the engine asks the cluster for each of them.
 #include "private.h"
 
-struct list *grant_bucket(const struct engine_locks *locks, const char *name, uint32_t length) {
-    return hash_bucket(&locks->grants_by_name, text_hash(name, length));
-}
-
 static struct list *lease_bucket(const struct engine_locks *locks, uint64_t lease) {
     return hash_bucket(&locks->grants_by_lease, lease);
-}
-
-struct engine_grant *grant_find_text(const struct engine_locks *locks, uint8_t space,
-                                     const char *name, uint32_t length, uint64_t lease) {
-    EACH(engine_grant, grant, grant_bucket(locks, name, length), by_name) {
-        if (grant->lease == lease && name_is(&grant->name, space, name, length)) return grant;
-    }
-    return NULL;
 }
 
 void grant_suspect(struct engine_locks *locks, struct engine_grant *grant) {
@@ -64,7 +52,7 @@ struct engine_grant *grant_add(struct engine_locks *locks, const struct engine_c
     if (slot) grant_drop(locks, slot);
     slot = OBJECT_OF(list_pop(&locks->free_grants), engine_grant, by_name);
     assert(slot); // claim_new() has counted the slots
-    struct list *bucket = grant_bucket(locks, claim->name.text, claim->name.length);
+    struct list *bucket = grant_bucket(locks, claim->name.hash);
     slot->depth = 1; // a free slot is in no list and has no check
 
     slot->state = state;
@@ -79,7 +67,7 @@ struct engine_grant *grant_add(struct engine_locks *locks, const struct engine_c
     slot->claim = claim->id ? claim->id : token; // it was granted without waiting
     slot->token = token;
     slot->locks = locks;
-    name_set(&slot->name, claim->name.space, claim->name.text, claim->name.length);
+    name_store(&slot->name, name_view_of(&claim->name));
     if (lease_grant_is_suspect(locks, claim->lease, token)) grant_suspect(locks, slot);
     EACH(engine_grant, grant, bucket, by_name) {
         if (grants_conflict(grant, slot)) grant_suspect(locks, grant->token < token ? grant : slot);
@@ -249,23 +237,31 @@ bool grant_any_has_wishes(const struct engine_locks *locks, uint64_t lease) {
 
 // ---------------------------------------------------------------- releasing
 
-static bool is_released_by(const struct engine_grant *grant,
-                           const struct engine_release_options *options) {
-    return grant->token == options->token &&
-           (options->lease == 0 || grant->lease == options->lease) &&
-           name_is(&grant->name, options->space, options->name, options->name_length);
+static struct name_view released_name(const struct engine_release_options *options) {
+    return name_view(options->space, options->name, options->name_length);
 }
 
-struct engine_grant *grant_find_released(const struct engine_locks *locks,
-                                         const struct engine_release_options *options) {
+static bool is_released_by(const struct engine_grant *grant,
+                           const struct engine_release_options *options, struct name_view name) {
+    return grant->token == options->token &&
+           (options->lease == 0 || grant->lease == options->lease) && name_is(&grant->name, name);
+}
+
+static inline struct engine_grant *find_released(const struct engine_locks *locks,
+                                                 const struct engine_release_options *options,
+                                                 struct name_view name) {
     struct engine_grant *found = NULL;
-    if (grant_table_is_empty(locks)) return NULL;
-    EACH(engine_grant, grant, grant_bucket(locks, options->name, options->name_length), by_name) {
-        if (!is_released_by(grant, options)) continue;
+    EACH(engine_grant, grant, grant_bucket(locks, name.hash), by_name) {
+        if (!is_released_by(grant, options, name)) continue;
         if (found && found->depth > 0 && grant->depth > 0) return NULL;
         if (!found || grant->depth > 0) found = grant;
     }
     return found;
+}
+
+struct engine_grant *grant_find_released(const struct engine_locks *locks,
+                                         const struct engine_release_options *options) {
+    return find_released(locks, options, released_name(options));
 }
 
 // Does a copy of this process hold it? `grant` is what grant_find_released() has found.
@@ -274,7 +270,9 @@ static bool is_inherited(const struct engine_locks *locks, const struct engine_g
     if (grant) return lease_is_overdue(locks, grant->lease) && lease_is_copied(locks, grant->lease);
     if (!locks->inherited.first) return false;
     EACH(engine_grant, other, hash_bucket(&locks->kept.by_token, options->token), by_token) {
-        if (other->state == GRANT_INHERITED && is_released_by(other, options)) return true;
+        if (other->state == GRANT_INHERITED &&
+            is_released_by(other, options, released_name(options)))
+            return true;
     }
     return false;
 }
@@ -301,7 +299,8 @@ static uint16_t release_locally(struct engine_locks *locks, struct engine_grant 
 uint16_t grant_release(struct engine_locks *locks, const struct engine_release_options *options,
                        engine_done_fn done, void *context) {
     if (options->name_length > WIRE_NAME_MAX) return WIRE_BAD_REQUEST;
-    struct engine_grant *grant = grant_find_released(locks, options);
+    const struct name_view name = released_name(options);
+    struct engine_grant *grant = find_released(locks, options, name);
     if (is_inherited(locks, grant, options)) {
         struct engine_result refusal = {.op = WIRE_OP_RELEASE, .status = WIRE_NOT_HOLDER};
         return request_finish_later(locks->requests, &refusal, done, context);
@@ -314,6 +313,7 @@ uint16_t grant_release(struct engine_locks *locks, const struct engine_release_o
         .mode = options->space,
         .name = options->name,
         .name_length = (uint8_t)options->name_length,
+        .name_hash = name.hash,
         .lease = grant ? grant->lease : options->lease,
         .token = options->token,
     };
@@ -327,9 +327,10 @@ uint16_t grant_release(struct engine_locks *locks, const struct engine_release_o
 uint64_t grant_held_token(const struct engine_locks *locks, uint64_t now_ns, uint8_t space,
                           const char *name, uint32_t name_length) {
     uint64_t token = 0;
-    EACH(engine_grant, grant, grant_bucket(locks, name, name_length), by_name) {
+    const struct name_view view = name_view(space, name, name_length);
+    EACH(engine_grant, grant, grant_bucket(locks, view.hash), by_name) {
         if (grant->depth == 0 || grant->token <= token) continue;
-        if (!name_is(&grant->name, space, name, name_length)) continue;
+        if (!name_is(&grant->name, view)) continue;
         if (lease_remaining_ns(locks, now_ns, grant->lease) > 0) token = grant->token;
     }
     return token;

@@ -61,8 +61,8 @@ void keep_leave(struct engine_locks *locks, struct engine_grant *grant) {
 
 uint64_t keep_reuse(struct engine_locks *locks, const struct engine_acquire_options *options,
                     uint64_t *use) {
-    struct engine_grant *grant =
-        grant_find_text(locks, options->space, options->name, options->name_length, options->lease);
+    struct engine_grant *grant = grant_find_view(
+        locks, name_view(options->space, options->name, options->name_length), options->lease);
     if (!grant || !keep_admits(grant, options->mode) || !lease_is_alive(locks, grant)) return 0;
     if (!keep_can_tell(grant, &options->wishes, options->user)) return 0;
     if (locks->kept.local_claims > 0 && claim_for(locks, &grant->name, grant->lease)) return 0;
@@ -96,7 +96,8 @@ void keep_give_back(struct engine_locks *locks, struct engine_grant *grant) {
 
 uint16_t keep_no_longer(struct engine_locks *locks, const char *name, uint32_t name_length,
                         uint64_t lease) {
-    struct engine_grant *grant = grant_find_text(locks, WIRE_SPACE_LOCK, name, name_length, lease);
+    struct engine_grant *grant =
+        grant_find_view(locks, name_view(WIRE_SPACE_LOCK, name, name_length), lease);
     if (!grant) return WIRE_NOT_FOUND;
     grant->wishes.on_wanted = NULL;
     keep_give_back(locks, grant);

@@ -75,10 +75,10 @@ void orphan_drop_all(struct engine_locks *locks) {
 }
 
 static bool is_wanted_by(const struct engine_orphan *orphan, const struct engine_claim *claim) {
-    if (!orphan->wanted) return claim_wants(claim, &orphan->name);
+    if (!orphan->wanted) return claim_wants(claim, name_view_of(&orphan->name));
     struct wanted_lock lock;
     for (uint32_t at = 0; wanted_next(orphan->wanted, orphan->wanted_length, &at, &lock);) {
-        if (claim_wants(claim, &lock.name)) return true;
+        if (claim_wants(claim, name_view_of(&lock.name))) return true;
     }
     return false;
 }

@@ -52,7 +52,7 @@ void claim_refused(struct engine_locks *locks, struct engine_claim *claim,
 void claim_fail(struct engine_locks *locks, struct engine_claim *claim, uint16_t status);
 // A new claim for one name, or for several locks if name is NULL. Returns NULL if the caller has
 // reached a limit.
-struct engine_claim *claim_new(struct engine_locks *locks, const struct engine_name *name,
+struct engine_claim *claim_new(struct engine_locks *locks, const struct name_view *name,
                                uint32_t count, uint64_t lease, const struct engine_user *user);
 static inline void claim_wake_at(struct engine_claim *claim, uint64_t time_ns) {
     timer_wake_at(&claim->locks->claim_timers, &claim->timer, time_ns);
@@ -61,9 +61,13 @@ static inline bool claim_is_due(struct engine_claim *claim, uint64_t time_ns) {
     return timer_is_due(&claim->locks->claim_timers, &claim->timer, time_ns,
                         claim->locks->requests->now_ns);
 }
-bool claim_wants(const struct engine_claim *claim, const struct engine_name *name);
-struct engine_claim *claim_for(const struct engine_locks *locks, const struct engine_name *name,
-                               uint64_t lease);
+bool claim_wants(const struct engine_claim *claim, struct name_view name);
+struct engine_claim *claim_for_view(const struct engine_locks *locks, struct name_view name,
+                                    uint64_t lease);
+static inline struct engine_claim *claim_for(const struct engine_locks *locks,
+                                             const struct engine_name *name, uint64_t lease) {
+    return claim_for_view(locks, name_view_of(name), lease);
+}
 void claim_tick(struct engine_locks *locks, struct timer *timer);
 bool claim_event(struct engine_locks *locks,
                  const struct wire_event *event); // false: no such claim
@@ -83,13 +87,20 @@ void orphan_create(struct engine_locks *locks, struct engine_claim *claim,
 void orphan_drop_all(struct engine_locks *locks);
 
 // ---- grant.c
-struct list *grant_bucket(const struct engine_locks *locks, const char *name,
-                          uint32_t length); // also other names
-struct engine_grant *grant_find_text(const struct engine_locks *locks, uint8_t space,
-                                     const char *name, uint32_t length, uint64_t lease);
+// It also has grants of other names.
+static inline struct list *grant_bucket(const struct engine_locks *locks, uint32_t name_hash) {
+    return hash_bucket(&locks->grants_by_name, name_hash);
+}
+static inline struct engine_grant *grant_find_view(const struct engine_locks *locks,
+                                                   struct name_view name, uint64_t lease) {
+    EACH(engine_grant, grant, grant_bucket(locks, name.hash), by_name) {
+        if (grant->lease == lease && name_is(&grant->name, name)) return grant;
+    }
+    return NULL;
+}
 static inline struct engine_grant *grant_find(const struct engine_locks *locks,
                                               const struct engine_name *name, uint64_t lease) {
-    return grant_find_text(locks, name->space, name->text, name->length, lease);
+    return grant_find_view(locks, name_view_of(name), lease);
 }
 struct engine_grant *grant_add(struct engine_locks *locks, const struct engine_claim *claim,
                                uint64_t token);
@@ -113,9 +124,7 @@ bool grant_any_has_wishes(const struct engine_locks *locks, uint64_t lease);
 // The grant with this token, preferably one that is in use. NULL also if several of those have it.
 struct engine_grant *grant_find_released(const struct engine_locks *locks,
                                          const struct engine_release_options *options);
-static inline bool grant_table_is_empty(const struct engine_locks *locks) {
-    return locks->free_grants.count == locks->requests->options.locks;
-}
+
 static inline struct grant_reference grant_refer(struct engine_grant *grant) {
     return (struct grant_reference){grant, grant->generation};
 }
@@ -141,6 +150,7 @@ static inline struct engine_call grant_call(const struct engine_grant *grant, ui
                                 .mode = grant->name.space,
                                 .name = grant->name.text,
                                 .name_length = grant->name.length,
+                                .name_hash = grant->name.hash,
                                 .lease = grant->lease,
                                 .token = grant->token};
 }

@@ -70,9 +70,9 @@ static void admit_reads(struct engine_requests *requests, const struct list *que
 
 static struct engine_request *find_release_of(const struct engine_requests *requests,
                                               const struct engine_request *request,
-                                              const char *name, uint32_t length) {
+                                              const char *name, uint32_t length, uint32_t hash) {
     uint8_t space = request->wire.op == WIRE_OP_CAMPAIGN ? WIRE_SPACE_ELECTION : WIRE_SPACE_LOCK;
-    EACH(engine_request, release, release_bucket(requests, name, length), by_name) {
+    EACH(engine_request, release, release_bucket(requests, hash), by_name) {
         if (release->order > request->order || release->wire.mode != space) continue;
         if (release->wire.lease != 0 && release->wire.lease != request->wire.lease) continue;
         if (text_equal(release->name, release->wire.name_length, name, length)) return release;
@@ -85,12 +85,14 @@ static struct engine_request *find_release_of(const struct engine_requests *requ
 static struct engine_request *find_earlier_release(const struct engine_requests *requests,
                                                    const struct engine_request *request) {
     if (request->wire.op != WIRE_OP_ACQUIRE_ALL)
-        return find_release_of(requests, request, request->name, request->wire.name_length);
+        return find_release_of(requests, request, request->name, request->wire.name_length,
+                               request_name_hash(request));
     struct engine_request *release = NULL;
     struct wanted_lock lock;
     uint32_t at = 0;
     while (!release && wanted_next(request->value, request->wire.value_length, &at, &lock))
-        release = find_release_of(requests, request, lock.name.text, lock.name.length);
+        release =
+            find_release_of(requests, request, lock.name.text, lock.name.length, lock.name.hash);
     return release;
 }
 

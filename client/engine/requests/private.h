@@ -55,9 +55,12 @@ static inline struct list *request_bucket(const struct engine_requests *requests
 }
 void request_start_timer(
     struct engine_requests *requests); // of the oldest young one, at request_young_ns()
-static inline struct list *release_bucket(const struct engine_requests *requests, const char *name,
-                                          uint32_t length) {
-    return hash_bucket(&requests->releases, text_hash(name, length));
+static inline uint32_t request_name_hash(const struct engine_request *request) {
+    return request->name_hash ? request->name_hash
+                              : text_hash(request->name, request->wire.name_length);
+}
+static inline struct list *release_bucket(const struct engine_requests *requests, uint32_t hash) {
+    return hash_bucket(&requests->releases, hash);
 }
 void request_tick(struct engine_requests *requests, struct timer *timer);
 void request_report_finished(struct engine_requests *requests);

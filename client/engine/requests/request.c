@@ -199,7 +199,8 @@ static void request_init(struct engine_requests *requests, struct engine_request
     request->wire.lease = call->lease;
     request->wire.token = call->token;
     request->wire.amount = call->amount;
-    if (call->name_length) memcpy(request->name, call->name, call->name_length);
+    request->name_hash = call->name_hash;
+    text_copy(request->name, call->name, call->name_length);
     request->value = call->value;
     if (call->value_length == 0 || call->value_stays) return;
     uint32_t offset = PADDED(call->name_length);
@@ -223,7 +224,7 @@ struct engine_request *request_create(struct engine_requests *requests,
     request->done = done;
     request->context = context;
     if (call->op == WIRE_OP_RELEASE)
-        list_append(release_bucket(requests, request->name, call->name_length), &request->by_name);
+        list_append(release_bucket(requests, request_name_hash(request)), &request->by_name);
     request->young_ns = requests->now_ns + YOUNG_NS;
     list_append(&requests->young_requests, &request->young);
     wake_at(requests, request, request->deadline_ns);

@@ -28,7 +28,7 @@ write_request(struct engine_requests *requests, struct wire_writer *writer,
     if (!message) return false;
     const size_t head = sizeof message->head;
     memcpy((uint8_t *)message + head, (uint8_t *)&request->wire + head, sizeof *message - head);
-    memcpy(message + 1, request->name, name_length);
+    text_copy((char *)(message + 1), request->name, name_length);
     if (request->wire.value_length) {
         memcpy((uint8_t *)(message + 1) + name_length, request->value, request->wire.value_length);
     }

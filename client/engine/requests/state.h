@@ -119,6 +119,7 @@ struct engine_request {
     bool postponed;     // was denied, and waits for new credentials
     uint8_t configured; // the caller's question for one node: the endpoint that it has named
     uint16_t replied;   // voters, see agree.h
+    uint32_t name_hash; // see engine_call.name_hash
     uint32_t attempts;
     uint32_t redirects;
     uint32_t redirected_at; // its attempts at the last redirection
