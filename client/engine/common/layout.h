@@ -3,6 +3,7 @@
 #define CONCLAVE_CLIENT_COMMON_LAYOUT_H
 
 #include "base.h"
+#include "clist.h"
 #include "list.h"
 #include "timers.h"
 
@@ -19,6 +20,14 @@ static inline void *layout_array(struct layout *layout, size_t count, size_t siz
 
 static inline struct hash_table layout_hash_table(struct layout *layout, uint32_t objects) {
     return (struct hash_table){layout_array(layout, objects + 1, sizeof(struct list)), objects + 1};
+}
+
+static inline struct clist_table layout_clist_table(struct layout *layout, uint32_t objects) {
+    uint32_t size = 1;
+    while (size < objects) size *= 2;
+    struct clist *buckets = layout_array(layout, size, sizeof *buckets);
+    for (uint32_t i = 0; buckets && i < size; i++) clist_init(&buckets[i]);
+    return (struct clist_table){buckets, size - 1};
 }
 
 static inline struct timers layout_timers(struct layout *layout, uint32_t objects) {

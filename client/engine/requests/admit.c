@@ -72,7 +72,7 @@ static struct engine_request *find_release_of(const struct engine_requests *requ
                                               const struct engine_request *request,
                                               const char *name, uint32_t length, uint32_t hash) {
     uint8_t space = request->wire.op == WIRE_OP_CAMPAIGN ? WIRE_SPACE_ELECTION : WIRE_SPACE_LOCK;
-    EACH(engine_request, release, release_bucket(requests, hash), by_name) {
+    CLIST_EACH(engine_request, release, release_bucket(requests, hash), by_name) {
         if (release->order > request->order || release->wire.mode != space) continue;
         if (release->wire.lease != 0 && release->wire.lease != request->wire.lease) continue;
         if (text_equal(release->name, release->wire.name_length, name, length)) return release;

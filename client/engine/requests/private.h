@@ -48,10 +48,9 @@ static inline void request_enqueue(struct list *queue, struct engine_request *re
     list_insert(queue, &request->queue, next);
 }
 // Requests that follow each other get neighbouring buckets, which avoids cache misses.
-static inline struct list *request_bucket(const struct engine_requests *requests, uint64_t session,
-                                          uint64_t sequence) {
-    uint64_t row = session ? session : sequence / WIRE_SESSION_WINDOW;
-    return hash_bucket(&requests->open_requests, row) + sequence % WIRE_SESSION_WINDOW;
+static inline struct clist *request_bucket(const struct engine_requests *requests, uint64_t session,
+                                           uint64_t sequence) {
+    return clist_bucket(&requests->open_requests, clist_hash(session) + (uint32_t)sequence);
 }
 void request_start_timer(
     struct engine_requests *requests); // of the oldest young one, at request_young_ns()
@@ -59,8 +58,8 @@ static inline uint32_t request_name_hash(const struct engine_request *request) {
     return request->name_hash ? request->name_hash
                               : text_hash(request->name, request->wire.name_length);
 }
-static inline struct list *release_bucket(const struct engine_requests *requests, uint32_t hash) {
-    return hash_bucket(&requests->releases, hash);
+static inline struct clist *release_bucket(const struct engine_requests *requests, uint32_t hash) {
+    return clist_bucket(&requests->releases, hash);
 }
 void request_tick(struct engine_requests *requests, struct timer *timer);
 void request_report_finished(struct engine_requests *requests);

@@ -14,7 +14,8 @@ static bool frame_answers_status(const struct engine_requests *requests, const v
         if (reply->op != WIRE_OP_STATUS ||
             (reply->status != WIRE_OK && reply->status != WIRE_UNAUTHENTICATED))
             continue;
-        EACH(engine_request, request, request_bucket(requests, 0, reply->sequence), by_sequence) {
+        CLIST_EACH(engine_request, request, request_bucket(requests, 0, reply->sequence),
+                   by_sequence) {
             if (request->wire.op == WIRE_OP_STATUS && request->wire.sequence == reply->sequence &&
                 request->target == from) {
                 return true;

@@ -5,7 +5,8 @@ inline struct engine_request *request_find_open(struct engine_requests *requests
                                                 const struct wire_reply *reply) {
     // The reply that opens a session may name the new session.
     uint64_t session = reply->op == WIRE_OP_SESSION_OPEN ? 0 : reply->session;
-    EACH(engine_request, request, request_bucket(requests, session, reply->sequence), by_sequence) {
+    CLIST_EACH(engine_request, request, request_bucket(requests, session, reply->sequence),
+               by_sequence) {
         if (request->wire.session != session || request->wire.sequence != reply->sequence) continue;
         if (request->wire.op == reply->op && request->attempts != 0) return request;
     }

@@ -20,7 +20,7 @@
 
 static void wake_at(struct engine_requests *requests, struct engine_request *request,
                     uint64_t time_ns) {
-    if (request->young.list && time_ns >= request->young_ns) return;
+    if (clist_is_linked(&request->young) && time_ns >= request->young_ns) return;
     timer_wake_at(&requests->request_timers, &request->timer, time_ns);
 }
 
@@ -32,16 +32,16 @@ void request_open(struct engine_requests *requests, struct engine_request *reque
     request->replied = 0;
     request->wire.session = session;
     request->wire.sequence = sequence;
-    list_append(request_bucket(requests, session, sequence), &request->by_sequence);
-    if (request->endpoint == ROUTE_MAX) list_append(&requests->for_leader, &request->for_leader);
+    clist_append(request_bucket(requests, session, sequence), &request->by_sequence);
+    if (request->endpoint == ROUTE_MAX) clist_append(&requests->for_leader, &request->for_leader);
     retry_first_attempt(requests, request);
 }
 
 // Takes the request out of the lists of OPEN requests.
 static void withdraw(struct engine_requests *requests, struct engine_request *request) {
-    list_remove(&request->by_sequence);
-    list_remove(&request->for_leader);
-    list_remove(&request->silence);
+    clist_remove(&request->by_sequence);
+    clist_remove(&request->for_leader);
+    clist_remove(&request->silence);
     list_remove(&request->probe);
     if (request->session) session_leave(requests, request);
 }
@@ -49,9 +49,9 @@ static void withdraw(struct engine_requests *requests, struct engine_request *re
 // The request will not be sent any more.
 static void deactivate(struct engine_requests *requests, struct engine_request *request) {
     withdraw(requests, request);
-    list_remove(&request->young);
+    clist_remove(&request->young);
     if (request->timer.position) timer_stop(&requests->request_timers, &request->timer);
-    list_remove(&request->by_name);
+    clist_remove(&request->by_name);
     EACH(engine_request, blocked, &request->blocked, queue) admit_enqueue(requests, blocked);
 }
 
@@ -96,7 +96,10 @@ void request_cancel(struct engine_requests *requests, struct engine_request *req
     if (request->block) requests_free_block(requests, request->block);
     if (request->owned) requests->owned--;
     if (request->spare) requests->spare_calls--;
-    list_append(&requests->free_requests, &request->queue);
+    list_remove(&request->queue);
+    request->next_free = requests->free_requests;
+    requests->free_requests = request;
+    requests->used_requests--;
 }
 
 // If it has no reply yet, the next one goes to another node. Otherwise a caller with short timeouts
@@ -135,7 +138,8 @@ static bool requests_equal(const struct engine_request *a, const struct engine_r
 
 bool request_release_in_background(struct engine_requests *requests,
                                    struct engine_request *request) {
-    EACH(engine_request, other, request->by_name.list, by_name) {
+    CLIST_EACH(engine_request, other, release_bucket(requests, request_name_hash(request)),
+               by_name) {
         if (other != request && other->deadline_ns == NEVER && requests_equal(other, request))
             return false;
     }
@@ -154,8 +158,8 @@ bool request_release_in_background(struct engine_requests *requests,
 
 uint32_t request_count_releases(const struct engine_requests *requests) {
     uint32_t count = 0;
-    for (uint32_t i = 0; i < requests->releases.size; i++)
-        count += requests->releases.buckets[i].count;
+    for (uint32_t i = 0; i < requests->request_count; i++)
+        count += clist_is_linked(&requests->slots[i].by_name);
     return count;
 }
 
@@ -175,6 +179,7 @@ static void time_out_request(struct engine_requests *requests, struct engine_req
 
 static void choose_node(struct engine_requests *requests, struct engine_request *request,
                         uint32_t endpoint) {
+    request->sent_once = wire_op_watches(request->wire.op); // the reply may take long
     request->configured = (uint8_t)endpoint;
     request->endpoint = request->owned ? route_to_node(requests, endpoint, 0) : endpoint;
 }
@@ -182,13 +187,13 @@ static void choose_node(struct engine_requests *requests, struct engine_request 
 static void request_init(struct engine_requests *requests, struct engine_request *request,
                          const struct engine_call *call, bool owned) {
     uint64_t timeout_ns = call->timeout_ns ? call->timeout_ns : requests->options.timeout_ns;
-    memset(request, 0, offsetof(struct engine_request, queue)); // its links are in no list
+    memset(request, 0, offsetof(struct engine_request, order));
     request->wire = (struct wire_request){0};
     request->state = REQUEST_WAITING;
     request->owned = owned;
     request->urgent = call->urgent;
     request->endpoint = ROUTE_MAX;
-    if (wire_op_is_for_any_node(call->op)) choose_node(requests, request, call->endpoint);
+
     request->order = ++requests->order;
     request->deadline_ns = time_add(requests->now_ns, timeout_ns);
     request->wire.op = call->op;
@@ -199,6 +204,7 @@ static void request_init(struct engine_requests *requests, struct engine_request
     request->wire.lease = call->lease;
     request->wire.token = call->token;
     request->wire.amount = call->amount;
+    if (wire_op_is_for_any_node(call->op)) choose_node(requests, request, call->endpoint);
     request->name_hash = call->name_hash;
     text_copy(request->name, call->name, call->name_length);
     request->value = call->value;
@@ -217,16 +223,18 @@ struct engine_request *request_create(struct engine_requests *requests,
         requests_count(requests, ENGINE_COUNT_LIMIT);
         return NULL;
     }
-    struct engine_request *request = request_in_queue(list_pop(&requests->free_requests));
+    struct engine_request *request = requests->free_requests;
     assert(request);
+    requests->free_requests = request->next_free;
+    requests->used_requests++;
     if (owned) requests->owned++;
     request_init(requests, request, call, owned);
     request->done = done;
     request->context = context;
     if (call->op == WIRE_OP_RELEASE)
-        list_append(release_bucket(requests, request_name_hash(request)), &request->by_name);
+        clist_append(release_bucket(requests, request_name_hash(request)), &request->by_name);
     request->young_ns = requests->now_ns + YOUNG_NS;
-    list_append(&requests->young_requests, &request->young);
+    clist_append(&requests->young_requests, &request->young);
     wake_at(requests, request, request->deadline_ns);
     admit_enqueue(requests, request);
     return request;
@@ -287,8 +295,8 @@ void request_report_finished(struct engine_requests *requests) {
 
 void request_start_timer(struct engine_requests *requests) {
     struct engine_request *request =
-        OBJECT_OF(requests->young_requests.first, engine_request, young);
-    list_remove(&request->young);
+        CLIST_OBJECT(requests->young_requests.next, engine_request, young);
+    clist_remove(&request->young);
     if (!request->queue.list) wake_at(requests, request, request->next_ns);
     wake_at(requests, request, request->deadline_ns);
 }

@@ -21,9 +21,8 @@ size_t requests_place(struct engine_requests *requests, struct layout *layout,
     uint32_t count = requests->request_count = calls + sessions + room.requests + 3;
     requests->sessions = layout_array(layout, sessions, sizeof *requests->sessions);
     requests->slots = layout_array(layout, count, sizeof *requests->slots);
-    requests->open_requests = layout_hash_table(layout, count + WIRE_SESSION_WINDOW);
-    requests->open_requests.size -= WIRE_SESSION_WINDOW; // see request_bucket()
-    requests->releases = layout_hash_table(layout, options->operations);
+    requests->open_requests = layout_clist_table(layout, count);
+    requests->releases = layout_clist_table(layout, options->operations);
     requests->request_timers = layout_timers(layout, count);
     if (options->voter_count != 0) place_agreement(requests, layout);
     uint8_t *first_block = layout_array(layout, blocks, WIRE_VALUE_MAX);
@@ -38,8 +37,13 @@ size_t requests_place(struct engine_requests *requests, struct layout *layout,
 void requests_begin(struct engine_requests *requests, const struct requests_hooks *hooks,
                     uint64_t now_ns) {
     const struct engine_options *options = &requests->options;
-    for (uint32_t i = requests->request_count; i-- > 0;)
-        list_append(&requests->free_requests, &requests->slots[i].queue);
+    for (uint32_t i = requests->request_count; i-- > 0;) {
+        requests->slots[i].next_free = requests->free_requests;
+        requests->free_requests = &requests->slots[i];
+    }
+    clist_init(&requests->young_requests);
+    clist_init(&requests->for_leader);
+    for (uint32_t i = 0; i < ROUTE_MAX; i++) clist_init(&requests->silences[i]);
     for (uint32_t i = options->more_sessions; i > 0; i--)
         list_append(&requests->more_sessions.unused, &requests->sessions[i].link);
     requests->hooks = hooks;

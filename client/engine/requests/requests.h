@@ -24,8 +24,8 @@
 //   problem.c      why nothing goes forward, in words
 //
 // A client may have thousands of operations open, and those that wait must cost nothing. So objects
-// are found through queues and hash tables (list.h). Only rare events, such as a new leader or a
-// lost session, visit all of them.
+// are found through queues and hash tables (list.h, clist.h). Only rare events, such as a new
+// leader or a lost session, visit all of them.
 //
 // Timers: each request, claim, kept lock, lease and watch has one (timers.h). When it fires, the
 // object's *_tick() function tests all its times with timer_is_due(), which sets the timer to the
@@ -78,6 +78,9 @@ static inline bool requests_is_due(struct engine_requests *requests, uint64_t ti
 }
 static inline bool requests_agree(const struct engine_requests *requests) { // see agree.h
     return requests->options.voter_count != 0;
+}
+static inline bool requests_need_leader(const struct engine_requests *requests) {
+    return !clist_is_empty(&requests->for_leader);
 }
 static inline void requests_advance(struct engine_requests *requests, uint64_t now_ns) {
     if (now_ns > requests->now_ns) requests->now_ns = now_ns;
@@ -192,8 +195,9 @@ void requests_begin(struct engine_requests *requests, const struct requests_hook
                     uint64_t now_ns);
 void requests_tick(struct engine_requests *requests, bool renews_leases);
 static inline uint64_t request_young_ns(const struct engine_requests *requests) {
-    struct list_link *oldest = requests->young_requests.first;
-    return oldest ? OBJECT_OF(oldest, engine_request, young)->young_ns : NEVER;
+    const struct engine_request *oldest =
+        CLIST_FIRST(&requests->young_requests, engine_request, young);
+    return oldest ? oldest->young_ns : NEVER;
 }
 static inline uint64_t requests_next_ns(const struct engine_requests *requests) {
     return min_u64(min_u64(requests->wake_ns, request_young_ns(requests)),

@@ -58,7 +58,7 @@ void retry_now(struct engine_requests *requests, struct engine_request *request)
 void retry_refused(struct engine_requests *requests, struct engine_request *request,
                    uint64_t pause_ns) {
     request->awaiting = false;
-    list_remove(&request->silence);
+    clist_remove(&request->silence);
     if (pause_ns == 0) {
         retry_now(requests, request);
     } else if (take_turn(requests, request)) {
@@ -83,7 +83,7 @@ void retry_answered(struct engine_requests *requests, struct engine_request *req
 }
 
 void retry_all_at(struct engine_requests *requests, uint32_t leader) {
-    EACH(engine_request, request, &requests->for_leader, for_leader) {
+    CLIST_EACH(engine_request, request, &requests->for_leader, for_leader) {
         if (request->target != leader || !request->awaiting) retry_now(requests, request);
     }
 }
@@ -100,7 +100,7 @@ void retry_after_reset(struct engine_requests *requests, uint32_t endpoint, uint
     members_begin(requests); // the question for them can wait
     if (leader != 0 && requests->leader == endpoint && route_find(requests, leader) != ROUTE_MAX)
         (void)route_follow(requests, endpoint, leader);
-    EACH(engine_request, request, &requests->silences[endpoint], silence) {
+    CLIST_EACH(engine_request, request, &requests->silences[endpoint], silence) {
         bool timed = !request->queue.list || request->queue.list == &requests->retry.due;
         if (request->awaiting && leader != 0)
             retry_refused(requests, request, 0);
@@ -114,7 +114,7 @@ void retry_after_reset(struct engine_requests *requests, uint32_t endpoint, uint
 void retry_can_send_again(struct engine_requests *requests, uint64_t now_ns) {
     requests_advance(requests, now_ns);
     for (uint32_t i = 0; i < requests->endpoint_count; i++) requests->endpoints[i].silent = 0;
-    EACH(engine_request, request, &requests->for_leader, for_leader) {
+    CLIST_EACH(engine_request, request, &requests->for_leader, for_leader) {
         if (request->attempts > request->redirects + 1) retry_now(requests, request);
     }
     requests_wake_at(requests, now_ns);

@@ -24,7 +24,7 @@ static void postpone(struct engine_requests *requests, struct engine_request *re
     request->redirected_at = request->attempts;
     request->awaiting = false;
     request->postponed = true;
-    list_remove(&request->silence);
+    clist_remove(&request->silence);
     wait_until(requests, request, until_ns);
 }
 

@@ -15,7 +15,7 @@
 // When the leader began to owe us an answer without saying anything. NEVER: it does not owe one.
 static uint64_t silent_since_ns(const struct engine_requests *requests) {
     const struct engine_request *oldest =
-        OBJECT_OF(requests->silences[requests->leader].first, engine_request, silence);
+        CLIST_FIRST(&requests->silences[requests->leader], engine_request, silence);
     if (!oldest) return NEVER;
     uint64_t heard_ns = requests->endpoints[requests->leader].heard_ns;
     return heard_ns > oldest->silent_ns ? heard_ns : oldest->silent_ns;
@@ -35,7 +35,7 @@ static uint64_t question_due_ns(const struct engine_requests *requests) {
     if (requests->cluster == 0 && (requests->options.sealed || requests->learn_request == NULL))
         return NEVER;
     if (requests->leaderless_ns != 0) {
-        if (requests->for_leader.first) since_ns = requests->leaderless_ns;
+        if (requests_need_leader(requests)) since_ns = requests->leaderless_ns;
         first_ns = since_ns;
     } else {
         uint64_t trip_ns = requests->measured ? requests->round_trip_ns + 4 * requests->variation_ns
@@ -108,6 +108,8 @@ void seek_tick(struct engine_requests *requests) {
     requests->seek_request =
         request_create(requests, &call, false,
                        requests->cluster != 0 ? on_leader_named : on_first_answer, requests);
+    requests->seek_request->sent_once =
+        true; // if the node does not say who leads, the next is asked
 }
 
 // ---------------------------------------------------------------- another cluster
@@ -122,8 +124,8 @@ static uint64_t missing_at_ns(const struct engine_requests *requests) {
     if (requests->cluster == 0 || requests->options.cluster != 0) return NEVER;
     if (wire_group_number(requests->group) != 0)
         return NEVER; // its ports are not the configured ones
-    uint32_t used = requests->request_count - requests->free_requests.count;
-    if (used == (requests->learn_request ? 1 : 0)) return NEVER; // nobody needs the cluster
+    if (requests->used_requests == (requests->learn_request ? 1 : 0))
+        return NEVER; // nobody needs the cluster
     uint64_t heard_ns = 0, silence_ns = 0;
     for (uint32_t i = 0; i < requests->endpoint_count; i++) {
         if (requests->endpoints[i].heard_ns > heard_ns) heard_ns = requests->endpoints[i].heard_ns;

@@ -37,17 +37,15 @@ write_request(struct engine_requests *requests, struct wire_writer *writer,
     if (request->attempts > 0) requests_count(requests, ENGINE_COUNT_REQUESTS_RESENT);
     if (request->attempts == 0) request->first_sent_ns = requests->now_ns;
     request->last_sent_ns = requests->now_ns;
-    if (request->endpoint == ROUTE_MAX && request->silence.list != &requests->silences[target]) {
+    if (request->target != target) clist_remove(&request->silence);
+    if (request->endpoint == ROUTE_MAX && !clist_is_linked(&request->silence)) {
         request->silent_ns = requests->now_ns;
-        list_append(&requests->silences[target], &request->silence);
+        clist_append(&requests->silences[target], &request->silence);
     }
     request->target = target;
     request->awaiting = true;
     request->tests_train = false;
-    // These are never sent again. The reply to a watch may take long. If a node does not say who
-    // leads, seek.c asks the next one.
-    bool once = wire_op_watches(request->wire.op) || request == requests->seek_request;
-    request_sleep(requests, request, once ? NEVER : retry_ns);
+    request_sleep(requests, request, request->sent_once ? NEVER : retry_ns);
     request->attempts++;
     return true;
 }

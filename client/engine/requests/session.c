@@ -27,6 +27,8 @@
 // engine renews its leases only in the first one.
 #include "private.h"
 
+static_assert(WIRE_SESSION_WINDOW <= 32, "engine_session.open has a bit for each number");
+
 #define REFUSED_PAUSE_NS SECOND_NS // after a session could not be opened
 #define SKIP_LENGTHS     20u       // each is twice the one before. 64 bits last for centuries
 
@@ -60,6 +62,8 @@ static void do_without(struct engine_requests *requests, struct engine_session *
     requests_count(requests, ENGINE_COUNT_SESSIONS_REFUSED);
 }
 
+static void empty_session(struct engine_requests *requests, struct engine_session *session);
+
 static void on_session_opened(void *context, const struct engine_result *result) {
     struct engine_session *session = context;
     struct engine_requests *requests = session->requests;
@@ -74,6 +78,7 @@ static void on_session_opened(void *context, const struct engine_result *result)
     session->used_ns = requests->now_ns;
     if (!first) list_append(&requests->more_sessions.usable, &session->link);
     if (session->id == result->new_session) return; // it was idle, and the cluster still has it
+    empty_session(requests, session);               // session_pass() also uses idle sessions
     session->id = result->new_session;
     session->sequence = 0;
     requests_count(requests, ENGINE_COUNT_SESSIONS_OPENED);
@@ -116,11 +121,28 @@ void session_open_more(struct engine_requests *requests, uint32_t changes) {
 
 // ---------------------------------------------------------------- windows
 
+// How far the last sequence number is ahead of the oldest open one. There must be an open one.
+static uint32_t oldest_age(uint32_t open) {
+    return 31 - (uint32_t)__builtin_clz(open);
+}
+
+// Takes the oldest request out of `open`, which is a copy of the session's bits.
+static struct engine_request *take_oldest(const struct engine_requests *requests,
+                                          const struct engine_session *session, uint32_t *open) {
+    uint64_t sequence = session->sequence - oldest_age(*open);
+    *open ^= 1u << oldest_age(*open);
+    struct engine_request *found = NULL;
+    CLIST_EACH(engine_request, request, request_bucket(requests, session->id, sequence),
+               by_sequence) {
+        if (request->session == session && request->wire.sequence == sequence) found = request;
+    }
+    assert(found);
+    return found;
+}
+
 static bool window_has_room(const struct engine_requests *requests,
                             const struct engine_session *session) {
-    const struct engine_request *oldest =
-        OBJECT_OF(session->open.first, engine_request, in_session);
-    return !oldest || session->sequence + 1 - oldest->wire.sequence < requests->options.window;
+    return session->open >> (requests->options.window - 1) == 0;
 }
 
 // The cluster may have forgotten a session that was idle for long, and changes in it would end as
@@ -128,8 +150,7 @@ static bool window_has_room(const struct engine_requests *requests,
 // the same session if it still has it.
 static struct engine_session *find_further_session(struct engine_requests *requests) {
     EACH(engine_session, session, &requests->more_sessions.usable, link) {
-        if (session->open.first || requests->now_ns - session->used_ns < SESSION_SURE_NS)
-            return session;
+        if (session->open || requests->now_ns - session->used_ns < SESSION_SURE_NS) return session;
         list_append(&requests->more_sessions.unused, &session->link);
     }
     return NULL;
@@ -138,7 +159,7 @@ static struct engine_session *find_further_session(struct engine_requests *reque
 // Before a keepalive, so that clones notice each other.
 static void skip_sequences(struct engine_requests *requests, struct engine_session *session) {
     if (session != requests->sessions || !requests->options.draw_random) return;
-    if (session->open.first) return; // it must stay in the window
+    if (session->open) return; // it must stay in the window
     uint64_t random = requests->options.draw_random(requests->options.context);
     session->sequence += ((uint64_t)WIRE_SESSION_WINDOW << random % SKIP_LENGTHS) +
                          (random >> 32) % WIRE_SESSION_WINDOW;
@@ -148,7 +169,7 @@ static inline void enter_session(struct engine_requests *requests, struct engine
                                  struct engine_request *request) {
     request->session = session;
     request_open(requests, request, session->id, ++session->sequence);
-    list_append(&session->open, &request->in_session);
+    session->open = session->open << 1 | 1;
     session->used_ns = requests->now_ns;
     requests->open_changes++;
     if (!window_has_room(requests, session)) list_remove(&session->link);
@@ -179,22 +200,23 @@ static uint64_t sequence_past(const struct engine_session *session, uint64_t seq
 }
 
 bool session_can_pass(const struct engine_session *session, uint64_t sequence) {
-    const struct engine_request *oldest =
-        OBJECT_OF(session->open.first, engine_request, in_session);
-    return !oldest ||
-           sequence_past(session, sequence) - oldest->wire.sequence < WIRE_SESSION_WINDOW;
+    if (!session->open) return true;
+    uint64_t oldest = session->sequence - oldest_age(session->open);
+    return sequence_past(session, sequence) - oldest < WIRE_SESSION_WINDOW;
 }
 
 void session_pass(struct engine_requests *requests, struct engine_session *session,
                   uint64_t sequence, struct engine_request *request) {
-    session->sequence = sequence_past(session, sequence) - 1;
+    uint64_t skipped = sequence_past(session, sequence) - 1 - session->sequence;
+    session->sequence += skipped;
+    if (session->open) session->open <<= skipped;
     enter_session(requests, session, request);
 }
 
 void session_leave(struct engine_requests *requests, struct engine_request *request) {
     struct engine_session *session = request->session;
     request->session = NULL;
-    list_remove(&request->in_session);
+    session->open ^= 1u << (session->sequence - request->wire.sequence);
     requests->open_changes--;
     if (session != requests->sessions && !session->link.list && window_has_room(requests, session))
         list_append(&requests->more_sessions.usable, &session->link);
@@ -203,11 +225,16 @@ void session_leave(struct engine_requests *requests, struct engine_request *requ
 // ---------------------------------------------------------------- giving up
 
 // Its requests that were sent stay open with their numbers. The others wait for another session.
-static void abandon_session(struct engine_requests *requests, struct engine_session *session) {
-    EACH(engine_request, request, &session->open, in_session) {
+static void empty_session(struct engine_requests *requests, struct engine_session *session) {
+    for (uint32_t open = session->open; open != 0;) {
+        struct engine_request *request = take_oldest(requests, session, &open);
         session_leave(requests, request);
         if (request->attempts == 0) request_start_again(requests, request, 0);
     }
+}
+
+static void abandon_session(struct engine_requests *requests, struct engine_session *session) {
+    empty_session(requests, session);
     if (session->opening) request_cancel(requests, session->opening);
     session->opening = NULL;
     session->id = 0;
@@ -296,8 +323,10 @@ void session_leave_changes_to_parent(struct engine_requests *requests) {
 // change has no reply, the session must stay open until it ends by itself. Keepalives don't matter:
 // a caller that closes the handle no longer needs its leases. The requests of orphans should not
 // be executed later, when the next handle may have acquired their names.
-static bool any_change_is_open(const struct engine_session *session) {
-    EACH(engine_request, request, &session->open, in_session) {
+static bool any_change_is_open(const struct engine_requests *requests,
+                               const struct engine_session *session) {
+    for (uint32_t open = session->open; open != 0;) {
+        const struct engine_request *request = take_oldest(requests, session, &open);
         if (request->settles) continue;
         if (request->attempts > 0 && wire_operation(request->wire.op)->urgency != WIRE_RENEWAL)
             return true;
@@ -312,13 +341,13 @@ bool session_close_next(struct engine_requests *requests, struct engine_datagram
                0);
     for (uint32_t i = 0; i <= requests->options.more_sessions; i++) {
         struct engine_session *session = &requests->sessions[i];
-        if (session->id == 0 || any_change_is_open(session)) continue;
+        if (session->id == 0 || any_change_is_open(requests, session)) continue;
         struct wire_request *request =
             wire_add(&writer, WIRE_REQUEST, 0, (uint32_t)sizeof *request);
         if (!request) break;
         request->op = WIRE_OP_SESSION_CLOSE;
         request->session = session->id;
-        request->sequence = ++session->sequence;
+        request->sequence = session->sequence + 1;
         abandon_session(requests, session);
         any = true;
     }

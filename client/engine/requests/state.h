@@ -4,6 +4,7 @@
 
 #include "agree.h"
 #include "base.h"
+#include "common/clist.h"
 #include "common/list.h"
 #include "common/timers.h"
 #include "common/types.h"
@@ -107,6 +108,7 @@ enum request_state {
 };
 
 struct engine_request {
+    // A new request begins with zeros up to `order`.
     uint8_t state; // enum request_state
     bool urgent;
     bool owned;       // belongs to the caller: counts towards engine_options.operations
@@ -117,39 +119,41 @@ struct engine_request {
     bool settles;       // belongs to an orphan, or returns a kept lock
     bool persists;      // a release that its caller can't repeat: it outlasts a refusal
     bool postponed;     // was denied, and waits for new credentials
+    bool sent_once;     // it is never sent again
     uint8_t configured; // the caller's question for one node: the endpoint that it has named
     uint16_t replied;   // voters, see agree.h
-    uint32_t name_hash; // see engine_call.name_hash
     uint32_t attempts;
     uint32_t redirects;
     uint32_t redirected_at; // its attempts at the last redirection
-    uint32_t endpoint;      // the node that must answer; ROUTE_MAX: the leader
     uint32_t target;        // the node to which it was last sent
-    struct timer timer;
+    uint64_t next_ns;       // while it is in no queue: when it is sent, or sent again
+    uint64_t first_sent_ns;
+    uint64_t last_sent_ns;
+    void *block;       // contains the value; NULL: no value, or not the request's own
     uint64_t order;    // rises with each request that is started
     uint64_t young_ns; // it is in requests.young_requests until this time
     uint64_t deadline_ns;
-    uint64_t next_ns; // while it is in no queue: when it is sent, or sent again
-    uint64_t first_sent_ns;
-    uint64_t last_sent_ns;
     uint64_t silent_ns; // when it was first sent to `target` without any reply since
+    uint32_t endpoint;  // the node that must answer; ROUTE_MAX: the leader
+    uint32_t name_hash; // see engine_call.name_hash
     engine_done_fn done;
     void *context;
-    const void *value;              // wire.value_length bytes
-    void *block;                    // contains the value; NULL: no value, or not the request's own
+    const void *value; // wire.value_length bytes
+    // A free request has no session and no timer, and is in no list.
     struct engine_session *session; // NULL: it has none, or that session was given up
-    struct list_link queue;         // in the queue for its next step, or in requests.free_requests
-    struct list_link young;         // in requests.young_requests
-    struct list_link by_sequence;   // in requests.open_requests
-    struct list_link for_leader;    // in requests.for_leader
-    struct list_link in_session;    // in engine_session.open
-    struct list_link silence;       // in requests.silences
-    struct list_link probe;         // in engine_retry.probes
-    struct list_link by_name;       // in requests.releases
-    struct list blocked;            // of a release: the requests that follow it
-    struct wire_request wire;       // without its `head`
-    char name[WIRE_NAME_MAX];       // followed by the value, if that fits
-    struct engine_result result;    // REQUEST_FINISHED
+    struct engine_request *next_free;
+    struct timer timer;
+    struct list_link queue;      // in the queue for its next step
+    struct clist young;          // in requests.young_requests
+    struct clist by_sequence;    // in requests.open_requests
+    struct clist for_leader;     // in requests.for_leader
+    struct clist silence;        // in requests.silences[target]
+    struct clist by_name;        // in requests.releases
+    struct list_link probe;      // in engine_retry.probes
+    struct list blocked;         // of a release: the requests that follow it
+    struct wire_request wire;    // without its `head`
+    char name[WIRE_NAME_MAX];    // followed by the value, if that fits
+    struct engine_result result; // REQUEST_FINISHED
 };
 
 struct engine_waiting {   // admit.c: the queues of WAITING requests
@@ -178,7 +182,7 @@ struct engine_session {
     uint64_t sequence; // the last one that was used
     uint64_t used_ns;
     struct engine_request *opening; // or NULL
-    struct list open;               // the open ones, by rising sequence number
+    uint32_t open;                  // bit i: the request with the number `sequence` - i is open
     struct list_link link; // in a list of requests.more_sessions, unless its window is full
     struct engine_requests *requests;
 };
@@ -253,17 +257,18 @@ struct engine_requests {
     uint32_t spare_calls;  // that are open
     uint32_t open_changes; // OPEN requests in sessions
     struct engine_request *slots;
-    struct list free_requests;
+    struct engine_request *free_requests;
+    uint32_t used_requests;
     struct list finished;
     struct engine_waiting waiting;
     struct engine_retry retry;
     struct engine_train train;
     struct list to_send[ROUTE_MAX + 1]; // by engine_request.endpoint
-    struct list for_leader;             // OPEN requests that the leader must answer
-    struct list silences[ROUTE_MAX];    // those that each node has not answered, by silent_ns
-    struct hash_table open_requests;    // by session and sequence number
-    struct hash_table releases;         // WAITING or OPEN, by name
-    struct list young_requests;         // by age; request.c explains them
+    struct clist for_leader;            // OPEN requests that the leader must answer
+    struct clist silences[ROUTE_MAX];   // those that each node has not answered, by silent_ns
+    struct clist_table open_requests;   // by session and sequence number
+    struct clist_table releases;        // WAITING or OPEN, by name
+    struct clist young_requests;        // by age; request.c explains them
     struct timers request_timers;
     // The first free block of WIRE_VALUE_MAX bytes. It begins with the address of the next one.
     void *block;

@@ -126,7 +126,7 @@ void watch_take_events(struct engine_watch *watch, const struct engine_result *a
         return;
     }
     watch->compacted = 0;
-    if (watches->requests->trouble == TROUBLE_BUSY && !watches->requests->for_leader.first)
+    if (watches->requests->trouble == TROUBLE_BUSY && !requests_need_leader(watches->requests))
         watches->requests->trouble = TROUBLE_NONE;
     if (!report_events(watches, watch, answer)) return;
     move_watch_to(watch, answer->revision, answer->next_event);
