@@ -47,8 +47,11 @@ void claim_finish(struct engine_locks *locks, struct engine_claim *claim,
     if (claim->timer.position) timer_stop(&locks->claim_timers, &claim->timer);
     list_remove(&claim->held_poll);
     list_remove(&claim->by_id);
-    list_remove(&claim->by_lease);
-    list_append(&locks->free_claims, &claim->by_name);
+    clist_unlink(&claim->by_lease);
+    clist_unlink(&claim->by_name);
+    claim->next_free = locks->free_claims;
+    locks->free_claims = claim;
+    locks->used_claims--;
     locks->kept.local_claims -= claim->was_local;
     if (claim->use && result.status == WIRE_OK) result.use = claim->use;
     if (claim->converts)
@@ -190,7 +193,7 @@ static void poll_claim(struct engine_locks *locks, struct engine_claim *claim) {
 }
 
 static void poll_or_hold(struct engine_locks *locks, struct engine_claim *claim) {
-    bool few = locks->requests->options.operations - locks->free_claims.count <= POLL_FEW;
+    bool few = locks->used_claims <= POLL_FEW;
     if (few || claim->poll_is_urgent || locks->requests->now_ns >= claim->wait_ends_ns) {
         poll_claim(locks, claim);
         return;
@@ -274,14 +277,19 @@ bool claim_wants(const struct engine_claim *claim, struct name_view name) {
 }
 
 // For claims of several locks, name_hash is 0.
-static struct list *name_bucket(const struct engine_locks *locks, uint32_t name_hash,
-                                uint64_t lease) {
-    return hash_bucket(&locks->claims_by_name, lease + name_hash);
+static struct clist *name_bucket(const struct engine_locks *locks, uint32_t name_hash,
+                                 uint64_t lease) {
+    return clist_bucket(&locks->claims_by_name, name_hash + clist_hash(lease));
 }
 
-static struct engine_claim *find_in(const struct list *bucket, struct name_view name,
+void claim_put_first(struct engine_locks *locks, struct engine_claim *claim) {
+    clist_unlink(&claim->by_name);
+    clist_append(name_bucket(locks, claim->name.hash, claim->lease)->next, &claim->by_name);
+}
+
+static struct engine_claim *find_in(const struct clist *bucket, struct name_view name,
                                     uint64_t lease) {
-    EACH(engine_claim, claim, bucket, by_name) {
+    CLIST_EACH(engine_claim, claim, bucket, by_name) {
         if (claim->lease == lease && claim_wants(claim, name)) return claim;
     }
     return NULL;
@@ -297,25 +305,28 @@ struct engine_claim *claim_for_view(const struct engine_locks *locks, struct nam
 struct engine_claim *claim_new(struct engine_locks *locks, const struct name_view *name,
                                uint32_t count, uint64_t lease, const struct engine_user *user) {
     // There must be slots for all grants if all claims are granted.
-    bool room = locks->claimed + count <= locks->free_grants.count || keep_make_room(locks, count);
+    bool room = locks->claimed + count <= locks->free_grant_count || keep_make_room(locks, count);
     uint32_t parts = user ? max_u32(count, 1) : 0;
     if (!room || parts > locks->free_uses.count ||
         locks->requests->owned >= locks->requests->options.operations) {
         requests_count(locks->requests, ENGINE_COUNT_LIMIT);
         return NULL;
     }
-    struct engine_claim *claim = OBJECT_OF(list_pop(&locks->free_claims), engine_claim, by_name);
+    struct engine_claim *claim = locks->free_claims;
     assert(claim); // there is one for each operation of the caller
-    memset(claim, 0, offsetof(struct engine_claim, name));
+    locks->free_claims = claim->next_free;
+    locks->used_claims++;
+    memset(claim, 0, offsetof(struct engine_claim, lease));
+    claim->wishes = (struct engine_wishes){0};
     claim->state = CLAIM_REQUESTED;
     claim->lock_count = name ? 0 : (uint8_t)count;
     claim->lease = lease;
     claim->known_revision = locks->requests->newest;
-    claim->locks = locks;
+
     if (user) claim->use = use_reserve(locks, parts, user);
     if (name) name_store(&claim->name, *name);
-    list_append(name_bucket(locks, name ? name->hash : 0, lease), &claim->by_name);
-    list_append(&locks->new_claims, &claim->by_lease);
+    clist_append(name_bucket(locks, name ? name->hash : 0, lease), &claim->by_name);
+    clist_append(&locks->new_claims, &claim->by_lease);
     locks->requests->owned++;
     claim->reserved_grants = (uint8_t)count;
     locks->claimed += count;
@@ -560,28 +571,29 @@ void claim_leader_changed(struct engine_locks *locks) {
 
 // Most claims end before anybody asks for those of a lease, so they are sorted into the table only
 // then.
-static const struct list *lease_bucket(struct engine_locks *locks, uint64_t lease) {
-    EACH(engine_claim, claim, &locks->new_claims, by_lease) {
-        list_append(hash_bucket(&locks->claims_by_lease, claim->lease), &claim->by_lease);
+static const struct clist *lease_bucket(struct engine_locks *locks, uint64_t lease) {
+    CLIST_EACH(engine_claim, claim, &locks->new_claims, by_lease) {
+        clist_move(clist_bucket(&locks->claims_by_lease, clist_hash(claim->lease)),
+                   &claim->by_lease);
     }
-    return hash_bucket(&locks->claims_by_lease, lease);
+    return clist_bucket(&locks->claims_by_lease, clist_hash(lease));
 }
 
 void claim_lease_closing(struct engine_locks *locks, uint64_t lease) {
-    const struct list *bucket = lease_bucket(locks, lease);
-    EACH(engine_claim, claim, bucket, by_lease) {
+    const struct clist *bucket = lease_bucket(locks, lease);
+    CLIST_EACH(engine_claim, claim, bucket, by_lease) {
         if (claim->lease == lease) claim->lease_closing = true;
     }
 }
 
 void claim_fail_lease(struct engine_locks *locks, uint64_t lease, uint16_t status) {
-    const struct list *bucket = lease_bucket(locks, lease);
-    struct list *failing = &locks->failing_claims; // the callbacks may change the bucket
-    EACH(engine_claim, claim, bucket, by_lease) {
-        if (claim->lease == lease) list_append(failing, &claim->by_lease);
+    const struct clist *bucket = lease_bucket(locks, lease);
+    struct clist *failing = &locks->failing_claims; // the callbacks may change the bucket
+    CLIST_EACH(engine_claim, claim, bucket, by_lease) {
+        if (claim->lease == lease) clist_move(failing, &claim->by_lease);
     }
-    while (failing->first)
-        claim_fail(locks, OBJECT_OF(failing->first, engine_claim, by_lease), status);
+    while (!clist_is_empty(failing))
+        claim_fail(locks, CLIST_OBJECT(failing->next, engine_claim, by_lease), status);
 }
 
 void claim_close_all(struct engine_locks *locks) {
@@ -599,7 +611,7 @@ void claim_abandon_all(struct engine_locks *locks) {
         claim->request = NULL;
         claim->state = CLAIM_ABANDONED;
         list_remove(&claim->held_poll);
-        list_append(&locks->new_claims, &claim->by_lease); // it may have been failing
+        clist_move(&locks->new_claims, &claim->by_lease); // it may have been failing
         claim_wake_at(claim, locks->requests->now_ns);
     }
 }

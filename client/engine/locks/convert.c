@@ -44,9 +44,7 @@ static uint16_t convert_up(struct engine_locks *locks, struct engine_grant *gran
     claim->use = options->use;
     claim->wishes = grant->wishes;
     grant->upgrade = claim;
-    struct list *queue = claim->by_name.list;
-    list_remove(&claim->by_name);
-    list_insert(queue, &claim->by_name, queue->first);
+    claim_put_first(locks, claim);
     local_begin(locks, claim);
     return WIRE_OK;
 }

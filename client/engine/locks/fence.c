@@ -14,7 +14,7 @@ enum engine_standing fence_begin(struct engine_locks *locks, const char *name, u
     const struct engine_grant *used = NULL, *unused = NULL;
     *fence = (struct grant_reference){0};
     const struct name_view view = name_view(WIRE_SPACE_LOCK, name, length);
-    EACH(engine_grant, grant, grant_bucket(locks, view.hash), by_name) {
+    CLIST_EACH(engine_grant, grant, grant_bucket(locks, view.hash), by_name) {
         if (grant->token != token || !name_is(&grant->name, view)) continue;
         bool is_used = grant_users(grant) > 0;
         *(is_used ? &used : &unused) = grant;

@@ -9,20 +9,20 @@
 // lease are suspect, and the engine asks the cluster for each of them.
 #include "private.h"
 
-static struct list *lease_bucket(const struct engine_locks *locks, uint64_t lease) {
-    return hash_bucket(&locks->grants_by_lease, lease);
+static struct clist *lease_bucket(const struct engine_locks *locks, uint64_t lease) {
+    return clist_bucket(&locks->grants_by_lease, clist_hash(lease));
 }
 
 void grant_suspect(struct engine_locks *locks, struct engine_grant *grant) {
     if (!grant->check && !grant->suspect.list) list_append(&locks->suspects, &grant->suspect);
 }
 
-void grant_drop(struct engine_locks *locks, struct engine_grant *grant) {
+static inline void unlist_grant(struct engine_locks *locks, struct engine_grant *grant) {
     if (grant->uses.first)
         use_lose_all(grant, WIRE_NO_LEASE); // unless the caller knew a better reason
     list_remove(&grant->suspect);
-    list_remove(&grant->by_lease);
-    list_append(&locks->free_grants, &grant->by_name);
+    clist_remove(&grant->by_lease);
+    clist_unlink(&grant->by_name);
     if (grant->wishes.bits != 0 || grant->state != GRANT_OPEN) keep_forget(locks, grant);
     grant->state = GRANT_FREE;
     grant->generation++;
@@ -31,6 +31,11 @@ void grant_drop(struct engine_locks *locks, struct engine_grant *grant) {
     request_cancel(locks->requests, grant->check);
     grant->check = NULL;
     locks->checks--;
+}
+
+void grant_drop(struct engine_locks *locks, struct engine_grant *grant) {
+    unlist_grant(locks, grant);
+    grant_free_slot(locks, grant);
 }
 
 // Can these two not be held at the same time? Then the older one was taken away, or the engine
@@ -50,9 +55,11 @@ struct engine_grant *grant_add(struct engine_locks *locks, const struct engine_c
     struct engine_use *upgraded = converted ? OBJECT_OF(slot->uses.first, engine_use, link) : NULL;
     if (upgraded) list_remove(&upgraded->link);
     if (slot) grant_drop(locks, slot);
-    slot = OBJECT_OF(list_pop(&locks->free_grants), engine_grant, by_name);
+    slot = locks->free_grants;
     assert(slot); // claim_new() has counted the slots
-    struct list *bucket = grant_bucket(locks, claim->name.hash);
+    locks->free_grants = slot->next_free;
+    locks->free_grant_count--;
+    struct clist *bucket = grant_bucket(locks, claim->name.hash);
     slot->depth = 1; // a free slot is in no list and has no check
 
     slot->state = state;
@@ -66,14 +73,13 @@ struct engine_grant *grant_add(struct engine_locks *locks, const struct engine_c
     slot->lease = claim->lease;
     slot->claim = claim->id ? claim->id : token; // it was granted without waiting
     slot->token = token;
-    slot->locks = locks;
     name_store(&slot->name, name_view_of(&claim->name));
     if (lease_grant_is_suspect(locks, claim->lease, token)) grant_suspect(locks, slot);
-    EACH(engine_grant, grant, bucket, by_name) {
+    CLIST_EACH(engine_grant, grant, bucket, by_name) {
         if (grants_conflict(grant, slot)) grant_suspect(locks, grant->token < token ? grant : slot);
     }
-    list_append(bucket, &slot->by_name);
-    list_append(lease_bucket(locks, slot->lease), &slot->by_lease);
+    clist_append(bucket, &slot->by_name);
+    clist_append(lease_bucket(locks, slot->lease), &slot->by_lease);
     if (upgraded) {
         upgraded->grant = NULL;
         upgraded->told_wanted = false;
@@ -111,7 +117,7 @@ bool grant_event(struct engine_locks *locks, const struct wire_event *event) {
     // The reply that reports this grant may still be on its way.
     lease_note_taken(locks, event->lease, event->index);
     bool found = false;
-    EACH(engine_grant, grant, lease_bucket(locks, event->lease), by_lease) {
+    CLIST_EACH(engine_grant, grant, lease_bucket(locks, event->lease), by_lease) {
         if (grant->lease != event->lease || grant->claim != event->claim) continue;
         found = true;
         grant_suspect(locks, grant);
@@ -124,7 +130,7 @@ bool grant_event(struct engine_locks *locks, const struct wire_event *event) {
 }
 
 void grant_suspect_lease(struct engine_locks *locks, uint64_t lease) {
-    EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
+    CLIST_EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
         if (grant->lease == lease) grant_suspect(locks, grant);
     }
 }
@@ -182,7 +188,7 @@ void grant_tick(struct engine_locks *locks) {
 }
 
 void grant_drop_lease(struct engine_locks *locks, uint64_t lease, uint16_t reason) {
-    EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
+    CLIST_EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
         if (grant->lease != lease) continue;
         use_lose_all(grant, reason);
         grant_drop(locks, grant);
@@ -190,18 +196,18 @@ void grant_drop_lease(struct engine_locks *locks, uint64_t lease, uint16_t reaso
 }
 
 void grant_inherit_lease(struct engine_locks *locks, uint64_t lease) {
-    EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
+    CLIST_EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
         if (grant->lease != lease) continue;
         use_lose_all(grant, WIRE_UNKNOWN);
-        grant_drop(locks, grant);
+        unlist_grant(locks, grant);
         grant->state = GRANT_INHERITED;
-        list_append(&locks->inherited, &grant->by_name);
+        clist_append(&locks->inherited, &grant->by_name);
         list_append(hash_bucket(&locks->kept.by_token, grant->token), &grant->by_token);
     }
 }
 
 void grant_leave_lease(struct engine_locks *locks, uint64_t lease) {
-    EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
+    CLIST_EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
         if (grant->lease != lease) continue;
         grant->wishes.on_wanted = NULL;
         if (grant_users(grant) > 0)
@@ -213,7 +219,7 @@ void grant_leave_lease(struct engine_locks *locks, uint64_t lease) {
 
 struct engine_request *grant_evict_unused(struct engine_locks *locks, uint64_t lease) {
     struct engine_request *last = NULL;
-    EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
+    CLIST_EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
         if (grant->lease != lease || grant->depth > 0) continue;
         struct engine_request *release = keep_release_now(locks, grant);
         if (!release) break;
@@ -224,12 +230,13 @@ struct engine_request *grant_evict_unused(struct engine_locks *locks, uint64_t l
 
 uint32_t grant_count_of_lease(const struct engine_locks *locks, uint64_t lease) {
     uint32_t count = 0;
-    EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) count += grant->lease == lease;
+    CLIST_EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease)
+    count += grant->lease == lease;
     return count;
 }
 
 bool grant_any_has_wishes(const struct engine_locks *locks, uint64_t lease) {
-    EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
+    CLIST_EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
         if (grant->lease == lease && grant->wishes.bits != 0) return true;
     }
     return false;
@@ -251,7 +258,7 @@ static inline struct engine_grant *find_released(const struct engine_locks *lock
                                                  const struct engine_release_options *options,
                                                  struct name_view name) {
     struct engine_grant *found = NULL;
-    EACH(engine_grant, grant, grant_bucket(locks, name.hash), by_name) {
+    CLIST_EACH(engine_grant, grant, grant_bucket(locks, name.hash), by_name) {
         if (!is_released_by(grant, options, name)) continue;
         if (found && found->depth > 0 && grant->depth > 0) return NULL;
         if (!found || grant->depth > 0) found = grant;
@@ -268,7 +275,7 @@ struct engine_grant *grant_find_released(const struct engine_locks *locks,
 static bool is_inherited(const struct engine_locks *locks, const struct engine_grant *grant,
                          const struct engine_release_options *options) {
     if (grant) return lease_is_overdue(locks, grant->lease) && lease_is_copied(locks, grant->lease);
-    if (!locks->inherited.first) return false;
+    if (clist_is_empty(&locks->inherited)) return false;
     EACH(engine_grant, other, hash_bucket(&locks->kept.by_token, options->token), by_token) {
         if (other->state == GRANT_INHERITED &&
             is_released_by(other, options, released_name(options)))
@@ -328,7 +335,7 @@ uint64_t grant_held_token(const struct engine_locks *locks, uint64_t now_ns, uin
                           const char *name, uint32_t name_length) {
     uint64_t token = 0;
     const struct name_view view = name_view(space, name, name_length);
-    EACH(engine_grant, grant, grant_bucket(locks, view.hash), by_name) {
+    CLIST_EACH(engine_grant, grant, grant_bucket(locks, view.hash), by_name) {
         if (grant->depth == 0 || grant->token <= token) continue;
         if (!name_is(&grant->name, view)) continue;
         if (lease_remaining_ns(locks, now_ns, grant->lease) > 0) token = grant->token;

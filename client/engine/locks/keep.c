@@ -201,9 +201,9 @@ bool keep_relieve_cluster(struct engine_locks *locks, const struct engine_result
 }
 
 bool keep_make_room(struct engine_locks *locks, uint32_t count) {
-    while (locks->claimed + count > locks->free_grants.count) {
-        if (locks->inherited.first)
-            grant_drop(locks, OBJECT_OF(locks->inherited.first, engine_grant, by_name));
+    while (locks->claimed + count > locks->free_grant_count) {
+        if (!clist_is_empty(&locks->inherited))
+            grant_drop(locks, CLIST_OBJECT(locks->inherited.next, engine_grant, by_name));
         else if (!evict_oldest(locks))
             return false;
     }

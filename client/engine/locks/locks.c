@@ -16,14 +16,14 @@ void locks_place(struct engine_locks *locks, struct layout *layout,
     const struct engine_options *options = &requests->options;
     locks->requests = requests;
     locks->claims = layout_array(layout, options->operations, sizeof *locks->claims);
-    locks->claims_by_name = layout_hash_table(layout, options->operations);
-    locks->claims_by_lease = layout_hash_table(layout, options->operations);
+    locks->claims_by_name = layout_clist_table(layout, options->operations);
+    locks->claims_by_lease = layout_clist_table(layout, options->operations);
     locks->claims_by_id = layout_hash_table(layout, options->operations);
     locks->claim_timers = layout_timers(layout, options->operations);
     locks->orphan_slots = layout_array(layout, orphans_max(options), sizeof *locks->orphan_slots);
     locks->grants = layout_array(layout, options->locks, sizeof *locks->grants);
-    locks->grants_by_name = layout_hash_table(layout, options->locks);
-    locks->grants_by_lease = layout_hash_table(layout, options->leases);
+    locks->grants_by_name = layout_clist_table(layout, options->locks);
+    locks->grants_by_lease = layout_clist_table(layout, options->leases);
     locks->kept.by_token = layout_hash_table(layout, options->locks);
     locks->kept.timers = layout_timers(layout, options->locks);
     locks->uses = layout_array(layout, uses_max(options), sizeof *locks->uses);
@@ -35,12 +35,20 @@ void locks_place(struct engine_locks *locks, struct layout *layout,
 
 void locks_begin(struct engine_locks *locks) {
     const struct engine_options *options = &locks->requests->options;
-    for (uint32_t i = options->operations; i-- > 0;)
-        list_append(&locks->free_claims, &locks->claims[i].by_name);
+    for (uint32_t i = options->operations; i-- > 0;) {
+        locks->claims[i].locks = locks;
+        locks->claims[i].next_free = locks->free_claims;
+        locks->free_claims = &locks->claims[i];
+    }
+    clist_init(&locks->new_claims);
+    clist_init(&locks->failing_claims);
+    clist_init(&locks->inherited);
     for (uint32_t i = orphans_max(options); i-- > 0;)
         list_append(&locks->free_orphans, &locks->orphan_slots[i].link);
-    for (uint32_t i = options->locks; i-- > 0;)
-        list_append(&locks->free_grants, &locks->grants[i].by_name);
+    for (uint32_t i = options->locks; i-- > 0;) {
+        locks->grants[i].locks = locks;
+        grant_free_slot(locks, &locks->grants[i]);
+    }
     for (uint32_t i = uses_max(options); i-- > 0;)
         list_append(&locks->free_uses, &locks->uses[i].link);
     for (uint32_t i = options->leases; i-- > 0;)

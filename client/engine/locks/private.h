@@ -68,6 +68,8 @@ static inline struct engine_claim *claim_for(const struct engine_locks *locks,
                                              const struct engine_name *name, uint64_t lease) {
     return claim_for_view(locks, name_view_of(name), lease);
 }
+void claim_put_first(struct engine_locks *locks,
+                     struct engine_claim *claim); // among those for its name
 void claim_tick(struct engine_locks *locks, struct timer *timer);
 bool claim_event(struct engine_locks *locks,
                  const struct wire_event *event); // false: no such claim
@@ -88,12 +90,17 @@ void orphan_drop_all(struct engine_locks *locks);
 
 // ---- grant.c
 // It also has grants of other names.
-static inline struct list *grant_bucket(const struct engine_locks *locks, uint32_t name_hash) {
-    return hash_bucket(&locks->grants_by_name, name_hash);
+static inline struct clist *grant_bucket(const struct engine_locks *locks, uint32_t name_hash) {
+    return clist_bucket(&locks->grants_by_name, name_hash);
+}
+static inline void grant_free_slot(struct engine_locks *locks, struct engine_grant *grant) {
+    grant->next_free = locks->free_grants;
+    locks->free_grants = grant;
+    locks->free_grant_count++;
 }
 static inline struct engine_grant *grant_find_view(const struct engine_locks *locks,
                                                    struct name_view name, uint64_t lease) {
-    EACH(engine_grant, grant, grant_bucket(locks, name.hash), by_name) {
+    CLIST_EACH(engine_grant, grant, grant_bucket(locks, name.hash), by_name) {
         if (grant->lease == lease && name_is(&grant->name, name)) return grant;
     }
     return NULL;

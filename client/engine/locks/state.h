@@ -29,6 +29,7 @@ enum claim_state {
 
 // A lock or leadership that the caller waits for. It becomes a grant, or ends.
 struct engine_claim {
+    // A new claim begins with zeros up to `lease`.
     uint8_t state;       // enum claim_state
     uint8_t mode;        // enum wire_mode; in an election enum wire_policy
     bool lease_closing;  // its lease is being revoked, so a grant that still arrives is void
@@ -44,27 +45,29 @@ struct engine_claim {
     uint8_t blocking;        // several locks: position of the last one that another client held
     uint16_t wanted_length;
     uint16_t permits;
-    void *wanted;                   // struct wire_wanted[], in a block
-    struct engine_request *request; // NULL while CLAIM_QUEUED
-    uint64_t lease;
-    uint64_t session;        // of the request
-    uint64_t id;             // as the cluster calls this claim
-    uint64_t known_revision; // the newest one that the engine knew before the request
-    uint64_t wait_ends_ns;   // when the cluster should have ended the wait; may be NEVER
-    uint64_t deadline_ns;    // when the engine no longer expects an answer; may be NEVER
-    uint64_t converts;       // the token of the grant that it replaces; 0: none
-    uint64_t use;            // that it is for; 0: none
-    struct engine_wishes wishes;
+    uint64_t session;  // of the request
+    uint64_t id;       // as the cluster calls this claim
+    uint64_t converts; // the token of the grant that it replaces; 0: none
+    uint64_t use;      // that it is for; 0: none
     uint64_t poll_ns;
-    uint64_t poll_interval_ns;
-    struct timer timer;
-    struct list_link by_name; // or in locks.free_claims
-    struct list_link by_lease;
-    struct list_link by_id;     // once it is queued
-    struct list_link held_poll; // in locks.held_polls
+    uint64_t lease;
+    uint64_t known_revision;   // the newest one that the engine knew before the request
+    uint64_t wait_ends_ns;     // when the cluster should have ended the wait; may be NEVER
+    uint64_t deadline_ns;      // when the engine no longer expects an answer; may be NEVER
+    uint64_t poll_interval_ns; // once it is queued
+    struct engine_wishes wishes;
     engine_done_fn done;
     void *context;
     struct engine_locks *locks;
+    struct engine_claim *next_free;
+    // A free claim has no list of locks, no request and no timer, and is in no list.
+    void *wanted;                   // struct wire_wanted[], in a block
+    struct engine_request *request; // NULL while CLAIM_QUEUED
+    struct timer timer;
+    struct clist by_name;
+    struct clist by_lease;
+    struct list_link by_id;     // once it is queued
+    struct list_link held_poll; // in locks.held_polls
     struct engine_name name;
 };
 
@@ -136,8 +139,9 @@ struct engine_grant {             // a lock or leadership that the caller holds
     uint64_t lease;
     uint64_t claim;
     uint64_t token;
-    struct list_link by_name; // or in locks.free_grants
-    struct list_link by_lease;
+    struct engine_grant *next_free;
+    struct clist by_name; // or in locks.inherited
+    struct clist by_lease;
     struct list uses;         // the parts of those among its `depth` users that have an id
     struct list_link suspect; // in locks.suspects
     struct engine_locks *locks;
@@ -237,11 +241,12 @@ struct engine_locks {
     struct engine_requests *requests;
 
     struct engine_claim *claims;
-    struct list free_claims;
-    struct hash_table claims_by_name; // and lease; with several locks, only by lease
-    struct hash_table claims_by_lease;
-    struct list new_claims;     // not yet in claims_by_lease
-    struct list failing_claims; // taken from there, because their lease has ended
+    struct engine_claim *free_claims;
+    uint32_t used_claims;
+    struct clist_table claims_by_name; // and lease; with several locks, only by lease
+    struct clist_table claims_by_lease;
+    struct clist new_claims;     // not yet in claims_by_lease
+    struct clist failing_claims; // taken from there, because their lease has ended
     struct hash_table claims_by_id;
     struct timers claim_timers;
     uint32_t claimed; // locks that all claims want
@@ -255,10 +260,11 @@ struct engine_locks {
     struct list due_orphans; // their next step has not started
 
     struct engine_grant *grants;
-    struct list free_grants;
-    struct hash_table grants_by_name;
-    struct hash_table grants_by_lease;
-    struct list inherited;
+    struct engine_grant *free_grants;
+    uint32_t free_grant_count;
+    struct clist_table grants_by_name;
+    struct clist_table grants_by_lease;
+    struct clist inherited;
     struct list suspects; // grants that may have been taken away; the cluster was not asked yet
     uint32_t checks;      // grants that the cluster is being asked for
 
