@@ -150,9 +150,10 @@ void keep_start_returns(struct engine_locks *locks) {
         if (locks->kept.returning == KEPT_RETURNS_MAX || locks->requests->closed) return;
         struct engine_call call = grant_call(grant, WIRE_OP_RELEASE);
         call.timeout_ns = NEVER;
+        call.settles = true;
         list_remove(&grant->unused);
         grant->returning = request_create(locks->requests, &call, false, on_returned, grant);
-        grant->returning->settles = true;
+
         locks->kept.returning++;
         requests_count(locks->requests, ENGINE_COUNT_KEPT_RETURNS);
     }

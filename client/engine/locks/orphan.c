@@ -260,9 +260,10 @@ static void start_step(struct engine_locks *locks, struct engine_orphan *orphan)
         if (fenced && !session_can_pass(fenced, orphan->sequence)) return;
     }
     struct engine_call call = describe_step(orphan);
+    call.settles = true;
     list_remove(&orphan->due);
     orphan->request = request_create(locks->requests, &call, false, on_step_done, orphan);
-    orphan->request->settles = true;
+
     if (fenced) session_pass(locks->requests, fenced, orphan->sequence, orphan->request);
 }
 

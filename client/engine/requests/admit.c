@@ -2,7 +2,8 @@
 //
 // A request waits in the queue for the thing that it lacks, and the engine looks only at the first
 // request of each queue. Changes get their sequence numbers in the order in which they were
-// started, whichever session they use. Urgent ones go first.
+// started, whichever session they use. Urgent ones go first. A new change that has nothing to wait
+// for passes through no queue.
 #include "private.h"
 
 static struct list *queue_for(struct engine_requests *requests,
@@ -96,30 +97,50 @@ static struct engine_request *find_earlier_release(const struct engine_requests 
     return release;
 }
 
+// False: it has found no room in a session. Otherwise it is open, or waits for something else.
+static bool admit_change(struct engine_requests *requests, struct engine_request *request,
+                         bool acquires, bool only_first) {
+    if (acquires && requests->unsettled > 0 && requests->hooks->holds_back(requests, request))
+        return true;
+    struct engine_request *release = acquires ? find_earlier_release(requests, request) : NULL;
+    if (!release) return session_admit(requests, request, only_first);
+    request_follow(request, release);
+    return true;
+}
+
 // Returns the number of changes that found no room in a session.
-static inline uint32_t admit_changes(struct engine_requests *requests, const struct list *queue) {
+static uint32_t admit_changes(struct engine_requests *requests, const struct list *queue) {
     EACH(engine_request, request, queue, queue) {
-        bool acquires = request_acquires(request);
-        if (acquires && requests->unsettled > 0 && requests->hooks->holds_back(requests, request))
+        if (admit_change(requests, request, request_acquires(request),
+                         queue == &requests->waiting.renewals))
             continue;
-        struct engine_request *release = acquires ? find_earlier_release(requests, request) : NULL;
-        if (release) {
-            request_follow(request, release);
-        } else if (!session_admit(requests, request, queue == &requests->waiting.renewals)) {
-            if (!request->window_full) requests_count(requests, ENGINE_COUNT_WINDOW_FULL);
-            request->window_full = true;
-            break;
-        }
+        if (!request->window_full) requests_count(requests, ENGINE_COUNT_WINDOW_FULL);
+        request->window_full = true;
+        break;
     }
     return queue->count;
+}
+
+static bool changes_wait(const struct engine_waiting *waiting) {
+    return (waiting->renewals.count | waiting->urgent.count | waiting->changes.count) != 0;
+}
+
+// The creators of urgent and settling requests may still want to choose their place.
+void admit_new(struct engine_requests *requests, struct engine_request *request,
+               const struct engine_call *call) {
+    const struct wire_operation *operation = wire_operation(call->op);
+    bool is_next = (operation->must & WIRE_FIELD_SESSION) && !call->urgent && !call->settles &&
+                   !changes_wait(&requests->waiting) && requests->sessions->id != 0 &&
+                   requests->starting_watches == 0;
+    if (!is_next || !admit_change(requests, request, operation->call == WIRE_ACQUIRING_CALL, false))
+        admit_enqueue(requests, request);
 }
 
 void admit_requests(struct engine_requests *requests) {
     struct engine_waiting *waiting = &requests->waiting;
     if (requests->sessions->id == 0) {
-        session_open_first(requests, waiting->renewals.first || waiting->urgent.first ||
-                                         waiting->changes.first);
-    } else {
+        session_open_first(requests, changes_wait(waiting));
+    } else if (changes_wait(waiting)) {
         (void)admit_changes(requests, &waiting->renewals); // more sessions don't help them
         uint32_t left = admit_changes(requests, &waiting->urgent);
         if (requests->starting_watches == 0) left += admit_changes(requests, &waiting->changes);
@@ -135,7 +156,9 @@ void admit_requests(struct engine_requests *requests) {
 
 bool admit_postpones(struct engine_requests *requests) {
     const struct engine_waiting *waiting = &requests->waiting;
-    if (requests->open_changes < WIRE_SESSION_WINDOW || waiting->changes.count >= GATHER_MAX)
+    uint32_t unsent = requests->to_send[ROUTE_MAX].count;
+    if (requests->open_changes < WIRE_SESSION_WINDOW + unsent ||
+        unsent + waiting->changes.count >= GATHER_MAX)
         return false;
     if (waiting->reads.first || waiting->urgent.first || waiting->renewals.first) return false;
     requests_wake_at(requests, requests->now_ns);

@@ -66,6 +66,9 @@ void request_report_finished(struct engine_requests *requests);
 
 // ---- admit.c
 void admit_take_cluster(void *requests, const struct engine_result *status); // ends learn_request
+// Opens a new request at once if it need not wait. Otherwise like admit_enqueue().
+void admit_new(struct engine_requests *requests, struct engine_request *request,
+               const struct engine_call *call);
 void admit_requests(struct engine_requests *requests); // opens all that can be sent
 
 // ---- retry.c

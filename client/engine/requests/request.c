@@ -184,26 +184,31 @@ static void choose_node(struct engine_requests *requests, struct engine_request 
     request->endpoint = request->owned ? route_to_node(requests, endpoint, 0) : endpoint;
 }
 
+static struct wire_request wire_of(const struct engine_call *call) {
+    return (struct wire_request){.op = call->op,
+                                 .mode = call->mode,
+                                 .name_length = call->name_length,
+                                 .value_length = call->value_length,
+                                 .count = call->count,
+                                 .lease = call->lease,
+                                 .token = call->token,
+                                 .amount = call->amount};
+}
+
 static void request_init(struct engine_requests *requests, struct engine_request *request,
                          const struct engine_call *call, bool owned) {
     uint64_t timeout_ns = call->timeout_ns ? call->timeout_ns : requests->options.timeout_ns;
     memset(request, 0, offsetof(struct engine_request, order));
-    request->wire = (struct wire_request){0};
+
     request->state = REQUEST_WAITING;
     request->owned = owned;
     request->urgent = call->urgent;
+    request->settles = call->settles;
     request->endpoint = ROUTE_MAX;
 
     request->order = ++requests->order;
     request->deadline_ns = time_add(requests->now_ns, timeout_ns);
-    request->wire.op = call->op;
-    request->wire.mode = call->mode;
-    request->wire.count = call->count;
-    request->wire.name_length = call->name_length;
-    request->wire.value_length = call->value_length;
-    request->wire.lease = call->lease;
-    request->wire.token = call->token;
-    request->wire.amount = call->amount;
+    request->wire = wire_of(call);
     if (wire_op_is_for_any_node(call->op)) choose_node(requests, request, call->endpoint);
     request->name_hash = call->name_hash;
     text_copy(request->name, call->name, call->name_length);
@@ -216,9 +221,10 @@ static void request_init(struct engine_requests *requests, struct engine_request
     request->value = memcpy(copy, call->value, call->value_length);
 }
 
-struct engine_request *request_create(struct engine_requests *requests,
-                                      const struct engine_call *call, bool owned,
-                                      engine_done_fn done, void *context) {
+// It is WAITING, and in no queue yet.
+static struct engine_request *new_request(struct engine_requests *requests,
+                                          const struct engine_call *call, bool owned,
+                                          engine_done_fn done, void *context) {
     if (owned && requests->owned >= requests->options.operations) {
         requests_count(requests, ENGINE_COUNT_LIMIT);
         return NULL;
@@ -236,43 +242,45 @@ struct engine_request *request_create(struct engine_requests *requests,
     request->young_ns = requests->now_ns + YOUNG_NS;
     clist_append(&requests->young_requests, &request->young);
     wake_at(requests, request, request->deadline_ns);
-    admit_enqueue(requests, request);
+    return request;
+}
+
+struct engine_request *request_create(struct engine_requests *requests,
+                                      const struct engine_call *call, bool owned,
+                                      engine_done_fn done, void *context) {
+    struct engine_request *request = new_request(requests, call, owned, done, context);
+    if (request) admit_new(requests, request, call);
     return request;
 }
 
 uint16_t request_finish_later(struct engine_requests *requests, const struct engine_result *result,
                               engine_done_fn done, void *context) {
     struct engine_call call = {.op = result->op, .endpoint = ROUTE_MAX};
-    struct engine_request *request = request_create(requests, &call, true, done, context);
+    struct engine_request *request = new_request(requests, &call, true, done, context);
     if (!request) return ENGINE_LIMIT;
     request_set_result(requests, request, result);
     return WIRE_OK;
 }
 
-static struct engine_request *create_spare(struct engine_requests *requests,
-                                           const struct engine_call *call, engine_done_fn done,
-                                           void *context) {
-    if (requests->spare_calls == ENGINE_SPARE_CALLS) {
-        requests_count(requests, ENGINE_COUNT_LIMIT);
-        return NULL;
-    }
-    struct engine_request *request = request_create(requests, call, false, done, context);
-    request->spare = true;
-    requests->spare_calls++;
-    return request;
-}
-
 uint16_t request_start(struct engine_requests *requests, const struct engine_call *call,
                        engine_done_fn done, void *context) {
     if (!call_is_possible(requests, call)) return WIRE_BAD_REQUEST;
-    struct engine_request *request = call->spare
-                                         ? create_spare(requests, call, done, context)
-                                         : request_create(requests, call, true, done, context);
+    if (call->spare && requests->spare_calls == ENGINE_SPARE_CALLS) {
+        requests_count(requests, ENGINE_COUNT_LIMIT);
+        return ENGINE_LIMIT;
+    }
+    struct engine_request *request = new_request(requests, call, !call->spare, done, context);
     if (!request) return ENGINE_LIMIT;
+    request->spare = call->spare;
+    requests->spare_calls += call->spare;
     // The cluster checks the same, but here the caller learns of a mistake at once.
-    if (wire_request_fits(&request->wire, request->value)) return WIRE_OK;
-    request_cancel(requests, request);
-    return WIRE_BAD_REQUEST;
+    const struct wire_request wire = wire_of(call);
+    if (!wire_request_fits(&wire, request->value)) {
+        request_cancel(requests, request);
+        return WIRE_BAD_REQUEST;
+    }
+    admit_new(requests, request, call);
+    return WIRE_OK;
 }
 
 // ---------------------------------------------------------------- time

@@ -284,6 +284,20 @@ static void changes_are_gathered_only_while_many_are_in_flight(void **state) {
     harness_close(h);
 }
 
+static void a_new_change_does_not_overtake_waiting_ones(void **state) {
+    struct harness *h = open_cold();
+    struct outcome change = {0}, urgent = {0};
+    struct engine_call add = {
+        .op = WIRE_OP_ADD, .name = "n", .name_length = 1, .addend = 1, .urgent = true};
+    assert_int_equal(engine_start(h->engine, h->now_ns, &add, outcome_done, &urgent), WIRE_OK);
+    add.urgent = false;
+    assert_int_equal(engine_start(h->engine, h->now_ns, &add, outcome_done, &change), WIRE_OK);
+    harness_run(h, 10 * MS);
+    assert_int_equal(urgent.result.sum, 1);
+    assert_int_equal(change.result.sum, 2);
+    harness_close(h);
+}
+
 static void the_polls_of_many_waiters_share_datagrams(void **state) {
     struct harness *h = open_cold();
     uint64_t holder = harness_must_grant(h), waiter = harness_must_grant(h);
@@ -372,6 +386,7 @@ SUITE(client_many) {
         cmocka_unit_test(new_changes_wait_behind_refused_ones_but_reads_do_not),
         cmocka_unit_test(trains_pause_if_they_never_arrive),
         cmocka_unit_test(changes_are_gathered_only_while_many_are_in_flight),
+        cmocka_unit_test(a_new_change_does_not_overtake_waiting_ones),
         cmocka_unit_test(the_polls_of_many_waiters_share_datagrams),
         cmocka_unit_test(many_waiters_take_turns_to_poll),
         cmocka_unit_test(a_new_leader_hears_of_all_waiters_at_once),
