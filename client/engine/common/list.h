@@ -50,6 +50,18 @@ static inline void list_append(struct list *list, struct list_link *link) {
     list_insert(list, link, NULL);
 }
 
+// Removes the first link, which must exist.
+static inline void list_shift(struct list *list) {
+    struct list_link *link = list->first, *next = link->next;
+    list->first = next;
+    if (next)
+        next->previous = NULL;
+    else
+        list->last = NULL;
+    list->count--;
+    link->list = NULL;
+}
+
 // Removes the last link and returns it. NULL: the list is empty.
 static inline struct list_link *list_pop(struct list *list) {
     struct list_link *link = list->last;

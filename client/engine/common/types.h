@@ -100,10 +100,11 @@ struct engine_options {
 struct engine_result {
     uint16_t op;
     uint16_t status; // enum wire_status_code, or ENGINE_*
-    uint16_t detail;
     uint16_t value_length;
+    uint16_t detail;
     uint8_t mode; // of the request
     uint8_t name_length;
+    uint32_t attempts;
     uint64_t session;
     uint64_t sequence; // only with WIRE_UNKNOWN
     uint64_t lease;    // for operations on leases and locks
@@ -112,10 +113,9 @@ struct engine_result {
     uint64_t use;           // of an acquire or conversion up with WIRE_OK, if it has one
     uint64_t first_sent_ns; // 0: never sent
     uint64_t round_trip_ns; // 0: sent more than once, or never
-    uint32_t attempts;
-    const char *name;  // of the request, not zero-terminated; valid until the callback starts
-                       // another operation
-    const void *value; // valid during the callback
+    const char *name;       // of the request, not zero-terminated; valid until the callback starts
+                            // another operation
+    const void *value;      // valid during the callback
 };
 typedef void (*engine_done_fn)(void *context, const struct engine_result *result);
 

@@ -121,7 +121,8 @@ void route_silence_is_over(struct engine_requests *requests); // it no longer ex
 uint32_t route_to_node(struct engine_requests *requests, uint32_t configured, uint32_t attempts);
 // Returns the longest time that the request should wait before its next attempt.
 uint64_t route_not_leader(struct engine_requests *requests, uint32_t endpoint, uint64_t hint);
-void route_leader_answered(struct engine_requests *requests, uint32_t endpoint);
+// True: that is news, and callbacks may have run.
+bool route_leader_answered(struct engine_requests *requests, uint32_t endpoint);
 
 // ---- members.c
 void members_begin(struct engine_requests *requests);

@@ -89,6 +89,13 @@ static void take_message(struct engine_requests *requests, uint32_t endpoint,
     }
 }
 
+static void take_messages(struct engine_requests *requests, uint32_t endpoint, const void *bytes,
+                          uint32_t length) {
+    uint32_t offset = 0;
+    for (const struct wire_head *head; (head = wire_next(bytes, &offset)) != NULL;)
+        take_message(requests, endpoint, head, length);
+}
+
 static bool frame_is_valid(struct engine_requests *requests, const void *bytes, uint32_t length,
                            bool opened) {
     if (wire_check_as(bytes, length, opened) == WIRE_VALID) return true;
@@ -121,10 +128,8 @@ void receive_datagram(struct engine_requests *requests, const struct engine_data
     route_heard(requests, endpoint);
     requests->frame_is_outdated = datagram->opened && datagram->outdated;
     requests->frame_source = ((const struct wire_frame *)datagram->bytes)->source;
-    uint32_t offset = 0;
-    for (const struct wire_head *head; (head = wire_next(bytes, &offset)) != NULL;) {
-        take_message(requests, endpoint, head, length);
-    }
+    requests->frame_measures_ns = NEVER;
+    take_messages(requests, endpoint, bytes, length);
     if (requests->now_ns >= requests->members.ask_ns && !requests_agree(requests))
         members_ask(requests, endpoint);
 }

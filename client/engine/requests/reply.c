@@ -1,8 +1,8 @@
 // Replies to open requests.
 #include "private.h"
 
-inline struct engine_request *request_find_open(struct engine_requests *requests,
-                                                const struct wire_reply *reply) {
+struct engine_request *request_find_open(struct engine_requests *requests,
+                                         const struct wire_reply *reply) {
     // The reply that opens a session may name the new session.
     uint64_t session = reply->op == WIRE_OP_SESSION_OPEN ? 0 : reply->session;
     CLIST_EACH(engine_request, request, request_bucket(requests, session, reply->sequence),
@@ -16,10 +16,11 @@ inline struct engine_request *request_find_open(struct engine_requests *requests
 static struct engine_request *find_open(struct engine_requests *requests, uint32_t from,
                                         const struct wire_reply *reply) {
     struct engine_request *request = request_find_open(requests, reply);
+    if (request == NULL || request->target == from) return request;
     // The node answers only for itself, so the reply must come from the node that was asked.
     bool own = wire_op_is_for_any_node(reply->op) || reply->status == WIRE_NOT_LEADER ||
                reply->status == WIRE_BUSY;
-    return request != NULL && own && request->target != from ? NULL : request;
+    return own ? NULL : request;
 }
 
 static void on_not_leader(struct engine_requests *requests, struct engine_request *request,
@@ -45,16 +46,24 @@ static void on_busy(struct engine_requests *requests, struct engine_request *req
 
 static void finish_with_reply(struct engine_requests *requests, struct engine_request *request,
                               const struct wire_reply *reply) {
-    struct engine_result result;
-    request_describe(request, &result);
-    result.status = reply->status;
-    result.detail = reply->detail;
-    result.token = reply->token;
-    result.amount = reply->amount;
-    result.index = reply->index;
-    result.value = wire_reply_value(reply);
-    result.value_length = reply->value_length;
-    if (request->attempts == 1) result.round_trip_ns = requests->now_ns - request->first_sent_ns;
+    const struct engine_result result = {
+        .op = reply->op,
+        .status = reply->status,
+        .value_length = reply->value_length,
+        .detail = reply->detail,
+        .mode = request->wire.mode,
+        .name_length = request->wire.name_length,
+        .attempts = request->attempts,
+        .session = request->wire.session,
+        .lease = request->wire.lease,
+        .token = reply->token,
+        .amount = reply->amount,
+        .index = reply->index,
+        .first_sent_ns = request->first_sent_ns,
+        .round_trip_ns = request->attempts == 1 ? requests->now_ns - request->first_sent_ns : 0,
+        .name = request->name,
+        .value = wire_reply_value(reply),
+    };
     request_finish(requests, request, &result);
 }
 
@@ -107,28 +116,18 @@ static void repeat_release(struct engine_requests *requests, struct engine_reque
         request_fail(requests, request, WIRE_UNKNOWN);
 }
 
-void request_reply(struct engine_requests *requests, uint32_t from,
-                   const struct wire_reply *reply) {
-    struct engine_request *request = find_open(requests, from, reply);
-    if (!request) {
-        requests_count(requests, ENGINE_COUNT_DROP_STALE);
-        return;
-    }
+static bool is_understood(const struct wire_reply *reply) {
     bool no_session =
         reply->op == WIRE_OP_SESSION_OPEN && reply->status == WIRE_OK && reply->new_session == 0;
-    if (reply->status >= WIRE_STATUS_COUNT || no_session) {
-        requests_count(requests, ENGINE_COUNT_DROP_STATUS);
-        return;
-    }
-    requests_count(requests, ENGINE_COUNT_REPLIES);
-    if (request->tests_train) train_test_answered(requests, request);
-    if (reply->index > requests->newest) {
-        requests->newest = reply->index;
-        requests->credentials.revoked_ns = 0; // a restore can undo a revocation
-    }
+    return reply->status < WIRE_STATUS_COUNT && !no_session;
+}
+
+// False: the node does not lead, or is busy, or the reply has been dealt with in another way.
+static bool may_be_answer(struct engine_requests *requests, struct engine_request *request,
+                          uint32_t from, const struct wire_reply *reply) {
     if (reply->status == WIRE_DENIED && reply->detail == WIRE_DENIED_REVOKED) {
         if (!requests->frame_is_outdated) note_refusal(requests, reply);
-        if (revoked_postpone(requests, request)) return;
+        if (revoked_postpone(requests, request)) return false;
     }
     if (wire_op_watches(reply->op)) { // shows neither who leads nor how long a packet takes
         route_silence_is_over(requests);
@@ -137,24 +136,20 @@ void request_reply(struct engine_requests *requests, uint32_t from,
             requests->hooks->feed_frame(requests, request, reply);
         else
             finish_with_reply(requests, request, reply);
-        return;
-    }
-    if (reply->status == WIRE_NOT_LEADER) {
+    } else if (reply->status == WIRE_NOT_LEADER) {
         on_not_leader(requests, request, from, reply->leader_endpoint);
-        return;
-    }
-    round_trip_measure(requests, request);
-    if (reply->status == WIRE_BUSY) {
+    } else if (reply->status == WIRE_BUSY) {
+        round_trip_measure(requests, request);
         on_busy(requests, request);
-        return;
+    } else {
+        return true;
     }
-    uint64_t order = request->order;
-    if (!wire_op_is_local(reply->op)) {
-        retry_answered(requests, request);
-        route_leader_answered(requests, from);
-    }
-    // A callback may have ended this request.
-    if (request->state != REQUEST_OPEN || request->order != order) return;
+    return false;
+}
+
+// For an answer that is not WIRE_OK. False: it has been dealt with, and is not the result.
+static bool is_result(struct engine_requests *requests, struct engine_request *request,
+                      const struct wire_reply *reply) {
     if (reply->status == WIRE_NO_SESSION && request->wire.session != 0) {
         session_lost(requests, request);
     } else if (reply->status == WIRE_STALE_SEQUENCE) {
@@ -169,6 +164,39 @@ void request_reply(struct engine_requests *requests, uint32_t from,
         request_fail(requests, request, WIRE_UNKNOWN);
     } else {
         if (is_too_new(request, reply)) requests->trouble = TROUBLE_TOO_OLD;
-        finish_with_reply(requests, request, reply);
+        return true;
     }
+    return false;
+}
+
+void request_reply(struct engine_requests *requests, uint32_t from,
+                   const struct wire_reply *reply) {
+    struct engine_request *request = find_open(requests, from, reply);
+    if (!request) {
+        requests_count(requests, ENGINE_COUNT_DROP_STALE);
+        return;
+    }
+    bool has_changed = reply->status == WIRE_OK && request->session; // the usual case
+    if (!has_changed && !is_understood(reply)) {
+        requests_count(requests, ENGINE_COUNT_DROP_STATUS);
+        return;
+    }
+    requests_count(requests, ENGINE_COUNT_REPLIES);
+    if (request->tests_train) train_test_answered(requests, request);
+    if (reply->index > requests->newest) {
+        requests->newest = reply->index;
+        requests->credentials.revoked_ns = 0; // a restore can undo a revocation
+    }
+    if (!has_changed && !may_be_answer(requests, request, from, reply)) return;
+    round_trip_measure(requests, request);
+    if (has_changed || !wire_op_is_local(reply->op)) {
+        uint64_t order = request->order;
+        retry_answered(requests, request);
+        // A callback may have ended this request.
+        if (route_leader_answered(requests, from) &&
+            (request->state != REQUEST_OPEN || request->order != order))
+            return;
+    }
+    if (reply->status == WIRE_OK || is_result(requests, request, reply))
+        finish_with_reply(requests, request, reply);
 }

@@ -89,7 +89,7 @@ void request_set_result(struct engine_requests *requests, struct engine_request 
 
 // ---------------------------------------------------------------- ending
 
-void request_cancel(struct engine_requests *requests, struct engine_request *request) {
+static void free_request(struct engine_requests *requests, struct engine_request *request) {
     assert(request->state != REQUEST_FREE);
     deactivate(requests, request);
     request->state = REQUEST_FREE;
@@ -100,6 +100,10 @@ void request_cancel(struct engine_requests *requests, struct engine_request *req
     request->next_free = requests->free_requests;
     requests->free_requests = request;
     requests->used_requests--;
+}
+
+void request_cancel(struct engine_requests *requests, struct engine_request *request) {
+    free_request(requests, request);
 }
 
 // If it has no reply yet, the next one goes to another node. Otherwise a caller with short timeouts
@@ -115,7 +119,7 @@ void request_finish(struct engine_requests *requests, struct engine_request *req
                     const struct engine_result *result) {
     engine_done_fn done = request->done;
     void *context = request->context;
-    request_cancel(requests, request);
+    free_request(requests, request);
     if (done) done(context, result);
 }
 

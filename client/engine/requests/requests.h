@@ -119,7 +119,7 @@ uint32_t request_count_releases(const struct engine_requests *requests); // with
 void request_cancel(struct engine_requests *requests, struct engine_request *request);
 // Cancels a request of the engine itself that is no longer needed, and sets *own to NULL.
 void request_give_up(struct engine_requests *requests, struct engine_request **own);
-// Begins a result with what is known of the request. Inline, as every reply needs it.
+// Begins a result with what is known of the request.
 static inline void request_describe(const struct engine_request *request,
                                     struct engine_result *result) {
     *result = (struct engine_result){

@@ -41,13 +41,22 @@ static struct list *refused_like(struct engine_requests *requests,
                                                : &requests->retry.refused_reads;
 }
 
-void retry_first_attempt(struct engine_requests *requests, struct engine_request *request) {
+static bool any_is_held(const struct engine_retry *retry) {
+    return (retry->unanswered.count | retry->refused_changes.count | retry->refused_reads.count) !=
+           0;
+}
+
+// False: no refused request goes before it.
+static bool hold_behind_refused(struct engine_requests *requests, struct engine_request *request) {
     struct list *refused = refused_like(requests, request);
-    if (refused->first && !take_turn(requests, request)) {
-        hold_back(requests, request, refused);
-    } else {
+    if (!refused->first || take_turn(requests, request)) return false;
+    hold_back(requests, request, refused);
+    return true;
+}
+
+void retry_first_attempt(struct engine_requests *requests, struct engine_request *request) {
+    if (!any_is_held(&requests->retry) || !hold_behind_refused(requests, request))
         send_enqueue(requests, request);
-    }
 }
 
 void retry_now(struct engine_requests *requests, struct engine_request *request) {
@@ -68,7 +77,7 @@ void retry_refused(struct engine_requests *requests, struct engine_request *requ
     }
 }
 
-void retry_answered(struct engine_requests *requests, struct engine_request *request) {
+static void let_held_go(struct engine_requests *requests, struct engine_request *request) {
     struct engine_retry *retry = &requests->retry;
     const struct list *refused = refused_like(requests, request);
     if (refused->first) retry_now(requests, request_in_queue(refused->first));
@@ -80,6 +89,10 @@ void retry_answered(struct engine_requests *requests, struct engine_request *req
     if (resumes) retry->resumed_ns = requests->now_ns;
     if (resumes || (late && requests->now_ns - retry->resumed_ns < POSTPONE_NS_MAX))
         retry->lost_ns = requests->now_ns + round_trip_patience_ns(requests);
+}
+
+void retry_answered(struct engine_requests *requests, struct engine_request *request) {
+    if (any_is_held(&requests->retry)) let_held_go(requests, request);
 }
 
 void retry_all_at(struct engine_requests *requests, uint32_t leader) {

@@ -1,11 +1,10 @@
 // How long replies take, and so how long the engine waits before it sends a request again. The time
 // is smoothed as in TCP (RFC 6298). Requests that were sent more than once are not measured,
-// because the reply may belong to any copy (Karn's algorithm).
+// because the reply may belong to any copy (Karn's algorithm). Requests that were sent together
+// and are answered in one frame count as one.
 #include "private.h"
 
-void round_trip_measure(struct engine_requests *requests, const struct engine_request *answered) {
-    if (answered->attempts != 1) return;
-    uint64_t ns = requests->now_ns - answered->first_sent_ns;
+static void add_sample(struct engine_requests *requests, uint64_t ns) {
     if (!requests->measured || ns < requests->shortest_ns) requests->shortest_ns = ns;
     if (!requests->measured) {
         requests->measured = true;
@@ -17,6 +16,12 @@ void round_trip_measure(struct engine_requests *requests, const struct engine_re
         ns > requests->round_trip_ns ? ns - requests->round_trip_ns : requests->round_trip_ns - ns;
     requests->variation_ns = (3 * requests->variation_ns + difference_ns) / 4;
     requests->round_trip_ns = (7 * requests->round_trip_ns + ns) / 8;
+}
+
+void round_trip_measure(struct engine_requests *requests, const struct engine_request *answered) {
+    if (answered->first_sent_ns == requests->frame_measures_ns || answered->attempts != 1) return;
+    requests->frame_measures_ns = answered->first_sent_ns;
+    add_sample(requests, requests->now_ns - answered->first_sent_ns);
 }
 
 uint64_t round_trip_patience_ns(const struct engine_requests *requests) {

@@ -172,11 +172,7 @@ uint64_t route_not_leader(struct engine_requests *requests, uint32_t endpoint, u
     return paths_until_relay_ns(requests, hint);
 }
 
-void route_leader_answered(struct engine_requests *requests, uint32_t endpoint) {
-    requests->trouble = TROUBLE_NONE;
-    requests->leaderless_ns = 0;
-    requests->leader = endpoint;
-    if (requests->leader_confirmed == endpoint) return;
+static void confirm_leader(struct engine_requests *requests, uint32_t endpoint) {
     if (requests->leader_confirmed != ROUTE_MAX) members_suspect(requests);
     requests->leader_confirmed = endpoint;
     requests_count(requests, ENGINE_COUNT_LEADER_CHANGES);
@@ -186,6 +182,15 @@ void route_leader_answered(struct engine_requests *requests, uint32_t endpoint) 
     }
     retry_all_at(requests, endpoint);
     requests->hooks->leader_changed(requests);
+}
+
+bool route_leader_answered(struct engine_requests *requests, uint32_t endpoint) {
+    requests->trouble = TROUBLE_NONE;
+    requests->leaderless_ns = 0;
+    requests->leader = endpoint;
+    if (requests->leader_confirmed == endpoint) return false;
+    confirm_leader(requests, endpoint);
+    return true;
 }
 
 void route_suggest(struct engine_requests *requests, uint64_t address) {

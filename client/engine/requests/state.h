@@ -290,6 +290,7 @@ struct engine_requests {
     // Of the frame that is being received.
     bool frame_is_outdated; // see engine_datagram.outdated
     uint16_t frame_source;
+    uint64_t frame_measures_ns; // when the request was sent that it has last measured. NEVER: none
 };
 
 #endif
