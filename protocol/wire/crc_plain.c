@@ -26,8 +26,13 @@ static inline uint64_t load_word(const uint8_t *bytes) {
 
 __attribute__((target("sse4.2"))) static uint32_t by_instructions(const uint8_t *bytes, int length,
                                                                   uint32_t crc) {
-    for (; length >= 8; length -= 8, bytes += 8)
-        crc = (uint32_t)_mm_crc32_u64(crc, load_word(bytes));
+    uint64_t wide = crc;
+    for (; length >= 128; length -= 128, bytes += 128) {
+#pragma GCC unroll 16
+        for (int at = 0; at < 128; at += 8) wide = _mm_crc32_u64(wide, load_word(bytes + at));
+    }
+    for (; length >= 8; length -= 8, bytes += 8) wide = _mm_crc32_u64(wide, load_word(bytes));
+    crc = (uint32_t)wide;
     for (; length > 0; length--) crc = _mm_crc32_u8(crc, *bytes++);
     return crc;
 }
