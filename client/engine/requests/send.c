@@ -18,36 +18,39 @@ static uint64_t retry_time_ns(struct engine_requests *requests, uint32_t attempt
            requests_backoff(requests, round_trip_patience_ns(requests), RETRY_NS_MAX, attempts);
 }
 
-// False: the frame is full. Inline, because almost every call is the one in write_queue().
-__attribute__((always_inline)) static inline bool
-write_request(struct engine_requests *requests, struct wire_writer *writer,
-              struct engine_request *request, uint32_t target, uint64_t retry_ns) {
-    uint32_t name_length = request->wire.name_length;
-    uint32_t length = (uint32_t)sizeof request->wire + name_length + request->wire.value_length;
-    struct wire_request *message = wire_add(writer, WIRE_REQUEST, 0, length);
+// False: the frame is full.
+static bool write_request(struct wire_writer *writer, const struct engine_request *request) {
+    uint32_t name_length = request->wire.name_length, value_length = request->wire.value_length;
+    struct wire_request *message = wire_add_unfilled(
+        writer, WIRE_REQUEST, 0, (uint32_t)sizeof *message + name_length + value_length);
     if (!message) return false;
     const size_t head = sizeof message->head;
-    memcpy((uint8_t *)message + head, (uint8_t *)&request->wire + head, sizeof *message - head);
+    memcpy((uint8_t *)message + head, (const uint8_t *)&request->wire + head,
+           sizeof *message - head);
     text_copy((char *)(message + 1), request->name, name_length);
-    if (request->wire.value_length) {
-        memcpy((uint8_t *)(message + 1) + name_length, request->value, request->wire.value_length);
-    }
+    if (value_length) memcpy((uint8_t *)(message + 1) + name_length, request->value, value_length);
+    return true;
+}
 
+static void note_sent(struct engine_requests *requests, struct engine_request *request,
+                      uint32_t target, uint64_t retry_ns) {
+    uint64_t now_ns = requests->now_ns;
     requests_count(requests, ENGINE_COUNT_REQUESTS_SENT);
-    if (request->attempts > 0) requests_count(requests, ENGINE_COUNT_REQUESTS_RESENT);
-    if (request->attempts == 0) request->first_sent_ns = requests->now_ns;
-    request->last_sent_ns = requests->now_ns;
-    if (request->target != target) clist_remove(&request->silence);
-    if (request->endpoint == ROUTE_MAX && !clist_is_linked(&request->silence)) {
-        request->silent_ns = requests->now_ns;
-        clist_append(&requests->silences[target], &request->silence);
+    if (request->attempts++ == 0) {
+        request->first_sent_ns = now_ns;
+    } else {
+        requests_count(requests, ENGINE_COUNT_REQUESTS_RESENT);
+        if (request->target != target) clist_remove(&request->silence);
     }
+    request->last_sent_ns = now_ns;
     request->target = target;
     request->awaiting = true;
     request->tests_train = false;
+    if (request->endpoint == ROUTE_MAX && !clist_is_linked(&request->silence)) {
+        request->silent_ns = now_ns;
+        clist_append(&requests->silences[target], &request->silence);
+    }
     request_sleep(requests, request, request->sent_once ? NEVER : retry_ns);
-    request->attempts++;
-    return true;
 }
 
 void send_finish_datagram(struct engine_requests *requests, struct engine_datagram *datagram,
@@ -65,25 +68,30 @@ static void ask_for_cluster_again(struct engine_requests *requests,
                                   struct engine_datagram *datagram) {
     struct wire_writer writer;
     wire_begin(&writer, requests->frame, sizeof requests->frame, 0, 0, 0);
-    (void)write_request(requests, &writer, requests->learn_request, requests->leader,
-                        retry_time_ns(requests, requests->learn_request->attempts));
+    (void)write_request(&writer, requests->learn_request);
+    note_sent(requests, requests->learn_request, requests->leader,
+              retry_time_ns(requests, requests->learn_request->attempts));
     send_finish_datagram(requests, datagram, &writer, requests->leader);
 }
 
 // Requests that are sent together are also repeated together.
-static void write_queue(struct engine_requests *requests, struct wire_writer *writer,
-                        const struct list *queue, uint32_t target) {
+static void write_queue(struct engine_requests *requests, struct wire_writer *frame,
+                        struct list *queue, uint32_t target) {
+    struct wire_writer writer = *frame; // a copy can stay in registers
     uint32_t attempts = UINT32_MAX;
     uint64_t retry_ns = NEVER;
-    EACH(engine_request, request, queue, queue) {
+    while (queue->first) {
+        struct engine_request *request = request_in_queue(queue->first);
+        if (!write_request(&writer, request)) break;
         if (vain_attempts(request) != attempts) {
             attempts = vain_attempts(request);
             retry_ns = retry_time_ns(requests, attempts);
         }
-        if (write_request(requests, writer, request, target, retry_ns)) continue;
-        if (wire_room(writer) <= PADDING_MAX) wire_fill(writer);
-        return;
+        list_shift(queue);
+        note_sent(requests, request, target, retry_ns);
     }
+    *frame = writer;
+    if (queue->first && wire_room(frame) <= PADDING_MAX) wire_fill(frame);
 }
 
 // A node for which there are requests. ROUTE_MAX: there is none.
@@ -97,8 +105,7 @@ static uint32_t next_target(const struct engine_requests *requests) {
 
 static void send_requests(struct engine_requests *requests, struct engine_datagram *datagram,
                           uint32_t target) {
-    const struct list *to_leader = &requests->to_send[ROUTE_MAX],
-                      *to_node = &requests->to_send[target];
+    struct list *to_leader = &requests->to_send[ROUTE_MAX], *to_node = &requests->to_send[target];
     struct engine_request *first = request_in_queue(to_leader->first);
     bool relayed = first && paths_relay_at(requests, target),
          narrow = paths_are_narrow(requests, target);
