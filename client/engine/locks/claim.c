@@ -29,6 +29,18 @@ static uint16_t claim_op(const struct engine_claim *claim) {
     return claim->name.space == WIRE_SPACE_ELECTION ? WIRE_OP_CAMPAIGN : WIRE_OP_LOCK_ACQUIRE;
 }
 
+static void free_claim(struct engine_locks *locks, struct engine_claim *claim) {
+    claim->state = CLAIM_FREE;
+    locks->requests->owned--;
+    locks->claimed -= claim->reserved_grants;
+    if (claim->timer.position) timer_stop(&locks->claim_timers, &claim->timer);
+    clist_unlink(&claim->by_lease);
+    clist_unlink(&claim->by_name);
+    claim->next_free = locks->free_claims;
+    locks->free_claims = claim;
+    locks->used_claims--;
+}
+
 void claim_finish(struct engine_locks *locks, struct engine_claim *claim,
                   const struct engine_result *answer) {
     struct engine_result result = *answer;
@@ -38,21 +50,13 @@ void claim_finish(struct engine_locks *locks, struct engine_claim *claim,
     void *context = claim->context;
     if (claim->request) request_cancel(locks->requests, claim->request);
     claim->request = NULL;
-    claim->state = CLAIM_FREE;
     if (claim->wanted) requests_free_block(locks->requests, claim->wanted);
     claim->wanted = NULL;
-    locks->requests->owned--;
-    locks->claimed -= claim->reserved_grants;
     locks->claims_of_several -= claim->lock_count != 0;
-    if (claim->timer.position) timer_stop(&locks->claim_timers, &claim->timer);
     list_remove(&claim->held_poll);
     list_remove(&claim->by_id);
-    clist_unlink(&claim->by_lease);
-    clist_unlink(&claim->by_name);
-    claim->next_free = locks->free_claims;
-    locks->free_claims = claim;
-    locks->used_claims--;
     locks->kept.local_claims -= claim->was_local;
+    free_claim(locks, claim);
     if (claim->use && result.status == WIRE_OK) result.use = claim->use;
     if (claim->converts)
         convert_ended(locks, claim, &result);
@@ -79,12 +83,13 @@ static void add_all_grants(struct engine_locks *locks, struct engine_claim *clai
 
 void claim_granted(struct engine_locks *locks, struct engine_claim *claim,
                    const struct engine_result *answer) {
+    bool kept = lease_remaining_ns(locks, locks->requests->now_ns, claim->lease) > 0;
     // The caller already knows that the lease is lost, or is closing it.
-    if (claim->lease_closing || lease_is_lost(locks, claim->lease)) {
+    if (claim->lease_closing || (!kept && lease_is_lost(locks, claim->lease))) {
         claim_fail(locks, claim, WIRE_LEASE_EXPIRED);
         return;
     }
-    bool kept = lease_remaining_ns(locks, locks->requests->now_ns, claim->lease) > 0;
+
     if (!kept && claim->use) { // the lease was handed over, and nobody would release the grant
         orphan_create(locks, claim, answer);
         claim_fail(locks, claim, WIRE_LEASE_EXPIRED);
@@ -247,10 +252,15 @@ static bool can_do_without_wishes(const struct engine_locks *locks,
            claim->wishes.bits == WIRE_WISH_LISTEN && !use_find(locks, claim->use)->user.on_wanted;
 }
 
-static void on_answered(void *context, const struct engine_result *result) {
-    struct engine_claim *claim = context;
-    struct engine_locks *locks = claim->locks;
-    claim->request = NULL;
+// Is this all that claim_granted() has to do for the answer to the claim's own request: list the
+// grant, free the claim, and pass the answer on? It is for one name, and has not been in any queue.
+static bool is_simply_granted(const struct engine_locks *locks, const struct engine_claim *claim) {
+    return !claim->use && !claim->lease_closing && locks->kept.local_claims == 0 &&
+           lease_remaining_ns(locks, locks->requests->now_ns, claim->lease) > 0;
+}
+
+static void take_answer(struct engine_locks *locks, struct engine_claim *claim,
+                        const struct engine_result *result) {
     if (result->status == WIRE_OK) {
         claim_granted(locks, claim, result);
     } else if (result->status == WIRE_QUEUED) {
@@ -263,6 +273,19 @@ static void on_answered(void *context, const struct engine_result *result) {
     } else {
         claim_refused(locks, claim, result);
     }
+}
+
+static void on_answered(void *context, const struct engine_result *result) {
+    struct engine_claim *claim = context;
+    struct engine_locks *locks = claim->locks;
+    claim->request = NULL;
+    if (result->status != WIRE_OK || !is_simply_granted(locks, claim)) {
+        take_answer(locks, claim, result);
+        return;
+    }
+    (void)grant_add(locks, claim, result->token);
+    free_claim(locks, claim);
+    if (claim->done) claim->done(claim->context, result);
 }
 
 // ---------------------------------------------------------------- starting
@@ -369,9 +392,10 @@ static uint16_t acquire_again(struct engine_locks *locks,
 }
 
 static void request_claim(struct engine_locks *locks, struct engine_claim *claim,
-                          const struct engine_acquire_options *options) {
+                          const struct engine_acquire_options *options, uint64_t converts) {
+    uint16_t op = options->space == WIRE_SPACE_ELECTION ? WIRE_OP_CAMPAIGN : WIRE_OP_LOCK_ACQUIRE;
     struct engine_call call = {
-        .op = claim_op(claim),
+        .op = converts ? WIRE_OP_CONVERT_UP : op,
         .mode = options->mode,
         .count = options->permits,
         .name = options->name,
@@ -384,7 +408,7 @@ static void request_claim(struct engine_locks *locks, struct engine_claim *claim
         .wait_ms = options->wait_ms,
     };
     if (claim->wishes.bits != 0) call.wishes = claim->wishes.bits;
-    if (claim->converts) call.token = claim->converts;
+    if (converts) call.token = converts;
     claim->request = request_create(locks->requests, &call, false, on_answered, claim);
 }
 
@@ -412,7 +436,7 @@ void claim_request_late(struct engine_locks *locks, struct engine_claim *claim) 
     claim->reserved_grants = 1;
     claim->state = CLAIM_REQUESTED;
     claim->known_revision = locks->requests->newest;
-    request_claim(locks, claim, &options);
+    request_claim(locks, claim, &options, claim->converts);
 }
 
 // Does a new acquire queue behind the lease's grant and its other claim? Both may be NULL.
@@ -428,13 +452,14 @@ static bool takes_turns(const struct engine_acquire_options *options,
 uint16_t claim_start(struct engine_locks *locks, const struct engine_acquire_options *options,
                      engine_done_fn done, void *context) {
     if (!options_are_sound(options)) return WIRE_BAD_REQUEST;
-    if (lease_is_lost(locks, options->lease)) {
+    bool kept = lease_remaining_ns(locks, locks->requests->now_ns, options->lease) > 0;
+    if (!kept && lease_is_lost(locks, options->lease)) {
         struct engine_result lost = {
             .op = WIRE_OP_LOCK_ACQUIRE, .status = WIRE_LEASE_EXPIRED, .lease = options->lease};
         return request_finish_later(locks->requests, &lost, done, context);
     }
     const struct name_view name = name_view(options->space, options->name, options->name_length);
-    bool kept = lease_remaining_ns(locks, locks->requests->now_ns, options->lease) > 0;
+
     if (!kept && (options->wishes.bits != 0 || options->user))
         return lease_status(locks, options->lease);
     struct engine_grant *grant = grant_find_view(locks, name, options->lease);
@@ -460,7 +485,7 @@ uint16_t claim_start(struct engine_locks *locks, const struct engine_acquire_opt
     if (local)
         local_begin(locks, claim);
     else
-        request_claim(locks, claim, options);
+        request_claim(locks, claim, options, 0);
     return WIRE_OK;
 }
 

@@ -46,52 +46,70 @@ static bool grants_conflict(const struct engine_grant *a, const struct engine_gr
            a->mode == WIRE_MODE_EXCLUSIVE;
 }
 
+static void suspect_conflicts(struct engine_locks *locks, struct engine_grant *newest) {
+    CLIST_EACH(engine_grant, grant, grant_bucket(locks, newest->name.hash), by_name) {
+        if (grants_conflict(grant, newest))
+            grant_suspect(locks, grant->token < newest->token ? grant : newest);
+    }
+}
+
+static struct engine_grant *new_grant(struct engine_locks *locks, const struct engine_claim *claim,
+                                      uint64_t token, const struct engine_wishes *wishes) {
+    struct engine_grant *grant = locks->free_grants;
+    assert(grant); // claim_new() has counted the slots
+    locks->free_grants = grant->next_free;
+    locks->free_grant_count--;
+    grant->depth = 1; // a free slot is in no list and has no check
+    grant->state = GRANT_OPEN;
+    grant->told = TOLD_NOTHING;
+    grant->mode = grant->granted_mode = grant->used_mode = claim->mode;
+    grant->upgrade = NULL;
+    grant->admitting = false;
+    grant->open_writes = 0;
+    grant->wishes = *wishes;
+    grant->lock_count = claim->lock_count;
+    grant->lease = claim->lease;
+    grant->claim = claim->id ? claim->id : token; // it was granted without waiting
+    grant->token = token;
+    name_store(&grant->name, name_view_of(&claim->name));
+    if (lease_grant_is_suspect(locks, grant->lease, token)) grant_suspect(locks, grant);
+    struct clist *bucket = grant_bucket(locks, grant->name.hash);
+    if (!clist_is_empty(bucket)) suspect_conflicts(locks, grant);
+    clist_append(bucket, &grant->by_name);
+    clist_append(lease_bucket(locks, grant->lease), &grant->by_lease);
+    if (wishes->bits != 0) wanted_listen(locks, grant);
+    return grant;
+}
+
+// The new grant takes over the state, the wishes and the use of the old one.
+static struct engine_grant *convert_grant(struct engine_locks *locks, struct engine_grant *old,
+                                          const struct engine_claim *claim, uint64_t token) {
+    uint8_t state = old->state;
+    const struct engine_wishes wishes = old->wishes;
+    struct engine_use *use = OBJECT_OF(old->uses.first, engine_use, link);
+    if (use) list_remove(&use->link);
+    grant_drop(locks, old);
+    struct engine_grant *grant = new_grant(locks, claim, token, &wishes);
+    grant->state = state;
+    if (use) {
+        use->grant = NULL;
+        use->told_wanted = false;
+        use_attach(use, grant);
+    }
+    if (wishes.bits != 0) grant_suspect(locks, grant); // as in grant_add()
+    return grant;
+}
+
 struct engine_grant *grant_add(struct engine_locks *locks, const struct engine_claim *claim,
                                uint64_t token) {
-    struct engine_grant *slot = grant_find(locks, &claim->name, claim->lease);
-    bool converted = slot && claim->converts;
-    uint8_t state = converted ? slot->state : GRANT_OPEN;
-    struct engine_wishes wishes = converted ? slot->wishes : claim->wishes;
-    struct engine_use *upgraded = converted ? OBJECT_OF(slot->uses.first, engine_use, link) : NULL;
-    if (upgraded) list_remove(&upgraded->link);
-    if (slot) grant_drop(locks, slot);
-    slot = locks->free_grants;
-    assert(slot); // claim_new() has counted the slots
-    locks->free_grants = slot->next_free;
-    locks->free_grant_count--;
-    struct clist *bucket = grant_bucket(locks, claim->name.hash);
-    slot->depth = 1; // a free slot is in no list and has no check
-
-    slot->state = state;
-    slot->told = TOLD_NOTHING;
-    slot->mode = slot->granted_mode = slot->used_mode = claim->mode;
-    slot->upgrade = NULL;
-    slot->admitting = false;
-    slot->open_writes = 0;
-    slot->wishes = wishes;
-    slot->lock_count = claim->lock_count;
-    slot->lease = claim->lease;
-    slot->claim = claim->id ? claim->id : token; // it was granted without waiting
-    slot->token = token;
-    name_store(&slot->name, name_view_of(&claim->name));
-    if (lease_grant_is_suspect(locks, claim->lease, token)) grant_suspect(locks, slot);
-    CLIST_EACH(engine_grant, grant, bucket, by_name) {
-        if (grants_conflict(grant, slot)) grant_suspect(locks, grant->token < token ? grant : slot);
-    }
-    clist_append(bucket, &slot->by_name);
-    clist_append(lease_bucket(locks, slot->lease), &slot->by_lease);
-    if (upgraded) {
-        upgraded->grant = NULL;
-        upgraded->told_wanted = false;
-        use_attach(upgraded, slot);
-    } else if (claim->use && !claim->converts) {
-        use_attach(use_find(locks, claim->use), slot);
-    }
-    if (wishes.bits == 0) return slot;
-    wanted_listen(locks, slot);
+    struct engine_grant *old = grant_find(locks, &claim->name, claim->lease);
+    if (old && claim->converts) return convert_grant(locks, old, claim, token);
+    if (old) grant_drop(locks, old);
+    struct engine_grant *grant = new_grant(locks, claim, token, &claim->wishes);
+    if (claim->use && !claim->converts) use_attach(use_find(locks, claim->use), grant);
     // The event that it is wanted may have come before the grant was known.
-    if (claim->state == CLAIM_POLLING || converted) grant_suspect(locks, slot);
-    return slot;
+    if (claim->state == CLAIM_POLLING && claim->wishes.bits != 0) grant_suspect(locks, grant);
+    return grant;
 }
 
 // ---------------------------------------------------------------- grants that are taken away
@@ -308,7 +326,7 @@ uint16_t grant_release(struct engine_locks *locks, const struct engine_release_o
     if (options->name_length > WIRE_NAME_MAX) return WIRE_BAD_REQUEST;
     const struct name_view name = released_name(options);
     struct engine_grant *grant = find_released(locks, options, name);
-    if (is_inherited(locks, grant, options)) {
+    if (locks->has_copies && is_inherited(locks, grant, options)) {
         struct engine_result refusal = {.op = WIRE_OP_RELEASE, .status = WIRE_NOT_HOLDER};
         return request_finish_later(locks->requests, &refusal, done, context);
     }

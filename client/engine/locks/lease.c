@@ -23,8 +23,7 @@
 #define DRIFT_DIVISOR 1000u // MACHINE_DRIFT_DIVISOR, the bound e of docs/reference/semantics.md
 
 static struct engine_lease *find_lease(const struct engine_locks *locks, uint64_t id) {
-    if (id == 0) return NULL;
-    EACH(engine_lease, lease, hash_bucket(&locks->leases_by_id, id), by_id) {
+    CLIST_EACH(engine_lease, lease, clist_bucket(&locks->leases_by_id, clist_hash(id)), by_id) {
         if (lease->id == id) return lease;
     }
     return NULL;
@@ -32,7 +31,7 @@ static struct engine_lease *find_lease(const struct engine_locks *locks, uint64_
 
 static void set_id(struct engine_locks *locks, struct engine_lease *lease, uint64_t id) {
     lease->id = id;
-    if (id != 0) list_append(hash_bucket(&locks->leases_by_id, id), &lease->by_id);
+    if (id != 0) clist_append(clist_bucket(&locks->leases_by_id, clist_hash(id)), &lease->by_id);
 }
 
 static void wake_at(struct engine_lease *lease, uint64_t time_ns) {
@@ -84,7 +83,8 @@ static void free_lease(struct engine_locks *locks, struct engine_lease *lease) {
     if (lease->renewal) request_cancel(locks->requests, lease->renewal);
     lease->state = LEASE_FREE;
     timer_stop(&locks->lease_timers, &lease->timer);
-    list_append(&locks->free_leases, &lease->by_id);
+    clist_remove(&lease->by_id);
+    list_append(&locks->free_leases, &lease->free);
 }
 
 static void drop_grants(struct engine_locks *locks, const struct engine_lease *lease,
@@ -166,10 +166,11 @@ void lease_check_grants_later(struct engine_locks *locks, uint64_t id) {
 void lease_note_taken(struct engine_locks *locks, uint64_t id, uint64_t index) {
     struct engine_lease *lease = find_lease(locks, id);
     if (lease && index > lease->taken_index) lease->taken_index = index;
+    if (lease && index > locks->taken_index) locks->taken_index = index;
 }
 
 bool lease_grant_is_suspect(const struct engine_locks *locks, uint64_t id, uint64_t token) {
-    const struct engine_lease *lease = find_lease(locks, id);
+    const struct engine_lease *lease = token < locks->taken_index ? find_lease(locks, id) : NULL;
     return lease && token < lease->taken_index;
 }
 
@@ -302,7 +303,7 @@ static bool options_are_sound(const struct engine_locks *locks,
 uint16_t lease_keep(struct engine_locks *locks, const struct engine_lease_options *options,
                     engine_done_fn done, void *context) {
     if (!options_are_sound(locks, options)) return WIRE_BAD_REQUEST;
-    struct engine_lease *lease = OBJECT_OF(locks->free_leases.last, engine_lease, by_id);
+    struct engine_lease *lease = OBJECT_OF(locks->free_leases.last, engine_lease, free);
     bool grant = options->lease == 0;
     struct engine_call call = {
         .op = grant ? WIRE_OP_LEASE_GRANT : WIRE_OP_LEASE_KEEPALIVE,
@@ -316,7 +317,7 @@ uint16_t lease_keep(struct engine_locks *locks, const struct engine_lease_option
     struct engine_request *request =
         lease ? request_create(locks->requests, &call, true, on_opened, lease) : NULL;
     if (!request) return ENGINE_LIMIT;
-    list_remove(&lease->by_id);
+    list_remove(&lease->free);
     *lease = (struct engine_lease){
         .state = LEASE_OPENING,
         .ttl_ms = options->ttl_ms,
@@ -400,7 +401,7 @@ void lease_expire_all(struct engine_locks *locks) {
         if (lease->renewal)
             request_cancel(locks->requests, lease->renewal); // its reply must not revive it
         lease->renewal = NULL;
-        lease->copied = true;
+        lease->copied = locks->has_copies = true;
         lease->deadline_ns = 0;
         wake_at(lease, locks->requests->now_ns);
     }

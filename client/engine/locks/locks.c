@@ -28,7 +28,7 @@ void locks_place(struct engine_locks *locks, struct layout *layout,
     locks->kept.timers = layout_timers(layout, options->locks);
     locks->uses = layout_array(layout, uses_max(options), sizeof *locks->uses);
     locks->leases = layout_array(layout, options->leases, sizeof *locks->leases);
-    locks->leases_by_id = layout_hash_table(layout, options->leases);
+    locks->leases_by_id = layout_clist_table(layout, options->leases);
     locks->lease_timers = layout_timers(layout, options->leases);
     locks->lost = layout_array(layout, options->leases, LOST_PER_LEASE * sizeof *locks->lost);
 }
@@ -52,7 +52,7 @@ void locks_begin(struct engine_locks *locks) {
     for (uint32_t i = uses_max(options); i-- > 0;)
         list_append(&locks->free_uses, &locks->uses[i].link);
     for (uint32_t i = options->leases; i-- > 0;)
-        list_append(&locks->free_leases, &locks->leases[i].by_id);
+        list_append(&locks->free_leases, &locks->leases[i].free);
 }
 
 // The leases come first: see the top of engine.c.

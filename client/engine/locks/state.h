@@ -227,7 +227,8 @@ struct engine_lease {
     uint64_t taken_index;           // log index at which that count is last known to have risen
     struct engine_request *renewal; // the open keepalive, or NULL
     struct timer timer;
-    struct list_link by_id; // or in locks.free_leases
+    struct clist by_id;
+    struct list_link free; // in locks.free_leases
     conclave_lost_fn lost;
     void *lost_context;
     engine_done_fn done; // while LEASE_OPENING
@@ -276,7 +277,9 @@ struct engine_locks {
 
     struct engine_lease *leases;
     struct list free_leases;
-    struct hash_table leases_by_id;
+    struct clist_table leases_by_id;
+    uint64_t taken_index; // the highest one of all leases
+    bool has_copies;      // some leases may be `copied`
     struct timers lease_timers;
     struct lost_lease *lost;
     uint32_t lost_used;
