@@ -82,7 +82,8 @@ struct conclave {
     struct handle_call *free_calls;
     char *tasks; // engine_task_bytes() for each call
     uint64_t timeout_ns;
-    uint64_t processed_ns; // when the last round began
+    uint64_t processed_ns;         // when the last round began
+    uint64_t start_ns, start_tick; // see handle_start_ns()
     uint32_t watch_count;
     struct handle_watch *watches;
     struct key_watch *key_watches; // one for each watch
@@ -192,6 +193,10 @@ struct handle_target { // what the engine calls at the end of the operation
     engine_done_fn done;
     struct handle_call *call;
 };
+// The time for an operation that starts now. Those that are sent together share one reading of the
+// clock, for as long as the kernel's coarse clock stands still. That one is much cheaper, and
+// ticks every 1 to 10 ms. So their timeouts may begin that much too early.
+uint64_t handle_start_ns(conclave_t *handle);
 // Reserves a slot for the caller's callback. False: all slots are in use.
 bool handle_take_call(conclave_t *handle, conclave_done_fn done, void *context,
                       struct handle_target *target);

@@ -42,7 +42,7 @@ enum conclave_status conclave_key_get_start(conclave_t *handle, const void *name
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     if (!handle_take_task(handle, done, context, &target, &task)) return CONCLAVE_LIMIT;
     return handle_started(handle, &target,
-                          engine_get(handle->engine, handle_now_ns(), &options, &task));
+                          engine_get(handle->engine, handle_start_ns(handle), &options, &task));
 }
 
 enum conclave_status conclave_keys_list_start(conclave_t *handle,
@@ -54,7 +54,7 @@ enum conclave_status conclave_keys_list_start(conclave_t *handle,
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     if (!handle_take_task(handle, done, context, &target, &task)) return CONCLAVE_LIMIT;
     return handle_started(handle, &target,
-                          engine_list(handle->engine, handle_now_ns(), options, &task));
+                          engine_list(handle->engine, handle_start_ns(handle), options, &task));
 }
 
 // The ids of another handle's grants mean something else here.
@@ -79,8 +79,9 @@ static enum conclave_status start_transaction(conclave_t *handle,
         return CONCLAVE_BAD_REQUEST;
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     if (!handle_take_task(handle, done, context, &target, &task)) return CONCLAVE_LIMIT;
-    return handle_started(handle, &target,
-                          engine_transact(handle->engine, handle_now_ns(), transaction, &task));
+    return handle_started(
+        handle, &target,
+        engine_transact(handle->engine, handle_start_ns(handle), transaction, &task));
 }
 
 enum conclave_status conclave_transact_start(conclave_t *handle, const struct conclave_step *steps,

@@ -16,9 +16,10 @@ enum conclave_status handle_acquire(conclave_t *handle,
     if (acquire->wishes.bits & WIRE_WISH_KEEP) atomic_store(&handle->has_kept, true);
     struct handle_target target;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
+    bool is_timed = acquire->wait_ms != 0 && acquire->wait_ms != WIRE_WAIT_FOREVER;
+    uint64_t now_ns = is_timed ? handle_now_ns() : handle_start_ns(handle); // no wait may end early
     return handle_started(
-        handle, &target,
-        engine_acquire(handle->engine, handle_now_ns(), acquire, target.done, target.call));
+        handle, &target, engine_acquire(handle->engine, now_ns, acquire, target.done, target.call));
 }
 
 static enum conclave_status start_acquire(conclave_t *handle,
@@ -39,9 +40,9 @@ enum conclave_status handle_release(conclave_t *handle, uint8_t space, const cha
     if (!handle_take_name(name, &release.name_length)) return CONCLAVE_BAD_REQUEST;
     if (token == handle->guarded_token) announce_release(name, token, GUARD_PATIENCE_MS);
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
-    return handle_started(
-        handle, &target,
-        engine_release(handle->engine, handle_now_ns(), &release, target.done, target.call));
+    return handle_started(handle, &target,
+                          engine_release(handle->engine, handle_start_ns(handle), &release,
+                                         target.done, target.call));
 }
 
 static enum conclave_status cancel_wait(conclave_t *handle, uint8_t space, const char *name,

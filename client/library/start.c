@@ -3,7 +3,24 @@
 #include <assert.h>
 #include <string.h>
 
+#include "clocks.h"
 #include "handle.h"
+
+#define TICK_NS_MAX (20 * MS_NS) // of the coarse clock, with a reserve
+
+static uint64_t read_start_clock(conclave_t *handle, uint64_t tick) {
+    handle->start_tick = handle->timeout_ns >= SECOND_NS ? tick : 0; // else a tick matters
+    return handle->start_ns = handle_now_ns();
+}
+
+// The release of a kept lock must notice that its lease has just run out.
+uint64_t handle_start_ns(conclave_t *handle) {
+    if (handle->gathered == 0) return read_start_clock(handle, 0);
+    uint64_t tick = clock_read_ns(CLOCK_REALTIME_COARSE);
+    bool is_recent = tick == handle->start_tick &&
+                     handle->start_ns + TICK_NS_MAX < engine_next_lease_ns(handle->engine);
+    return is_recent ? handle->start_ns : read_start_clock(handle, tick);
+}
 
 bool handle_take_call(conclave_t *handle, conclave_done_fn done, void *context,
                       struct handle_target *target) {
@@ -36,9 +53,9 @@ enum conclave_status handle_start(conclave_t *handle, const struct engine_call *
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct handle_target target;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
-    return handle_started(
-        handle, &target,
-        engine_start(handle->engine, handle_now_ns(), engine_call, target.done, target.call));
+    return handle_started(handle, &target,
+                          engine_start(handle->engine, handle_start_ns(handle), engine_call,
+                                       target.done, target.call));
 }
 
 static void ignore_result(void *context, const struct conclave_result *result) {}

@@ -16,10 +16,12 @@
 static _Atomic uint64_t slewed_ns;    // how far the time daemon has held the clocks back
 static _Atomic uint64_t suspended_ns; // how long the machine was suspended
 static _Atomic uint64_t passed_ns;    // more time in which it has run
+static _Atomic uint64_t unticked_ns;  // the same, but the coarse clock has not noticed it
 
 int clock_gettime(clockid_t clock, struct timespec *time) {
     if (syscall(SYS_clock_gettime, clock, time) != 0) return -1;
     uint64_t ns = (uint64_t)time->tv_sec * 1000 * MS_NS + (uint64_t)time->tv_nsec + passed_ns;
+    if (clock != CLOCK_REALTIME_COARSE) ns += unticked_ns;
     if (clock != CLOCK_MONOTONIC_RAW) ns -= slewed_ns;
     if (clock != CLOCK_MONOTONIC_RAW && clock != CLOCK_MONOTONIC) ns += suspended_ns;
     *time = (struct timespec){(time_t)(ns / (1000 * MS_NS)), (long)(ns % (1000 * MS_NS))};
@@ -70,11 +72,55 @@ static void an_event_loop_wakes_in_time(void **state) {
     conclave_close(c);
 }
 
+struct answer {
+    bool has_come;
+    enum conclave_status status;
+    uint64_t index;
+};
+
+static void note_answer(void *answer, const struct conclave_result *result) {
+    *(struct answer *)answer = (struct answer){true, result->status, result->index};
+}
+
+// From here on, operations may share a reading of the clock.
+static void begin_batch(conclave_t *c) {
+    conclave_batch_begin(c);
+    for (int i = 0; i < 2; i++) ok(conclave_add_start(c, "batch", 1, NULL, NULL));
+}
+
+static void a_late_operation_of_a_batch_has_its_whole_timeout(void **state) {
+    conclave_t *c = hold_for_a_minute("batch");
+    struct answer answer = {0};
+    begin_batch(c);
+    passed_ns += 10000 * MS_NS;
+    ok(conclave_lock_holders_start(c, "batch", note_answer, &answer));
+    soon(c, answer.has_come);
+    ok(answer.status);
+    conclave_close(c);
+}
+
+// Only the cluster knows whether the work was protected.
+static void a_release_in_a_batch_notices_the_end_of_its_lease(void **state) {
+    conclave_t *c = live_open();
+    uint64_t lease = live_lease(c, 60000), token;
+    struct answer answer = {0};
+    for (int i = 0; i < 2; i++) ok(conclave_lock_acquire(c, "twice", lease, 0, &token));
+    passed_ns += (conclave_lease_remaining_ms(c, lease) - 5) * MS_NS;
+    begin_batch(c);
+    unticked_ns += 10 * MS_NS;
+    ok(conclave_lock_release_start(c, "twice", token, note_answer, &answer));
+    soon(c, answer.has_come);
+    assert_true(answer.index != 0);
+    conclave_close(c);
+}
+
 int main(int argc, char **argv) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_slow_clock_does_not_prolong_a_lease),
         cmocka_unit_test(suspended_time_counts),
         cmocka_unit_test(an_event_loop_wakes_in_time),
+        cmocka_unit_test(a_late_operation_of_a_batch_has_its_whole_timeout),
+        cmocka_unit_test(a_release_in_a_batch_notices_the_end_of_its_lease),
     };
     if (argc != 2) return 2;
     live_conclave = argv[1];
