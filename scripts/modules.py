@@ -131,7 +131,7 @@ MODULES: dict[str, tuple[str, str]] = {
                          "placement.h",
                          "protocol/wire protocol/names dataplane/port dataplane/node storage security dataplane/status "
                          "base/settings dataplane/capture"),
-    "client/engine/common": ("clist.h entry.h layout.h list.h name.h range.h timers.h types.h",
+    "client/engine/common": ("clist.h entry.h inlining.h layout.h list.h name.h range.h timers.h types.h",
                              f"{PUBLIC} protocol/wire"),
     "client/engine/requests": ("requests.h question.h", "protocol/wire client/engine/common"),
     "client/engine/locks": ("locks.h", "protocol/wire client/engine/requests"),

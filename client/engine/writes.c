@@ -65,8 +65,8 @@ static void fence_comparisons(struct fenced_write *write, uint8_t *txn, uint32_t
     }
 }
 
-uint16_t writes_start_txn(struct engine_writes *writes, const struct engine_call *call,
-                          engine_done_fn done, void *context) {
+OUT_OF_LINE uint16_t writes_start_txn(struct engine_writes *writes, const struct engine_call *call,
+                                      engine_done_fn done, void *context) {
     struct engine_requests *requests = writes->locks->requests;
     if (!fence_is_needed(writes->locks) || call->value_length == 0 ||
         call->value_length > WIRE_VALUE_MAX)

@@ -104,7 +104,7 @@ static void wait_for_callback(struct background *background) {
                 pthread_getspecific(driven) ? CIRCLE_PAUSE_NS : SECOND_NS);
 }
 
-void background_lock(struct background *background) {
+OUT_OF_LINE void background_lock(struct background *background) {
     if (atomic_load(&background->user) != pthread_self()) {
         (void)pthread_mutex_lock(&background->mutex);
         if (is_reserved(background)) wait_for_callback(background);
@@ -133,7 +133,7 @@ static void wake_if_needed(struct background *background) {
         wake_thread(background);
 }
 
-void background_unlock(struct background *background) {
+OUT_OF_LINE void background_unlock(struct background *background) {
     if (--background->depth > 0) return;
     wake_if_needed(background);
     atomic_store_explicit(&background->user, 0, memory_order_relaxed);
@@ -292,7 +292,7 @@ static int start_thread(struct background *background) {
 }
 
 // The thread blocks all signals, so that they go to the program's own threads.
-bool background_revive(struct background *background) {
+OUT_OF_LINE bool background_revive(struct background *background) {
     if (background->wake_fd < 0) background->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (background->wake_fd < 0) return false;
     if (background->running) return true;

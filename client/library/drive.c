@@ -15,8 +15,7 @@
 // Sleeping does not count the time in which the machine is suspended, but leases do.
 #define SLEEP_NS_MAX SECOND_NS
 
-void handle_enter(conclave_t *handle) {
-    if ((owner_is_here(&handle->owner) && !handle->borrowed) || handle->calling_back) return;
+OUT_OF_LINE static void take_over(conclave_t *handle) {
     POSTPONE_CANCEL();
     if (!owner_is_here(&handle->owner)) {
         engine_forked(handle->engine, handle_now_ns(), handle_draw_random(NULL));
@@ -28,12 +27,17 @@ void handle_enter(conclave_t *handle) {
                        !handle->transport->ops->unshare(handle->transport);
 }
 
+void handle_enter(conclave_t *handle) {
+    if (!handle->calling_back && (!owner_is_here(&handle->owner) || handle->borrowed))
+        take_over(handle);
+}
+
 // A DPDK port makes no system calls, and can't afford the time that postponing takes.
 static bool can_be_cancelled(const conclave_t *handle) {
     return handle->transport->fd >= 0;
 }
 
-void handle_send(conclave_t *handle) {
+OUT_OF_LINE void handle_send(conclave_t *handle) {
     if (handle->borrowed) return;
     POSTPONE_CANCEL_IF(can_be_cancelled(handle) && !handle->calling_back);
     handle->gathered = 0;
@@ -44,7 +48,7 @@ void handle_send(conclave_t *handle) {
     handle->transport->ops->flush(handle->transport, now_ns);
 }
 
-void handle_flush(conclave_t *handle) {
+OUT_OF_LINE void handle_flush(conclave_t *handle) {
     handle_enter(handle);
     if (!handle->calling_back && !handle->batching) handle_send(handle);
 }

@@ -9,9 +9,9 @@
 // microseconds. The limit is short, because the handle renews no lease meanwhile.
 #define GUARD_PATIENCE_MS 100
 
-enum conclave_status handle_acquire(conclave_t *handle,
-                                    const struct engine_acquire_options *acquire,
-                                    conclave_done_fn done, void *context) {
+FLATTENED enum conclave_status handle_acquire(conclave_t *handle,
+                                              const struct engine_acquire_options *acquire,
+                                              conclave_done_fn done, void *context) {
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     if (acquire->wishes.bits & WIRE_WISH_KEEP) atomic_store(&handle->has_kept, true);
     struct handle_target target;
@@ -30,9 +30,9 @@ static enum conclave_status start_acquire(conclave_t *handle,
     return handle_acquire(handle, acquire, done, context);
 }
 
-enum conclave_status handle_release(conclave_t *handle, uint8_t space, const char *name,
-                                    uint64_t token, uint64_t lease, conclave_done_fn done,
-                                    void *context) {
+FLATTENED enum conclave_status handle_release(conclave_t *handle, uint8_t space, const char *name,
+                                              uint64_t token, uint64_t lease, conclave_done_fn done,
+                                              void *context) {
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct engine_release_options release = {
         .space = space, .name = name, .token = token, .lease = lease};
@@ -76,9 +76,9 @@ static enum conclave_status start_call(conclave_t *handle, struct engine_call ca
 
 // ---------------------------------------------------------------- locks
 
-enum conclave_status conclave_lock_acquire_start(conclave_t *handle, const char *name,
-                                                 uint64_t lease, uint64_t wait_ms,
-                                                 conclave_done_fn done, void *context) {
+FLATTENED enum conclave_status conclave_lock_acquire_start(conclave_t *handle, const char *name,
+                                                           uint64_t lease, uint64_t wait_ms,
+                                                           conclave_done_fn done, void *context) {
     struct engine_acquire_options acquire = {
         .mode = WIRE_MODE_EXCLUSIVE, .lease = lease, .wait_ms = wait_ms};
     return start_acquire(handle, &acquire, name, done, context);

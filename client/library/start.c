@@ -8,7 +8,7 @@
 
 #define TICK_NS_MAX (20 * MS_NS) // of the coarse clock, with a reserve
 
-static uint64_t read_start_clock(conclave_t *handle, uint64_t tick) {
+OUT_OF_LINE static uint64_t read_start_clock(conclave_t *handle, uint64_t tick) {
     handle->start_tick = handle->timeout_ns >= SECOND_NS ? tick : 0; // else a tick matters
     return handle->start_ns = handle_now_ns();
 }
@@ -48,8 +48,9 @@ enum conclave_status handle_started(conclave_t *handle, const struct handle_targ
     return (enum conclave_status)status;
 }
 
-enum conclave_status handle_start(conclave_t *handle, const struct engine_call *engine_call,
-                                  conclave_done_fn done, void *context) {
+FLATTENED enum conclave_status handle_start(conclave_t *handle,
+                                            const struct engine_call *engine_call,
+                                            conclave_done_fn done, void *context) {
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct handle_target target;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;

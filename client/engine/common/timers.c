@@ -1,6 +1,8 @@
 // See timers.h. The children of position p are 2p and 2p + 1, and neither is earlier than p.
 #include "timers.h"
 
+#include "inlining.h"
+
 static void place(struct timers *timers, uint32_t position, struct timer_entry entry) {
     timers->heap[position] = entry;
     entry.timer->position = position;
@@ -13,13 +15,13 @@ static void sift_up(struct timers *timers, uint32_t gap, struct timer_entry entr
     place(timers, gap, entry);
 }
 
-void timer_wake_at(struct timers *timers, struct timer *timer, uint64_t time_ns) {
+OUT_OF_LINE void timer_wake_at(struct timers *timers, struct timer *timer, uint64_t time_ns) {
     uint32_t position = timer->position;
     if (time_ns >= (position ? timers->heap[position].time_ns : NEVER)) return;
     sift_up(timers, position ? position : ++timers->count, (struct timer_entry){time_ns, timer});
 }
 
-void timer_stop(struct timers *timers, struct timer *timer) {
+OUT_OF_LINE void timer_stop(struct timers *timers, struct timer *timer) {
     uint32_t gap = timer->position;
     if (gap == 0) return;
     timer->position = 0;

@@ -9,6 +9,7 @@
 #include "commit.h"
 #include "conclave.h"
 #include "conclave_ops.h"
+#include "inlining.h"
 
 #define ENGINE_ENDPOINTS_MAX  9u // as many as a group has voters
 #define ENGINE_ADDRESSES_MAX  4u // of one name, for questions to its node

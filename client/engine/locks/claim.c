@@ -259,8 +259,8 @@ static bool is_simply_granted(const struct engine_locks *locks, const struct eng
            lease_remaining_ns(locks, locks->requests->now_ns, claim->lease) > 0;
 }
 
-static void take_answer(struct engine_locks *locks, struct engine_claim *claim,
-                        const struct engine_result *result) {
+OUT_OF_LINE static void take_answer(struct engine_locks *locks, struct engine_claim *claim,
+                                    const struct engine_result *result) {
     if (result->status == WIRE_OK) {
         claim_granted(locks, claim, result);
     } else if (result->status == WIRE_QUEUED) {
@@ -275,7 +275,7 @@ static void take_answer(struct engine_locks *locks, struct engine_claim *claim,
     }
 }
 
-static void on_answered(void *context, const struct engine_result *result) {
+FLATTENED static void on_answered(void *context, const struct engine_result *result) {
     struct engine_claim *claim = context;
     struct engine_locks *locks = claim->locks;
     claim->request = NULL;
@@ -290,7 +290,7 @@ static void on_answered(void *context, const struct engine_result *result) {
 
 // ---------------------------------------------------------------- starting
 
-bool claim_wants(const struct engine_claim *claim, struct name_view name) {
+OUT_OF_LINE bool claim_wants(const struct engine_claim *claim, struct name_view name) {
     if (!claim->lock_count) return name_is(&claim->name, name);
     struct wanted_lock lock;
     for (uint32_t at = 0; wanted_next(claim->wanted, claim->wanted_length, &at, &lock);) {
@@ -371,9 +371,10 @@ static bool options_are_sound(const struct engine_acquire_options *options) {
 }
 
 // The caller already holds it under this lease. The cluster is not asked.
-static uint16_t acquire_again(struct engine_locks *locks,
-                              const struct engine_acquire_options *options,
-                              struct engine_grant *grant, engine_done_fn done, void *context) {
+OUT_OF_LINE static uint16_t acquire_again(struct engine_locks *locks,
+                                          const struct engine_acquire_options *options,
+                                          struct engine_grant *grant, engine_done_fn done,
+                                          void *context) {
     // An exclusive lock may be acquired again as shared. No other change of mode is possible.
     bool fits = grant->mode == options->mode ||
                 (options->space == WIRE_SPACE_LOCK && grant->mode == WIRE_MODE_EXCLUSIVE &&

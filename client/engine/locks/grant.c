@@ -46,7 +46,7 @@ static bool grants_conflict(const struct engine_grant *a, const struct engine_gr
            a->mode == WIRE_MODE_EXCLUSIVE;
 }
 
-static void suspect_conflicts(struct engine_locks *locks, struct engine_grant *newest) {
+OUT_OF_LINE static void suspect_conflicts(struct engine_locks *locks, struct engine_grant *newest) {
     CLIST_EACH(engine_grant, grant, grant_bucket(locks, newest->name.hash), by_name) {
         if (grants_conflict(grant, newest))
             grant_suspect(locks, grant->token < newest->token ? grant : newest);
@@ -82,8 +82,10 @@ static struct engine_grant *new_grant(struct engine_locks *locks, const struct e
 }
 
 // The new grant takes over the state, the wishes and the use of the old one.
-static struct engine_grant *convert_grant(struct engine_locks *locks, struct engine_grant *old,
-                                          const struct engine_claim *claim, uint64_t token) {
+OUT_OF_LINE static struct engine_grant *convert_grant(struct engine_locks *locks,
+                                                      struct engine_grant *old,
+                                                      const struct engine_claim *claim,
+                                                      uint64_t token) {
     uint8_t state = old->state;
     const struct engine_wishes wishes = old->wishes;
     struct engine_use *use = OBJECT_OF(old->uses.first, engine_use, link);
@@ -290,8 +292,9 @@ struct engine_grant *grant_find_released(const struct engine_locks *locks,
 }
 
 // Does a copy of this process hold it? `grant` is what grant_find_released() has found.
-static bool is_inherited(const struct engine_locks *locks, const struct engine_grant *grant,
-                         const struct engine_release_options *options) {
+OUT_OF_LINE static bool is_inherited(const struct engine_locks *locks,
+                                     const struct engine_grant *grant,
+                                     const struct engine_release_options *options) {
     if (grant) return lease_is_overdue(locks, grant->lease) && lease_is_copied(locks, grant->lease);
     if (clist_is_empty(&locks->inherited)) return false;
     EACH(engine_grant, other, hash_bucket(&locks->kept.by_token, options->token), by_token) {
@@ -309,8 +312,8 @@ static bool outlives_release(const struct engine_locks *locks, const struct engi
     return !grant_has_only_uses(grant) && !lease_is_overdue(locks, grant->lease);
 }
 
-static uint16_t release_locally(struct engine_locks *locks, struct engine_grant *grant,
-                                engine_done_fn done, void *context) {
+OUT_OF_LINE static uint16_t release_locally(struct engine_locks *locks, struct engine_grant *grant,
+                                            engine_done_fn done, void *context) {
     bool is_used = grant_users(grant) > 0;
     struct engine_result result = {.op = WIRE_OP_RELEASE,
                                    .status = is_used ? WIRE_OK : WIRE_NOT_HOLDER,

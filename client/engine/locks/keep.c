@@ -179,7 +179,7 @@ struct engine_request *keep_release_now(struct engine_locks *locks, struct engin
     return release;
 }
 
-bool keep_evict(struct engine_locks *locks, struct engine_grant *grant) {
+OUT_OF_LINE bool keep_evict(struct engine_locks *locks, struct engine_grant *grant) {
     if (lease_is_overdue(locks, grant->lease))
         grant_drop(locks, grant);
     else if (!keep_release_now(locks, grant))
@@ -201,7 +201,7 @@ bool keep_relieve_cluster(struct engine_locks *locks, const struct engine_result
            evict_oldest(locks);
 }
 
-bool keep_make_room(struct engine_locks *locks, uint32_t count) {
+OUT_OF_LINE bool keep_make_room(struct engine_locks *locks, uint32_t count) {
     while (locks->claimed + count > locks->free_grant_count) {
         if (!clist_is_empty(&locks->inherited))
             grant_drop(locks, CLIST_OBJECT(locks->inherited.next, engine_grant, by_name));
@@ -211,7 +211,7 @@ bool keep_make_room(struct engine_locks *locks, uint32_t count) {
     return true;
 }
 
-void keep_forget(struct engine_locks *locks, struct engine_grant *grant) {
+OUT_OF_LINE void keep_forget(struct engine_locks *locks, struct engine_grant *grant) {
     list_remove(&grant->unused);
     locks->kept.listening -= grant->wishes.bits != 0 && grant->state != GRANT_INHERITED;
     list_remove(&grant->by_token);

@@ -117,7 +117,7 @@ bool lease_ended(struct engine_locks *locks, uint64_t id, uint16_t reason) {
     return true;
 }
 
-bool lease_is_lost(const struct engine_locks *locks, uint64_t id) {
+OUT_OF_LINE bool lease_is_lost(const struct engine_locks *locks, uint64_t id) {
     return !find_lease(locks, id) && find_lost(locks, id) != LEASE_LOST_MAX(locks);
 }
 
@@ -133,7 +133,7 @@ bool lease_is_copied(const struct engine_locks *locks, uint64_t id) {
     return slot != LEASE_LOST_MAX(locks) && locks->lost[slot].copied;
 }
 
-uint16_t lease_status(const struct engine_locks *locks, uint64_t id) {
+OUT_OF_LINE uint16_t lease_status(const struct engine_locks *locks, uint64_t id) {
     if (lease_remaining_ns(locks, locks->requests->now_ns, id) > 0) return WIRE_OK;
     return lease_is_overdue(locks, id) || lease_is_lost(locks, id) ? WIRE_LEASE_EXPIRED
                                                                    : WIRE_BAD_REQUEST;

@@ -13,7 +13,8 @@ void local_begin(struct engine_locks *locks, struct engine_claim *claim) {
     claim_wake_at(claim, locks->requests->now_ns);
 }
 
-void local_wake_first(struct engine_locks *locks, const struct engine_name *name, uint64_t lease) {
+OUT_OF_LINE void local_wake_first(struct engine_locks *locks, const struct engine_name *name,
+                                  uint64_t lease) {
     struct engine_claim *first = claim_for(locks, name, lease);
     if (first && first->state == CLAIM_LOCAL) claim_wake_at(first, locks->requests->now_ns);
 }

@@ -19,7 +19,8 @@ struct engine_use *use_find(const struct engine_locks *locks, uint64_t id) {
     return use->state != USE_FREE && use->generation == id >> 32 ? use : NULL;
 }
 
-uint64_t use_reserve(struct engine_locks *locks, uint32_t count, const struct engine_user *user) {
+OUT_OF_LINE uint64_t use_reserve(struct engine_locks *locks, uint32_t count,
+                                 const struct engine_user *user) {
     struct engine_use *first = OBJECT_OF(locks->free_uses.last, engine_use, link);
     for (struct engine_use *before = NULL; count > 0; count--) {
         struct engine_use *part = OBJECT_OF(list_pop(&locks->free_uses), engine_use, link);
@@ -36,7 +37,7 @@ uint64_t use_reserve(struct engine_locks *locks, uint32_t count, const struct en
     return id_of(first);
 }
 
-void use_attach(struct engine_use *use, struct engine_grant *grant) {
+OUT_OF_LINE void use_attach(struct engine_use *use, struct engine_grant *grant) {
     struct engine_use *part = use;
     while (part->grant) part = part->next;
     part->grant = grant;
@@ -71,7 +72,7 @@ static void tell_soon(struct engine_use *use) {
     requests_wake_at(requests, requests->now_ns);
 }
 
-void use_lose_all(struct engine_grant *grant, uint16_t reason) {
+OUT_OF_LINE void use_lose_all(struct engine_grant *grant, uint16_t reason) {
     EACH(engine_use, part, &grant->uses, link) {
         struct engine_use *use = part->first;
         detach(part);

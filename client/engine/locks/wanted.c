@@ -6,7 +6,7 @@
 // own sum differs, it asks for each grant of the lease.
 #include "private.h"
 
-void wanted_listen(struct engine_locks *locks, struct engine_grant *grant) {
+OUT_OF_LINE void wanted_listen(struct engine_locks *locks, struct engine_grant *grant) {
     list_append(hash_bucket(&locks->kept.by_token, grant->token), &grant->by_token);
     locks->kept.listening++;
     lease_listen(locks, grant->lease);

@@ -14,7 +14,7 @@ static struct list *queue_for(struct engine_requests *requests,
                                                                      : &requests->waiting.urgent;
 }
 
-void admit_enqueue(struct engine_requests *requests, struct engine_request *request) {
+OUT_OF_LINE void admit_enqueue(struct engine_requests *requests, struct engine_request *request) {
     request_enqueue(queue_for(requests, request), request);
 }
 

@@ -89,8 +89,8 @@ static void take_message(struct engine_requests *requests, uint32_t endpoint,
     }
 }
 
-static void take_messages(struct engine_requests *requests, uint32_t endpoint, const void *bytes,
-                          uint32_t length) {
+OUT_OF_LINE FLATTENED static void take_messages(struct engine_requests *requests, uint32_t endpoint,
+                                                const void *bytes, uint32_t length) {
     uint32_t offset = 0;
     for (const struct wire_head *head; (head = wire_next(bytes, &offset)) != NULL;)
         take_message(requests, endpoint, head, length);

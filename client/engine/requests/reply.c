@@ -123,8 +123,9 @@ static bool is_understood(const struct wire_reply *reply) {
 }
 
 // False: the node does not lead, or is busy, or the reply has been dealt with in another way.
-static bool may_be_answer(struct engine_requests *requests, struct engine_request *request,
-                          uint32_t from, const struct wire_reply *reply) {
+OUT_OF_LINE static bool may_be_answer(struct engine_requests *requests,
+                                      struct engine_request *request, uint32_t from,
+                                      const struct wire_reply *reply) {
     if (reply->status == WIRE_DENIED && reply->detail == WIRE_DENIED_REVOKED) {
         if (!requests->frame_is_outdated) note_refusal(requests, reply);
         if (revoked_postpone(requests, request)) return false;
@@ -148,8 +149,8 @@ static bool may_be_answer(struct engine_requests *requests, struct engine_reques
 }
 
 // For an answer that is not WIRE_OK. False: it has been dealt with, and is not the result.
-static bool is_result(struct engine_requests *requests, struct engine_request *request,
-                      const struct wire_reply *reply) {
+OUT_OF_LINE static bool is_result(struct engine_requests *requests, struct engine_request *request,
+                                  const struct wire_reply *reply) {
     if (reply->status == WIRE_NO_SESSION && request->wire.session != 0) {
         session_lost(requests, request);
     } else if (reply->status == WIRE_STALE_SEQUENCE) {

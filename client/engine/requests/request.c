@@ -102,7 +102,7 @@ static void free_request(struct engine_requests *requests, struct engine_request
     requests->used_requests--;
 }
 
-void request_cancel(struct engine_requests *requests, struct engine_request *request) {
+OUT_OF_LINE void request_cancel(struct engine_requests *requests, struct engine_request *request) {
     free_request(requests, request);
 }
 
@@ -181,8 +181,8 @@ static void time_out_request(struct engine_requests *requests, struct engine_req
 
 // ---------------------------------------------------------------- starting
 
-static void choose_node(struct engine_requests *requests, struct engine_request *request,
-                        uint32_t endpoint) {
+OUT_OF_LINE static void choose_node(struct engine_requests *requests,
+                                    struct engine_request *request, uint32_t endpoint) {
     request->sent_once = wire_op_watches(request->wire.op); // the reply may take long
     request->configured = (uint8_t)endpoint;
     request->endpoint = request->owned ? route_to_node(requests, endpoint, 0) : endpoint;
@@ -257,8 +257,9 @@ struct engine_request *request_create(struct engine_requests *requests,
     return request;
 }
 
-uint16_t request_finish_later(struct engine_requests *requests, const struct engine_result *result,
-                              engine_done_fn done, void *context) {
+OUT_OF_LINE uint16_t request_finish_later(struct engine_requests *requests,
+                                          const struct engine_result *result, engine_done_fn done,
+                                          void *context) {
     struct engine_call call = {.op = result->op, .endpoint = ROUTE_MAX};
     struct engine_request *request = new_request(requests, &call, true, done, context);
     if (!request) return ENGINE_LIMIT;

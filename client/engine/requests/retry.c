@@ -47,7 +47,8 @@ static bool any_is_held(const struct engine_retry *retry) {
 }
 
 // False: no refused request goes before it.
-static bool hold_behind_refused(struct engine_requests *requests, struct engine_request *request) {
+OUT_OF_LINE static bool hold_behind_refused(struct engine_requests *requests,
+                                            struct engine_request *request) {
     struct list *refused = refused_like(requests, request);
     if (!refused->first || take_turn(requests, request)) return false;
     hold_back(requests, request, refused);
@@ -77,7 +78,8 @@ void retry_refused(struct engine_requests *requests, struct engine_request *requ
     }
 }
 
-static void let_held_go(struct engine_requests *requests, struct engine_request *request) {
+OUT_OF_LINE static void let_held_go(struct engine_requests *requests,
+                                    struct engine_request *request) {
     struct engine_retry *retry = &requests->retry;
     const struct list *refused = refused_like(requests, request);
     if (refused->first) retry_now(requests, request_in_queue(refused->first));

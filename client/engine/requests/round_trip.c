@@ -4,7 +4,7 @@
 // and are answered in one frame count as one.
 #include "private.h"
 
-static void add_sample(struct engine_requests *requests, uint64_t ns) {
+OUT_OF_LINE static void add_sample(struct engine_requests *requests, uint64_t ns) {
     if (!requests->measured || ns < requests->shortest_ns) requests->shortest_ns = ns;
     if (!requests->measured) {
         requests->measured = true;

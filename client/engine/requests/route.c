@@ -172,7 +172,7 @@ uint64_t route_not_leader(struct engine_requests *requests, uint32_t endpoint, u
     return paths_until_relay_ns(requests, hint);
 }
 
-static void confirm_leader(struct engine_requests *requests, uint32_t endpoint) {
+OUT_OF_LINE static void confirm_leader(struct engine_requests *requests, uint32_t endpoint) {
     if (requests->leader_confirmed != ROUTE_MAX) members_suspect(requests);
     requests->leader_confirmed = endpoint;
     requests_count(requests, ENGINE_COUNT_LEADER_CHANGES);

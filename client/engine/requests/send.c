@@ -13,7 +13,7 @@ static uint32_t vain_attempts(const struct engine_request *request) {
 }
 
 // When a request that is sent now, after so many attempts in vain, is sent again.
-static uint64_t retry_time_ns(struct engine_requests *requests, uint32_t attempts) {
+OUT_OF_LINE static uint64_t retry_time_ns(struct engine_requests *requests, uint32_t attempts) {
     return requests->now_ns +
            requests_backoff(requests, round_trip_patience_ns(requests), RETRY_NS_MAX, attempts);
 }
@@ -75,8 +75,9 @@ static void ask_for_cluster_again(struct engine_requests *requests,
 }
 
 // Requests that are sent together are also repeated together.
-static void write_queue(struct engine_requests *requests, struct wire_writer *frame,
-                        struct list *queue, uint32_t target) {
+OUT_OF_LINE FLATTENED static void write_queue(struct engine_requests *requests,
+                                              struct wire_writer *frame, struct list *queue,
+                                              uint32_t target) {
     struct wire_writer writer = *frame; // a copy can stay in registers
     uint32_t attempts = UINT32_MAX;
     uint64_t retry_ns = NEVER;

@@ -157,7 +157,8 @@ static struct engine_session *find_further_session(struct engine_requests *reque
 }
 
 // Before a keepalive, so that clones notice each other.
-static void skip_sequences(struct engine_requests *requests, struct engine_session *session) {
+OUT_OF_LINE static void skip_sequences(struct engine_requests *requests,
+                                       struct engine_session *session) {
     if (session != requests->sessions || !requests->options.draw_random) return;
     if (session->open) return; // it must stay in the window
     uint64_t random = requests->options.draw_random(requests->options.context);
