@@ -148,12 +148,26 @@ static bool window_has_room(const struct engine_requests *requests,
 // The cluster may have forgotten a session that was idle for long, and changes in it would end as
 // WIRE_UNKNOWN. So such a session is first opened again. With the same nonce, the cluster returns
 // the same session if it still has it.
-static struct engine_session *find_further_session(struct engine_requests *requests) {
+OUT_OF_LINE static struct engine_session *find_further_session(struct engine_requests *requests) {
     EACH(engine_session, session, &requests->more_sessions.usable, link) {
-        if (session->open || requests->now_ns - session->used_ns < SESSION_SURE_NS) return session;
-        list_append(&requests->more_sessions.unused, &session->link);
+        if (!window_has_room(requests, session))
+            list_remove(&session->link);
+        else if (session->open || requests->now_ns - session->used_ns < SESSION_SURE_NS)
+            return session;
+        else
+            list_append(&requests->more_sessions.unused, &session->link);
     }
     return NULL;
+}
+
+// A reply usually makes room for the change that its callback starts. So a full session stays in
+// the list until it is in the way.
+static struct engine_session *choose_further_session(struct engine_requests *requests) {
+    struct engine_session *first =
+        OBJECT_OF(requests->more_sessions.usable.first, engine_session, link);
+    return first && first->open && window_has_room(requests, first)
+               ? first
+               : find_further_session(requests);
 }
 
 // Before a keepalive, so that clones notice each other.
@@ -173,14 +187,13 @@ static inline void enter_session(struct engine_requests *requests, struct engine
     session->open = session->open << 1 | 1;
     session->used_ns = requests->now_ns;
     requests->open_changes++;
-    if (!window_has_room(requests, session)) list_remove(&session->link);
 }
 
 bool session_admit(struct engine_requests *requests, struct engine_request *request,
                    bool only_first) {
     struct engine_session *session = requests->sessions;
     if (!window_has_room(requests, session))
-        session = only_first ? NULL : find_further_session(requests);
+        session = only_first ? NULL : choose_further_session(requests);
     if (!session) return false;
     if (wire_operation(request->wire.op)->urgency == WIRE_RENEWAL)
         skip_sequences(requests, session);
@@ -219,7 +232,7 @@ void session_leave(struct engine_requests *requests, struct engine_request *requ
     request->session = NULL;
     session->open ^= 1u << (session->sequence - request->wire.sequence);
     requests->open_changes--;
-    if (session != requests->sessions && !session->link.list && window_has_room(requests, session))
+    if (!session->link.list && session != requests->sessions && window_has_room(requests, session))
         list_append(&requests->more_sessions.usable, &session->link);
 }
 

@@ -183,7 +183,7 @@ struct engine_session {
     uint64_t used_ns;
     struct engine_request *opening; // or NULL
     uint32_t open;                  // bit i: the request with the number `sequence` - i is open
-    struct list_link link; // in a list of requests.more_sessions, unless its window is full
+    struct list_link link;          // in a list of requests.more_sessions, if its window has room
     struct engine_requests *requests;
 };
 
