@@ -90,8 +90,9 @@ struct conclave {
     uint64_t key_watches_opened;
     void (*on_notice)(void *context, enum conclave_notice notice, uint64_t value);
     void (*on_taken)(void *context, const char *name, uint64_t token, enum conclave_status reason);
-    void *context;          // for both
-    uint64_t guarded_token; // see announce.h
+    void *context;                      // for both
+    uint64_t guarded_token;             // see announce.h
+    struct conclave_result lock_result; // see handle_tell()
     struct handle_endpoints endpoints;
     char user_name[HANDLE_USER_BYTES];
 };

@@ -540,7 +540,7 @@ static void note_gain(struct handle_call *call, struct conclave_result *to,
         call->gain = from->use ? QUEUE_GAIN_USE : QUEUE_GAIN_TOKEN;
 }
 
-void handle_tell(void *context, const struct engine_result *from) {
+OUT_OF_LINE static void tell_anything(void *context, const struct engine_result *from) {
     struct result_room room;
     room.used = 0;
     struct conclave_result result = {
@@ -556,4 +556,30 @@ void handle_tell(void *context, const struct engine_result *from) {
         take_refusal(&result, from);
     }
     handle_report(context, &result);
+}
+
+// Would handle_report() only free the call and run its callback?
+static bool is_reported_directly(const struct handle_call *call) {
+    const conclave_t *handle = call->handle;
+    return !call->abandoned && !handle->closing && !handle->queue && !handle->background;
+}
+
+// The success of an acquire or a release has only four numbers. Zeroing all other fields would
+// cost more than all the rest, so the handle has a result in which they stay zero.
+void handle_tell(void *context, const struct engine_result *from) {
+    struct handle_call *call = context;
+    bool acquires = from->op == WIRE_OP_LOCK_ACQUIRE;
+    if ((!acquires && from->op != WIRE_OP_RELEASE) || from->status != WIRE_OK || from->use ||
+        !is_reported_directly(call)) {
+        tell_anything(call, from);
+        return;
+    }
+    struct conclave_result *result = &call->handle->lock_result;
+    result->lease = acquires ? from->lease : 0;
+    result->token = acquires ? from->token : 0;
+    result->index = from->index;
+    result->round_trip_us = from->round_trip_ns / US_NS;
+    conclave_done_fn done = call->done;
+    handle_free_call(call);
+    done(call->context, result);
 }

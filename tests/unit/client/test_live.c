@@ -41,6 +41,36 @@ static void locks_are_shared_or_exclusive(void **state) {
     conclave_close(b);
 }
 
+static void copy_result(void *copy, const struct conclave_result *result) {
+    memcpy(copy, result, sizeof *result);
+}
+
+// All other fields must be zero, also after a result that had them.
+static void assert_only_numbers(const struct conclave_result *result, uint64_t lease,
+                                uint64_t token) {
+    struct conclave_result expected;
+    memset(&expected, 0, sizeof expected);
+    expected.lease = lease;
+    expected.token = token;
+    expected.index = result->index;
+    expected.round_trip_us = result->round_trip_us;
+    assert_memory_equal(result, &expected, sizeof expected);
+}
+
+static void the_results_of_locks_have_only_their_numbers(void **state) {
+    conclave_t *c = live_open();
+    uint64_t lease = live_lease(c, 60000), token = 0;
+    struct conclave_result acquired = {0}, released = {0};
+    ok(conclave_lock_acquire_start(c, "numbers", lease, 0, copy_result, &acquired));
+    soon(c, acquired.index != 0);
+    assert_true(conclave_lock_held(c, "numbers", &token));
+    assert_only_numbers(&acquired, lease, token);
+    ok(conclave_lock_release_start(c, "numbers", token, copy_result, &released));
+    soon(c, released.index > acquired.index);
+    assert_only_numbers(&released, 0, 0);
+    conclave_close(c);
+}
+
 static void a_semaphore_has_a_fixed_number_of_permits(void **state) {
     conclave_t *c = live_open();
     uint64_t leases[3], tokens[3];
@@ -329,6 +359,7 @@ static void a_closed_handle_makes_room_for_another(void **state) {
 SUITE(client_live) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(locks_are_shared_or_exclusive),
+        cmocka_unit_test(the_results_of_locks_have_only_their_numbers),
         cmocka_unit_test(a_semaphore_has_a_fixed_number_of_permits),
         cmocka_unit_test(several_locks_are_acquired_together),
         cmocka_unit_test(leases_are_listed_and_renewed_together),
