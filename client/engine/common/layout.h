@@ -24,7 +24,7 @@ static inline struct hash_table layout_hash_table(struct layout *layout, uint32_
 
 static inline struct clist_table layout_clist_table(struct layout *layout, uint32_t objects) {
     uint32_t size = 1;
-    while (size < objects) size *= 2;
+    while (size < objects + objects / 2) size *= 2;
     struct clist *buckets = layout_array(layout, size, sizeof *buckets);
     for (uint32_t i = 0; buckets && i < size; i++) clist_init(&buckets[i]);
     return (struct clist_table){buckets, size - 1};

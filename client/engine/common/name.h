@@ -28,7 +28,10 @@ static inline uint64_t text_word(const char *text) {
     return word;
 }
 static inline bool text_equal(const char *a, uint32_t a_length, const char *b, uint32_t b_length) {
-    return a_length == b_length && memcmp(a, b, a_length) == 0;
+    if (a_length != b_length) return false;
+    if (a_length < 16 || a_length > 32) return memcmp(a, b, a_length) == 0;
+    return memcmp(a, b, 16) == 0 &&
+           memcmp(a + a_length - 16, b + a_length - 16, 16) == 0; // no call
 }
 // Sixteen bytes at a time. The last ones may overlap those before them.
 static inline uint32_t text_hash(const char *text, uint32_t length) {
@@ -46,7 +49,8 @@ static inline uint32_t text_hash(const char *text, uint32_t length) {
 }
 // Like memcpy(), whose call costs more than the copy of a short text. `from` may be NULL if the
 // text is empty.
-static inline void text_copy(char *to, const char *from, size_t length) {
+__attribute__((always_inline)) static inline void text_copy(char *to, const char *from,
+                                                            size_t length) {
     if (length >= 16 && length <= 32) {
         memcpy(to, from, 16);
         memcpy(to + length - 16, from + length - 16, 16);

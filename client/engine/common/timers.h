@@ -10,7 +10,7 @@
 #define NEVER UINT64_MAX
 
 static inline uint64_t time_add(uint64_t time_ns, uint64_t more_ns) { // NEVER stays NEVER
-    return more_ns >= NEVER - time_ns ? NEVER : time_ns + more_ns;
+    return time_ns + more_ns < time_ns ? NEVER : time_ns + more_ns;
 }
 
 struct timer {

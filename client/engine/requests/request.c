@@ -188,15 +188,16 @@ OUT_OF_LINE static void choose_node(struct engine_requests *requests,
     request->endpoint = request->owned ? route_to_node(requests, endpoint, 0) : endpoint;
 }
 
-static struct wire_request wire_of(const struct engine_call *call) {
-    return (struct wire_request){.op = call->op,
-                                 .mode = call->mode,
-                                 .name_length = call->name_length,
-                                 .value_length = call->value_length,
-                                 .count = call->count,
-                                 .lease = call->lease,
-                                 .token = call->token,
-                                 .amount = call->amount};
+static void fill_wire(struct wire_request *wire, const struct engine_call *call) {
+    wire->session = wire->sequence = 0;
+    wire->op = call->op;
+    wire->mode = call->mode;
+    wire->name_length = call->name_length;
+    wire->value_length = call->value_length;
+    wire->count = call->count;
+    wire->lease = call->lease;
+    wire->token = call->token;
+    wire->amount = call->amount;
 }
 
 static void request_init(struct engine_requests *requests, struct engine_request *request,
@@ -212,7 +213,7 @@ static void request_init(struct engine_requests *requests, struct engine_request
 
     request->order = ++requests->order;
     request->deadline_ns = time_add(requests->now_ns, timeout_ns);
-    request->wire = wire_of(call);
+    fill_wire(&request->wire, call);
     if (wire_op_is_for_any_node(call->op)) choose_node(requests, request, call->endpoint);
     request->name_hash = call->name_hash;
     text_copy(request->name, call->name, call->name_length);
@@ -279,7 +280,8 @@ uint16_t request_start(struct engine_requests *requests, const struct engine_cal
     request->spare = call->spare;
     requests->spare_calls += call->spare;
     // The cluster checks the same, but here the caller learns of a mistake at once.
-    const struct wire_request wire = wire_of(call);
+    struct wire_request wire; // unlike request->wire, the compiler knows its constant fields
+    fill_wire(&wire, call);
     if (!wire_request_fits(&wire, request->value)) {
         request_cancel(requests, request);
         return WIRE_BAD_REQUEST;

@@ -119,7 +119,7 @@ bool route_follow(struct engine_requests *requests, uint32_t from, uint64_t hint
 }
 
 void route_heard(struct engine_requests *requests, uint32_t endpoint) {
-    requests->endpoints[endpoint].heard_ns = requests->now_ns;
+    requests->heard_ns = requests->endpoints[endpoint].heard_ns = requests->now_ns;
     requests->endpoints[endpoint].silent = 0;
 }
 
@@ -135,7 +135,7 @@ void route_silence(struct engine_requests *requests, uint32_t index, uint64_t si
     members_suspect(requests);
     // The node has sent something else, or another request has already counted this silence.
     if (endpoint->heard_ns >= since_ns || endpoint->silence_ns > since_ns) return;
-    endpoint->silence_ns = requests->now_ns;
+    requests->silence_ns = endpoint->silence_ns = requests->now_ns;
     endpoint->silent++;
     // What a node has said explains more than the silence of another one: there is no leader, or
     // the node does not belong to the expected cluster or group.

@@ -121,18 +121,13 @@ void seek_tick(struct engine_requests *requests) {
 
 // When the cluster counts as missing if no node is heard before.
 static uint64_t missing_at_ns(const struct engine_requests *requests) {
+    if (requests->silence_ns <= requests->heard_ns) return NEVER; // at most, the client was idle
     if (requests->cluster == 0 || requests->options.cluster != 0) return NEVER;
     if (wire_group_number(requests->group) != 0)
         return NEVER; // its ports are not the configured ones
     if (requests->used_requests == (requests->learn_request ? 1 : 0))
         return NEVER; // nobody needs the cluster
-    uint64_t heard_ns = 0, silence_ns = 0;
-    for (uint32_t i = 0; i < requests->endpoint_count; i++) {
-        if (requests->endpoints[i].heard_ns > heard_ns) heard_ns = requests->endpoints[i].heard_ns;
-        if (requests->endpoints[i].silence_ns > silence_ns)
-            silence_ns = requests->endpoints[i].silence_ns;
-    }
-    return silence_ns > heard_ns ? heard_ns + MISSING_NS : NEVER; // else the client was only idle
+    return requests->heard_ns + MISSING_NS;
 }
 
 bool seek_cluster_is_missing(struct engine_requests *requests) {

@@ -174,7 +174,7 @@ static struct engine_session *choose_further_session(struct engine_requests *req
 OUT_OF_LINE static void skip_sequences(struct engine_requests *requests,
                                        struct engine_session *session) {
     if (session != requests->sessions || !requests->options.draw_random) return;
-    if (session->open) return; // it must stay in the window
+
     uint64_t random = requests->options.draw_random(requests->options.context);
     session->sequence += ((uint64_t)WIRE_SESSION_WINDOW << random % SKIP_LENGTHS) +
                          (random >> 32) % WIRE_SESSION_WINDOW;
@@ -195,7 +195,8 @@ bool session_admit(struct engine_requests *requests, struct engine_request *requ
     if (!window_has_room(requests, session))
         session = only_first ? NULL : choose_further_session(requests);
     if (!session) return false;
-    if (wire_operation(request->wire.op)->urgency == WIRE_RENEWAL)
+    // Open requests must stay in the window.
+    if (!session->open && wire_operation(request->wire.op)->urgency == WIRE_RENEWAL)
         skip_sequences(requests, session);
     enter_session(requests, session, request);
     return true;

@@ -234,6 +234,7 @@ struct engine_requests {
     uint64_t newest;        // the newest revision that any reply or event has named
 
     struct engine_endpoint endpoints[ROUTE_MAX];
+    uint64_t heard_ns, silence_ns; // the latest ones of all endpoints
     uint32_t endpoint_count;
     uint32_t hinted_next;      // the slot that the next new hint takes when all are in use
     uint32_t leader;           // the node that gets the requests
