@@ -20,7 +20,7 @@
 
 static void wake_at(struct engine_requests *requests, struct engine_request *request,
                     uint64_t time_ns) {
-    if (clist_is_linked(&request->young) && time_ns >= request->young_ns) return;
+    if (time_ns >= request->young_ns) return;
     timer_wake_at(&requests->request_timers, &request->timer, time_ns);
 }
 
@@ -33,14 +33,15 @@ void request_open(struct engine_requests *requests, struct engine_request *reque
     request->wire.session = session;
     request->wire.sequence = sequence;
     clist_append(request_bucket(requests, session, sequence), &request->by_sequence);
-    if (request->endpoint == ROUTE_MAX) clist_append(&requests->for_leader, &request->for_leader);
+    requests->for_leader += request->endpoint == ROUTE_MAX;
     retry_first_attempt(requests, request);
 }
 
 // Takes the request out of the lists of OPEN requests.
 static void withdraw(struct engine_requests *requests, struct engine_request *request) {
-    clist_remove(&request->by_sequence);
-    clist_remove(&request->for_leader);
+    if (request->state != REQUEST_OPEN) return;
+    clist_unlink(&request->by_sequence);
+    requests->for_leader -= request->endpoint == ROUTE_MAX;
     clist_remove(&request->silence);
     list_remove(&request->probe);
     if (request->session) session_leave(requests, request);
@@ -49,7 +50,7 @@ static void withdraw(struct engine_requests *requests, struct engine_request *re
 // The request will not be sent any more.
 static void deactivate(struct engine_requests *requests, struct engine_request *request) {
     withdraw(requests, request);
-    clist_remove(&request->young);
+    clist_remove(&request->by_age);
     if (request->timer.position) timer_stop(&requests->request_timers, &request->timer);
     clist_remove(&request->by_name);
     EACH(engine_request, blocked, &request->blocked, queue) admit_enqueue(requests, blocked);
@@ -245,7 +246,7 @@ static struct engine_request *new_request(struct engine_requests *requests,
     if (call->op == WIRE_OP_RELEASE)
         clist_append(release_bucket(requests, request_name_hash(request)), &request->by_name);
     request->young_ns = requests->now_ns + YOUNG_NS;
-    clist_append(&requests->young_requests, &request->young);
+    clist_append(&requests->young_requests, &request->by_age);
     wake_at(requests, request, request->deadline_ns);
     return request;
 }
@@ -310,8 +311,9 @@ void request_report_finished(struct engine_requests *requests) {
 
 void request_start_timer(struct engine_requests *requests) {
     struct engine_request *request =
-        CLIST_OBJECT(requests->young_requests.next, engine_request, young);
-    clist_remove(&request->young);
+        CLIST_OBJECT(requests->young_requests.next, engine_request, by_age);
+    clist_move(&requests->old_requests, &request->by_age);
+    request->young_ns = NEVER;
     if (!request->queue.list) wake_at(requests, request, request->next_ns);
     wake_at(requests, request, request->deadline_ns);
 }

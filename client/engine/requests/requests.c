@@ -42,7 +42,7 @@ void requests_begin(struct engine_requests *requests, const struct requests_hook
         requests->free_requests = &requests->slots[i];
     }
     clist_init(&requests->young_requests);
-    clist_init(&requests->for_leader);
+    clist_init(&requests->old_requests);
     for (uint32_t i = 0; i < ROUTE_MAX; i++) clist_init(&requests->silences[i]);
     for (uint32_t i = options->more_sessions; i > 0; i--)
         list_append(&requests->more_sessions.unused, &requests->sessions[i].link);

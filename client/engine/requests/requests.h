@@ -80,7 +80,7 @@ static inline bool requests_agree(const struct engine_requests *requests) { // s
     return requests->options.voter_count != 0;
 }
 static inline bool requests_need_leader(const struct engine_requests *requests) {
-    return !clist_is_empty(&requests->for_leader);
+    return requests->for_leader > 0;
 }
 static inline void requests_advance(struct engine_requests *requests, uint64_t now_ns) {
     if (now_ns > requests->now_ns) requests->now_ns = now_ns;
@@ -196,7 +196,7 @@ void requests_begin(struct engine_requests *requests, const struct requests_hook
 void requests_tick(struct engine_requests *requests, bool renews_leases);
 static inline uint64_t request_young_ns(const struct engine_requests *requests) {
     const struct engine_request *oldest =
-        CLIST_FIRST(&requests->young_requests, engine_request, young);
+        CLIST_FIRST(&requests->young_requests, engine_request, by_age);
     return oldest ? oldest->young_ns : NEVER;
 }
 static inline uint64_t requests_next_ns(const struct engine_requests *requests) {

@@ -97,10 +97,20 @@ void retry_answered(struct engine_requests *requests, struct engine_request *req
     if (any_is_held(&requests->retry)) let_held_go(requests, request);
 }
 
-void retry_all_at(struct engine_requests *requests, uint32_t leader) {
-    CLIST_EACH(engine_request, request, &requests->for_leader, for_leader) {
-        if (request->target != leader || !request->awaiting) retry_now(requests, request);
+static bool is_for_leader(const struct engine_request *request) {
+    return request->state == REQUEST_OPEN && request->endpoint == ROUTE_MAX;
+}
+
+static void redirect(struct engine_requests *requests, const struct clist *list, uint32_t leader) {
+    CLIST_EACH(engine_request, request, list, by_age) {
+        if (is_for_leader(request) && (request->target != leader || !request->awaiting))
+            retry_now(requests, request);
     }
+}
+
+void retry_all_at(struct engine_requests *requests, uint32_t leader) {
+    redirect(requests, &requests->old_requests, leader);
+    redirect(requests, &requests->young_requests, leader);
 }
 
 // The node has probably restarted, and all its clients return with this one. If they took the delay
@@ -126,12 +136,18 @@ void retry_after_reset(struct engine_requests *requests, uint32_t endpoint, uint
 }
 
 // A request that was sent only once is still with the caller, who sends it on the new channel.
+static void repeat_lost(struct engine_requests *requests, const struct clist *list) {
+    CLIST_EACH(engine_request, request, list, by_age) {
+        if (is_for_leader(request) && request->attempts > request->redirects + 1)
+            retry_now(requests, request);
+    }
+}
+
 void retry_can_send_again(struct engine_requests *requests, uint64_t now_ns) {
     requests_advance(requests, now_ns);
     for (uint32_t i = 0; i < requests->endpoint_count; i++) requests->endpoints[i].silent = 0;
-    CLIST_EACH(engine_request, request, &requests->for_leader, for_leader) {
-        if (request->attempts > request->redirects + 1) retry_now(requests, request);
-    }
+    repeat_lost(requests, &requests->old_requests);
+    repeat_lost(requests, &requests->young_requests);
     requests_wake_at(requests, now_ns);
 }
 

@@ -131,7 +131,7 @@ struct engine_request {
     uint64_t last_sent_ns;
     void *block;       // contains the value; NULL: no value, or not the request's own
     uint64_t order;    // rises with each request that is started
-    uint64_t young_ns; // it is in requests.young_requests until this time
+    uint64_t young_ns; // it is in requests.young_requests until this time. NEVER: it is old
     uint64_t deadline_ns;
     uint64_t silent_ns; // when it was first sent to `target` without any reply since
     uint32_t endpoint;  // the node that must answer; ROUTE_MAX: the leader
@@ -144,9 +144,8 @@ struct engine_request {
     struct engine_request *next_free;
     struct timer timer;
     struct list_link queue;      // in the queue for its next step
-    struct clist young;          // in requests.young_requests
+    struct clist by_age;         // in requests.young_requests or .old_requests
     struct clist by_sequence;    // in requests.open_requests
-    struct clist for_leader;     // in requests.for_leader
     struct clist silence;        // in requests.silences[target]
     struct clist by_name;        // in requests.releases
     struct list_link probe;      // in engine_retry.probes
@@ -265,11 +264,12 @@ struct engine_requests {
     struct engine_retry retry;
     struct engine_train train;
     struct list to_send[ROUTE_MAX + 1]; // by engine_request.endpoint
-    struct clist for_leader;            // OPEN requests that the leader must answer
+    uint32_t for_leader;                // number of OPEN requests that the leader must answer
     struct clist silences[ROUTE_MAX];   // those that each node has not answered, by silent_ns
     struct clist_table open_requests;   // by session and sequence number
     struct clist_table releases;        // WAITING or OPEN, by name
     struct clist young_requests;        // by age; request.c explains them
+    struct clist old_requests;          // all others that are WAITING or OPEN, by age
     struct timers request_timers;
     // The first free block of WIRE_VALUE_MAX bytes. It begins with the address of the next one.
     void *block;
