@@ -30,6 +30,10 @@ static enum conclave_status start_acquire(conclave_t *handle,
     return handle_acquire(handle, acquire, done, context);
 }
 
+OUT_OF_LINE static void tell_guard(const char *name, uint64_t token) {
+    announce_release(name, token, GUARD_PATIENCE_MS);
+}
+
 FLATTENED enum conclave_status handle_release(conclave_t *handle, uint8_t space, const char *name,
                                               uint64_t token, uint64_t lease, conclave_done_fn done,
                                               void *context) {
@@ -38,7 +42,7 @@ FLATTENED enum conclave_status handle_release(conclave_t *handle, uint8_t space,
         .space = space, .name = name, .token = token, .lease = lease};
     struct handle_target target;
     if (!handle_take_name(name, &release.name_length)) return CONCLAVE_BAD_REQUEST;
-    if (token == handle->guarded_token) announce_release(name, token, GUARD_PATIENCE_MS);
+    if (token == handle->guarded_token) tell_guard(name, token);
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
     return handle_started(handle, &target,
                           engine_release(handle->engine, handle_start_ns(handle), &release,
@@ -144,9 +148,9 @@ enum conclave_status conclave_lock_release_start(conclave_t *handle, const char 
     return handle_release(handle, WIRE_SPACE_LOCK, name, token, 0, done, context);
 }
 
-enum conclave_status conclave_lock_release_under_start(conclave_t *handle, const char *name,
-                                                       uint64_t token, uint64_t lease,
-                                                       conclave_done_fn done, void *context) {
+FLATTENED enum conclave_status
+conclave_lock_release_under_start(conclave_t *handle, const char *name, uint64_t token,
+                                  uint64_t lease, conclave_done_fn done, void *context) {
     return handle_release(handle, WIRE_SPACE_LOCK, name, token, lease, done, context);
 }
 

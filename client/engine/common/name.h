@@ -22,19 +22,22 @@ struct name_view { // the same without a copy of the text
     uint8_t space;
 };
 
-static inline uint64_t text_word(const char *text) {
+// With LTO, gcc would leave some calls of these functions in those that are FLATTENED.
+#define TEXT_INLINE __attribute__((always_inline)) static inline
+
+TEXT_INLINE uint64_t text_word(const char *text) {
     uint64_t word;
     memcpy(&word, text, sizeof word);
     return word;
 }
-static inline bool text_equal(const char *a, uint32_t a_length, const char *b, uint32_t b_length) {
+TEXT_INLINE bool text_equal(const char *a, uint32_t a_length, const char *b, uint32_t b_length) {
     if (a_length != b_length) return false;
     if (a_length < 16 || a_length > 32) return memcmp(a, b, a_length) == 0;
     return memcmp(a, b, 16) == 0 &&
            memcmp(a + a_length - 16, b + a_length - 16, 16) == 0; // no call
 }
 // Sixteen bytes at a time. The last ones may overlap those before them.
-static inline uint32_t text_hash(const char *text, uint32_t length) {
+TEXT_INLINE uint32_t text_hash(const char *text, uint32_t length) {
     uint64_t hash = length, first = 0, last = 0;
     uint32_t at = 0;
     for (; at + 16 < length; at += 16)
@@ -49,8 +52,7 @@ static inline uint32_t text_hash(const char *text, uint32_t length) {
 }
 // Like memcpy(), whose call costs more than the copy of a short text. `from` may be NULL if the
 // text is empty.
-__attribute__((always_inline)) static inline void text_copy(char *to, const char *from,
-                                                            size_t length) {
+TEXT_INLINE void text_copy(char *to, const char *from, size_t length) {
     if (length >= 16 && length <= 32) {
         memcpy(to, from, 16);
         memcpy(to + length - 16, from + length - 16, 16);

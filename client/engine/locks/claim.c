@@ -290,13 +290,16 @@ FLATTENED static void on_answered(void *context, const struct engine_result *res
 
 // ---------------------------------------------------------------- starting
 
-OUT_OF_LINE bool claim_wants(const struct engine_claim *claim, struct name_view name) {
-    if (!claim->lock_count) return name_is(&claim->name, name);
+OUT_OF_LINE static bool is_among_wanted(const struct engine_claim *claim, struct name_view name) {
     struct wanted_lock lock;
     for (uint32_t at = 0; wanted_next(claim->wanted, claim->wanted_length, &at, &lock);) {
         if (name_is(&lock.name, name)) return true;
     }
     return false;
+}
+
+bool claim_wants(const struct engine_claim *claim, struct name_view name) {
+    return claim->lock_count ? is_among_wanted(claim, name) : name_is(&claim->name, name);
 }
 
 // For claims of several locks, name_hash is 0.

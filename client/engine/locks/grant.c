@@ -292,9 +292,8 @@ struct engine_grant *grant_find_released(const struct engine_locks *locks,
 }
 
 // Does a copy of this process hold it? `grant` is what grant_find_released() has found.
-OUT_OF_LINE static bool is_inherited(const struct engine_locks *locks,
-                                     const struct engine_grant *grant,
-                                     const struct engine_release_options *options) {
+static bool is_inherited(const struct engine_locks *locks, const struct engine_grant *grant,
+                         const struct engine_release_options *options) {
     if (grant) return lease_is_overdue(locks, grant->lease) && lease_is_copied(locks, grant->lease);
     if (clist_is_empty(&locks->inherited)) return false;
     EACH(engine_grant, other, hash_bucket(&locks->kept.by_token, options->token), by_token) {

@@ -121,12 +121,12 @@ OUT_OF_LINE bool lease_is_lost(const struct engine_locks *locks, uint64_t id) {
     return !find_lease(locks, id) && find_lost(locks, id) != LEASE_LOST_MAX(locks);
 }
 
-bool lease_is_overdue(const struct engine_locks *locks, uint64_t id) {
+OUT_OF_LINE bool lease_is_overdue(const struct engine_locks *locks, uint64_t id) {
     const struct engine_lease *lease = find_lease(locks, id);
     return lease && lease->state == LEASE_KEPT && lease->deadline_ns <= locks->requests->now_ns;
 }
 
-bool lease_is_copied(const struct engine_locks *locks, uint64_t id) {
+OUT_OF_LINE bool lease_is_copied(const struct engine_locks *locks, uint64_t id) {
     const struct engine_lease *lease = find_lease(locks, id);
     if (lease) return lease->copied;
     uint32_t slot = find_lost(locks, id);

@@ -185,8 +185,8 @@ static bool take_event(struct engine_requests *requests, uint32_t voter,
     return true;
 }
 
-OUT_OF_LINE const struct wire_head *agree_take(struct engine_requests *requests, uint32_t *endpoint,
-                                               const struct wire_head *head) {
+const struct wire_head *agree_take(struct engine_requests *requests, uint32_t *endpoint,
+                                   const struct wire_head *head) {
     struct agreed *agreed = requests->agreement.agreed;
     const struct wire_reply *reply = (const void *)head;
     uint32_t voter = 0;

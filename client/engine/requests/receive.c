@@ -71,9 +71,7 @@ static bool frame_is_ours(struct engine_requests *requests, uint32_t from, const
 
 static void take_message(struct engine_requests *requests, uint32_t endpoint,
                          const struct wire_head *head, uint32_t length) {
-    if (requests_agree(requests) && (head->type == WIRE_REPLY || head->type == WIRE_EVENT) &&
-        (head = agree_take(requests, &endpoint, head)) == NULL)
-        return;
+
     const void *message = head;
     if (head->type == WIRE_REPLY) {
         request_reply(requests, endpoint, message);
@@ -89,11 +87,22 @@ static void take_message(struct engine_requests *requests, uint32_t endpoint,
     }
 }
 
+OUT_OF_LINE static void take_vote(struct engine_requests *requests, uint32_t endpoint,
+                                  const struct wire_head *head, uint32_t length) {
+    if (head->type == WIRE_REPLY || head->type == WIRE_EVENT)
+        head = agree_take(requests, &endpoint, head);
+    if (head) take_message(requests, endpoint, head, length);
+}
+
 OUT_OF_LINE FLATTENED static void take_messages(struct engine_requests *requests, uint32_t endpoint,
                                                 const void *bytes, uint32_t length) {
     uint32_t offset = 0;
-    for (const struct wire_head *head; (head = wire_next(bytes, &offset)) != NULL;)
-        take_message(requests, endpoint, head, length);
+    for (const struct wire_head *head; (head = wire_next(bytes, &offset)) != NULL;) {
+        if (requests_agree(requests))
+            take_vote(requests, endpoint, head, length);
+        else
+            take_message(requests, endpoint, head, length);
+    }
 }
 
 static bool frame_is_valid(struct engine_requests *requests, const void *bytes, uint32_t length,

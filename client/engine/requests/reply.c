@@ -47,6 +47,7 @@ static void on_busy(struct engine_requests *requests, struct engine_request *req
 static void finish_with_reply(struct engine_requests *requests, struct engine_request *request,
                               const struct wire_reply *reply) {
     const struct engine_result result = {
+        // it has all fields, so it need not be zeroed first
         .op = reply->op,
         .status = reply->status,
         .value_length = reply->value_length,
@@ -55,10 +56,12 @@ static void finish_with_reply(struct engine_requests *requests, struct engine_re
         .name_length = request->wire.name_length,
         .attempts = request->attempts,
         .session = request->wire.session,
+        .sequence = 0,
         .lease = request->wire.lease,
         .token = reply->token,
         .amount = reply->amount,
         .index = reply->index,
+        .use = 0,
         .first_sent_ns = request->first_sent_ns,
         .round_trip_ns = request->attempts == 1 ? requests->now_ns - request->first_sent_ns : 0,
         .name = request->name,
@@ -116,41 +119,26 @@ static void repeat_release(struct engine_requests *requests, struct engine_reque
         request_fail(requests, request, WIRE_UNKNOWN);
 }
 
-static bool is_understood(const struct wire_reply *reply) {
-    bool no_session =
-        reply->op == WIRE_OP_SESSION_OPEN && reply->status == WIRE_OK && reply->new_session == 0;
-    return reply->status < WIRE_STATUS_COUNT && !no_session;
+static void count_reply(struct engine_requests *requests, struct engine_request *request,
+                        const struct wire_reply *reply) {
+    requests_count(requests, ENGINE_COUNT_REPLIES);
+    if (request->tests_train) train_test_answered(requests, request);
+    if (reply->index <= requests->newest) return;
+    requests->newest = reply->index;
+    requests->credentials.revoked_ns = 0; // a restore can undo a revocation
 }
 
-// False: the node does not lead, or is busy, or the reply has been dealt with in another way.
-OUT_OF_LINE static bool may_be_answer(struct engine_requests *requests,
-                                      struct engine_request *request, uint32_t from,
-                                      const struct wire_reply *reply) {
-    if (reply->status == WIRE_DENIED && reply->detail == WIRE_DENIED_REVOKED) {
-        if (!requests->frame_is_outdated) note_refusal(requests, reply);
-        if (revoked_postpone(requests, request)) return false;
-    }
-    if (wire_op_watches(reply->op)) { // shows neither who leads nor how long a packet takes
-        route_silence_is_over(requests);
-        note_refusal(requests, reply);
-        if (reply->op == WIRE_OP_FEED && reply->status == WIRE_OK)
-            requests->hooks->feed_frame(requests, request, reply);
-        else
-            finish_with_reply(requests, request, reply);
-    } else if (reply->status == WIRE_NOT_LEADER) {
-        on_not_leader(requests, request, from, reply->leader_endpoint);
-    } else if (reply->status == WIRE_BUSY) {
-        round_trip_measure(requests, request);
-        on_busy(requests, request);
-    } else {
-        return true;
-    }
-    return false;
+// False: a callback has ended the request.
+static bool note_leader(struct engine_requests *requests, struct engine_request *request,
+                        uint32_t from) {
+    uint64_t order = request->order;
+    retry_answered(requests, request);
+    return !route_leader_answered(requests, from) ||
+           (request->state == REQUEST_OPEN && request->order == order);
 }
 
-// For an answer that is not WIRE_OK. False: it has been dealt with, and is not the result.
-OUT_OF_LINE static bool is_result(struct engine_requests *requests, struct engine_request *request,
-                                  const struct wire_reply *reply) {
+static void take_answer(struct engine_requests *requests, struct engine_request *request,
+                        const struct wire_reply *reply) {
     if (reply->status == WIRE_NO_SESSION && request->wire.session != 0) {
         session_lost(requests, request);
     } else if (reply->status == WIRE_STALE_SEQUENCE) {
@@ -165,9 +153,41 @@ OUT_OF_LINE static bool is_result(struct engine_requests *requests, struct engin
         request_fail(requests, request, WIRE_UNKNOWN);
     } else {
         if (is_too_new(request, reply)) requests->trouble = TROUBLE_TOO_OLD;
-        return true;
+        finish_with_reply(requests, request, reply);
     }
-    return false;
+}
+
+OUT_OF_LINE static void take_reply(struct engine_requests *requests, struct engine_request *request,
+                                   uint32_t from, const struct wire_reply *reply) {
+    bool no_session =
+        reply->op == WIRE_OP_SESSION_OPEN && reply->status == WIRE_OK && reply->new_session == 0;
+    if (reply->status >= WIRE_STATUS_COUNT || no_session) {
+        requests_count(requests, ENGINE_COUNT_DROP_STATUS);
+        return;
+    }
+    count_reply(requests, request, reply);
+    if (reply->status == WIRE_DENIED && reply->detail == WIRE_DENIED_REVOKED) {
+        if (!requests->frame_is_outdated) note_refusal(requests, reply);
+        if (revoked_postpone(requests, request)) return;
+    }
+    if (wire_op_watches(reply->op)) { // shows neither who leads nor how long a packet takes
+        route_silence_is_over(requests);
+        note_refusal(requests, reply);
+        if (reply->op == WIRE_OP_FEED && reply->status == WIRE_OK)
+            requests->hooks->feed_frame(requests, request, reply);
+        else
+            finish_with_reply(requests, request, reply);
+        return;
+    }
+    if (reply->status == WIRE_NOT_LEADER) {
+        on_not_leader(requests, request, from, reply->leader_endpoint);
+        return;
+    }
+    round_trip_measure(requests, request);
+    if (reply->status == WIRE_BUSY)
+        on_busy(requests, request);
+    else if (wire_op_is_local(reply->op) || note_leader(requests, request, from))
+        take_answer(requests, request, reply);
 }
 
 void request_reply(struct engine_requests *requests, uint32_t from,
@@ -175,29 +195,11 @@ void request_reply(struct engine_requests *requests, uint32_t from,
     struct engine_request *request = find_open(requests, from, reply);
     if (!request) {
         requests_count(requests, ENGINE_COUNT_DROP_STALE);
-        return;
+    } else if (reply->status != WIRE_OK || !request->session) {
+        take_reply(requests, request, from, reply);
+    } else { // what remains of take_reply() for a change that has succeeded
+        count_reply(requests, request, reply);
+        round_trip_measure(requests, request);
+        if (note_leader(requests, request, from)) finish_with_reply(requests, request, reply);
     }
-    bool has_changed = reply->status == WIRE_OK && request->session; // the usual case
-    if (!has_changed && !is_understood(reply)) {
-        requests_count(requests, ENGINE_COUNT_DROP_STATUS);
-        return;
-    }
-    requests_count(requests, ENGINE_COUNT_REPLIES);
-    if (request->tests_train) train_test_answered(requests, request);
-    if (reply->index > requests->newest) {
-        requests->newest = reply->index;
-        requests->credentials.revoked_ns = 0; // a restore can undo a revocation
-    }
-    if (!has_changed && !may_be_answer(requests, request, from, reply)) return;
-    round_trip_measure(requests, request);
-    if (has_changed || !wire_op_is_local(reply->op)) {
-        uint64_t order = request->order;
-        retry_answered(requests, request);
-        // A callback may have ended this request.
-        if (route_leader_answered(requests, from) &&
-            (request->state != REQUEST_OPEN || request->order != order))
-            return;
-    }
-    if (reply->status == WIRE_OK || is_result(requests, request, reply))
-        finish_with_reply(requests, request, reply);
 }

@@ -33,8 +33,9 @@ static bool write_request(struct wire_writer *writer, const struct engine_reques
 }
 
 static void note_sent(struct engine_requests *requests, struct engine_request *request,
-                      uint32_t target, uint64_t retry_ns) {
+                      uint32_t target) {
     uint64_t now_ns = requests->now_ns;
+    struct clist *silence = &requests->silences[target];
     requests_count(requests, ENGINE_COUNT_REQUESTS_SENT);
     if (request->attempts++ == 0) {
         request->first_sent_ns = now_ns;
@@ -48,9 +49,8 @@ static void note_sent(struct engine_requests *requests, struct engine_request *r
     request->tests_train = false;
     if (request->endpoint == ROUTE_MAX && !clist_is_linked(&request->silence)) {
         request->silent_ns = now_ns;
-        clist_append(&requests->silences[target], &request->silence);
+        clist_append(silence, &request->silence);
     }
-    request_sleep(requests, request, request->sent_once ? NEVER : retry_ns);
 }
 
 void send_finish_datagram(struct engine_requests *requests, struct engine_datagram *datagram,
@@ -69,8 +69,9 @@ static void ask_for_cluster_again(struct engine_requests *requests,
     struct wire_writer writer;
     wire_begin(&writer, requests->frame, sizeof requests->frame, 0, 0, 0);
     (void)write_request(&writer, requests->learn_request);
-    note_sent(requests, requests->learn_request, requests->leader,
-              retry_time_ns(requests, requests->learn_request->attempts));
+    request_sleep(requests, requests->learn_request,
+                  retry_time_ns(requests, requests->learn_request->attempts));
+    note_sent(requests, requests->learn_request, requests->leader);
     send_finish_datagram(requests, datagram, &writer, requests->leader);
 }
 
@@ -88,8 +89,9 @@ OUT_OF_LINE FLATTENED static void write_queue(struct engine_requests *requests,
             attempts = vain_attempts(request);
             retry_ns = retry_time_ns(requests, attempts);
         }
+        note_sent(requests, request, target);
         list_shift(queue);
-        note_sent(requests, request, target, retry_ns);
+        request_sleep(requests, request, request->sent_once ? NEVER : retry_ns);
     }
     *frame = writer;
     if (queue->first && wire_room(frame) <= PADDING_MAX) wire_fill(frame);
