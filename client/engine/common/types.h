@@ -69,14 +69,15 @@ struct engine_options {
     // copies of this process would otherwise open the same one. NULL: the engine derives nonces
     // from `nonce`.
     uint64_t (*draw_random)(void *context);
-    uint64_t timeout_ns;    // of an operation
-    uint32_t operations;    // limit: open operations of the caller
-    uint32_t leases;        // limit: leases that the engine renews
-    uint32_t locks;         // limit: locks and leaderships that the caller holds or waits for
-    uint32_t watches;       // limit: open watches
-    uint32_t more_sessions; // limit: sessions beside the first one
-    uint32_t window;        // limit: open sequence numbers of a session; 0: WIRE_SESSION_WINDOW
-    bool sealed;            // the caller seals all datagrams
+    uint64_t timeout_ns;     // of an operation
+    uint32_t operations;     // limit: open operations of the caller
+    uint32_t leases;         // limit: leases that the engine renews
+    uint32_t locks;          // limit: locks and leaderships that the caller holds or waits for
+    uint32_t watches;        // limit: open watches
+    uint32_t more_sessions;  // limit: sessions beside the first one
+    uint32_t window;         // limit: open sequence numbers of a session; 0: WIRE_SESSION_WINDOW
+    bool sealed;             // the caller seals all datagrams
+    bool takes_no_shortcuts; // for tests, which must see no difference
     // The ids of all nodes of a cluster in the Byzantine mode (agree.h), which also needs
     // `cluster`. 0: it runs Raft.
     uint32_t voter_count;

@@ -255,7 +255,8 @@ static bool can_do_without_wishes(const struct engine_locks *locks,
 // Is this all that claim_granted() has to do for the answer to the claim's own request: list the
 // grant, free the claim, and pass the answer on? It is for one name, and has not been in any queue.
 static bool is_simply_granted(const struct engine_locks *locks, const struct engine_claim *claim) {
-    return !claim->use && !claim->lease_closing && locks->kept.local_claims == 0 &&
+    return !locks->requests->options.takes_no_shortcuts && !claim->use && !claim->lease_closing &&
+           locks->kept.local_claims == 0 &&
            lease_remaining_ns(locks, locks->requests->now_ns, claim->lease) > 0;
 }
 

@@ -195,7 +195,8 @@ void request_reply(struct engine_requests *requests, uint32_t from,
     struct engine_request *request = find_open(requests, from, reply);
     if (!request) {
         requests_count(requests, ENGINE_COUNT_DROP_STALE);
-    } else if (reply->status != WIRE_OK || !request->session) {
+    } else if (reply->status != WIRE_OK || !request->session ||
+               requests->options.takes_no_shortcuts) {
         take_reply(requests, request, from, reply);
     } else { // what remains of take_reply() for a change that has succeeded
         count_reply(requests, request, reply);
