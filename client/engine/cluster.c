@@ -80,6 +80,10 @@ uint64_t engine_session(const struct engine *engine) {
     return engine->requests.sessions->id;
 }
 
+uint64_t engine_round_trip_ns(const struct engine *engine) {
+    return engine->requests.measured ? engine->requests.round_trip_ns : NEVER;
+}
+
 bool engine_has_results(const struct engine *engine) {
     return engine->requests.finished.first != NULL;
 }

@@ -257,7 +257,8 @@ uint32_t engine_group(const struct engine *engine);   // valid once engine_group
 void engine_learn_cluster(struct engine *engine);
 uint64_t engine_session(const struct engine *engine); // the first one; 0: none
 uint64_t engine_leader(const struct engine *engine);  // the endpoint that gets requests at present
-bool engine_has_results(const struct engine *engine); // which the next tick will report
+uint64_t engine_round_trip_ns(const struct engine *engine); // smoothed. UINT64_MAX: not known
+bool engine_has_results(const struct engine *engine);       // which the next tick will report
 // A sentence that says why nothing goes forward, or which table of the cluster was full. NULL:
 // there is no problem.
 const char *engine_problem(const struct engine *engine);

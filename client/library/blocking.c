@@ -130,8 +130,10 @@ enum conclave_status waiter_wait(conclave_t *handle, struct blocking_waiter *wai
     handle->starts_blocking = false;
     waiter->reason = reason;
     if (status != CONCLAVE_OK) return status;
+    handle_begin_polling(handle);
     while (!waiter->done && !atomic_load(&handle->interrupted))
         handle_await(handle, HANDLE_ROUND_NS);
+    handle->polls_until_ns = 0;
     if (!waiter->done && !wait_interrupted(handle, waiter)) return CONCLAVE_CANCELLED;
     return waiter->too_small ? CONCLAVE_TOO_LARGE : waiter->result.status;
 }

@@ -14,6 +14,10 @@
 #define BORROWED_NS (20 * MS_NS)
 // Sleeping does not count the time in which the machine is suspended, but leases do.
 #define SLEEP_NS_MAX SECOND_NS
+// Waking a thread takes about 10 us, which is a fifth of an acquire on one machine. That matters
+// only if answers come within NEAR_NS. A blocking call then polls for POLL_NS before it sleeps.
+#define NEAR_NS (150 * US_NS)
+#define POLL_NS (2 * NEAR_NS)
 
 OUT_OF_LINE static void take_over(conclave_t *handle) {
     POSTPONE_CANCEL();
@@ -123,7 +127,7 @@ static void process(conclave_t *handle) {
     handle->calling_back = true;
     uint64_t now_ns = handle->processed_ns = handle_now_ns();
     if (handle->endpoints.has_names) endpoints_refresh(&handle->endpoints, handle->engine, now_ns);
-    engine_tick(handle->engine, now_ns);
+    if (engine_next_timeout(handle->engine) <= now_ns) engine_tick(handle->engine, now_ns);
     receive_packets(handle, now_ns);
     if (can_seal(handle) && sealing_tick(handle->sealing, now_ns)) handle->refused = true;
     engine_tick(handle->engine, handle_now_ns());
@@ -217,6 +221,19 @@ static bool sleep_or_cancel(conclave_t *handle, uint64_t until_ns) {
     return uninterrupted;
 }
 
+void handle_begin_polling(conclave_t *handle) {
+    bool is_near = !handle->background && engine_round_trip_ns(handle->engine) <= NEAR_NS;
+    handle->polls_until_ns = is_near ? handle_now_ns() + POLL_NS : 0;
+}
+
+// A round that yields instead of sleeping, because a node may need this CPU for the answer.
+static void poll_ring(conclave_t *handle, uint64_t now_ns) {
+    (void)sleep_or_cancel(handle, 0);
+    (void)sched_yield();
+    handle_process_ring(handle);
+    (void)yielding_note(&handle->yielding, now_ns, max_u64(handle->processed_ns, now_ns));
+}
+
 // A thread is cancelled only while its result is not known yet. Otherwise it might leave a lock behind.
 static bool run_round(conclave_t *handle, uint64_t wait_ns,
                       void (*wait)(struct background *, uint64_t)) {
@@ -227,6 +244,11 @@ static bool run_round(conclave_t *handle, uint64_t wait_ns,
     }
     bool uninterrupted = true;
     uint64_t until_ns = handle_ring_due_ns(handle), now_ns = until_ns != 0 ? handle_now_ns() : 0;
+    if (until_ns > now_ns && now_ns < handle->polls_until_ns &&
+        !yielding_is_paused(&handle->yielding, now_ns)) {
+        poll_ring(handle, now_ns);
+        return true;
+    }
     if (until_ns > now_ns)
         uninterrupted =
             sleep_or_cancel(handle, until_ns - now_ns > wait_ns ? now_ns + wait_ns : until_ns);

@@ -197,6 +197,8 @@ static enum conclave_status create_engine(conclave_t *handle, struct engine_opti
         engine_note_addresses(handle->engine, i, found->endpoints, found->count);
     }
     owner_take(&handle->owner);
+    // A program that ends at once would only risk giving a time slice to a busy neighbour.
+    handle->yielding.paused_until_ns = handle_now_ns() + YIELDING_PAUSE_MIN_NS;
     handle->guarded_token = announce_guarded_token();
     return CONCLAVE_OK;
 }

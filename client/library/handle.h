@@ -18,6 +18,7 @@
 #include "sized.h"
 #include "transport.h"
 #include "voters.h"
+#include "yielding.h"
 
 // A longer batch is sent in portions. The cluster then works while the program starts the rest, and
 // the requests are still in the cache when they are sent.
@@ -84,6 +85,8 @@ struct conclave {
     uint64_t timeout_ns;
     uint64_t processed_ns;         // when the last round began
     uint64_t start_ns, start_tick; // see handle_start_ns()
+    uint64_t polls_until_ns;       // see handle_begin_polling()
+    struct yielding yielding;
     uint32_t watch_count;
     struct handle_watch *watches;
     struct key_watch *key_watches; // one for each watch
@@ -178,6 +181,9 @@ bool handle_round(conclave_t *handle, uint64_t wait_ns);
 // The same for a thread that waits only for its own blocking call or watch. With a background
 // thread, it sleeps until handle_wake() or for wait_ns.
 void handle_await(conclave_t *handle, uint64_t wait_ns);
+// If the cluster is near, the rounds of the next moment poll instead of sleeping. A blocking call
+// ends that by setting polls_until_ns to 0.
+void handle_begin_polling(conclave_t *handle);
 static inline void handle_wake(const conclave_t *handle, pthread_t waiter) {
     if (handle->background && waiter != 0) background_wake(handle->background, waiter);
 }

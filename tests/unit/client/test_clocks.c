@@ -1,5 +1,7 @@
 // A time daemon slews the clocks, or the machine is suspended. This program only pretends that: it has a
 // clock_gettime() of its own, which the library calls.
+#include <poll.h>
+#include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -18,9 +20,14 @@ static _Atomic uint64_t suspended_ns; // how long the machine was suspended
 static _Atomic uint64_t passed_ns;    // more time in which it has run
 static _Atomic uint64_t unticked_ns;  // the same, but the coarse clock has not noticed it
 
+static _Atomic uint64_t slow_from_ns[CLOCK_TAI + 1]; // not 0: then it runs 256 times as slowly
+static _Atomic uint64_t reading_ns;                  // how long it takes to read the clock
+
 int clock_gettime(clockid_t clock, struct timespec *time) {
     if (syscall(SYS_clock_gettime, clock, time) != 0) return -1;
-    uint64_t ns = (uint64_t)time->tv_sec * 1000 * MS_NS + (uint64_t)time->tv_nsec + passed_ns;
+    uint64_t ns = (uint64_t)time->tv_sec * 1000 * MS_NS + (uint64_t)time->tv_nsec;
+    if (slow_from_ns[clock] != 0) ns = slow_from_ns[clock] + (ns - slow_from_ns[clock]) / 256;
+    ns += atomic_fetch_add(&passed_ns, atomic_load(&reading_ns));
     if (clock != CLOCK_REALTIME_COARSE) ns += unticked_ns;
     if (clock != CLOCK_MONOTONIC_RAW) ns -= slewed_ns;
     if (clock != CLOCK_MONOTONIC_RAW && clock != CLOCK_MONOTONIC) ns += suspended_ns;
@@ -114,6 +121,54 @@ static void a_release_in_a_batch_notices_the_end_of_its_lease(void **state) {
     conclave_close(c);
 }
 
+static struct {
+    conclave_t *handle;
+    uint32_t yields;
+    uint64_t neighbour_ns; // for how long another thread then has the CPU
+} polling;
+
+int sched_yield(void) {
+    if (!polling.handle) return 0;
+    polling.yields++;
+    passed_ns += polling.neighbour_ns;
+    (void)poll(&(struct pollfd){.fd = conclave_fd(polling.handle), .events = POLLIN}, 1, 10);
+    return 0;
+}
+
+static uint32_t yields_of_calls(uint32_t count) {
+    polling.yields = 0;
+    for (uint32_t i = 0; i < count; i++) ok(conclave_add(polling.handle, "polled", 1, NULL));
+    return polling.yields;
+}
+
+// With slow clocks the cluster is near, however busy this machine is.
+static void a_blocking_call_polls_only_where_it_pays(void **state) {
+    for (clockid_t clock = 0; clock <= CLOCK_BOOTTIME; clock++) {
+        struct timespec now;
+        assert_int_equal(syscall(SYS_clock_gettime, clock, &now), 0);
+        slow_from_ns[clock] = (uint64_t)now.tv_sec * 1000 * MS_NS + (uint64_t)now.tv_nsec;
+    }
+    polling.handle = live_open();
+    passed_ns += 20 * MS_NS;
+    for (int i = 0; yields_of_calls(1) == 0; i++) assert_true(i < 1000);
+
+    polling.neighbour_ns = 700000; // a time slice
+
+    assert_in_range(yields_of_calls(60), 0, 4);
+    polling.neighbour_ns = 0;
+
+    int tries = 0; // on a busy machine, requests are repeated, and those are not measured
+    do {
+        assert_true(tries++ < 50);
+        reading_ns = MS_NS / 2; // so the cluster is far away
+        (void)yields_of_calls(10);
+        reading_ns = 0;
+        passed_ns += 2000 * MS_NS; // the longest pause
+    } while (yields_of_calls(3) != 0);
+    conclave_close(polling.handle);
+    polling.handle = NULL;
+}
+
 int main(int argc, char **argv) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_slow_clock_does_not_prolong_a_lease),
@@ -121,6 +176,7 @@ int main(int argc, char **argv) {
         cmocka_unit_test(an_event_loop_wakes_in_time),
         cmocka_unit_test(a_late_operation_of_a_batch_has_its_whole_timeout),
         cmocka_unit_test(a_release_in_a_batch_notices_the_end_of_its_lease),
+        cmocka_unit_test(a_blocking_call_polls_only_where_it_pays), // last: the clocks stay slow
     };
     if (argc != 2) return 2;
     live_conclave = argv[1];
