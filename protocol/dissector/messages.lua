@@ -18,8 +18,10 @@ local entry_index = structs.field("entry.index", "number")
 local FLAGS = {
     vote = {{C.WIRE_VOTE_PREVOTE, "prevote"}, {C.WIRE_VOTE_TRANSFER, "transfer"}},
     vote_reply = {{C.WIRE_VOTE_PREVOTE, "prevote"}, {C.WIRE_VOTE_GRANTED, "granted"}},
-    append = {{C.WIRE_APPEND_RECOVERED, "recovered"}, {C.WIRE_APPEND_TIMEOUT_NOW, "timeout_now"}},
-    append_reply = {{C.WIRE_APPEND_REJECTED, "rejected"}, {C.WIRE_APPEND_RECOVERING, "recovering"}},
+    append = {{C.WIRE_APPEND_RECOVERED, "recovered"}, {C.WIRE_APPEND_TIMEOUT_NOW, "timeout_now"},
+        {C.WIRE_APPEND_DEFERRED, "deferred"}},
+    append_reply = {{C.WIRE_APPEND_REJECTED, "rejected"}, {C.WIRE_APPEND_RECOVERING, "recovering"},
+        {C.WIRE_APPEND_DEFERRABLE, "deferrable"}},
     hello = {{C.WIRE_HELLO_ANSWER, "answer"}, {C.WIRE_HELLO_FOUNDER, "founder"}},
     mend = {{C.WIRE_MEND_ANSWER, "answer"}},
     members = {{C.WIRE_MEMBERS_COMMITTED, "committed"}},

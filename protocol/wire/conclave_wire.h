@@ -133,6 +133,7 @@ static_assert(sizeof(struct wire_append) == 56, "append is 56 bytes");
 
 #define WIRE_APPEND_RECOVERED   1u // flags of WIRE_APPEND: the receiver may vote again
 #define WIRE_APPEND_TIMEOUT_NOW 2u // flags of WIRE_APPEND: TimeoutNow (thesis 3.10)
+#define WIRE_APPEND_DEFERRED    4u // flags of WIRE_APPEND: no commit waits for the receiver
 
 // Space for entries in a WIRE_APPEND that is the only message of its frame.
 #define WIRE_APPEND_ENTRY_BYTES (WIRE_FRAME_MAX - 48u - 56u)
@@ -149,6 +150,7 @@ static_assert(sizeof(struct wire_entry) == 24, "entry is 24 bytes");
 
 #define WIRE_APPEND_REJECTED   1u // flags: prev_index/prev_term did not match, see `hint`
 #define WIRE_APPEND_RECOVERING 2u // flags: this node is recovering and does not vote
+#define WIRE_APPEND_DEFERRABLE 4u // flags, from level 13 on: this node may get its entries late
 
 struct wire_append_reply {
     struct wire_head head;

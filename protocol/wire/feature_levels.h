@@ -62,6 +62,8 @@ enum feature {
     FEATURE_VALUE_RESERVE = 13,   // new large values leave room to replace the others
     FEATURE_TOLD_QUOTAS = 13,     // WIRE_OP_RIGHTS tells the caller's quotas
     FEATURE_PACKS = 13,           // a log entry can have several commands, see command_pack.h
+
+    FEATURE_DEFERRED_FOLLOWERS = 13, // WIRE_APPEND_DEFERRABLE
 };
 
 #define FEATURE_LEVEL_NEWEST 13u // the highest level that this release supports

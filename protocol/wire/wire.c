@@ -234,10 +234,10 @@ static enum wire_verdict check_message(const struct wire_head *head, uint32_t st
                           WIRE_VOTE_PREVOTE | WIRE_VOTE_GRANTED);
     case WIRE_APPEND:
         return verdict_of(head, append_is_sound(message),
-                          WIRE_APPEND_RECOVERED | WIRE_APPEND_TIMEOUT_NOW);
+                          WIRE_APPEND_RECOVERED | WIRE_APPEND_TIMEOUT_NOW | WIRE_APPEND_DEFERRED);
     case WIRE_APPEND_REPLY:
         return verdict_of(head, append_reply_is_sound(message),
-                          WIRE_APPEND_REJECTED | WIRE_APPEND_RECOVERING);
+                          WIRE_APPEND_REJECTED | WIRE_APPEND_RECOVERING | WIRE_APPEND_DEFERRABLE);
     case WIRE_SNAPSHOT:
         return verdict_of(head, snapshot_is_sound(message), 0);
     case WIRE_SNAPSHOT_REPLY:

@@ -473,8 +473,8 @@ static void fixed_sizes_and_flags(void **state) {
         uint32_t flags;
     } rules[] = {{WIRE_VOTE, 32, 5},
                  {WIRE_VOTE_REPLY, 16, 3},
-                 {WIRE_APPEND, 56, 2},
-                 {WIRE_APPEND_REPLY, 64, 1},
+                 {WIRE_APPEND, 56, 6},
+                 {WIRE_APPEND_REPLY, 64, 5},
                  {WIRE_SNAPSHOT, 72, 0},
                  {WIRE_SNAPSHOT_REPLY, 40, 0},
                  {WIRE_REQUEST, 56, 0},
