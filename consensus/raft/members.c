@@ -48,6 +48,7 @@ static void use_members(struct raft *raft, const void *members, uint64_t index) 
     }
     raft->votes = member_votes(members_find(&raft->members, raft->options.id));
     raft->majority = members_voters(&raft->members) / 2 + 1;
+    raft_choose_needed(raft);
     if (raft->effects != NULL) raft->effects->members_changed = true;
 }
 

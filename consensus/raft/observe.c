@@ -66,6 +66,10 @@ bool raft_peer_recovering(const struct raft *raft, uint16_t node) {
     const struct raft_peer *peer = find_follower(raft, node);
     return peer != NULL && peer->recovering;
 }
+bool raft_peer_has_batch(const struct raft *raft, uint16_t node) {
+    const struct raft_peer *peer = find_follower(raft, node);
+    return peer != NULL && peer->state == RAFT_PEER_REPLICATE && peer->held;
+}
 bool raft_peer_answers(const struct raft *raft, uint16_t node, uint64_t now_ns) {
     const struct raft_peer *peer = find_follower(raft, node);
     return peer != NULL && peer->context_acked != 0 &&
@@ -190,6 +194,8 @@ const char *raft_counter_name(enum raft_counter counter) {
         [RAFT_COUNT_LEADER_QUESTIONS] = "leader_questions",
         [RAFT_COUNT_LEADERS_GONE] = "leaders_gone",
         [RAFT_COUNT_PAUSES] = "pauses",
+        [RAFT_COUNT_BATCHES_DEFERRED] = "batches_deferred",
+        [RAFT_COUNT_LATE_ACKS] = "late_acks",
     };
     return names[counter];
 }

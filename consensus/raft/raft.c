@@ -238,6 +238,9 @@ static void handle_event(struct raft *raft, const struct raft_event *event, bool
     case RAFT_EVENT_LEADER_GONE: // after the messages, which may show that it still answers
         raft->suspicion.gone_term = event->gone.term;
         break;
+    case RAFT_EVENT_DEFERRABLE:
+        raft_on_deferrable(raft, event->deferrable);
+        break;
     case RAFT_EVENT_REMOVED:
         raft->removed = true;
         raft_become_follower(raft, raft->term, 0);

@@ -171,6 +171,8 @@ enum raft_event_type {
     // A leader that has crashed: see suspicion.c.
     RAFT_EVENT_LEADER_MISSED, // by a client
     RAFT_EVENT_LEADER_GONE,   // the process has ended. Ignored before raft_leader_overdue_ns()
+
+    RAFT_EVENT_DEFERRABLE, // whether a leader may send this node its entries late: see defer.c
 };
 
 struct raft_keep {    // for followers that still need compacted entries, see backlog.c
@@ -204,6 +206,7 @@ struct raft_event {
             bool members_follow;   // only INSTALLED: no election until MEMBERS_RESTORED
         } snapshot;
         const struct wire_members *members;
+        bool deferrable;
         struct {
             uint16_t peer;
         } transfer;
@@ -268,6 +271,10 @@ struct raft_effects {
 // of its own. It is longer than a client in the same data centre needs to send its next request.
 #define RAFT_NOTICE_DELAY_NS (400 * US_NS)
 
+// A leader defers followers after so many acknowledgements in a row have come in time (defer.c).
+#define RAFT_PROMPT_ACKS    8u
+#define RAFT_BATCH_COMMANDS 32u // that a deferred follower then gets together
+
 struct raft_options {
     uint16_t id;
     // The voters until the log has a table of members, including this node: 1 to RAFT_NODES_MAX.
@@ -277,6 +284,7 @@ struct raft_options {
     uint64_t heartbeat_ns; // at most a third of election_ns
     uint64_t answer_ns;    // that a leader has to answer a follower's question. 0: none is asked
     uint64_t pause_ns; // a longer gap between two steps means that the node stood still. 0: never
+    uint64_t late_ns;  // an acknowledgement is late after this time. 0: no follower is deferred
     uint32_t log_entries;    // in memory; a power of two
     uint32_t log_bytes;      // in memory; a power of two, at least 4 * RAFT_ENTRY_MAX
     uint32_t window_entries; // commands that a peer may have not acknowledged yet
@@ -396,6 +404,10 @@ uint32_t raft_peer_bit(const struct raft *raft, uint16_t node);
 bool raft_peer_answers(const struct raft *raft, uint16_t node, uint64_t now_ns);
 bool raft_peer_works(const struct raft *raft, uint16_t node, uint64_t now_ns);
 
+bool raft_peer_has_batch(const struct raft *raft, uint16_t node); // leader: it holds entries back
+bool raft_is_deferrable(const struct raft *raft); // by the last RAFT_EVENT_DEFERRABLE
+bool raft_is_deferred(const struct raft *raft);   // follower: no commit waits for this node
+
 bool raft_recovering(const struct raft *raft);
 // Was the log cut because of damage, and does it not reach the floor again yet?
 bool raft_below_floor(const struct raft *raft);
@@ -431,6 +443,8 @@ enum raft_counter {
     RAFT_COUNT_LEADER_QUESTIONS,
     RAFT_COUNT_LEADERS_GONE,
     RAFT_COUNT_PAUSES,
+    RAFT_COUNT_BATCHES_DEFERRED,
+    RAFT_COUNT_LATE_ACKS, // that have ended the deferring of followers
     RAFT_COUNTERS
 };
 uint64_t raft_counter(const struct raft *raft, enum raft_counter counter);

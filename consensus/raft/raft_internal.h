@@ -6,7 +6,7 @@
 //   read.c                  linearizable reads           persist.c      what the disk reports
 //   leadership_transfer.c   TimeoutNow                   recovery.c     nodes that have lost data
 //   invariants.c            checks after every step      observe.c      what callers can query
-//   members.c               changes of members
+//   members.c               changes of members           defer.c        followers that get batches
 #ifndef CONCLAVE_RAFT_INTERNAL_H
 #define CONCLAVE_RAFT_INTERNAL_H
 
@@ -70,6 +70,12 @@ struct raft_peer {
 
     uint64_t promise_until_ns; // the peer votes for no other node until then, by this node's clock
 
+    // See defer.c.
+    bool needed;       // it gets each entry at once, so that a majority does
+    bool deferrable;   // by its last reply
+    bool held;         // entries wait for its next batch
+    uint64_t released; // entries up to here no longer wait
+
     // See recovery.c.
     bool recovering;         // the peer may have lost data
     uint64_t quorum_mask;    // 0 if it is recovering or a learner, otherwise all ones
@@ -94,6 +100,14 @@ struct raft_suspicion {      // see suspicion.c
     uint64_t ask_ns;         // no further question before this time
     uint64_t gone_term;      // of this step's RAFT_EVENT_LEADER_GONE, or 0
     uint64_t hurry_until_ns; // the leader is gone, so votes are requested more often
+};
+
+struct raft_deferral {    // see defer.c
+    uint64_t timed;       // leader: the entry that the needed followers have to acknowledge, or 0
+    uint64_t late_ns;     // their deadline
+    uint32_t prompt_acks; // in a row, up to RAFT_PROMPT_ACKS
+    bool allowed;         // follower: see RAFT_EVENT_DEFERRABLE
+    bool told;            // the leader's last message had WIRE_APPEND_DEFERRED
 };
 
 struct raft {
@@ -142,6 +156,7 @@ struct raft {
     uint16_t vote_pending;   // candidate that gets this node's vote when the vote is on disk
 
     struct raft_suspicion suspicion;
+    struct raft_deferral deferral;
 
     // Lost data: see recovery.c.
     bool recovering;
@@ -308,6 +323,14 @@ void raft_advance_commit(struct raft *raft);
 bool raft_append_own(struct raft *raft, uint8_t type, const void *data, uint16_t length);
 void raft_truncate(struct raft *raft, uint64_t from);
 void raft_peer_heard(struct raft *raft, struct raft_peer *peer, uint64_t context);
+
+// defer.c
+void raft_choose_needed(struct raft *raft); // after the members have changed
+void raft_time_acks(struct raft *raft);     // in each step of a leader, before it sends
+uint64_t raft_ack_deadline_ns(const struct raft *raft);
+bool raft_defers(const struct raft *raft, const struct raft_peer *peer);
+bool raft_hold_batch(struct raft *raft, struct raft_peer *peer); // true: send it nothing now
+void raft_on_deferrable(struct raft *raft, bool deferrable);
 
 // read.c
 void raft_read_request(struct raft *raft);

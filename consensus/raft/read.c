@@ -74,6 +74,7 @@ void raft_read_advance(struct raft *raft) {
         batch->count = count;
         raft->reads_waiting = 0;
         if (leased) RAFT_COUNT_N(raft, READS_BY_LEASE, count);
+        if (!leased) raft->deferral.prompt_acks = 0; // all followers stay awake for reads
     }
     uint64_t confirmed =
         leased ? raft->context : raft_majority_value(raft, raft->context, acked_context);

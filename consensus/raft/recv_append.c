@@ -102,6 +102,7 @@ static void accept_append(struct raft *raft, const struct raft_message *message)
         raft_end_recovery(raft);
 
     raft->prev_seen = message->append.prev_index;
+    raft->deferral.told = (message->flags & WIRE_APPEND_DEFERRED) != 0;
     // New entries are acknowledged when they are on disk. Reply at once to a new context (heartbeat
     // or read), and to repeated entries, whose first reply was probably lost.
     if (nothing_new || message->append.context > raft->context_seen) raft->reply_owed = true;
@@ -154,6 +155,7 @@ void raft_flush_follower(struct raft *raft) {
     struct raft_message *reply = raft_send(raft, raft->leader, WIRE_APPEND_REPLY);
     if (reply == NULL) return;
     reply->flags = raft->recovering ? WIRE_APPEND_RECOVERING : 0;
+    if (raft->deferral.allowed) reply->flags |= WIRE_APPEND_DEFERRABLE;
     reply->append_reply.incarnation = raft->recovering ? raft->incarnation : 0;
     reply->append_reply.match = match;
     reply->append_reply.hint = raft->leader_match;

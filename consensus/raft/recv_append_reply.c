@@ -63,6 +63,7 @@ void raft_recv_append_reply(struct raft *raft, const struct raft_message *messag
     }
     raft_peer_heard(raft, peer, message->append_reply.context);
     raft_note_promise(raft, peer, message);
+    peer->deferrable = (message->flags & WIRE_APPEND_DEFERRABLE) != 0;
     if (message->flags & WIRE_APPEND_REJECTED) {
         on_rejected(raft, peer, message);
         return;

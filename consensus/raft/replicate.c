@@ -59,6 +59,7 @@ static bool send_append(struct raft *raft, struct raft_peer *peer, uint32_t limi
     }
     bool recovered = peer->recovering && raft_has_recovered(raft, peer);
     message->flags = recovered ? WIRE_APPEND_RECOVERED : 0;
+    if (raft_defers(raft, peer)) message->flags |= WIRE_APPEND_DEFERRED;
     message->append.incarnation = recovered ? peer->incarnation : 0;
     message->append.prev_index = peer->next - 1;
     message->append.prev_term = raft_log_term(log, peer->next - 1);
@@ -107,6 +108,7 @@ static void replicate_to(struct raft *raft, struct raft_peer *peer) {
             peer->probe_sent = send_append(raft, peer, UINT32_MAX);
         return;
     case RAFT_PEER_REPLICATE:
+        if (raft->options.late_ns != 0 && raft_hold_batch(raft, peer)) return;
         send_new_entries(raft, peer);
         if (peer->context_sent < raft->context) send_append(raft, peer, 0);
         return;
@@ -136,6 +138,7 @@ void raft_replicate(struct raft *raft) {
         raft->effects->heartbeat = true;
     }
     if (raft->now_ns >= raft->notice_due_ns) send_commit_notice(raft);
+    if (raft->options.late_ns != 0) raft_time_acks(raft);
     for (uint32_t i = 0; i < raft->peer_count; i++) replicate_to(raft, &raft->peers[i]);
 }
 

@@ -114,7 +114,7 @@ void raft_begin_progress(struct raft *raft, struct raft_peer *peer) {
     peer->context_sent = peer->context_acked = 0;
     peer->heard_ns = raft->now_ns;
     peer->promise_until_ns = 0;
-    peer->probe_sent = false;
+    peer->probe_sent = peer->deferrable = false;
     raft_set_recovering(peer, false);
 }
 
@@ -131,6 +131,7 @@ void raft_become_leader(struct raft *raft) {
     raft->lease_disabled = raft->helps_recovery = false;
     raft->reads_waiting = 0;
     raft->read_first = raft->read_last = 0;
+    raft->deferral = (struct raft_deferral){.allowed = raft->deferral.allowed};
     raft->disk_progress_ns = raft->now_ns; // a disk that was stalled gets another chance
     raft->elections_deferred_ns = 0;
     for (uint32_t i = 0; i < raft->peer_count; i++) raft_begin_progress(raft, &raft->peers[i]);

@@ -147,6 +147,6 @@ uint64_t raft_wake_ns(const struct raft *raft) {
         return min_u64(raft->election_deadline_ns, raft->vote_resend_ns);
     uint64_t wake_ns = min_u64(raft->heartbeat_due_ns, quorum_deadline_ns(raft));
     wake_ns = min_u64(wake_ns, min_u64(raft->notice_due_ns, stall_deadline_ns(raft)));
-    wake_ns = min_u64(wake_ns, stall_transfer_ns(raft));
+    wake_ns = min_u64(wake_ns, min_u64(stall_transfer_ns(raft), raft_ack_deadline_ns(raft)));
     return min_u64(wake_ns, min_u64(raft->transfer_deadline_ns, raft->timeout_now_due_ns));
 }
