@@ -20,6 +20,7 @@ struct activity { // set heartbeat_ns, and start with zeros in the rest
     uint64_t requests;
     uint64_t worked_ns;
     uint64_t until_ns; // the node is in use until then
+    bool deferred; // no request waits for this follower, so it need not poll. The caller sets it
 };
 
 // Call this after each round in which the consensus stage had work. `requests` counts all requests
@@ -36,6 +37,7 @@ static inline void activity_note_work(struct activity *activity, uint64_t now_ns
 
 // Until when the node may sleep if no packet arrives and no timer is due.
 static inline uint64_t activity_quiet_until_ns(const struct activity *activity, uint64_t now_ns) {
+    if (activity->deferred) return UINT64_MAX;
     if (now_ns < activity->until_ns) return now_ns;
     return now_ns - activity->until_ns < ACTIVITY_NAPPING_NS ? now_ns + ACTIVITY_NAP_NS
                                                              : UINT64_MAX;

@@ -27,6 +27,9 @@
 #define LOADING_PAUSE_NS    500000
 // The scrub reads 2.5 MiB of the log per second at most, which no write notices.
 #define SCRUB_STEP_NS (100 * MS_NS)
+// Deferring a follower saves two datagrams, which counts only if the kernel handles them, and if
+// neither a disk nor the network takes much longer.
+#define LATE_ACK_NS (100 * US_NS)
 
 uint64_t host_clock(void *context) {
     (void)context;
@@ -113,6 +116,7 @@ static bool open_node(struct host *host, char error[256]) {
         options->scrub_ns / 1000 < SCRUB_STEP_NS ? options->scrub_ns / 1000 : SCRUB_STEP_NS;
     options->clock = host_clock;
     options->pause_ns = max_u64(options->election_ns / 2, 2 * TOPOLOGY_QUIET_MAX_NS);
+    options->late_ns = options->memory && host->config.port.type == CONFIG_UDP ? LATE_ACK_NS : 0;
     config_shared_settings(&host->config, host->settings, sizeof host->settings);
     options->settings = host->settings;
     if (getrandom(&options->seed, sizeof options->seed, 0) != sizeof options->seed ||

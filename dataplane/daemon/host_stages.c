@@ -13,9 +13,11 @@ static uint32_t poll_wal(void *context, uint64_t now_ns) {
 static uint32_t poll_consensus(void *context, uint64_t now_ns) {
     struct host *host = context;
     uint32_t work = node_poll_consensus(host->node, now_ns);
-    if (work > 0)
+    if (work > 0) {
         activity_note_work(&host->activity, now_ns, node_leads(host->node),
                            node_requests(host->node));
+        host->activity.deferred = node_followed_leader(host->node).defers;
+    }
     host_watch_leader(host, now_ns);
     if (now_ns - host->published.written_ns >= HOST_STATUS_NS) host_publish(host, now_ns);
     return work;

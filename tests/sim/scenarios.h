@@ -244,6 +244,20 @@ void play_lease_survives_handover(struct scenario *s);
     {"transfer-to-learner", "leadership is not transferred to a node that may not vote", play_transfer_to_learner}, \
     {"transfer-never-times-out", "a leader goes on if the transferee does not take over", play_transfer_never_times_out}, \
     {"lease-survives-handover", "a leader that transfers leadership no longer answers reads by its lease", play_lease_survives_handover}
+// scenario_deferral.c
+void play_needed_follower_pauses(struct scenario *s);
+void play_watch_at_deferred_follower(struct scenario *s);
+void play_crash_with_deferred_follower(struct scenario *s);
+void play_deferrable_before_its_level(struct scenario *s);
+#define SCENARIOS_DEFERRAL \
+    {"needed-follower-pauses", "a pause of the follower that gets each entry delays one request", \
+     play_needed_follower_pauses}, \
+    {"watch-at-deferred-follower", "a follower that serves clients gets each entry at once", \
+     play_watch_at_deferred_follower}, \
+    {"crash-with-deferred-follower", "the first candidate after a crash has the whole log", \
+     play_crash_with_deferred_follower}, \
+    {"deferrable-before-its-level", "replies have no new flag while an old leader is possible", \
+     play_deferrable_before_its_level}
 // scenario_members.c
 void play_config_kept_at_truncation(struct scenario *s);
 void play_removed_node_disrupts(struct scenario *s);

@@ -64,6 +64,8 @@ static struct node_options draw_options(struct sim *sim, struct sim_machine *mac
                                      : 1u << 18,
         .window_entries = sim->small_logs ? 64 : 256,
         .answer_ns = sim->answer_ns,
+        // On disk too, and longer than in a server, because few lives are as fast as that needs.
+        .late_ns = sim->memory || sim->options.seed % 3 == 1 ? SIM_LATE_NS : 0,
         .lease_reads = sim->lease_reads,
         .limits = {.sessions = 64,
                    .leases = 256 + machine->larger,

@@ -49,6 +49,7 @@ struct node_leader {
     uint16_t id; // 0: this node follows none
     uint64_t term;
     uint64_t overdue_ns; // see raft_leader_overdue_ns()
+    bool defers;         // see raft_is_deferred()
 };
 
 struct node_lies {    // in the Byzantine mode
@@ -93,6 +94,7 @@ struct node_options {
     uint32_t window_entries;
     uint64_t pause_ns;  // see raft.h
     uint64_t answer_ns; // see raft.h
+    uint64_t late_ns;   // see raft.h. With 0, this node is not deferred either
     bool lease_reads;   // see raft.h
     struct machine_limits limits;
     // Size of the history of events for watches: a power of two, at least JOURNAL_BYTES_MIN. 0:

@@ -43,6 +43,7 @@ static bool open_core(struct stage_raft *stage, const struct store_recovered *fo
         .window_entries = o->window_entries,
         .answer_ns = o->answer_ns,
         .pause_ns = o->pause_ns,
+        .late_ns = o->late_ns,
         .lease_reads = o->lease_reads,
         .memory = o->memory,
         .backlog_bytes = largest_backlog(o),
@@ -123,6 +124,24 @@ static void take_command(struct stage_raft *stage) {
             (uint16_t)command;
 }
 
+// A watch leaves the table with each answer, and its client then asks again.
+#define SERVED_LINGER_NS SECOND_NS
+
+// A deferred follower gets its entries late, and sleeps. So a node allows that only while no client
+// watches at it, or reaches the leader through it.
+static void allow_deferral(struct stage_raft *stage) {
+    const struct core *core = stage->core;
+    uint64_t count =
+        core->counters[CONSENSUS_COUNT_WATCHES] + core->counters[CONSENSUS_COUNT_RELAYED];
+    if (count != stage->served.count || watches_count(stage->shared->watches) > 0)
+        stage->served.until_ns = core->now_ns + SERVED_LINGER_NS;
+    stage->served.count = count;
+    bool deferrable = core->now_ns >= stage->served.until_ns && !core->restoring &&
+                      machine_has(stage->shared->machine, FEATURE_DEFERRED_FOLLOWERS);
+    if (deferrable != raft_is_deferrable(stage->raft) && stage->io.event_count < RAFT_EVENTS_MAX)
+        raft_io_add_event(&stage->io, RAFT_EVENT_DEFERRABLE)->deferrable = deferrable;
+}
+
 static uint32_t step_raft(struct stage_raft *stage) {
     raft_step(stage->raft, stage->core->now_ns, stage->io.events, stage->io.event_count,
               &stage->io.effects);
@@ -170,6 +189,7 @@ static uint32_t poll_round(void *context, bool due) {
     uint32_t received = stage_raft_receive(stage);
     // Read the clock again after the last message was taken, see raft_step().
     if (received > 0) stage_consensus_read_clock(shared);
+    if (received > 0 && stage->core->options.late_ns != 0) allow_deferral(stage);
     work += received + step_raft(stage);
     if (stage->core->options.security.handshakes != NULL) comms_tell_gate_who_leads(stage->comms);
     if (tracer_is_on(stage->tracer)) {
@@ -251,7 +271,8 @@ static struct node_leader followed_leader(const void *context) {
     const struct stage_raft *stage = context;
     const struct raft *raft = stage->raft;
     return (struct node_leader){raft_role(raft) == WIRE_ROLE_LEADER ? 0 : raft_leader(raft),
-                                raft_term(raft), raft_leader_overdue_ns(raft)};
+                                raft_term(raft), raft_leader_overdue_ns(raft),
+                                raft_is_deferred(raft)};
 }
 
 static void tell_leader_gone(void *context, uint64_t term) {

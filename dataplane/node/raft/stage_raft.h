@@ -21,6 +21,10 @@ struct stage_raft {
     struct membership *membership;
     struct raft_snapshots *snapshots;
     struct raft_service *service;
+    struct {               // watches and relayed frames
+        uint64_t count;    // since the start
+        uint64_t until_ns; // more are expected until then
+    } served;
     struct raft_io io;
     struct raft_inbox inbox;
 };

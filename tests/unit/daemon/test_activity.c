@@ -43,12 +43,18 @@ static void test_polls_then_naps_then_sleeps(void **state) {
     assert_int_equal(activity_quiet_until_ns(&activity, 100 + ACTIVITY_NAPPING_NS), UINT64_MAX);
 }
 
+static void test_deferred_follower_sleeps_at_once(void **state) {
+    const struct activity activity = {.until_ns = 100, .deferred = true};
+    assert_int_equal(activity_quiet_until_ns(&activity, 99), UINT64_MAX);
+}
+
 SUITE(activity) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_heartbeats_do_not_count),
         cmocka_unit_test(test_request_counts_once),
         cmocka_unit_test(test_follower_notices_requests_to_the_leader),
         cmocka_unit_test(test_polls_then_naps_then_sleeps),
+        cmocka_unit_test(test_deferred_follower_sleeps_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

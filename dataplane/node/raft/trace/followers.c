@@ -13,7 +13,8 @@ static void begin_timer(struct tracer *tracer, uint32_t place, uint16_t id) {
         tracer->timed &= ~(1u << place);
         return;
     }
-    tracer->timers[place] = (struct follower_timer){raft_last(tracer->raft), tracer->core->now_ns};
+    tracer->timers[place] = (struct follower_timer){raft_last(tracer->raft), tracer->core->now_ns,
+                                                    raft_peer_has_batch(tracer->raft, id)};
     tracer->timed |= 1u << place;
 }
 
@@ -29,9 +30,13 @@ static void begin_timers(struct tracer *tracer) {
 static void check_timer(struct tracer *tracer, uint32_t place) {
     struct follower_timing *timing = &tracer->core->timings.followers[place];
     uint16_t id = (uint16_t)atomic_load_explicit(&timing->id, memory_order_relaxed);
-    uint64_t ns = tracer->core->now_ns - tracer->timers[place].began_ns;
-    if (raft_received(tracer->raft, id) < tracer->timers[place].index && ns <= TRACE_GIVE_UP_NS)
-        return;
+    struct follower_timer *timer = &tracer->timers[place];
+    if (timer->held) {
+        timer->began_ns = tracer->core->now_ns;
+        timer->held = raft_peer_has_batch(tracer->raft, id);
+    }
+    uint64_t ns = tracer->core->now_ns - timer->began_ns;
+    if (raft_received(tracer->raft, id) < timer->index && ns <= TRACE_GIVE_UP_NS) return;
     histogram_add(&timing->time, ns);
     tracer->timed &= ~(1u << place);
 }
