@@ -204,8 +204,6 @@ uint32_t engine_lease_locks(const struct engine *engine, uint64_t lease); // hel
 // The time until the engine considers the lease lost. 0: it is lost, or the engine does not renew
 // it.
 uint64_t engine_lease_remaining_ns(const struct engine *engine, uint64_t now_ns, uint64_t lease);
-// No lease runs out before this time, unless a datagram says so.
-uint64_t engine_next_lease_ns(const struct engine *engine);
 
 // ---------------------------------------------------------------- driving
 

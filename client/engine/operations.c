@@ -67,10 +67,6 @@ uint64_t engine_lease_remaining_ns(const struct engine *engine, uint64_t now_ns,
     return lease_remaining_ns(&engine->locks, now_ns, lease);
 }
 
-uint64_t engine_next_lease_ns(const struct engine *engine) {
-    return timers_next_ns(&engine->locks.lease_timers);
-}
-
 // ---------------------------------------------------------------- locks and elections
 
 uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,

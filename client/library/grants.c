@@ -125,7 +125,7 @@ static enum conclave_status start_release(conclave_t *handle, uint64_t use, conc
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
     return handle_started(
         handle, &target,
-        engine_use_release(handle->engine, handle_start_ns(handle), use, target.done, target.call));
+        engine_use_release(handle->engine, handle_now_ns(), use, target.done, target.call));
 }
 
 enum conclave_status conclave_grant_release_start(const struct conclave_grant *grant,

@@ -203,6 +203,7 @@ struct handle_target { // what the engine calls at the end of the operation
 // The time for an operation that starts now. Those that are sent together share one reading of the
 // clock, for as long as the kernel's coarse clock stands still. That one is much cheaper, and
 // ticks every 1 to 10 ms. So their timeouts may begin that much too early.
+// Releases must not use it: one that is answered locally must notice that its lease has run out.
 uint64_t handle_start_ns(conclave_t *handle);
 // Reserves a slot for the caller's callback. False: all slots are in use.
 bool handle_take_call(conclave_t *handle, conclave_done_fn done, void *context,

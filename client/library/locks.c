@@ -44,9 +44,9 @@ FLATTENED enum conclave_status handle_release(conclave_t *handle, uint8_t space,
     if (!handle_take_name(name, &release.name_length)) return CONCLAVE_BAD_REQUEST;
     if (token == handle->guarded_token) tell_guard(name, token);
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
-    return handle_started(handle, &target,
-                          engine_release(handle->engine, handle_start_ns(handle), &release,
-                                         target.done, target.call));
+    return handle_started(
+        handle, &target,
+        engine_release(handle->engine, handle_now_ns(), &release, target.done, target.call));
 }
 
 static enum conclave_status cancel_wait(conclave_t *handle, uint8_t space, const char *name,

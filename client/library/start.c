@@ -6,20 +6,15 @@
 #include "clocks.h"
 #include "handle.h"
 
-#define TICK_NS_MAX (20 * MS_NS) // of the coarse clock, with a reserve
-
 OUT_OF_LINE static uint64_t read_start_clock(conclave_t *handle, uint64_t tick) {
     handle->start_tick = handle->timeout_ns >= SECOND_NS ? tick : 0; // else a tick matters
     return handle->start_ns = handle_now_ns();
 }
 
-// The release of a kept lock must notice that its lease has just run out.
 uint64_t handle_start_ns(conclave_t *handle) {
     if (handle->gathered == 0) return read_start_clock(handle, 0);
     uint64_t tick = clock_read_ns(CLOCK_REALTIME_COARSE);
-    bool is_recent = tick == handle->start_tick &&
-                     handle->start_ns + TICK_NS_MAX < engine_next_lease_ns(handle->engine);
-    return is_recent ? handle->start_ns : read_start_clock(handle, tick);
+    return tick == handle->start_tick ? handle->start_ns : read_start_clock(handle, tick);
 }
 
 bool handle_take_call(conclave_t *handle, conclave_done_fn done, void *context,

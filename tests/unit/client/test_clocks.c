@@ -112,9 +112,9 @@ static void a_release_in_a_batch_notices_the_end_of_its_lease(void **state) {
     uint64_t lease = live_lease(c, 60000), token;
     struct answer answer = {0};
     for (int i = 0; i < 2; i++) ok(conclave_lock_acquire(c, "twice", lease, 0, &token));
-    passed_ns += (conclave_lease_remaining_ms(c, lease) - 5) * MS_NS;
+    passed_ns += (conclave_lease_remaining_ms(c, lease) - 500) * MS_NS;
     begin_batch(c);
-    unticked_ns += 10 * MS_NS;
+    unticked_ns += 1000 * MS_NS; // a virtual machine was paused
     ok(conclave_lock_release_start(c, "twice", token, note_answer, &answer));
     soon(c, answer.has_come);
     assert_true(answer.index != 0);
