@@ -349,7 +349,6 @@ struct engine_claim *claim_new(struct engine_locks *locks, const struct name_vie
     claim->lock_count = name ? 0 : (uint8_t)count;
     claim->lease = lease;
     claim->known_revision = locks->requests->newest;
-
     if (user) claim->use = use_reserve(locks, parts, user);
     if (name) name_store(&claim->name, *name);
     clist_append(name_bucket(locks, name ? name->hash : 0, lease), &claim->by_name);
@@ -425,6 +424,7 @@ uint64_t claim_wait_left_ms(const struct engine_locks *locks, const struct engin
 
 void claim_request_late(struct engine_locks *locks, struct engine_claim *claim) {
     struct engine_acquire_options options = {
+        .space = claim->name.space,
         .mode = claim->mode,
         .permits = claim->permits,
         .name = claim->name.text,

@@ -250,8 +250,9 @@ struct engine_request *grant_evict_unused(struct engine_locks *locks, uint64_t l
 
 uint32_t grant_count_of_lease(const struct engine_locks *locks, uint64_t lease) {
     uint32_t count = 0;
-    CLIST_EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease)
-    count += grant->lease == lease;
+    CLIST_EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
+        count += grant->lease == lease;
+    }
     return count;
 }
 

@@ -153,7 +153,6 @@ void keep_start_returns(struct engine_locks *locks) {
         call.settles = true;
         list_remove(&grant->unused);
         grant->returning = request_create(locks->requests, &call, false, on_returned, grant);
-
         locks->kept.returning++;
         requests_count(locks->requests, ENGINE_COUNT_KEPT_RETURNS);
     }

@@ -263,7 +263,6 @@ static void start_step(struct engine_locks *locks, struct engine_orphan *orphan)
     call.settles = true;
     list_remove(&orphan->due);
     orphan->request = request_create(locks->requests, &call, false, on_step_done, orphan);
-
     if (fenced) session_pass(locks->requests, fenced, orphan->sequence, orphan->request);
 }
 

@@ -2,8 +2,8 @@
 //
 // A request waits in the queue for the thing that it lacks, and the engine looks only at the first
 // request of each queue. Changes get their sequence numbers in the order in which they were
-// started, whichever session they use. Urgent ones go first. A new change that has nothing to wait
-// for passes through no queue.
+// started, whichever session they use. Urgent ones go before others that wait. A new change that
+// has nothing to wait for passes through no queue.
 #include "private.h"
 
 static struct list *queue_for(struct engine_requests *requests,

@@ -71,7 +71,6 @@ static bool frame_is_ours(struct engine_requests *requests, uint32_t from, const
 
 static void take_message(struct engine_requests *requests, uint32_t endpoint,
                          const struct wire_head *head, uint32_t length) {
-
     const void *message = head;
     if (head->type == WIRE_REPLY) {
         request_reply(requests, endpoint, message);

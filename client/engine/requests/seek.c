@@ -108,8 +108,8 @@ void seek_tick(struct engine_requests *requests) {
     requests->seek_request =
         request_create(requests, &call, false,
                        requests->cluster != 0 ? on_leader_named : on_first_answer, requests);
-    requests->seek_request->sent_once =
-        true; // if the node does not say who leads, the next is asked
+    // If the node does not say who leads, the next one is asked.
+    requests->seek_request->sent_once = true;
 }
 
 // ---------------------------------------------------------------- another cluster

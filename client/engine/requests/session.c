@@ -174,7 +174,6 @@ static struct engine_session *choose_further_session(struct engine_requests *req
 OUT_OF_LINE static void skip_sequences(struct engine_requests *requests,
                                        struct engine_session *session) {
     if (session != requests->sessions || !requests->options.draw_random) return;
-
     uint64_t random = requests->options.draw_random(requests->options.context);
     session->sequence += ((uint64_t)WIRE_SESSION_WINDOW << random % SKIP_LENGTHS) +
                          (random >> 32) % WIRE_SESSION_WINDOW;
