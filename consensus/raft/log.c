@@ -27,6 +27,7 @@ void raft_log_reset(struct raft_log *log, uint64_t index, uint64_t term, uint64_
     log->last = index;
     log->base_term = term;
     log->base_time_ns = time_ns;
+    log->base_commands = log->commands = 0;
     log->head = 0;
     log->tail = 0;
 }
@@ -58,13 +59,12 @@ bool raft_log_append(struct raft_log *log, const struct raft_entry *entry) {
     if (position + length - log->tail > log->byte_count) return false;
     assert(entry->term >= raft_log_last_term(log));
 
-    uint32_t commands = raft_log_commands(log, log->last) + raft_entry_commands(entry);
     log->last++;
     struct raft_log_slot *slot = raft_log_slot_at(log, log->last);
     slot->term = entry->term;
     slot->time_ns = entry->time_ns;
     slot->position = position;
-    slot->commands = commands;
+    slot->commands = log->commands += raft_entry_commands(entry);
     slot->length = entry->length;
     slot->type = entry->type;
     if (entry->length > 0)
@@ -77,6 +77,7 @@ void raft_log_truncate(struct raft_log *log, uint64_t from) {
     assert(from >= log->first && from <= log->last);
     log->head = raft_log_slot_at(log, from)->position;
     log->last = from - 1;
+    log->commands = raft_log_commands(log, log->last);
     if (log->last < log->first) log->tail = log->head;
 }
 

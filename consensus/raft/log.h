@@ -31,6 +31,7 @@ struct raft_log {
     uint64_t base_term; // of entry first - 1
     uint64_t base_time_ns;
     uint32_t base_commands;
+    uint32_t commands; // as in the slot of the last entry
     // Positions only grow. In the ring, they are taken modulo byte_count.
     uint64_t head;       // end of the newest entry's bytes
     uint64_t tail;       // start of the oldest entry's bytes

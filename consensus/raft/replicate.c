@@ -48,12 +48,13 @@ static bool send_append(struct raft *raft, struct raft_peer *peer, uint32_t limi
     uint32_t count = 0, commands = 0;
     uint64_t index = peer->next;
     const struct raft_log *log = raft_log_with(raft, index);
+    uint32_t before = index <= log->last ? raft_log_commands(log, index - 1) : 0;
     while (commands < limit && index <= log->last) {
-        struct raft_entry entry = raft_log_entry(log, index);
-        uint32_t bytes = (uint32_t)sizeof(struct wire_entry) + PADDED(entry.length);
+        const struct raft_log_slot *slot = raft_log_slot_at(log, index);
+        uint32_t bytes = (uint32_t)sizeof(struct wire_entry) + PADDED(slot->length);
         if (bytes > room) break;
         room -= bytes;
-        commands += raft_entry_commands(&entry);
+        commands = slot->commands - before;
         count++;
         index++;
     }

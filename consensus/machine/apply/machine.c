@@ -35,8 +35,10 @@ static enum machine_fault check_tick(const struct machine *m, uint64_t index,
     return ours == request->state_hash ? MACHINE_FAULT_NONE : MACHINE_FAULT_DIVERGED;
 }
 
-static inline bool command_is_valid(const struct machine *m, const struct wire_request *request,
-                                    uint32_t length) {
+// Single entries and packs share this, execute_command() and roll_hash(). A call would cost each
+// single entry 15 instructions.
+__attribute__((always_inline)) static inline bool
+command_is_valid(const struct machine *m, const struct wire_request *request, uint32_t length) {
     if (wire_request_check(request, length, true) != WIRE_OK || !wire_op_is_command(request->op))
         return false;
     // Older nodes could not apply a request for which the cluster's feature level is too low.
@@ -143,8 +145,9 @@ static void execute_if_allowed(struct machine *m, const struct wire_request *req
         execute(m, request, reply);
 }
 
-static void execute_command(struct machine *m, const struct wire_request *request,
-                            struct machine_reply *reply) {
+__attribute__((always_inline)) static inline void
+execute_command(struct machine *m, const struct wire_request *request,
+                struct machine_reply *reply) {
     const struct operation_run *run = &runs[WIRE_OPERATION_ROW(request->op)];
     reply->session = request->session;
     reply->sequence = request->sequence;
@@ -161,8 +164,9 @@ static void execute_command(struct machine *m, const struct wire_request *reques
     reply->foreign = m->foreign;
 }
 
-static void roll_hash(struct machine *m, uint8_t type, const void *data, uint32_t length,
-                      const struct machine_reply *reply) {
+__attribute__((always_inline)) static inline void roll_hash(struct machine *m, uint8_t type,
+                                                            const void *data, uint32_t length,
+                                                            const struct machine_reply *reply) {
     // Whole words only: if a word is stored in parts and read at once, the read has to wait until
     // all parts are in the cache.
     uint64_t kind = type | (uint64_t)reply->status << 32 | (uint64_t)reply->detail << 48, hash;

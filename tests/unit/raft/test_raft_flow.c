@@ -65,6 +65,17 @@ static void test_a_pack_that_is_larger_than_the_window_is_sent(void **state) {
     solo_close(&s);
 }
 
+static void test_truncated_packs_no_longer_count(void **state) {
+    open_three();
+    solo_lead(&s);
+    uint64_t term = raft_term(s.raft), next_term = term + 1;
+    for (uint32_t i = 0; i < 3; i++) propose_pack(5);
+    solo_hear_append(&s, 2, next_term, 2, term, 0, 1, &next_term);
+    assert_int_equal(raft_last(s.raft), 3);
+    assert_int_equal(raft_commands(s.raft, 0, 3), 1 + 5 + 1);
+    solo_close(&s);
+}
+
 // Entries that are received but not durable stay in the window: it limits unacknowledged entries.
 static void test_each_entry_is_sent_once_while_acks_come(void **state) {
     open_three();
@@ -546,6 +557,7 @@ SUITE(raft_flow) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_window_is_filled_and_not_exceeded),
         cmocka_unit_test(test_window_counts_the_commands_of_packs),
+        cmocka_unit_test(test_truncated_packs_no_longer_count),
         cmocka_unit_test(test_a_pack_that_is_larger_than_the_window_is_sent),
         cmocka_unit_test(test_each_entry_is_sent_once_while_acks_come),
         cmocka_unit_test(test_proposals_of_one_step_are_one_append),
