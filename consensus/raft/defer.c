@@ -64,10 +64,12 @@ uint64_t raft_ack_deadline_ns(const struct raft *raft) {
                                                                 : UINT64_MAX;
 }
 
-// A transfer of leadership and a change of members may wait for any follower.
+// A transfer of leadership and a change of members may wait for any follower. A silent one may now
+// run an older release, which drops frames with WIRE_APPEND_DEFERRED.
 bool raft_defers(const struct raft *raft, const struct raft_peer *peer) {
     return peer->deferrable && !peer->needed && needed_are_prompt(raft) && !peer->recovering &&
-           raft->transferee == 0 && raft_members_committed(raft);
+           raft->now_ns - peer->heard_ns <= raft->options.election_ns && raft->transferee == 0 &&
+           raft_members_committed(raft);
 }
 
 static bool batch_is_full(const struct raft *raft, const struct raft_peer *peer) {

@@ -209,6 +209,15 @@ static void allow(bool deferrable) {
     solo_step(&s);
 }
 
+static void test_a_silent_follower_is_not_deferred(void **state) {
+    for (uint64_t ns = 0; ns <= ELECTION; ns += HEARTBEAT) {
+        pass_ns(HEARTBEAT);
+        ack(2, raft_last(s.raft));
+        if (ns == 0) assert_true(solo_last_sent(&s, WIRE_APPEND, 3)->flags & WIRE_APPEND_DEFERRED);
+    }
+    assert_int_equal(solo_last_sent(&s, WIRE_APPEND, 3)->flags, 0);
+}
+
 static void hear_heartbeat(uint32_t flags) {
     solo_hear(&s, (struct raft_message){.peer = 1, .type = WIRE_APPEND, .flags = flags, .term = 1});
 }
@@ -245,6 +254,7 @@ SUITE(raft_defer) {
         HOLDING(test_a_distant_follower_defers_nobody),
         HOLDING(test_commands_that_overlap_end_it),
         HOLDING(test_a_read_ends_it),
+        HOLDING(test_a_silent_follower_is_not_deferred),
         HOLDING(test_a_transferee_gets_its_batch),
         HOLDING(test_new_members_change_who_is_needed),
         TEST(test_a_follower_takes_its_permission_back_at_once),
