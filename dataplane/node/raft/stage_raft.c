@@ -201,8 +201,7 @@ static uint32_t poll_round(void *context, bool due) {
     uint32_t writes = raft_io_persist(&stage->io, raft_snapshots_log_rules(stage->snapshots));
     raft_snapshots_stepped(stage->snapshots);
 
-    uint32_t applied =
-        raft_service_apply(stage->service, writes + stage->io.effects.message_count > 0);
+    uint32_t applied = raft_service_apply(stage->service, writes > 0);
     if (applied > 0) watches_note_past(shared->watches, raft_service_unapplied(stage->service));
     work += writes + applied;
     if (stage->core->birth == 0 || stage->core->founder) learn_birth(stage);

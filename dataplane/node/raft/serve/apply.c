@@ -33,12 +33,12 @@ bool raft_service_apply_due(const struct raft_service *service) {
     return !service->core->restoring && apply_limit(service) > machine_applied(service->machine);
 }
 
-// On a thread with all three stages, a follower's write and acknowledgement leave only after this
-// round. Clients wait for them, but not for the follower's state. So a batch of entries waits for
-// a round without such output.
-static bool postpone(const struct raft_service *service, bool output_waits, uint64_t first,
+// On a thread with all three stages, a follower's write begins only after this round. Clients wait
+// for it, but not for the follower's state. So a batch of entries waits for a round without a
+// write.
+static bool postpone(const struct raft_service *service, bool write_waits, uint64_t first,
                      uint64_t last) {
-    if (!output_waits || raft_role(service->raft) == WIRE_ROLE_LEADER) return false;
+    if (!write_waits || raft_role(service->raft) == WIRE_ROLE_LEADER) return false;
     uint64_t count = raft_commands(service->raft, first - 1, last);
     return count >= POSTPONE_FROM && count <= POSTPONE_UP_TO;
 }
@@ -95,11 +95,11 @@ static uint32_t apply_entry(struct raft_service *service, uint64_t index,
                                            : entry->length; // it frees about that much
 }
 
-uint32_t raft_service_apply(struct raft_service *service, bool output_waits) {
+uint32_t raft_service_apply(struct raft_service *service, bool write_waits) {
     if (service->core->restoring || service->core->failure != NULL) return 0;
     uint64_t first = machine_applied(service->machine) + 1, last = apply_limit(service);
     uint32_t applied = 0, bytes = 0;
-    if (first > last || postpone(service, output_waits, first, last)) return 0;
+    if (first > last || postpone(service, write_waits, first, last)) return 0;
     for (uint64_t next = first; next <= last && applied < APPLY_MAX && bytes < APPLY_BYTES;
          next++) {
         if ((next - first) % MACHINE_WARM_MAX == 0)

@@ -37,9 +37,9 @@ void raft_service_take_relayed(struct raft_service *service, struct packet *pack
                                uint64_t endpoint);
 // After raft_step(): tells clients of a new leader, and refuses proposals that are not in the log.
 void raft_service_stepped(struct raft_service *service);
-// These two return the work that was done. `output_waits`: this round has a disk write or messages
-// for the other stages.
-uint32_t raft_service_apply(struct raft_service *service, bool output_waits);
+// These two return the work that was done. `write_waits`: this round has a disk write for the wal
+// stage.
+uint32_t raft_service_apply(struct raft_service *service, bool write_waits);
 uint32_t raft_service_answer_reads(struct raft_service *service);
 uint64_t raft_service_unapplied(const struct raft_service *service); // commands in the log
 uint64_t raft_service_wake_ns(const struct raft_service *service);
