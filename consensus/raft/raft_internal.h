@@ -33,7 +33,7 @@
 #define RAFT_DISK_STALL_TIMEOUTS 10u
 // A node with a stalled disk starts no election for this many election timeouts. After that it may
 // be the only node that can win. And if its log is full, only as leader can it make room.
-#define RAFT_DEFER_TIMEOUTS 10u
+#define RAFT_DELAY_TIMEOUTS 10u
 
 // Longer election timeouts are not needed. An election includes two synced writes, one after the
 // other. Most take less than a millisecond, but on common disks one in a thousand takes 20 ms.
@@ -131,10 +131,10 @@ struct raft {
     uint64_t promise_until_ns; // with lease_reads: this node votes for no other node until then
 
     // Timers: see timers.c. UINT64_MAX: not running.
-    uint64_t patient_until_ns;      // see raft_resume()
-    uint64_t election_deadline_ns;  // followers and candidates start an election then
-    uint64_t vote_resend_ns;        // candidates ask again then
-    uint64_t elections_deferred_ns; // when a stalled disk began to defer elections; 0: it does not
+    uint64_t patient_until_ns;     // see raft_resume()
+    uint64_t election_deadline_ns; // followers and candidates start an election then
+    uint64_t vote_resend_ns;       // candidates ask again then
+    uint64_t elections_delayed_ns; // when a stalled disk began to defer elections; 0: it does not
     uint64_t heartbeat_due_ns;
     uint64_t notice_due_ns; // of a commit: see replicate.c
     bool work_left;         // this step could not send all messages: the caller steps again at once

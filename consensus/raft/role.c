@@ -133,7 +133,7 @@ void raft_become_leader(struct raft *raft) {
     raft->read_first = raft->read_last = 0;
     raft->deferral = (struct raft_deferral){.allowed = raft->deferral.allowed};
     raft->disk_progress_ns = raft->now_ns; // a disk that was stalled gets another chance
-    raft->elections_deferred_ns = 0;
+    raft->elections_delayed_ns = 0;
     for (uint32_t i = 0; i < raft->peer_count; i++) raft_begin_progress(raft, &raft->peers[i]);
     // An entry of its own term lets the leader commit earlier entries, and answer reads (3.6.2,
     // 6.4).

@@ -45,7 +45,7 @@ void raft_hear_leader(struct raft *raft, uint16_t leader) {
     raft->leader = leader;
     raft->last_led_term = raft->term;
     raft->leader_heard_ns = raft->now_ns;
-    raft->elections_deferred_ns = 0;
+    raft->elections_delayed_ns = 0;
     raft->suspicion.overdue_ns = 0;
     if (raft->options.lease_reads)
         raft->promise_until_ns = raft->now_ns + raft->options.election_ns;
@@ -74,11 +74,11 @@ static uint64_t stall_transfer_ns(const struct raft *raft) {
     return since_ns + raft->options.election_ns;
 }
 
-static bool stall_defers_election(struct raft *raft) {
+static bool stall_delays_election(struct raft *raft) {
     if (!raft_disk_stalled(raft)) return false;
-    if (raft->elections_deferred_ns == 0) raft->elections_deferred_ns = raft->now_ns;
-    return raft->now_ns - raft->elections_deferred_ns <
-           raft->options.election_ns * RAFT_DEFER_TIMEOUTS;
+    if (raft->elections_delayed_ns == 0) raft->elections_delayed_ns = raft->now_ns;
+    return raft->now_ns - raft->elections_delayed_ns <
+           raft->options.election_ns * RAFT_DELAY_TIMEOUTS;
 }
 
 // ---------------------------------------------------------------- pauses
@@ -132,7 +132,7 @@ void raft_tick(struct raft *raft) {
     if (raft->role == WIRE_ROLE_LEADER) {
         tick_leader(raft);
     } else if (raft->now_ns >= raft->election_deadline_ns) {
-        if (raft_could_campaign(raft) && !stall_defers_election(raft))
+        if (raft_could_campaign(raft) && !stall_delays_election(raft))
             raft_start_prevote(raft);
         else
             raft_postpone_election(raft);

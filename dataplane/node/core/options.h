@@ -21,7 +21,7 @@ struct disk;
 
 // A poll of the consensus stage skips its round unless something has arrived or is due. But a round
 // is due at least this often. So a wrong wake time, or a value that another thread has changed,
-// delays the node by no more than this.
+// delays a polling node by no more than this.
 #define NODE_QUIET_MAX_NS (100 * US_NS)
 
 struct node_peer {
