@@ -70,8 +70,8 @@ CASES = {
     "sealed": [Packet(sealed(1, bytes(32) + ACQUIRE))],
 }
 NOTES = ["cut", "malformed", "unknown", "bad_checksum"]
-FIELDS = "type op name sequence lease value status time request_in reply_in retry_of entry.index sealed.kind".split() + NOTES
-FIELDS += ["step.kind", "step.relation", "outcome.failed", "result.status"]
+FIELDS = "type op name value status time request_in reply_in retry_of entry.index sealed.kind".split() + NOTES
+FIELDS += ["sequence", "lease", "step.kind", "step.relation", "outcome.failed", "result.status"]
 
 
 @functools.cache
