@@ -2,7 +2,7 @@
 # gcc 14.2 turns `flag ? *p + y : y` into `flag * *p + y`, which reads *p even if the flag is false. It does the same
 # for | and ^, and no option turns that off. This test finds the functions of the product in which it happens.
 . tests/systems/lib.sh
-HARMLESS='bytes_of_hex|hold_exit|key_reserve' # their operands can always be read
+HARMLESS='bytes_of_hex|hold_exit|reserve_tables' # their operands can always be read
 
 ./scripts/setup --group build
 configure build -Dwerror=true
