@@ -43,6 +43,6 @@ link shared examples/first_lock.c -L"$library" -Wl,-rpath,"$library" -lconclave
 
 headline "without OpenSSL, credentials are refused"
 start_node secure
-said=$(build-musl/shared) && die "they were accepted"
+said=$(build-musl/shared 2>&1) && die "they were accepted"
 [[ $said == *"needs OpenSSL"* ]] || die "it said: $said"
 say "passed"
