@@ -16,7 +16,7 @@ endforeach
 test('examples_in_guides', find_program('../tests/manual/excerpts.py'), suite: 'unit')
 if not get_option('b_lto')
   test('bft_liar', find_program('../tests/cluster/bft_liar.sh'), args: meson.project_build_root(),
-    depends: [conclaved, conclave_cli, lying_conclaved, examples], suite: 'cluster', timeout: cluster_timeout, priority: 20)
+    depends: [conclaved, conclave_cli, lying_conclaved, examples], suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 20)
 endif
 # They use the shared libraries, as an installed program does.
 dpdk_port = executable('dpdk_port', 'dpdk_port.c', include_directories: inc_public,

@@ -17,7 +17,7 @@ isolated = find_program('run_isolated.sh')
 foreach name, seconds : {'kills': 10, 'groups': 10, 'pause': 8, 'exclusion': 11, 'garbage': 4, 'damage': 7,
     'recover': 22, 'disk_full': 5, 'security': 20, 'beacons': 8}
   test(name + '_udp', find_program(name + '.sh'), args: [meson.project_build_root(), 'udp'],
-    depends: cluster_programs, suite: name == 'groups' ? ['cluster', 'full'] : 'cluster',
+    depends: cluster_programs, suite: name in ['groups', 'damage', 'recover'] ? ['cluster', 'full'] : 'cluster',
     timeout: cluster_timeout, priority: seconds)
   # Only one test uses hugepages, because such tests must wait for each other.
   test(name + '_dpdk', find_program(name + '.sh'), args: [meson.project_build_root(), 'dpdk'],
@@ -42,7 +42,8 @@ foreach name, seconds : {'lost_disk': 11, 'first_start': 11, 'grown': 11, 'disks
     'disk_space': 19, 'networks': 40, 'health': 16, 'mistakes': 4,
     'owners': 4, 'removal_in_groups': 4, 'gauges': 2}
   test(name, find_program(name + '.sh'), args: [meson.project_build_root(), 'udp'], depends: cluster_programs,
-    suite: name in ['disk_space', 'disks_full', 'networks', 'gauges', 'grown'] ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: seconds)
+    suite: name in ['disk_space', 'disks_full', 'networks', 'gauges', 'grown', 'health', 'scrub', 'lost_disk',
+      'first_start'] ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: seconds)
 endforeach
 test('packs', find_program('packs.sh'), args: [meson.project_build_root(), 'udp'],
   depends: [cluster_programs, conclave_bench], suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 5)
@@ -78,7 +79,7 @@ foreach name, how : {
     'expel_restore': [12, 'expel_restore', 'udp'],
     'ticket_keys': [21, 'ticket_keys', 'udp', '3', '1'], 'ticket_keys_alone': [21, 'ticket_keys', 'udp', '1', '1'],
     'ticket_keys_groups': [21, 'ticket_keys', 'udp', '3', '2'], 'ticket_keys_dpdk': [25, 'ticket_keys', 'dpdk', '3', '1'],
-    'certificates': [15, 'certificates', 'udp'], 'certificates_grace': [75, 'certificates', 'udp', 'grace'],
+    'certificates': [21, 'certificates', 'udp'], 'certificates_grace': [75, 'certificates', 'udp', 'grace'],
     'own_authority': [3, 'own_authority', 'udp'], 'pre_shared': [21, 'pre_shared', 'udp'],
     'secret': [21, 'secret', 'udp'], 'rush': [3, 'rush', 'udp']}
   arguments = [meson.project_build_root()]

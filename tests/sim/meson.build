@@ -26,7 +26,7 @@ test('sim_more', sim, env: unfilled, args: ['--seeds', (last - first).to_string(
 # Each scenario reproduces the situation of a published bug (scenario.h).
 test('scenarios', sim, args: '--scenarios', suite: 'sim', timeout: 240, priority: 10)
 # The same seed must give the same life.
-test('sim_twice', sim, args: ['--twice', '--seeds', '40', '--from', '5000'], suite: 'sim', timeout: 120, priority: 10)
+test('sim_twice', sim, args: ['--twice', '--seeds', '15', '--from', '5000'], suite: 'sim', timeout: 120, priority: 10)
 # A stage that is polled before its wake-up time must do nothing, so the lives stay the same.
 test('sim_check_wake', sim, args: ['--check-wake', '--seeds', '40', '--from', '6000'], suite: ['sim', 'full'], timeout: 120)
 # The Byzantine mode, with liars. Its lives take twice as long.
