@@ -1,5 +1,6 @@
-// See image.h. A record is a struct image_frame, then the struct of its kind, and then bytes: the prefix, or a name and
-// a value. Nothing is aligned. An image is only a cache, so a change of the format needs only a new FORMAT.
+// See image.h. A record is a struct image_frame, then the struct of its kind, and then bytes: the
+// prefix, or a name and a value. Nothing is aligned. An image is only a cache, so a change of the
+// format needs only a new FORMAT.
 #include "image.h"
 
 #define XXH_INLINE_ALL
