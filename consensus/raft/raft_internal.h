@@ -134,7 +134,7 @@ struct raft {
     uint64_t patient_until_ns;     // see raft_resume()
     uint64_t election_deadline_ns; // followers and candidates start an election then
     uint64_t vote_resend_ns;       // candidates ask again then
-    uint64_t elections_delayed_ns; // when a stalled disk began to defer elections; 0: it does not
+    uint64_t elections_delayed_ns; // when a stalled disk began to delay elections; 0: it does not
     uint64_t heartbeat_due_ns;
     uint64_t notice_due_ns; // of a commit: see replicate.c
     bool work_left;         // this step could not send all messages: the caller steps again at once
