@@ -37,6 +37,8 @@ _Static_assert((int)TOPOLOGY_SLEEP == DEV_SLEEP, "DEV_IDLES has their order");
 // An election takes much less than a second. After this long, something is wrong, and the user gets
 // a hint.
 #define LEADER_PATIENCE_ROUNDS (10u * 20)
+// A majority is enough for the cluster, so it does not wait longer for the other nodes.
+#define FOLLOWER_PATIENCE_ROUNDS (2u * 20)
 // Unless an option asks for it, the gateway does not delay the other clients for longer.
 #define GATEWAY_PATIENCE_ROUNDS (3u * 20)
 
@@ -237,14 +239,14 @@ static void print_ready(const struct dev *dev, uint32_t leader) {
 
 // ---------------------------------------------------------------- watching
 
-// The leader that most nodes follow in this group; 0: none yet.
-static uint32_t find_leader(const struct dev *dev, uint32_t group) {
+// The leader that at least so many nodes of this group know; 0: none yet.
+static uint32_t find_leader(const struct dev *dev, uint32_t group, uint32_t nodes) {
     uint32_t votes[RAFT_NODES_MAX + 1] = {0};
     for (uint32_t i = 0; i < dev->nodes; i++) {
         struct wire_status status;
         host_status(dev->parts[i].hosts[group], &status);
         uint32_t leader = status.leader <= dev->nodes ? status.leader : 0;
-        if (leader != 0 && ++votes[leader] > dev->nodes / 2) return leader;
+        if (leader != 0 && ++votes[leader] >= nodes) return leader;
     }
     return 0;
 }
@@ -274,9 +276,9 @@ static bool report_nodes(struct dev *dev, bool ready) {
     return alive > 0;
 }
 
-static bool has_leaders(const struct dev *dev) {
+static bool has_leaders(const struct dev *dev, uint32_t nodes) {
     for (uint32_t g = 0; g < dev->groups; g++)
-        if (find_leader(dev, g) == 0) return false;
+        if (find_leader(dev, g, nodes) == 0) return false;
     return true;
 }
 
@@ -290,7 +292,8 @@ static int run_round(struct dev *dev, const sigset_t *signals, bool ready) {
 static int await_leaders(struct dev *dev, const sigset_t *signals) {
     for (uint32_t round = 0;; round++) {
         int code = run_round(dev, signals, false);
-        if (code >= 0 || has_leaders(dev)) return code;
+        uint32_t nodes = round < FOLLOWER_PATIENCE_ROUNDS ? dev->nodes : dev->nodes / 2 + 1;
+        if (code >= 0 || has_leaders(dev, nodes)) return code;
         if (round == LEADER_PATIENCE_ROUNDS)
             fprintf(stderr, "conclave dev: still no leader after 10 s: check whether this machine "
                             "is overloaded, or a packet filter drops UDP on loopback\n");
@@ -312,7 +315,9 @@ static int await_gateway(struct dev *dev, const sigset_t *signals) {
 
 static int watch_nodes(struct dev *dev, const sigset_t *signals) {
     int code = await_leaders(dev, signals);
-    uint32_t leader = find_leader(dev, 0);
+    uint32_t leader = find_leader(dev, 0, dev->nodes / 2 + 1);
+    // The first election may have ended after the last report. It is no news after "ready".
+    if (code < 0 && !report_nodes(dev, false)) code = EXIT_SYSTEM;
     if (code < 0) code = await_gateway(dev, signals);
     if (code < 0) print_ready(dev, leader);
     while (code < 0) {
