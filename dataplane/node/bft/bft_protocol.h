@@ -2,6 +2,7 @@
 // from outside. A part calls only parts in the rows below it:
 //
 //   stage_bft.c  opening, the received messages, and the round
+//   answers.c    what the shared parts may ask of the core
 //   serve/       requests of clients, committed entries, and the primary's own commands
 //   snapshot/    checkpoints, and their transfer
 //   order/       requests on their way into the log
@@ -12,5 +13,6 @@
 #include "stage/protocol.h"
 
 extern const struct node_protocol bft_protocol;
+extern const struct replica_answers bft_answers;
 
 #endif

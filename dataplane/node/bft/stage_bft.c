@@ -102,6 +102,7 @@ static bool open_core(struct stage_bft *stage, const struct store_recovered *fou
     void *memory = core_take(core, bft_bytes(&options), error);
     void *draft = node_memory_reserve(&core->memory, bft_draft_bytes(&options), false, error);
     if (memory == NULL || draft == NULL) return false;
+    core->replica.answers = &bft_answers;
     stage->bft = core->replica.bft = bft_create(memory, draft, &options);
     if (stage->bft == NULL)
         snprintf(error, 256,

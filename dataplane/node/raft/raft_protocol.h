@@ -2,6 +2,7 @@
 // outside. A part calls only parts in the rows below it:
 //
 //   stage_raft.c  opening, and the round        receive.c  gives out the received messages
+//   answers.c     what the shared parts may ask of the core
 //   serve/        requests of clients, committed entries, and the leader's own commands
 //   snapshot/     when snapshots are taken; sending and receiving them
 //   members/      who votes                     trace/     where requests spend their time
@@ -12,5 +13,6 @@
 #include "stage/protocol.h"
 
 extern const struct node_protocol raft_protocol;
+extern const struct replica_answers raft_answers;
 
 #endif

@@ -61,6 +61,7 @@ static bool open_core(struct stage_raft *stage, const struct store_recovered *fo
     options.backlog = node_memory_reserve(&stage->core->memory,
                                           raft_backlog_memory(options.backlog_bytes), false, error);
     if (options.backlog == NULL) return false;
+    stage->core->replica.answers = &raft_answers;
     stage->raft = stage->core->replica.raft = raft_create(memory, &options);
     if (stage->raft != NULL)
         raft_restore_hard_state(stage->raft, found->term, found->vote);
