@@ -179,6 +179,46 @@ static void idle_sessions_that_the_cluster_forgot_fail_no_change(void **state) {
     harness_close(h);
 }
 
+static bool refuse_cancels(struct fake_cluster *fake, uint32_t node,
+                           const struct wire_request *request, struct wire_reply *reply) {
+    if (request->op == WIRE_OP_CANCEL) reply->status = WIRE_UNAUTHENTICATED;
+    return request->op == WIRE_OP_CANCEL;
+}
+
+static bool ignore_cancels(struct fake_cluster *fake, uint32_t node,
+                           const struct wire_request *request, struct wire_reply *reply) {
+    if (request->op == WIRE_OP_CANCEL) reply->sequence = UINT64_MAX; // the engine drops this reply
+    return request->op == WIRE_OP_CANCEL;
+}
+
+// An acquire without a reply is followed by a CANCEL in the same session, even if that is idle.
+static void a_session_with_a_new_id_has_its_whole_window(void **state) {
+    struct harness *h = open_warm();
+    uint64_t lease = harness_must_grant(h);
+    struct outcome acquire = {0};
+    h->deaf = true;
+    h->fake.before = refuse_cancels; // so that the engine tries it again later
+    start_adds(h, WIRE_SESSION_WINDOW);
+    assert_int_equal(
+        engine_lock_acquire(h->engine, h->now_ns, "a", 1, lease, 0, outcome_done, &acquire),
+        WIRE_OK);
+    assert_true(harness_until(h, &acquire.told, 60 * SECOND));
+    assert_int_not_equal(acquire.result.session, engine_session(h->engine));
+    h->deaf = false;
+    harness_run(h, 2 * SECOND);
+    h->now_ns += 60 * SECOND;
+    h->fake.before = ignore_cancels;
+    fake_close_session(&h->fake, acquire.result.session);
+    start_adds(h, MANY);
+    all_succeed_within(h, 10 * SECOND);
+    start_adds(h, MANY);
+    all_succeed_within(h, 10 * MS);
+    for (uint32_t i = 0; i < MANY; i++)
+        assert_int_equal(outcomes[i].result.session,
+                         outcomes[i - i % WIRE_SESSION_WINDOW].result.session);
+    harness_close(h);
+}
+
 static void a_child_uses_none_of_its_parents_sessions(void **state) {
     struct harness *h = open_warm();
     uint64_t forked_at = fake_revision(&h->fake);
@@ -378,6 +418,7 @@ SUITE(client_many) {
         cmocka_unit_test(all_sessions_are_closed_with_the_engine),
         cmocka_unit_test(a_full_table_of_sessions_only_slows_changes_down),
         cmocka_unit_test(idle_sessions_that_the_cluster_forgot_fail_no_change),
+        cmocka_unit_test(a_session_with_a_new_id_has_its_whole_window),
         cmocka_unit_test(a_child_uses_none_of_its_parents_sessions),
         cmocka_unit_test(leases_are_renewed_in_the_first_session),
         cmocka_unit_test(a_stall_does_not_repeat_all_requests),
