@@ -3,7 +3,7 @@
 // During an upgrade, nodes of two releases apply the same log, and their states must stay equal. So
 // a feature takes effect only when the cluster has its level: ask machine_has(). The leader raises
 // the level when all nodes support it. The features of one release share a level, and the level of
-// a feature never changes. docs/reference/feature-levels.md lists the levels for operators.
+// a feature never changes. docs/reference/upgrading.md lists the levels for operators.
 #ifndef CONCLAVE_FEATURE_LEVELS_H
 #define CONCLAVE_FEATURE_LEVELS_H
 

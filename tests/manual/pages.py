@@ -18,19 +18,16 @@ VERSIONS = "docs/versions.md"
 # Each rule holds for every page, except for those that are named here.
 UNCOUNTED = ("docs/reference/", "docs/internals/")  # people look things up there, and don't read from end to end
 MAY_BE_LONG = ("docs/dependencies.md",)  # it has a row for each library
-MAY_HAVE_HISTORY = (  # their subject is the difference between releases
-    VERSIONS,
-    "docs/operating/upgrading.md",
-    "docs/reference/feature-levels.md",
-    "docs/reference/storage-format.md",
-)
+MAY_HAVE_HISTORY = "docs/reference/upgrading.md"
+MAY_SAY_OLD_RELEASE = (VERSIONS, "docs/operating/upgrading.md")  # of any release, but not of a particular one
 MAY_NAME_OTHER_PAGES = (
     "tests/manual/",  # its tests invent pages
     "tests/upgrade/clients.sh",  # it runs a page of an old release
 )
 
+OLD_RELEASE = r"(?:earlier|older|old|former) releases|(?:first|older|old) release|this release or"
+RELEASE_ROW = re.compile(r"^\| (\d+\.\d+\.\d+) \|.*", re.M)
 HISTORY = (
-    r"(?:earlier|older|old|former) releases|(?:first|older|old) release|this release or",
     r"releases? (?:before|without|up to)|(?:before|since|until) release",
     r"(?<!sync )(?:levels?|formats?) \d+|(?:below|before|from) feature level",
     r"formerly|used to be|(?:release|conclave) 0\.\d+(?:\.\d+)?",
@@ -119,15 +116,18 @@ class Manual:
 
     def history(self):
         """Finds the number of any release, level or format, and the usual phrases. Only a reader finds past runs."""
-        releases = re.findall(r"^\| (\d+\.\d+\.\d+) \|", self.pages.get(VERSIONS, ""), re.M)
+        releases = RELEASE_ROW.findall(self.pages.get(VERSIONS, ""))
         if not releases:
             yield VERSIONS, 1, "no row of a table begins with the number of a release, so none can be searched for"
-        phrases = "|".join([*HISTORY, *map(re.escape, releases)]).replace(" ", r"\s")
+        particular = "|".join([*HISTORY, *map(re.escape, releases)])
         for page, text in self.pages.items():
-            if page not in MAY_HAVE_HISTORY:
-                prose = re.sub(r"`[^`\n]*`|\[|\]\([^)\n]*\)", "", without_code(text))
+            if page != MAY_HAVE_HISTORY:
+                phrases = particular if page in MAY_SAY_OLD_RELEASE else f"{OLD_RELEASE}|{particular}"
+                phrases = phrases.replace(" ", r"\s")
+                listless = RELEASE_ROW.sub("", text) if page == VERSIONS else text
+                prose = re.sub(r"`[^`\n]*`|\[|\]\([^)\n]*\)", "", without_code(listless))
                 for found in re.finditer(rf"(?i)(?<![\w.])(?:{phrases})\b(?!\.\d)", prose):
-                    yield page, line_of(found), f"'{' '.join(found[0].split())}' belongs on the pages about upgrading"
+                    yield page, line_of(found), f"'{' '.join(found[0].split())}' belongs in {MAY_HAVE_HISTORY}"
 
     def problems(self):
         rules = self.too_long, self.not_wrapped, self.not_in_index, self.broken_links, self.missing_pages, self.history
