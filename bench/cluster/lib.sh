@@ -1,10 +1,9 @@
 # What the benchmarks share; sourced by scripts/bench. All their clusters come from scripts/cluster.sh.
 # shellcheck shell=bash disable=SC2034 # the other files use the variables
 
-# Sets BIN to the directory of --build, or else to an optimized build. That has link-time optimization, because a
-# request passes through many small functions in many files.
+# Sets BIN to the directory of --build, or else to an optimized build.
 release_build() {
-    [ -n "${OPTION[--build]:-}" ] || build build-release --buildtype=release -Db_lto=true -Dtests=false
+    [ -n "${OPTION[--build]:-}" ] || build build-release "${OPTIMIZED[@]}"
     BIN=$(realpath -e "${OPTION[--build]:-build-release}")
 }
 
