@@ -70,7 +70,7 @@ static void redis_start(struct driver *driver, const struct load_call *call) {
     case LOAD_RENEW:
         redis_queue(&c->client, "PEXPIRE %s %llu", lease, ttl_ms);
         break;
-    case LOAD_REVOKE: // also the name with this number: there are no more names than leases
+    case LOAD_REVOKE: // also the name that was last used with it: it has only one at a time
         redis_queue(&c->client, "DEL %s %s", lease, name);
         break;
     case LOAD_TAKE:

@@ -59,6 +59,13 @@ const struct mix mixes[] = {
      .step_count = 2,
      .before = LOAD_OPS,
      .shares = true},
+    {.name = "fresh",
+     .first = "acquire",
+     .summary = "acquiring and releasing a new name each time",
+     .steps = {LOAD_TAKE, LOAD_RELEASE},
+     .step_count = 2,
+     .before = LOAD_OPS,
+     .new_names = true},
     {0},
 };
 

@@ -24,7 +24,8 @@ struct run {
     struct driver *driver;
     struct run_result *result;
     struct place *places;
-    uint32_t *free; // a stack, because the data of the last place is still in the cache
+    uint32_t *names; // for each lease: the name that was last used with it, unless names are shared
+    uint32_t *free;  // a stack, because the data of the last place is still in the cache
     uint32_t free_count;
     uint32_t next_lease;
     uint64_t from_ns, until_ns; // the time in which operations count
@@ -89,7 +90,7 @@ static bool settle(struct run *run) {
 }
 
 static void start_chore(struct run *run, enum load_op op, uint32_t place, uint32_t number) {
-    struct load_call call = {.op = op, .place = place, .lease = number, .name = number};
+    struct load_call call = {.op = op, .place = place, .lease = number, .name = run->names[number]};
     run->places[place] = (struct place){.busy = true, .chore = op, .lease = number};
     run->kind->start(run->driver, &call);
 }
@@ -151,7 +152,8 @@ static void begin_step(struct run *run, uint32_t place) {
     struct load_call call = {.op = mix->steps[run->places[place].step],
                              .place = place,
                              .lease = place,
-                             .name = mix->shares ? place / run->options->contenders : place};
+                             .name = mix->shares ? place / run->options->contenders
+                                                 : run->names[place]};
     if (mix->any_lease) {
         uint32_t some = mix->leases > 0 ? mix->leases : 1;
         if (run->next_lease + some > run->options->leases) run->next_lease = 0;
@@ -166,6 +168,7 @@ static void start_operation(struct run *run, uint64_t due_ns) {
     run->places[place].due_ns = run->places[place].step_ns = due_ns;
     run->places[place].step = 0;
     run->places[place].chore = LOAD_OPS;
+    if (run->options->mix->new_names) run->names[place] += run->options->places;
     begin_step(run, place);
 }
 
@@ -287,7 +290,9 @@ bool run_measure(const struct run_options *options, const struct driver_kind *ki
     run.places = driver_allocate(options->places, sizeof *run.places);
     run.free = driver_allocate(options->places, sizeof *run.free);
     run.granted = driver_allocate(options->leases, sizeof *run.granted);
+    run.names = driver_allocate(options->leases, sizeof *run.names);
     assert(options->leases >= options->places);
+    for (uint32_t i = 0; i < options->leases; i++) run.names[i] = i;
     free_all(&run);
     driver->context = &run;
     bool good = prepare(&run, error);
@@ -302,5 +307,6 @@ bool run_measure(const struct run_options *options, const struct driver_kind *ki
     free(run.places);
     free(run.free);
     free(run.granted);
+    free(run.names);
     return good;
 }

@@ -24,6 +24,7 @@ struct mix { // describes one operation
     uint32_t step_count;
     enum load_op before; // runs once in each place before the measurement; LOAD_OPS: nothing
     bool shares;         // run_options.contenders places use the same name
+    bool new_names;      // each operation has a name that the run has not used yet
     bool any_lease;      // uses all leases in turn instead of the lease of the place
     uint32_t leases;     // number of leases per operation; 0: one
 };

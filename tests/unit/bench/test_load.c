@@ -106,6 +106,8 @@ struct fake {
     uint32_t leases, kept, releases, most;
     enum load_outcome outcome; // result of a LOAD_TRY
     enum load_op op[PLACES];
+    uint32_t name[PLACES], revoked_name[PLACES]; // of the last acquire; for each lease
+    uint32_t new_names, wrong_releases;
     bool dead;
     uint32_t quota;   // further grants fail; 0: no limit
     uint64_t stop_ns; // when it sets `stop`; 0: never
@@ -118,6 +120,11 @@ static void fake_start(struct driver *driver, const struct load_call *call) {
     struct fake *f = (struct fake *)driver;
     assert_true(call->place < PLACES && f->due_ns[call->place] == 0);
     f->op[call->place] = call->op;
+    f->new_names += call->op == LOAD_TAKE && call->name > f->name[call->place] &&
+                    call->name % PLACES == call->place;
+    f->wrong_releases += call->op == LOAD_RELEASE && call->name != f->name[call->place];
+    if (call->op == LOAD_TAKE) f->name[call->place] = call->name;
+    if (call->op == LOAD_REVOKE && call->lease < PLACES) f->revoked_name[call->lease] = call->name;
     f->due_ns[call->place] = clock_ns + f->takes_ns;
     uint32_t busy = 0;
     for (uint32_t i = 0; i < PLACES; i++) busy += f->due_ns[i] != 0;
@@ -243,6 +250,17 @@ static void test_tries_that_fail_are_told_apart(void **state) {
     assert_int_equal(fake.releases, 0);
 }
 
+// Redis removes a name only if the revoke tells which.
+static void test_new_names_are_released_and_removed(void **state) {
+    struct fake fake = {.takes_ns = MS};
+    struct run_options options = usual("fresh");
+    (void)run_load(&options, &fake);
+    assert_true(fake.releases > 100 * PLACES);
+    assert_int_equal(fake.new_names, fake.releases);
+    assert_int_equal(fake.wrong_releases, 0);
+    assert_memory_equal(fake.revoked_name, fake.name, sizeof fake.name);
+}
+
 static void test_all_leases_are_renewed(void **state) {
     struct fake fake = {.takes_ns = 100 * US};
     struct run_options options = usual("keepalive");
@@ -301,6 +319,7 @@ int main(void) {
         cmocka_unit_test(test_stall_is_charged_to_all_it_delays),
         cmocka_unit_test(test_overload_is_not_hidden),
         cmocka_unit_test(test_tries_that_fail_are_told_apart),
+        cmocka_unit_test(test_new_names_are_released_and_removed),
         cmocka_unit_test(test_all_leases_are_renewed),
         cmocka_unit_test(test_a_dead_system_is_reported),
         cmocka_unit_test(test_every_early_end_cleans_up),
