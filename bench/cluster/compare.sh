@@ -169,7 +169,8 @@ compare_conclave() { # DURABILITY PORT
             AT=$ENDPOINTS PIDS=$(commas "${CLUSTER_PID[@]}") EXTRA=()
             LEADER=$(cluster_leader_process)
             [ "$2" != memif ] || EXTRA=(--own 10.77.0.100:7100 --eal "$(cluster_eal 0)" --device "$(cluster_devices 0)")
-            [ "$SYSTEM" = conclave ] || compare_gateway
+            # Aeron's client polls too.
+            if [ "$SYSTEM" = conclave ]; then EXTRA+=(--poll); else compare_gateway; fi
             if [ $idle = yield ]; then
                 compare_points
             else

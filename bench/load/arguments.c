@@ -103,7 +103,7 @@ enum field { ENDPOINTS, USER, PASSWORD_FILE, CACERT, CERT, KEY, FIELDS };
 enum {
     EVEN = 256, TOGETHER, WARM, CONTENDERS, LEASES, CONNECTIONS, REPLICAS, PIDS, OWN, ADDRESS, EAL,
     DEVICE, GATEWAY, BARE, GROUP, CREDENTIALS, PREFIX, ROUNDS, PLOT, QUOTA, DRIVERS, MIXES, VERSION,
-    VLAN, DSCP, TAKE_OVER, PASSWORD,
+    VLAN, DSCP, TAKE_OVER, PASSWORD, POLL,
     OF_PEERS // + FIELDS * peer + field
 };
 
@@ -127,7 +127,7 @@ static const struct option options[] = {
     VALUE("eal", EAL), VALUE("device", DEVICE), VALUE("gateway", GATEWAY), VALUE("group", GROUP),
     FLAG("bare", BARE), VALUE("credentials", CREDENTIALS), VALUE("prefix", PREFIX),
     VALUE("rounds", ROUNDS), VALUE("plot", PLOT), VALUE("etcd-quota", QUOTA),
-    VALUE("vlan", VLAN), VALUE("dscp", DSCP), FLAG("take-over", TAKE_OVER),
+    VALUE("vlan", VLAN), VALUE("dscp", DSCP), FLAG("take-over", TAKE_OVER), FLAG("poll", POLL),
     PEER("etcd", ETCD), PEER("zookeeper", ZOOKEEPER), PEER("redis", REDIS),
     FLAG("drivers", DRIVERS), FLAG("mixes", MIXES), FLAG("version", VERSION), FLAG("help", 'h'),
     {0}};
@@ -206,6 +206,8 @@ static bool take_run_option(struct run_options *run, int option, const char *val
         run->warm_ns = parse_ns(value, 0, "--warm takes seconds, up to 100000");
     else if (option == EVEN)
         run->poisson = false;
+    else if (option == POLL)
+        run->polls = true;
     else if (option == TOGETHER)
         run->together = parse_whole(value, 1, DRIVER_PLACES_MAX, "--together");
     else if (option == CONTENDERS)
@@ -271,8 +273,9 @@ static void complete_load(struct arguments *a) {
     if (run->rate == 0 && compares) run->rate = 1000;
     if (run->warm_ns == UNSET) run->warm_ns = compares ? SECOND_NS / 2 : SECOND_NS;
     if (run->window_ns == UNSET) run->window_ns = compares ? SECOND_NS : 5 * SECOND_NS;
-    if (compares && (given.kind != &driver_conclave || given.bare || run->server_count > 0))
-        REFUSE("--driver, --bare and --pids are for one system, not for a comparison");
+    if (compares &&
+        (given.kind != &driver_conclave || given.bare || run->server_count > 0 || run->polls))
+        REFUSE("--driver, --bare, --pids and --poll are for one system, not for a comparison");
     if (getrandom(&given.driver.run, sizeof given.driver.run, 0) != sizeof given.driver.run)
         given.driver.run = driver_now_ns();
 }

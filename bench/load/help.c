@@ -70,6 +70,7 @@ static const char *const paragraphs[] = {
     "Only without a comparison\n"
     "  -d, --driver NAME       the system at -e (default conclave); see --drivers\n"
     "      --pids ID,ID        process ids of the servers, to measure their CPU time\n"
+    "      --poll              never sleep while waiting for replies; takes a whole CPU\n"
     "      --bare              use a minimal client instead of Conclave's library\n"
     "      --own ADDR:PORT     like --address; without --eal it implies --bare\n",
 

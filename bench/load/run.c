@@ -3,6 +3,7 @@
 #include "run.h"
 
 #include <assert.h>
+#include <sched.h>
 #include <stdio.h>
 
 #include "schedule.h"
@@ -29,6 +30,7 @@ struct run {
     uint32_t free_count;
     uint32_t next_lease;
     uint64_t from_ns, until_ns; // the time in which operations count
+    uint64_t steps;             // that have ended
     uint32_t chore_failures;
     bool *granted; // for each lease: it exists
     uint32_t granted_count;
@@ -181,6 +183,7 @@ static void on_step(void *context, uint32_t at, enum load_outcome outcome) {
     if (now_ns >= run->from_ns && now_ns - place->step_ns > result->longest_step_ns)
         result->longest_step_ns = now_ns - place->step_ns;
     place->step_ns = now_ns;
+    run->steps++;
     if (counts && place->step == 0 && outcome != LOAD_FAILED)
         histogram_add(&result->first, now_ns - place->due_ns);
     if (outcome == LOAD_DONE && place->step + 1 < run->options->mix->step_count) {
@@ -235,6 +238,12 @@ static void count_lost(struct run *run) {
     }
 }
 
+static void await_steps(struct run *run, uint64_t wait_ns) {
+    uint64_t before = run->steps;
+    run->kind->poll(run->driver, run->options->polls ? 0 : wait_ns);
+    if (run->options->polls && run->steps == before) (void)sched_yield();
+}
+
 // False: it has ended early.
 static bool run_window(struct run *run) {
     const struct run_options *options = run->options;
@@ -257,7 +266,7 @@ static bool run_window(struct run *run) {
             run->result->resent = run->driver->resent;
             run->result->refused = run->driver->refused;
         }
-        run->kind->poll(run->driver, begin_due(run, &schedule, now_ns));
+        await_steps(run, begin_due(run, &schedule, now_ns));
     }
     usage_read(&after, options->servers, options->server_count);
     run->result->usage = usage_between(&before, &after);

@@ -41,6 +41,7 @@ struct run_options {
     double rate;       // operations per second; 0: closed loop
     uint32_t together; // operations of an open loop that are due at the same time
     bool poisson;
+    bool polls; // while it waits for replies, the program yields its CPU instead of sleeping
     uint64_t warm_ns, window_ns;
     uint64_t patience_ns; // for operations that are still open at the end
     pid_t servers[USAGE_SERVERS_MAX];

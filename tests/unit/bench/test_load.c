@@ -108,6 +108,7 @@ struct fake {
     enum load_op op[PLACES];
     uint32_t name[PLACES], revoked_name[PLACES]; // of the last acquire; for each lease
     uint32_t new_names, wrong_releases;
+    uint64_t sleeps; // polls that were allowed to wait
     bool dead;
     uint32_t quota;   // further grants fail; 0: no limit
     uint64_t stop_ns; // when it sets `stop`; 0: never
@@ -134,6 +135,7 @@ static void fake_start(struct driver *driver, const struct load_call *call) {
 static void fake_poll(struct driver *driver, uint64_t wait_ns) {
     struct fake *f = (struct fake *)driver;
     uint64_t next_ns = clock_ns + (wait_ns > 0 ? wait_ns : 1);
+    f->sleeps += wait_ns > 0;
     for (uint32_t i = 0; i < PLACES; i++)
         if (!f->dead && f->due_ns[i] != 0 && f->due_ns[i] < next_ns) next_ns = f->due_ns[i];
     if (next_ns > clock_ns) clock_ns = next_ns;
@@ -261,6 +263,16 @@ static void test_new_names_are_released_and_removed(void **state) {
     assert_memory_equal(fake.revoked_name, fake.name, sizeof fake.name);
 }
 
+static void test_a_run_that_polls_does_not_sleep(void **state) {
+    struct fake fake = {.takes_ns = 10}; // a poll takes 1 ns
+    struct run_options options = usual("lock");
+    options.polls = true;
+    options.warm_ns = 0;
+    options.window_ns = 2 * US;
+    assert_true(run_load(&options, &fake)->ended > 50 * PLACES);
+    assert_in_range(fake.sleeps, 0, 4); // for the leases, before and after
+}
+
 static void test_all_leases_are_renewed(void **state) {
     struct fake fake = {.takes_ns = 100 * US};
     struct run_options options = usual("keepalive");
@@ -320,6 +332,7 @@ int main(void) {
         cmocka_unit_test(test_overload_is_not_hidden),
         cmocka_unit_test(test_tries_that_fail_are_told_apart),
         cmocka_unit_test(test_new_names_are_released_and_removed),
+        cmocka_unit_test(test_a_run_that_polls_does_not_sleep),
         cmocka_unit_test(test_all_leases_are_renewed),
         cmocka_unit_test(test_a_dead_system_is_reported),
         cmocka_unit_test(test_every_early_end_cleans_up),
