@@ -16,9 +16,13 @@ release_cluster() { # PORT DURABILITY [DRIVER]
     cluster_init "$@"
 }
 
+# A node's number decides its CPU. So node 1 always leads, and no election decides who shares a CPU. In the Byzantine
+# mode, the nodes take turns.
 start_nodes() {
     # shellcheck disable=SC2046 # one argument for each node
     cluster_start $(seq "$CLUSTER_NODES")
+    cluster_wait_leader
+    [ -n "${CLUSTER_BFT:-}" ] || wait_for 20 "node 1 to lead" conclave member lead 1 > /dev/null
     cluster_wait_settled
 }
 
