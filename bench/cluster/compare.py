@@ -105,7 +105,7 @@ def middle(by_round, digits):
 
 
 def floors(other, durability, port="udp"):
-    """{round: us} of the least that a grant needs: a synced write, or a round trip of a datagram."""
+    """{round: us} of the least that a grant needs: a synced write, or four processes that pass a datagram on."""
     key = "disk" if durability == "disk" else port if port in ("dpdk", "memif") else "udp"
     return {line["round"]: line[key] for line in other["floor"]}
 
@@ -191,7 +191,7 @@ def section(settings, other, troubles):
     for durability, title in TIERS.items():
         if not any(setting.durability == durability for setting in settings):
             continue
-        floor = "a synced write with three writers at once" if durability == "disk" else "a datagram there and back"
+        floor = "a synced write with three writers at once" if durability == "disk" else "four processes that only pass a datagram on, over UDP"
         out += ["", f"**{title}.** The floor is {spread(floors(other, durability).values())} us for {floor}.", "",
                 markdown(main_table(settings, other, durability))]
         if len(mixes := mix_table(settings, durability)) > 1:

@@ -208,9 +208,22 @@ compare_setting() { # SETTING
     printf ' %s%s s%s\n' "$DIM" $((SECONDS - started)) "$PLAIN"
 }
 
+# Four processes in the places of the nodes and the client only pass a datagram on.
 compare_pingpong() ( # PORT: its p50 in microseconds
+    local node at more own=()
     compare_cluster "$1" memory
-    cluster_pingpong -w json | jq .p50_us
+    IFS=, read -ra at <<< ",$ENDPOINTS"
+    for node in 1 2 3; do
+        more=()
+        [ "$1" = udp ] || more=(--port dpdk --eal "$(cluster_eal $node)" --device "$(cluster_devices $node)")
+        [ $node != 1 ] || more+=(--follower "${at[2]}" --follower "${at[3]}")
+        start_in_net "$BIN/bench/pingpong" serve --listen "${at[node]}" "${more[@]}" > "$CLUSTER_DIR/node$node.log" 2>&1
+        CLUSTER_PID[$node]=$!
+        wait_for 15 "the ping-pong server" grep -qs serving "$CLUSTER_DIR/node$node.log"
+    done
+    [ "$1" != memif ] || own=(--port dpdk --listen 10.77.0.100:7100 --eal "$(cluster_eal 0)" --device "$(cluster_devices 0)")
+    bind_leader "${CLUSTER_PID[1]}" "${CLUSTER_PID[@]}"
+    in_net "$BIN/bench/pingpong" measure "${own[@]}" --peer "${at[1]}" -w json | jq .p50_us
 )
 
 compare_floors() {
@@ -220,7 +233,7 @@ compare_floors() {
     udp=$(compare_pingpong udp)
     if [ "$(id -u)" = 0 ]; then dpdk=$(compare_pingpong dpdk) memif=$(compare_pingpong memif) || true; fi
     record point=floor round:="$ROUND" disk:="$disk" udp:="$udp" dpdk:="${dpdk:-null}" memif:="${memif:-null}" load:="$load"
-    say "floors in us: synced write with three writers $disk; round trip over UDP $udp, DPDK on veth $dpdk, memif $memif; load $load"
+    say "floors in us: synced write with three writers $disk; four processes over UDP $udp, DPDK on veth $dpdk, memif $memif; load $load"
 }
 
 compare_machine() {
@@ -252,13 +265,13 @@ compare_extent() { # quick|compare
         COMPARE_CLIENTS=256 COMPARE_PORTS="udp memif" COMPARE_ALL='' COMPARE_SHARES="0.3 0.85"
     elif [ -n "${OPTION[--brief]:-}" ]; then
         COMPARE_ROUNDS=3 COMPARE_SECONDS=1 COMPARE_LEAD=0.2 COMPARE_WARM=0.5 COMPARE_WARM_ZOOKEEPER=8
-        COMPARE_PORTS="udp dpdk" COMPARE_ALL='' COMPARE_SHARES="0.05 0.2 0.5 0.75"
+        COMPARE_PORTS="udp dpdk${OPTION[--memif]:+ memif}" COMPARE_ALL='' COMPARE_SHARES="0.05 0.2 0.5 0.75"
     fi
     COMPARE_ROUNDS=${OPTION[--rounds]:-$COMPARE_ROUNDS} COMPARE_SECONDS=${OPTION[--seconds]:-$COMPARE_SECONDS}
 }
 
 compare() { # quick|compare ARGUMENT...
-    take_options "--rounds= --only= --seconds= --systems= --brief --no-page" "${@:2}"
+    take_options "--rounds= --only= --seconds= --systems= --brief --memif --no-page" "${@:2}"
     check_names --systems "$COMPARE_SYSTEMS"
     compare_extent "$1"
     local rounds=$COMPARE_ROUNDS settings started=$SECONDS order page=docs/reference/performance.md

@@ -34,7 +34,7 @@ page_measure() { # PART
     case $1 in
     compare)
         page_collect build/bench/compare.jsonl compare.jsonl \
-            compare --brief --no-page --systems "${OPTION[--systems]:-}" "${rounds[@]}" "${seconds[@]}"
+            compare --brief --memif --no-page --systems "${OPTION[--systems]:-}" "${rounds[@]}" "${seconds[@]}"
         ;;
     failover) page_failovers ;;
     kept) ./scripts/bench kept "${rounds[@]}" --markdown "$PAGE_RESULTS/kept.md" ;;

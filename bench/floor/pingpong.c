@@ -5,6 +5,9 @@
 //   pingpong measure --port udp  --peer 127.0.0.1:7000 --rounds 20000
 //   pingpong serve   --port dpdk --listen 10.0.0.1:7000 --eal "..." --device net_af_packet0
 //
+// With --follower, the server acts like a leader without any logic: it passes each datagram on to
+// other servers, and replies when the first has answered. That is the floor of a request.
+//
 // One datagram is in flight at a time. After an empty round, the process yields the CPU, so that
 // both processes can work on one core. The time runs from before tx_burst() until after the
 // rx_burst() that returns the reply. If there is no reply within LOST_NS, the round counts as lost,
@@ -19,14 +22,16 @@
 #include "tool.h"
 #include "yielding.h"
 
-#define LOST_NS     (100 * MS_NS)
-#define GIVE_UP_NS  (5 * SECOND_NS) // without any reply
-#define WARM_ROUNDS 200u // do not count: they include ARP, page faults and a rising CPU frequency
+#define LOST_NS       (100 * MS_NS)
+#define GIVE_UP_NS    (5 * SECOND_NS) // without any reply
+#define WARM_ROUNDS   200u // do not count: they include ARP, page faults and a rising CPU frequency
+#define FOLLOWERS_MAX 8u
 
 static struct {
     bool serve, dpdk, json;
     struct port_dpdk_options port; // a UDP port takes only the endpoint
-    uint64_t peer;
+    uint64_t peer, followers[FOLLOWERS_MAX];
+    uint32_t follower_count;
     unsigned long rounds, bytes;
     double seconds; // 0: until a signal
 } given = {.rounds = 20000, .bytes = 64};
@@ -45,6 +50,7 @@ static const char usage[] =
     "usage: pingpong serve|measure --port udp|dpdk [options]\n"
     "  --listen IP:PORT   address of this process (required for dpdk and for serve)\n"
     "  --peer IP:PORT     address of the server, for measure\n"
+    "  --follower IP:PORT for serve: reply only when one of these servers has. Can be repeated\n"
     "  --eal STRING       EAL arguments for DPDK, see dataplane/port/dpdk_open.c\n"
     "  --device NAME      network device, for example net_af_packet0 (default: the only one)\n"
     "  --gateway IP --prefix BITS   router to other subnets (dpdk)\n"
@@ -63,22 +69,20 @@ static uint64_t parse_endpoint(const char *text) {
 }
 
 static void parse_arguments(int argc, char **argv) {
-    static const struct option options[] = {{"port", required_argument, NULL, 'p'},
-                                            {"listen", required_argument, NULL, 'l'},
-                                            {"peer", required_argument, NULL, 'c'},
-                                            {"gateway", required_argument, NULL, 'g'},
-                                            {"prefix", required_argument, NULL, 'x'},
-                                            {"eal", required_argument, NULL, 'e'},
-                                            {"device", required_argument, NULL, 'd'},
-                                            {"rounds", required_argument, NULL, 'n'},
-                                            {"size", required_argument, NULL, 's'},
-                                            {"seconds", required_argument, NULL, 't'},
-                                            {0}};
+    static const struct option options[] = {
+        {"port", required_argument, NULL, 'p'},    {"listen", required_argument, NULL, 'l'},
+        {"peer", required_argument, NULL, 'c'},    {"follower", required_argument, NULL, 'f'},
+        {"gateway", required_argument, NULL, 'g'}, {"prefix", required_argument, NULL, 'x'},
+        {"eal", required_argument, NULL, 'e'},     {"device", required_argument, NULL, 'd'},
+        {"rounds", required_argument, NULL, 'n'},  {"size", required_argument, NULL, 's'},
+        {"seconds", required_argument, NULL, 't'}, {0}};
     const char *port = "udp";
     for (int o; (o = getopt_long(argc, argv, "w:", options, NULL)) != -1;) {
         if (o == 'p') port = optarg;
         if (o == 'l') given.port.endpoint = parse_endpoint(optarg);
         if (o == 'c') given.peer = parse_endpoint(optarg);
+        if (o == 'f' && given.follower_count == FOLLOWERS_MAX) errx(2, "too many followers");
+        if (o == 'f') given.followers[given.follower_count++] = parse_endpoint(optarg);
         if (o == 'g') given.port.gateway = (uint32_t)(parse_endpoint(optarg) >> 16);
         if (o == 'x') given.port.prefix_length = (uint8_t)tool_number("--prefix", optarg, 0, 32);
         if (o == 'e') given.port.eal = optarg;
@@ -103,16 +107,40 @@ static void parse_arguments(int argc, char **argv) {
 
 static struct yielding yielding;
 
+static void send_to(struct port *port, uint64_t now_ns, struct packet *packet, uint64_t endpoint) {
+    packet->endpoint = endpoint;
+    port->ops->tx_burst(port, now_ns, &packet, 1);
+}
+
+static void lead(struct port *port, uint64_t now_ns, struct packet *packet) {
+    static uint64_t client, answered;
+    uint64_t sequence;
+    bool from_follower = false;
+    memcpy(&sequence, packet->data, sizeof sequence);
+    for (uint32_t i = 0; i < given.follower_count; i++)
+        from_follower |= packet->endpoint == given.followers[i];
+    if (!from_follower) {
+        client = packet->endpoint;
+        for (uint32_t i = 0; i < given.follower_count; i++)
+            send_to(port, now_ns, packet, given.followers[i]);
+    } else if (sequence > answered) {
+        answered = sequence;
+        send_to(port, now_ns, packet, client);
+    }
+}
+
 static int serve(struct port *port) {
     uint64_t end_ns =
         given.seconds > 0 ? tool_now_ns() + (uint64_t)(given.seconds * 1e9) : UINT64_MAX;
     fprintf(stderr, "pingpong: serving\n");
     for (uint64_t now_ns; !stopped && (now_ns = tool_now_ns()) < end_ns;) {
         uint32_t received = port->ops->rx_burst(port, now_ns, burst, PACKET_BURST);
-        if (received != 0)
+        if (received == 0)
+            yielding_try_or_nap(&yielding);
+        else if (given.follower_count == 0)
             port->ops->tx_burst(port, now_ns, burst, received);
         else
-            yielding_try_or_nap(&yielding);
+            for (uint32_t i = 0; i < received; i++) lead(port, now_ns, burst[i]);
     }
     return 0;
 }

@@ -24,6 +24,8 @@ endif
 
 test('port_veth', find_program('../../cluster/port_veth.sh'), args: pingpong,
   suite: 'cluster', timeout: 600, priority: 8)
+test('bench_floor_four', find_program('../../own_network.sh'), args: [files('floor.sh'), pingpong],
+  suite: ['cluster', 'full'], timeout: 60)
 test('bench_growth', find_program('../../cluster/run_isolated.sh'),
   args: [files('growth.sh'), meson.project_build_root()],
   depends: [growth_client, conclaved, conclave_cli], suite: ['cluster', 'full'], timeout: 600, priority: 10)
