@@ -33,3 +33,13 @@ unbind_all() {
     local entry
     for entry in "${CPUS_BEFORE[@]}"; do taskset -pc "${entry% *}" "${entry##* }" > /dev/null 2>&1 || true; done
 }
+
+# Starts a busy process on each CPU. cluster_remove ends them. If it cannot, they end with the cluster's directory or
+# with this shell.
+busy_neighbours() { # CPU...
+    local cpu
+    for cpu in "$@"; do
+        # shellcheck disable=SC2016 # for the inner shell
+        taskset -c "$cpu" bash -c 'while [ -d "$1" ] && [ -d "/proc/$PPID" ]; do :; done' - "$CLUSTER_DIR" &
+    done
+}

@@ -14,7 +14,7 @@ idle_measure() { # CPU FIELD...
 
 # Measures a new node, and adds two lines of JSON to $FIGURES.
 idle_setting() ( # PORT DURABILITY one|split POLICY
-    local cpus client=0 used=2 cpu setting=(port="$1" durability="$2" stages="$3" idle="$4")
+    local cpus client=0 used=2 setting=(port="$1" durability="$2" stages="$3" idle="$4")
     CLUSTER_IDLE=$4 CLUSTER_PIN=1 CLUSTER_LINKS=mesh CLUSTER_NODES=1 CLUSTER_LOG=4MiB CLUSTER_SEGMENT=4MiB
     [ "$3" = one ] || CLUSTER_PIN='split' client=3 used=4
     release_cluster "$1" "$2"
@@ -23,11 +23,7 @@ idle_setting() ( # PORT DURABILITY one|split POLICY
     cluster_wait_leader
     client=${cpus[client % ${#cpus[@]}]}
     idle_measure "$client" "${setting[@]}" neighbours=none
-    for cpu in "${cpus[@]:0:used}"; do
-        # cluster_remove ends them. If it cannot, they end with the node's directory or with this shell.
-        # shellcheck disable=SC2016 # for the inner shell
-        taskset -c "$cpu" bash -c 'while [ -d "$1" ] && [ -d "/proc/$PPID" ]; do :; done' - "$CLUSTER_DIR" &
-    done
+    busy_neighbours "${cpus[@]:0:used}"
     idle_measure "$client" "${setting[@]}" neighbours=busy
 )
 

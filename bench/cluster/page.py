@@ -92,7 +92,7 @@ def main(results: Path, tree: Path) -> None:
     blocks = {"machine": machines(results), "failover": failover_table(results)}
     if not blocks["machine"]:
         sys.exit(f"error: {results} has no results: run ./scripts/bench page without --render")
-    blocks |= {part: saved(results / f"{part}.md") for part in ("kept", "core", "tail")}
+    blocks |= {part: saved(results / f"{part}.md") for part in ("conditions", "kept", "core", "tail")}
     blocks |= comparison_blocks(results / "compare.jsonl", tree / "docs/images")
     for name, text in blocks.items():
         replace_block(tree / ("README.md" if name == "speed" else "docs/reference/performance.md"), name, text or MISSING)

@@ -4,7 +4,7 @@
 # Each benchmark runs as a process of its own, so that its failure does not end the others. The names of a part's files
 # in $PAGE_RESULTS begin with the name of the part. page.py writes the pages from these files alone.
 
-PAGE_PARTS="compare kept failover core tail"
+PAGE_PARTS="compare conditions kept failover core tail"
 
 # page_collect FILE NAME BENCHMARK...: runs a benchmark that writes FILE, and saves that as NAME, also after a failure.
 page_collect() {
@@ -38,7 +38,7 @@ page_measure() { # PART
         ;;
     failover) page_failovers ;;
     kept) ./scripts/bench kept "${rounds[@]}" --markdown "$PAGE_RESULTS/kept.md" ;;
-    core | tail) ./scripts/bench "$1" "${rounds[@]}" "${seconds[@]}" --markdown "$PAGE_RESULTS/$1.md" ;;
+    conditions | core | tail) ./scripts/bench "$1" "${rounds[@]}" "${seconds[@]}" --markdown "$PAGE_RESULTS/$1.md" ;;
     esac
 }
 

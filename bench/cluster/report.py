@@ -104,6 +104,15 @@ def kept(lines):
     print(row("the same as a try", "tried"))
 
 
+def conditions(lines):
+    rows = [["Durability", "Condition", "1 client, p50 us", "p99 us", "max op/s"]]
+    for setting, runs in grouped(lines, itemgetter("durability", "title")).items():
+        p50, p99 = (column(runs, "one", "first", key) for key in PERCENTILES[:2])
+        rates = [round(most["achieved"], -3) for most in column(runs, "most") if most]
+        rows.append([*setting, spread(p50, 0), f"{median(p99):,.0f}", spread(rates, 0) if rates else ""])
+    print(markdown(rows))
+
+
 def idle(lines, cpus):
     """Exit status 1 if a measurement has failed."""
 
