@@ -71,7 +71,8 @@ endforeach
 # Google Benchmark needs C++. Only harness.cc is written in it.
 add_languages('cpp', native: false)
 bench_worlds = files('micro/bench_wire.c', 'micro/bench_raft.c', 'micro/burst.c', 'micro/bench_lock.c', 'micro/bench_key.c',
-  'micro/bench_commit.c', 'micro/bench_wal.c', 'micro/bench_client.c', 'micro/bench_node.c', 'micro/bench_ring.c')
+  'micro/bench_commit.c', 'micro/bench_wal.c', 'micro/bench_client.c', 'micro/bench_node.c', 'micro/trio.c',
+  'micro/bench_ring.c')
 micro = executable('micro', 'micro/harness.cc', bench_worlds,
   cpp_args: ['-Wshadow', '-fno-exceptions'],
   dependencies: [fakes_dep, node_dep, engine_dep, threads, dependency('benchmark')])
