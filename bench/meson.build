@@ -68,6 +68,9 @@ foreach name : 'etcd' in load_drivers ? ['conclave', 'etcd'] : ['conclave']
     dependencies: load_deps)
 endforeach
 
+hops = executable('hops', 'micro/hops.c', 'micro/trio.c',
+  include_directories: [inc_engine, inc_library], dependencies: [fakes_dep, node_dep, client_dep])
+
 # Google Benchmark needs C++. Only harness.cc is written in it.
 add_languages('cpp', native: false)
 bench_worlds = files('micro/bench_wire.c', 'micro/bench_raft.c', 'micro/burst.c', 'micro/bench_lock.c', 'micro/bench_key.c',

@@ -33,4 +33,14 @@ static inline bool tool_wants_json(const char *format) {
     return strcmp(format, "json") == 0;
 }
 
+static inline int tool_by_size(const void *a, const void *b) {
+    return (*(const double *)a > *(const double *)b) - (*(const double *)a < *(const double *)b);
+}
+
+// Sorts the samples.
+static inline double tool_median(double *samples, size_t count) {
+    qsort(samples, count, sizeof *samples, tool_by_size);
+    return samples[count / 2];
+}
+
 #endif

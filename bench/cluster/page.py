@@ -21,8 +21,6 @@ README_ROWS = {"conclave:udp": "Conclave, kernel UDP", "conclave:dpdk": "Conclav
 FAILOVER_ROWS = {"udp": "kernel UDP", "dpdk": "DPDK (`net_af_packet`), with beacons",
                  "timeouts": "by timeouts alone, as after the loss of a host"}
 FAILOVER_COLUMNS = {"9": "kill -9", "command": "New command", "15": "SIGTERM"}
-# Assumptions of the projection.
-ROUND_TRIP_US, SYNCED_WRITE_US = 10, 30
 
 
 def saved(file: Path) -> str:
@@ -63,18 +61,6 @@ def readme_chart(settings: list[compare.Setting], picture: Path) -> str:
     return "![Latency and rate of locks, beside other systems](docs/images/speed.svg)" if figures else ""
 
 
-def projection(settings: list[compare.Setting], floor_us: dict[int, float]) -> str:
-    rest_us = [us - 2 * floor_us[number] for setting in settings if setting.key == "conclave:memory:udp"
-               for number, us in setting.latency().items()]
-    if not rest_us:
-        return ""
-    own_us = max(0, round(statistics.median(rest_us)))
-    memory_us = own_us + 2 * ROUND_TRIP_US
-    return markdown([["One acquire", "Calculation", "Projected, us"],
-                     ["in memory", f"{own_us} us of own time + 2 round trips of {ROUND_TRIP_US} us (assumed)", str(memory_us)],
-                     ["durable", f"the same + a synced write of {SYNCED_WRITE_US} us (assumed)", str(memory_us + SYNCED_WRITE_US)]])
-
-
 def comparison_blocks(lines: Path, images: Path) -> dict[str, str]:
     """Also draws the pictures."""
     everything, other = compare.read(lines) if lines.exists() else ([], {})
@@ -82,17 +68,15 @@ def comparison_blocks(lines: Path, images: Path) -> dict[str, str]:
     (images / "compare.svg").write_text(plot.draw(settings, compare.TIERS), encoding="utf-8")
     speed = readme_chart(settings, images / "speed.svg")
     if not settings:
-        return dict.fromkeys(("compare", "projection", "speed"), "")
-    return {"compare": compare.section(settings, other, compare.trouble(everything)),
-            "projection": projection(settings, compare.floors(other, "memory")),
-            "speed": speed}
+        return dict.fromkeys(("compare", "speed"), "")
+    return {"compare": compare.section(settings, other, compare.trouble(everything)), "speed": speed}
 
 
 def main(results: Path, tree: Path) -> None:
     blocks = {"machine": machines(results), "failover": failover_table(results)}
     if not blocks["machine"]:
         sys.exit(f"error: {results} has no results: run ./scripts/bench page without --render")
-    blocks |= {part: saved(results / f"{part}.md") for part in ("conditions", "kept", "core", "tail")}
+    blocks |= {part: saved(results / f"{part}.md") for part in ("conditions", "kept", "core", "hops", "tail")}
     blocks |= comparison_blocks(results / "compare.jsonl", tree / "docs/images")
     for name, text in blocks.items():
         replace_block(tree / ("README.md" if name == "speed" else "docs/reference/performance.md"), name, text or MISSING)

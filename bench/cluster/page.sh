@@ -4,7 +4,7 @@
 # Each benchmark runs as a process of its own, so that its failure does not end the others. The names of a part's files
 # in $PAGE_RESULTS begin with the name of the part. page.py writes the pages from these files alone.
 
-PAGE_PARTS="compare conditions kept failover core tail"
+PAGE_PARTS="compare conditions kept failover core hops tail"
 
 # page_collect FILE NAME BENCHMARK...: runs a benchmark that writes FILE, and saves that as NAME, also after a failure.
 page_collect() {
@@ -37,7 +37,7 @@ page_measure() { # PART
             compare --brief --memif --no-page --systems "${OPTION[--systems]:-}" "${rounds[@]}" "${seconds[@]}"
         ;;
     failover) page_failovers ;;
-    kept) ./scripts/bench kept "${rounds[@]}" --markdown "$PAGE_RESULTS/kept.md" ;;
+    kept | hops) ./scripts/bench "$1" "${rounds[@]}" --markdown "$PAGE_RESULTS/$1.md" ;;
     conditions | core | tail) ./scripts/bench "$1" "${rounds[@]}" "${seconds[@]}" --markdown "$PAGE_RESULTS/$1.md" ;;
     esac
 }

@@ -14,6 +14,14 @@ from tables import markdown, spread, table
 
 SIGNALS = {"9": "kill -9", "command": "kill -9, new command", "15": "SIGTERM"}
 PERCENTILES = "p50_us", "p99_us", "p999_us"
+HOPS = (
+    "the client asks",
+    "the leader appends",
+    "a follower acknowledges",
+    "the leader replies",
+    "the client calls the program",
+)
+ROUND_TRIP_US, SYNCED_WRITE_US = 2.5, 30  # assumptions of the projection
 
 
 def grouped(lines, key):
@@ -83,6 +91,20 @@ def core(lines):
         busy = spread([rate * us / 1e4 for rate, us in zip(rates, cpu_us)], 0)
         projected = spread([round(1e6 / us, -3) for us in cpu_us], 0)
         rows.append([durability, spread([round(rate, -3) for rate in rates], 0), busy, spread(cpu_us, 2), projected])
+    print(markdown(rows))
+
+
+def hops(lines):
+    caches = [[[ns / 1000 for ns in line[key]] for line in lines] for key in ("warm", "cold")]
+    rows = [["One acquire, us", "Warm caches", "Cold caches"]]
+    rows += [[title, *(f"{median(column(runs, hop)):.1f}" for runs in caches)] for hop, title in enumerate(HOPS)]
+    shares = [list(map(sum, runs)) for runs in caches]
+    rows.append(["**Own share**, measured", *map(spread, shares)])
+    for title, more_us in (
+        (f"In memory, projected: with 2 round trips of {ROUND_TRIP_US} us", 2 * ROUND_TRIP_US),
+        (f"Durable, projected: also with a synced write of {SYNCED_WRITE_US} us", 2 * ROUND_TRIP_US + SYNCED_WRITE_US),
+    ):
+        rows.append([title, *(f"{median(share) + more_us:.0f}" for share in shares)])
     print(markdown(rows))
 
 

@@ -52,15 +52,6 @@ static double acquire_us(struct party party, const struct conclave_lock_options 
     return took_us;
 }
 
-static int by_size(const void *a, const void *b) {
-    return (*(const double *)a > *(const double *)b) - (*(const double *)a < *(const double *)b);
-}
-
-static double median(double samples[SAMPLES]) {
-    qsort(samples, SAMPLES, sizeof *samples, by_size);
-    return samples[SAMPLES / 2];
-}
-
 int main(int argc, char **argv) {
     if (argc != 2) return fputs("usage: kept ENDPOINTS\n", stderr), 2;
     struct party keeper = open_party(argv[1], true), other = open_party(argv[1], false);
@@ -73,7 +64,8 @@ int main(int argc, char **argv) {
         tried[i] = acquire_us(other, &trying);
     }
     printf("{\"ordinary\": %f, \"recalled\": %f, \"tried\": %f, \"alone\": %f, \"shared\": %f}\n",
-           median(ordinary), median(recalled), median(tried), kept_pair_us(other, "kept/alone"),
+           tool_median(ordinary, SAMPLES), tool_median(recalled, SAMPLES),
+           tool_median(tried, SAMPLES), kept_pair_us(other, "kept/alone"),
            kept_pair_us(keeper, "kept/shared"));
     close_party(keeper);
     close_party(other);

@@ -29,6 +29,7 @@ test('bench_floor_four', find_program('../../own_network.sh'), args: [files('flo
 test('bench_growth', find_program('../../cluster/run_isolated.sh'),
   args: [files('growth.sh'), meson.project_build_root()],
   depends: [growth_client, conclaved, conclave_cli], suite: ['cluster', 'full'], timeout: 600, priority: 10)
+test('bench_hops', find_program('hops.sh'), args: hops, suite: ['unit', 'full'], timeout: 120)
 test('bench_micro', find_program('micro.sh'), args: micro,
   suite: ['unit', 'full'], timeout: 120)
 fake_node = executable('fake_node', 'fake_node.c',

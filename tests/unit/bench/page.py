@@ -46,7 +46,7 @@ def check_figures(work: Path) -> None:
     (work / "kept.md").write_text("| a kept lock |\n")
     page, readme = render(work)
     for expected in ("commit abc.", "| memory | 3.00 | 2.00 | 246,912 | 0.50 |", "etcd, memory: skipped", "| a kept lock |",
-                     "| kernel UDP | 11.0 (30.0 of 3) | not measured |", "| 20 us of own time", "tail: begin -->\nNot measured"):
+                     "| kernel UDP | 11.0 (30.0 of 3) | not measured |", "tail: begin -->\nNot measured"):
         assert expected in page, expected
     assert "(docs/images/speed.svg)" in readme and "(../images/compare.svg)" in page
     texts = chart_texts(work)
