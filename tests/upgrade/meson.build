@@ -8,6 +8,7 @@ upgrade_tests = {
   '1d3f1e1_backup': ['1d3f1e13cb68', 5, false, 'backup.sh', ['raft']],
   '1d3f1e1_backup_bft': ['1d3f1e13cb68', 15, true, 'backup.sh', ['bft']],
   '1d3f1e1_leader_first': ['1d3f1e13cb68', 10, true, 'rolling.sh', ['leader']],
+  '1d3f1e1_in_memory': ['1d3f1e13cb68', 10, true, 'rolling.sh', ['followers', 'memory']],
   '1d3f1e1_back': ['1d3f1e13cb68', 10, true, 'back.sh', []],
   '1d3f1e1_too_late': ['1d3f1e13cb68', 5, true, 'too_late.sh', []],
   'followers_first': ['d195fb6e975a', 45, true, 'rolling.sh', ['followers']],

@@ -1,14 +1,18 @@
 #!/usr/bin/env bash
 # Upgrades a cluster of the released commit, one node after the other, while clients work: the followers first, or the
 # leader first. No answer may be wrong, and old and new nodes must have the same state. The feature level must rise when
-# the last node has been upgraded, and not before.
+# the last node has been upgraded, and not before. In memory, packs and deferred followers must then begin.
 #
-#   tests/upgrade/rolling.sh BUILD followers|leader
+#   tests/upgrade/rolling.sh BUILD followers|leader [memory]
+TEST_DURABILITY=${3:-${TEST_DURABILITY:-disk}}
 . "$(dirname "$0")/lib.sh"
 # With the followers first, the ledger and the lossy clients are those of the released commit.
 old_clients=()
 [ "$2" != followers ] || old_clients=(tests/cluster/ledger tests/cluster/exclusion)
 upgrade_prepare "$1" "${old_clients[@]}"
+
+all_vote() { conclave status -w json | jq -e 'all(.nodes[]; .reachable and .recovering != true)' > /dev/null; }
+leader_counts() { conclave put lone entry > /dev/null && counter_above "$(a_leader)" "$1" 0; } # COUNTER
 
 old_start 1 2 3
 leader=$(a_leader)
@@ -24,6 +28,7 @@ many_operations "$OLD" before
 for node in "${order[@]}"; do
     say "upgrading node $node; node $(cluster_leader) leads"
     replace_node "$node" new
+    [ "$TEST_DURABILITY" = disk ] || eventually "node $node to vote again" all_vote
     many_operations "$OLD" "old$node"
     many_operations "$NEW" "new$node"
     lossy_clients "$LEDGER_BUILD"
@@ -35,6 +40,8 @@ done
 say "feature levels: $(levels)"
 many_operations "$OLD" after
 lossy_clients "$LEDGER_BUILD"
+[ -z "${3:-}" ] || eventually "a pack" leader_counts node.packs
 ledger_stop
+[ -z "${3:-}" ] || eventually "a deferred follower" leader_counts raft.batches_deferred
 states_equal
 cluster_test_end
