@@ -44,7 +44,7 @@ claim() { # COUNT ARGUMENT...
 }
 
 write_records() { # PREFIX
-    local p=$1 lease
+    local p=$1 lease packs
     conclave put "$p/key" first
     conclave put "$p/key" second
     conclave put "$p/empty" ''
@@ -117,6 +117,9 @@ write_records() { # PREFIX
     since 12 || return 0
     conclave put "$p/taken" "$(seq -s, 400)"
     in_net build/tests/formats/brancher begin "$p/taken"
+    packs=$(counter 1 node.packs)
+    in_net build/tests/formats/packer "$p/packed"
+    counter_above 1 node.packs "$packs" || die "the commands were not packed"
 }
 
 questions() {
@@ -142,6 +145,7 @@ if since 10; then
     printf '[security]\ncredentials = %s\n[users]\nidentity = gateway\n' "$CONCLAVE_CREDENTIALS" > "$CLUSTER_DIR/gateway.ini"
     start_in_net "$BIN/gateway/program/conclave-gateway" --config "$CLUSTER_DIR/gateway.ini" --endpoints "$ENDPOINTS" \
         --listen off --redis-listen 127.0.0.1:6379 2> "$CLUSTER_DIR/gateway.log"
+    gateway=$!
     eventually "the gateway" ends_with 0 PONG redis-cli ping
 fi
 member=0
@@ -160,6 +164,10 @@ done
 snapshot=$(node_says snapshot)
 write_records late > /dev/null
 conclave del filler/0 > /dev/null
+# A gateway has a short lease, which would expire while a test compares the content.
+has_only_long_leases() { conclave lease list -w json | jq -e 'all(.leases[]; .ttl_ms >= 3600000)' > /dev/null; }
+! since 10 || kill -TERM "$gateway"
+eventually "the end of short leases" has_only_long_leases
 [ "$(node_says snapshot)" = "$snapshot" ] || die "the late records are in the snapshot too"
 
 result=$CLUSTER_DIR/result
