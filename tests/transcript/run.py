@@ -23,6 +23,7 @@ In expected output, a line `...` matches any lines, and placeholders match text 
     <name:N>  a number       <name:T>  a duration, 12.3s     <name:H>  a hash, 0x9f...
     <name:W>  one word       <name:S>  spaces, or none       <name:*>  anything in the line
     <:L>      the time in a line of a node's log
+    <:R>      at the start of a line: any lines before it in which `conclave dev` reports new roles
 
 After its first match, a name always stands for the same text, and `<name>` repeats it. <:N> has no
 name. In commands and comparisons, <name> is replaced by its text. These names exist from the start:
@@ -70,6 +71,7 @@ KINDS = {
     "W": r"\S+",
     "S": r" *",
     "*": r".*",
+    "R": r"(?:node [0-9]+: (?:leader|follows node [0-9]+|knows no leader), term .*\n)*",
     "L": r"[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:]{8}\.[0-9]{3}[+-][0-9]{2}:[0-9]{2}",
 }
 PLACEHOLDER = re.compile(r"<(\w*)(?::([A-Z*]))?>")
