@@ -250,7 +250,7 @@ class Transcript:
     def replaced(self, text):
         return PLACEHOLDER.sub(lambda m: self.names.get(m[1], m[0]) if not m[2] else m[0], text)
 
-    def pattern(self, lines):
+    def pattern(self, lines, regex=""):
         seen = set()
 
         def one(match):
@@ -266,7 +266,6 @@ class Transcript:
             seen.add(name)
             return "(?P<%s>%s)" % (name, KINDS[kind])
 
-        regex = ""
         for line in lines:
             if line.strip() == "...":
                 regex += r"(?:.*\n)*?"
@@ -287,7 +286,8 @@ class Transcript:
 
     def expect_soon(self, process, lines):
         lines, _ = self.split_exit(lines)
-        pattern = self.pattern(lines)
+        # The shell's newline after a control character can arrive after that step has ended.
+        pattern = self.pattern(lines, r"\n*" if isinstance(process, Terminal) else "")
         beginning = re.compile(pattern.pattern.removesuffix(r"\Z"))
         process.until(beginning.match)
         whole = pattern.match(process.text())
