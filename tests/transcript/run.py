@@ -142,6 +142,13 @@ class Process:
             taken, self.unread = self.unread[:length], self.unread[length:]
             return taken.decode("utf-8", "replace")
 
+    def until_idle(self):
+        """Waits until the process waits for something, or has ended."""
+        end = time.monotonic() + PATIENCE_S
+        stat = Path("/proc/%d/stat" % self.process.pid)
+        while stat.read_text().rsplit(")", 1)[1].split()[0] in "RD" and time.monotonic() < end:
+            time.sleep(0.002)
+
     def end(self):
         if not self.until(lambda text: self.closed):
             raise Mismatch("it does not end; so far it printed\n" + indent(self.text()))
@@ -337,7 +344,9 @@ class Transcript:
     def page_command(self, text, lines):
         jobs = [int(name[3:]) for name in self.background if name.startswith("job")]
         if text.endswith(" &"):
-            self.command(text + " job%d" % (max(jobs, default=0) + 1), lines)
+            name = "job%d" % (max(jobs, default=0) + 1)
+            self.command(text + " " + name, lines)
+            self.background[name].until_idle()  # a reader is slower than the request that follows a job's output
         elif text == "wait" and len(jobs) == 1:
             self.command("wait for job%d" % jobs[0], lines)
         elif re.fullmatch(r"kill( %\d+)+", text):
