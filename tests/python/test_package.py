@@ -71,8 +71,12 @@ class Locks(unittest.TestCase):
             pass
 
     def test_ctrl_c_gives_up_the_place_in_the_queue(self):
+        def interrupt():
+            soon(lambda: cli("queue", "queue").stdout)
+            os.kill(os.getpid(), signal.SIGINT)
+
         with conclave.lock("queue"):
-            threading.Timer(0.3, os.kill, [os.getpid(), signal.SIGINT]).start()
+            threading.Thread(target=interrupt).start()
             with self.assertRaises(KeyboardInterrupt), conclave.lock("queue"):
                 pass
             self.assertTrue(soon(lambda: cli("queue", "queue").stdout == ""))
