@@ -9,6 +9,9 @@ foreach name : ['usage', 'help', 'unreachable', 'lock', 'queue', 'lost', 'lease'
 endforeach
 test('transcript_upgrade', transcript_runner, args: [conclave_cli, files('upgrade.txt')],
   suite: 'transcript', timeout: 180, priority: 5)
+# It measures time.
+test('transcript_in_time', transcript_runner, args: [conclave_cli, files('in_time.txt')],
+  suite: ['transcript', 'full'], timeout: 180, priority: 5)
 # Runs the examples of the manual.
 foreach name, page : {'readme': 'README', 'tutorial': 'docs/tutorial', 'manual': 'docs/guides/command-line',
     'jobs_guide': 'docs/guides/jobs', 'keys_guide': 'docs/guides/keys', 'keys_reference': 'docs/reference/keys',
