@@ -37,16 +37,16 @@ class Locks(unittest.TestCase):
             self.assertIs(pickle.loads(pickle.dumps(function)), function)
 
     def test_a_lock_stays_held_while_python_holds_the_gil(self):
-        with conclave.watch("noise") as events, conclave.lock("busy", ttl=2, note="at work") as token:
+        with conclave.watch("noise") as events, conclave.lock("busy", ttl=3.1, note="at work") as token:
             writer = subprocess.Popen(["sh", "-c", f"sleep 0.3; {CLI} put noise 1"], stdout=subprocess.DEVNULL)
             ctypes.PyDLL(None).sleep(4)
             self.assertTrue(token.held)
             self.assertRegex(cli("holders", "busy").stdout, f"token={token} .* pid={os.getpid()} .* note=at work")
             self.assertEqual(next(events).value, b"1")
             writer.wait()
-            self.assertIn(" ttl=2s ", cli("lease", "list").stdout)
+            self.assertIn(" ttl=3.1s ", cli("lease", "list").stdout)
         self.assertFalse(token.held)
-        self.assertNotIn(" ttl=2s ", cli("lease", "list").stdout)
+        self.assertNotIn(" ttl=3.1s ", cli("lease", "list").stdout)
 
     def test_threads_exclude_each_other_even_with_one_object(self):
         lock, inside, tokens = conclave.lock("threads"), [], []

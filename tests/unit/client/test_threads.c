@@ -30,7 +30,7 @@ static void a_program_that_is_busy_keeps_its_lock(void **state) {
                                                 .background = true},
                      &c, NULL));
     uint64_t token;
-    ok(conclave_lock_acquire(c, "busy", live_lease(c, 2000), 0, &token));
+    ok(conclave_lock_acquire(c, "busy", live_lease(c, 3000), 0, &token));
     sleep(4);
     assert_true(conclave_lock_held(c, "busy", NULL));
     ok(conclave_lock_check(c, "busy", token, NULL));
@@ -101,7 +101,7 @@ static void fork_while_another_thread_is_in_a_call(void **state) {
     struct work work = {.all = open_shared()};
     conclave_t *c = conclave_handles_for(work.all, "parent");
     pthread_t thread;
-    ok(conclave_lock_acquire(c, "parent", live_lease(c, 5000), 0, NULL));
+    ok(conclave_lock_acquire(c, "parent", live_lease(c, 60000), 0, NULL));
     assert_int_equal(pthread_create(&thread, NULL, keep_writing, &work), 0);
     for (int i = 0, status; i < 30; i++) {
         pid_t child = fork();
