@@ -8,7 +8,7 @@ start_all
 conclave identity revoke conclave://0xc0c1/node/3 --file keys/node-3/node.pem 2> said
 grep -q 'shuts out no node' said || die "revoking a node says: $(cat said)"
 cluster_stop 3
-expect 0 conclave member remove 3 --wait 30s
+change_members conclave member remove 3 --wait 30s
 forget_endpoint 3
 expect 0 conclave snapshot save backup
 for node in 1 2; do set_key $node nodes "1@$(endpoint 1),2@$(endpoint 2)"; done

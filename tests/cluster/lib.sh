@@ -111,6 +111,14 @@ ends_with() { # STATUS PATTERN COMMAND...: true if the command has this exit sta
     "${@:3}" > "$CLUSTER_DIR/said" 2>&1 < /dev/null || status=$?
     [ $status = "$1" ] && grep -q -- "$2" "$CLUSTER_DIR/said"
 }
+# COMMAND... must succeed. It is repeated only while the leader refuses it because a voter is late.
+change_members() { eventually "enough voters to work" change_is_accepted "$@"; }
+change_is_accepted() {
+    if "$@" > "$CLUSTER_DIR/said" 2>&1 < /dev/null; then return 0; fi
+    grep -q 'too few of the other voters work\|not a voter that works' "$CLUSTER_DIR/said" ||
+        die "$* has failed: $(cat "$CLUSTER_DIR/said")"
+    return 1
+}
 bytes_of() { (cd "$1" && find . -type f -exec sha256sum {} + | sort); }
 small_disk() { # NODE SIZE-IN-MIB
     local image=$CLUSTER_DIR/disk$1.img directory=$CLUSTER_DIR/data$1

@@ -28,8 +28,9 @@ expect 8 conclave member remove 33
 
 say "a follower and the leader get a wrong address while they run"
 for node in "$(a_follower)" "$(a_leader)"; do
-    expect 4 conclave member move "$node" "$unused" --wait 1ms
-    says "waits for the node to leave its old address"
+    # A node that is late seems to have left already.
+    eventually "the move to wait for node $node" ends_with 4 "waits for the node to leave its old address" \
+        conclave member move "$node" "$unused" --wait 1ms
     expect 0 conclave member move "$node" "$(endpoint "$node")" --wait 90s
     omits "old address"
 done
@@ -48,7 +49,7 @@ says "node 4, which was not a voter"
 expect 0 conclave member remove 4 --wait 90s
 
 say "a removed node has no trouble with its network"
-expect 0 conclave member remove 3 --wait 90s
+change_members conclave member remove 3 --wait 90s
 eventually "node 3 to learn of its removal" check_says "has been removed"
 omits "Node 3 .*network"
 say "passed"

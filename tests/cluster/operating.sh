@@ -69,6 +69,10 @@ fi
 commands_of() { sed -n '/^```sh$/,/^```$/ { /^```/d; p }'; }
 first_commands_of() { sed '/^```$/q' "docs/operating/$1.md" | commands_of; }
 commands_below() { sed -n "/^## $2\$/,/^## /p" "docs/operating/$1.md" | commands_of; } # PAGE HEADING
+allow_late_nodes() { # these commands fail while a node is late
+    sed -E 's/^conclave member (remove|lead) /change_members &/
+        s/^conclave status --check$/eventually "a healthy cluster" &/'
+}
 gateways_serve() { for host in 11 12; do eventually "gateway $host to serve" gateway_serves "$net$host" shop; done; }
 add_gateways() {
     commands_below gateway 'Make the files'
@@ -122,7 +126,7 @@ rotation_under_load() {
     else
         commands_of < "$page"
     fi
-} | sed "s/10\.0\.0\./$net/g" > "$CLUSTER_DIR/commands"
+} | sed "s/10\.0\.0\./$net/g" | allow_late_nodes > "$CLUSTER_DIR/commands"
 cd "$CLUSTER_DIR" || exit
 # shellcheck disable=SC1091
 . ./commands

@@ -57,7 +57,7 @@ as operator put "$key" "$(printf %02000d 0)" --lease "$lease" > /dev/null
 audited "ran commit with lease $lease of another identity"
 as operator snapshot save "$CLUSTER_DIR/backup" > /dev/null
 audited 'began a backup'
-for node in 1 2; do as operator member lead $node > /dev/null; done
+for node in 1 2; do change_members as operator member lead $node; done
 audited 'asked to hand the lead to node'
 as operator trace --count 1 > /dev/null
 audited 'turned tracing on'
