@@ -36,8 +36,7 @@ say "switch B loses its carrier, and comes back"
 cables B down
 writes
 eventually "status to show it" links_are up down
-expect 0 conclave status
-grep -q "Link net_af_packet2 of node 1 has no carrier" "$CLUSTER_DIR/said" || die "status does not name the link"
+eventually "status to name the link" ends_with 0 "Link net_af_packet2 of node 1 has no carrier" conclave status
 logged "link net_af_packet2 is down"
 cables B up
 eventually "status to show it" links_are up up
@@ -46,7 +45,8 @@ say "switch A, which is now in use, stops forwarding"
 cables A nomaster
 writes
 eventually "status to show it" links_are silent up
-conclave status -w json | jq -e '.warnings | tostring | test("link_silent.*net_af_packet1")' > /dev/null || die "no warning in JSON"
+warns() { conclave status -w json | jq -e '.warnings | tostring | test("link_silent.*net_af_packet1")' > /dev/null; }
+eventually "a warning in JSON" warns
 logged "link net_af_packet1 is silent"
 
 say "A comes back, and B, which is now in use, loses its carrier"

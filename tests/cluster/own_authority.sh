@@ -50,7 +50,7 @@ cp unmarked.pem keys/node-1/node.pem
 logs 1 'goes on with its old certificate'
 cp marked.pem keys/node-1/node.pem
 logs 1 'has read its certificate again'
-conclave status -e "$(endpoint 1)" > /dev/null
+conclave status -e "$(endpoint 1)" --timeout "${CLUSTER_PATIENCE}s" > /dev/null
 ! as laptop.pem status -e "$(endpoint 1)" &> /dev/null || die "the other intermediate is trusted too"
 
 headline "a node does not start with a certificate that its own authorities refuse"
