@@ -13,7 +13,7 @@ denied() { # PERMISSION ARGUMENT...
     expect 8 as alice "${@:2}"
     said "permission.*$1"
 }
-audited() { cat "$CLUSTER_DIR"/node*.log | grep -q -- "audit: $1"; }
+audited() { grep -q -- "audit: $1" "$CLUSTER_DIR"/node*.log; }
 total() { conclave counters --timeout "${CLUSTER_PATIENCE}s" -w json | jq --arg name "$1" '[.nodes[].counters[$name] // 0] | add'; }
 
 headline "a client without credentials is told how to get them"
@@ -41,7 +41,7 @@ denied force force-release team-a/lock --yes
 denied admin role set team-a admin
 denied admin snapshot save "$CLUSTER_DIR/backup"
 denied monitor member remove 3 # it reads the members first
-denied monitor counters
+denied monitor counters --timeout "${CLUSTER_PATIENCE}s"
 denied read txn 'if exists team-b/1 then get team-b/1'
 [ "$(as alice get --prefix '' -w json | jq -c '[.. | .name? // empty] | sort')" = '["team-a/1","team-a/2","team-a/3","team-a/4"]' ] ||
     die "a list has other names than those of team-a"
@@ -112,6 +112,7 @@ cluster_start 1 2 3
 [ "$(as greedy get team-a/2)" = "value of team-a/2" ] || die "the role is gone"
 expect 8 as alice get team-a/1
 expect 0 as foreign get team-a/1
+eventually "node 1 to start" answers_status 1
 in_net python3 - "${ENDPOINTS%%,*}" << 'END'
 import random, socket, sys
 host, port = sys.argv[1].split(":")
@@ -131,9 +132,10 @@ grep -hv -- ----- "$keys"/node-1/cluster.secret "$keys"/node-1/node.pem | grep -
 ! grep -qaFf "$CLUSTER_DIR/lines" "$CLUSTER_DIR"/*.log "/proc/$pid/cmdline" || die "a key is in a log or in the process title"
 grep -qE '^Max core file size +0 +0' "/proc/$pid/limits" || die "the node may dump core"
 for task in "/proc/$pid"/task/*; do
-    grep -q '^iou-' "$task/comm" && continue
-    [ "$(grep -cE '^(CapEff:.0+|CapPrm:.0+|NoNewPrivs:.1|Seccomp:.2)$' "$task/status")" = 4 ] ||
-        die "the thread $(cat "$task/comm") is not hardened"
+    name=$(cat "$task/comm") && facts=$(cat "$task/status") || continue # the kernel ends its idle workers
+    [[ $name != iou-* ]] || continue
+    [ "$(grep -cE '^(CapEff:.0+|CapPrm:.0+|NoNewPrivs:.1|Seccomp:.2)$' <<< "$facts")" = 4 ] ||
+        die "the thread $name is not hardened"
 done
 chmod g+r "$keys/node-1/cluster.secret" "$keys/greedy.pem"
 expect 2 "$BIN/dataplane/conclaved" --config "$CLUSTER_DIR/node1.ini" --check
