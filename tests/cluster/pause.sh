@@ -12,8 +12,8 @@ say "pausing the leader, node $old, for at least 5 s"
 cluster_signal STOP "$old"
 sleep 5 &
 pause=$!
-new=$(a_leader)
-[ "$new" != "$old" ] || die "node $old answers although it is paused"
+has_new_leader() { new=$(a_leader) && [ "$new" != "$old" ]; } # its threads stop a moment after the signal
+eventually "another leader" has_new_leader
 say "node $new is the new leader"
 token=$(conclave lock pause/while-stopped --ttl 10m --wait 90s -- printenv CONCLAVE_TOKEN)
 say "it has granted a lock with token $token"
