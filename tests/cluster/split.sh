@@ -23,11 +23,18 @@ is_split() { # NODE
 }
 for node in 1 2 3; do eventually "node $node to have three pinned threads" is_split $node; done
 
+# The programs may be the only clients, and may end before a late test looks at the log.
+has_worked() { leader_has_applied "$2" 0 || ! kill -0 "$1" 2> /dev/null; } # PROCESS INDEX
+wait_work() { # PROCESS
+    local applied
+    applied=$(leader_field applied)
+    eventually "20 more commits" has_worked "$1" $((applied + 20))
+}
 kill_during_exclusion() { # SIGNAL NODE...
     local node programs
     start_in_net "$BIN/tests/cluster/exclusion" "$ENDPOINTS" 2 $CLUSTER_PATIENCE
     programs=$!
-    wait_commits 20
+    wait_work $programs
     cluster_signal "$@"
     cluster_reap "${@:2}"
     [ $# -gt 2 ] || wait_commits 20
