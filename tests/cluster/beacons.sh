@@ -45,8 +45,10 @@ if [ "$2" = udp ]; then
     say "forged refusals arrive, while the leader answers the followers' questions"
     change_leader
     term=$(leader_field term) questions=$(sum_of raft.leader_questions)
-    python3 tests/cluster/forge_refusals.py "$ENDPOINTS" $CLUSTER_PATIENCE &
+    python3 tests/cluster/forge_refusals.py "$ENDPOINTS" $CLUSTER_PATIENCE > "$CLUSTER_DIR/forger.log" &
     forger=$!
+    # A first refusal that came during a long pause would look like a true one.
+    eventually "the forger to start" grep -qs forging "$CLUSTER_DIR/forger.log"
     PAUSE=0.1 eventually "more questions" pause_until has_asked $((questions + 2))
     eventually "a warning" pause_until has_warned
     kill $forger

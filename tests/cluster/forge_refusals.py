@@ -33,6 +33,7 @@ def main() -> None:
     packets = [refusal(*ports) for ports in connected_ports(sys.argv[1].split(","))]
     deadline = time.monotonic() + float(sys.argv[2])
     with socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_ICMP) as raw:
+        print("forging", flush=True)
         while time.monotonic() < deadline:
             for packet in packets:
                 raw.sendto(packet, (LOOPBACK, 0))
