@@ -33,8 +33,11 @@ in_net python3 tests/monitor/top_terminal.py "$BIN/client/conclave"
 say "the leader measures writes and each follower, and verbs find all members from one endpoint"
 times_followers() { conclave trace --count 1500 -e "$(endpoint "$(a_follower)")" -w json | jq -e '.followers | length == 2' > /dev/null; }
 eventually "a trace with both followers" times_followers
-answers "$(a_leader)" /metrics 200 '^conclave_follower_confirm_seconds_count\{group="0",member="."\} [1-9]'
-answers "$(a_leader)" /metrics 200 '^conclave_write_seconds_count\{group="0"\} [1-9]'
+leader_shows() { # PATTERN. After an election, the new leader has nothing to show without more writes.
+    has_answer "$(a_leader)" /metrics 200 "$1" || { conclave trace --count 10 > /dev/null; false; }
+}
+eventually "the followers' times" leader_shows '^conclave_follower_confirm_seconds_count\{group="0",member="."\} [1-9]'
+eventually "the times of writes" leader_shows '^conclave_write_seconds_count\{group="0"\} [1-9]'
 eventually "all releases" ends_with 0 "^$(endpoint 3) " conclave upgrade status -e "$(endpoint 1)"
 for verb in status counters; do
     eventually "$verb of all members" ends_with 0 "^$(endpoint 3) " conclave $verb --cluster -e "$(endpoint 1)"
