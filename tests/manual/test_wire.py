@@ -4,6 +4,7 @@
     tests/manual/test_wire.py CONCLAVE CONCLAVED
 """
 import importlib.util
+import random
 import re
 import socket
 import subprocess
@@ -41,12 +42,13 @@ def free_nodes(count):
     nodes, probes = [], []
     while len(nodes) < count:
         probes += [socket.socket(type=socket.SOCK_DGRAM) for _ in range(2)]
-        probes[-2].bind(("127.0.0.1", 0))
-        host, port = probes[-2].getsockname()
+        # Below 32768, or a client could get the port before its node has started.
+        host, port = "127.0.0.1", random.randrange(20000, 32000)
         try:
+            probes[-2].bind((host, port))
             probes[-1].bind((host, port + 1))
             nodes.append((host, port))
-        except (OSError, OverflowError):
+        except OSError:
             pass
     for probe in probes:
         probe.close()
