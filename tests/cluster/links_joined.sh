@@ -4,6 +4,7 @@
 #
 #   links_joined.sh BUILD
 export CLUSTER_LINKS=joined
+export TEST_DURABILITY=memory # a slow disk must not use up the time for a write
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh"
 
