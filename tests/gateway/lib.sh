@@ -14,6 +14,12 @@ metric_is() { [ "$(metric "$1" "$2")" = "$3" ]; } # GATEWAY NAME VALUE
 revision_of() { etcd "$1" get none -w json | jq .header.revision; } # GATEWAY
 equal() { [ "$1" = "$2" ] || die "$3: expected '$2', but got '$1'"; } # GOT EXPECTED WHAT
 
+# By default, a call fails if the cluster takes 5 s. A busy disk and an election can take longer.
+patient_gateway_start() { # NUMBER [OPTION...]
+    printf '[cluster]\ntimeout = 60s\n' > "$CLUSTER_DIR/patient.ini"
+    gateway_start "$1" --config "$CLUSTER_DIR/patient.ini" "${@:2}"
+}
+
 # Writes the responses to the file $CLUSTER_DIR/NAME, in the background.
 watch_start() { # NAME GATEWAY KEY [REVISION]
     post "$2" watch "{\"create_request\": {\"key\": \"$(encoded "$3")\", \"start_revision\": \"${4:-0}\"}}" > "$CLUSTER_DIR/$1" &

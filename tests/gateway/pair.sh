@@ -4,8 +4,8 @@
 . "$(dirname "$0")/lib.sh"
 
 cluster_test_begin "$1" udp
-gateway_start 1 --data-dir "$CLUSTER_DIR/mirror1"
-gateway_start 2
+patient_gateway_start 1 --data-dir "$CLUSTER_DIR/mirror1"
+patient_gateway_start 2
 
 headline "they are two members, and have a size from the start"
 for gateway in 1 2; do post $gateway maintenance/status {}; done > "$CLUSTER_DIR/statuses"
@@ -38,7 +38,7 @@ file_has_all() { [ "$(metric 1 mirror_file_bytes)" -gt 5000000 ]; }
 eventually "the file" file_has_all
 kill_process "${GATEWAY_PID[1]}"
 etcd 2 put old 3 > /dev/null
-gateway_start 1 --data-dir "$CLUSTER_DIR/mirror1"
+patient_gateway_start 1 --data-dir "$CLUSTER_DIR/mirror1"
 watch_start resumed 1 old "$first"
 eventually "old and new events" watch_has_seen resumed 123
 equal "$(metric 1 loans_taken_total)" 0 "loans"
@@ -47,7 +47,7 @@ grep -q "another gateway has it" "$CLUSTER_DIR/said" || die "no reason: $(cat "$
 
 headline "without a file or a loan, it has the keys, and their events from the newest change on"
 kill_process "${GATEWAY_PID[2]}"
-printf '[service]\nhistory_timeout = 0s\n' > "$CLUSTER_DIR/alone.ini"
+printf '[cluster]\ntimeout = 60s\n[service]\nhistory_timeout = 0s\n' > "$CLUSTER_DIR/alone.ini"
 gateway_start 2 --config "$CLUSTER_DIR/alone.ini"
 watch_start too_old 2 old "$first"
 eventually "the watch to end" watch_is_compacted too_old

@@ -5,8 +5,8 @@
 needs_programs python3
 
 cluster_test_begin "$1" udp
-gateway_start 1
-gateway_start 2
+patient_gateway_start 1
+patient_gateway_start 2
 for id in 1 2 3; do post 1 lease/grant "{\"ID\": $id, \"TTL\": 600}" > /dev/null; done
 enter() { # GATEWAY PATH NAME LEASE
     post "$1" "$2" "{\"name\": \"$(encoded "$3")\", \"lease\": $4, \"value\": \"$(encoded "$4")\"}"
