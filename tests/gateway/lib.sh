@@ -7,7 +7,7 @@ needs_root "ports that no other server has"
 needs_programs etcdctl curl
 
 etcd() { etcdctl --endpoints "$(gateway_address "$1")" --command-timeout "${CLUSTER_PATIENCE}s" "${@:2}"; } # GATEWAY ...
-post() { curl --silent --no-buffer --max-time "${SECONDS_MAX:-90}" "http://$(gateway_address "$1")/v3/$2" -d "$3"; } # GATEWAY PATH BODY
+post() { curl --silent --no-buffer --max-time "$CLUSTER_PATIENCE" "http://$(gateway_address "$1")/v3/$2" -d "$3"; } # GATEWAY PATH BODY
 encoded() { printf %s "$1" | base64 -w 0; }
 metric() { curl --silent "http://$(gateway_address "$1")/metrics" | awk -v name="conclave_gateway_$2" '$1 == name { print $2 }'; }
 metric_is() { [ "$(metric "$1" "$2")" = "$3" ]; } # GATEWAY NAME VALUE

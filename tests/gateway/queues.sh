@@ -46,9 +46,13 @@ patient_gateway_start 2
 
 headline "a holder that calls again and gives up keeps the lock"
 kill -STOP "${CLUSTER_PID[@]}"
+for pid in "${CLUSTER_PID[@]}"; do eventually "the pause" grep -q '^State:.T' "/proc/$pid/status"; done
 commits=$(metric 1 commits_total)
-SECONDS_MAX=0.3 post 1 lock/lock "{$name, \"lease\": 4}" || true
+curl --silent "http://$(gateway_address 1)/v3/lock/lock" -d "{$name, \"lease\": 4}" &
+caller=$!
 eventually "the commit" metric_is 1 commits_total $((commits + 1))
+kill_process $caller
+eventually "its connection to end" metric_is 1 connections 1
 kill -CONT "${CLUSTER_PID[@]}"
 eventually "the call to end" metric_is 1 open_calls 1
 queue_is job/4 || die "the key is gone"
