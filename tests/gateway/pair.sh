@@ -36,6 +36,7 @@ etcd 1 put old 2 > /dev/null
 push_history_out 1
 file_has_all() { [ "$(metric 1 mirror_file_bytes)" -gt 5000000 ]; }
 eventually "the file" file_has_all
+eventually "gateway 2 to catch up" ends_with 0 '^2$' etcd 2 get old # or to load its keys again
 kill_process "${GATEWAY_PID[1]}"
 etcd 2 put old 3 > /dev/null
 patient_gateway_start 1 --data-dir "$CLUSTER_DIR/mirror1"
