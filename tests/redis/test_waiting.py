@@ -8,8 +8,12 @@ class Waiting(RedisTest):
     def block(self, gateway, *command):
         before, client = gateway.metric("redis_blocked"), gateway.connect()
         client.send(command)
-        eventually(lambda: gateway.metric("redis_blocked") == before + 1)
+        self.await_waiters(gateway, before + 1)
         return client
+
+    def await_waiters(self, gateway, count):
+        """An element wakes all waiters. Those that do not get it may still be running after the reply to the first."""
+        eventually(lambda: gateway.metric("redis_blocked") == count)
 
     def subscribe(self, gateway, *command, instance=0):
         client = gateway.connect(instance)
@@ -21,15 +25,17 @@ class Waiting(RedisTest):
         self.client("RPUSH", "list", 0, 1)
         self.assertEqual([waiter.read()[1] for waiter in waiters[:2]], ["0", "1"])
         for number in 2, 3, 4:
+            self.await_waiters(self.other, len(waiters) - number)
             self.client("RPUSH", "list", number)
             self.assertEqual(waiters[number].read(), ["list", str(number)])
 
     def test_a_waiter_does_not_sleep_through_a_signal_that_has_expired(self):
         signal = "EVAL", "redis.call('lpush', 'signal', 1) redis.call('pexpire', 'signal', ARGV[1])", 0
         waiters = [self.block(self.other, "BLPOP", "signal", 0) for _ in range(3)]
-        for waiter in waiters[:2]:
+        for waiter, left in zip(waiters, (2, 1)):
             self.client(*signal, 600000)
             self.assertEqual(waiter.read(), ["signal", "1"])
+            self.await_waiters(self.other, left)
         with self.other.paused():
             self.client(*signal, 1)
             eventually(lambda: self.client("EXISTS", "signal") == 0)
@@ -39,7 +45,7 @@ class Waiting(RedisTest):
         first = self.block(self.gateway, "BLPOP", "other", "list", 0)
         second = self.block(self.gateway, "BLPOP", "list", 0)
         self.assertEqual([self.client("SET", "other", "no list"), self.client("EXISTS", "other")], ["OK", 1])
-        eventually(lambda: self.gateway.metric("redis_blocked") == 2)
+        self.await_waiters(self.gateway, 2)
         self.client("RPUSH", "list", 1, 2)
         self.assertEqual([first.read()[1], second.read()[1]], ["1", "2"])
 
@@ -50,7 +56,7 @@ class Waiting(RedisTest):
 
     def test_a_waiter_that_has_left_takes_nothing(self):
         self.block(self.gateway, "BLPOP", "list", 0).close()
-        eventually(lambda: self.gateway.metric("redis_blocked") == 0)
+        self.await_waiters(self.gateway, 0)
         self.client("RPUSH", "list", 1)
         self.assertEqual(self.client("LLEN", "list"), 1)
 
