@@ -1,10 +1,15 @@
 """The sandbox of scripts, and their limits."""
+import re
 import select
 import time
 
 from support import RedisTest
 
 WRITE = "redis.call('set', 'key', 1) "
+
+
+def commands_in(info):
+    return int(re.search(r"total_commands_processed:(\d+)", info)[1])
 
 
 class Limits(RedisTest):
@@ -89,12 +94,16 @@ class Limits(RedisTest):
     # Were they served first, each command would wait for all the scripts.
     def test_others_get_half_of_the_time(self):
         hogs = [self.gateway.connect() for _ in range(10)]
-        stopped = self.gateway.metric("redis_scripts_stopped_total")
-        began = time.monotonic()
         for hog in hogs:
-            hog.send(["EVAL", "while true do end", 0])
-        self.assertEqual(self.client("INCR", "n"), 1)
-        self.assertLess(self.gateway.metric("redis_scripts_stopped_total") - stopped, len(hogs))
+            hog("PING")
+        others = commands_in(self.client("INFO")) + 2  # with that INFO, and the INCR
+        with self.gateway.paused():  # so the speed of this process does not matter
+            for hog in hogs:
+                hog.send(["EVAL", "while true do end", 0])
+            self.client.send(["INCR", "n"], ["INFO"])
+            began = time.monotonic()
+        self.assertEqual(self.client.read(), 1)
+        self.assertLess(commands_in(self.client.read()) - others, len(hogs))
         for hog in hogs:
             self.assert_error(hog.read(), "^BUSY")
         self.assertGreater(time.monotonic() - began, (2 * len(hogs) - 1) * 0.025)
