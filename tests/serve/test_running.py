@@ -57,14 +57,24 @@ class Running(unittest.TestCase):
 
 
 class Dev(Running):
+    def start_with_hints(self, *words):
+        """Also returns its standard error up to the last hint. A slow gateway is ready only after "Ctrl-C"."""
+        (dev, text), hints = self.start_dev(*words), ""
+        while "redis-cli" not in hints and (line := dev.stderr.readline()):
+            hints += line
+            self.assertNotIn("are not served", line)
+        return dev, text, hints
+
     def test_the_usual_port_or_another_and_the_same_standard_output(self):
-        (first, text), (second, _) = self.start_dev(), self.start_dev("--base-port", "7200")
+        first, text, usual = self.start_with_hints()
+        second, _, other = self.start_with_hints("--base-port", "7200")
         self.assertNotIn("etcd", text)
         self.put(Address(2379).http2(), b"greeting", b"hello")
         for dev in first, second:
             dev.terminate()
-        self.assertIn("etcdctl --endpoints 127.0.0.1:2379 put", first.communicate()[1])
-        self.assertRegex(second.communicate()[1], r"2379 is in use\):\s+etcdctl --endpoints 127.0.0.1:\d{5} put")
+            dev.communicate()
+        self.assertIn("etcdctl --endpoints 127.0.0.1:2379 put", usual)
+        self.assertRegex(other, r"2379 is in use\):\s+etcdctl --endpoints 127.0.0.1:\d{5} put")
         self.assertFalse(is_listening(2379))
 
     def test_groups_and_a_kill(self):
@@ -87,13 +97,15 @@ class Dev(Running):
             return client.recv(100)
 
     def test_redis_has_its_usual_port_or_another(self):
-        (first, text), (second, _) = self.start_dev(), self.start_dev("--base-port", "7200")
+        first, text, usual = self.start_with_hints()
+        second, _, other = self.start_with_hints("--base-port", "7200")
         self.assertNotIn("redis", text)
         self.assertEqual(self.take_redis_lock(6379), b"+OK\r\n")
         for dev in first, second:
             dev.terminate()
-        self.assertIn("redis-cli -p 6379 SET", first.communicate()[1])
-        self.assertRegex(second.communicate()[1], r"6379 is in use\):\s+redis-cli -p \d{5} SET")
+            dev.communicate()
+        self.assertIn("redis-cli -p 6379 SET", usual)
+        self.assertRegex(other, r"6379 is in use\):\s+redis-cli -p \d{5} SET")
 
     def test_instances_of_redis_with_groups(self):
         _, text = self.start_dev(*"--groups 2 --etcd-port 0 --redis-port 6400 --redis-instances 3".split())
