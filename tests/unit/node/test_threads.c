@@ -57,8 +57,8 @@ static bool until_stopped(void *context, enum loopback_thread thread) {
 }
 
 // The fourth thread reads counters and failures while the stages run, like the status thread of the
-// server. Two seconds after the first pair, it stops the clients. The first pair comes only after
-// an election.
+// server. It stops the clients two seconds after the first pair, or later if they have too few. The
+// first pair comes only after an election.
 static void *look_on(void *context) {
     struct watch *w = context;
     uint64_t first_ns = 0, begun_ns = clock_ns();
@@ -68,7 +68,8 @@ static void *look_on(void *context) {
             if (node_failure(loopback_node(w->loopback, i)) != NULL) atomic_store(&w->stop, true);
         if (loopback_counter(w->loopback, "node.applied") > 0) w->looked++;
         if (first_ns == 0 && loopback_pairs(w->loopback) > 0) first_ns = now_ns;
-        if (first_ns != 0 && now_ns - first_ns > RUN_NS && !atomic_load(&w->quiet)) {
+        if (first_ns != 0 && now_ns - first_ns > RUN_NS &&
+            loopback_pairs(w->loopback) >= PAIRS_MIN && !atomic_load(&w->quiet)) {
             loopback_quiet(w->loopback);
             atomic_store(&w->quiet, true);
         }
