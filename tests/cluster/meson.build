@@ -50,7 +50,7 @@ test('packs', find_program('packs.sh'), args: [meson.project_build_root(), 'udp'
 test('restore_as_root', find_program('restore_as_root.sh'), args: [meson.project_build_root(), 'udp'],
   depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 2)
 test('expiry', find_program('expiry.sh'), args: [meson.project_build_root(), 'udp'],
-  depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 8)
+  depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 8)
 foreach name, options : {'extend': [], 'extend_pre_shared': ['--pre-shared']}
   test(name, find_program('extend.sh'), args: [meson.project_build_root(), 'udp', options],
     depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 4)
@@ -161,7 +161,7 @@ foreach name, suites : {'dpdk_open': [], 'dpdk_secure': ['full'], 'udp_open': ['
     depends: [cluster_programs, dissector], suite: ['cluster'] + suites, timeout: cluster_timeout, priority: 8)
 endforeach
 # `conclave qualify`. Each entry has the script, the port and the case. Those with `true` are in the default suite.
-foreach how : [['qualify', 'udp', 'plain', true], ['qualify', 'udp', 'refusals', true],
+foreach how : [['qualify', 'udp', 'plain'], ['qualify', 'udp', 'refusals', true],
     ['qualify', 'net_af_xdp', 'plain'], ['qualify', 'net_af_xdp', 'refusals'], ['qualify', 'net_af_packet', 'refusals'],
     ['qualify', 'udp6', 'secure'], ['qualify', 'udp', 'secure'], ['qualify', 'udp', 'alone'], ['qualify', 'udp', 'nine'],
     ['qualify', 'udp', 'split'], ['qualify', 'net_af_packet', 'split'], ['qualify', 'udp', 'byzantine'],
