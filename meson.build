@@ -35,6 +35,12 @@ if get_option('b_lto') and cc.get_id() == 'gcc'
   add_project_arguments('-Wno-stringop-overread', language: 'c')
   add_project_link_arguments('-Wno-stringop-overread', language: 'c')
 endif
+if get_option('b_pgo') == 'use' and cc.get_id() == 'gcc'
+  # The profile of scripts/optimize lacks DPDK, the Byzantine mode and the gateway. They must not be optimized for size.
+  profile_args = ['-fprofile-partial-training', '-Wno-missing-profile', '-Wno-coverage-mismatch']
+  add_project_arguments(profile_args, language: 'c')
+  add_project_link_arguments(profile_args, language: 'c')
+endif
 if host_machine.cpu_family() == 'x86_64'
   # If gcc knows that a name or a value is short, it copies it with `rep movs`, which is slow to start.
   add_project_arguments(cc.get_supported_arguments('-mstringop-strategy=libcall'), language: 'c')

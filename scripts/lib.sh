@@ -77,11 +77,6 @@ build() {
     say "${DIM}done in $((SECONDS - started)) s${PLAIN}"
 }
 
-# The build that the benchmarks measure and the packages contain. It has link-time optimization, because a request
-# passes through many small functions in many files.
-# shellcheck disable=SC2034 # for the scripts that source this file
-OPTIMIZED=(--buildtype=release -Db_lto=true -Dtests=false)
-
 # go_build MODULE-FOLDER ARGUMENT...: `go build` there. All Go programs get the same flags, so they share Go's cache.
 GO_FLAGS=(-trimpath -gcflags=all=-dwarf=false '-ldflags=-s -w')
 go_build() { CGO_ENABLED=0 go build -C "$1" "${GO_FLAGS[@]}" "${@:2}"; }

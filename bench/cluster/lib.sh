@@ -3,7 +3,7 @@
 
 # Sets BIN to the directory of --build, or else to an optimized build.
 release_build() {
-    [ -n "${OPTION[--build]:-}" ] || build build-release "${OPTIMIZED[@]}"
+    [ -n "${OPTION[--build]:-}" ] || ./scripts/optimize build-release
     BIN=$(realpath -e "${OPTION[--build]:-build-release}")
 }
 
