@@ -35,6 +35,7 @@ if get_option('b_lto') and cc.get_id() == 'gcc'
   add_project_arguments('-Wno-stringop-overread', language: 'c')
   add_project_link_arguments('-Wno-stringop-overread', language: 'c')
 endif
+profile_args = []
 if get_option('b_pgo') == 'use' and cc.get_id() == 'gcc'
   # The profile of scripts/optimize lacks DPDK, the Byzantine mode and the gateway. They must not be optimized for size.
   profile_args = ['-fprofile-partial-training', '-Wno-missing-profile', '-Wno-coverage-mismatch']

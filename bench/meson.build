@@ -77,7 +77,7 @@ bench_worlds = files('micro/bench_wire.c', 'micro/bench_raft.c', 'micro/burst.c'
   'micro/bench_commit.c', 'micro/bench_wal.c', 'micro/bench_client.c', 'micro/bench_node.c', 'micro/trio.c',
   'micro/bench_ring.c')
 micro = executable('micro', 'micro/harness.cc', bench_worlds,
-  cpp_args: ['-Wshadow', '-fno-exceptions'],
+  cpp_args: ['-Wshadow', '-fno-exceptions', profile_args],
   dependencies: [fakes_dep, node_dep, engine_dep, threads, dependency('benchmark')])
 
 # Counts the instructions of the same benchmarks. Not with sanitizers, which do not run under valgrind, and
