@@ -208,22 +208,26 @@ compare_setting() { # SETTING
     printf ' %s%s s%s\n' "$DIM" $((SECONDS - started)) "$PLAIN"
 }
 
-# Four processes in the places of the nodes and the client only pass a datagram on.
+# Processes in the places of the nodes and the client only pass a datagram on. With UDP, a node sends a lone entry to
+# one follower only, and so does the floor.
 compare_pingpong() ( # PORT: its p50 in microseconds
-    local node at more own=()
+    local node at more own=() followers
     compare_cluster "$1" memory
     IFS=, read -ra at <<< ",$ENDPOINTS"
+    followers=(--follower "${at[2]}")
+    [ "$1" = udp ] || followers+=(--follower "${at[3]}")
     for node in 1 2 3; do
         more=()
         [ "$1" = udp ] || more=(--port dpdk --eal "$(cluster_eal $node)" --device "$(cluster_devices $node)")
-        [ $node != 1 ] || more+=(--follower "${at[2]}" --follower "${at[3]}")
+        [ $node != 1 ] || more+=("${followers[@]}")
         start_in_net "$BIN/bench/pingpong" serve --listen "${at[node]}" "${more[@]}" > "$CLUSTER_DIR/node$node.log" 2>&1
         CLUSTER_PID[$node]=$!
         wait_for 15 "the ping-pong server" grep -qs serving "$CLUSTER_DIR/node$node.log"
     done
+    [ "$1" != udp ] || cluster_signal STOP 3 # like a deferred follower, it sleeps
     [ "$1" != memif ] || own=(--port dpdk --listen 10.77.0.100:7100 --eal "$(cluster_eal 0)" --device "$(cluster_devices 0)")
     bind_leader "${CLUSTER_PID[1]}" "${CLUSTER_PID[@]}"
-    in_net "$BIN/bench/pingpong" measure "${own[@]}" --peer "${at[1]}" -w json | jq .p50_us
+    in_net "$BIN/bench/pingpong" measure "${own[@]}" --peer "${at[1]}" -w json 2>> "$FIGURES.log" | jq .p50_us
 )
 
 compare_floors() {
