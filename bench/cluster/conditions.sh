@@ -1,11 +1,11 @@
 # ./scripts/bench conditions: an acquire when things are less favourable than in the comparison. Sourced by scripts/bench.
 # shellcheck shell=bash
 #
-# The nodes have their default settings, and the client sleeps while it waits.
+# Nodes and client sleep when they have no work.
 
 # Prints a line of JSON with the latency of one client, and the rate of many unless the load has a rate of its own.
 condition() { # TITLE LOAD-ARGUMENT...
-    local load=(cluster_load --warm 0.2 -t "${OPTION[--seconds]:-1}" "${@:2}") one most=null
+    local load=(cluster_load --warm 0.5 -t "${OPTION[--seconds]:-1}" "${@:2}") one most=null
     bind_leader "${CLUSTER_PID[1]}" "${CLUSTER_PID[@]}"
     one=$("${load[@]}")
     unbind_all
@@ -14,7 +14,7 @@ condition() { # TITLE LOAD-ARGUMENT...
 }
 
 conditions_round() ( # DURABILITY
-    CLUSTER_DEFAULTS=1 running_cluster udp "$1"
+    CLUSTER_IDLE=sleep running_cluster udp "$1"
     condition "the same names again and again"
     condition "a new name each time" --mix fresh
     condition "500 requests a second" --rate 250 -c 8
