@@ -119,6 +119,7 @@ static void measure(uint32_t pairs, bool cold) {
 int main(void) {
     static struct port_ops noting;
     char error[CONCLAVE_ERROR_BYTES];
+    trio.large = true;
     if (!trio_open(&trio)) return 1;
     cables_ops = client_port->ops;
     noting = *cables_ops;

@@ -6,6 +6,15 @@
 #include "base.h"
 #include "disk_memory.h"
 
+static void enlarge(struct node_options *options) {
+    options->limits.sessions = 16384;
+    options->limits.leases = options->limits.locks = 1u << 20;
+    options->limits.claims = 2u << 20;
+    options->log_entries = 262144;
+    options->log_bytes = options->segment_bytes = 16u << 20;
+    options->history_bytes = 4u << 20;
+}
+
 static bool open_node(struct trio *trio, uint32_t i) {
     char error[256];
     struct node_options options = {
@@ -27,6 +36,7 @@ static bool open_node(struct trio *trio, uint32_t i) {
         .seed = i + 1,
         .port = &trio->cables.ends[i].port,
         .disk = trio->disks[i] = disk_memory_create()};
+    if (trio->large) enlarge(&options);
     for (uint32_t k = 0; k < TRIO_NODES; k++)
         options.nodes[k] =
             (struct node_peer){.id = (uint16_t)(k + 1), .endpoint = cables_endpoint(k)};

@@ -14,6 +14,7 @@ struct trio { // starts zeroed
     struct cables cables;
     struct node *nodes[TRIO_NODES];
     struct disk *disks[TRIO_NODES];
+    bool large; // set by the caller: tables and log have realistic sizes, instead of tiny ones
     uint32_t leader;
     uint64_t now_ns;
 };
