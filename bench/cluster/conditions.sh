@@ -1,7 +1,7 @@
 # ./scripts/bench conditions: an acquire when things are less favourable than in the comparison. Sourced by scripts/bench.
 # shellcheck shell=bash
 #
-# Nodes and client sleep when they have no work.
+# The nodes have the default idle policy, and the client sleeps while it waits.
 
 # Prints a line of JSON with the latency of one client, and the rate of many unless the load has a rate of its own.
 condition() { # TITLE LOAD-ARGUMENT...
@@ -14,7 +14,7 @@ condition() { # TITLE LOAD-ARGUMENT...
 }
 
 conditions_round() ( # DURABILITY
-    CLUSTER_IDLE=sleep running_cluster udp "$1"
+    CLUSTER_IDLE=auto running_cluster udp "$1"
     condition "the same names again and again"
     condition "a new name each time" --mix fresh
     condition "500 requests a second" --rate 250 -c 8
