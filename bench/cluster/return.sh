@@ -63,7 +63,6 @@ return_run() { # BUILD-OF-NODES
     cluster_secure "$1"
     BIN=$1 start_nodes
     ENDPOINTS=$(cut -d, -f1-3 <<< "$ENDPOINTS")
-    conclave member lead 1 > /dev/null
     say "nodes of $1"
     crowd_start
     local took_ms=${CROWD_SAID[0]}
