@@ -161,7 +161,7 @@ def trouble(settings):
     for setting in settings:
         failed = sum(line["failed"] for line in setting.lines)
         refused = sum(line["refused"] for line in setting.lines)
-        for words in setting.troubles:
+        for words in dict.fromkeys(setting.troubles):
             yield f"{setting.name()}, {setting.durability}: {words}"
         if failed:
             yield f"{setting.name()}, {setting.durability}: {failed:,} operations failed"
