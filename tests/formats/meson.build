@@ -11,7 +11,7 @@ test('format_bft', find_program('bft.sh'), args: meson.project_build_root(),
 test('formats_complete', find_program('complete.sh'), args: [meson.project_build_root()] + formats,
   depends: [conclaved, conclave_cli], suite: 'upgrade', timeout: 600)
 executable('keeper', 'keeper.c', dependencies: client_dep) # for write.sh and tests/upgrade
-executable('packer', 'packer.c', dependencies: client_dep) # for write.sh
-brancher = executable('brancher', 'brancher.c', link_with: conclave_whole, # like keeper
+packer = executable('packer', 'packer.c', dependencies: client_dep) # likewise
+brancher = executable('brancher', 'brancher.c', link_with: conclave_whole, # likewise
   dependencies: [engine_dep, threads, openssl_linked],
   include_directories: [inc_security, include_directories('../../client/library', '../../protocol/names')])

@@ -49,7 +49,7 @@ upgrade_tests = {
 }
 foreach name, row : upgrade_tests
   test('upgrade_' + name, find_program(row[3]), args: [meson.project_build_root()] + row[4],
-    env: {'UPGRADE_FROM': row[0]}, depends: cluster_programs + [libconclave_shared, brancher],
+    env: {'UPGRADE_FROM': row[0]}, depends: cluster_programs + [libconclave_shared, brancher, packer],
     suite: row[2] ? ['upgrade', 'full'] : 'upgrade', timeout: 900, priority: row[1])
 endforeach
 foreach how : ['abi', 'linked', 'compiled']

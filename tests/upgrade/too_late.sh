@@ -13,6 +13,9 @@ for node in 1 2 3; do replace_node "$node" new; done
 eventually "the new feature level" level_has_risen
 
 cluster_stop 3
+# It misses entries that its release cannot read.
+has_packed() { in_net "$BIN/tests/formats/packer" "packed$RANDOM" && counter_above "$(a_leader)" node.packs 0; }
+eventually "a pack" has_packed
 old_start 3
 eventually "node 3 to blame its release" grep -q 'this release is too old for the cluster' "$CLUSTER_DIR/node3.log"
 replace_node 3 new
