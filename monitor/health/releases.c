@@ -37,6 +37,7 @@ void judge_old_releases(struct judge *judge) {
 }
 
 void judge_upgrade(struct judge *judge) {
+    const struct health_node *leader = health_leader(judge->group);
     const struct health_node *first = NULL, *other = NULL, *holder = NULL;
     char one[HEALTH_RELEASE_BYTES] = "", two[HEALTH_RELEASE_BYTES] = "";
     EACH_NODE(judge->group, node) {
@@ -44,7 +45,10 @@ void judge_upgrade(struct judge *judge) {
         if (first == NULL) health_release_text((first = node)->report.release, one);
         if (other == NULL && strcmp(one, health_release_text(node->report.release, two)) != 0)
             other = node;
-        if (holder == NULL && node->report.release.flags & WIRE_RELEASE_HOLDS) holder = node;
+        // A node that is behind may not know that the level has risen.
+        bool is_behind = leader != NULL && node->report.health.level < leader->report.health.level;
+        if (holder == NULL && !is_behind && node->report.release.flags & WIRE_RELEASE_HOLDS)
+            holder = node;
     }
     if (other != NULL)
         judge_find(judge, HEALTH_RELEASES_DIFFER, 0,

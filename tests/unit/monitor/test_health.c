@@ -104,6 +104,8 @@ static void a_cause_hides_its_effects(void **state) {
     member(3)->report.status.leader = 0;
     member(1)->report.followers[2].progress.state = WIRE_PROGRESS_SILENT;
     member(3)->report.release.level_newest = 8;
+    member(3)->report.release.flags = WIRE_RELEASE_HOLDS; // in vain: the level has risen
+    member(3)->report.health.level = 8;
     expect_findings("problem release_too_old 3;", true);
 }
 
