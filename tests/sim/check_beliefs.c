@@ -43,16 +43,22 @@ static bool is_forced(const struct history *h, const struct history_hold *a, uin
     return false;
 }
 
-// Is `b` another use of the same grant, which its client has kept or converted down?
-static bool is_continued(const struct history *h, const struct history_hold *a,
-                         const struct history_hold *b) {
-    if (a->token != b->token || a->client != b->client) return false;
+// Has the client of `b` asked to keep this lock?
+static bool may_keep(const struct history *h, const struct history_hold *b) {
     for (const struct history_operation *o = h->operations; o < h->operations + h->operation_count;
          o++) {
         if (o->client != b->client || o->asked.name != b->name) continue;
         if (o->asked.op == WIRE_OP_LOCK_ACQUIRE && o->asked.wishes & WIRE_WISH_KEEP) return true;
     }
-    return a->mode == WIRE_MODE_EXCLUSIVE && b->mode == WIRE_MODE_SHARED && a->to_ns == b->from_ns;
+    return false;
+}
+
+// Is `b` another use of the same grant, which its client has kept or converted down?
+static bool is_continued(const struct history *h, const struct history_hold *a,
+                         const struct history_hold *b) {
+    if (a->token != b->token || a->client != b->client) return false;
+    return may_keep(h, b) || (a->mode == WIRE_MODE_EXCLUSIVE && b->mode == WIRE_MODE_SHARED &&
+                              a->to_ns == b->from_ns);
 }
 
 static bool judge_pair(const struct history *h, const struct history_hold *a,
@@ -68,9 +74,10 @@ static bool judge_pair(const struct history *h, const struct history_hold *a,
     }
     if (is_election(h, a) && b->mode == WIRE_POLICY_PREEMPT) return true;
     if (overlap && is_forced(h, a, b->from_ns)) return true;
-    // A conversion down begins a new belief in the old token, and needs no answer.
-    if (overlap && b->mode == WIRE_MODE_SHARED && b->token < a->token &&
-        is_forced(h, b, a->from_ns))
+    // A conversion down, and another use of a kept lock, begin a new belief in the old token
+    // without an answer.
+    if (overlap && b->token < a->token && is_forced(h, b, a->from_ns) &&
+        (b->mode == WIRE_MODE_SHARED || may_keep(h, b)))
         return true;
     if (overlap)
         return verdict_refuse(
