@@ -319,6 +319,11 @@ static bool has_reason(const struct access_ledger *ledger, const struct access_p
     const struct access_policy *policy = ledger_policy(ledger);
     uint8_t variant = policy->identities[party->identity],
             role = policy->roles[access_role_of(party->identity)];
+    // A recovered log can have entries that were never committed. The id of a session from before
+    // can then be that of another identity's session.
+    if (detail == WIRE_DENIED_OWNER && asked->session != 0 &&
+        asked->session <= ledger->sim->restored.number)
+        return true;
     if (detail ==
         WIRE_DENIED_OWNER) // without a lease, a token may be that of another client's grant too
         return asked->lease != 0 ? is_others_lease(ledger, party->identity, asked->lease)

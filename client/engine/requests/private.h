@@ -159,6 +159,9 @@ const void *paths_join(struct engine_requests *requests, uint64_t from, const vo
 void session_open_first(struct engine_requests *requests, bool needed);
 void session_open_more(struct engine_requests *requests,
                        uint32_t changes); // enough for so many, if possible
+// Its id may be that of another identity's session: `conclave cluster recover` also takes entries
+// that were never committed, and whose numbers the old cluster gave out again.
+void session_verify(struct engine_requests *requests, struct engine_session *session);
 // Opens the request in a session. False: no window has room.
 bool session_admit(struct engine_requests *requests, struct engine_request *request,
                    bool only_first);

@@ -139,6 +139,8 @@ static bool note_leader(struct engine_requests *requests, struct engine_request 
 
 static void take_answer(struct engine_requests *requests, struct engine_request *request,
                         const struct wire_reply *reply) {
+    if (reply->status == WIRE_DENIED && reply->detail == WIRE_DENIED_OWNER && request->session)
+        session_verify(requests, request->session);
     if (reply->status == WIRE_NO_SESSION && request->wire.session != 0) {
         session_lost(requests, request);
     } else if (reply->status == WIRE_STALE_SEQUENCE) {

@@ -109,14 +109,24 @@ void session_open_first(struct engine_requests *requests, bool needed) {
     if (!needed && first->opening) request_give_up(requests, &first->opening);
 }
 
+static void request_further(struct engine_requests *requests, struct engine_session *session) {
+    list_append(&requests->more_sessions.opening, &session->link);
+    request_session(requests, session, requests->options.timeout_ns);
+}
+
 void session_open_more(struct engine_requests *requests, uint32_t changes) {
     struct engine_more_sessions *more = &requests->more_sessions;
     while (more->unused.last && more->opening.count * requests->options.window < changes &&
-           requests_is_due(requests, more->open_ns)) {
-        struct engine_session *session = OBJECT_OF(more->unused.last, engine_session, link);
-        list_append(&more->opening, &session->link);
-        request_session(requests, session, requests->options.timeout_ns);
-    }
+           requests_is_due(requests, more->open_ns))
+        request_further(requests, OBJECT_OF(more->unused.last, engine_session, link));
+}
+
+// With the same nonce, the cluster returns the same session if it has it, and otherwise a new one.
+void session_verify(struct engine_requests *requests, struct engine_session *session) {
+    if (session == requests->sessions)
+        session_open_first(requests, true);
+    else if (!session->opening)
+        request_further(requests, session);
 }
 
 // ---------------------------------------------------------------- windows

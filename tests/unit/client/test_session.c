@@ -205,9 +205,37 @@ static void a_session_is_closed_once_all_is_answered(void **state) {
     harness_close(h);
 }
 
+static uint64_t denied_session;
+static bool deny_session(struct fake_cluster *fake, uint32_t node,
+                         const struct wire_request *request, struct wire_reply *reply) {
+    if (request->session != denied_session) return false;
+    reply->status = WIRE_DENIED;
+    reply->detail = WIRE_DENIED_OWNER;
+    return true;
+}
+
+static void a_denial_replaces_only_a_session_of_another_identity(void **state) {
+    for (int foreign = 0; foreign < 2; foreign++) {
+        struct harness *h = harness_open(1);
+        struct outcome outcome = {0};
+        (void)harness_must_grant(h);
+        denied_session = engine_session(h->engine);
+        if (foreign) fake_close_session(&h->fake, denied_session);
+        h->fake.before = deny_session;
+        assert_int_equal(harness_grant(h, &outcome), WIRE_OK);
+        harness_run(h, 100 * MS);
+        assert_int_equal(outcome.result.status, WIRE_DENIED);
+        assert_int_equal(engine_session(h->engine) != denied_session, foreign);
+        if (!foreign) h->fake.before = NULL;
+        (void)harness_must_grant(h);
+        harness_close(h);
+    }
+}
+
 SUITE(client_session) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_child_begins_anew_and_leaves_its_parents_work_alone),
+        cmocka_unit_test(a_denial_replaces_only_a_session_of_another_identity),
         cmocka_unit_test(a_watch_continues_in_the_child_process),
         cmocka_unit_test(a_session_is_closed_once_all_is_answered),
         cmocka_unit_test(clones_that_only_renew_are_found_out),
