@@ -1,4 +1,4 @@
-# The client: engine (pure), library (sockets, clock), recipes. Below them is only the wire format.
+# The client: engine (pure), library (sockets, clock), recipes, agent. Below them is only the wire format.
 conclave_engine = static_library('conclave_engine',
   'engine/engine.c', 'engine/operations.c', 'engine/cluster.c', 'engine/writes.c', 'engine/keys.c',
   'engine/common/counters.c', 'engine/common/entry.c', 'engine/common/timers.c',
@@ -37,6 +37,8 @@ conclave_whole = static_library('conclave_whole',
   openssl.found() ? ['library/sealing.c', 'library/search.c', 'library/turns.c', 'library/tickets.c', 'library/credentials.c',
     'library/sealing_tickets.c', 'library/sealing_passes.c',
     'library/passes.c', 'library/verifier.c'] : 'library/without_openssl.c',
+  'agent/agent.c', 'agent/arguments.c', 'agent/failures.c', 'agent/holding.c', 'agent/items.c', 'agent/pool.c',
+  'agent/running.c', 'agent/sending.c', 'agent/watching.c',
   'recipes/wait.c', 'recipes/guard.c', 'recipes/count.c', 'recipes/barrier.c', 'recipes/group.c',
   'recipes/rate.c', 'recipes/observer.c', 'recipes/follower.c', 'recipes/cache.c',
   include_directories: [inc_public, inc_wire, inc_engine, inc_security, inc_announce, inc_library, inc_names,

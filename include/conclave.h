@@ -39,7 +39,7 @@
 // you pass. What a callback gets is valid until it returns. docs/reference/c.md explains threads,
 // signals, fork(), exit() and symbol versions.
 //
-// This header has handles, leases and locks. It includes the others, except for the last three:
+// This header has handles, leases and locks. It includes the others, except for the last four:
 //
 //     conclave/keys.h      keys, transactions, numbers and decisions
 //     conclave/watch.h     streams of changes
@@ -55,6 +55,7 @@
 //     conclave/queue.h     a completion queue instead of callbacks
 //     conclave/call.h      one function for most operations, for bindings and gateways
 //     conclave/compat.h    earlier forms of calls
+//     conclave/agent.h     what the clients for other languages are built on
 //     conclave/admin.h     members and backups
 //     conclave/access.h    roles, identities and quotas
 //     conclave/dpdk.h      a DPDK port instead of a socket

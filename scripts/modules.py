@@ -52,7 +52,7 @@ DATAPLANE_LIMITS = {"client": ["dataplane/port"], "gateway": [], "bindings": []}
 MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
     "include/conclave": ("compat.h leases.h locks.h nodes.h queue.h "
-                         "access.h admin.h call.h commit.h dpdk.h election.h groups.h holders.h kept.h keys.h "
+                         "access.h admin.h agent.h call.h commit.h dpdk.h election.h groups.h holders.h kept.h keys.h "
                          "proof.h recipes.h trace.h "
                          "watch.h", "include"),
     "base": ("base.h clocks.h conclave_random.h duration.h histogram.h log_output.h logging.h "
@@ -140,10 +140,11 @@ MODULES: dict[str, tuple[str, str]] = {
     "client/engine": ("engine.h", "client/engine/common client/engine/locks client/engine/watches "
                                   "client/engine/transfers"),
     "client/announce": ("announce.h", ""),
-    "client/library": ("blocking.h door.h handle.h sized.h transport.h",
+    "client/library": ("blocking.h door.h handle.h result_copy.h sized.h transport.h",
                        f"{PUBLIC} protocol/wire protocol/names client/engine client/engine/common client/announce "
                        "security"),
     "client/dpdk": ("", f"{PUBLIC} protocol/wire dataplane/port client/library"),
+    "client/agent": ("", f"{PUBLIC} client/engine/common client/library"),
     "client/recipes": ("", f"{PUBLIC} client/engine/common client/library"),
     "cli/base": ("cli.h", PUBLIC),
     "cli/guard": ("hold.h", f"{PUBLIC} client/announce cli/base"),

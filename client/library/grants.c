@@ -104,6 +104,26 @@ enum conclave_status conclave_grant_acquire(conclave_t *handle, const char *name
     return status;
 }
 
+static bool is_at_rest(const conclave_t *handle) {
+    return owner_is_here(&handle->owner) && !handle->calling_back;
+}
+
+bool handle_reuse_grant(conclave_t *handle, const char *name,
+                        const struct conclave_grant_options *options,
+                        struct conclave_grant *grant) {
+    struct acquire acquire;
+    if (!is_at_rest(handle) || read_options(name, options, &acquire) != CONCLAVE_OK) return false;
+    grant->handle = handle;
+    grant->token = engine_reuse_kept(handle->engine, handle_now_ns(), &acquire.options, &grant->id);
+    return grant->token != 0;
+}
+
+bool handle_leave_kept_grant(const struct conclave_grant *grant) {
+    bool goes_back;
+    return is_at_rest(grant->handle) &&
+           engine_use_release_kept(grant->handle->engine, handle_now_ns(), grant->id, &goes_back);
+}
+
 bool conclave_grant_held(const struct conclave_grant *grant) {
     if (!grant->id) return false;
     HANDLE_READ(grant->handle);

@@ -48,8 +48,9 @@ struct handle_watch {
     void (*on_event)(void *context, const struct conclave_event *event);
     void (*on_end)(void *context, enum conclave_status status, uint64_t revision);
     void *context;
-    bool queued;  // its events go to the queue
-    bool of_keys; // key_watch.c has opened it, and has chosen its id
+    bool queued;    // its events go to the queue
+    bool held_back; // an agent has paused it
+    bool of_keys;   // key_watch.c has opened it, and has chosen its id
 };
 
 struct conclave {
@@ -253,6 +254,12 @@ enum conclave_status handle_acquire_all(conclave_t *handle, const char *const *n
 enum conclave_status handle_release(conclave_t *handle, uint8_t space, const char *name,
                                     uint64_t token, uint64_t lease, conclave_done_fn done,
                                     void *context);
+
+// ---- grants.c: like handle_reuse_kept() and handle_release_kept_use(), during a turn. But they do
+// not drive the handle, so no callback runs. False: nothing has happened.
+bool handle_reuse_grant(conclave_t *handle, const char *name,
+                        const struct conclave_grant_options *options, struct conclave_grant *grant);
+bool handle_leave_kept_grant(const struct conclave_grant *grant);
 
 // ---- kept.c
 // Before the handle is closed: gives back the locks that it only keeps, and waits for a moment.

@@ -246,9 +246,12 @@ void conclave_queue_taken(void *context, const char *name, uint64_t token,
                                                    .name = name, .grant = {.token = token}});
 }
 
+void queue_add(conclave_queue_t *queue, const struct conclave_completion *completion) {
+    add(queue, (struct queued_result){.completion = *completion});
+}
+
 void conclave_queue_post(conclave_queue_t *queue, void *context) {
-    add(queue,
-        (struct queued_result){.completion = {CONCLAVE_COMPLETION_POST, CONCLAVE_OK, context}});
+    queue_add(queue, &(struct conclave_completion){CONCLAVE_COMPLETION_POST, CONCLAVE_OK, context});
 }
 
 // ---------------------------------------------------------------- taking

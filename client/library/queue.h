@@ -25,6 +25,7 @@ struct queue_filler {
 void queue_begin_filling(struct queue_filler *filler);
 void queue_end_filling(const struct queue_filler *filler);
 
+void queue_add(conclave_queue_t *queue, const struct conclave_completion *completion);
 bool queue_is_full(const conclave_queue_t *queue);
 
 struct queue_gains {

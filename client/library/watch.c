@@ -62,7 +62,7 @@ void handle_tell_event(struct handle_watch *watch, struct conclave_event event) 
 }
 
 bool handle_watch_is_paused(const struct handle_watch *watch) {
-    return watch->queued && queue_is_full(watch->handle->queue);
+    return watch->held_back || (watch->queued && queue_is_full(watch->handle->queue));
 }
 
 void handle_end_watch(struct handle_watch *slot, uint16_t status, uint64_t revision) {

@@ -74,6 +74,8 @@ struct conclave_completion { // later releases may add fields
     uint64_t lease;
     uint64_t revision;
     struct conclave_grant grant;
+    uint64_t item; // these two only from conclave/agent.h
+    size_t bytes;
 };
 
 // The oldest completion. It is valid, with all that it points to, until the next call. If there is

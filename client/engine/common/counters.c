@@ -90,6 +90,9 @@ static const char *const counter_names[] = {
     [ENGINE_COUNT_RESULTS_OMITTED] = "results_omitted",
     [ENGINE_COUNT_RESULTS_LOST] = "results_lost",
     [ENGINE_COUNT_READS_REPEATED] = "reads_repeated",
+    [ENGINE_COUNT_ACQUIRES_REPEATED] = "acquires_repeated",
+    [ENGINE_COUNT_CALLS_DELAYED] = "calls_delayed",
+    [ENGINE_COUNT_CALLS_REFUSED] = "calls_refused",
 };
 static_assert(sizeof counter_names / sizeof *counter_names == ENGINE_COUNTERS,
               "every counter has a name");

@@ -377,6 +377,9 @@ enum engine_counter {
     ENGINE_COUNT_RESULTS_OMITTED,       // transactions that ran without them, for lack of room
     ENGINE_COUNT_RESULTS_LOST,          // of actions, which could not be read
     ENGINE_COUNT_READS_REPEATED,        // because a large value was gone
+    ENGINE_COUNT_ACQUIRES_REPEATED,     // by an agent, after silence or the end of a lease
+    ENGINE_COUNT_CALLS_DELAYED,         // by an agent, until others had ended
+    ENGINE_COUNT_CALLS_REFUSED,         // by an agent, at a limit
     ENGINE_COUNTERS
 };
 const char *engine_counter_name(uint32_t counter); // NULL: there is no such counter

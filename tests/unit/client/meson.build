@@ -56,7 +56,7 @@ test('client_library', files('library.sh'), suite: 'unit', timeout: 60,
 
 # The library itself against three real nodes on loopback.
 names = ['live', 'call', 'recipes', 'follower', 'handles', 'fork', 'threads', 'program', 'stack', 'large', 'kept',
-  'grants', 'queue', 'keys']
+  'grants', 'queue', 'keys', 'agent']
 sources = ['live.c']
 foreach name : names
   sources += 'test_' + name + '.c'
@@ -65,7 +65,7 @@ program = executable('unit_library', sources,
   dependencies: [suite_dep, client_dep, threads])
 foreach name : names
   test('client_' + name, program, args: ['client_' + name, conclave_cli], timeout: 120,
-    suite: name in ['threads', 'program', 'kept', 'grants', 'keys'] ? ['unit', 'threads'] : 'unit')
+    suite: name in ['threads', 'program', 'kept', 'grants', 'keys', 'agent'] ? ['unit', 'threads'] : 'unit')
 endforeach
 test('client_clocks', executable('test_client_clocks', 'test_clocks.c', 'live.c',
     dependencies: [client_dep, cmocka, threads]),

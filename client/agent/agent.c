@@ -1,0 +1,365 @@
+// The public functions of an agent, and its life. A call passes the *gate* before it touches a
+// handle. Closing shuts the gate, and waits until the calls inside have left. That is quick.
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "agent_parts.h"
+
+#define AGENT_CLOSED   (1u << 31)
+#define LEAVE_PAUSE_NS 50000
+#define LIMITS_MAX     4000u
+#define DEV_ENDPOINTS  "127.0.0.1:7100,127.0.0.1:7101,127.0.0.1:7102"
+
+// ---------------------------------------------------------------- the gate
+
+struct passage {
+    conclave_agent_t *counted; // NULL for a polled agent, which has only one thread
+    bool refused;
+};
+
+static struct passage pass_gate(conclave_agent_t *agent) {
+    if (agent->options.polled)
+        return (struct passage){.refused = atomic_load(&agent->gate) == AGENT_CLOSED};
+    // Calls that keep coming after the close must not delay it.
+    if (atomic_load(&agent->gate) & AGENT_CLOSED) return (struct passage){.refused = true};
+    return (struct passage){agent, (atomic_fetch_add(&agent->gate, 1) & AGENT_CLOSED) != 0};
+}
+
+static void leave_gate(const struct passage *passage) {
+    if (passage->counted) atomic_fetch_sub(&passage->counted->gate, 1);
+}
+
+// This thread has the agent until the end of the block. The arguments are what the function returns
+// if the agent is closed, and if another thread has it.
+#define AGENT_USE(agent, closed, contested)                                                        \
+    __attribute__((cleanup(leave_gate))) struct passage passage = pass_gate(agent);                \
+    if (passage.refused) return closed;                                                            \
+    HANDLE_USE((agent)->groups[0].handle, contested)
+#define AGENT_USE_WITH_STATUS(agent) AGENT_USE(agent, CONCLAVE_CLOSED, CONCLAVE_OTHER_THREAD)
+#define NOTHING
+
+// ---------------------------------------------------------------- opening
+
+static const char *take_options(conclave_agent_t *agent,
+                                const struct conclave_agent_options *given) {
+    if (!SIZED_FITS(given) || given->reserved != 0) return SIZED_REFUSAL;
+    struct conclave_agent_options *options = &agent->options;
+    const char *variable = secure_getenv("CONCLAVE_ENDPOINTS");
+    *options = *given;
+    if (!options->endpoints || !*options->endpoints)
+        options->endpoints = variable && *variable ? variable : DEV_ENDPOINTS;
+    options->operations = options->operations ?: 512;
+    options->waits = options->waits ?: 1024;
+    options->locks = options->locks ?: 4096;
+    options->watches = options->watches ?: 1024;
+    agent->leases_max = min_u32(options->locks, ENGINE_LEASES_MAX);
+    if ((uint64_t)options->operations + options->waits + options->watches > LIMITS_MAX)
+        return "The limits of operations, waits and watches may be 4,000 together: lower one.";
+    if (!options->polled && (options->deliver || options->port))
+        return "Only a polled client can have a DPDK port, or a function for all completions.";
+    return options->port && !options->open_on_port ? "A DPDK port needs `open_on_port`." : NULL;
+}
+
+// Watches of keys need an operation now and then. The rest is for closing leases, and for releases
+// of several names.
+static enum conclave_status open_handles(conclave_agent_t *agent, char *error) {
+    const struct conclave_agent_options *from = &agent->options;
+    const struct conclave_options options = {
+        .endpoints = from->endpoints,
+        .cluster = from->cluster,
+        .timeout_ms = from->timeout_ms,
+        .operations =
+            from->operations + from->waits + from->watches + (ENGINE_OPERATIONS_MAX - LIMITS_MAX),
+        .leases = agent->leases_max,
+        .locks = from->locks,
+        .watches = from->watches,
+        .background = !from->polled,
+        .credentials = from->credentials,
+        .accept_open = from->accept_open,
+    };
+    return from->port ? from->open_on_port(from->port, &options, &agent->handles, error)
+                      : conclave_handles_open(&options, &agent->handles, error);
+}
+
+static bool allocate_parts(conclave_agent_t *agent) {
+    agent->group_count = conclave_handles_count(agent->handles);
+    for (uint32_t i = 0; i < agent->group_count; i++) {
+        struct agent_group *group = &agent->groups[i];
+        group->agent = agent;
+        group->handle = conclave_handles_at(agent->handles, i);
+        group->leases = malloc(agent->leases_max * sizeof *group->leases);
+        if (!group->leases) return false;
+    }
+    agent->steps = malloc(CONCLAVE_LONG_STEPS_MAX * sizeof *agent->steps);
+    return agent->steps && agent_items_open(agent) &&
+           (agent->options.deliver || conclave_queue_open(&agent->queue) == CONCLAVE_OK);
+}
+
+static void free_parts(conclave_agent_t *agent) {
+    conclave_handles_close(agent->handles);
+    for (uint32_t i = 0; i < agent->group_count; i++) free(agent->groups[i].leases);
+    free(agent->steps);
+    agent_items_close(agent);
+}
+
+static enum conclave_status refuse(enum conclave_status status, const char *sentence, char *error) {
+    if (error) (void)snprintf(error, CONCLAVE_ERROR_BYTES, "%s", sentence);
+    return status;
+}
+
+enum conclave_status conclave_agent_open(const struct conclave_agent_options *options,
+                                         conclave_agent_t **result, char *error) {
+    static const char no_memory[] = "Not enough memory for a client: lower its limits.";
+    conclave_agent_t *agent = calloc(1, sizeof *agent);
+    *result = NULL;
+    if (!agent) return refuse(CONCLAVE_SYSTEM, no_memory, error);
+    agent->process = getpid();
+    const char *problem = take_options(agent, options);
+    enum conclave_status status =
+        problem ? refuse(CONCLAVE_BAD_REQUEST, problem, error) : open_handles(agent, error);
+    if (status == CONCLAVE_OK && !allocate_parts(agent))
+        status = refuse(CONCLAVE_SYSTEM, no_memory, error);
+    if (status == CONCLAVE_OK) {
+        *result = agent;
+    } else {
+        free_parts(agent);
+        free(agent);
+    }
+    return status;
+}
+
+// ---------------------------------------------------------------- closing
+
+static enum conclave_status end_item(struct agent_item *item) {
+    switch (item ? item->state : AGENT_FREE) {
+    case AGENT_PARKED:
+    case AGENT_RUNNING:
+        agent_run_cancel(item);
+        return CONCLAVE_CANCELLED;
+    case AGENT_LEASING:
+    case AGENT_ACQUIRING:
+        agent_hold_cancel(item);
+        return CONCLAVE_CANCELLED;
+    case AGENT_WATCHING:
+        agent_watch_end(item);
+        return CONCLAVE_OK;
+    default:
+        return agent_hold_end(item);
+    }
+}
+
+static bool is_open_call(const struct agent_item *item) {
+    return item->state == AGENT_PARKED || item->state == AGENT_RUNNING ||
+           item->state == AGENT_LEASING || item->state == AGENT_ACQUIRING;
+}
+
+// A grant or lease is only told, so it keeps its lease from being revoked.
+static void close_item(struct agent_item *item) {
+    static const struct conclave_result closed = {CONCLAVE_CLOSED, .step = CONCLAVE_NO_STEP};
+    struct conclave_completion last =
+        agent_completion(item, CONCLAVE_COMPLETION_END, closed.status);
+    conclave_agent_fn done = NULL;
+    if (item->state == AGENT_HELD) {
+        last.kind = item->operation == CONCLAVE_AGENT_ACQUIRE ? CONCLAVE_COMPLETION_GRANT_LOST
+                                                              : CONCLAVE_COMPLETION_LEASE_LOST;
+    } else if (is_open_call(item)) {
+        last.kind = CONCLAVE_COMPLETION_DONE;
+        last.result = &closed;
+        done = item->done;
+    } else if (item->state != AGENT_WATCHING) {
+        return;
+    }
+    if (item->state != AGENT_HELD) (void)end_item(item);
+    if (done)
+        done(last.context, &last);
+    else
+        agent_tell(item->agent, &last);
+}
+
+static void close_items(conclave_agent_t *agent) {
+    HANDLE_USE(agent->groups[0].handle);
+    for (uint32_t i = 0; i < agent->chunk_count * AGENT_CHUNK_ITEMS; i++)
+        close_item(&agent->chunks[i / AGENT_CHUNK_ITEMS][i % AGENT_CHUNK_ITEMS]);
+    for (uint32_t i = 0; i < agent->group_count; i++) agent_pool_revoke_idle(&agent->groups[i]);
+    agent->has_ended = true;
+}
+
+static void finish_closing(conclave_agent_t *agent) {
+    close_items(agent);
+    free_parts(agent);
+    if (agent->queue)
+        queue_add(agent->queue,
+                  &(struct conclave_completion){CONCLAVE_COMPLETION_POST, CONCLAVE_CLOSED});
+}
+
+void conclave_agent_close(conclave_agent_t *agent) {
+    POSTPONE_CANCEL();
+    if (atomic_fetch_or(&agent->gate, AGENT_CLOSED) & AGENT_CLOSED) return;
+    const conclave_t *handle = agent->groups[0].handle;
+    if (agent->options.polled && handle_calls_back(handle)) return; // the poll finishes it
+    // In a child of fork(), the threads inside the gate may not exist.
+    while (atomic_load(&agent->gate) != AGENT_CLOSED && agent->process == getpid())
+        (void)nanosleep(&(struct timespec){.tv_nsec = LEAVE_PAUSE_NS}, NULL);
+    finish_closing(agent);
+}
+
+void conclave_agent_free(conclave_agent_t *agent) {
+    if (!agent) return;
+    conclave_agent_close(agent);
+    conclave_queue_close(agent->queue);
+    free(agent);
+}
+
+// ---------------------------------------------------------------- calls
+
+static enum conclave_status begin_item(conclave_agent_t *agent,
+                                       const struct conclave_agent_call *call,
+                                       struct conclave_receipt *receipt, struct agent_item **item) {
+    struct agent_group *group;
+    enum conclave_status status = agent_check_call(agent, call, &group, &receipt->reason);
+    if (status != CONCLAVE_OK) return status;
+    *item = agent_item_new(group, call);
+    if (*item) return CONCLAVE_OK;
+    if (call->operation != CONCLAVE_AGENT_RELEASE) return CONCLAVE_LIMIT;
+    return agent_hold_end(agent_item_find(agent, call->item)) ?: CONCLAVE_UNKNOWN;
+}
+
+static enum conclave_status
+start_item(struct agent_item *item, const struct conclave_agent_call *call, const char **reason) {
+    if (call->operation == CONCLAVE_AGENT_ACQUIRE || call->operation == CONCLAVE_AGENT_OPEN_LEASE)
+        return agent_hold_start(item, call);
+    if (call->operation == CONCLAVE_AGENT_WATCH) return agent_watch_start(item, call);
+    return agent_run_start(item, call, reason);
+}
+
+enum conclave_status conclave_agent_start(conclave_agent_t *agent,
+                                          const struct conclave_agent_call *call,
+                                          struct conclave_receipt *receipt) {
+    struct agent_item *item = NULL;
+    *receipt = (struct conclave_receipt){0};
+    AGENT_USE_WITH_STATUS(agent);
+    enum conclave_status status = begin_item(agent, call, receipt, &item);
+    if (item) status = start_item(item, call, &receipt->reason);
+    if (status == CONCLAVE_LIMIT)
+        engine_note(agent->groups[0].handle->engine, ENGINE_COUNT_CALLS_REFUSED);
+    if (item && status == CONCLAVE_OK) receipt->item = item->id;
+    if (item && status != CONCLAVE_OK) agent_item_free(item);
+    return status;
+}
+
+enum conclave_status conclave_agent_reuse(conclave_agent_t *agent,
+                                          const struct conclave_agent_call *call,
+                                          struct conclave_receipt *receipt) {
+    struct agent_item *item = NULL;
+    *receipt = (struct conclave_receipt){0};
+    AGENT_USE_WITH_STATUS(agent);
+    if (call->operation != CONCLAVE_AGENT_ACQUIRE || call->keep_ms == 0)
+        return CONCLAVE_WOULD_BLOCK;
+    enum conclave_status status = begin_item(agent, call, receipt, &item);
+    if (!item) return status;
+    if (!agent_hold_reuse(item, call)) {
+        agent_item_free(item);
+        return CONCLAVE_WOULD_BLOCK;
+    }
+    *receipt = (struct conclave_receipt){item->id, item->grant.token};
+    return CONCLAVE_OK;
+}
+
+// ---------------------------------------------------------------- items
+
+enum conclave_status conclave_agent_end(conclave_agent_t *agent, uint64_t item) {
+    AGENT_USE_WITH_STATUS(agent);
+    return end_item(agent_item_find(agent, item));
+}
+
+enum conclave_status conclave_agent_check(conclave_agent_t *agent, uint64_t item) {
+    AGENT_USE_WITH_STATUS(agent);
+    return agent_hold_check(agent_item_find(agent, item));
+}
+
+static const struct agent_item *find_held(const conclave_agent_t *agent, uint64_t id) {
+    const struct agent_item *item = agent_item_find(agent, id);
+    return item && item->state == AGENT_HELD ? item : NULL;
+}
+
+uint64_t conclave_agent_token(conclave_agent_t *agent, uint64_t item) {
+    AGENT_USE(agent, 0, 0);
+    const struct agent_item *held = find_held(agent, item);
+    return held ? conclave_grant_token(&held->grant, 0) : 0;
+}
+
+uint64_t conclave_agent_remaining_ms(conclave_agent_t *agent, uint64_t item) {
+    AGENT_USE(agent, 0, 0);
+    const struct agent_item *held = find_held(agent, item);
+    return held ? conclave_lease_remaining_ms(held->group->handle, held->lease->number) : 0;
+}
+
+void conclave_agent_give_back(conclave_agent_t *agent, uint64_t item) {
+    AGENT_USE(agent, NOTHING, NOTHING);
+    const struct agent_item *held = find_held(agent, item);
+    if (held && held->claim.options.keep_ms != 0)
+        (void)conclave_lock_give_back(held->group->handle, held->claim.name, held->lease->number);
+}
+
+void conclave_agent_read(conclave_agent_t *agent, uint64_t item, size_t bytes) {
+    AGENT_USE(agent, NOTHING, NOTHING);
+    struct agent_item *watch = agent_item_find(agent, item);
+    if (watch && watch->state == AGENT_WATCHING) agent_watch_read(watch, bytes);
+}
+
+// ---------------------------------------------------------------- driving
+
+const struct conclave_completion *conclave_agent_take(conclave_agent_t *agent, uint64_t wait_ms) {
+    return agent->queue ? conclave_queue_take(agent->queue, wait_ms) : NULL;
+}
+
+void conclave_agent_post(conclave_agent_t *agent, void *context) {
+    if (agent->queue) conclave_queue_post(agent->queue, context);
+}
+
+static enum conclave_status drive(conclave_agent_t *agent, uint32_t wait_ms) {
+    AGENT_USE_WITH_STATUS(agent);
+    conclave_t *handle = agent->groups[0].handle;
+    if (!agent->options.polled || handle_calls_back(handle)) return CONCLAVE_BAD_REQUEST;
+    if (wait_ms == 0)
+        handle_process_ring(handle);
+    else
+        (void)handle_round(handle, wait_ms * MS_NS);
+    return CONCLAVE_OK;
+}
+
+enum conclave_status conclave_agent_poll(conclave_agent_t *agent, uint32_t wait_ms) {
+    enum conclave_status status = drive(agent, wait_ms);
+    if (status != CONCLAVE_OK || atomic_load(&agent->gate) != AGENT_CLOSED) return status;
+    finish_closing(agent);
+    return CONCLAVE_CLOSED;
+}
+
+void conclave_agent_batch(conclave_agent_t *agent, bool begins) {
+    AGENT_USE(agent, NOTHING, NOTHING);
+    for (uint32_t i = 0; agent->options.polled && i < agent->group_count; i++)
+        (begins ? conclave_batch_begin : conclave_batch_end)(agent->groups[i].handle);
+}
+
+int conclave_agent_fd(conclave_agent_t *agent, uint32_t group) {
+    AGENT_USE(agent, -1, -1);
+    return group < agent->group_count ? conclave_fd(agent->groups[group].handle) : -1;
+}
+
+int conclave_agent_timeout_ms(conclave_agent_t *agent) {
+    AGENT_USE(agent, -1, -1);
+    uint32_t shortest_ms = UINT32_MAX; // -1 is the longest of all as an unsigned number
+    for (uint32_t i = 0; i < agent->group_count; i++)
+        shortest_ms = min_u32(shortest_ms, (uint32_t)conclave_timeout_ms(agent->groups[i].handle));
+    return (int)shortest_ms;
+}
+
+uint64_t conclave_agent_counter(conclave_agent_t *agent, uint32_t index) {
+    AGENT_USE(agent, 0, 0);
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < agent->group_count; i++)
+        sum += conclave_client_counter(agent->groups[i].handle, index);
+    return sum;
+}

@@ -1,0 +1,211 @@
+// The parts of an agent (conclave/agent.h):
+//
+//   agent.c      opening, closing, driving, and the functions that take an item
+//   arguments.c  checks a call, and finds its group
+//   items.c      the table of items, and their completions
+//   pool.c       the leases
+//   holding.c    acquires, and the grants and leases that the program holds
+//   running.c    the turns of all other calls
+//   sending.c    what those calls are for a handle
+//   watching.c   watches
+//
+// The turn of the first handle guards everything. Callbacks of the handles may run the program's
+// `deliver`, which may start and end items. So a part finishes its changes before it tells.
+#ifndef CONCLAVE_CLIENT_AGENT_PARTS_H
+#define CONCLAVE_CLIENT_AGENT_PARTS_H
+
+#include "common/list.h"
+#include "conclave/agent.h"
+#include "handle.h"
+
+#define AGENT_CHUNK_ITEMS 256u
+#define AGENT_INDEX_BITS  20u
+#define AGENT_CHUNKS_MAX  ((1u << AGENT_INDEX_BITS) / AGENT_CHUNK_ITEMS)
+
+struct agent_terms { // of a lease
+    uint64_t ttl_ms, margin_ms, delay_ms;
+    struct conclave_bytes note;
+};
+
+enum agent_lease_state { AGENT_LEASE_OPENING, AGENT_LEASE_OPEN, AGENT_LEASE_ENDED };
+
+struct agent_lease {
+    struct list_link link; // in its group's `pool` or `free_leases`
+    struct list_link idle; // in `idle_leases`
+    struct list waiters;   // items, while it opens
+    struct agent_group *group;
+    struct agent_item *owner; // the program has opened it as this item
+    uint64_t number;
+    uint32_t users; // items that point to it
+    uint8_t state;  // enum agent_lease_state
+    bool pooled;    // acquires may choose it
+    bool sole;      // it serves one grant at a time
+    bool keeps;     // it has served a lock with keep_ms
+    struct agent_terms terms;
+    char note[CONCLAVE_NOTE_MAX + 1];
+};
+
+enum agent_state {
+    AGENT_FREE,
+    AGENT_PARKED,    // waits for its turn
+    AGENT_RUNNING,   // its handle has the operation
+    AGENT_DROPPED,   // the same, but nobody wants the result
+    AGENT_LEASING,   // waits for its lease
+    AGENT_ACQUIRING, // its handle has the acquire
+    AGENT_HELD,      // a grant or a lease
+    AGENT_PARTLY,    // a grant that has lost one of several names
+    AGENT_LOST,      // only the reason is left
+    AGENT_WATCHING,
+};
+
+struct agent_claim { // what an acquire needs to begin again
+    struct conclave_grant_options options;
+    uint64_t end_ns;    // of the wait
+    bool chooses_lease; // from the pool
+    bool has_retried;
+    const char *more_names[CONCLAVE_ALL_MAX];
+    char name[CONCLAVE_NAME_MAX + 1];
+    char text[CONCLAVE_VALUE_MAX]; // the further names, or the value
+};
+
+struct agent_item {
+    struct list_link link; // in `free_items`, `lost_items`, `parked` or a lease's `waiters`
+    struct conclave_agent *agent;
+    struct agent_group *group;
+    uint64_t id;
+    uint8_t state;     // enum agent_state
+    uint8_t operation; // enum conclave_agent_operation
+    enum conclave_status loss;
+    void *context;
+    conclave_agent_fn done;
+    struct agent_lease *lease;
+    struct conclave_grant grant;
+    union {
+        struct agent_claim claim;
+        struct {
+            struct conclave_agent_call *call; // a copy
+            size_t bytes;
+            uint64_t since_ns;
+        } parked;
+        struct { // the steps whose failure is CONCLAVE_STALE_TOKEN
+            uint32_t count;
+            uint16_t steps[CONCLAVE_FENCES_MAX];
+        } fences;
+        struct {
+            uint64_t id;
+            size_t unread_bytes;
+        } watch;
+    };
+};
+
+struct agent_group {
+    struct conclave_agent *agent;
+    conclave_t *handle;
+    uint32_t running, waiting; // count towards the options `operations` and `waits`
+    struct list parked;
+    struct list pool;        // leases that an acquire can use now, the newest last
+    struct list idle_leases; // those of them without users, the oldest first
+    struct list free_leases;
+    struct agent_lease *leases;
+    uint32_t leases_made;
+};
+
+struct conclave_agent {
+    _Atomic uint32_t gate; // the number of calls in progress, and AGENT_CLOSED
+    bool has_ended;        // the items are gone, so callbacks do nothing
+    pid_t process;
+    struct conclave_agent_options options; // with their defaults
+    conclave_handles_t *handles;
+    conclave_queue_t *queue; // NULL: options.deliver
+    uint32_t group_count, leases_max;
+    struct agent_group groups[CONCLAVE_GROUPS_MAX];
+    uint64_t serial; // is part of each id, so that other agents refuse it
+    struct list free_items, lost_items;
+    struct agent_item **chunks;
+    uint32_t chunk_count;
+    size_t parked_bytes;
+    struct conclave_step *steps; // room for one transaction
+};
+
+// ---- arguments.c
+// Sets *group with CONCLAVE_OK, and perhaps *reason otherwise.
+enum conclave_status agent_check_call(conclave_agent_t *agent,
+                                      const struct conclave_agent_call *call,
+                                      struct agent_group **group, const char **reason);
+bool agent_is_fence(const struct conclave_agent_step *step);
+static inline char *agent_copy_text(char *to, struct conclave_bytes text) {
+    if (text.length > 0) memcpy(to, text.data, text.length);
+    to[text.length] = 0;
+    return to;
+}
+
+// ---- items.c
+bool agent_items_open(conclave_agent_t *agent); // false: there is no memory
+void agent_items_close(conclave_agent_t *agent);
+// NULL: there is no room.
+struct agent_item *agent_item_new(struct agent_group *group,
+                                  const struct conclave_agent_call *call);
+struct agent_item *agent_item_find(const conclave_agent_t *agent, uint64_t id); // or NULL
+bool agent_item_is_foreign(const conclave_agent_t *agent, uint64_t id);
+void agent_item_free(struct agent_item *item);     // it also leaves its lease
+void agent_item_remember(struct agent_item *item); // the same, but it stays as AGENT_LOST
+// A completion with the context and the number of the item.
+struct conclave_completion agent_completion(const struct agent_item *item,
+                                            enum conclave_completion_kind kind,
+                                            enum conclave_status status);
+void agent_tell(conclave_agent_t *agent, const struct conclave_completion *completion);
+// Tells the result. The item is freed first, unless it is AGENT_HELD.
+void agent_finish(struct agent_item *item, const struct conclave_result *result);
+
+// ---- pool.c
+struct agent_terms agent_terms_of(const struct conclave_agent_call *call);
+// A lease of the pool that an acquire can use, or NULL. It may still be opening.
+struct agent_lease *agent_pool_find(struct agent_group *group, const struct agent_terms *terms,
+                                    bool sole);
+// Begins to open a lease, which the caller must use at once. NULL: a limit is reached.
+struct agent_lease *agent_pool_open(struct agent_group *group, const struct agent_terms *terms,
+                                    bool sole, struct agent_item *owner);
+void agent_pool_use(struct agent_lease *lease);
+void agent_pool_leave(struct agent_lease *lease);
+void agent_pool_retire(struct agent_lease *lease); // no further acquire gets it
+// Revokes it. Without `done`, no limit can refuse that.
+enum conclave_status agent_pool_revoke(struct agent_lease *lease, conclave_done_fn done,
+                                       void *context);
+void agent_pool_revoke_idle(struct agent_group *group);
+
+// ---- holding.c
+// For ACQUIRE and OPEN_LEASE. After a refusal, the caller frees the item.
+enum conclave_status agent_hold_start(struct agent_item *item,
+                                      const struct conclave_agent_call *call);
+bool agent_hold_reuse(struct agent_item *item, const struct conclave_agent_call *call);
+// The pool calls this for each waiter, when their lease is open or has failed.
+void agent_hold_proceed(struct agent_item *item, const struct conclave_result *lease);
+void agent_hold_lose(struct agent_item *item, enum conclave_status reason);
+void agent_hold_cancel(struct agent_item *item); // it is AGENT_LEASING or _ACQUIRING
+// These three take any item, or NULL.
+enum conclave_status agent_hold_check(const struct agent_item *item);
+enum conclave_status agent_hold_end(struct agent_item *item);
+// With CONCLAVE_OK, `done` gets the result with `release` as its context.
+enum conclave_status agent_hold_release(struct agent_item *item, conclave_done_fn done,
+                                        struct agent_item *release);
+
+// ---- running.c
+// After a refusal, the caller frees the item.
+enum conclave_status agent_run_start(struct agent_item *item,
+                                     const struct conclave_agent_call *call, const char **reason);
+void agent_run_cancel(struct agent_item *item); // it is AGENT_PARKED or _RUNNING
+
+// ---- sending.c
+// Hands the call to its handle. `done` gets the item as its context.
+enum conclave_status agent_send(struct agent_item *item, const struct conclave_agent_call *call,
+                                conclave_done_fn done, const char **reason);
+// Makes the result of the handle that of the item's operation.
+void agent_adapt_result(const struct agent_item *item, struct conclave_result *result);
+
+// ---- watching.c
+enum conclave_status agent_watch_start(struct agent_item *item,
+                                       const struct conclave_agent_call *call);
+void agent_watch_read(struct agent_item *item, size_t bytes);
+void agent_watch_end(struct agent_item *item);
+
+#endif

@@ -1,0 +1,258 @@
+// Acquires, and the grants and leases that the program holds.
+//
+//   LEASING <--> ACQUIRING --> HELD --> LOST
+//      |                        ^ +---> PARTLY
+//      +---- OPEN_LEASE --------+
+#include "agent_parts.h"
+
+static bool is_lease(const struct agent_item *item) {
+    return item->operation == CONCLAVE_AGENT_OPEN_LEASE;
+}
+
+// ---------------------------------------------------------------- losses
+
+void agent_hold_lose(struct agent_item *item, enum conclave_status reason) {
+    bool keeps_others = reason == CONCLAVE_FORCED && item->claim.options.more_count > 0;
+    item->loss = reason == CONCLAVE_UNKNOWN ? CONCLAVE_LEASE_EXPIRED : reason;
+    if (keeps_others)
+        item->state = AGENT_PARTLY;
+    else
+        agent_item_remember(item);
+    const struct conclave_completion completion = agent_completion(
+        item, is_lease(item) ? CONCLAVE_COMPLETION_LEASE_LOST : CONCLAVE_COMPLETION_GRANT_LOST,
+        item->loss);
+    agent_tell(item->agent, &completion);
+}
+
+static void on_lost(void *context, const struct conclave_grant *grant,
+                    enum conclave_status reason) {
+    struct agent_item *item = context;
+    if (!item->agent->has_ended) agent_hold_lose(item, reason);
+}
+
+static void on_wanted(void *context, const struct conclave_grant *grant) {
+    struct agent_item *item = context;
+    const struct conclave_completion completion =
+        agent_completion(item, CONCLAVE_COMPLETION_WANTED, CONCLAVE_OK);
+    if (!item->agent->has_ended) agent_tell(item->agent, &completion);
+}
+
+// ---------------------------------------------------------------- acquiring
+
+static void note_claim(struct agent_item *item, const struct conclave_agent_call *call) {
+    struct agent_claim *claim = &item->claim;
+    claim->has_retried = false;
+    claim->options = (struct conclave_grant_options){
+        .wait_ms = call->wait_ms,
+        .kind = (enum conclave_grant_kind)call->kind,
+        .permits = call->permits,
+        .on_lost = on_lost,
+        .context = item,
+        .on_wanted = call->flags & CONCLAVE_AGENT_TELL_WANTED ? on_wanted : NULL,
+        .keep_ms = call->keep_ms,
+        .more_names = claim->more_names,
+        .more_count = (uint32_t)call->more_count,
+        .policy = (enum conclave_policy)call->policy,
+        .priority = call->priority,
+        .value_length = (uint32_t)call->value.length,
+        .value = claim->text,
+    };
+    (void)agent_copy_text(claim->name, call->name);
+    if (call->value.length > 0) memcpy(claim->text, call->value.data, call->value.length);
+    char *text = claim->text;
+    for (size_t i = 0; i < call->more_count; text += call->more_names[i++].length + 1)
+        claim->more_names[i] = agent_copy_text(text, call->more_names[i]);
+}
+
+static void use_lease(struct agent_item *item, struct agent_lease *lease) {
+    struct agent_lease *before = item->lease;
+    item->lease = lease;
+    lease->keeps |= item->claim.options.keep_ms != 0;
+    agent_pool_use(lease);
+    if (before) agent_pool_leave(before);
+}
+
+static bool choose_lease(struct agent_item *item, const struct agent_terms *terms) {
+    const struct conclave_grant_options *options = &item->claim.options;
+    bool sole = options->kind > CONCLAVE_SHARED || options->more_count > 0;
+    struct agent_lease *lease = agent_pool_find(item->group, terms, sole);
+    if (!lease) lease = agent_pool_open(item->group, terms, sole, NULL);
+    if (lease) use_lease(item, lease);
+    return lease != NULL;
+}
+
+static void on_acquired(void *context, const struct conclave_result *result);
+
+static enum conclave_status ask(struct agent_item *item) {
+    struct agent_claim *claim = &item->claim;
+    if (item->lease->state == AGENT_LEASE_ENDED) return CONCLAVE_NO_LEASE;
+    if (item->lease->state == AGENT_LEASE_OPENING) {
+        item->state = AGENT_LEASING;
+        list_append(&item->lease->waiters, &item->link);
+        return CONCLAVE_OK;
+    }
+    if (claim->end_ns != 0 && claim->end_ns != UINT64_MAX) {
+        uint64_t now_ns = min_u64(handle_now_ns(), claim->end_ns - 1);
+        claim->options.wait_ms = (claim->end_ns - now_ns + MS_NS - 1) / MS_NS;
+    }
+    item->state = AGENT_ACQUIRING;
+    claim->options.lease = item->lease->number;
+    return conclave_grant_acquire_start(item->group->handle, claim->name, &claim->options,
+                                        on_acquired, item);
+}
+
+static bool is_end_of_lease(enum conclave_status status) {
+    return status == CONCLAVE_LEASE_EXPIRED || status == CONCLAVE_NO_LEASE;
+}
+
+// Can another attempt succeed? After CONCLAVE_UNKNOWN, the handle gives back what it may have got.
+static bool can_pass(const struct agent_item *item, enum conclave_status status) {
+    return status == CONCLAVE_TIMEOUT || status == CONCLAVE_UNKNOWN ||
+           (is_end_of_lease(status) && item->claim.chooses_lease);
+}
+
+// A lease of the pool can have ended before the call, so even a try gets a second one.
+static bool has_time(const struct agent_item *item, enum conclave_status status) {
+    return handle_now_ns() < item->claim.end_ns ||
+           (is_end_of_lease(status) && !item->claim.has_retried);
+}
+
+// CONCLAVE_OK: the acquire goes on. Otherwise its status.
+static enum conclave_status retry(struct agent_item *item, enum conclave_status status) {
+    while (can_pass(item, status)) {
+        if (is_end_of_lease(status)) agent_pool_retire(item->lease);
+        if (!has_time(item, status)) return CONCLAVE_TIMEOUT;
+        item->claim.has_retried = true;
+        engine_note(item->group->handle->engine, ENGINE_COUNT_ACQUIRES_REPEATED);
+        bool needs_lease = item->claim.chooses_lease && !item->lease->pooled;
+        if (needs_lease && !choose_lease(item, &item->lease->terms)) return CONCLAVE_LIMIT;
+        status = ask(item);
+    }
+    return status;
+}
+
+static void finish_acquire(struct agent_item *item, const struct conclave_result *result) {
+    item->group->waiting--;
+    item->grant = result->grant;
+    if (result->status == CONCLAVE_OK) item->state = AGENT_HELD;
+    agent_finish(item, result);
+}
+
+static void retry_or_fail(struct agent_item *item, const struct conclave_result *failure) {
+    struct conclave_result result = *failure;
+    result.status = retry(item, failure->status);
+    if (result.status == CONCLAVE_TIMEOUT && is_end_of_lease(failure->status))
+        result.reason = "The lease has ended during the wait. The TTL may be too short.";
+    if (result.status != CONCLAVE_OK) finish_acquire(item, &result);
+}
+
+static void on_acquired(void *context, const struct conclave_result *result) {
+    if (result->status == CONCLAVE_OK)
+        finish_acquire(context, result);
+    else
+        retry_or_fail(context, result);
+}
+
+void agent_hold_proceed(struct agent_item *item, const struct conclave_result *lease) {
+    if (is_lease(item)) {
+        finish_acquire(item, lease);
+    } else if (lease->status != CONCLAVE_OK) {
+        retry_or_fail(item, lease);
+    } else {
+        enum conclave_status status = ask(item);
+        if (status != CONCLAVE_OK) retry_or_fail(item, &(struct conclave_result){.status = status});
+    }
+}
+
+static enum conclave_status find_first_lease(struct agent_item *item,
+                                             const struct conclave_agent_call *call) {
+    const struct agent_terms terms = agent_terms_of(call);
+    if (item->claim.chooses_lease) return choose_lease(item, &terms) ? CONCLAVE_OK : CONCLAVE_LIMIT;
+    if (is_lease(item)) {
+        struct agent_lease *lease = agent_pool_open(item->group, &terms, false, item);
+        if (lease) use_lease(item, lease);
+        return lease ? CONCLAVE_OK : CONCLAVE_LIMIT;
+    }
+    const struct agent_item *given = agent_item_find(item->agent, call->lease);
+    if (agent_hold_check(given) != CONCLAVE_OK) return CONCLAVE_NO_LEASE;
+    use_lease(item, given->lease);
+    return CONCLAVE_OK;
+}
+
+enum conclave_status agent_hold_start(struct agent_item *item,
+                                      const struct conclave_agent_call *call) {
+    if (item->group->waiting >= item->agent->options.waits) return CONCLAVE_LIMIT;
+    note_claim(item, call);
+    bool is_timed = call->wait_ms != 0 && call->wait_ms != CONCLAVE_WAIT_FOREVER;
+    item->claim.end_ns = is_timed ? handle_now_ns() + call->wait_ms * MS_NS : call->wait_ms;
+    item->claim.chooses_lease = !is_lease(item) && call->lease == 0;
+    enum conclave_status status = find_first_lease(item, call);
+    if (status == CONCLAVE_OK) status = retry(item, ask(item));
+    item->group->waiting += status == CONCLAVE_OK;
+    return status;
+}
+
+bool agent_hold_reuse(struct agent_item *item, const struct conclave_agent_call *call) {
+    const struct agent_terms terms = agent_terms_of(call);
+    const struct agent_item *given = call->lease ? agent_item_find(item->agent, call->lease) : NULL;
+    struct agent_lease *lease = given ? given->lease : NULL;
+    if (!call->lease) lease = agent_pool_find(item->group, &terms, false);
+    if (!lease || lease->state != AGENT_LEASE_OPEN) return false;
+    note_claim(item, call);
+    item->claim.options.lease = lease->number;
+    if (!handle_reuse_grant(item->group->handle, item->claim.name, &item->claim.options,
+                            &item->grant))
+        return false;
+    use_lease(item, lease);
+    item->state = AGENT_HELD;
+    return true;
+}
+
+void agent_hold_cancel(struct agent_item *item) {
+    if (item->state == AGENT_ACQUIRING) (void)conclave_abandon(item->group->handle, item);
+    item->group->waiting--;
+    agent_item_free(item);
+}
+
+// ---------------------------------------------------------------- holding
+
+enum conclave_status agent_hold_check(const struct agent_item *item) {
+    if (item && (item->state == AGENT_LOST || item->state == AGENT_PARTLY)) return item->loss;
+    if (!item || item->state != AGENT_HELD) return CONCLAVE_NOT_HOLDER;
+    bool holds = is_lease(item)
+                     ? conclave_lease_remaining_ms(item->group->handle, item->lease->number) > 0
+                     : conclave_grant_held(&item->grant);
+    return holds ? CONCLAVE_OK : CONCLAVE_LEASE_EXPIRED;
+}
+
+static enum conclave_status end_held(struct agent_item *item) {
+    if (!is_lease(item) && item->lease->keeps && handle_leave_kept_grant(&item->grant))
+        return CONCLAVE_OK;
+    enum conclave_status status = agent_hold_check(item);
+    if (is_lease(item))
+        (void)agent_pool_revoke(item->lease, NULL, NULL);
+    else
+        (void)conclave_grant_release_start(&item->grant, NULL, NULL);
+    return status;
+}
+
+enum conclave_status agent_hold_end(struct agent_item *item) {
+    if (!item || item->state < AGENT_HELD || item->state > AGENT_LOST) return CONCLAVE_NOT_HOLDER;
+    enum conclave_status status = item->state == AGENT_LOST ? item->loss : end_held(item);
+    agent_item_free(item);
+    return status;
+}
+
+enum conclave_status agent_hold_release(struct agent_item *item, conclave_done_fn done,
+                                        struct agent_item *release) {
+    if (agent_hold_check(item) != CONCLAVE_OK) return agent_hold_end(item);
+    enum conclave_status status = is_lease(item)
+                                      ? agent_pool_revoke(item->lease, done, release)
+                                      : conclave_grant_release_start(&item->grant, done, release);
+    if (status != CONCLAVE_OK) return status;
+    // The revocation of an idle lease must not overtake the release.
+    release->lease = item->lease;
+    agent_pool_use(item->lease);
+    agent_item_free(item);
+    return CONCLAVE_OK;
+}

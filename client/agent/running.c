@@ -1,0 +1,153 @@
+// The turns of calls. A group runs `operations` calls at a time. Further calls of a shared agent
+// are *parked*: they wait in their order, with a copy of their arguments.
+//
+// An upgrade can wait for as long as an acquire, so it counts towards `waits` and is never parked.
+#include <stdlib.h>
+
+#include "agent_parts.h"
+#include "result_copy.h"
+
+#define PARKED_BYTES_MAX (256 * MIB)
+
+static uint32_t *count_of(const struct agent_item *item) {
+    return item->operation == CONCLAVE_AGENT_UPGRADE ? &item->group->waiting
+                                                     : &item->group->running;
+}
+
+// A release that does not get its turn ends the grant without an answer.
+static enum conclave_status give_up(const struct agent_item *item, uint64_t subject,
+                                    enum conclave_status status) {
+    if (item->operation != CONCLAVE_AGENT_RELEASE) return status;
+    status = agent_hold_end(agent_item_find(item->agent, subject));
+    return status == CONCLAVE_OK ? CONCLAVE_UNKNOWN : status;
+}
+
+static void on_done(void *context, const struct conclave_result *answer);
+
+static enum conclave_status run(struct agent_item *item, const struct conclave_agent_call *call,
+                                const char **reason) {
+    item->state = AGENT_RUNNING;
+    enum conclave_status status = agent_send(item, call, on_done, reason);
+    *count_of(item) += status == CONCLAVE_OK;
+    return status == CONCLAVE_LIMIT ? give_up(item, call->item, status) : status;
+}
+
+// ---------------------------------------------------------------- parking
+
+// The first pass has no memory, and only counts.
+static void copy_text_of(struct copier *copier, struct conclave_bytes *text) {
+    if (copier->memory && text->length > 0)
+        text->data = memcpy(copier->memory + copier->bytes, text->data, text->length);
+    copier->bytes += text->length;
+}
+
+static size_t copy_call(struct conclave_agent_call call, struct conclave_agent_call *copy) {
+    struct conclave_agent_step *steps = copy ? (void *)(copy + 1) : NULL;
+    struct copier copier = {(char *)copy, sizeof call + call.step_count * sizeof *steps};
+    copy_text_of(&copier, &call.name);
+    copy_text_of(&copier, &call.value);
+    copy_text_of(&copier, &call.after);
+    for (size_t i = 0; i < call.step_count; i++) {
+        struct conclave_agent_step step = call.steps[i];
+        copy_text_of(&copier, &step.name);
+        copy_text_of(&copier, &step.value);
+        if (copy) steps[i] = step;
+    }
+    call.steps = steps;
+    if (copy) *copy = call;
+    return copier.bytes;
+}
+
+static bool park(struct agent_item *item, const struct conclave_agent_call *call) {
+    size_t bytes = copy_call(*call, NULL);
+    if (bytes > PARKED_BYTES_MAX - item->agent->parked_bytes) return false;
+    item->parked.call = malloc(bytes);
+    if (!item->parked.call) return false;
+    (void)copy_call(*call, item->parked.call);
+    item->agent->parked_bytes += item->parked.bytes = bytes;
+    item->parked.since_ns = handle_now_ns();
+    item->state = AGENT_PARKED;
+    list_append(&item->group->parked, &item->link);
+    engine_note(item->group->handle->engine, ENGINE_COUNT_CALLS_DELAYED);
+    return true;
+}
+
+// The caller frees the result.
+static struct conclave_agent_call *unpark(struct agent_item *item) {
+    list_remove(&item->link);
+    item->agent->parked_bytes -= item->parked.bytes;
+    return item->parked.call;
+}
+
+static void run_parked(struct agent_group *group) {
+    while (group->parked.first && group->running < group->agent->options.operations) {
+        struct agent_item *item = OBJECT_OF(group->parked.first, agent_item, link);
+        struct conclave_agent_call *call = unpark(item);
+        struct conclave_result refusal = {.step = CONCLAVE_NO_STEP};
+        refusal.status = run(item, call, &refusal.reason);
+        free(call);
+        if (refusal.status != CONCLAVE_OK) agent_finish(item, &refusal);
+    }
+}
+
+// Otherwise each of them would wait for the timeouts of all calls before it.
+static void expire_parked(struct agent_group *group, const char *reason) {
+    uint64_t now_ns = handle_now_ns();
+    EACH(agent_item, item, &group->parked, link) {
+        if (now_ns - item->parked.since_ns < group->handle->timeout_ns / 2) return;
+        struct conclave_agent_call *call = unpark(item);
+        enum conclave_status status = give_up(item, call->item, CONCLAVE_TIMEOUT);
+        free(call);
+        agent_finish(item, &(struct conclave_result){
+                               .status = status, .reason = reason, .step = CONCLAVE_NO_STEP});
+    }
+}
+
+// ---------------------------------------------------------------- starting and ending
+
+static void on_done(void *context, const struct conclave_result *answer) {
+    struct agent_item *item = context;
+    struct agent_group *group = item->group;
+    if (item->agent->has_ended) return;
+    --*count_of(item);
+    if (item->state == AGENT_DROPPED) {
+        agent_item_free(item);
+    } else if (item->operation == CONCLAVE_AGENT_ADD || item->operation == CONCLAVE_AGENT_COMMIT) {
+        struct conclave_result result = *answer;
+        agent_adapt_result(item, &result);
+        agent_finish(item, &result);
+    } else {
+        agent_finish(item, answer);
+    }
+    if (!group->parked.first) return;
+    if (answer->status == CONCLAVE_TIMEOUT || answer->status == CONCLAVE_UNKNOWN)
+        expire_parked(group, answer->reason);
+    run_parked(group);
+}
+
+enum conclave_status agent_run_start(struct agent_item *item,
+                                     const struct conclave_agent_call *call, const char **reason) {
+    const struct conclave_agent_options *limits = &item->agent->options;
+    if (item->operation == CONCLAVE_AGENT_UPGRADE)
+        return item->group->waiting < limits->waits ? run(item, call, reason) : CONCLAVE_LIMIT;
+    if (item->group->running < limits->operations) return run(item, call, reason);
+    if (!limits->polled && park(item, call)) return CONCLAVE_OK;
+    return give_up(item, call->item, CONCLAVE_LIMIT);
+}
+
+// A request that was sent keeps its turn until its answer, because it also keeps its slot in the
+// handle.
+void agent_run_cancel(struct agent_item *item) {
+    if (item->state == AGENT_PARKED) {
+        struct conclave_agent_call *call = unpark(item);
+        (void)give_up(item, call->item, CONCLAVE_CANCELLED);
+        free(call);
+        agent_item_free(item);
+    } else if (item->operation == CONCLAVE_AGENT_UPGRADE) {
+        (void)conclave_abandon(item->group->handle, item);
+        --*count_of(item);
+        agent_item_free(item);
+    } else {
+        item->state = AGENT_DROPPED;
+    }
+}

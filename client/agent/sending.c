@@ -1,0 +1,173 @@
+// Turns the calls of an agent into those of a handle. Items become grants and leases only here, so
+// a write that has waited for its turn is fenced by what holds now.
+#include "agent_parts.h"
+
+static const char bad_steps[] =
+    "A transaction has conditions, then actions. A put has either a lease or a TTL, and a range "
+    "must not end before it begins.";
+
+// A fence that has ended makes the handle refuse the write.
+static const struct conclave_grant *grant_of(const conclave_agent_t *agent, uint64_t id) {
+    static const struct conclave_grant ended;
+    const struct agent_item *item = agent_item_find(agent, id);
+    return item && item->state == AGENT_HELD ? &item->grant : &ended;
+}
+
+// False: it has ended. An id of 0 means no lease.
+static bool find_lease(const conclave_agent_t *agent, uint64_t id, uint64_t *number) {
+    const struct agent_item *item = id ? agent_item_find(agent, id) : NULL;
+    bool lives = agent_hold_check(item) == CONCLAVE_OK;
+    *number = lives ? item->lease->number : 0;
+    return lives || id == 0;
+}
+
+// ---------------------------------------------------------------- keys
+
+static enum conclave_status send_steps(struct agent_item *item,
+                                       const struct conclave_agent_step *steps, size_t count,
+                                       conclave_done_fn done) {
+    const conclave_agent_t *agent = item->agent;
+    for (size_t i = 0; i < count; i++) {
+        const struct conclave_agent_step *from = &steps[i];
+        struct conclave_step *to = &agent->steps[i];
+        *to = (struct conclave_step){from->kind,
+                                     from->flags,
+                                     .name = from->name.data,
+                                     .name_length = from->name.length,
+                                     .value = from->value.data,
+                                     .value_length = from->value.length,
+                                     .revision = from->number,
+                                     .addend = from->amount};
+        to->relation = from->relation;
+        if (from->kind == CONCLAVE_IF_GRANT) to->grant = grant_of(agent, from->number);
+        if (from->kind == CONCLAVE_DO_PUT && !find_lease(agent, from->number, &to->lease))
+            return CONCLAVE_NO_LEASE;
+        if (agent_is_fence(from) && item->operation != CONCLAVE_AGENT_TRANSACT)
+            item->fences.steps[item->fences.count++] = (uint16_t)i;
+    }
+    return conclave_transact_start(item->group->handle, agent->steps, count, done, item);
+}
+
+static enum conclave_status send_fenced_add(struct agent_item *item,
+                                            const struct conclave_agent_call *call,
+                                            conclave_done_fn done) {
+    const struct conclave_agent_step steps[] = {
+        {CONCLAVE_IF_GRANT, .number = call->item},
+        {CONCLAVE_DO_ADD, .name = call->name, .amount = call->addend},
+    };
+    return send_steps(item, steps, 2, done);
+}
+
+void agent_adapt_result(const struct agent_item *item, struct conclave_result *result) {
+    bool adds = item->operation == CONCLAVE_AGENT_ADD;
+    if (result->status != CONCLAVE_OK || (adds && item->fences.count == 0)) return;
+    if (result->succeeded) {
+        if (adds) result->status = result->results[0].status;
+        if (adds) result->sum = result->results[0].sum;
+        return;
+    }
+    result->status = adds ? CONCLAVE_STALE_TOKEN : CONCLAVE_CONFLICT;
+    for (uint32_t i = 0; i < item->fences.count; i++) {
+        if (item->fences.steps[i] == result->step) result->status = CONCLAVE_STALE_TOKEN;
+    }
+}
+
+static enum conclave_status
+send_write(struct agent_item *item, const struct conclave_agent_call *call, conclave_done_fn done) {
+    conclave_t *handle = item->group->handle;
+    struct conclave_write_options options = {.version = call->version, .ttl_ms = call->ttl_ms};
+    if (call->item) options.grant = grant_of(item->agent, call->item);
+    if (call->operation == CONCLAVE_AGENT_DELETE)
+        return conclave_key_delete_start(handle, call->name.data, call->name.length, &options, done,
+                                         item);
+    if (!find_lease(item->agent, call->lease, &options.lease)) return CONCLAVE_NO_LEASE;
+    if (call->flags & CONCLAVE_AGENT_IF_VERSION && !call->version)
+        options.how = CONCLAVE_PUT_CREATE;
+    if (call->flags & CONCLAVE_AGENT_SEQUENTIAL) options.how = CONCLAVE_PUT_SEQUENTIAL;
+    return conclave_key_put_start(handle, call->name.data, call->name.length, call->value.data,
+                                  call->value.length, &options, done, item);
+}
+
+static enum conclave_status
+send_list(struct agent_item *item, const struct conclave_agent_call *call, conclave_done_fn done) {
+    struct conclave_list_options options = {
+        .name = call->name.data,
+        .name_length = call->name.length,
+        .after = call->after.data,
+        .after_length = call->after.length,
+        .flags = call->flags & CONCLAVE_AGENT_NO_VALUES ? CONCLAVE_READ_NO_VALUES : 0,
+    };
+    if (call->flags & CONCLAVE_AGENT_RANGE) {
+        options.end = call->value.length ? call->value.data : "";
+        options.end_length = call->value.length;
+    }
+    return conclave_keys_list_start(item->group->handle, &options, done, item);
+}
+
+// ---------------------------------------------------------------- the rest
+
+static enum conclave_status send_request(struct agent_item *item,
+                                         const struct conclave_agent_call *call,
+                                         struct conclave_request request, conclave_done_fn done) {
+    request.name = call->name.data;
+    request.name_length = call->name.length;
+    request.value = call->value.data;
+    request.value_length = call->value.length;
+    return conclave_call(item->group->handle, &request, done, item);
+}
+
+static enum conclave_status send_about_grant(struct agent_item *item,
+                                             const struct conclave_agent_call *call,
+                                             conclave_done_fn done) {
+    const struct agent_item *held = agent_item_find(item->agent, call->item);
+    enum conclave_status status = agent_hold_check(held);
+    if (status != CONCLAVE_OK) return status;
+    if (call->operation == CONCLAVE_AGENT_UPGRADE)
+        return conclave_grant_upgrade_start(&held->grant, call->wait_ms, done, item);
+    if (call->operation == CONCLAVE_AGENT_DOWNGRADE)
+        return conclave_grant_downgrade_start(&held->grant, done, item);
+    if (held->claim.options.kind != CONCLAVE_LEADERSHIP) return CONCLAVE_MISMATCH;
+    return conclave_proclaim_start(item->group->handle, held->claim.name, held->grant.token,
+                                   call->value.data, (uint32_t)call->value.length, done, item);
+}
+
+#define REQUEST(name, ...)                                                                         \
+    send_request(item, call, (struct conclave_request){.operation = name, __VA_ARGS__}, done)
+
+enum conclave_status agent_send(struct agent_item *item, const struct conclave_agent_call *call,
+                                conclave_done_fn done, const char **reason) {
+    enum conclave_status status;
+    item->fences.count = 0;
+    switch (call->operation) {
+    case CONCLAVE_AGENT_RELEASE:
+        return agent_hold_release(agent_item_find(item->agent, call->item), done, item);
+    case CONCLAVE_AGENT_LEADER:
+        return REQUEST(CONCLAVE_OP_LEADER);
+    case CONCLAVE_AGENT_CHECK:
+        return REQUEST(CONCLAVE_OP_CHECK, .token = call->token,
+                       .space = call->flags & CONCLAVE_AGENT_ELECTION ? CONCLAVE_SPACE_ELECTION
+                                                                      : CONCLAVE_SPACE_LOCK);
+    case CONCLAVE_AGENT_GET:
+        return conclave_key_get_start(item->group->handle, call->name.data, call->name.length, 0,
+                                      done, item);
+    case CONCLAVE_AGENT_LIST:
+        return send_list(item, call, done);
+    case CONCLAVE_AGENT_PUT:
+    case CONCLAVE_AGENT_DELETE:
+        return send_write(item, call, done);
+    case CONCLAVE_AGENT_ADD:
+        if (call->item) return send_fenced_add(item, call, done);
+        return REQUEST(CONCLAVE_OP_ADD, .mode = CONCLAVE_ANY_BYTES, .addend = call->addend);
+    case CONCLAVE_AGENT_TRANSACT:
+    case CONCLAVE_AGENT_COMMIT:
+        status = send_steps(item, call->steps, call->step_count, done);
+        if (status == CONCLAVE_BAD_REQUEST) *reason = bad_steps;
+        return status;
+    case CONCLAVE_AGENT_DECIDE:
+        return REQUEST(CONCLAVE_OP_DECIDE);
+    case CONCLAVE_AGENT_DECIDED:
+        return REQUEST(CONCLAVE_OP_GET, .space = CONCLAVE_SPACE_DECISION);
+    default:
+        return send_about_grant(item, call, done);
+    }
+}

@@ -1,0 +1,289 @@
+// Agents, with three real nodes in two groups. tests/conformance tries each operation through them.
+#include <pthread.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "conclave/agent.h"
+#include "live.h"
+#include "suite.h"
+
+#define TEST(name)    cmocka_unit_test_setup_teardown(name, open_agent, free_agent)
+#define WAIT_MS       60000
+#define LONG_TTL_MS   600000
+#define TEXT(literal) ((struct conclave_bytes){"" literal, sizeof(literal) - 1})
+#define CALL(what, ...)                                                                            \
+    (&(struct conclave_agent_call){.operation = CONCLAVE_AGENT_##what, __VA_ARGS__})
+#define LOCK(literal, ...) CALL(ACQUIRE, .name = TEXT(literal), .ttl_ms = LONG_TTL_MS, __VA_ARGS__)
+#define OPERATIONS         4u
+
+static conclave_agent_t *agent;
+static conclave_t *other; // for the group of the names with {a}
+static struct conclave_receipt receipt;
+static const struct conclave_completion *last;
+
+static int open_agent(void **state) {
+    const struct conclave_agent_options options = {
+        .endpoints = live_endpoints(), .timeout_ms = WAIT_MS, .operations = OPERATIONS};
+    ok(conclave_agent_open(&options, &agent, NULL));
+    ok(conclave_open(
+        &(struct conclave_options){live_endpoints(), .name = "{a}", .timeout_ms = WAIT_MS}, &other,
+        NULL));
+    return 0;
+}
+
+static int free_agent(void **state) {
+    conclave_agent_free(agent);
+    conclave_close(other);
+    return 0;
+}
+
+static uint64_t start(const struct conclave_agent_call *call) {
+    ok(conclave_agent_start(agent, call, &receipt));
+    return receipt.item;
+}
+
+static enum conclave_status next(enum conclave_completion_kind kind, uint64_t item) {
+    last = conclave_agent_take(agent, WAIT_MS);
+    assert_non_null(last);
+    assert_int_equal(last->kind, kind);
+    assert_int_equal(last->item, item);
+    return last->status;
+}
+
+static enum conclave_status run(const struct conclave_agent_call *call) {
+    enum conclave_status status = conclave_agent_start(agent, call, &receipt);
+    return status == CONCLAVE_OK ? next(CONCLAVE_COMPLETION_DONE, receipt.item) : status;
+}
+
+static uint64_t hold(const struct conclave_agent_call *call) {
+    ok(run(call));
+    return receipt.item;
+}
+
+static uint64_t counter(const char *name) {
+    uint32_t i = 0;
+    while (strcmp(conclave_client_counter_name(i), name) != 0) i++;
+    return conclave_agent_counter(agent, i);
+}
+
+// The lease of its first holder or waiter, or 0.
+static uint64_t lease_of(const char *name, bool waits) {
+    struct conclave_claim claim = {0};
+    ok(waits ? conclave_lock_queue(other, name, 0, &claim, 1, NULL, NULL)
+             : conclave_lock_holders(other, name, &claim, 1, NULL, NULL));
+    return claim.lease;
+}
+
+static bool lease_lives(uint64_t lease) {
+    return conclave_lease_ttl(other, lease, NULL, NULL) == CONCLAVE_OK;
+}
+
+static void an_end_in_any_state_leaves_no_lock(void **state) {
+    for (uint32_t i = 0; i < 600; i++) {
+        uint64_t item = start(LOCK("{a}raced", .wait_ms = WAIT_MS, .kind = i % 3,
+                                   .permits = i % 3 == CONCLAVE_PERMIT, .margin_ms = 1 + i / 20));
+        (void)usleep(i % 40 * 10);
+        if (conclave_agent_end(agent, item) != CONCLAVE_CANCELLED)
+            (void)next(CONCLAVE_COMPLETION_DONE, item);
+        is(CONCLAVE_NOT_HOLDER, conclave_agent_check(agent, item));
+    }
+    soon(other, lease_of("{a}raced", false) == 0 && lease_of("{a}raced", true) == 0);
+    assert_null(conclave_agent_take(agent, 0));
+}
+
+static void locks_share_a_lease_and_permits_do_not(void **state) {
+    uint64_t first = hold(LOCK("{a}first"));
+    (void)hold(LOCK("{a}second"));
+    assert_int_equal(lease_of("{a}first", false), lease_of("{a}second", false));
+    is(CONCLAVE_WOULD_BLOCK, run(LOCK("{a}first")));
+    ok(run(CALL(RELEASE, .item = first)));
+    is(CONCLAVE_NOT_HOLDER, run(CALL(RELEASE, .item = first)));
+
+    const struct conclave_agent_call *permit =
+        LOCK("{a}two", .kind = CONCLAVE_PERMIT, .permits = 2);
+    uint64_t one = hold(permit), lease = lease_of("{a}two", false), two = hold(permit);
+    is(CONCLAVE_WOULD_BLOCK, run(permit));
+    ok(run(CALL(RELEASE, .item = two)));
+    ok(run(CALL(RELEASE, .item = one)));
+    (void)hold(permit);
+    assert_int_equal(lease_of("{a}two", false), lease);
+}
+
+static void idle_leases_are_few(void **state) {
+    uint64_t oldest = 0;
+    for (uint64_t margin_ms = 1; margin_ms < 20; margin_ms++) {
+        uint64_t item = hold(LOCK("{a}terms", .margin_ms = margin_ms));
+        if (!oldest) oldest = lease_of("{a}terms", false);
+        ok(run(CALL(RELEASE, .item = item)));
+    }
+    soon(other, !lease_lives(oldest));
+}
+
+static void a_wait_outlasts_its_lease(void **state) {
+    uint64_t token, lease = live_lease(other, LONG_TTL_MS), held = hold(LOCK("{a}beside"));
+    ok(conclave_lock_acquire(other, "{a}taken", lease, 0, &token));
+    uint64_t waiter = start(LOCK("{a}taken", .wait_ms = CONCLAVE_WAIT_FOREVER));
+    soon(other, lease_of("{a}taken", true) != 0);
+    ok(conclave_lease_revoke(other, lease_of("{a}taken", true)));
+    is(CONCLAVE_NO_LEASE, next(CONCLAVE_COMPLETION_GRANT_LOST, held));
+    ok(conclave_lock_release(other, "{a}taken", token));
+    ok(next(CONCLAVE_COMPLETION_DONE, waiter));
+    assert_int_equal(counter("acquires_repeated"), 1);
+    is(CONCLAVE_STALE_TOKEN, run(CALL(ADD, .name = TEXT("{a}sum"), .addend = 1, .item = held)));
+    is(CONCLAVE_NO_LEASE, run(CALL(RELEASE, .item = held)));
+
+    lease = lease_of("{a}taken", false);
+    ok(run(CALL(RELEASE, .item = waiter)));
+    ok(conclave_lease_revoke(other, lease));
+    (void)hold(LOCK("{a}taken")); // although it does not wait
+}
+
+static void a_kept_lock_needs_no_completion(void **state) {
+    const struct conclave_agent_call *kept = LOCK("{a}kept", .keep_ms = CONCLAVE_KEEP_FOREVER);
+    is(CONCLAVE_WOULD_BLOCK, conclave_agent_reuse(agent, kept, &receipt));
+    uint64_t first = hold(kept), token = last->result->token;
+    is(CONCLAVE_WOULD_BLOCK, conclave_agent_reuse(agent, kept, &receipt));
+    ok(conclave_agent_end(agent, first));
+    ok(conclave_agent_reuse(agent, kept, &receipt));
+    assert_int_equal(receipt.token, token);
+    uint64_t second = receipt.item;
+    is(CONCLAVE_NOT_HOLDER, conclave_agent_end(agent, first));
+    ok(conclave_agent_check(agent, second));
+    conclave_agent_give_back(agent, second);
+    ok(conclave_agent_end(agent, second));
+    is(CONCLAVE_WOULD_BLOCK, conclave_agent_reuse(agent, kept, &receipt));
+}
+
+static void calls_beyond_the_limit_wait_with_their_arguments(void **state) {
+    enum { COUNT = 500 };
+    uint64_t fence = hold(LOCK("{a}fence")), sums = 0;
+    char name[16];
+    for (int i = 0; i < COUNT; i++) {
+        strcpy(name, "{a}count");
+        (void)start(CALL(ADD, .name = {name, strlen(name)}, .addend = 1, .item = fence));
+        memset(name, 'x', sizeof name);
+    }
+    assert_true(counter("calls_delayed") > 0);
+    for (int i = 0; i < COUNT; i++) {
+        last = conclave_agent_take(agent, WAIT_MS);
+        ok(last->status);
+        sums += (uint64_t)last->result->sum;
+    }
+    assert_int_equal(sums, COUNT * (COUNT + 1) / 2);
+}
+
+static void a_commit_tells_fences_from_conditions(void **state) {
+    uint64_t fence = hold(LOCK("{a}commit"));
+    struct conclave_agent_step steps[] = {
+        {CONCLAVE_IF_GRANT, .number = fence},
+        {CONCLAVE_IF_VERSION, .name = TEXT("{a}once")},
+        {CONCLAVE_DO_PUT, .name = TEXT("{a}once"), .value = TEXT("x")},
+    };
+    ok(run(CALL(COMMIT, .steps = steps, .step_count = 3)));
+    is(CONCLAVE_CONFLICT, run(CALL(COMMIT, .steps = steps, .step_count = 3)));
+    ok(conclave_agent_end(agent, fence));
+    is(CONCLAVE_STALE_TOKEN, run(CALL(COMMIT, .steps = steps, .step_count = 3)));
+}
+
+static void wrong_arguments_get_a_reason(void **state) {
+    static const char *const invalid[] = {
+        "\xff", "a\xc3", "\xc0\x80", "\xed\xa0\x80", "\xf4\x90\x80\x80", "\xe0\x9f\xbf"};
+    for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++) {
+        is(CONCLAVE_BAD_REQUEST, run(CALL(ACQUIRE, .name = {invalid[i], strlen(invalid[i])})));
+        assert_non_null(strstr(receipt.reason, "UTF-8"));
+    }
+    uint64_t lock = hold(LOCK("{a}\xc3\xa4\xe2\x82\xac\xf0\x9f\x94\x92"));
+    is(CONCLAVE_BAD_REQUEST, run(LOCK("a\0b")));
+    is(CONCLAVE_OTHER_GROUP, run(CALL(LIST, .name = TEXT("no braces"))));
+    is(CONCLAVE_BAD_REQUEST, run(CALL(PUT, .name = TEXT("{a}key"), .lease = lock)));
+    conclave_agent_t *first = agent;
+    ok(conclave_agent_open(&(struct conclave_agent_options){.endpoints = live_endpoints()}, &agent,
+                           NULL));
+    is(CONCLAVE_BAD_REQUEST, run(CALL(PUT, .name = TEXT("{a}key"), .item = lock)));
+    conclave_agent_free(first);
+}
+
+static void an_unread_watch_pauses_by_itself(void **state) {
+    static char value[CONCLAVE_QUEUE_BYTES / 4];
+    uint64_t watch = start(CALL(WATCH, .space = CONCLAVE_SPACE_KEY, .name = TEXT("{a}large")));
+    for (int i = 0; i < 4; i++) {
+        ok(conclave_key_put(other, "{a}large", 8, value, sizeof value, NULL, NULL));
+        ok(next(CONCLAVE_COMPLETION_EVENT, watch));
+    }
+    size_t unread = 4 * last->bytes;
+    ok(conclave_key_put(other, "{a}large", 8, "last", 4, NULL, NULL));
+    soon(other, counter("watch_pauses") > 0);
+    conclave_agent_read(agent, watch, unread);
+    ok(next(CONCLAVE_COMPLETION_EVENT, watch));
+}
+
+static void *ask_until_closed(void *item) {
+    while (conclave_agent_check(agent, *(uint64_t *)item) == CONCLAVE_OK) continue;
+    return NULL;
+}
+
+static void closing_ends_each_item_beside_other_calls(void **state) {
+    uint64_t idle = hold(LOCK("{a}idle", .margin_ms = 7)), lease = lease_of("{a}idle", false);
+    ok(run(CALL(RELEASE, .item = idle)));
+    uint64_t held = hold(LOCK("{a}held"));
+    (void)start(LOCK("{a}held", .wait_ms = CONCLAVE_WAIT_FOREVER));
+    (void)start(CALL(WATCH, .name = TEXT("{a}nothing")));
+    pthread_t thread;
+    assert_int_equal(pthread_create(&thread, NULL, ask_until_closed, &held), 0);
+    conclave_agent_close(agent);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    uint32_t kinds = 0;
+    while ((last = conclave_agent_take(agent, 0)) != NULL && last->status == CONCLAVE_CLOSED)
+        kinds += 1u << last->kind;
+    assert_int_equal(kinds, 1u << CONCLAVE_COMPLETION_DONE | 1u << CONCLAVE_COMPLETION_END |
+                                1u << CONCLAVE_COMPLETION_GRANT_LOST |
+                                1u << CONCLAVE_COMPLETION_POST);
+    is(CONCLAVE_CLOSED, run(LOCK("{a}later")));
+    soon(other, !lease_lives(lease));
+    assert_true(lease_of("{a}held", false) != 0); // a thread may still work under it
+}
+
+static void close_at_once(void *told, const struct conclave_completion *completion) {
+    ++*(uint32_t *)told;
+    conclave_agent_close(agent);
+}
+
+static void a_polled_agent_refuses_at_its_limit_and_closes_in_a_callback(void **state) {
+    uint32_t told = 0;
+    conclave_agent_free(agent);
+    ok(conclave_agent_open(&(struct conclave_agent_options){.endpoints = live_endpoints(),
+                                                            .operations = OPERATIONS,
+                                                            .polled = true,
+                                                            .deliver = close_at_once,
+                                                            .context = &told},
+                           &agent, NULL));
+    for (uint32_t i = 0; i < OPERATIONS; i++) (void)start(CALL(GET, .name = TEXT("{a}missing")));
+    is(CONCLAVE_LIMIT, run(CALL(GET, .name = TEXT("{a}missing"))));
+    assert_int_equal(counter("calls_refused"), 1);
+    while (conclave_agent_poll(agent, 100) == CONCLAVE_OK) continue;
+    assert_int_equal(told, OPERATIONS);
+}
+
+SUITE(client_agent) {
+    const struct CMUnitTest tests[] = {
+        TEST(an_end_in_any_state_leaves_no_lock),
+        TEST(locks_share_a_lease_and_permits_do_not),
+        TEST(idle_leases_are_few),
+        TEST(a_wait_outlasts_its_lease),
+        TEST(a_kept_lock_needs_no_completion),
+        TEST(calls_beyond_the_limit_wait_with_their_arguments),
+        TEST(a_commit_tells_fences_from_conditions),
+        TEST(wrong_arguments_get_a_reason),
+        TEST(an_unread_watch_pauses_by_itself),
+        TEST(closing_ends_each_item_beside_other_calls),
+        TEST(a_polled_agent_refuses_at_its_limit_and_closes_in_a_callback),
+    };
+    live_conclave = argv[1];
+    live_groups = 2;
+    return cmocka_run_group_tests(tests, live_start, live_stop);
+}
