@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "engine.h"
+#include "handshaker.h"
 #include "members.h"
 #include "sim_internal.h"
 
@@ -217,12 +218,18 @@ static void switch_off(struct sim *sim, struct sim_machine *machine) {
     sim_trace(sim, "node %u is switched off for good", machine->id);
 }
 
-// A node with a certificate and without data talks only to the nodes in its list. If they have all left, its log
-// says so, and the operator updates the list.
+// Its first entries need not have a table.
+static bool knows_members(const struct node *node) {
+    struct handshaker_cluster cluster;
+    node_cluster(node, &cluster);
+    return cluster.roster.members.version != 0;
+}
+
+// A node with a certificate talks only to the nodes in its list until it knows the members. If
+// they have all left, its log says so, and the operator updates the list.
 static void update_list(struct sim *sim, struct sim_machine *machine) {
     if (sim->seal == NULL || machine->node == NULL || !machine->lacks ||
-        replica_last(node_replica(machine->node)) != 0 ||
-        members_find(&sim->members.table, machine->id) == NULL)
+        knows_members(machine->node) || members_find(&sim->members.table, machine->id) == NULL)
         return;
     for (uint32_t i = 0; i < machine->listed_count; i++)
         if (machine->listed[i] != machine->id &&
