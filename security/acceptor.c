@@ -161,7 +161,7 @@ static uint64_t end_of(const struct ticket *ticket, uint64_t now_ns, uint64_t wa
 
 static void accept_open(struct acceptor *acceptor, uint64_t now_ns, uint64_t from,
                         const struct sealed_open *open, const struct ticket *ticket,
-                        uint64_t review_in_ns) {
+                        uint64_t hint_ns) {
     const struct acceptor_options *o = &acceptor->options;
     struct accepted *one = take_slot(acceptor, now_ns);
     struct sealed_accept accept = {sealed_head(SEALED_ACCEPT, open->head.id),
@@ -177,7 +177,8 @@ static void accept_open(struct acceptor *acceptor, uint64_t now_ns, uint64_t fro
     channel_begin(&one->channel, o->cipher, ticket->secret, open, &accept, false,
                   ticket->origin.node);
     one->origin = ticket->origin;
-    one->review_ns = now_ns + review_in_ns;
+    one->review_ns = now_ns + REVIEW_NS;
+    one->hint_ns = hint_ns;
     one->expires_ns = end_of(ticket, now_ns, wall_clock_s(acceptor));
     one->incarnation = open->incarnation;
     one->fingerprint = ticket->fingerprint;
@@ -230,7 +231,7 @@ static bool on_ticket(struct acceptor *acceptor, uint64_t now_ns, uint64_t from,
     if (standing == TICKET_ENDING)
         send_refusal(acceptor, ACCEPTOR_COUNT_RENEWALS_ASKED, from, open);
     accept_open(acceptor, now_ns, from, open, ticket,
-                standing == TICKET_ENDING ? RENEWAL_NS : REVIEW_NS);
+                standing == TICKET_ENDING ? now_ns + RENEWAL_NS : 0);
     return true;
 }
 
@@ -264,8 +265,9 @@ static bool review(struct acceptor *acceptor, uint64_t now_ns, struct accepted *
         ticket_judge(&acceptor->keys, one->origin, wall_clock_s(acceptor));
     bool renews =
         standing != TICKET_GOOD || (one->channel.sent | one->channel.highest) >= CHANNEL_FRAMES;
-    one->review_ns = now_ns + (renews ? RENEWAL_NS : REVIEW_NS);
-    if (!renews) return true;
+    one->review_ns = now_ns + REVIEW_NS;
+    if (!renews || (standing != TICKET_VOID && now_ns < one->hint_ns)) return true;
+    one->hint_ns = now_ns + RENEWAL_NS;
     count(acceptor,
           standing == TICKET_VOID ? ACCEPTOR_COUNT_CHANNELS_VOID : ACCEPTOR_COUNT_RENEWALS_ASKED);
     send_reset(acceptor, one->address, one->id, 0);

@@ -292,6 +292,29 @@ static void the_holder_of_an_ending_ticket_is_told_while_it_is_served(void **sta
     assert_false(acceptor_on_open(node, 2 * NOW, ADDRESS, (void *)step.bytes));
 }
 
+// The first request for a new ticket comes with the ACCEPT, or later.
+static void an_ending_ticket_is_still_judged_each_second(void **state) {
+    for (uint64_t asked_ns = NOW; asked_ns <= 2 * NOW; asked_ns += NOW) {
+        uint64_t *end_s = &node->keys.list[0].end_s;
+        dialer_forget_links(client);
+        *end_s = asked_ns == NOW ? PARTIES_WALL_S + 60 : TICKET_NO_END;
+        assert_non_null(arrive(parties_connect(node, client, ADDRESS, NOW)));
+        *end_s = PARTIES_WALL_S + 60;
+        assert_non_null(arrive_at(asked_ns, ADDRESS, seal(NOW, 2)));
+        *end_s = PARTIES_WALL_S;
+        assert_null(arrive_at(asked_ns + SECOND_NS, ADDRESS, seal(NOW, 3)));
+    }
+}
+
+static void a_new_ticket_is_asked_for_every_four_seconds(void **state) {
+    node->keys.list[0].end_s = PARTIES_WALL_S + 60;
+    assert_non_null(arrive(parties_connect(node, client, ADDRESS, NOW)));
+    for (uint64_t passed_s = 1; passed_s < 10; passed_s++) {
+        assert_non_null(arrive_at(NOW + passed_s * SECOND_NS, ADDRESS, seal(NOW, 2)));
+        assert_int_equal(node->counters[ACCEPTOR_COUNT_RENEWALS_ASKED], 1 + passed_s / 4);
+    }
+}
+
 static void the_holder_of_an_expired_ticket_is_named(void **state) {
     struct dialer *brief = parties_client(node, "brief", 10, 7);
     struct datagram frame = parties_frame(1), sealed;
@@ -443,6 +466,8 @@ SUITE(security_channel) {
         TEST(a_channel_ends_with_its_ticket),
         TEST(a_channel_ends_with_the_key_of_its_ticket),
         TEST(the_holder_of_an_ending_ticket_is_told_while_it_is_served),
+        TEST(an_ending_ticket_is_still_judged_each_second),
+        TEST(a_new_ticket_is_asked_for_every_four_seconds),
         TEST(a_node_that_expects_keys_refuses_no_client),
         TEST(the_holder_of_an_expired_ticket_is_named),
         TEST(a_ticket_counts_only_while_all_its_origins_do),
