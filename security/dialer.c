@@ -129,9 +129,13 @@ static void hold(struct dialer *dialer, struct dialer_link *link, uint64_t now_n
 
 // The node may have restarted during a pause. The first frame after it is then sent again: some requests are
 // otherwise repeated only after seconds. The same goes for an unsealed frame that the node refuses.
+//
+// A client must know of each copy of its requests: a node can deny one and execute another, because
+// no session records the denial of an identity. So a node keeps no copy of a frame that it relays.
 static void keep_copy(struct dialer_link *link, uint64_t now_ns, const void *frame,
                       uint32_t length) {
-    link->has_copy = true;
+    const struct wire_frame *head = frame;
+    link->has_copy = head->source == 0 || !(head->flags & WIRE_FRAME_RELAY);
     link->copy_was_plain = link->id[link->newest] == 0;
     link->held[0].since_ns = now_ns;
     memcpy(link->held[0].frame, frame, length);
@@ -226,12 +230,18 @@ static void on_accept(struct dialer *dialer, struct dialer_link *link, uint64_t 
     send_held(dialer, link, now_ns);
 }
 
-static bool on_frame(struct dialer *dialer, struct channel *channel, void *data, uint32_t length) {
+// The frame may be the final answer to the one that was copied. An unsealed frame is not answered
+// on a channel.
+static bool on_frame(struct dialer *dialer, struct dialer_link *link, void *data, uint32_t length) {
+    struct channel *channel = &link->channels[((struct sealed_head *)data)->id == link->id[1]];
     enum channel_verdict verdict = channel_unseal(channel, dialer->cipher, data, length);
-    if (verdict == CHANNEL_OPENED) return true;
-    count(dialer,
-          verdict == CHANNEL_FORGED ? DIALER_COUNT_DROP_FORGED : DIALER_COUNT_DROP_REPLAYED);
-    return false;
+    if (verdict != CHANNEL_OPENED) {
+        count(dialer,
+              verdict == CHANNEL_FORGED ? DIALER_COUNT_DROP_FORGED : DIALER_COUNT_DROP_REPLAYED);
+        return false;
+    }
+    if (link->has_copy && !link->copy_was_plain) link->has_copy = false;
+    return true;
 }
 
 static bool is_only_for_leader(const void *frame) {
@@ -247,7 +257,7 @@ static bool is_only_for_leader(const void *frame) {
 static void on_reset(struct dialer *dialer, struct dialer_link *link, uint64_t now_ns,
                      const struct sealed_reset *reset) {
     bool first = !link->doubted, resends = link->held_count == 0 && link->has_copy;
-    count(dialer, first ? DIALER_COUNT_RESETS : DIALER_COUNT_DROP_REPLAYED);
+    count(dialer, first || resends ? DIALER_COUNT_RESETS : DIALER_COUNT_DROP_REPLAYED);
     link->doubted = true;
     dialer->leader = 0;
     if (first && resends && dialer->follows_leader && reset->leader != 0 &&
@@ -293,7 +303,7 @@ bool dialer_receive(struct dialer *dialer, uint64_t now_ns, uint64_t from, void 
     if (link == NULL) {
         count(dialer, DIALER_COUNT_DROP_UNKNOWN);
     } else if (head->kind == SEALED_OUTWARD) {
-        return on_frame(dialer, &link->channels[head->id == link->id[1]], data, length);
+        return on_frame(dialer, link, data, length);
     } else if (head->kind == SEALED_ACCEPT) {
         on_accept(dialer, link, now_ns, data);
     } else if (head->kind == SEALED_RESET) {

@@ -18,9 +18,10 @@
 #define DIALER_HELD  4u  // frames that wait for a link's channel
 
 enum dialer_counter {
-    DIALER_COUNT_OPENS,        // sent
-    DIALER_COUNT_CHANNELS,     // that were accepted
-    DIALER_COUNT_RESETS,       // hints that a node has lost a channel; the first one for each
+    DIALER_COUNT_OPENS,    // sent
+    DIALER_COUNT_CHANNELS, // that were accepted
+    // Hints that a node has lost a channel: the first one for each, and any that repeats a frame.
+    DIALER_COUNT_RESETS,
     DIALER_COUNT_REFUSALS,     // hints that a node does not accept the ticket
     DIALER_COUNT_DROP_WAITING, // too many frames waited for a channel
     DIALER_COUNT_DROP_FOREIGN, // frames for another cluster or group than the node's

@@ -410,6 +410,49 @@ static void a_restarted_node_costs_one_round_trip(void **state) {
     assert_non_null(arrive_at(2 * NOW, ADDRESS, parties_sent));
 }
 
+static void reset_channel(uint64_t channel, uint64_t now_ns) {
+    struct sealed_reset reset = {sealed_head(SEALED_RESET, channel)};
+    (void)dialer_receive(client, now_ns, PARTIES_NODE, &reset, sizeof reset);
+}
+
+// If the answer was a denial, no session has it, and the node could execute the second copy.
+static void an_answered_frame_is_not_sent_again(void **state) {
+    uint64_t channel = arrive(parties_connect(node, client, ADDRESS, NOW))->id;
+    struct datagram answer = parties_frame(2);
+    assert_non_null(arrive_at(2 * NOW, ADDRESS, seal(2 * NOW, 2)));
+    (void)acceptor_seal(node, channel, answer.bytes, answer.length);
+    assert_true(dialer_receive(client, 2 * NOW, PARTIES_NODE, answer.bytes, answer.length));
+    reset_channel(channel, 2 * NOW);
+    answer_open(node, 2 * NOW);
+    assert_int_equal(last_kind(), SEALED_ACCEPT); // and no frame after it
+}
+
+static void only_its_client_repeats_a_relayed_frame(void **state) {
+    for (uint16_t source = 0; source < 2; source++) {
+        dialer_forget_links(client);
+        uint64_t channel = arrive(parties_connect(node, client, ADDRESS, NOW))->id;
+        struct datagram frame = parties_frame(2);
+        ((struct wire_frame *)frame.bytes)->flags = WIRE_FRAME_RELAY;
+        ((struct wire_frame *)frame.bytes)->source = source;
+        (void)dialer_seal(client, 2 * NOW, PARTIES_ANY_NODE, frame.bytes, frame.length,
+                          frame.bytes);
+        reset_channel(channel, 2 * NOW);
+        answer_open(node, 2 * NOW);
+        assert_int_equal(last_kind(), source == 0 ? SEALED_INWARD : SEALED_ACCEPT);
+    }
+}
+
+// The library tells its engine when this counter rises.
+static void each_reset_that_repeats_a_frame_is_counted(void **state) {
+    uint64_t channel = arrive(parties_connect(node, client, ADDRESS, NOW))->id;
+    dialer_set_pass(client, NOW, &client->pass); // so the channel is doubted already
+    (void)seal(2 * NOW, 2);
+    for (int i = 0; i < 2; i++) reset_channel(channel, 2 * NOW);
+    assert_int_equal(client->counters[DIALER_COUNT_RESETS], 1);
+    answer_open(node, 2 * NOW);
+    assert_int_equal(last_kind(), SEALED_INWARD);
+}
+
 static void a_restarted_follower_names_the_leader(void **state) {
     assert_non_null(arrive(parties_connect(node, client, ADDRESS, NOW)));
     free(node);
@@ -474,6 +517,9 @@ SUITE(security_channel) {
         TEST(keys_change_after_an_hour_and_overlap),
         TEST(no_key_seals_more_frames_than_aes_gcm_allows),
         TEST(a_restarted_node_costs_one_round_trip),
+        TEST(an_answered_frame_is_not_sent_again),
+        TEST(only_its_client_repeats_a_relayed_frame),
+        TEST(each_reset_that_repeats_a_frame_is_counted),
         TEST(a_restarted_follower_names_the_leader),
         TEST(one_identity_does_not_push_out_another),
         TEST(a_cookie_is_for_one_address_and_a_short_time),
