@@ -100,7 +100,7 @@ static bool is_too_new(const struct engine_request *request, const struct wire_r
 static bool may_have_happened(const struct engine_request *request,
                               const struct wire_reply *reply) {
     return reply_refuses_client(reply->status, reply->detail) && request->wire.session != 0 &&
-           request->attempts > request->redirects + 1;
+           request->doubled;
 }
 
 // The engine repeats a release whose result the caller does not learn. New credentials may let it

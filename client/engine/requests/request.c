@@ -74,7 +74,7 @@ void request_start_again(struct engine_requests *requests, struct engine_request
     withdraw(requests, request);
     request->state = REQUEST_WAITING;
     request->wire.session = 0;
-    request->awaiting = false;
+    request->awaiting = request->doubled = false;
     request->attempts = request->redirected_at = 0;
     request_sleep(requests, request, requests->now_ns + pause_ns);
 }

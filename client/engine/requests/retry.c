@@ -126,6 +126,7 @@ void retry_after_reset(struct engine_requests *requests, uint32_t endpoint, uint
     if (leader != 0 && requests->leader == endpoint && route_find(requests, leader) != ROUTE_MAX)
         (void)route_follow(requests, endpoint, leader);
     CLIST_EACH(engine_request, request, &requests->silences[endpoint], silence) {
+        request->doubled = true; // its frame may go out again, and the node may have got the first
         bool timed = !request->queue.list || request->queue.list == &requests->retry.due;
         if (request->awaiting && leader != 0)
             retry_refused(requests, request, 0);

@@ -41,6 +41,7 @@ static void note_sent(struct engine_requests *requests, struct engine_request *r
         request->first_sent_ns = now_ns;
     } else {
         requests_count(requests, ENGINE_COUNT_REQUESTS_RESENT);
+        if (vain_attempts(request) > 1) request->doubled = true;
         if (request->target != target) clist_remove(&request->silence);
     }
     request->last_sent_ns = now_ns;

@@ -120,6 +120,7 @@ struct engine_request {
     bool persists;      // a release that its caller can't repeat: it outlasts a refusal
     bool postponed;     // was denied, and waits for new credentials
     bool sent_once;     // it is never sent again
+    bool doubled;       // a copy other than the last one may have been executed, or may still be
     uint8_t configured; // the caller's question for one node: the endpoint that it has named
     uint16_t replied;   // voters, see agree.h
     uint32_t attempts;

@@ -158,12 +158,91 @@ static void a_late_denial_of_old_credentials_delays_no_release(void **state) {
     harness_close(h);
 }
 
+static bool deny_identity(struct fake_cluster *fake, uint32_t node,
+                          const struct wire_request *request, struct wire_reply *reply) {
+    if (node != fake->leader || !refuse(fake, node, request, reply)) return false;
+    reply->detail = WIRE_DENIED_IDENTITY;
+    return true;
+}
+
+// Returns a harness whose engine has a session and this lease.
+static struct harness *open_with_lease(uint64_t *lease) {
+    struct harness *h = harness_open(1);
+    *lease = harness_keep(h, 60000);
+    harness_run(h, 10 * MS);
+    refused_op = WIRE_OP_LOCK_ACQUIRE;
+    return h;
+}
+
+static void start_acquire(struct harness *h, uint64_t lease, struct outcome *done) {
+    assert_int_equal(
+        engine_lock_acquire(h->engine, h->now_ns, "a", 1, lease, 0, outcome_done, done), WIRE_OK);
+}
+
+static void expect_result(struct harness *h, struct outcome *done, uint16_t status) {
+    assert_true(harness_until(h, &done->told, 2 * SECOND));
+    assert_int_equal(done->result.status, status);
+    h->fake.before = NULL;
+    harness_run(h, 3 * SECOND);
+    assert_int_equal(fake_holder(&h->fake, "a"), 0);
+    harness_close(h);
+}
+
+static void a_denial_after_a_redirection_is_final(void **state) {
+    struct outcome done = {0};
+    uint64_t lease;
+    struct harness *h = open_with_lease(&lease);
+    h->fake.leader = (h->fake.leader + 1) % FAKE_NODES;
+    h->fake.before = deny_identity;
+    start_acquire(h, lease, &done);
+    assert_true(harness_until(h, &done.told, SECOND));
+    assert_int_equal(done.result.attempts, 2);
+    expect_result(h, &done, WIRE_DENIED);
+}
+
+// The channel sends the frame again. One copy is denied, and the other one is executed.
+static void a_denial_after_a_reset_is_not_final(void **state) {
+    struct outcome done = {0};
+    uint64_t lease;
+    struct harness *h = open_with_lease(&lease);
+    start_acquire(h, lease, &done);
+    struct flight answer = await_flight_to_client(h);
+    assert_int_not_equal(fake_holder(&h->fake, "a"), 0);
+    engine_take(h->engine, h->now_ns, &(struct engine_datagram){answer.from, .opened = true});
+    struct wire_reply *reply = (struct wire_reply *)(answer.bytes + sizeof(struct wire_frame));
+    reply->status = WIRE_DENIED;
+    reply->detail = WIRE_DENIED_IDENTITY;
+    reply->token = reply->index = 0;
+    engine_take(
+        h->engine, h->now_ns,
+        &(struct engine_datagram){answer.from, answer.length, answer.bytes, .opened = true});
+    expect_result(h, &done, WIRE_UNKNOWN);
+}
+
+// In the new session, the first copy is executed and its answer is lost.
+static void a_lost_session_excuses_no_unanswered_copy(void **state) {
+    struct outcome done = {0};
+    uint64_t lease;
+    struct harness *h = open_with_lease(&lease);
+    fake_close_session(&h->fake, engine_session(h->engine));
+    start_acquire(h, lease, &done);
+    for (int i = 0; i < 10000 && fake_holder(&h->fake, "a") == 0; i++)
+        harness_run(h, h->latency_ns / 2);
+    assert_int_not_equal(fake_holder(&h->fake, "a"), 0);
+    (void)await_flight_to_client(h);
+    h->fake.before = deny_identity;
+    expect_result(h, &done, WIRE_UNKNOWN);
+}
+
 SUITE(client_refusals) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_watch_that_cannot_start_ends),
         cmocka_unit_test(only_a_new_watch_ends_at_the_quota),
         cmocka_unit_test(a_refused_check_is_repeated),
         cmocka_unit_test(a_late_denial_of_old_credentials_delays_no_release),
+        cmocka_unit_test(a_denial_after_a_redirection_is_final),
+        cmocka_unit_test(a_denial_after_a_reset_is_not_final),
+        cmocka_unit_test(a_lost_session_excuses_no_unanswered_copy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
