@@ -84,6 +84,10 @@ void sim_net_inject(struct sim_net *net, uint64_t from, uint64_t to, const void 
 // Length of the next datagram that has arrived at this endpoint; 0: none.
 uint32_t sim_net_receive(struct sim_net *net, uint64_t to, uint64_t *from, void *bytes,
                          uint32_t capacity);
+// sim_net_receive() calls this for each RESET that the library would report to its engine.
+typedef void (*sim_net_reset_fn)(void *context, uint64_t from);
+void sim_net_tell_resets(struct sim_net *net, uint64_t endpoint, sim_net_reset_fn tell,
+                         void *context);
 
 // ---------------------------------------------------------------- disk (sim_disk.c)
 struct disk *sim_disk_create(struct sim *sim, struct sim_machine *machine);

@@ -115,6 +115,12 @@ static uint64_t patience_ns(struct sim *sim) {
                                            : 2000 * SIM_MS;
 }
 
+static void take_reset(void *context, uint64_t from) {
+    struct client *client = context;
+    engine_take(client->engine, client_clock(client),
+                &(struct engine_datagram){from, .opened = true});
+}
+
 static void begin_life(struct client *client) {
     struct sim *sim = client->sim;
     client->endpoint =
@@ -145,6 +151,7 @@ static void begin_life(struct client *client) {
     void *memory = aligned_alloc(64, bytes);
     memset(memory, 0, bytes);
     client->engine = engine_create(memory, &options, client_clock(client));
+    sim_net_tell_resets(sim->net, client->endpoint, take_reset, client);
     client->recalls = 0;
     client->task_count = client->program != NULL ? 0 : 1 + (uint32_t)sim_draw(sim, CLIENT_TASKS);
     memset(&client->ghost, 0, sizeof client->ghost);

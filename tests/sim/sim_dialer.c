@@ -102,3 +102,7 @@ bool sim_dialer_receive(struct sim_dialer *own, uint64_t from, void *bytes, uint
     sim_seal_opened(own->seal, hash);
     return true;
 }
+
+uint64_t sim_dialer_resets(const struct sim_dialer *own) {
+    return own->dialer.counters[DIALER_COUNT_RESETS];
+}

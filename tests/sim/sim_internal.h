@@ -357,6 +357,7 @@ struct sim_dialer *sim_dialer_create(struct sim_seal *seal,
 void sim_dialer_send(struct sim_dialer *dialer, uint64_t to, const void *frame, uint32_t length);
 // True: `bytes` now is a frame.
 bool sim_dialer_receive(struct sim_dialer *dialer, uint64_t from, void *bytes, uint32_t length);
+uint64_t sim_dialer_resets(const struct sim_dialer *dialer); // DIALER_COUNT_RESETS
 
 // sim_stranger.c
 struct sim_stranger *sim_stranger_create(struct sim *sim); // free() it

@@ -50,6 +50,8 @@ struct place {
     struct datagram **heap;
     struct sim_dialer *dialer;                 // of a client in a sealed life
     const struct sim_credentials *credentials; // NULL: an administrator's
+    sim_net_reset_fn tell_reset;               // or NULL
+    void *reset_context;
     bool narrow;
     bool cut_to[NET_PLACES_MAX]; // by place number
 };
@@ -223,6 +225,13 @@ void sim_net_give_credentials(struct sim_net *net, uint64_t endpoint,
     place->dialer = NULL;
 }
 
+void sim_net_tell_resets(struct sim_net *net, uint64_t endpoint, sim_net_reset_fn tell,
+                         void *context) {
+    struct place *place = place_of(net, endpoint);
+    place->tell_reset = tell;
+    place->reset_context = context;
+}
+
 void sim_net_set_filter(struct sim_net *net, sim_net_filter filter, void *context) {
     net->filter = filter;
     net->filter_context = context;
@@ -252,9 +261,14 @@ uint32_t sim_net_receive(struct sim_net *net, uint64_t to, uint64_t *from, void 
                          uint32_t capacity) {
     struct place *place = place_of(net, to);
     if (net->sim->seal == NULL) return receive(place, from, bytes, capacity);
-    for (uint32_t length; (length = receive(place, from, bytes, capacity)) > 0;)
-        if (place->dialer != NULL && sim_dialer_receive(place->dialer, *from, bytes, length))
+    for (uint32_t length; (length = receive(place, from, bytes, capacity)) > 0;) {
+        if (place->dialer == NULL) continue;
+        uint64_t resets = sim_dialer_resets(place->dialer);
+        if (sim_dialer_receive(place->dialer, *from, bytes, length))
             return wire_finish(&(struct wire_writer){bytes, capacity, length}); // adds the checksum
+        if (place->tell_reset != NULL && sim_dialer_resets(place->dialer) != resets)
+            place->tell_reset(place->reset_context, *from);
+    }
     return 0;
 }
 
