@@ -3,6 +3,7 @@
 
 A module is a folder. Others may include only its interface: the headers named here. All other
 headers are internal. Every module may use base/. Tests and benchmarks may include any header of the product.
+Each folder below bindings/ is a module with the entry "bindings". Generated files don't count.
 
 No build file of the product names a path outside its folder, and no two of its files define a struct of the same
 name. In headers, the same holds for unions and enums.
@@ -15,6 +16,8 @@ import re
 import subprocess
 import sys
 from pathlib import Path, PurePosixPath
+
+from rules.exempt import Exempt
 
 ROOT = Path(__file__).resolve().parent.parent
 PUBLIC = "include include/conclave"
@@ -188,8 +191,12 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/program": ("", f"{PUBLIC} protocol/names base/settings gateway/common "
                             "gateway/serve gateway/register gateway/cluster gateway/loan gateway/etcd "
                             "gateway/mirror gateway/redis gateway/redis/data"),
-    "bindings/python": ("", PUBLIC),
+    "bindings": ("", PUBLIC),
 }
+
+
+def entry_of(folder: str) -> str:
+    return "bindings" if folder.startswith("bindings/") else folder
 
 
 @functools.cache
@@ -218,7 +225,7 @@ def module_of(source: str, include: str) -> str | None:
     if beside in candidates(beside):
         return posixpath.dirname(beside)
     found = candidates(include)
-    usable = [h for h in found if str(PurePosixPath(h).parent) in MODULES[folder][1].split()]
+    usable = [h for h in found if str(PurePosixPath(h).parent) in MODULES[entry_of(folder)][1].split()]
     return str(PurePosixPath((usable or found)[0]).parent) if found else None
 
 
@@ -227,7 +234,7 @@ def trouble(source: str, include: str) -> str | None:
     owner = module_of(source, include)
     if owner in (None, folder, "base"):
         return None
-    if owner not in MODULES[folder][1].split():
+    if owner not in MODULES[entry_of(folder)][1].split():
         return f"{source} includes {include}, but {folder} may not use {owner}"
     if PurePosixPath(include).name not in MODULES[owner][0].split():
         return f"{source} includes {include}, which is internal to {owner}"
@@ -295,16 +302,16 @@ def foreign_names(source: str) -> list[str]:
 def files(*patterns: str) -> list[str]:
     command = ["git", "ls-files", "--cached", "--others", "--exclude-standard", *patterns]
     names = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout.split()
-    return [name for name in names if (ROOT / name).is_file()]
+    return Exempt(ROOT).covered("generated", [name for name in names if (ROOT / name).is_file()])
 
 
 def problems() -> list[str]:
     listed = files(*SOURCES)
     product = [f for f in listed if f.split("/")[0] not in (*NOT_PRODUCT, "bench")]
-    strangers = sorted({str(PurePosixPath(f).parent) for f in product} - set(MODULES))
+    strangers = sorted({entry_of(posixpath.dirname(f)) for f in product} - set(MODULES))
     found = [f"{folder} is not in scripts/modules.py" for folder in strangers]
     found += wrong_order() + sorted({text for source in listed for text in upward_includes(source)})
-    for source in (f for f in product if str(PurePosixPath(f).parent) in MODULES):
+    for source in (f for f in product if entry_of(posixpath.dirname(f)) in MODULES):
         found += filter(None, (trouble(source, include) for include in headers_included(source)))
     found += forbidden_dataplane() + twice_defined(product)
     for source in (f for f in product if f.startswith(NODE)):

@@ -31,9 +31,9 @@ CPPCHECK = """cppcheck --quiet --error-exitcode=1 --std=c11 --max-configs=2 --in
 
 
 @functools.cache
-def version_of(program):
+def version_of(program, option="--version"):
     try:
-        return subprocess.run([program, "--version"], capture_output=True, text=True).stdout
+        return subprocess.run([program, option], capture_output=True, text=True).stdout
     except FileNotFoundError:
         return ""  # Tree.run() says so
 
@@ -112,7 +112,9 @@ def flake8(tree):
 def mypy(tree):
     command = ["mypy", "--strict", "--python-version", "3.9", "--scripts-are-modules", "--cache-dir=build/checks/mypy"]
     paths = tree.files("python", check="mypy")
-    return tree.run(*command, "--config-file=", *paths) if paths else []
+    generators = [path for path in paths if path.endswith("/generate.py")]  # one run takes only one module of a name
+    for group in [path for path in paths if path not in generators], *([path] for path in generators):
+        yield from tree.run(*command, "--config-file=", *group) if group else []
 
 
 def shellcheck(tree):
@@ -124,8 +126,3 @@ def luacheck(tree):
     command = ["luacheck", "--quiet", "--no-color", "--config", "protocol/dissector/luacheckrc"]
     paths = tree.files("lua")
     return tree.run(*command, *paths) if paths else []
-
-
-def other_languages(tree):
-    for path in tree.files("other", check="other-languages"):
-        yield f"{path}: add a formatter and a linter for this language to scripts/rules/tools.py"

@@ -57,5 +57,6 @@ class Tree:
         return "python" if b"python" in first else "shell" if re.search(rb"\b(ba|da)?sh\b", first) else "other"
 
     def files(self, *languages, check=None):
-        """The files in these languages that are not exempt from the check."""
-        return self.exempt.covered(check, [path for path in self.chosen if self.language(path) in languages])
+        """The files in these languages that are neither generated nor exempt from the check."""
+        paths = [path for path in self.chosen if self.language(path) in languages]
+        return self.exempt.covered(check, self.exempt.covered("generated", paths))

@@ -30,6 +30,11 @@ class CheckoutTest(unittest.TestCase):
         (self.root / path).parent.mkdir(parents=True, exist_ok=True)
         (self.root / path).write_text(text)
 
+    def run_line(self, line):
+        """The exit status, and the output."""
+        done = subprocess.run(line, shell=True, cwd=self.root, capture_output=True, text=True)
+        return f"{done.returncode}: {done.stdout}{done.stderr}"
+
     def problems(self, rule, *arguments):
         try:
             return "\n".join(rule(Tree(self.root), *arguments))

@@ -11,6 +11,7 @@ MODULES = {
     "dataplane/node/raft": ("", "dataplane/node/serve"),
     "dataplane/node": ("", ""),
     "client": ("", "dataplane/port"),
+    "bindings": ("", ""),
 }
 FILES = {
     "base/base.h": "",
@@ -55,6 +56,18 @@ class Modules(CheckoutTest):
     def test_a_module_that_may_not_be_used(self):
         for name in '"port.h"', '"port/port.h"', '"../../port/port.h"', "<port.h>":
             self.says("dataplane/node/serve may not use dataplane/port", SERVE, f"#include {name}")
+
+    def test_a_binding_needs_no_entry_but_has_limits(self):
+        self.write("bindings/new/src/a.h", "")
+        self.write("bindings/new/src/a.c", '#include "a.h"')
+        self.assertEqual(self.found(), "")
+        self.says("bindings/new/src may not use storage", "bindings/new/src/b.c", '#include "store.h"')
+        self.says("bindings/other may not use bindings/new/src", "bindings/other/b.c", '#include "a.h"')
+
+    def test_generated_files_do_not_count(self):
+        self.write("bindings/c/release_number.h", '#include "inner.h"')
+        self.write("client/a.c", '#include "release_number.h"')
+        self.assertEqual(self.found(), "")
 
     def test_an_internal_header(self):
         self.says("which is internal to storage", SERVE, '#include "inner.h"')

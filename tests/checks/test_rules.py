@@ -17,6 +17,9 @@ class Sources(CheckoutTest):
         self.refuses(sources.lengths, "tests/a.c", function_of(71), function_of(70))
         self.accepts(sources.lengths, "new/a.c", "int table[] = {\n" + "    1,\n" * 80 + "};\n")
 
+    def test_generated_files_may_be_long(self):
+        self.accepts(sources.lengths, "bindings/c/prefix.h", "\n" * 1001)
+
     def test_lengths_of_unusual_functions(self):
         for head in "void f(void) { // why", "__attribute__((cold)) void f(void) {":
             bad, good = (f"{head}\n    f();\nagain:\n" + "\n" * blank + "}\n" for blank in (67, 66))

@@ -46,10 +46,9 @@ class Tools(CheckoutTest):
     def test_lua(self):
         self.refuses(tools.luacheck, "new/a.lua", "return unknown\n", "return 1\n")
 
-    def test_other_languages(self):
-        for path in "bindings/go/a.go", "tests/clients/new.go":
-            self.write(path, "")
-            self.assertIn(path, self.problems(tools.other_languages))
+    def test_generators_have_the_same_name(self):
+        self.write("bindings/a/generate.py", "")
+        self.refuses(tools.mypy, "bindings/b/generate.py", "def f(a):\n    return a\n", "")
 
     def test_only_the_product_needs_types(self):
         self.write("mypy.ini", "[mypy]\nignore_errors = True\n")

@@ -14,7 +14,7 @@ from typing import Iterator
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [*sorted(ROOT.glob("*.md")), *sorted(ROOT.glob("docs/**/*.md"))]
-FILE_ENDINGS = {"c", "h", "md", "ini", "pem"}
+FILE_ENDINGS = {"c", "h", "cpp", "hpp", "go", "java", "rs", "md", "ini", "pem"}
 METRICS, SETTINGS = ((ROOT / "docs/reference" / name).read_text() for name in ("metrics.md", "settings.md"))
 (CONCLAVE,) = sys.argv[1:]
 
@@ -58,7 +58,7 @@ def source_paths() -> set[str]:
 def wrong_paths(text: str) -> Iterator[str]:
     """A page may leave out the beginning of a file's path."""
     for name in re.findall(r"`([a-z_][a-z0-9_./-]*?)/?`", text):
-        is_file = re.search(r"\.(c|h|def|py|sh|lua|pml|proto|txt)$", name)
+        is_file = re.search(r"\.(c|h|def|cpp|hpp|go|java|rs|py|sh|lua|pml|proto|txt)$", name)
         is_below_root = "/" in name and f"/{name.split('/')[0]}" in source_paths()
         if (is_file or is_below_root) and not any(path.endswith(f"/{name}") for path in source_paths()):
             yield f"there is no {name} in the sources"
