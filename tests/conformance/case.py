@@ -1,0 +1,110 @@
+"""The list of cases, and what each case gets."""
+import contextlib
+import tempfile
+import time
+from typing import Callable, NamedTuple
+
+from cluster import ENVIRONMENT, KINDS
+from driver import PATIENCE_S, Driver
+from judges import judge_exit
+
+HOUR_MS = 3_600_000
+PATIENCE_MS = PATIENCE_S * 1000 // 2  # for the library, whose error says more than the silence of a driver
+SHORT_TTL_MS = 2500
+
+
+class Case(NamedTuple):
+    function: Callable
+    clusters: tuple  # the kinds on which --full runs it
+    short: str  # the kind on which it also runs without --full. Empty: none
+    alone: bool  # it disturbs the cluster, so no other case runs beside it
+    together: bool  # it runs once, with all languages
+    not_for: tuple  # languages: docs/internals/conformance.md gives the reasons
+
+    @property
+    def name(self):
+        return self.function.__name__
+
+
+CASES = []
+
+
+def case(clusters=KINDS, short="open", alone=False, together=False, not_for=()):
+    def register(function):
+        CASES.append(Case(function, clusters, short, alone, together, not_for))
+        return function
+
+    return register
+
+
+class Language(NamedTuple):
+    name: str
+    label: str  # with the variant
+    command: list
+
+
+@contextlib.contextmanager
+def judged_driver(cluster, language):
+    """Starts a driver. The end of the block ends it, and fails if it has something to report."""
+    with tempfile.TemporaryFile() as errors:
+        driver = Driver(cluster.entrance + language.command, stderr=errors, env=ENVIRONMENT)
+        try:
+            yield driver
+        finally:
+            status = driver.end()
+            errors.seek(0)
+            judge_exit(status, errors.read().decode(errors="replace"), driver.strays)
+
+
+class Scene(contextlib.ExitStack):
+    """The argument of a case. Its clients and drivers end with it."""
+
+    def __init__(self, name, cluster, languages, common_driver, full):
+        super().__init__()
+        self.cluster, self.languages, self.full, self._common_driver = cluster, languages, full, common_driver
+        self.label = f"{name}.{languages[0].label.replace(':', '.')}"
+
+    def name(self, last=""):
+        """A name that no other case uses. All names of a case belong to one group."""
+        return f"{{{self.label}}}/{last}"
+
+    def own_driver(self, language=None):
+        return self.enter_context(judged_driver(self.cluster, language or self.languages[0]))
+
+    def client(self, driver=None, **options):
+        """An option that is None is left out. The clients of a driver of its own are not closed."""
+        options = dict(self.cluster.options, timeout_ms=PATIENCE_MS) | options
+        client = (driver or self._common_driver).open(**{name: each for name, each in options.items() if each})
+        if not driver:
+            self.callback(client.close)
+        return client
+
+    def await_waiters(self, name, count, *options):
+        def waiters():
+            return self.cluster.conclave("queue", name, *options).count("lease=")
+
+        eventually(f"{count} to wait for {name}", lambda: waiters() == count)
+
+
+def eventually(what, condition):
+    end = time.monotonic() + PATIENCE_S
+    while not (found := condition()):
+        assert time.monotonic() < end, f"waited {PATIENCE_S} s for {what}"
+        time.sleep(0.02)
+    return found
+
+
+def lock(client, *names, **options):
+    """Without another TTL, it does not expire during the test. So the next holder shows that it was released."""
+    return start_lock(client, *names, **options).answer()
+
+
+def start_lock(client, *names, **options):
+    terms = {} if "lease" in options else dict(ttl_ms=HOUR_MS)
+    return client.start("lock", names=list(names), **terms | options)
+
+
+def next_event(client, watch):
+    event = client.next(watch=watch, wait_ms=PATIENCE_MS)
+    assert event.found, "the watch has reported nothing"
+    return event
