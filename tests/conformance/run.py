@@ -1,0 +1,128 @@
+#!/usr/bin/env python3
+"""The conformance test: the same cases for the client of each language. docs/internals/conformance.md describes it.
+
+Exit status: 0 passed, 1 failed, 2 a wrong command line, 77 no language can be built here."""
+import argparse
+import contextlib
+import importlib
+import sys
+import time
+import traceback
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+import driver  # noqa: E402
+from case import CASES, Language, Scene, judged_driver  # noqa: E402
+from cluster import KINDS, Cluster  # noqa: E402
+
+VARIANTS = {"python": [], "cpp": ["asan"], "rust": ["asan"], "go": ["race"], "java": ["17", "25"]}
+LABELS = [*VARIANTS, *(f"{name}:{variant}" for name in VARIANTS for variant in VARIANTS[name])]
+SIDE_BY_SIDE = 6  # cases
+
+
+def say(text):
+    sys.stdout.write(text + "\n")
+    sys.stdout.flush()
+
+
+class Run:
+    def __init__(self, options):
+        self.options, self.passed, self.failed = options, [], []
+
+    @contextlib.contextmanager
+    def step(self, title, is_case=False):
+        """Reports how the block has ended, and lets the run go on."""
+        began = time.monotonic()
+        try:
+            yield
+        except driver.Skipped as reason:
+            say(f"SKIPPED: {title}: {reason}")
+        except Exception:
+            self.failed.append(title)
+            say(f"FAILED: {title}\n{traceback.format_exc()}")
+        else:
+            if is_case:
+                self.passed.append(title)
+                say(f"  ok {time.monotonic() - began:5.1f} s  {title}")
+
+    def build(self):
+        for label in self.options.languages:
+            name, _, variant = label.partition(":")
+            with self.step(label):
+                yield Language(name, label, driver.build(self.options.build, name, variant))
+
+    def cases_on(self, kind):
+        only, full = self.options.only, self.options.full
+        chosen = [case for case in CASES if not only or case.name in only]
+        return [case for case in chosen if (kind in case.clusters if full else kind == shortest(case, only))]
+
+    def run_case(self, case, cluster, languages, common_driver=None):
+        title = f"{case.name} ({', '.join(language.label for language in languages)}; {cluster.kind})"
+        with self.step(title, is_case=True):
+            with Scene(case.name, cluster, languages, common_driver, self.options.full) as scene:
+                case.function(scene)
+
+    def run_language(self, cases, cluster, language):
+        cases = [case for case in cases if not case.together and language.name not in case.not_for]
+        if not cases:
+            return
+        with self.step(f"the driver ({language.label}; {cluster.kind})"), judged_driver(cluster, language) as common:
+            with ThreadPoolExecutor(SIDE_BY_SIDE) as pool:
+                for case in (case for case in cases if not case.alone):
+                    pool.submit(self.run_case, case, cluster, [language], common)
+            for case in (case for case in cases if case.alone):
+                self.run_case(case, cluster, [language], common)
+
+    def run_cluster(self, kind, languages):
+        if not (cases := self.cases_on(kind)):
+            return
+        with self.step(f"the cluster ({kind})"), contextlib.ExitStack() as stack:
+            cluster = Cluster(self.options.build, kind)
+            stack.callback(cluster.end)
+            for language in languages:
+                self.run_language(cases, cluster, language)
+            for case in (case for case in cases if case.together):
+                self.run_case(case, cluster, languages)
+
+
+def shortest(case, only):
+    """The cluster of a case without --full."""
+    return case.short or (case.clusters[0] if only else None)
+
+
+def parse_options():
+    def label(text):
+        if text not in LABELS:
+            raise argparse.ArgumentTypeError(f"{text!r} is none of {', '.join(LABELS)}")
+        return text
+
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    add, names = parser.add_argument, [case.name for case in CASES]
+    add("build", type=lambda text: Path(text).resolve(), help="Meson's folder, with the nodes and the library")
+    add("languages", type=label, nargs="*", metavar="LANGUAGE[:VARIANT]", help=f"of {', '.join(LABELS)}")
+    add("--full", action="store_true", help="also the long cases, and each case on every cluster that suits it")
+    add("--only", action="append", choices=names, metavar="CASE", help=f"may be repeated; of {', '.join(names)}")
+    options = parser.parse_intermixed_args()
+    if not (options.build / "dataplane/conclaved").exists():
+        parser.error(f"{options.build} is not a build that has dataplane/conclaved")
+    options.languages = list(dict.fromkeys(options.languages or VARIANTS))
+    return options
+
+
+def main():
+    for subject in "faults", "locks", "keys", "watches", "errors":  # those that wait longest start first
+        importlib.import_module(f"cases_{subject}")
+    run = Run(parse_options())
+    if languages := list(run.build()):
+        # The short cases mostly wait, and the long ones need the CPU.
+        with ThreadPoolExecutor(1 if run.options.full else len(KINDS)) as pool:
+            list(pool.map(lambda kind: run.run_cluster(kind, languages), KINDS))
+    for title in run.failed:
+        say(f"  failed: {title}")
+    say(f"{len(run.passed)} passed, {len(run.failed)} failed")
+    return 1 if run.failed else 0 if run.passed else driver.SKIPPED
+
+
+if __name__ == "__main__":
+    sys.exit(main())
