@@ -1,3 +1,5 @@
+//go:build ignore
+
 // clientv3 mutex|election: the package concurrency, with the addresses of all gateways. door.py describes what a door gets.
 package main
 

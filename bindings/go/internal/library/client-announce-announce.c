@@ -1,0 +1,1 @@
+#include "../../../../client/announce/announce.c"

@@ -1,0 +1,1 @@
+#include "../../../../client/engine/locks/acquire_all.c"

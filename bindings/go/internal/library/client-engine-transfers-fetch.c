@@ -1,0 +1,1 @@
+#include "../../../../client/engine/transfers/fetch.c"

@@ -1,0 +1,1 @@
+#include "../../../../client/library/compat_locks.c"

@@ -1,0 +1,1 @@
+#include "../../../../client/library/result_copy.c"

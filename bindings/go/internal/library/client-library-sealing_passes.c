@@ -1,0 +1,1 @@
+#include "../../../../client/library/sealing_passes.c"

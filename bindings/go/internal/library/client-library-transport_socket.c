@@ -1,0 +1,1 @@
+#include "../../../../client/library/transport_socket.c"

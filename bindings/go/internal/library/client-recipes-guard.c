@@ -1,0 +1,1 @@
+#include "../../../../client/recipes/guard.c"

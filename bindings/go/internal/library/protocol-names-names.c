@@ -1,0 +1,1 @@
+#include "../../../../protocol/names/names.c"

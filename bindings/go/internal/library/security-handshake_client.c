@@ -1,0 +1,1 @@
+#include "../../../../security/handshake_client.c"

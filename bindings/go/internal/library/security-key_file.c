@@ -1,0 +1,1 @@
+#include "../../../../security/key_file.c"

@@ -1,0 +1,1 @@
+#include "../../../../security/openssl_load.c"

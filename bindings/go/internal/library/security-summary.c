@@ -1,0 +1,1 @@
+#include "../../../../security/summary.c"
