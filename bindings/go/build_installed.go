@@ -1,0 +1,6 @@
+//go:build libconclave
+
+package conclave
+
+// #cgo LDFLAGS: -lconclave
+import "C"
