@@ -1,0 +1,32 @@
+#!/usr/bin/env bash
+# install.sh BUILD: installs the Go client from the last commit of this checkout with the commands of the guide, and
+# runs the guide's first example against the cluster in CONCLAVE_ENDPOINTS. Then it does the same from `vendor`.
+. "$(dirname "$0")/lib.sh"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+export URL=file://$PWD GIT_CONFIG_GLOBAL=$work/gitconfig GOMODCACHE=$work/modules GOFLAGS="$GOFLAGS -modcacherw"
+git config --global safe.directory '*'
+mkdir "$work/app"
+guide_block sh 1 > "$work/install"
+guide_block go 1 > "$work/app/main.go"
+own_network=$PWD/tests/own_network.sh
+cd "$work/app"
+
+runs() { timeout 60 "$1" | grep '^saving part 2 with token [1-9]'; }
+fail() { echo "$1" >&2 && exit 1; }
+
+go mod init app
+"$own_network" bash -e ../install # it needs no network
+go build -o ../fetched
+runs ../fetched
+! grep -qF '#include "' ../fetched || fail "The program contains the embedded C sources."
+
+go mod vendor
+rm -r "$GOMODCACHE"
+export CGO_CFLAGS=-O0 # compiles sooner
+go build -o ../vendored
+runs ../vendored
+
+echo '#error the change was noticed' >> "vendor/$MODULE/client/agent/agent.c"
+! go build -o ../stale 2> ../errors || fail "Go's cache has hidden the change of a C file."
+grep -m 1 'the change was noticed' ../errors

@@ -1,0 +1,32 @@
+#!/usr/bin/env bash
+# own.sh BUILD [race]: runs the tests of the Go client, and the examples of its guide, against `conclave dev`.
+# With FULL=1 and no variant, the tests also run with Go's strict checks of pointers that reach C.
+[ -n "${OWN_NETWORK:-}" ] || exec "$(dirname "$0")/../../own_network.sh" "$0" "$@"
+. "$(dirname "$0")/lib.sh"
+use_build "$@"
+work=$(mktemp -d "$OUT/own.XXXXXX") dev=''
+trap '[ -z "$dev" ] || { kill "$dev" && wait "$dev"; } || true; rm -rf "$work"' EXIT
+
+go_alone test -c -vet=off -o "$work/tests" ./bindings/go
+if [ -n "${FULL:-}" ] && [ -z "${2:-}" ]; then
+    GOEXPERIMENT=cgocheck2 go_alone test -c -vet=off -o "$work/strict_tests" ./bindings/go
+fi
+for number in $(guide_examples); do
+    guide_block go "$number" > "$work/guide$number.go"
+    go_alone build -o "$work/guide$number" "$work/guide$number.go"
+done
+
+port=$((20000 + $$ % 10000)) # in case the network is shared
+"$BUILD/client/conclave" dev --nodes 1 --durability memory --base-port $port --status-port 0 --etcd-port 0 \
+    > "$work/dev.log" 2>&1 &
+dev=$!
+export CONCLAVE_ENDPOINTS=127.0.0.1:$port
+unset CONCLAVE_CREDENTIALS
+
+# They wait for the cluster.
+for tests in "$work"/*tests; do "$tests" -test.timeout 5m || { cat "$work/dev.log" && exit 1; }; done
+for number in $(guide_examples); do timeout 60 "$work/guide$number" > "$work/guide$number.out"; done
+grep -q '^saving part 2 with token [1-9]' "$work/guide1.out"
+[ "$("$BUILD/client/conclave" get '{report}/progress')" = 'done' ]
+grep -qxF 'put {db}/mode stop' "$work/guide3.out"
+echo "The examples of the guide have passed."
