@@ -62,6 +62,7 @@ workload_deps = [client_dep, declare_dependency(include_directories: inc_wire)]
 foreach name : ['crowd', 'kept', 'large', 'snapshot']
   executable(name, 'workloads' / name + '.c', dependencies: workload_deps)
 endforeach
+executable('language_c', 'languages/c/main.c', dependencies: workload_deps)
 growth_client = executable('growth_client', 'workloads/growth.c', link_with: load_lib, dependencies: load_deps)
 foreach name : 'etcd' in load_drivers ? ['conclave', 'etcd'] : ['conclave']
   executable('watch_' + name, 'workloads/watch.c', c_args: '-DDRIVER=driver_' + name, link_with: load_lib,
