@@ -4,7 +4,7 @@
 
 #define NAME_OVERHEAD_BYTES 4u // of each of several names: see conclave_grant_options.more_names
 
-struct review {
+struct call_review {
     conclave_agent_t *agent;
     struct agent_group *group; // NULL: nothing has chosen one yet
     enum conclave_status status;
@@ -12,7 +12,7 @@ struct review {
 };
 
 // The first refusal counts. Returns `holds`.
-static bool demand(struct review *review, bool holds, enum conclave_status status,
+static bool demand(struct call_review *review, bool holds, enum conclave_status status,
                    const char *reason) {
     if (holds || review->status != CONCLAVE_OK) return holds;
     review->status = status;
@@ -20,7 +20,7 @@ static bool demand(struct review *review, bool holds, enum conclave_status statu
     return false;
 }
 
-static bool require(struct review *review, bool holds, const char *reason) {
+static bool require(struct call_review *review, bool holds, const char *reason) {
     return demand(review, holds, CONCLAVE_BAD_REQUEST, reason);
 }
 
@@ -50,7 +50,7 @@ static bool fits(struct conclave_bytes bytes, size_t least, size_t most) {
     return bytes.length >= least && bytes.length <= most && (bytes.data || bytes.length == 0);
 }
 
-static void check_value(struct review *review, struct conclave_bytes value, size_t most) {
+static void check_value(struct call_review *review, struct conclave_bytes value, size_t most) {
     (void)require(review, value.data || value.length == 0, "A value is missing.");
     (void)demand(review, value.length <= most, CONCLAVE_TOO_LARGE,
                  most == CONCLAVE_LARGE_MAX ? "The value of a key has at most 1.5 MiB."
@@ -59,14 +59,14 @@ static void check_value(struct review *review, struct conclave_bytes value, size
 
 // ---------------------------------------------------------------- names and groups
 
-static void join_group(struct review *review, struct agent_group *group) {
+static void join_group(struct call_review *review, struct agent_group *group) {
     (void)demand(review, !review->group || review->group == group, CONCLAVE_OTHER_GROUP,
                  "The names, locks and leases of one call must belong to one group: give their "
                  "names the same part in braces, such as {job7}/lock and {job7}/state.");
     review->group = group;
 }
 
-static void join_group_of(struct review *review, struct conclave_bytes name) {
+static void join_group_of(struct call_review *review, struct conclave_bytes name) {
     conclave_agent_t *agent = review->agent;
     uint32_t groups = agent->group_count;
     join_group(
@@ -74,20 +74,20 @@ static void join_group_of(struct review *review, struct conclave_bytes name) {
         &agent->groups[groups > 1 ? conclave_group_of_bytes(name.data, name.length, groups) : 0]);
 }
 
-static bool check_key(struct review *review, struct conclave_bytes name) {
+static bool check_key(struct call_review *review, struct conclave_bytes name) {
     if (!require(review, fits(name, 1, CONCLAVE_NAME_MAX), "A name has 1 to 255 bytes."))
         return false;
     join_group_of(review, name);
     return true;
 }
 
-static void check_text(struct review *review, struct conclave_bytes text) {
+static void check_text(struct call_review *review, struct conclave_bytes text) {
     (void)require(review, is_text(text),
                   "Only the name of a key may have any bytes. Other names and notes must be UTF-8 "
                   "without a zero byte.");
 }
 
-static void check_name(struct review *review, struct conclave_bytes name) {
+static void check_name(struct call_review *review, struct conclave_bytes name) {
     if (check_key(review, name)) check_text(review, name);
 }
 
@@ -98,7 +98,7 @@ static bool has_braces(struct conclave_bytes name) {
 }
 
 // A prefix, or one end of a range.
-static bool check_bound(struct review *review, struct conclave_bytes bound) {
+static bool check_bound(struct call_review *review, struct conclave_bytes bound) {
     if (!require(review, fits(bound, 0, CONCLAVE_NAME_MAX),
                  "A prefix, and each end of a range, has at most 255 bytes."))
         return false;
@@ -110,7 +110,8 @@ static bool check_bound(struct review *review, struct conclave_bytes bound) {
 }
 
 // An item that has ended is no wrong argument: the call fails later, with the reason.
-static void check_item(struct review *review, uint64_t id, enum conclave_agent_operation origin) {
+static void check_item(struct call_review *review, uint64_t id,
+                       enum conclave_agent_operation origin) {
     const struct agent_item *item = agent_item_find(review->agent, id);
     (void)require(review, !agent_item_is_foreign(review->agent, id),
                   "The lock or lease must be one of this client.");
@@ -121,7 +122,7 @@ static void check_item(struct review *review, uint64_t id, enum conclave_agent_o
 
 // ---------------------------------------------------------------- locks and leases
 
-static void check_terms(struct review *review, const struct conclave_agent_call *call) {
+static void check_terms(struct call_review *review, const struct conclave_agent_call *call) {
     const struct agent_terms terms = agent_terms_of(call);
     (void)require(review,
                   terms.ttl_ms >= CONCLAVE_TTL_MS_MIN && terms.ttl_ms <= CONCLAVE_TTL_MS_MAX,
@@ -134,7 +135,7 @@ static void check_terms(struct review *review, const struct conclave_agent_call 
         check_text(review, terms.note);
 }
 
-static void check_more_names(struct review *review, const struct conclave_agent_call *call) {
+static void check_more_names(struct call_review *review, const struct conclave_agent_call *call) {
     size_t bytes = NAME_OVERHEAD_BYTES + call->name.length;
     if (!require(review,
                  call->kind == CONCLAVE_EXCLUSIVE && call->more_count < CONCLAVE_ALL_MAX &&
@@ -149,7 +150,7 @@ static void check_more_names(struct review *review, const struct conclave_agent_
                  "Names that are taken together have at most 1,024 bytes, with 4 more for each.");
 }
 
-static void check_acquire(struct review *review, const struct conclave_agent_call *call) {
+static void check_acquire(struct call_review *review, const struct conclave_agent_call *call) {
     bool listens = call->keep_ms || call->flags & CONCLAVE_AGENT_TELL_WANTED;
     check_name(review, call->name);
     check_value(review, call->value, CONCLAVE_VALUE_MAX);
@@ -174,7 +175,7 @@ static void check_acquire(struct review *review, const struct conclave_agent_cal
                   "Only a candidate has a policy, a priority and a value.");
 }
 
-static void check_release(struct review *review, const struct conclave_agent_call *call) {
+static void check_release(struct call_review *review, const struct conclave_agent_call *call) {
     const struct agent_item *item = agent_item_find(review->agent, call->item);
     bool is_lease = item && item->operation == CONCLAVE_AGENT_OPEN_LEASE;
     check_item(review, call->item, is_lease ? CONCLAVE_AGENT_OPEN_LEASE : CONCLAVE_AGENT_ACQUIRE);
@@ -182,7 +183,7 @@ static void check_release(struct review *review, const struct conclave_agent_cal
 
 // ---------------------------------------------------------------- keys
 
-static void check_write(struct review *review, const struct conclave_agent_call *call) {
+static void check_write(struct call_review *review, const struct conclave_agent_call *call) {
     bool compares = (call->flags & CONCLAVE_AGENT_IF_VERSION) != 0;
     (void)check_key(review, call->name);
     check_value(review, call->value, CONCLAVE_LARGE_MAX);
@@ -208,7 +209,7 @@ bool agent_is_fence(const struct conclave_agent_step *step) {
            step->kind == CONCLAVE_IF_EXCLUSIVE || step->kind == CONCLAVE_IF_LEADER;
 }
 
-static void check_step(struct review *review, const struct conclave_agent_step *step) {
+static void check_step(struct call_review *review, const struct conclave_agent_step *step) {
     check_value(review, step->value, CONCLAVE_LARGE_MAX);
     if (step->kind == CONCLAVE_IF_GRANT) {
         (void)require(review, step->name.length == 0, "The fence of a grant has no name.");
@@ -227,7 +228,7 @@ static void check_step(struct review *review, const struct conclave_agent_step *
         check_item(review, step->number, CONCLAVE_AGENT_OPEN_LEASE);
 }
 
-static void check_steps(struct review *review, const struct conclave_agent_call *call) {
+static void check_steps(struct call_review *review, const struct conclave_agent_call *call) {
     size_t fences = 0, elses = 0;
     if (!require(review,
                  call->steps && call->step_count > 0 && call->step_count <= CONCLAVE_LONG_STEPS_MAX,
@@ -244,13 +245,13 @@ static void check_steps(struct review *review, const struct conclave_agent_call 
                   "A commit has at most 32 fences, and no actions for a failure.");
 }
 
-static void check_list(struct review *review, const struct conclave_agent_call *call) {
+static void check_list(struct call_review *review, const struct conclave_agent_call *call) {
     (void)check_bound(review, call->name);
     if (call->flags & CONCLAVE_AGENT_RANGE) (void)check_bound(review, call->value);
     (void)require(review, fits(call->after, 0, CONCLAVE_NAME_MAX), "A name has 1 to 255 bytes.");
 }
 
-static void check_watch(struct review *review, const struct conclave_agent_call *call) {
+static void check_watch(struct call_review *review, const struct conclave_agent_call *call) {
     bool has_name = call->flags & CONCLAVE_AGENT_PREFIX ? check_bound(review, call->name)
                                                         : check_key(review, call->name);
     if (has_name && call->space != CONCLAVE_SPACE_KEY) check_text(review, call->name);
@@ -274,7 +275,7 @@ static bool has_only_own_fields(const struct conclave_agent_call *call) {
            (has_steps || call->step_count == 0) && call->reserved == 0;
 }
 
-static void check_operation(struct review *review, const struct conclave_agent_call *call) {
+static void check_operation(struct call_review *review, const struct conclave_agent_call *call) {
     switch (call->operation) {
     case CONCLAVE_AGENT_ACQUIRE:
         check_acquire(review, call);
@@ -323,7 +324,7 @@ static void check_operation(struct review *review, const struct conclave_agent_c
 enum conclave_status agent_check_call(conclave_agent_t *agent,
                                       const struct conclave_agent_call *call,
                                       struct agent_group **group, const char **reason) {
-    struct review review = {.agent = agent};
+    struct call_review review = {.agent = agent};
     if (require(&review, SIZED_FITS(call), SIZED_REFUSAL) &&
         require(&review, has_only_own_fields(call), "The call has a field of another operation.") &&
         require(&review, handle_times_fit(call->wait_ms, call->keep_ms),
