@@ -1,0 +1,88 @@
+//! Compiles the C library, or links one that exists. The crate's documentation has the choices.
+
+use std::env;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// Cargo runs this script in the crate's folder.
+const ROOT: &str = "../..";
+
+fn main() {
+    assert!(
+        env::var("CARGO_CFG_TARGET_OS").is_ok_and(|system| system == "linux"),
+        "conclave-client needs Linux. On other systems, use a client of etcd or Redis with \
+         Conclave's gateway."
+    );
+    println!("cargo:rerun-if-env-changed=CONCLAVE_LIB_DIR");
+    let folder = env::var("CONCLAVE_LIB_DIR").ok();
+    let folder = folder.filter(|folder| !folder.is_empty());
+    let has_dpdk = env::var_os("CARGO_FEATURE_DPDK").is_some();
+
+    check_layouts();
+    if folder.is_some() || has_dpdk {
+        link_library(folder, has_dpdk);
+    } else {
+        compile_library();
+    }
+}
+
+fn watched(path: &str) -> PathBuf {
+    let path = Path::new(ROOT).join(path);
+    println!("cargo:rerun-if-changed={}", path.display());
+    path
+}
+
+fn list(name: &str) -> Vec<String> {
+    let path = watched(&format!("bindings/c/{name}.txt"));
+    let text = fs::read_to_string(&path).unwrap_or_else(|error| {
+        panic!(
+            "Cannot read {}: {error}. The crate needs the whole repository of Conclave around it, \
+             or the variable CONCLAVE_LIB_DIR.",
+            path.display()
+        )
+    });
+    text.lines().map(String::from).collect()
+}
+
+/// layout.c asserts the same numbers as src/ffi.rs. `cargo vendor` copies no headers.
+fn check_layouts() {
+    println!("cargo:rerun-if-changed=layout.c");
+    if Path::new(ROOT).join("include/conclave.h").exists() {
+        cc::Build::new()
+            .include(watched("include"))
+            .file("layout.c")
+            .compile("conclave_layout");
+    }
+}
+
+fn link_library(folder: Option<String>, has_dpdk: bool) {
+    if let Some(folder) = folder {
+        println!("cargo:rustc-link-search=native={folder}");
+    }
+    if has_dpdk {
+        println!("cargo:rustc-link-lib=dylib=conclave-dpdk");
+    }
+    println!("cargo:rustc-link-lib=dylib=conclave");
+}
+
+fn compile_library() {
+    let mut build = cc::Build::new();
+    for flag in list("flags") {
+        build.flag(flag.as_str());
+    }
+    let prefix = watched("bindings/c/prefix.h");
+    let compiled = build
+        .flag("-include")
+        .flag(prefix.to_string_lossy().as_ref())
+        .includes(list("includes").iter().map(|folder| watched(folder)))
+        .files(list("sources").iter().map(|source| watched(source)))
+        .warnings(false)
+        .try_compile("conclave");
+    if let Err(error) = compiled {
+        panic!(
+            "Cannot compile libconclave. It needs a C compiler and the headers of OpenSSL 3, which \
+             Debian has in build-essential and libssl-dev. {error}"
+        );
+    }
+    println!("cargo:rustc-link-lib=dl");
+}
