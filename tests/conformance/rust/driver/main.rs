@@ -1,0 +1,106 @@
+//! The driver of the Rust client. docs/internals/conformance.md has the protocol.
+
+mod fields;
+mod holds;
+mod keys;
+mod waiting;
+
+use std::collections::BTreeMap;
+use std::io::{self, BufRead};
+use std::sync::{Arc, Mutex};
+use std::{process, thread};
+
+use conclave_client::{Client, Error, ErrorKind, Options};
+use jzon::{object, JsonValue};
+
+use fields::Fields;
+use waiting::Stop;
+
+/// What commands have made, by their id.
+pub struct Table<T>(Mutex<BTreeMap<u64, Arc<T>>>);
+
+impl<T> Table<T> {
+    const fn new() -> Self {
+        Self(Mutex::new(BTreeMap::new()))
+    }
+
+    pub fn add(&self, id: u64, thing: T) {
+        self.0.lock().unwrap().insert(id, Arc::new(thing));
+    }
+
+    pub fn get(&self, id: u64) -> Arc<T> {
+        Arc::clone(&self.0.lock().unwrap()[&id])
+    }
+}
+
+static CLIENTS: Table<Client> = Table::new();
+pub static WAITS: Table<Stop> = Table::new();
+
+/// The fields of an answer that reports an error.
+pub struct Refusal(JsonValue);
+
+pub type Answer = Result<JsonValue, Refusal>;
+
+impl Refusal {
+    /// For what Rust's types make impossible, or what is no error of the crate.
+    pub fn own(kind: ErrorKind, message: &str) -> Self {
+        let mut name = String::new();
+        for letter in format!("{kind:?}").chars() {
+            if letter.is_uppercase() && !name.is_empty() {
+                name.push('_');
+            }
+            name.push(letter.to_ascii_lowercase());
+        }
+        Self(object! { error: name, status: "", message: message })
+    }
+}
+
+impl From<Error> for Refusal {
+    fn from(error: Error) -> Self {
+        let mut refusal = Self::own(error.kind(), &error.to_string());
+        refusal.0["status"] = error.status().into();
+        refusal.0["version"] = error.version().into();
+        refusal
+    }
+}
+
+fn open(command: Fields) -> Answer {
+    let options = Options::new().endpoints(command.text("endpoints"));
+    let options = command.apply(options, "credentials", Fields::text, Options::credentials);
+    let options = command.apply(options, "timeout_ms", Fields::time, Options::timeout);
+    CLIENTS.add(command.id(), options.connect()?);
+    Ok(object! {})
+}
+
+fn execute(command: Fields) -> Answer {
+    let client = || CLIENTS.get(command.number("client"));
+    match command.text("op") {
+        "open" => return open(command),
+        "close" => client().close(),
+        "cancel" => WAITS.get(command.number("call")).stop(),
+        "invalid_text" => {
+            let message = "A str is always valid UTF-8.";
+            return Err(Refusal::own(ErrorKind::InvalidArgument, message));
+        }
+        "lock" | "elect" | "lease" | "leader" | "check" | "race" => {
+            return holds::execute(&client(), command)
+        }
+        _ if command.has("hold") => return holds::execute_on_hold(command),
+        _ => return keys::execute(&client(), command),
+    }
+    Ok(object! {})
+}
+
+fn main() {
+    for line in io::stdin().lock().lines() {
+        let json = jzon::parse(&line.unwrap()).unwrap();
+        WAITS.add(Fields(&json).id(), Stop::default());
+        thread::spawn(move || {
+            let mut answer = execute(Fields(&json)).unwrap_or_else(|refusal| refusal.0);
+            answer["id"] = Fields(&json).id().into();
+            println!("{answer}");
+        });
+    }
+    let _no_half_lines = io::stdout().lock();
+    process::exit(0);
+}
