@@ -1,0 +1,29 @@
+package conclave;
+
+import java.util.concurrent.CompletableFuture;
+
+/** The leadership of an election. To resign, release or close it. */
+public final class Leadership extends Grant {
+  Leadership(Session session, Answer answer) {
+    super(session, answer.context(), answer.item(), answer.get(Abi.ANSWER_TOKEN));
+  }
+
+  /** Changes the value that other clients read: at most 1,024 bytes. */
+  public void proclaim(String value) {
+    proclaim(Bytes.of(value));
+  }
+
+  /** As {@link #proclaim(String)}, with any bytes. */
+  public void proclaim(Bytes value) {
+    startProclaim(value).join();
+  }
+
+  /** As {@link #proclaim(Bytes)}, with a future. */
+  public CompletableFuture<Void> proclaimAsync(Bytes value) {
+    return startProclaim(value).future();
+  }
+
+  private Request<Void> startProclaim(Bytes value) {
+    return session.request(call -> call.proclaim(item, value), Requests::nothing);
+  }
+}

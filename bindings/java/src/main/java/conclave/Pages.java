@@ -1,0 +1,41 @@
+package conclave;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.function.BiConsumer;
+
+/** Reads a list, one page after the other. */
+final class Pages extends Request<Listing> {
+  private final BiConsumer<Call, Bytes> pageAfter;
+  private final List<Entry> entries = new ArrayList<>();
+  private long revision;
+  private long total;
+
+  Pages(Session session, BiConsumer<Call, Bytes> pageAfter) {
+    super(session);
+    this.pageAfter = pageAfter;
+  }
+
+  Pages readAfter(Bytes key) {
+    session.start(call -> pageAfter.accept(call, key), this);
+    return this;
+  }
+
+  @Override
+  void done(Answer answer) {
+    answer.ok();
+    if (entries.isEmpty()) {
+      revision = answer.get(Abi.ANSWER_INDEX);
+      total = answer.get(Abi.ANSWER_COUNT);
+    }
+    for (int row = 0; row < answer.rows(); row++) {
+      entries.add(answer.entry(row));
+    }
+    if (answer.is(Abi.ANSWER_MORE) && !outcome.isDone()) {
+      readAfter(entries.get(entries.size() - 1).key());
+    } else {
+      succeed(new Listing(Collections.unmodifiableList(entries), revision, total));
+    }
+  }
+}

@@ -1,0 +1,4 @@
+/** The client of Conclave. Begin with the package {@link conclave}. */
+module conclave {
+  exports conclave;
+}
