@@ -21,6 +21,7 @@ provided_by() { # PACKAGE
     tshark) echo optional-program:tshark optional-program:dumpcap ;;
     lua-check) echo program:luacheck ;;
     maven) echo optional-program:mvn ;;
+    checkstyle) echo optional-program:checkstyle ;;
     lld) echo program:ld.lld ;;
     llvm) echo program:llvm-symbolizer ;;
     meson | pkg-config | jq | clang | clang-format | cppcheck | valgrind | shellcheck | python3 | mount | spin | gcovr | \
