@@ -1,0 +1,7 @@
+#!/usr/bin/env bash
+# driver.sh BUILD [17|25]: builds the driver of the Java client, and prints the command that runs it with that JDK.
+. "$(dirname "$0")/lib.sh"
+gson=$(find_jar gson google-gson/gson) || skip "Gson is not installed (in Debian: libgoogle-gson-java)"
+use_build "$@"
+compile driver "$CLIENT:$gson" tests/conformance/java/driver
+print_command "${JAVA[@]}" "${QUICK[@]}" -Xcheck:jni -cp "$CLIENT:$OUT/driver:$gson" Driver

@@ -1,0 +1,173 @@
+import conclave.Client;
+import conclave.ClientOptions;
+import conclave.ConclaveException;
+import conclave.Grant;
+import conclave.Hold;
+import conclave.Leadership;
+import conclave.LeaseOptions;
+import conclave.Lock;
+import conclave.Watch;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.locks.LockSupport;
+
+/** One command. It cancels with an interrupt, and races with the cancellation of a future. */
+final class Command {
+  /** The threads of the open commands, by their ids. */
+  static final Map<Long, Thread> THREADS = new ConcurrentHashMap<>();
+
+  private final Fields fields;
+  private final Client client;
+
+  Command(Fields fields) {
+    this.fields = fields;
+    client = fields.has("client") ? fields.known("client", Client.class) : null;
+  }
+
+  Map<String, ?> run() throws InterruptedException {
+    return switch (fields.text("op")) {
+      case "lock" -> granted(lock());
+      case "elect" ->
+          granted(client.elect(name(), fields.bytes("value"), fields.electionOptions()));
+      case "held" -> Map.of("held", fields.known("hold", Hold.class).isHeld());
+      case "upgrade" -> Map.of("token", upgrade(fields.known("hold", Lock.class)));
+      case "leader" -> Results.found(client.leader(name()).map(Results::leader));
+      case "check" -> Map.of("valid", check(fields.number("token")));
+      case "get" -> Results.found(client.get(fields.bytes("key")).map(Results::entry));
+      case "keys" -> Results.listing(client.keys(fields.bytes("prefix")));
+      case "scan" -> Results.listing(client.scan(fields.bytes("key"), fields.bytes("end")));
+      case "put" -> put();
+      case "delete" -> Map.of("found", client.delete(fields.bytes("key"), fields.writeOptions()));
+      case "add" -> Map.of("sum", add());
+      case "transaction" -> Results.outcome(client.transaction(fields.transaction()));
+      case "commit" -> Map.of("revision", client.commit(fields.transaction()));
+      case "decide" -> Results.decision(client.decide(name(), fields.bytes("value")));
+      case "decided" -> Results.found(client.decided(name()).map(Results::decision));
+      case "next" -> next(fields.known("watch", Watch.class));
+      case "race" -> race(fields.number("count"));
+      default -> runWithoutResult();
+    };
+  }
+
+  private Map<String, ?> runWithoutResult() throws InterruptedException {
+    switch (fields.text("op")) {
+      case "open" -> open();
+      case "close" -> client.close();
+      case "lease" -> follow(client.lease(name(), fields.terms(new LeaseOptions())));
+      case "release" -> fields.known("hold", Hold.class).release();
+      case "downgrade" -> fields.known("hold", Lock.class).downgrade();
+      case "give_back" -> fields.known("hold", Lock.class).giveBack();
+      case "proclaim" -> fields.known("hold", Leadership.class).proclaim(fields.bytes("value"));
+      case "watch" -> fields.remember(client.watch(fields.bytes("key"), fields.watchOptions()));
+      case "unwatch" -> fields.known("watch", Watch.class).close();
+      case "cancel" -> cancel(THREADS.get(fields.number("call")));
+      case "invalid_text" -> client.lock("\ud800");
+      default -> throw new UnsupportedOperationException(fields.text("op"));
+    }
+    return Map.of();
+  }
+
+  private String name() {
+    return fields.text("name");
+  }
+
+  private void open() {
+    ClientOptions options = new ClientOptions().endpoints(fields.text("endpoints"));
+    fields.given("credentials", name -> options.credentials(Path.of(fields.text(name))));
+    fields.given("timeout_ms", name -> options.timeout(fields.duration(name)));
+    fields.remember(Client.open(options));
+  }
+
+  private Lock lock() throws InterruptedException {
+    List<String> names = fields.names();
+    return names.size() == 1
+        ? client.lock(names.get(0), fields.lockOptions())
+        : client.lock(names, fields.lockOptions());
+  }
+
+  private Map<String, ?> granted(Grant grant) {
+    follow(grant);
+    return Map.of("token", grant.token());
+  }
+
+  private void follow(Hold hold) {
+    fields.remember(hold);
+    hold.onLost().thenAccept(this::lost);
+  }
+
+  private void lost(ConclaveException loss) {
+    Driver.write(Map.of("notice", "lost", "hold", fields.number("id"), "status", loss.status()));
+    String behaviour = fields.has("on_lost") ? fields.text("on_lost") : "";
+    if (behaviour.equals("slow")) {
+      pause(fields.duration("sleep_ms").toNanos());
+    } else if (behaviour.equals("throw")) {
+      throw new IllegalStateException("the callback fails on purpose");
+    }
+  }
+
+  private static void pause(long nanos) {
+    long end = System.nanoTime() + nanos;
+    for (long left = nanos; left > 0; left = end - System.nanoTime()) {
+      LockSupport.parkNanos(left);
+    }
+  }
+
+  private long upgrade(Lock lock) throws InterruptedException {
+    return fields.has("wait_ms") ? lock.upgrade(fields.duration("wait_ms")) : lock.upgrade();
+  }
+
+  private boolean check(long token) {
+    return fields.flag("election")
+        ? client.checkLeader(name(), token)
+        : client.checkToken(name(), token);
+  }
+
+  private Map<String, ?> put() {
+    return Results.written(
+        fields.flag("sequential")
+            ? client.putSequential(
+                fields.bytes("key"), fields.bytes("value"), fields.writeOptions())
+            : client.put(fields.bytes("key"), fields.bytes("value"), fields.writeOptions()));
+  }
+
+  private long add() {
+    return client.add(fields.bytes("key"), fields.number("addend"), fields.writeOptions());
+  }
+
+  private Map<String, ?> next(Watch watch) throws InterruptedException {
+    return Results.found(watch.next(fields.duration("wait_ms")).map(Results::event));
+  }
+
+  private static void cancel(Thread waiter) {
+    if (waiter != null) {
+      waiter.interrupt();
+    }
+  }
+
+  private Map<String, ?> race(long count) {
+    long acquireNanos = 0;
+    for (int warming = 0; warming < 10; warming++) {
+      long began = System.nanoTime();
+      Lock lock = client.lockAsync(name()).join();
+      acquireNanos = System.nanoTime() - began;
+      lock.release();
+    }
+    long granted = 0;
+    for (long round = 0; round < count; round++) {
+      CompletableFuture<Lock> future = client.lockAsync(name());
+      long end = System.nanoTime() + ThreadLocalRandom.current().nextLong(2 * acquireNanos);
+      while (!future.isDone() && System.nanoTime() < end) {
+        Thread.yield();
+      }
+      if (!future.cancel(false)) {
+        future.join().release();
+        granted++;
+      }
+    }
+    return Map.of("granted", granted, "cancelled", count - granted);
+  }
+}
