@@ -1,0 +1,132 @@
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.Assert.assertEquals;
+import static org.junit.Assert.assertFalse;
+import static org.junit.Assert.assertTrue;
+
+import conclave.Client;
+import conclave.Lock;
+import java.lang.ref.WeakReference;
+import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import org.junit.Test;
+
+/** Clients that nobody closes, and the loading of the native library. */
+public class LifetimeTest extends WithCluster {
+  private static Set<Thread> dispatchers() {
+    Set<Thread> threads = new HashSet<>(Thread.getAllStackTraces().keySet());
+    threads.removeIf(thread -> !thread.getName().equals("conclave-dispatcher"));
+    return threads;
+  }
+
+  /** Returns the dispatcher of the client that the code opens. */
+  private static Thread dispatcherOf(Callable<?> code) throws Exception {
+    Set<Thread> before = dispatchers();
+    code.call();
+    Set<Thread> after = dispatchers();
+    after.removeAll(before);
+    assertEquals(1, after.size());
+    return after.iterator().next();
+  }
+
+  /** Returns when the collector and the cleaner have dealt with a client that was dropped now. */
+  private void dropClient() throws Exception {
+    Client[] only = new Client[1];
+    Thread dispatcher = dispatcherOf(() -> only[0] = Client.open(PATIENT));
+    only[0].withLock(name + "/released", LONG, Lock::onLost);
+    only[0].watch(name).close();
+    only[0] = null;
+    eventually(
+        () -> {
+          System.gc();
+          dispatcher.join(100);
+          return !dispatcher.isAlive();
+        });
+  }
+
+  @Test
+  public void droppedClientEndsItsThread() throws Exception {
+    dropClient();
+  }
+
+  @Test
+  public void droppedLockIsStillRenewed() throws Exception {
+    Thread dispatcher = dispatcherOf(() -> Client.open(PATIENT).lock(name, LONG));
+    dropClient();
+    dropClient();
+    assertTrue(dispatcher.isAlive());
+    assertTrue(client.tryLock(name, LONG).isEmpty());
+  }
+
+  @Test
+  public void openCallKeepsDroppedClient() throws Exception {
+    CompletableFuture<Lock> future;
+    try (Lock held = client.lock(name, LONG)) {
+      future = Client.open(PATIENT).lockAsync(name, LONG);
+      dropClient();
+      assertFalse(future.isDone());
+    }
+    future.get().release();
+  }
+
+  @Test
+  public void releasedLockIsNotRemembered() throws Exception {
+    Lock lock = client.lock(name, LONG);
+    lock.onLost();
+    lock.release();
+    WeakReference<Lock> reference = new WeakReference<>(lock);
+    lock = null;
+    eventually(
+        () -> {
+          System.gc();
+          return reference.get() == null;
+        });
+  }
+
+  /** A program that returns from main() with a lock, a wait and a watch. */
+  public static void main(String[] arguments) throws InterruptedException {
+    Client open = Client.open(PATIENT);
+    open.lockAsync(arguments[0], LONG).join().onLost();
+    open.lockAsync(arguments[0], LONG);
+    open.watch(arguments[0]).nextAsync();
+    System.out.print(Client.version());
+  }
+
+  private String runMain(String library, int exitStatus) throws Exception {
+    Process process =
+        new ProcessBuilder(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-Xcheck:jni",
+                "-XX:TieredStopAtLevel=1",
+                "--enable-native-access=ALL-UNNAMED",
+                "-Dconclave.library=" + library,
+                "-cp",
+                System.getProperty("java.class.path"),
+                "LifetimeTest",
+                name)
+            .redirectErrorStream(true)
+            .start();
+    try {
+      int status = process.waitFor();
+      String output = new String(process.getInputStream().readAllBytes(), UTF_8);
+      assertEquals(output, exitStatus, status);
+      return output;
+    } finally {
+      process.destroyForcibly();
+    }
+  }
+
+  @Test
+  public void jvmExitsWithOpenClient() throws Exception {
+    assertEquals(Client.version(), runMain(System.getProperty("conclave.library"), 0));
+  }
+
+  @Test
+  public void wrongLibraryIsExplained() throws Exception {
+    String output = runMain("/nonexistent/library.so", 1);
+    assertTrue(output, output.contains("UnsatisfiedLinkError: Conclave could not load"));
+    assertTrue(output, output.contains("/nonexistent/library.so"));
+  }
+}

@@ -1,0 +1,177 @@
+import static org.junit.Assert.assertEquals;
+import static org.junit.Assert.assertFalse;
+import static org.junit.Assert.assertThrows;
+import static org.junit.Assert.assertTrue;
+import static org.junit.Assume.assumeTrue;
+
+import conclave.BusyException;
+import conclave.Client;
+import conclave.ClientOptions;
+import conclave.Lock;
+import conclave.LockOptions;
+import conclave.PolledClient;
+import conclave.UnavailableException;
+import conclave.Watch;
+import java.net.DatagramPacket;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.junit.Test;
+
+/** Interrupts, cancellations and virtual threads. */
+public class WaitingTest extends WithCluster {
+  /** Stays open, because a client goes on sending to it until the JVM exits. */
+  private static DatagramSocket silent;
+
+  /** Spins for up to a millisecond, so that the rounds meet each phase of an acquire. */
+  private static void pause(int round) {
+    long end = System.nanoTime() + round % 100 * 10_000;
+    while (System.nanoTime() < end) {
+      Thread.yield();
+    }
+  }
+
+  private static Throwable failureOf(Future<?> future) {
+    return assertThrows(ExecutionException.class, future::get).getCause();
+  }
+
+  @Test
+  public void interruptEndsWait() throws Exception {
+    try (Lock held = client.lock(name, LONG)) {
+      FutureTask<Lock> waiting = new FutureTask<>(() -> client.lock(name, LONG));
+      Thread thread = new Thread(waiting);
+      thread.start();
+      eventually(() -> thread.getState() == Thread.State.WAITING);
+      thread.interrupt();
+      assertEquals(InterruptedException.class, failureOf(waiting).getClass());
+    }
+    client.lock(name, LONG).release();
+  }
+
+  @Test
+  public void interruptedThreadTakesNoKeptLock() throws Exception {
+    client.lock(name, KEPT).release();
+    Thread.currentThread().interrupt();
+    assertThrows(InterruptedException.class, () -> client.lock(name, KEPT));
+    assertFalse(Thread.interrupted());
+  }
+
+  @Test
+  public void interruptedThreadWritesAndReleases() throws Exception {
+    long token;
+    try (Lock lock = client.lock(name, LONG)) {
+      token = lock.token();
+      Thread.currentThread().interrupt();
+      assertEquals(1, client.put(name, "last words").version());
+    }
+    assertFalse(client.checkToken(name, token));
+    assertTrue(Thread.interrupted());
+  }
+
+  @Test
+  public void grantThatRacesWithInterruptIsReleased() throws Exception {
+    for (int round = 0; round < ROUNDS; round++) {
+      FutureTask<Boolean> use = new FutureTask<>(() -> client.withLock(name, LONG, Lock::isHeld));
+      Thread thread = new Thread(use);
+      thread.start();
+      pause(round);
+      thread.interrupt();
+      try {
+        assertTrue(use.get());
+      } catch (ExecutionException failure) {
+        assertEquals(InterruptedException.class, failure.getCause().getClass());
+      }
+    }
+    client.lock(name, LONG).release();
+  }
+
+  @Test
+  public void grantThatRacesWithCancelIsReleased() throws Exception {
+    for (int round = 0; round < ROUNDS; round++) {
+      CompletableFuture<Lock> future = client.lockAsync(name, LONG);
+      pause(round);
+      if (!future.cancel(false)) {
+        future.get().release();
+      }
+    }
+    client.lock(name, LONG).release();
+  }
+
+  @Test
+  public void futureThatTheProgramEndsFreesItsPlace() throws Exception {
+    try (Lock held = client.lock(name, LONG);
+        Client narrow = Client.open(new ClientOptions().timeout(HOUR).waits(1))) {
+      assertTrue(narrow.lockAsync(name, LONG).cancel(false));
+      assertTrue(narrow.lockAsync(name, LONG).complete(null));
+      Future<Lock> timed = narrow.lockAsync(name, LONG).orTimeout(1, TimeUnit.MILLISECONDS);
+      assertEquals(TimeoutException.class, failureOf(timed).getClass());
+      eventually(() -> narrow.lockAsync(name + "/free", LONG).handle((l, e) -> e == null).get());
+    }
+  }
+
+  @Test
+  public void triesAndLimitedWaits() throws Exception {
+    LockOptions brief = new LockOptions().ttl(HOUR).waitAtMost(Duration.ofNanos(1));
+    try (Lock held = client.tryLock(name, LONG).orElseThrow()) {
+      assertTrue(client.tryLock(name, LONG).isEmpty());
+      BusyException busy = assertThrows(BusyException.class, () -> client.lock(name, brief));
+      assertEquals("rounded up, and not to no wait", "wait_timeout", busy.status());
+      assertTrue(List.of(busy.getStackTrace()).toString().contains(name));
+      assertEquals(BusyException.class, failureOf(client.lockAsync(name, brief)).getClass());
+    }
+  }
+
+  private static ExecutorService virtualThreads() throws ReflectiveOperationException {
+    assumeTrue(Runtime.version().feature() >= 21);
+    return (ExecutorService)
+        Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
+  }
+
+  /** own.sh allows only one carrier. */
+  @Test
+  public void virtualThreadsWaitWithoutCarrier() throws Exception {
+    ExecutorService threads = virtualThreads();
+    List<Future<?>> waiters = new ArrayList<>();
+    try (Watch watch = client.watch(name);
+        Lock held = client.lock(name, LONG)) {
+      waiters.add(threads.submit(() -> watch.next()));
+      for (int i = 0; i < 100; i++) {
+        waiters.add(threads.submit(() -> client.withLock(name, LONG, Lock::token)));
+      }
+      threads.submit(() -> client.put(name, "still running")).get();
+    }
+    for (Future<?> waiter : waiters) {
+      waiter.get();
+    }
+  }
+
+  @Test
+  public void virtualThreadOpensWithoutCarrier() throws Exception {
+    ExecutorService threads = virtualThreads();
+    silent = new DatagramSocket(0, InetAddress.getByName("127.0.0.1"));
+    ClientOptions options =
+        new ClientOptions().endpoints("127.0.0.1:" + silent.getLocalPort()).timeout(HOUR);
+    Future<Client> opening = threads.submit(() -> Client.open(options));
+    silent.receive(new DatagramPacket(new byte[1], 1));
+    threads.submit(() -> client.put(name, "still running")).get();
+    assertFalse(opening.isDone());
+    assertThrows(
+        UnavailableException.class, () -> Client.open(options.timeout(Duration.ofMillis(10))));
+  }
+
+  @Test
+  public void virtualThreadCannotPoll() throws Exception {
+    Future<?> opening = virtualThreads().submit(() -> PolledClient.open(PATIENT, done -> {}));
+    assertEquals(IllegalStateException.class, failureOf(opening).getClass());
+  }
+}
