@@ -1,0 +1,46 @@
+// The headers of the C library, and the conversion of its texts.
+#ifndef CONCLAVE_CPP_C_LIBRARY_HPP
+#define CONCLAVE_CPP_C_LIBRARY_HPP
+
+// C calls the struct behind conclave_t `conclave`, and C++ allows no namespace of the same name.
+// The struct is opaque, so it can have another name here.
+#ifdef CONCLAVE_H
+#error "Include <conclave.hpp> before the C headers of Conclave, or instead of them."
+#endif
+#define conclave conclave_handle
+#include <conclave/agent.h>
+#undef conclave
+
+#include <string_view>
+
+namespace conclave::detail {
+
+inline conclave_bytes bytes_of(std::string_view text) noexcept {
+    return {text.data(), text.size()};
+}
+
+inline std::string_view view_of(const void *data, std::size_t length) noexcept {
+    return data ? std::string_view(static_cast<const char *>(data), length) : std::string_view();
+}
+
+inline conclave_agent_call call_of(conclave_agent_operation operation, std::string_view name = {},
+                                   std::string_view value = {}) noexcept {
+    conclave_agent_call call{};
+    call.operation = operation;
+    call.name = bytes_of(name);
+    call.value = bytes_of(value);
+    return call;
+}
+
+// Lets the parts of the client read what the public classes keep private.
+struct Access {
+    template <class T> static decltype(auto) raw(const T &object) { return object.raw(); }
+    template <class T> static decltype(auto) wanted(const T &options) { return options.wanted(); }
+    template <class T, class... Parts> static T make(Parts &&...parts) {
+        return T(static_cast<Parts &&>(parts)...);
+    }
+};
+
+} // namespace conclave::detail
+
+#endif
