@@ -1,0 +1,229 @@
+// What a client shares with its guards, calls and watches: the agent of the C library, and the
+// listeners. SharedCore and PolledCore decide where the listeners run.
+//
+// A listener is the program's code, and so is its destructor. Neither runs under the mutex.
+#ifndef CONCLAVE_CPP_CORE_HPP
+#define CONCLAVE_CPP_CORE_HPP
+
+#include <semaphore.h>
+
+#include <condition_variable>
+#include <mutex>
+#include <thread>
+
+#include "client_options.hpp"
+#include "listeners.hpp"
+#include "result.hpp"
+
+namespace conclave::detail {
+
+// A result that the agent does not send: that of a cancelled call, or of a lock that was kept.
+struct OwnAnswer {
+    std::uint64_t item;
+    conclave_status status;
+    std::uint64_t token;
+
+    // Fills in `result`, to which the completion points.
+    conclave_completion completion(conclave_result &result) const noexcept {
+        result = {};
+        result.status = status;
+        result.token = token;
+        result.step = CONCLAVE_NO_STEP;
+        conclave_completion done{};
+        done.kind = CONCLAVE_COMPLETION_DONE;
+        done.status = status;
+        done.result = &result;
+        done.item = item;
+        return done;
+    }
+};
+
+class Core : public std::enable_shared_from_this<Core> {
+  public:
+    Core(const Core &) = delete;
+    Core &operator=(const Core &) = delete;
+    virtual ~Core() { conclave_agent_free(agent_); }
+
+    conclave_agent_t *agent() const noexcept { return agent_; }
+    virtual void close() noexcept = 0;
+    // The client is destroyed, so no callback may run after this.
+    virtual void finish() noexcept = 0;
+    virtual bool may_block() const noexcept = 0;
+    virtual void await(sem_t &answered) noexcept = 0;
+
+    // Both listeners may be empty. A token in the receipt means that the lock was kept: then
+    // call.done does not run.
+    conclave_status start(const conclave_agent_call &call, conclave_receipt &receipt, Topic topic,
+                          Listener &&listener, Listener &&wanted) noexcept {
+        auto lock = listener || wanted ? guard() : std::unique_lock<std::mutex>();
+        bool kept = call.keep_ms && conclave_agent_reuse(agent_, &call, &receipt) == CONCLAVE_OK;
+        conclave_status status = kept ? CONCLAVE_OK : conclave_agent_start(agent_, &call, &receipt);
+        if (status != CONCLAVE_OK) return status;
+        if (kept && listener) defer({receipt.item, CONCLAVE_OK, receipt.token});
+        if (listener) listeners_.add(topic, receipt.item, std::move(listener));
+        if (wanted) listeners_.add(Topic::Stream, receipt.item, std::move(wanted));
+        return status;
+    }
+
+    // If the result is on its way already, the agent gives up what the call has got.
+    bool cancel(std::uint64_t item) noexcept {
+        auto lock = guard();
+        Listeners::Slot *slot = listeners_.find(Topic::Answer, item);
+        if (!slot || slot->cancelled) return false;
+        slot->cancelled = true;
+        (void)conclave_agent_end(agent_, item);
+        defer({item, CONCLAVE_CANCELLED, 0});
+        return true;
+    }
+
+    // It asks the agent only after it has added the listener, so no loss can slip in between.
+    void listen_for_loss(std::uint64_t item, Listener &&listener) {
+        Listeners::Slot replaced;
+        {
+            auto lock = guard();
+            replaced = listeners_.take(Topic::Loss, item);
+            listeners_.add(Topic::Loss, item, std::move(listener));
+        }
+        conclave_completion loss{};
+        loss.status = conclave_agent_check(agent_, item);
+        if (loss.status == CONCLAVE_OK) return;
+        if (Listener untold = take(Topic::Loss, item).listener) run(untold, loss);
+    }
+
+    // Removes the listeners of a guard or a watch, and waits if another thread is running one.
+    void forget(std::uint64_t item) noexcept {
+        for (Topic topic : {Topic::Loss, Topic::Stream, Topic::Inbox}) (void)take(topic, item);
+        if (auto lock = guard(); lock && runner_ != std::this_thread::get_id())
+            has_run_.wait(lock, [&] { return running_ != item; });
+    }
+
+  protected:
+    explicit Core(bool is_shared) noexcept : is_shared_(is_shared) {}
+
+    // `raw` has the fields that depend on the form of the client.
+    Result<void> open(const ClientOptions &options, conclave_agent_options raw) {
+        if (options.endpoints.find('\0') != std::string::npos ||
+            options.credentials.value_or("").find('\0') != std::string::npos)
+            return Error(CONCLAVE_BAD_REQUEST, "Endpoints and credentials contain no zero byte.");
+        raw.endpoints = options.endpoints.c_str();
+        raw.credentials = options.credentials ? options.credentials->c_str() : nullptr;
+        raw.cluster = options.cluster;
+        raw.timeout_ms = options.timeout ? saturate(nonzero_ms(*options.timeout)) : 0;
+        raw.accept_open = options.accept_open;
+        raw.operations = options.limits.operations;
+        raw.waits = options.limits.waits;
+        raw.locks = options.limits.locks;
+        raw.watches = options.limits.watches;
+        raw.polled = !is_shared_;
+        on_exception_ = options.on_exception;
+        listeners_.reserve(options.callbacks);
+        char reason[CONCLAVE_ERROR_BYTES] = "";
+        conclave_status status = conclave_agent_open(&raw, &agent_, reason);
+        if (status != CONCLAVE_OK) return Error(status, *reason ? reason : nullptr);
+        return {};
+    }
+
+    // Has deliver() get the answer soon. The caller has the mutex.
+    virtual void defer(const OwnAnswer &answer) = 0;
+
+    void deliver(const conclave_completion &completion) noexcept {
+        if (completion.kind == CONCLAVE_COMPLETION_DONE)
+            deliver_answer(completion);
+        else
+            deliver_notice(completion);
+    }
+
+    // After the close. A callback that owns a guard would otherwise keep the core alive.
+    void drop_listeners() noexcept {
+        Listeners dropped;
+        auto lock = guard();
+        std::swap(dropped, listeners_);
+    }
+
+    std::unique_lock<std::mutex> guard() noexcept {
+        return is_shared_ ? std::unique_lock(mutex_) : std::unique_lock<std::mutex>();
+    }
+    Listeners &listeners() noexcept { return listeners_; }
+
+  private:
+    Listeners::Slot take(Topic topic, std::uint64_t item) noexcept {
+        auto lock = guard();
+        return listeners_.take(topic, item);
+    }
+
+    void deliver_answer(const conclave_completion &completion) noexcept {
+        Listeners::Slot slot = take(Topic::Answer, completion.item);
+        if (!slot.listener) return;
+        if (!slot.cancelled) return run(slot.listener, completion);
+        conclave_result result;
+        run(slot.listener, OwnAnswer{completion.item, CONCLAVE_CANCELLED, 0}.completion(result));
+    }
+
+    // The listener leaves its slot while it runs, because it may end its own guard or watch.
+    void deliver_notice(const conclave_completion &completion) noexcept {
+        const Topic topic = topic_of(completion);
+        Listener listener;
+        auto lock = guard();
+        Listeners::Slot *slot = listeners_.find(topic, completion.item);
+        if (!slot || !slot->listener) return;
+        listener = std::move(slot->listener);
+        bool is_last = topic == Topic::Loss || completion.kind == CONCLAVE_COMPLETION_END;
+        if (is_last) (void)listeners_.take(topic, completion.item);
+        running_ = completion.item;
+        runner_ = std::this_thread::get_id();
+        lock = {};
+
+        run(listener, completion);
+
+        lock = guard();
+        slot = is_last ? nullptr : listeners_.find(topic, completion.item);
+        if (slot) {
+            slot->listener = std::move(listener);
+        } else { // whoever waits in forget() also waits for its destructor
+            lock = {};
+            listener.reset();
+            lock = guard();
+        }
+        running_ = 0;
+        if (lock) has_run_.notify_all();
+    }
+
+    void run(Listener &listener, const conclave_completion &completion) noexcept {
+#ifdef __cpp_exceptions
+        try {
+            listener(*this, completion);
+        } catch (...) {
+            report_exception();
+        }
+#else
+        listener(*this, completion);
+#endif
+    }
+
+#ifdef __cpp_exceptions
+    void report_exception() const noexcept {
+        static const char line[] = "conclave: a callback has thrown an exception: %s\n";
+        try {
+            if (!on_exception_) throw;
+            on_exception_(std::current_exception());
+        } catch (const std::exception &exception) {
+            (void)std::fprintf(stderr, line, exception.what());
+        } catch (...) {
+            (void)std::fprintf(stderr, line, "its type is unknown");
+        }
+    }
+#endif
+
+    const bool is_shared_;
+    conclave_agent_t *agent_ = nullptr;
+    std::function<void(std::exception_ptr)> on_exception_;
+    std::mutex mutex_; // guards the rest. The library's thread never takes it
+    Listeners listeners_;
+    std::uint64_t running_ = 0; // the guard or watch whose listener runs
+    std::thread::id runner_;
+    std::condition_variable has_run_;
+};
+
+} // namespace conclave::detail
+
+#endif
