@@ -1,0 +1,152 @@
+/// @file
+/// Watches: with a callback, or read by the program.
+#ifndef CONCLAVE_CPP_WATCH_HPP
+#define CONCLAVE_CPP_WATCH_HPP
+
+#include <deque>
+
+#include "core.hpp"
+#include "values.hpp"
+
+namespace conclave {
+namespace detail {
+
+// Tells the agent how much of a watch the program has got, so that it can go on.
+class ReadBytes {
+  public:
+    // The bytes to report now, usually none.
+    std::size_t add(std::size_t bytes) noexcept {
+        bytes_ += bytes;
+        return bytes_ < (64u << 10) ? 0 : std::exchange(bytes_, 0);
+    }
+
+  private:
+    std::size_t bytes_ = 0;
+};
+
+template <class Text, class Callback> Listener listener_for_events(Callback callback) {
+    static_assert(std::is_invocable_v<Callback &, Result<BasicEvent<Text>>>,
+                  "The callback must take a Result<Event>, or Result<EventView> if it is polled.");
+    return Listener([tell = std::move(callback),
+                     got = ReadBytes()](Core &core, const conclave_completion &next) mutable {
+        using Next = Result<BasicEvent<Text>>;
+        if (std::size_t bytes = got.add(next.bytes))
+            conclave_agent_read(core.agent(), next.item, bytes);
+        tell(next.event ? Next(convert<Text>(*next.event)) : Next(error_of(next)));
+    });
+}
+
+// The events that wait for Watch::next().
+struct Inbox {
+    void add(const conclave_completion &next) {
+        std::lock_guard lock(mutex);
+        if (end) return;
+        if (next.event)
+            events.emplace_back(convert<std::string>(*next.event), next.bytes);
+        else
+            end = error_of(next);
+        has_news.notify_all();
+    }
+
+    std::mutex mutex;
+    std::condition_variable has_news;
+    std::deque<std::pair<Event, std::size_t>> events; // with the bytes that the agent counts
+    std::optional<Error> end;
+    ReadBytes got;
+};
+
+} // namespace detail
+
+/// A watch with a callback. It can be moved, and ends with close() or its destructor.
+class Subscription {
+  public:
+    /// Watches nothing.
+    Subscription() noexcept = default;
+    /// Takes over the other watch.
+    Subscription(Subscription &&) noexcept = default;
+    /// Closes this watch, and takes over the other one.
+    Subscription &operator=(Subscription &&other) noexcept {
+        Subscription before(std::move(other));
+        std::swap(core_, before.core_);
+        std::swap(item_, before.item_);
+        return *this;
+    }
+    ~Subscription() { close(); }
+
+    /// Ends the watch. The callback does not begin again. If it is running on another thread, this
+    /// waits for it.
+    void close() noexcept {
+        const auto core = core_; // the callback may own this object
+        if (!core) return;
+        (void)conclave_agent_end(core->agent(), item_);
+        core->forget(item_);
+    }
+
+  private:
+    friend detail::Access;
+    friend class Watch;
+    Subscription(std::shared_ptr<detail::Core> core, std::uint64_t item) noexcept
+        : core_(std::move(core)), item_(item) {}
+
+    std::shared_ptr<detail::Core> core_;
+    std::uint64_t item_ = 0;
+};
+
+/// A watch whose events you read. It can be moved, and ends with close() or its destructor.
+///
+/// Events come in order, and each one once. The watch pauses while 4 MiB of them are unread. If it
+/// falls too far behind, it ends with ErrorKind::Compacted.
+class Watch {
+  public:
+    /// Watches nothing.
+    Watch() noexcept = default;
+
+    /// Waits for the next event. An error means that the watch has ended.
+    Result<Event> next() {
+        auto event = next(forever);
+        if (!event) return event.error();
+        return std::move(**event);
+    }
+
+    /// The same, but it gives nothing if no event comes in time.
+    Result<std::optional<Event>> next(Duration wait) {
+        if (!inbox_) return closed();
+        std::unique_lock lock(inbox_->mutex);
+        auto has_news = [this] { return !inbox_->events.empty() || inbox_->end; };
+        if (wait.ms() > CONCLAVE_LONG_TTL_MS_MAX) // more would overflow the clock
+            inbox_->has_news.wait(lock, has_news);
+        else if (!inbox_->has_news.wait_for(lock, std::chrono::milliseconds(wait.ms()), has_news))
+            return std::optional<Event>();
+        if (inbox_->events.empty()) return *inbox_->end;
+        std::optional<Event> event = std::move(inbox_->events.front().first);
+        std::size_t bytes = inbox_->got.add(inbox_->events.front().second);
+        inbox_->events.pop_front();
+        lock.unlock();
+        if (bytes) conclave_agent_read(source_.core_->agent(), source_.item_, bytes);
+        return event;
+    }
+
+    /// Ends the watch, and drops its unread events. From now on next() gives ErrorKind::Cancelled,
+    /// also in a thread that is waiting.
+    void close() noexcept {
+        if (!inbox_) return;
+        source_.close();
+        std::lock_guard lock(inbox_->mutex);
+        inbox_->events.clear();
+        inbox_->end = closed();
+        inbox_->has_news.notify_all();
+    }
+
+  private:
+    friend detail::Access;
+    Watch(Subscription source, std::shared_ptr<detail::Inbox> inbox) noexcept
+        : source_(std::move(source)), inbox_(std::move(inbox)) {}
+    static Error closed() noexcept { return Error(CONCLAVE_CANCELLED, "The watch is closed."); }
+
+    Subscription source_;
+    std::shared_ptr<detail::Inbox> inbox_;
+};
+
+} // namespace conclave
+
+#endif
