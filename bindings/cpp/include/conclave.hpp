@@ -1,0 +1,38 @@
+/// @file
+/// The C++17 client of Conclave. Include only this header.
+
+/// @mainpage Conclave for C++
+///
+/// Locks, elections, keys, transactions and watches of a Conclave cluster.
+///
+/// @code
+/// auto client = conclave::Client::open();
+/// if (!client) return fail(client.error());
+/// auto lock = client->lock("backup");
+/// if (!lock) return fail(lock.error());
+/// while (lock->held() && work(lock->token())) continue;
+/// @endcode
+///
+/// - conclave::Client is for any number of threads. conclave::PolledClient belongs to one thread,
+///   and allocates no memory for a request. conclave::Operations lists what both can do.
+/// - Each call returns a conclave::Result. No failure of a call is an exception.
+/// - conclave::Lock, conclave::Leadership and conclave::Lease are guards.
+///
+/// docs/guides/cpp.md has complete programs, and docs/reference/clients.md the rules that all
+/// clients share.
+#ifndef CONCLAVE_HPP
+#define CONCLAVE_HPP
+
+#if __cplusplus < 201703L
+#error "<conclave.hpp> needs C++17 or later: compile with -std=c++17."
+#endif
+
+#include "conclave/cpp/client.hpp"
+#include "conclave/cpp/polled_client.hpp"
+
+// A program needs libconclave-dpdk only if it starts a port.
+#if __has_include(<conclave/dpdk.h>)
+#include "conclave/cpp/dpdk_port.hpp"
+#endif
+
+#endif

@@ -1,0 +1,46 @@
+/// @file
+/// The client that threads share.
+#ifndef CONCLAVE_CPP_CLIENT_HPP
+#define CONCLAVE_CPP_CLIENT_HPP
+
+#include "operations.hpp"
+#include "shared_core.hpp"
+
+namespace conclave {
+
+/// A client for any number of threads. It can be moved, but not copied.
+///
+/// A thread of the library renews its leases, whatever the program does. All callbacks run on
+/// another thread of the client, one after the other, with signals blocked. They may make blocking
+/// calls. A slow callback delays only other callbacks.
+///
+/// The destructor closes the client, and waits for its last callbacks, unless one of them has
+/// called it. After `fork()`, the child must open a client of its own.
+class Client : public Operations<std::string> {
+  public:
+    /// Opens a client, and waits until the cluster answers.
+    static Result<Client> open(const ClientOptions &options = {}) {
+        auto core = detail::SharedCore::make(options);
+        if (!core) return core.error();
+        return Client(std::move(*core));
+    }
+
+    using Operations::watch;
+
+    /// Opens a watch whose events you read with Watch::next().
+    Result<Watch> watch(std::string_view name, const WatchOptions &options = {}) {
+        auto inbox = std::make_shared<detail::Inbox>();
+        detail::Listener fill(
+            [inbox](detail::Core &, const conclave_completion &next) { inbox->add(next); });
+        auto source = subscribe(name, options, detail::Topic::Inbox, std::move(fill));
+        if (!source) return source.error();
+        return detail::Access::make<Watch>(std::move(*source), std::move(inbox));
+    }
+
+  private:
+    using Operations::Operations;
+};
+
+} // namespace conclave
+
+#endif
