@@ -51,9 +51,10 @@ def judged_driver(cluster, language):
         try:
             yield driver
         finally:
-            status = driver.end()
+            has_ended_early, status = driver.has_ended, driver.end()
             errors.seek(0)
             judge_exit(status, errors.read().decode(errors="replace"), driver.strays)
+            assert not has_ended_early, "the driver has ended before its input"
 
 
 class Scene(contextlib.ExitStack):

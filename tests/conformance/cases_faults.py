@@ -121,11 +121,11 @@ def silent_cluster(scene):
             (client.start("put", key=key, value=""), "unknown_outcome"),
             (client.start("get", key=key), "unavailable"),
             (start_lock(client, scene.name("lock"), wait_ms=100), "unavailable"),
-            (client.driver.start("open", timeout_ms=700, **scene.cluster.options), "unavailable"),
         ]
+        if scene.cluster.kind != "bft":  # it has one group, so a client need not ask before its first call
+            calls.append((client.driver.start("open", timeout_ms=700, **scene.cluster.options), "unavailable"))
         for call, kind in calls:
-            with refused(kind):
-                call.answer()
+            equal((call.op, call.answer_or_error().get("error")), (call.op, kind))
     eventually("the client to go on", lambda: "error" not in client.start("get", key=key).answer_or_error())
 
 

@@ -19,10 +19,14 @@ def exclusive_lock(scene):
     assert "the first holder" in scene.cluster.conclave("holders", name)
     assert_busy(other, name)
     assert_busy(client, name)  # there is no re-entry
-    began = time.monotonic()
-    with refused("busy", "wait_timeout"):
-        lock(other, name, wait_ms=300)
-    assert time.monotonic() - began > 0.25, "the wait was too short"
+
+    def timed_wait():
+        """On a busy machine, the time can be over before the cluster has answered."""
+        began, answer = time.monotonic(), start_lock(other, name, wait_ms=300).answer_or_error()
+        assert time.monotonic() - began > 0.25, f"the wait was too short: {answer}"
+        return answer.get("error") != "unavailable" and answer
+
+    expect(eventually("the end of a wait", timed_wait), error="busy", status="wait_timeout")
 
     waiting = start_lock(other, name)
     scene.await_waiters(name, 1)

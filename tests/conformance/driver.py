@@ -92,7 +92,7 @@ class Driver:
         """The options are those of Popen."""
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, **options)
         self.strays = []  # lines outside the protocol. The JVM writes the warnings of -Xcheck:jni there
-        self._numbers, self._calls, self._notices, self._has_ended = itertools.count(1), {}, [], False
+        self._numbers, self._calls, self._notices, self.has_ended = itertools.count(1), {}, [], False
         self._changed, self._writing = threading.Condition(), threading.Lock()
         self._reader = threading.Thread(target=self._read, daemon=True)
         self._reader.start()
@@ -114,14 +114,14 @@ class Driver:
                 with self._changed:
                     self._take(line)
         with self._changed:
-            self._has_ended = True
+            self.has_ended = True
             for call in self._calls.values():
                 call.set_exception(Broken(f"the driver has ended during `{call.op}`"))
             self._changed.notify_all()
 
     def start(self, op, **fields):
         with self._changed:
-            if self._has_ended:
+            if self.has_ended:
                 raise Broken(f"the driver has ended before `{op}`")
             call = Call(next(self._numbers), op)
             self._calls[call.id] = call
@@ -144,7 +144,7 @@ class Driver:
 
     def await_notice(self, kind, hold):
         with self._changed:
-            self._changed.wait_for(lambda: self._has_ended or self.notices(kind, hold), PATIENCE_S)
+            self._changed.wait_for(lambda: self.has_ended or self.notices(kind, hold), PATIENCE_S)
             if not (found := self.notices(kind, hold)):
                 raise Broken(f"the driver has not written the notice `{kind}`")
             return found[0]

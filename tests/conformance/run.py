@@ -14,7 +14,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 import driver  # noqa: E402
 from case import CASES, Language, Scene, judged_driver  # noqa: E402
-from cluster import KINDS, Cluster  # noqa: E402
+from cluster import KINDS, Cluster, ClusterFailed  # noqa: E402
 
 VARIANTS = {"python": [], "cpp": ["asan"], "rust": ["asan"], "go": ["race"], "java": ["17", "25"]}
 LABELS = [*VARIANTS, *(f"{name}:{variant}" for name in VARIANTS for variant in VARIANTS[name])]
@@ -24,6 +24,15 @@ SIDE_BY_SIDE = 6  # cases
 def say(text):
     sys.stdout.write(text + "\n")
     sys.stdout.flush()
+
+
+def described(error):
+    """With the lines of the case. An error of the test itself gets its whole traceback."""
+    if not isinstance(error, (AssertionError, ClusterFailed, driver.Broken, driver.Refused)):
+        return "".join(traceback.format_exception(error))
+    frames = [frame for frame in traceback.extract_tb(error.__traceback__) if "/cases_" in frame.filename]
+    before = error.__context__ and not error.__suppress_context__
+    return (described(error.__context__) if before else "") + "".join(traceback.format_list(frames)) + f"  {error}\n"
 
 
 class Run:
@@ -38,9 +47,9 @@ class Run:
             yield
         except driver.Skipped as reason:
             say(f"SKIPPED: {title}: {reason}")
-        except Exception:
+        except Exception as error:
             self.failed.append(title)
-            say(f"FAILED: {title}\n{traceback.format_exc()}")
+            say(f"FAILED: {title}\n{described(error)}")
         else:
             if is_case:
                 self.passed.append(title)
@@ -53,11 +62,15 @@ class Run:
                 yield Language(name, label, driver.build(self.options.build, name, variant))
 
     def cases_on(self, kind):
-        only, full = self.options.only, self.options.full
-        chosen = [case for case in CASES if not only or case.name in only]
-        return [case for case in chosen if (kind in case.clusters if full else kind == shortest(case, only))]
+        options = self.options
+        chosen = [case for case in CASES if not options.only or case.name in options.only]
+        if options.full:
+            return [case for case in chosen if kind in case.clusters and options.cluster in (None, kind)]
+        return [case for case in chosen if kind == (case.short or options.only and case.clusters[0])]
 
     def run_case(self, case, cluster, languages, common_driver=None):
+        if common_driver and common_driver.has_ended:  # that is reported once
+            return
         title = f"{case.name} ({', '.join(language.label for language in languages)}; {cluster.kind})"
         with self.step(title, is_case=True):
             with Scene(case.name, cluster, languages, common_driver, self.options.full) as scene:
@@ -86,11 +99,6 @@ class Run:
                 self.run_case(case, cluster, languages)
 
 
-def shortest(case, only):
-    """The cluster of a case without --full."""
-    return case.short or (case.clusters[0] if only else None)
-
-
 def parse_options():
     def label(text):
         if text not in LABELS:
@@ -103,7 +111,10 @@ def parse_options():
     add("languages", type=label, nargs="*", metavar="LANGUAGE[:VARIANT]", help=f"of {', '.join(LABELS)}")
     add("--full", action="store_true", help="also the long cases, and each case on every cluster that suits it")
     add("--only", action="append", choices=names, metavar="CASE", help=f"may be repeated; of {', '.join(names)}")
+    add("--cluster", choices=KINDS, help="with --full: only this kind")
     options = parser.parse_intermixed_args()
+    if options.cluster and not options.full:
+        parser.error("--cluster needs --full")
     if not (options.build / "dataplane/conclaved").exists():
         parser.error(f"{options.build} is not a build that has dataplane/conclaved")
     options.languages = list(dict.fromkeys(options.languages or VARIANTS))
