@@ -40,6 +40,7 @@ endif
 subdir('manual')
 subdir('checks')
 subdir('python')
+subdir('conformance')
 test('pip', find_program('python/pip.sh'), args: meson.project_build_root(), suite: ['install', 'full'],
   timeout: 400, priority: 50)
 test('install', find_program('install.sh'), args: meson.project_build_root(), suite: ['install', 'full'],

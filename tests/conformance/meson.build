@@ -1,0 +1,32 @@
+# The conformance test, and each language's own tests (docs/internals/conformance.md). A test builds what it needs, and
+# is skipped if the compiler is missing.
+test('conformance_judges', find_program('test_judges.py'), env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'conformance')
+
+conformance = find_program('run.py')
+conformance_needs = [conclaved, conclave_cli, python_native, libconclave_shared, libconclave_static]
+conformance_short = {'suite': 'conformance', 'depends': conformance_needs, 'timeout': 300, 'priority': 20}
+conformance_full = {'suite': ['conformance', 'full'], 'depends': conformance_needs, 'timeout': 900, 'priority': 90}
+conformance_bash = find_program('bash', native: true)
+
+foreach language, variants : {'python': [''], 'cpp': ['', 'asan'], 'rust': ['', 'asan'], 'go': ['', 'race'],
+    'java': ['17', '25']}
+  name = 'conformance_' + language
+  own = [meson.current_source_dir() / language / 'own.sh', meson.project_build_root()]
+  test(name, conformance, args: [meson.project_build_root(), language], kwargs: conformance_short)
+  if language != 'python' # it has the suites `python` and `install`
+    test(name + '_own', conformance_bash, args: own, kwargs: conformance_short)
+    test(name + '_install', find_program('installed.sh'), args: [meson.project_build_root(), language],
+      kwargs: conformance_full)
+  endif
+  foreach variant : variants
+    suffix = variant == '' ? '_full' : '_' + variant
+    test(name + suffix, conformance, kwargs: conformance_full,
+      args: [meson.project_build_root(), variant == '' ? language : language + ':' + variant, '--full'])
+    if language != 'python'
+      test(name + '_own' + suffix, conformance_bash, args: own + (variant == '' ? [] : [variant]), env: {'FULL': '1'},
+        kwargs: conformance_full)
+    endif
+  endforeach
+endforeach
+test('conformance_together', conformance, kwargs: conformance_full,
+  args: [meson.project_build_root(), '--full', '--only', 'contention_while_leaders_die'])
