@@ -9,6 +9,7 @@ JAVA = (
     "java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dorg.slf4j.simpleLogger.defaultLogLevel=warn"
     " --class-path {cache}/doors/java:{cache}/redisson/* RedissonLocks"
 )
+LANGUAGES = "cpp", "rust", "java", "go"
 
 
 class Door(NamedTuple):
@@ -17,12 +18,14 @@ class Door(NamedTuple):
     installed: str = ""  # a file that exists if tests/clients/install has installed its client
     renews: bool = False  # see the event `started` in checker.py
     with_originals: bool = True
+    language: str = ""  # the trial builds its driver of the conformance test, and adds that to the command
 
 
 DOORS = {
     "c": Door("{build}/tests/doors/door_native", with_originals=False),
     "c_kept": Door("{build}/tests/doors/door_native kept", with_originals=False),
     "python": Door(PYTHON + "native.py", with_originals=False),
+    **{name: Door(PYTHON + "binding.py", with_originals=False, language=name) for name in LANGUAGES},
     "etcd_lock": Door(PYTHON + "etcd_lock.py"),
     "etcd_lease": Door(PYTHON + "etcd_lease.py", goal="promised", renews=True),
     "etcd_watch": Door(PYTHON + "etcd_watch.py", goal="saw"),
@@ -40,4 +43,4 @@ DOORS = {
         "{cache}/portalocker/bin/python {clients}/portalocker_lock.py", installed="{cache}/portalocker/requirements.txt"
     ),
 }
-BUILT_IN = [name for name, door in DOORS.items() if not door.installed]
+BUILT_IN = [name for name, door in DOORS.items() if not door.installed and not door.language]

@@ -14,7 +14,8 @@ if sanitized
   subdir_done()
 endif
 doors_trial = find_program('trial.py')
-doors_programs = [conclaved, conclave_cli, conclave_gateway, python_native, door_native, wrong_clock]
+doors_programs = [conclaved, conclave_cli, conclave_gateway, python_native, door_native, wrong_clock,
+  libconclave_shared]
 # This seed pauses a gateway beside the busy writer, and lets the leader survive the outage.
 doors_short = ['--seed', '268', '--history', '4', '--faults',
   'outage,cut_gateway,pause_gateway,lose_file,kill_node,busy_writer,large_reads,stuck_reader,certificates']

@@ -123,7 +123,7 @@ own_first() { local all=("${@:2}" "${@:2}") IFS=,; echo "${all[*]:$1-1:3}"; } # 
 # clients/door.py describes the variables.
 client_start() { # DOOR HOST COMMAND...
     DOOR=$1 DOOR_ETCD=$(own_first "$2" "${ETCD_ADDRESSES[@]}") DOOR_REDIS=${REDIS_ADDRESSES[$2 - 1]} \
-        CONCLAVE_CREDENTIALS=$CLUSTER_DIR/app.pem PYTHONPATH=$CLUSTER_DIR:$HERE/../redis_compare \
+        CONCLAVE_CREDENTIALS=$CLUSTER_DIR/app.pem PYTHONPATH=$CLUSTER_DIR:$HERE/../redis_compare:$HERE/../conformance \
         host_start "$2" "$1.$2" "${@:3}" >> "$RECORDS/$1.$2.events"
 }
 client_end() { process_end KILL "$1.$2"; } # DOOR HOST

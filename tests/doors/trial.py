@@ -19,6 +19,9 @@ from doors import BUILT_IN, DOORS, PYTHON
 from faults import FAULTS, LOADS, schedule
 
 HERE = Path(__file__).resolve().parent
+sys.path.append(str(HERE.parent / "conformance"))
+import driver  # noqa: E402
+
 HOSTS = 1, 2, 3
 START_S, PATIENCE_S, TIMED_PATIENCE_S = 240, 90, 20  # for progress before the faults, and after them
 REST_S = 0.7  # after each step
@@ -80,6 +83,7 @@ class Trial:
     def __init__(self, options, servers, history):
         self.options, self.servers, self.history = options, servers, history
         self.places = dict(build=options.build, clients=HERE / "clients", cache=servers("clients_cache"))
+        self.drivers = {}  # the command of each door that has one
 
     def available_doors(self):
         for name in self.options.doors:
@@ -89,10 +93,17 @@ class Trial:
             if door.installed and not Path(door.installed.format(**self.places)).exists():
                 say(f"SKIPPED: the door {name}: its client is not installed; tests/clients/install tries to do that")
                 continue
+            try:
+                if door.language:
+                    self.drivers[name] = driver.build(self.options.build, door.language)
+            except driver.Skipped as reason:
+                say(f"SKIPPED: the door {name}: {reason}")
+                continue
             yield name
 
     def start_client(self, name, host, command):
-        self.servers("client_start", name, host, *(word.format(**self.places) for word in command.split()))
+        words = [word.format(**self.places) for word in command.split()]
+        self.servers("client_start", name, host, *words, *self.drivers.get(name, []))
 
     def await_progress(self, patience_s):
         calm = self.history.record(event="calm", patience=patience_s)
@@ -213,6 +224,9 @@ def conduct(options, history):
             return SKIPPED
         trial.run(doors)
         return 0
+    except driver.Broken as error:
+        say(error)
+        return 1
     except (ServersEnded, KeyboardInterrupt):
         return SKIPPED if servers.close() == SKIPPED else 1
     finally:
