@@ -96,11 +96,10 @@ public final class Speed {
   }
 
   /** Short runs make the JIT compile whole methods, and not only their loops. */
-  private static Pairs warmed(Pairs pairs, int step, int count) throws InterruptedException {
-    for (int done = 0; done < Math.max(count / 4, WARMING_PAIRS); done += step) {
+  private static void warm(Pairs pairs, int step, int count) throws InterruptedException {
+    for (int done = 0; done < count; done += step) {
       pairs.run(step);
     }
-    return pairs;
   }
 
   private static double blocking(boolean keeps, int count) throws InterruptedException {
@@ -113,7 +112,7 @@ public final class Speed {
               client.lock("bench/java", options).release();
             }
           };
-      warmed(pairs, 1, count);
+      warm(pairs, 1, keeps ? 50 * WARMING_PAIRS : WARMING_PAIRS);
       return keeps ? bestMean(pairs, count) : median(pairs, count);
     }
   }
@@ -121,7 +120,7 @@ public final class Speed {
   private static double polled(int locks, int count) throws InterruptedException {
     Loops loops = new Loops(locks);
     try (PolledClient client = loops.client) {
-      warmed(loops, locks == 1 ? 1 : 8 * locks, count);
+      warm(loops, locks == 1 ? 1 : 8 * locks, WARMING_PAIRS);
       return locks == 1 ? median(loops, count) : mean(loops, count);
     }
   }

@@ -3,4 +3,5 @@
 . "$(dirname "$0")/../../../tests/conformance/java/lib.sh"
 use_build "$1"
 compile speed "$CLIENT" bench/languages/java
-print_command "${JAVA[@]}" -cp "$CLIENT:$OUT/speed" Speed
+# With -Xbatch, the program waits for the JIT, so it is warm after its first rounds even on a busy machine.
+print_command "${JAVA[@]}" -Xbatch -cp "$CLIENT:$OUT/speed" Speed
