@@ -15,8 +15,8 @@ use crate::txn::{Action, Condition};
 ///
 /// A plain `Client` is *shared*. It is `Send` and `Sync`, and its clones are the same client. A
 /// thread of the library renews its leases, and a second thread wakes its futures. It closes when
-/// its last clone, guard, future and watch are dropped. That drop blocks while releases are on their
-/// way, but for at most 250 ms.
+/// its last clone, guard, future and watch are dropped. That drop blocks while releases are on
+/// their way, but for at most 250 ms.
 ///
 /// A `Client<Polled>` belongs to one thread: see [`polled`](crate::polled).
 ///
@@ -123,8 +123,8 @@ impl<F> Client<F> {
         Put::new(self, call.with_value(value.as_ref()))
     }
 
-    /// Creates a key whose name ends with its revision in 20 digits, so that such names sort by age.
-    /// The result is that name. The value has at most 1,024 bytes.
+    /// Creates a key whose name ends with its revision in 20 digits, so that such names sort by
+    /// age. The result is that name. The value has at most 1,024 bytes.
     pub fn put_sequential<'a>(
         &'a self,
         prefix: &'a (impl AsRef<[u8]> + ?Sized),
@@ -142,7 +142,8 @@ impl<F> Client<F> {
         Delete::new(self, Call::new(ffi::CONCLAVE_AGENT_DELETE, key.as_ref()))
     }
 
-    /// Adds to a key whose value is a decimal number, and yields the sum. A missing key counts as 0.
+    /// Adds to a key whose value is a decimal number, and yields the sum. A missing key counts as
+    /// zero.
     pub fn add<'a>(&'a self, key: &'a (impl AsRef<[u8]> + ?Sized), addend: i64) -> Add<'a, F> {
         let call = Call::new(ffi::CONCLAVE_AGENT_ADD, key.as_ref());
         Add::new(self, Call { addend, ..call })
@@ -172,8 +173,8 @@ impl<F> Client<F> {
         Commit::new(self, call)
     }
 
-    /// Proposes a value of at most 1,024 bytes. The [`Decision`](crate::Decision) is the first value
-    /// that anybody has proposed for this name, and never changes.
+    /// Proposes a value of at most 1,024 bytes. The [`Decision`](crate::Decision) is the first
+    /// value that anybody has proposed for this name, and never changes.
     pub fn decide<'a>(
         &'a self,
         name: &'a str,

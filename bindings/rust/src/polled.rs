@@ -21,7 +21,7 @@
 //! # Ok::<(), conclave_client::Error>(())
 //! ```
 //!
-//! **Only `poll` renews leases.** If you don't call it for two thirds of a TTL, you lose your locks.
+//! **Only `poll` renews leases.** Without a poll for two thirds of a TTL, you lose your locks.
 //!
 //! There are no guards. The [`Item`] of an acquire or a lease stands for what it has got, until you
 //! [`release`](Client::release) or [`end`](Client::end) it. Dropping the client closes it. What it
@@ -44,6 +44,7 @@
 //! std::thread::spawn(move || drop(client));
 //! ```
 
+use std::any::Any;
 use std::cell::{Cell, RefCell};
 use std::ffi::c_void;
 use std::os::fd::BorrowedFd;
@@ -114,7 +115,7 @@ impl Client<Polled> {
     /// Receives packets, retries calls, renews leases, and passes each completion to the handler.
     /// If nothing is due, it first sleeps until a packet arrives, for at most `wait`.
     ///
-    /// The handler may use the client, but a poll inside it fails. What it submits is sent together.
+    /// The handler may use the client, but a poll inside it fails. Its requests are sent together.
     ///
     /// # Panics
     ///
@@ -128,7 +129,7 @@ impl Client<Polled> {
             match catch_unwind(AssertUnwindSafe(handle)) {
                 Ok(_) => {}
                 Err(panic) if first_panic.is_none() => first_panic = Some(panic),
-                Err(panic) => mem::forget(panic), // its drop could panic again
+                Err(panic) => discard(panic),
             }
         });
         first_panic.map_or(result, |panic| resume_unwind(panic))
@@ -185,8 +186,8 @@ impl Client<Polled> {
     /// Ends an item in any state, without waiting and without a completion. It cancels a call,
     /// releases a lock, or closes a lease or a watch. Use it to release a kept lock.
     ///
-    /// It fails with [`Cancelled`](crate::ErrorKind::Cancelled) if the call was still open, and with
-    /// [`LockLost`](crate::ErrorKind::LockLost) if the item was lost or had ended.
+    /// It fails with [`Cancelled`](crate::ErrorKind::Cancelled) if the call was still open, and
+    /// with [`LockLost`](crate::ErrorKind::LockLost) if the item was lost or had ended.
     #[inline]
     pub fn end(&self, item: Item) -> Result<()> {
         self.form.agent.end(item)
@@ -250,6 +251,11 @@ impl Client<Polled> {
     pub fn counters(&self) -> impl Iterator<Item = (&'static str, u64)> + '_ {
         (0..).map_while(|index| self.form.agent.counter(index))
     }
+}
+
+/// Dropping what a panic carries can panic too.
+fn discard(panic: Box<dyn Any + Send>) {
+    mem::forget(catch_unwind(AssertUnwindSafe(|| drop(panic))));
 }
 
 /// The completions of the close find no handler, and are dropped.

@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | `.run()` | shared | blocks this thread until the result is there |
 //! | `.await` | shared | waits in a task. Dropping the [future](crate::Pending) cancels the call |
-//! | `.submit(tag)` | [polled](crate::polled) | starts the call, whose result a later poll reports |
+//! | `.submit(tag)` | [polled](crate::polled) | starts the call. A later poll has the result |
 //!
 //! The arguments are checked and copied when the call starts.
 
