@@ -4,4 +4,7 @@
 . "$(dirname "$0")/lib.sh"
 prepare "$@"
 cargo build --quiet --bin driver
+# The driver exits with open clients. A secure one keeps pointers in mapped pages, which the leak checker doesn't read.
+# own.sh checks for leaks.
+RUN+=(LSAN_OPTIONS=detect_leaks=0)
 print_command "$PROGRAMS/debug/driver"
