@@ -96,6 +96,7 @@ static void tend(struct handshaker *handshaker) {
 void handshaker_follow(struct handshaker *handshaker, struct handshaker_time time,
                        const struct handshaker_cluster *cluster) {
     handshaker->time = time;
+    handshaker->unretired_from = cluster->unretired_from;
     handshaker->may_go_back =
         cluster->holds && cluster->level < FEATURE_RANDOM_KEYS && handshaker->secret_count > 0;
     if (cluster->level >= FEATURE_FINAL_REVOCATION &&
@@ -133,10 +134,13 @@ static bool is_listed(const struct handshaker *handshaker, uint16_t node) {
 }
 
 // A node without data does not know who was removed. So it talks to the nodes of its configuration,
-// and to those that it has learned of from them and calls itself.
+// and to those that it has learned of from them and calls itself. A node with all its data may lack
+// a committed table too, but its log has every removal that it was told of. It must accept newer
+// members, because they may need its vote before any leader can send it a table.
 static bool may_talk_to(const struct handshaker *handshaker, uint16_t node) {
+    bool unretired = handshaker->unretired_from != 0 && node >= handshaker->unretired_from;
     return is_listed(handshaker, node) || handshaker->ring.roster.members.version != 0 ||
-           handshaker->secret_count > 0 || calls_reach_for(handshaker, node);
+           unretired || handshaker->secret_count > 0 || calls_reach_for(handshaker, node);
 }
 
 // It is not told that it was removed, because the operator may be about to add it.

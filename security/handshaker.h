@@ -59,6 +59,7 @@ struct handshaker_cluster {
     struct keyring_roster roster;
     uint64_t level; // the feature level
     uint64_t holds; // 1: the node holds that level, so the cluster may return to an older release
+    uint64_t unretired_from; // see node_unretired_from()
 };
 // Before the first poll. `file` is the last one of handshaker_take_file(), or NULL. False: it was
 // of no use.

@@ -27,8 +27,9 @@ struct handshaker {
     struct handshake_trust trust;
     struct ticket_keys keys; // as the port stage is to have them
     bool unpublished;
-    bool may_go_back; // to a release that knows only the secret
-    bool removed;     // another node has said so
+    bool may_go_back;        // to a release that knows only the secret
+    bool removed;            // another node has said so
+    uint64_t unretired_from; // of struct handshaker_cluster
     uint64_t began_ns, tended_s;
     uint64_t expects_keys_ns; // until then, another member may still open the stored keys
     struct call calls[DIALER_LINKS];

@@ -234,7 +234,8 @@ void host_tend(struct host *host, const struct host *first) {
     const struct handshaker_cluster cluster = {
         {host->seen.health.birth, host->seen.members, host->seen.former_nodes},
         host->seen.health.level,
-        (host->seen.release.flags & WIRE_RELEASE_HOLDS) != 0};
+        (host->seen.release.flags & WIRE_RELEASE_HOLDS) != 0,
+        host->seen.unretired_from};
     if (host->security != NULL) host_security_tend(host->security, &cluster);
     host_follow_hold(host, first);
     if (host->beacon >= 0) beacon_drain(host->beacon);

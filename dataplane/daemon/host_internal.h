@@ -19,7 +19,7 @@ struct host_snapshot { // of the consensus thread, for other threads
     struct wire_health health;
     struct wire_release release;
     struct wire_members members; // version 0: none yet
-    uint64_t former_nodes;
+    uint64_t former_nodes, unretired_from;
     struct node_misplaced misplaced;
     uint64_t state_bytes;
     uint64_t damages; // that the scrub has found

@@ -10,6 +10,7 @@ void host_publish(struct host *host, uint64_t now_ns) {
     const struct wire_members *members = node_members(host->node);
     snapshot.members = members != NULL ? *members : (struct wire_members){0};
     snapshot.former_nodes = machine_former_nodes(node_machine(host->node));
+    snapshot.unretired_from = node_unretired_from(host->node);
     snapshot.misplaced = node_misplaced(host->node);
     snapshot.state_bytes = node_state_bytes(host->node);
     snapshot.lies = node_lies(host->node);

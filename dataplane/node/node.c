@@ -313,13 +313,22 @@ void node_hold_level(struct node *node, bool holds) {
 const struct wire_members *node_members(const struct node *node) {
     return node->consensus.protocol->members(node->consensus.context);
 }
+uint32_t node_unretired_from(const struct node *node) {
+    const struct replica *replica = node_replica(node);
+    bool whole = !replica_recovering(replica) && replica_hard_state(replica).floor_index == 0;
+    // While a snapshot is being loaded, machine_former_nodes() is not known.
+    if (!whole || node->consensus.core.restoring || !node->consensus.protocol->members_may_change)
+        return 0;
+    return replica_members(replica)->retired + 1u;
+}
 void node_cluster(const struct node *node, struct handshaker_cluster *cluster) {
     const struct wire_members *members = node_members(node);
     *cluster = (struct handshaker_cluster){
         .roster = {node->consensus.core.birth,
                    .former = machine_former_nodes(node->consensus.machine)},
         .level = machine_level(node->consensus.machine),
-        .holds = (node_release(node).flags & WIRE_RELEASE_HOLDS) != 0};
+        .holds = (node_release(node).flags & WIRE_RELEASE_HOLDS) != 0,
+        .unretired_from = node_unretired_from(node)};
     if (members != NULL) cluster->roster.members = *members;
 }
 struct node_lies node_lies(const struct node *node) {

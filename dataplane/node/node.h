@@ -88,6 +88,9 @@ const struct wire_members *node_members(const struct node *node); // committed. 
 void node_cluster(const struct node *node,
                   struct handshaker_cluster *cluster); // for its handshaker
 bool node_has_members(const struct node *node);        // in its log, perhaps not applied yet
+// By this node's log, no id from this one on was removed. 0: the log can't tell, because the node
+// lacks data, or no other ids can become members.
+uint32_t node_unretired_from(const struct node *node);
 // The ids of the members that do not answer, padded with zeros. False: only the leader knows them.
 bool node_find_silent(const struct node *node, uint16_t ids[WIRE_MEMBERS_MAX]);
 struct node_misplaced node_misplaced(const struct node *node);

@@ -298,6 +298,61 @@ void play_damage_hides_third_voter(struct scenario *s) {
     hide_voter(s, 2);
 }
 
+// ---------------------------------------------------------------- nodes that a file does not list
+
+// Node 3 has helped to found the cluster, and misses every table. Later it is needed for a majority
+// with node 4, and no node of its list is there to name that one.
+void play_founder_refuses_new_voter(struct scenario *s) {
+    scenario_seal(s);
+    scenario_begin_with_spares(s, 3, 4, LARGE_LOGS);
+    scenario_elect(s, 1);
+    AWAIT(s, 100, raft_durable(scenario_raft(s, 3)) > 0);
+    scenario_crash(s, 3, ALL_LANDS);
+    struct caller *c = caller_join(s, 60000);
+    AWAIT(s, 1000, s->sim->members.table.version != 0);
+    scenario_machine(s, 4)->absent = false;
+    scenario_restart(s, 4);
+    GIVEN(s, ask_at(c, WIRE_CHANGE_REPLACE, 2, 4, 4) == WIRE_OK);
+    AWAIT(s, 2000, members_have_retired(&s->sim->members.table, 2));
+    uint64_t token = caller_acquire(c, "a");
+    for (uint16_t id = 1; id <= 2; id++) scenario_crash(s, id, ALL_LANDS);
+    scenario_restart(s, 3);
+    GIVEN(s, sim_machine_whole(scenario_machine(s, 3)) && table_at(s, 3)->version == 0);
+    AWAIT(s, 3000, scenario_leader(s) == 4);
+    MUST(s, caller_holder(c, "a") == token, "the lock is lost");
+    scenario_settle(s);
+}
+
+// Node 1 returns without its file of keys, so it has no committed table. Only node 3 is there.
+static void must_refuse_node_3(struct scenario *s, const char *condition) {
+    sim_handshaker_lose_file(scenario_machine(s, 1));
+    scenario_restart(s, 3);
+    scenario_restart(s, 1);
+    scenario_run(s, 500);
+    GIVEN(s, node_members(scenario_machine(s, 1)->node) == NULL);
+    MUST(s, scenario_counter(s, 1, "node.hellos") == 0, "node 1 talks to a removed node %s",
+         condition);
+    GIVEN(s, scenario_counter(s, 1, "handshakes_failed") > 0);
+    scenario_crash(s, 1, ALL_LANDS);
+    scenario_crash(s, 3, ALL_LANDS);
+}
+
+void play_unlisted_removed_node_gets_in(struct scenario *s) {
+    scenario_seal(s);
+    struct caller *c = three_of_five(s);
+    struct sim_machine *machine = scenario_machine(s, 1);
+    scenario_crash(s, 3, ALL_LANDS);
+    GIVEN(s, ask_change(c, 0, WIRE_CHANGE_REMOVE, 3) == WIRE_OK);
+    AWAIT(s, 1000, members_have_retired(&s->sim->members.table, 3));
+    for (uint16_t id = 1; id <= 2; id++) scenario_crash(s, id, ALL_LANDS);
+    machine->listed_count = 0; // its configuration now names the two voters
+    must_refuse_node_3(s, "although its log has the removal");
+    damage_entry(s, 1, 2);
+    must_refuse_node_3(s, "after damage to its log");
+    sim_disk_empty(machine->disk);
+    must_refuse_node_3(s, "after the loss of its disk");
+}
+
 // ---------------------------------------------------------------- full disks
 
 // A state of this size would not fit.

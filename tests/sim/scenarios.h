@@ -276,7 +276,11 @@ void play_moved_with_lost_removal(struct scenario *s);
 void play_limit_applied_after_election(struct scenario *s);
 void play_damage_hides_second_voter(struct scenario *s);
 void play_damage_hides_third_voter(struct scenario *s);
+void play_founder_refuses_new_voter(struct scenario *s);
+void play_unlisted_removed_node_gets_in(struct scenario *s);
 #define SCENARIOS_MEMBERS \
+    {"founder-refuses-new-voter", "a secure node with all its data needs no table to accept a new voter", play_founder_refuses_new_voter}, \
+    {"unlisted-removed-node-gets-in", "it accepts no node whose removal it has stored, or may have lost", play_unlisted_removed_node_gets_in}, \
     {"damage-hides-second-voter", "a damaged node asks a voter that its cut log lacks", play_damage_hides_second_voter}, \
     {"damage-hides-third-voter", "so do two damaged nodes of three", play_damage_hides_third_voter}, \
     {"limit-applied-after-election", "a new leader lifts a limit that it commits itself", play_limit_applied_after_election}, \

@@ -264,6 +264,10 @@ void sim_handshaker_begin(struct sim_machine *machine) {
     note_removals(handshaker, &handshaker->cluster.roster);
 }
 
+void sim_handshaker_lose_file(const struct sim_machine *machine) {
+    handshaker_of(machine)->file_count = 0;
+}
+
 bool sim_handshaker_loot(const struct sim_machine *machine, struct sim_loot *loot) {
     const struct sim_handshaker *handshaker = handshaker_of(machine);
     if (handshaker == NULL || handshaker->server.file.node != machine->id) return false;

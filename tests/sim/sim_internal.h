@@ -344,8 +344,9 @@ void sim_seal_opened(struct sim_seal *seal, uint64_t hash);
 // sim_handshaker.c
 struct handshake_queue *sim_handshaker_create(struct sim_machine *machine,
                                               const struct node_options *node);
-void sim_handshaker_begin(struct sim_machine *machine); // its node has been opened
-void sim_handshaker_poll(struct sim_machine *machine);  // after its port stage
+void sim_handshaker_begin(struct sim_machine *machine);           // its node has been opened
+void sim_handshaker_poll(struct sim_machine *machine);            // after its port stage
+void sim_handshaker_lose_file(const struct sim_machine *machine); // while its node is down
 uint64_t sim_handshaker_wake_ns(const struct sim_machine *machine);
 bool sim_seal_rotate(struct sim_seal *seal); // false: not now
 bool sim_seal_skip_hours(struct sim_seal *seal);
