@@ -10,7 +10,8 @@ mkdir "$work/app"
 guide_block sh 1 > "$work/install"
 guide_block go 1 > "$work/app/main.go"
 own_network=$PWD/tests/own_network.sh
-cd "$work/app"
+module=$(go list -m)
+cd "$work/app" || exit
 
 runs() { timeout 60 "$1" | grep '^saving part 2 with token [1-9]'; }
 fail() { echo "$1" >&2 && exit 1; }
@@ -27,6 +28,8 @@ export CGO_CFLAGS=-O0 # compiles sooner
 go build -o ../vendored
 runs ../vendored
 
-echo '#error the change was noticed' >> "vendor/$MODULE/client/agent/agent.c"
-! go build -o ../stale 2> ../errors || fail "Go's cache has hidden the change of a C file."
-grep -m 1 'the change was noticed' ../errors
+is_stale() { [ "$(go list -f '{{.Stale}}' "$module/bindings/go/internal/library")" = true ]; }
+! is_stale || fail "Go has not cached the library."
+echo '// a change' >> "vendor/$module/client/agent/agent.c"
+is_stale || fail "Go's cache hides the change of a C file."
+echo "A change of a C file rebuilds the library."

@@ -9,7 +9,6 @@ skip() {
 
 STARTED_IN=$PWD
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
-MODULE=$(awk '$1 == "module" { print $2 }' go.mod)
 export GOTOOLCHAIN=local GOWORK=off GOPROXY=off CGO_ENABLED=1 GOFLAGS=-buildvcs=false
 
 check_compilers() {
