@@ -9,7 +9,7 @@ import (
 )
 
 // A Lock is a lock that was granted: exclusive, shared, a permit of a semaphore, or several names.
-// It is also a [Condition], which is true while it holds.
+// [Hold] has more of its methods. It is also a [Condition], which is true while it holds.
 type Lock struct{ Hold }
 
 // Lock waits until it has the lock, or until ctx ends. It also outlasts a cluster that does not
