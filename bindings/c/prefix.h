@@ -13,6 +13,7 @@
 #pragma redefine_extname admit_take_cluster conclave__admit_take_cluster
 #pragma redefine_extname agent_adapt_result conclave__agent_adapt_result
 #pragma redefine_extname agent_check_call conclave__agent_check_call
+#pragma redefine_extname agent_check_reuse conclave__agent_check_reuse
 #pragma redefine_extname agent_completion conclave__agent_completion
 #pragma redefine_extname agent_finish conclave__agent_finish
 #pragma redefine_extname agent_hold_cancel conclave__agent_hold_cancel

@@ -252,13 +252,11 @@ enum conclave_status conclave_agent_start(conclave_agent_t *agent,
 enum conclave_status conclave_agent_reuse(conclave_agent_t *agent,
                                           const struct conclave_agent_call *call,
                                           struct conclave_receipt *receipt) {
-    struct agent_item *item = NULL;
     *receipt = (struct conclave_receipt){0};
     AGENT_USE_WITH_STATUS(agent);
-    if (call->operation != CONCLAVE_AGENT_ACQUIRE || call->keep_ms == 0)
-        return CONCLAVE_WOULD_BLOCK;
-    enum conclave_status status = begin_item(agent, call, receipt, &item);
-    if (!item) return status;
+    struct agent_group *group = agent_check_reuse(agent, call);
+    struct agent_item *item = group ? agent_item_new(group, call) : NULL;
+    if (!item) return CONCLAVE_WOULD_BLOCK;
     if (!agent_hold_reuse(item, call)) {
         agent_item_free(item);
         return CONCLAVE_WOULD_BLOCK;

@@ -132,6 +132,9 @@ struct conclave_agent {
 enum conclave_status agent_check_call(conclave_agent_t *agent,
                                       const struct conclave_agent_call *call,
                                       struct agent_group **group, const char **reason);
+// The quick check of conclave_agent_reuse(). NULL: no kept lock can serve this call.
+struct agent_group *agent_check_reuse(conclave_agent_t *agent,
+                                      const struct conclave_agent_call *call);
 bool agent_is_fence(const struct conclave_agent_step *step);
 static inline char *agent_copy_text(char *to, struct conclave_bytes text) {
     if (text.length > 0) memcpy(to, text.data, text.length);

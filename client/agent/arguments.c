@@ -66,12 +66,13 @@ static void join_group(struct call_review *review, struct agent_group *group) {
     review->group = group;
 }
 
-static void join_group_of(struct call_review *review, struct conclave_bytes name) {
-    conclave_agent_t *agent = review->agent;
+static struct agent_group *group_of(conclave_agent_t *agent, struct conclave_bytes name) {
     uint32_t groups = agent->group_count;
-    join_group(
-        review,
-        &agent->groups[groups > 1 ? conclave_group_of_bytes(name.data, name.length, groups) : 0]);
+    return &agent->groups[groups > 1 ? conclave_group_of_bytes(name.data, name.length, groups) : 0];
+}
+
+static void join_group_of(struct call_review *review, struct conclave_bytes name) {
+    join_group(review, group_of(review->agent, name));
 }
 
 static bool check_key(struct call_review *review, struct conclave_bytes name) {
@@ -135,6 +136,10 @@ static void check_terms(struct call_review *review, const struct conclave_agent_
         check_text(review, terms.note);
 }
 
+static bool has_terms(const struct conclave_agent_call *call) {
+    return call->ttl_ms || call->margin_ms || call->delay_ms || call->note.length;
+}
+
 static void check_more_names(struct call_review *review, const struct conclave_agent_call *call) {
     size_t bytes = NAME_OVERHEAD_BYTES + call->name.length;
     if (!require(review,
@@ -157,9 +162,7 @@ static void check_acquire(struct call_review *review, const struct conclave_agen
     check_terms(review, call);
     if (call->more_count > 0) check_more_names(review, call);
     if (call->lease) check_item(review, call->lease, CONCLAVE_AGENT_OPEN_LEASE);
-    (void)require(review,
-                  !call->lease ||
-                      !(call->ttl_ms || call->margin_ms || call->delay_ms || call->note.length),
+    (void)require(review, !call->lease || !has_terms(call),
                   "A lock under a lease has the TTL, margin, delay and note of that lease.");
     (void)require(review, call->kind <= CONCLAVE_LEADERSHIP && call->policy <= CONCLAVE_PREEMPT,
                   "The kind of lock or the policy is unknown.");
@@ -333,4 +336,17 @@ enum conclave_status agent_check_call(conclave_agent_t *agent,
     *group = review.group ? review.group : &agent->groups[0];
     *reason = review.reason;
     return review.status;
+}
+
+// A name and terms that match those of a kept lock have been checked before.
+struct agent_group *agent_check_reuse(conclave_agent_t *agent,
+                                      const struct conclave_agent_call *call) {
+    bool is_kept_kind =
+        call->operation == CONCLAVE_AGENT_ACQUIRE && call->keep_ms != 0 &&
+        call->kind <= CONCLAVE_SHARED &&
+        !(call->permits | call->more_count | call->policy | call->priority | call->value.length);
+    bool is_sound = SIZED_FITS(call) && handle_times_fit(call->wait_ms, call->keep_ms) &&
+                    fits(call->name, 1, CONCLAVE_NAME_MAX) &&
+                    fits(call->note, 0, CONCLAVE_NOTE_MAX) && !(call->lease && has_terms(call));
+    return is_kept_kind && is_sound ? group_of(agent, call->name) : NULL;
 }

@@ -37,6 +37,10 @@ static void on_wanted(void *context, const struct conclave_grant *grant) {
     if (!item->agent->has_ended) agent_tell(item->agent, &completion);
 }
 
+static conclave_grant_wanted_fn wanted_callback(const struct conclave_agent_call *call) {
+    return call->flags & CONCLAVE_AGENT_TELL_WANTED ? on_wanted : NULL;
+}
+
 // ---------------------------------------------------------------- acquiring
 
 static void note_claim(struct agent_item *item, const struct conclave_agent_call *call) {
@@ -48,7 +52,7 @@ static void note_claim(struct agent_item *item, const struct conclave_agent_call
         .permits = call->permits,
         .on_lost = on_lost,
         .context = item,
-        .on_wanted = call->flags & CONCLAVE_AGENT_TELL_WANTED ? on_wanted : NULL,
+        .on_wanted = wanted_callback(call),
         .keep_ms = call->keep_ms,
         .more_names = claim->more_names,
         .more_count = (uint32_t)call->more_count,
@@ -192,17 +196,34 @@ enum conclave_status agent_hold_start(struct agent_item *item,
     return status;
 }
 
+static struct agent_lease *lease_to_reuse(struct agent_group *group,
+                                          const struct conclave_agent_call *call) {
+    if (call->lease == 0) {
+        const struct agent_terms terms = agent_terms_of(call);
+        return agent_pool_find(group, &terms, false);
+    }
+    const struct agent_item *given = agent_item_find(group->agent, call->lease);
+    return given && is_lease(given) && given->group == group ? given->lease : NULL;
+}
+
 bool agent_hold_reuse(struct agent_item *item, const struct conclave_agent_call *call) {
-    const struct agent_terms terms = agent_terms_of(call);
-    const struct agent_item *given = call->lease ? agent_item_find(item->agent, call->lease) : NULL;
-    struct agent_lease *lease = given ? given->lease : NULL;
-    if (!call->lease) lease = agent_pool_find(item->group, &terms, false);
+    struct agent_lease *lease = lease_to_reuse(item->group, call);
     if (!lease || lease->state != AGENT_LEASE_OPEN) return false;
-    note_claim(item, call);
-    item->claim.options.lease = lease->number;
-    if (!handle_reuse_grant(item->group->handle, item->claim.name, &item->claim.options,
-                            &item->grant))
-        return false;
+    const struct engine_user user = {on_lost, wanted_callback(call), item};
+    const struct engine_acquire_options acquire = {
+        .mode = (uint8_t)call->kind,
+        .name = call->name.data,
+        .name_length = (uint32_t)call->name.length,
+        .lease = lease->number,
+        .wishes = engine_wish(handle_keep_ns(call->keep_ms), NULL, NULL),
+        .user = &user,
+    };
+    if (!handle_reuse_grant(item->group->handle, &acquire, &item->grant)) return false;
+    // A grant needs only these parts of its claim.
+    item->claim.options.kind = (enum conclave_grant_kind)call->kind;
+    item->claim.options.keep_ms = call->keep_ms;
+    item->claim.options.more_count = 0;
+    (void)agent_copy_text(item->claim.name, call->name);
     use_lease(item, lease);
     item->state = AGENT_HELD;
     return true;

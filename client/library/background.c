@@ -292,7 +292,7 @@ static int start_thread(struct background *background) {
 }
 
 // The thread blocks all signals, so that they go to the program's own threads.
-OUT_OF_LINE bool background_revive(struct background *background) {
+OUT_OF_LINE static bool start_again(struct background *background) {
     if (background->wake_fd < 0) background->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (background->wake_fd < 0) return false;
     if (background->running) return true;
@@ -303,6 +303,10 @@ OUT_OF_LINE bool background_revive(struct background *background) {
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (failed) errno = failed;
     return background->running = !failed;
+}
+
+OUT_OF_LINE bool background_revive(struct background *background) {
+    return (background->wake_fd >= 0 && background->running) || start_again(background);
 }
 
 // ---------------------------------------------------------------- fork()

@@ -108,13 +108,11 @@ static bool is_at_rest(const conclave_t *handle) {
     return owner_is_here(&handle->owner) && !handle->calling_back;
 }
 
-bool handle_reuse_grant(conclave_t *handle, const char *name,
-                        const struct conclave_grant_options *options,
+bool handle_reuse_grant(conclave_t *handle, const struct engine_acquire_options *acquire,
                         struct conclave_grant *grant) {
-    struct acquire acquire;
-    if (!is_at_rest(handle) || read_options(name, options, &acquire) != CONCLAVE_OK) return false;
+    if (!is_at_rest(handle)) return false;
     grant->handle = handle;
-    grant->token = engine_reuse_kept(handle->engine, handle_now_ns(), &acquire.options, &grant->id);
+    grant->token = engine_reuse_kept(handle->engine, handle_now_ns(), acquire, &grant->id);
     return grant->token != 0;
 }
 

@@ -257,8 +257,8 @@ enum conclave_status handle_release(conclave_t *handle, uint8_t space, const cha
 
 // ---- grants.c: like handle_reuse_kept() and handle_release_kept_use(), during a turn. But they do
 // not drive the handle, so no callback runs. False: nothing has happened.
-bool handle_reuse_grant(conclave_t *handle, const char *name,
-                        const struct conclave_grant_options *options, struct conclave_grant *grant);
+bool handle_reuse_grant(conclave_t *handle, const struct engine_acquire_options *acquire,
+                        struct conclave_grant *grant);
 bool handle_leave_kept_grant(const struct conclave_grant *grant);
 
 // ---- kept.c

@@ -149,6 +149,10 @@ static void a_kept_lock_needs_no_completion(void **state) {
     uint64_t first = hold(kept), token = last->result->token;
     is(CONCLAVE_WOULD_BLOCK, conclave_agent_reuse(agent, kept, &receipt));
     ok(conclave_agent_end(agent, first));
+    is(CONCLAVE_WOULD_BLOCK,
+       conclave_agent_reuse(agent, LOCK("{a}kept\0", .keep_ms = 1000), &receipt));
+    is(CONCLAVE_WOULD_BLOCK,
+       conclave_agent_reuse(agent, LOCK("{a}kept", .keep_ms = 1000, .permits = 2), &receipt));
     ok(conclave_agent_reuse(agent, kept, &receipt));
     assert_int_equal(receipt.token, token);
     uint64_t second = receipt.item;
