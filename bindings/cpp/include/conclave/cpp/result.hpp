@@ -156,6 +156,8 @@ template <class T> class [[nodiscard]] Result {
 
     /// @name The value
     /// @{
+
+    /// The value. After a failure, it throws or aborts.
     T &value() & { return demand_value(), value_; }
     const T &value() const & { return demand_value(), value_; }
     T value() && { return std::move(value()); }

@@ -210,6 +210,8 @@ template <class Text> struct BasicOutcome {
 
 /// @name Values that own their texts
 /// @{
+
+/// What a blocking call returns, and what the callback of a Client gets.
 using Entry = BasicEntry<std::string>;
 using Created = BasicCreated<std::string>;
 using Leader = BasicLeader<std::string>;
@@ -222,6 +224,8 @@ using Outcome = BasicOutcome<std::string>;
 
 /// @name Views, for the callbacks of a PolledClient
 /// @{
+
+/// Valid until the callback returns.
 using EntryView = BasicEntry<std::string_view>;
 using CreatedView = BasicCreated<std::string_view>;
 using LeaderView = BasicLeader<std::string_view>;
