@@ -111,6 +111,7 @@ if is_variable('conclave_cli')
   install_data('scripts/completion.bash', rename: 'conclave',
     install_dir: get_option('datadir') / 'bash-completion/completions')
 endif
+subdir('bindings/cpp')
 subdir('bindings/python')
 subdir('python')
 gateway = false

@@ -83,4 +83,22 @@ END
 quietly meson setup "$work/project/build" "$work/project"
 quietly ninja -C "$work/project/build"
 run_example "$work/project/build/example"
+
+if command -v c++ > /dev/null; then
+    headline "C++, with pkg-config and as a subproject"
+    cat > "$work/project/example.cpp" << 'END'
+#include <conclave.hpp>
+int main() { std::puts(("token " + std::to_string(conclave::Client::open()->lock("cpp")->token())).c_str()); }
+END
+    # shellcheck disable=SC2046 # a list of options
+    quietly c++ -std=c++17 "$work/project/example.cpp" -o "$work/cpp" $(flags)
+    run_example env LD_LIBRARY_PATH="$work/small/lib" "$work/cpp"
+    cat >> "$work/project/meson.build" << 'END'
+add_languages('cpp')
+executable('cpp', 'example.cpp', override_options: 'cpp_std=c++17',
+  dependencies: subproject('conclave').get_variable('conclave_cpp_dep'))
+END
+    quietly ninja -C "$work/project/build"
+    run_example "$work/project/build/cpp"
+fi
 say "passed"

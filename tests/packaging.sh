@@ -35,6 +35,26 @@ for program in shared static; do
 done
 [[ $(ldd "$work/out/shared") = *"$prefix"* && $(ldd "$work/out/static") != *libconclave* ]] || die "the wrong library is linked"
 
+if command -v c++ > /dev/null; then
+    headline "a project in C++ finds the header too, although it asks for an older standard"
+    mkdir "$work/cpp"
+    cat > "$work/cpp/example.cpp" << 'END'
+#include <conclave.hpp>
+int main() { std::puts(conclave::Client::open().error().message()); }
+END
+    cat > "$work/cpp/CMakeLists.txt" << 'END'
+cmake_minimum_required(VERSION 3.13)
+project(other CXX)
+set(CMAKE_CXX_STANDARD 11)
+find_package(conclave REQUIRED)
+add_executable(example example.cpp)
+target_link_libraries(example conclave::cpp)
+END
+    quietly cmake -S "$work/cpp" -B "$work/cpp/out" -G Ninja -DCMAKE_PREFIX_PATH="$prefix"
+    quietly ninja -C "$work/cpp/out"
+    [[ $(CONCLAVE_ENDPOINTS=host:no-port "$work/cpp/out/example") = *no-port* ]] || die "it does not run the library"
+fi
+
 headline "the man pages have every verb"
 for verb in $("$prefix/bin/conclave" complete ''); do
     grep -qE "^\.SS ${verb//-/\\\\-}( |$)" "$prefix/share/man/man1/conclave.1" || die "conclave.1 lacks $verb"
