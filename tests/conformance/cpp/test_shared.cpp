@@ -1,0 +1,262 @@
+// What the conformance cases can't see of a Client: types, guards, callbacks and threads.
+#include <dirent.h>
+#include <sys/wait.h>
+
+#include "support.hpp"
+
+namespace {
+
+static_assert(!std::is_copy_constructible_v<Lock> && std::is_nothrow_move_constructible_v<Lock>);
+static_assert(!std::is_copy_assignable_v<Lease> && std::is_nothrow_move_assignable_v<Leadership>);
+static_assert(!std::is_copy_constructible_v<Client> && std::is_nothrow_move_assignable_v<Client>);
+static_assert(Duration(1ns).ms() == 1 && Duration(1001us).ms() == 2 && Duration(0.1s).ms() == 100);
+static_assert(Duration(-1h).ms() == 0 && Duration(1e30s).ms() == forever.ms());
+static_assert(Duration(std::chrono::nanoseconds::max()).ms() == forever.ms());
+static_assert(Duration(std::chrono::hours::max() - 1h).ms() == forever.ms());
+
+int count_threads() {
+    int count = 0;
+    DIR *tasks = opendir("/proc/self/task");
+    while (readdir(tasks)) count++;
+    closedir(tasks);
+    return count;
+}
+
+class Shared : public testing::Test {
+  protected:
+    // Until `resume` is set, all later callbacks wait.
+    void stall_callbacks() {
+        auto stall = [this](const Result<bool> &) {
+            is_stalled = true;
+            eventually([this] { return resume.load(); });
+        };
+        client.check_token(name, 1, stall).value();
+        ASSERT_TRUE(eventually([this] { return is_stalled.load(); }));
+    }
+    void await_callbacks() {
+        std::atomic<bool> ran = false;
+        client.check_token(name, 1, [&](const Result<bool> &) { ran = true; }).value();
+        ASSERT_TRUE(eventually([&] { return ran.load(); }));
+    }
+    bool is_taken(const std::string &lock) { return status(other.try_lock(lock)) == "would_block"; }
+
+    const std::string name = named();
+    std::atomic<bool> is_stalled = false, resume = false;
+    std::atomic<int> calls = 0;
+    Client client = Client::open(patient()).value(), other = Client::open(patient()).value();
+};
+
+TEST_F(Shared, ResultsCarryErrors) {
+    client.put(name, "1").value();
+    auto refused = client.put(name, "2", PutOptions().if_version(7));
+    const auto copy = refused;
+    refused = client.put(name, "2", PutOptions().if_version(1));
+    EXPECT_EQ(refused->version, 2u);
+    EXPECT_EQ(copy.error().kind(), ErrorKind::Conflict);
+    EXPECT_EQ(copy.error().version(), 1u);
+    EXPECT_FALSE(copy.error().step());
+    EXPECT_THROW((void)copy->version, Exception);
+    EXPECT_EQ(status(client.lock(name, LockOptions().ttl(0s))), "bad_request");
+    EXPECT_EQ(status(client.lock(name, LockOptions().shared().permits(2))), "bad_request");
+    EXPECT_EQ(status(client.lock(name, LockOptions().permits(2).shared())), "bad_request");
+}
+
+TEST_F(Shared, OnlyTheLastOwnerOfAGuardReleases) {
+    Lock outer = client.lock(named("old"), lasting()).value();
+    {
+        Lock inner = client.lock_all({name, named("second")}, lasting()).value();
+        outer = std::move(inner);
+    }
+    EXPECT_TRUE(other.lock(named("old"), lasting()));
+    EXPECT_TRUE(outer.held() && outer.remaining() > 1min && is_taken(named("second")));
+    outer = Lock();
+    EXPECT_TRUE(other.lock(name, lasting()));
+}
+
+TEST_F(Shared, AnEmptyGuardIsNoWayAroundAFence) {
+    Lock none;
+    EXPECT_EQ(status(client.put(name, "", PutOptions().if_token(none))), "bad_request");
+    EXPECT_EQ(status(client.put(name, "", PutOptions().lease(Lease()))), "bad_request");
+    EXPECT_FALSE(client.get(name).value());
+    EXPECT_FALSE(none.held() || none.release() || none.upgrade() || none.token());
+}
+
+TEST_F(Shared, AnExceptionGivesAKeptLockBack) {
+    const auto kept = lasting().keep();
+    const std::uint64_t token = client.lock(name, kept)->token();
+    try {
+        Lock lock = client.lock(name, kept).value();
+        EXPECT_EQ(lock.token(), token);
+        throw std::exception();
+    } catch (const std::exception &) {
+    }
+    EXPECT_GT(client.lock(name, kept)->token(), token);
+}
+
+TEST_F(Shared, TransactionsOwnTheirTexts) {
+    Transaction first;
+    for (int i = 0; i < 50; i++) {
+        const std::string key = name + std::to_string(i);
+        first.then(txn::put(key, key + " has a value")).when(txn::version(key) == 0);
+    }
+    const Transaction copy = first;
+    first.clear();
+    first.then(txn::put(name, std::string(2000, 'x')));
+    EXPECT_EQ(client.commit(copy)->changed, 50u);
+    EXPECT_EQ(client.get(name + "7").value().value().value, name + "7 has a value");
+    EXPECT_TRUE(client.commit(copy).error().step());
+}
+
+// The callbacks run long after the library has reused its buffers.
+TEST_F(Shared, CallbacksGetCopiesAndMayBlock) {
+    client.put(name, "value").value();
+    stall_callbacks();
+    std::string seen;
+    auto note = [&](const std::string &text) { seen += text + " ", calls++; };
+    auto on_page = [&, owned = std::make_unique<int>(), large = std::array<char, 200>()](
+                       Result<Page> page) { note(page->entries.at(0).value + large.data()); };
+    auto on_outcome = [&](Result<Outcome> outcome) {
+        client.put(name, "from a callback").value();
+        note(outcome->results.at(0).value);
+    };
+    client.page(Range::prefix(name), std::move(on_page)).value();
+    client.transaction(Transaction().then(txn::get(name)), on_outcome).value();
+    for (int i = 0; i < 20; i++) client.put(named("filler"), std::string(1000, 'x')).value();
+    resume = true;
+    ASSERT_TRUE(eventually([&] { return calls == 2; }));
+    EXPECT_EQ(seen, "value value ");
+}
+
+TEST_F(Shared, CancellingReleasesAGrantThatWaitsForItsCallback) {
+    stall_callbacks();
+    std::string seen;
+    auto note = [&](const Result<Lock> &lock) { seen += status(lock); };
+    const Call call = client.lock(name, lasting(), note).value();
+    ASSERT_TRUE(eventually([&] { return is_taken(name); }));
+    EXPECT_TRUE(call.cancel());
+    EXPECT_FALSE(call.cancel());
+    EXPECT_TRUE(other.lock(name, lasting()));
+    resume = true;
+    await_callbacks();
+    EXPECT_EQ(seen, "cancelled");
+}
+
+TEST_F(Shared, CancellingTooLateLeavesTheLock) {
+    Lock lock;
+    auto keep = [&](Result<Lock> granted) { lock = std::move(*granted), calls++; };
+    const Call call = client.lock(name, lasting(), keep).value();
+    ASSERT_TRUE(eventually([&] { return calls == 1; }));
+    EXPECT_FALSE(call.cancel());
+    EXPECT_TRUE(lock.held());
+}
+
+TEST_F(Shared, AnEarlierLossIsReportedAtOnce) {
+    const auto options = ElectOptions().policy(Policy::Preempt);
+    Leadership lead = client.elect(name, "", options).value();
+    Leadership usurper = other.elect(name, "", ElectOptions(options).priority(1)).value();
+    ASSERT_TRUE(eventually([&] { return !lead.held(); }));
+    await_callbacks();
+    std::string seen;
+    lead.on_lost([&](const Error &loss) { seen += loss.status(); });
+    EXPECT_EQ(seen, "preempted");
+    usurper.release().value();
+    usurper.on_lost([&](const Error &) { calls++; });
+    EXPECT_EQ(calls, 0);
+}
+
+TEST_F(Shared, ACallbackDoesNotOutliveItsGuard) {
+    Lock first = client.lock(name).value();
+    std::atomic<bool> has_ended = false;
+    auto linger = [&](const Error &) {
+        calls++;
+        eventually([&] { return resume.load(); });
+        std::this_thread::sleep_for(50ms);
+        has_ended = true;
+    };
+    first.on_lost(linger);
+    client.close();
+    ASSERT_TRUE(eventually([&] { return calls == 1; }));
+    resume = true;
+    first = Lock();
+    EXPECT_TRUE(has_ended);
+}
+
+TEST_F(Shared, ACallbackDoesNotBeginAfterItsGuard) {
+    Lock lock = client.lock(name).value();
+    lock.on_lost([&](const Error &) { calls++; });
+    stall_callbacks();
+    client.close();
+    lock = Lock();
+    resume = true;
+    client = std::move(other); // waits for the callbacks
+    EXPECT_EQ(calls, 0);
+}
+
+TEST_F(Shared, AWatchCallsBackBeyondItsBufferUntilItClosesItself) {
+    const std::uint64_t start = client.put(named("start"), "")->revision;
+    Subscription watch;
+    auto count = [&](const Result<Event> &event) {
+        if (event->value == "end") watch.close();
+        calls++;
+    };
+    watch = client.watch(name, WatchOptions().start(start), count).value();
+    for (int i = 1; i <= 10; i++) {
+        client.put(name, std::string(500'000, 'x')).value();
+        ASSERT_TRUE(eventually([&] { return calls == i; }));
+    }
+    stall_callbacks();
+    Watch witness =
+        client.watch(name, WatchOptions().start(client.put(name, "end")->revision + 1)).value();
+    client.put(name, "too late").value();
+    EXPECT_EQ(witness.next()->value, "too late");
+    resume = true;
+    await_callbacks();
+    EXPECT_EQ(calls, 11);
+}
+
+TEST_F(Shared, AnExceptionInACallbackGoesToTheHandler) {
+    ClientOptions options = patient();
+    options.on_exception = [&](const std::exception_ptr &thrown) { calls += thrown ? 1 : 0; };
+    client = Client::open(options).value();
+    client.add(name, 1, {}, [](const Result<std::int64_t> &) { throw 7; }).value();
+    ASSERT_TRUE(eventually([&] { return calls == 1; }));
+    await_callbacks();
+}
+
+TEST_F(Shared, TheDestructorEndsOpenCallsAndGuardsSurviveIt) {
+    Lock lock = client.lock(name, lasting()).value();
+    Watch watch = client.watch(name).value();
+    std::string seen;
+    Call call =
+        client.lock(name, {}, [&](const Result<Lock> &late) { seen = status(late); }).value();
+    { Client last = std::move(client); }
+    EXPECT_EQ(seen, "closed");
+    EXPECT_EQ(status(lock.check()) + status(watch.next()) + status(client.get(name)),
+              "closedclosedclosed");
+    EXPECT_FALSE(call.cancel());
+}
+
+TEST_F(Shared, ACallbackMayDestroyTheClientAndNoThreadRemains) {
+    const int before = count_threads();
+    std::optional<Client> doomed = Client::open(patient()).value();
+    EXPECT_GT(count_threads(), before);
+    doomed->check_token(name, 1, [&](const Result<bool> &) { doomed.reset(), calls++; }).value();
+    EXPECT_TRUE(eventually([&] { return calls == 1 && count_threads() <= before; }));
+}
+
+TEST_F(Shared, AChildOfForkCanDropWhatItHasInherited) {
+    Lock lock = client.lock(name, lasting()).value();
+    const pid_t child = fork();
+    if (child == 0) {
+        alarm(90);
+        { Client inherited = std::move(client); }
+        lock = Lock();
+        _exit(0);
+    }
+    int ending = -1;
+    waitpid(child, &ending, 0);
+    EXPECT_EQ(ending, 0);
+    EXPECT_TRUE(other.check_token(name, lock.token()).value());
+}
+
+} // namespace
