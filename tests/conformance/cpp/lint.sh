@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# lint.sh: checks the format of all C++, runs clang-tidy on the client, and builds its reference.
+# shellcheck source=tests/conformance/cpp/lib.sh
+. "$(dirname "$0")/lib.sh"
+for tool in clang-format clang-tidy doxygen; do needs $tool; done
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$ROOT"
+
+mapfile -t files < <(find bindings/cpp "$HERE" bench/languages/cpp examples -name '*.[ch]pp')
+clang-format --dry-run --Werror "${files[@]}"
+# The formatter leaves comments alone.
+awk 'length > 100 { print FILENAME ":" FNR ": more than 100 columns"; long = 1 }
+    FNR == 1001 { print FILENAME ": more than 1,000 lines"; long = 1 }
+    END { exit long }' "${files[@]}"
+
+# The driver instantiates nearly all templates. This also shows that clang compiles them without exceptions.
+clang-tidy --quiet --config-file=bindings/cpp/.clang-tidy "$HERE/driver.cpp" -- "${LANGUAGE[@]}" -fno-exceptions
+
+cd bindings/cpp
+{ cat Doxyfile && echo "OUTPUT_DIRECTORY = $work"; } | doxygen -
