@@ -2,6 +2,7 @@
 //!
 //! Cloning, waking and dropping a waker run code of the program, so they happen without the mutex.
 
+use std::collections::BTreeMap;
 use std::mem;
 use std::panic::{catch_unwind, AssertUnwindSafe};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
@@ -24,14 +25,12 @@ struct State<T> {
     value: T,
     sleepers: usize,
     listeners_made: u64,
-    wakers: Vec<(u64, Waker)>,
+    wakers: BTreeMap<u64, Waker>,
 }
 
 impl<T> State<T> {
     fn take_waker(&mut self, listener: Option<u64>) -> Option<Waker> {
-        let mut ids = self.wakers.iter().map(|(id, _)| Some(*id));
-        let position = ids.position(|id| id == listener)?;
-        Some(self.wakers.swap_remove(position).1)
+        self.wakers.remove(&listener?)
     }
 }
 
@@ -44,7 +43,7 @@ impl<T> Signal<T> {
         if sleepers > 0 {
             self.changed.notify_all();
         }
-        for (_, waker) in wakers {
+        for waker in wakers.into_values() {
             // The panic hook has reported it, and all other tasks still need this thread.
             let _ = catch_unwind(AssertUnwindSafe(|| waker.wake()));
         }
@@ -115,7 +114,7 @@ impl<T> Listener<T> {
             state.listeners_made
         });
         if let Some(id) = self.id {
-            state.wakers.push((id, waker));
+            state.wakers.insert(id, waker);
         }
         drop(state);
         drop(earlier);

@@ -3,9 +3,11 @@
 use std::future::{Future, IntoFuture};
 use std::panic::resume_unwind;
 use std::pin::Pin;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{mpsc, Arc, Mutex};
 use std::task::{Context, Wake, Waker};
 use std::thread;
+use std::time::Instant;
 
 use conclave_client::{txn, Client, ErrorKind, Lock, Lost, Pending, Result, Wanted, Watch};
 use futures_lite::future::{block_on, poll_once};
@@ -125,6 +127,30 @@ fn only_the_last_waker_of_a_future_is_kept() -> Result<()> {
         on_wake(&mut lock.lost(), move || drop(dropped));
     }
     assert_eq!(Arc::strong_count(&wakers), 2);
+    Ok(())
+}
+
+/// If each task searched among the others, this would take many minutes instead of a second.
+#[test]
+fn many_tasks_can_wait_for_one_loss() -> Result<()> {
+    struct Count(AtomicUsize);
+    impl Wake for Count {
+        fn wake(self: Arc<Self>) {
+            self.0.fetch_add(1, Relaxed);
+        }
+    }
+
+    let lock = connect().lock("crowd").ttl(HOUR).run()?;
+    let (began, woken) = (Instant::now(), Arc::new(Count(0.into())));
+    let waker = Waker::from(Arc::clone(&woken));
+    let mut tasks: Vec<_> = (0..200_000).map(|_| lock.lost()).collect();
+    for task in &mut tasks {
+        let polled = Pin::new(task).poll(&mut Context::from_waker(&waker));
+        assert!(polled.is_pending() && began.elapsed() < PATIENCE);
+    }
+    tasks.truncate(199_000);
+    drop(lock);
+    assert_eq!(woken.0.load(Relaxed), tasks.len());
     Ok(())
 }
 
