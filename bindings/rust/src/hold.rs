@@ -144,9 +144,9 @@ impl Lost {
         self.0.signal.wait(loss)
     }
 
-    /// The same, but it also returns `None` when the time is over.
-    pub fn wait_timeout(&self, timeout: Duration) -> Option<Error> {
-        self.0.signal.wait_timeout(timeout, loss).flatten()
+    /// The same, but it returns `Pending` when the time is over. With zero, it only looks.
+    pub fn wait_timeout(&self, timeout: Duration) -> Poll<Option<Error>> {
+        self.0.signal.wait_timeout(timeout, loss)
     }
 }
 
@@ -180,9 +180,9 @@ impl Wanted {
         self.0.signal.wait(wanted)
     }
 
-    /// The same, but it also returns `false` when the time is over. With zero, it only looks.
-    pub fn wait_timeout(&self, timeout: Duration) -> bool {
-        self.0.signal.wait_timeout(timeout, wanted) == Some(true)
+    /// The same, but it returns `Pending` when the time is over. With zero, it only looks.
+    pub fn wait_timeout(&self, timeout: Duration) -> Poll<bool> {
+        self.0.signal.wait_timeout(timeout, wanted)
     }
 }
 

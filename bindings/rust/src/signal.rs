@@ -69,16 +69,16 @@ impl<T> Signal<T> {
         &self,
         timeout: Duration,
         mut ready: impl FnMut(&mut T) -> Option<R>,
-    ) -> Option<R> {
+    ) -> Poll<R> {
         let Some(end) = Instant::now().checked_add(timeout) else {
-            return Some(self.wait(ready));
+            return Poll::Ready(self.wait(ready));
         };
         let mut state = lock(&self.state);
         loop {
             let result = ready(&mut state.value);
             let left = end.saturating_duration_since(Instant::now());
             if result.is_some() || left.is_zero() {
-                return result;
+                return result.map_or(Poll::Pending, Poll::Ready);
             }
             state.sleepers += 1;
             let woken = self.changed.wait_timeout(state, left);

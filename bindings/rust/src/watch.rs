@@ -52,8 +52,10 @@ impl Watch {
 
     /// Like [`recv`](Self::recv), but it blocks, and returns `None` when the time is over.
     pub fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Event>> {
-        let taken = self.inbox.signal.wait_timeout(timeout, take);
-        taken.map(|taken| self.count(taken)).transpose()
+        match self.inbox.signal.wait_timeout(timeout, take) {
+            Poll::Ready(taken) => self.count(taken).map(Some),
+            Poll::Pending => Ok(None),
+        }
     }
 
     /// Works as `Stream::poll_next` does, and yields what the iterator would. So a function such as

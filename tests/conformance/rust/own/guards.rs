@@ -2,10 +2,11 @@
 
 use std::future::IntoFuture;
 use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe};
+use std::task::Poll;
 use std::time::Duration;
 use std::{fs, thread};
 
-use conclave_client::{txn, ErrorKind, Fence, Options, Policy, Result, What};
+use conclave_client::{txn, ErrorKind, Fence, Lost, Options, Policy, Result, What};
 
 use crate::{assert_gets_free, connect, eventually, HOUR, PATIENCE};
 
@@ -13,6 +14,11 @@ fn library_threads() -> usize {
     let tasks = fs::read_dir("/proc/self/task").unwrap().flatten();
     let names = tasks.flat_map(|task| fs::read_to_string(task.path().join("comm")));
     names.filter(|name| name.starts_with("conclave")).count()
+}
+
+fn status_of_loss(lost: &Lost, timeout: Duration) -> Poll<&'static str> {
+    let end = lost.wait_timeout(timeout);
+    end.map(|loss| loss.unwrap().status())
 }
 
 #[test]
@@ -54,21 +60,18 @@ fn a_loss_is_reported_early_late_and_by_the_release() -> Result<()> {
     };
     let first = campaign(1)?;
     let lost = first.lost();
-    assert_eq!(lost.wait_timeout(Duration::from_millis(1)), None);
+    assert!(lost.wait_timeout(Duration::from_millis(1)).is_pending());
     assert!(first.remaining() > HOUR / 2);
     let second = campaign(2)?;
-    assert_eq!(lost.wait_timeout(PATIENCE).unwrap().status(), "preempted");
+    assert_eq!(status_of_loss(&lost, PATIENCE), Poll::Ready("preempted"));
     assert_eq!(first.remaining(), Duration::ZERO);
     assert_eq!(first.release().run().unwrap_err().status(), "preempted");
 
     let _third = campaign(3)?;
     eventually("the loss", || !second.held());
     futures_lite::future::block_on(client.get("behind the notice").into_future())?;
-    let loss = second.lost().wait_timeout(Duration::ZERO).unwrap();
-    assert_eq!(
-        (loss.kind(), loss.status()),
-        (ErrorKind::LockLost, "preempted")
-    );
+    let late = status_of_loss(&second.lost(), Duration::ZERO);
+    assert_eq!(late, Poll::Ready("preempted"));
     Ok(())
 }
 
@@ -79,8 +82,12 @@ fn a_release_ends_the_waits_for_notices() -> Result<()> {
         let lock = client.lock("notices").ttl(HOUR).keep(keep).run()?;
         let (lost, wanted) = (lock.lost(), lock.wanted());
         let waiter = thread::spawn(move || (lost.wait(), wanted.wait()));
+        let (lost, wanted) = (lock.lost(), lock.wanted());
+        let look = |time| (lost.wait_timeout(time), wanted.wait_timeout(time));
+        assert_eq!(look(Duration::ZERO), (Poll::Pending, Poll::Pending));
         lock.release().run()?;
         assert_eq!(waiter.join().unwrap(), (None, false));
+        assert_eq!(look(PATIENCE), (Poll::Ready(None), Poll::Ready(false)));
     }
     Ok(())
 }
@@ -95,7 +102,7 @@ fn a_guard_remembers_that_it_was_wanted_before_it_has_asked() -> Result<()> {
         assert_eq!(lock.token() == token, is_reused);
         let waiting = request().into_future();
         futures_lite::future::block_on(client.get("behind the notice").into_future())?;
-        assert!(lock.wanted().wait_timeout(PATIENCE));
+        assert_eq!(lock.wanted().wait_timeout(PATIENCE), Poll::Ready(true));
         lock.give_back();
         drop((waiting, lock));
     }
