@@ -7,10 +7,13 @@ import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * The one thread of a shared client that waits inside C. It opens the agent, hands each completion
- * to the receiver of its context, and closes the agent. It runs no code of the program.
+ * to its receiver, and closes the agent. It runs no code of the program.
+ *
+ * <p>The <i>key</i> of a receiver is the item of a hold, which is positive, or else the context of
+ * a call, which is negative.
  */
 final class Dispatcher {
-  /** Gets the completions of one context on the dispatcher's thread, and must not block. */
+  /** Gets the completions of one key on the dispatcher's thread, and must not block. */
   interface Receiver {
     void receive(Answer answer);
 
@@ -31,12 +34,12 @@ final class Dispatcher {
     return Request.join(opened);
   }
 
-  void listen(long context, Receiver receiver) {
-    receivers.put(context, receiver);
+  void listen(long key, Receiver receiver) {
+    receivers.put(key, receiver);
   }
 
-  void forget(long context) {
-    receivers.remove(context);
+  void forget(long key) {
+    receivers.remove(key);
   }
 
   /** Returns a future that is done when all receivers have heard of the close. */
@@ -85,13 +88,20 @@ final class Dispatcher {
     }
   }
 
+  private static long keyOf(Answer answer) {
+    return switch (answer.kind()) {
+      case Abi.COMPLETION_DONE, Abi.COMPLETION_EVENT, Abi.COMPLETION_END -> answer.context();
+      default -> answer.item();
+    };
+  }
+
   private void dispatch(Answer answer) {
     if (answer.kind() == Abi.COMPLETION_WANTED) {
       // A kept lock listens only after it has been reused, but before it gives up this lock.
       starting.lock();
       starting.unlock();
     }
-    Receiver receiver = receivers.get(answer.context());
+    Receiver receiver = receivers.get(keyOf(answer));
     if (receiver == null) {
       return;
     }

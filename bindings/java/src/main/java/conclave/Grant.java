@@ -4,8 +4,8 @@ package conclave;
 public abstract class Grant extends Hold {
   private final long token;
 
-  Grant(Session session, long context, long item, long token) {
-    super(session, context, item);
+  Grant(Session session, long item, long token) {
+    super(session, item);
     this.token = token;
   }
 

@@ -23,14 +23,12 @@ public abstract class Hold implements AutoCloseable {
 
   final Session session;
   final long item;
-  private final long context;
   private volatile int state;
   private ConclaveException endedBy; // is written before ENDED. Null after a plain release
   private volatile Listener listener; // null until the program asks for a notice
 
-  Hold(Session session, long context, long item) {
+  Hold(Session session, long item) {
     this.session = session;
-    this.context = context;
     this.item = item;
     session.holds.incrementAndGet();
   }
@@ -179,7 +177,7 @@ public abstract class Hold implements AutoCloseable {
    */
   final Listener listen() {
     LISTENER.compareAndSet(this, null, new Listener());
-    session.dispatcher.listen(context, listener);
+    session.dispatcher.listen(item, listener);
     int status = session.agent.check(item);
     int seen = state;
     if (seen == ENDED) {
@@ -209,7 +207,7 @@ public abstract class Hold implements AutoCloseable {
     }
 
     private void tell(ConclaveException loss) {
-      session.dispatcher.forget(context);
+      session.dispatcher.forget(item);
       end.complete(loss);
     }
   }

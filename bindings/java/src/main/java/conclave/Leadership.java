@@ -5,7 +5,7 @@ import java.util.concurrent.CompletableFuture;
 /** The leadership of an election. To resign, release or close it. */
 public final class Leadership extends Grant {
   Leadership(Session session, Answer answer) {
-    super(session, answer.context(), answer.item(), answer.get(Abi.ANSWER_TOKEN));
+    super(session, answer.item(), answer.get(Abi.ANSWER_TOKEN));
   }
 
   /** Changes the value that other clients read: at most 1,024 bytes. */

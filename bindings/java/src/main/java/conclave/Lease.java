@@ -8,7 +8,7 @@ public final class Lease extends Hold {
   private final long id;
 
   Lease(Session session, Answer answer) {
-    super(session, answer.context(), answer.item());
+    super(session, answer.item());
     id = answer.get(Abi.ANSWER_LEASE);
   }
 

@@ -15,9 +15,8 @@ public final class Lock extends Grant {
   /** The last token that was seen after an upgrade has started, and 0 before. */
   private volatile long upgradedToken;
 
-  Lock(
-      Session session, long context, long item, long token, boolean kept, Consumer<Lock> onWanted) {
-    super(session, context, item, token);
+  Lock(Session session, long item, long token, boolean kept, Consumer<Lock> onWanted) {
+    super(session, item, token);
     this.kept = kept;
     this.onWanted = onWanted;
   }

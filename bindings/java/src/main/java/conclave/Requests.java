@@ -32,8 +32,7 @@ final class Requests {
         encoder,
         answer -> {
           long token = answer.ok().get(Abi.ANSWER_TOKEN);
-          return new Lock(session, answer.context(), answer.item(), token, kept, onWanted)
-              .listening();
+          return new Lock(session, answer.item(), token, kept, onWanted).listening();
         });
   }
 

@@ -55,7 +55,7 @@ final class Session {
     dispatcher.starting.lock();
     try {
       encoder.accept(call);
-      call.set(Abi.CALL_CONTEXT, ++lastContext);
+      call.set(Abi.CALL_CONTEXT, --lastContext);
       item.context = lastContext;
       dispatcher.listen(lastContext, item); // the result may come before start() returns
       int status = agent.start(call);
@@ -76,11 +76,11 @@ final class Session {
     }
     dispatcher.starting.lock();
     try {
-      if (agent.reuse(call.lock(name, options).with(Abi.CALL_CONTEXT, ++lastContext)) != Abi.OK) {
+      if (agent.reuse(call.lock(name, options)) != Abi.OK) {
         return null;
       }
       long token = call.get(Abi.CALL_RECEIPT_TOKEN);
-      return new Lock(this, lastContext, call.item(), token, true, options.listener()).listening();
+      return new Lock(this, call.item(), token, true, options.listener()).listening();
     } finally {
       dispatcher.starting.unlock();
       Reference.reachabilityFence(this); // until the lock counts in holds
