@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import org.junit.Test;
 
@@ -107,6 +108,22 @@ public class CallbacksTest extends WithCluster {
     assertEquals(token, client.lock(name, yielding).token());
     assertEquals(1, (long) client.counters().get("kept_reused"));
     client.lock(name, LONG).release();
+  }
+
+  @Test
+  public void lockThatIsWantedAtItsGrantHearsOfIt() throws Exception {
+    LockOptions yielding = new LockOptions().ttl(HOUR).onWanted(Lock::close);
+    for (int round = 0; round < ROUNDS / 10; round++) {
+      Lock first = client.lock(name, LONG);
+      FutureTask<Lock> second = new FutureTask<>(() -> client.lock(name, yielding));
+      Thread thread = new Thread(second);
+      thread.start();
+      eventually(() -> thread.getState() == Thread.State.WAITING);
+      CompletableFuture<Lock> third = client.lockAsync(name, LONG);
+      first.release();
+      third.get().release();
+      second.get().close();
+    }
   }
 
   @Test

@@ -5,6 +5,8 @@ import static org.junit.Assert.assertTrue;
 
 import conclave.Client;
 import conclave.Lock;
+import java.lang.management.ManagementFactory;
+import java.lang.management.ThreadMXBean;
 import java.lang.ref.WeakReference;
 import java.nio.file.Path;
 import java.util.HashSet;
@@ -43,6 +45,19 @@ public class LifetimeTest extends WithCluster {
           System.gc();
           dispatcher.join(100);
           return !dispatcher.isAlive();
+        });
+  }
+
+  @Test
+  public void blockingCallsLeaveDispatcherAsleep() throws Exception {
+    client.close();
+    long id = dispatcherOf(() -> client = Client.open(PATIENT)).getId();
+    ThreadMXBean threads = ManagementFactory.getThreadMXBean();
+    eventually(
+        () -> {
+          long before = threads.getThreadCpuTime(id);
+          client.withLock(name, LONG, lock -> client.put(name, ""));
+          return before > 0 && threads.getThreadCpuTime(id) == before;
         });
   }
 

@@ -7,6 +7,8 @@ import static org.junit.Assume.assumeTrue;
 import conclave.BusyException;
 import conclave.Client;
 import conclave.ClientOptions;
+import conclave.ClosedException;
+import conclave.Listing;
 import conclave.Lock;
 import conclave.LockOptions;
 import conclave.PolledClient;
@@ -17,11 +19,13 @@ import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
@@ -45,17 +49,59 @@ public class WaitingTest extends WithCluster {
     return assertThrows(ExecutionException.class, future::get).getCause();
   }
 
+  /** Returns the task's thread, when that waits inside C. */
+  private static Thread blockedIn(Runnable task) throws Exception {
+    Thread thread = new Thread(task);
+    thread.start();
+    eventually(() -> Arrays.toString(thread.getStackTrace()).contains("conclave.Agent.await("));
+    return thread;
+  }
+
   @Test
-  public void interruptEndsWait() throws Exception {
-    try (Lock held = client.lock(name, LONG)) {
-      FutureTask<Lock> waiting = new FutureTask<>(() -> client.lock(name, LONG));
-      Thread thread = new Thread(waiting);
-      thread.start();
-      eventually(() -> thread.getState() == Thread.State.WAITING);
-      thread.interrupt();
+  public void interruptEndsWaitAtOnce() throws Exception {
+    try (Lock held = client.lock(name, LONG);
+        Client narrow = Client.open(new ClientOptions().timeout(HOUR).waits(1))) {
+      FutureTask<Lock> waiting = new FutureTask<>(() -> narrow.lock(name, LONG));
+      blockedIn(waiting).interrupt();
+      narrow.lock(name + "/free", LONG).release();
       assertEquals(InterruptedException.class, failureOf(waiting).getClass());
+      held.release();
+      narrow.lock(name, LONG).release();
     }
-    client.lock(name, LONG).release();
+  }
+
+  @Test
+  public void closeEndsWait() throws Exception {
+    client.lock(name, LONG);
+    FutureTask<Lock> waiting = new FutureTask<>(() -> client.lock(name, LONG));
+    blockedIn(waiting);
+    client.close();
+    assertEquals(ClosedException.class, failureOf(waiting).getClass());
+  }
+
+  @Test
+  public void poolRunsOtherTasksDuringWait() throws Exception {
+    ForkJoinPool pool = new ForkJoinPool(1);
+    Lock held = client.lock(name, LONG);
+    Future<Lock> waiting =
+        pool.submit(
+            () -> {
+              pool.execute(held::release);
+              return client.lock(name, LONG);
+            });
+    eventually(waiting::isDone); // get() could run the task on this thread
+    waiting.get().release();
+    pool.shutdown();
+  }
+
+  @Test
+  public void longListArrivesOnBothWays() throws Exception {
+    for (int i = 0; i < 30; i++) {
+      client.put(name + "/" + i, Integer.toString(i).repeat(500));
+    }
+    Listing listing = client.keys(name);
+    assertEquals(30, listing.entries().size());
+    assertEquals(listing.entries(), client.keysAsync(name).get().entries());
   }
 
   @Test
@@ -80,11 +126,14 @@ public class WaitingTest extends WithCluster {
 
   @Test
   public void grantThatRacesWithInterruptIsReleased() throws Exception {
+    LockOptions dispatched = new LockOptions().ttl(HOUR).onWanted(lock -> {});
     for (int round = 0; round < ROUNDS; round++) {
-      FutureTask<Boolean> use = new FutureTask<>(() -> client.withLock(name, LONG, Lock::isHeld));
+      LockOptions options = round % 2 == 0 ? LONG : dispatched;
+      FutureTask<Boolean> use =
+          new FutureTask<>(() -> client.withLock(name, options, Lock::isHeld));
       Thread thread = new Thread(use);
       thread.start();
-      pause(round);
+      pause(round / 2);
       thread.interrupt();
       try {
         assertTrue(use.get());
@@ -127,7 +176,7 @@ public class WaitingTest extends WithCluster {
       BusyException busy = assertThrows(BusyException.class, () -> client.lock(name, brief));
       assertEquals("rounded up, and not to no wait", "wait_timeout", busy.status());
       assertTrue(List.of(busy.getStackTrace()).toString().contains(name));
-      assertEquals(BusyException.class, failureOf(client.lockAsync(name, brief)).getClass());
+      assertEquals(busy.toString(), failureOf(client.lockAsync(name, brief)).toString());
     }
   }
 

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "waiter.h"
+
 #define STEPS_ON_STACK 64
 
 // ---------------------------------------------------------------- from Java
@@ -42,6 +44,7 @@ static struct conclave_agent_call read_call(uint64_t *frame) {
         .operation = (uint32_t)frame[CALL_OPERATION],
         .flags = (uint32_t)frame[CALL_FLAGS],
         .context = (void *)(uintptr_t)frame[CALL_CONTEXT],
+        .done = frame[CALL_HAS_WAITER] ? waiter_done : NULL,
         .name = bytes_at(frame, frame[CALL_NAME]),
         .value = bytes_at(frame, frame[CALL_VALUE]),
         .after = bytes_at(frame, frame[CALL_AFTER]),

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "frames.h"
+#include "waiter.h"
 
 static_assert(sizeof(void *) == sizeof(jlong), "a context of Java must fit into a pointer");
 
@@ -121,6 +122,29 @@ static jlong java_address_of(JNIEnv *env, jclass type, jobject buffer) {
     return (jlong)(uintptr_t)(*env)->GetDirectBufferAddress(env, buffer);
 }
 
+// ---------------------------------------------------------------- waiters
+
+static jlong java_new_waiter(JNIEnv *env, jclass type) {
+    return (jlong)(uintptr_t)waiter_new();
+}
+
+static void java_free_waiter(JNIEnv *env, jclass type, jlong waiter) {
+    waiter_free(at(waiter));
+}
+
+static void java_wake(JNIEnv *env, jclass type, jlong waiter) {
+    waiter_wake(at(waiter));
+}
+
+static jboolean java_await(JNIEnv *env, jclass type, jlong waiter) {
+    return waiter_await(at(waiter));
+}
+
+static jobject java_answer_of(JNIEnv *env, jclass type, jlong waiter) {
+    uint64_t *answer = waiter_answer(at(waiter));
+    return answer ? (*env)->NewDirectByteBuffer(env, answer, (jlong)answer[ANSWER_SIZE]) : NULL;
+}
+
 // ---------------------------------------------------------------- texts
 
 static jbyteArray array_of(JNIEnv *env, const char *text) {
@@ -179,6 +203,11 @@ static const JNINativeMethod methods[] = {
     {"counter", "(JI)J", java_counter},
     {"copy", "(JJI)V", java_copy},
     {"addressOf", "(Ljava/nio/ByteBuffer;)J", java_address_of},
+    {"newWaiter", "()J", java_new_waiter},
+    {"freeWaiter", "(J)V", java_free_waiter},
+    {"wake", "(J)V", java_wake},
+    {"await", "(J)Z", java_await},
+    {"answerOf", "(J)Ljava/nio/ByteBuffer;", java_answer_of},
     {"failureOf", "(I)I", java_failure_of},
     {"message", "(IJ)[B", java_message},
     {"statusName", "(I)[B", java_status_name},

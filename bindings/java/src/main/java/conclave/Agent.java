@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.function.LongConsumer;
 
 /**
- * The agent of conclave/agent.h, which describes the methods.
+ * The agent of conclave/agent.h. That header and src/main/c/waiter.h describe the methods.
  *
  * <p>It is freed only when this object is unreachable, and JNI keeps the object reachable during
  * its own native methods. So no call can find freed memory, even after the close.
@@ -172,6 +172,16 @@ final class Agent {
   static native void copy(long completion, long frame, int capacity);
 
   static native long addressOf(ByteBuffer direct);
+
+  static native long newWaiter();
+
+  static native void freeWaiter(long waiter);
+
+  static native void wake(long waiter);
+
+  static native boolean await(long waiter);
+
+  static native ByteBuffer answerOf(long waiter);
 
   static native int failureOf(int status);
 

@@ -1,5 +1,6 @@
 package conclave;
 
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -7,6 +8,13 @@ import java.util.Objects;
 /** Reads a completion of the agent. Use it only while that completion is valid. */
 final class Answer extends Frame {
   private long completion;
+
+  Answer() {}
+
+  /** The answer of a {@link Waiter}, which is complete already. */
+  Answer(ByteBuffer filled) {
+    super(filled);
+  }
 
   /** Allocates nothing, so even without memory, the right receiver hears of the completion. */
   void load(long address) {

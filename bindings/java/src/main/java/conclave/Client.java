@@ -12,7 +12,8 @@ import java.util.concurrent.CompletableFuture;
  *
  * <p><b>Blocking calls.</b> Those that wait for other clients throw {@link InterruptedException},
  * and you then hold nothing. All others end within the {@link ClientOptions#timeout timeout}, and
- * leave an interrupt for later. A virtual thread does not occupy its carrier while it waits.
+ * leave an interrupt for later. A virtual thread does not occupy its carrier while it waits. A
+ * platform thread waits in native code, so a thread dump may show it as runnable.
  *
  * <p><b>Futures.</b> They are completed on threads for callbacks, in any order. Their stages may
  * block, and may call or close the client. If you cancel a future, or complete it as {@code

@@ -6,8 +6,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * The one thread of a shared client that waits inside C. It opens the agent, hands each completion
- * to its receiver, and closes the agent. It runs no code of the program.
+ * The thread of a shared client. It opens the agent, hands each completion that no {@link Waiter}
+ * gets to its receiver, and closes the agent. It runs no code of the program.
  *
  * <p>The <i>key</i> of a receiver is the item of a hold, which is positive, or else the context of
  * a call, which is negative.

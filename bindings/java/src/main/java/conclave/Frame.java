@@ -24,6 +24,11 @@ class Frame {
     allocate(FIRST_BYTES);
   }
 
+  /** Reads a frame that C owns. */
+  Frame(ByteBuffer filled) {
+    buffer = filled.order(ByteOrder.nativeOrder());
+  }
+
   private void allocate(int capacity) {
     buffer = ByteBuffer.allocateDirect(capacity).order(ByteOrder.nativeOrder());
     address = Agent.addressOf(buffer);

@@ -98,7 +98,7 @@ public abstract class Hold implements AutoCloseable {
       return CompletableFuture.failedFuture(Failure.exception(Abi.NOT_HOLDER));
     }
     if (!isKept()) {
-      return startRelease().future();
+      return releasing().future();
     }
     ConclaveException loss = end();
     return loss == null
@@ -134,7 +134,7 @@ public abstract class Hold implements AutoCloseable {
 
   private void releaseNow() {
     if (!isKept()) {
-      startRelease().join();
+      releasing().join();
       return;
     }
     ConclaveException loss = end();
@@ -143,7 +143,7 @@ public abstract class Hold implements AutoCloseable {
     }
   }
 
-  private Request<Void> startRelease() {
+  private Request<Void> releasing() {
     Request<Void> request = session.request(call -> call.release(item), Requests::nothing);
     request.outcome.whenComplete(
         (nothing, thrown) -> {

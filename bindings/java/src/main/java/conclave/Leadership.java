@@ -15,15 +15,15 @@ public final class Leadership extends Grant {
 
   /** As {@link #proclaim(String)}, with any bytes. */
   public void proclaim(Bytes value) {
-    startProclaim(value).join();
+    proclaiming(value).join();
   }
 
   /** As {@link #proclaim(Bytes)}, with a future. */
   public CompletableFuture<Void> proclaimAsync(Bytes value) {
-    return startProclaim(value).future();
+    return proclaiming(value).future();
   }
 
-  private Request<Void> startProclaim(Bytes value) {
+  private Request<Void> proclaiming(Bytes value) {
     return session.request(call -> call.proclaim(item, value), Requests::nothing);
   }
 }

@@ -45,7 +45,7 @@ public final class Lock extends Grant {
   /** As {@link #upgrade(Duration)}, and waits without a limit. */
   public long upgrade() throws InterruptedException {
     Requests.checkInterrupt();
-    return startUpgrade(Arguments.FOREVER).await();
+    return upgrading(Arguments.FOREVER).await();
   }
 
   /**
@@ -58,15 +58,15 @@ public final class Lock extends Grant {
    */
   public long upgrade(Duration wait) throws InterruptedException {
     Requests.checkInterrupt();
-    return startUpgrade(Arguments.millis(wait)).await();
+    return upgrading(Arguments.millis(wait)).await();
   }
 
   /** As {@link #upgrade(Duration)}, with a future. */
   public CompletableFuture<Long> upgradeAsync(Duration wait) {
-    return startUpgrade(Arguments.millis(wait)).future();
+    return upgrading(Arguments.millis(wait)).future();
   }
 
-  private Request<Long> startUpgrade(long waitMs) {
+  private Request<Long> upgrading(long waitMs) {
     upgradedToken = token();
     return session.request(
         call -> call.upgrade(item, waitMs),
@@ -79,15 +79,15 @@ public final class Lock extends Grant {
 
   /** Makes an exclusive lock shared, with the same token. Whatever it throws, you may only read. */
   public void downgrade() {
-    startDowngrade().join();
+    downgrading().join();
   }
 
   /** As {@link #downgrade}, with a future. */
   public CompletableFuture<Void> downgradeAsync() {
-    return startDowngrade().future();
+    return downgrading().future();
   }
 
-  private Request<Void> startDowngrade() {
+  private Request<Void> downgrading() {
     return session.request(call -> call.downgrade(item), Requests::nothing);
   }
 

@@ -17,9 +17,9 @@ final class Pages extends Request<Listing> {
     this.pageAfter = pageAfter;
   }
 
-  Pages readAfter(Bytes key) {
-    session.start(call -> pageAfter.accept(call, key), this);
-    return this;
+  @Override
+  void encode(Call call) {
+    pageAfter.accept(call, entries.isEmpty() ? Bytes.EMPTY : entries.get(entries.size() - 1).key());
   }
 
   @Override
@@ -32,9 +32,7 @@ final class Pages extends Request<Listing> {
     for (int row = 0; row < answer.rows(); row++) {
       entries.add(answer.entry(row));
     }
-    if (answer.is(Abi.ANSWER_MORE) && !outcome.isDone()) {
-      readAfter(entries.get(entries.size() - 1).key());
-    } else {
+    if (!answer.is(Abi.ANSWER_MORE)) {
       succeed(new Listing(Collections.unmodifiableList(entries), revision, total));
     }
   }

@@ -407,13 +407,9 @@ public final class PolledClient implements AutoCloseable {
 
   /** A poll would pin a virtual thread to its carrier. */
   private static Thread platformThread(Thread thread) {
-    try {
-      if ((Boolean) Thread.class.getMethod("isVirtual").invoke(thread)) {
-        throw new IllegalStateException(
-            "A polled client needs a platform thread: on a virtual one, use a Client.");
-      }
-    } catch (ReflectiveOperationException noVirtualThreads) {
-      Objects.requireNonNull(thread);
+    if (Threads.isVirtual(Objects.requireNonNull(thread))) {
+      throw new IllegalStateException(
+          "A polled client needs a platform thread: on a virtual one, use a Client.");
     }
     return thread;
   }

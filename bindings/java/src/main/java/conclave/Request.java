@@ -4,22 +4,58 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 
-/** A call of a shared client, and the three ways to wait for its result. */
+/** A call of a shared client. One of join(), await() and future() starts it. */
 abstract class Request<T> extends Item {
-  /** The dispatcher completes it, so the program must never get it. */
+  /** The dispatcher may complete it, so the program must never get it. */
   final CompletableFuture<T> outcome = new CompletableFuture<>();
+
+  private boolean needsDispatcher;
 
   Request(Session session) {
     super(session);
   }
 
-  /** Calls succeed(), starts a further call, or throws. */
+  abstract void encode(Call call);
+
+  /** Calls succeed(), or throws. Otherwise a further call follows. */
   abstract void done(Answer answer);
+
+  /** Makes done() run on the dispatcher's thread, and so before any later completion arrives. */
+  final Request<T> inOrder() {
+    needsDispatcher = true;
+    return this;
+  }
+
+  private void start() {
+    session.start(this::encode, this);
+  }
+
+  /** Where it can, it also waits for the outcome, or for an interrupt if that may end it. */
+  private void startBlocking(boolean interruptible) {
+    if (needsDispatcher || !Waiter.suits(Thread.currentThread())) {
+      start();
+      return;
+    }
+    try {
+      boolean goesOn = true;
+      while (goesOn && !outcome.isDone()) {
+        goesOn = new Waiter(this).call(interruptible);
+      }
+    } catch (RuntimeException failure) {
+      outcome.completeExceptionally(failure);
+    } catch (Error error) {
+      end(); // nobody could release a grant
+      outcome.completeExceptionally(error);
+    }
+  }
 
   @Override
   public final void receive(Answer answer) {
     forget();
     done(answer);
+    if (!outcome.isDone()) {
+      start();
+    }
   }
 
   @Override
@@ -51,6 +87,7 @@ abstract class Request<T> extends Item {
 
   /** For calls that the timeout limits. An interrupt would only make their outcome unknown. */
   final T join() {
+    startBlocking(false);
     return join(outcome);
   }
 
@@ -64,6 +101,7 @@ abstract class Request<T> extends Item {
 
   /** For calls that wait for other clients. */
   final T await() throws InterruptedException {
+    startBlocking(true);
     try {
       return outcome.get();
     } catch (InterruptedException interrupt) {
@@ -87,6 +125,7 @@ abstract class Request<T> extends Item {
 
   /** A future for the program. If the program completes or cancels it, the call is given up. */
   final CompletableFuture<T> future() {
+    start();
     CompletableFuture<T> future = new CompletableFuture<>();
     future.whenComplete(
         (result, thrown) -> {

@@ -6,7 +6,7 @@ import java.nio.ByteBuffer;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/** Starts the calls of a {@link Client}, and says what each answer means. */
+/** Prepares the calls of a {@link Client}, and says what each answer means. */
 final class Requests {
   private final Session session;
 
@@ -28,12 +28,14 @@ final class Requests {
   Request<Lock> lock(Consumer<Call> encoder, LockOptions options) {
     boolean kept = options.keeps();
     Consumer<Lock> onWanted = options.listener();
-    return session.request(
-        encoder,
-        answer -> {
-          long token = answer.ok().get(Abi.ANSWER_TOKEN);
-          return new Lock(session, answer.item(), token, kept, onWanted).listening();
-        });
+    Request<Lock> request =
+        session.request(
+            encoder,
+            answer -> {
+              long token = answer.ok().get(Abi.ANSWER_TOKEN);
+              return new Lock(session, answer.item(), token, kept, onWanted).listening();
+            });
+    return onWanted == null ? request : request.inOrder(); // it must listen before it is wanted
   }
 
   Request<Leadership> elect(String name, Bytes value, ElectionOptions options) {
@@ -69,13 +71,13 @@ final class Requests {
 
   Request<Listing> keys(Bytes prefix) {
     Bytes fixed = prefix.copy();
-    return new Pages(session, (call, after) -> call.keys(fixed, after)).readAfter(Bytes.EMPTY);
+    return new Pages(session, (call, after) -> call.keys(fixed, after));
   }
 
   Request<Listing> scan(Bytes start, Bytes end) {
     Bytes from = start.copy();
     Bytes to = end.copy();
-    return new Pages(session, (call, after) -> call.scan(from, to, after)).readAfter(Bytes.EMPTY);
+    return new Pages(session, (call, after) -> call.scan(from, to, after));
   }
 
   Request<Written> put(Bytes key, Bytes value, WriteOptions options) {

@@ -36,28 +36,43 @@ final class Session {
         });
   }
 
-  /** Starts a call with one result. The decoder runs on the dispatcher's thread. */
+  /** Prepares a call with one result. The decoder may run on the dispatcher's thread. */
   <T> Request<T> request(Consumer<Call> encoder, Function<Answer, T> decoder) {
-    Request<T> request =
-        new Request<>(this) {
-          @Override
-          void done(Answer answer) {
-            succeed(decoder.apply(answer));
-          }
-        };
-    start(encoder, request);
-    return request;
+    return new Request<>(this) {
+      @Override
+      void encode(Call call) {
+        encoder.accept(call);
+      }
+
+      @Override
+      void done(Answer answer) {
+        succeed(decoder.apply(answer));
+      }
+    };
   }
 
-  /** Starts a call for the item, which fails if the agent refuses. */
+  /** Starts a call whose completions the dispatcher gives to the item. */
   void start(Consumer<Call> encoder, Item item) {
+    start(encoder, item, 0);
+  }
+
+  /**
+   * Starts a call whose result goes to the waiter, unless that is 0.
+   *
+   * @return false if the agent has refused it. The item has then failed
+   */
+  boolean start(Consumer<Call> encoder, Item item, long waiter) {
     ConclaveException refusal;
     dispatcher.starting.lock();
     try {
       encoder.accept(call);
-      call.set(Abi.CALL_CONTEXT, --lastContext);
-      item.context = lastContext;
-      dispatcher.listen(lastContext, item); // the result may come before start() returns
+      if (waiter != 0) {
+        call.with(Abi.CALL_CONTEXT, waiter).set(Abi.CALL_HAS_WAITER, 1);
+      } else {
+        call.set(Abi.CALL_CONTEXT, --lastContext);
+        item.context = lastContext;
+        dispatcher.listen(lastContext, item); // the result may come before start() returns
+      }
       int status = agent.start(call);
       item.number = call.item();
       refusal = status == Abi.OK ? null : call.refusal(status);
@@ -67,6 +82,7 @@ final class Session {
     if (refusal != null) {
       item.fail(refusal);
     }
+    return refusal == null;
   }
 
   /** Returns the lock if the agent has kept it, and otherwise null. */
