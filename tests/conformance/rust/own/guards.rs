@@ -1,6 +1,7 @@
 //! Guards, their notices, the life of a shared client, and the conversion of arguments.
 
 use std::future::IntoFuture;
+use std::net::UdpSocket;
 use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe};
 use std::task::Poll;
 use std::time::Duration;
@@ -106,6 +107,20 @@ fn a_guard_remembers_that_it_was_wanted_before_it_has_asked() -> Result<()> {
         lock.give_back();
         drop((waiting, lock));
     }
+    Ok(())
+}
+
+#[test]
+fn a_close_ends_an_acquire_that_blocks() -> Result<()> {
+    let client = connect();
+    let holder = client.lock("blocked").ttl(HOUR).tell_wanted().run()?;
+    let other = client.clone();
+    let blocked = thread::spawn(move || other.lock("blocked").ttl(HOUR).run());
+    assert_eq!(holder.wanted().wait_timeout(PATIENCE), Poll::Ready(true));
+    client.close();
+    eventually("the acquire to end", || blocked.is_finished());
+    let refusal = blocked.join().unwrap().unwrap_err();
+    assert_eq!(refusal.kind(), ErrorKind::Closed);
     Ok(())
 }
 
@@ -229,8 +244,9 @@ fn errors_have_their_details() -> Result<()> {
         (ErrorKind::Conflict, Some(1))
     );
 
+    let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
     let silent = Options::new()
-        .endpoints("127.0.0.1:9")
+        .endpoints(socket.local_addr().unwrap().to_string())
         .timeout(Duration::ZERO);
     let error: Box<dyn std::error::Error + Send + Sync> = silent.connect().unwrap_err().into();
     assert!(format!("{error:?}").contains("Unavailable"), "{error:?}");
