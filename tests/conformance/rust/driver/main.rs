@@ -10,7 +10,7 @@ use std::io::{self, BufRead};
 use std::sync::{Arc, Mutex};
 use std::{process, thread};
 
-use conclave_client::{Client, Error, ErrorKind, Options};
+use conclave_client::{Client, Error, ErrorKind, Options, Space};
 use jzon::{object, JsonValue};
 
 use fields::Fields;
@@ -78,10 +78,8 @@ fn execute(command: Fields) -> Answer {
         "open" => return open(command),
         "close" => client().close(),
         "cancel" => WAITS.get(command.number("call")).stop(),
-        "invalid_text" => {
-            let message = "A str is always valid UTF-8.";
-            return Err(Refusal::own(ErrorKind::InvalidArgument, message));
-        }
+        // A str is always valid, but a watch takes the name of a lock as bytes.
+        "invalid_text" => drop(client().watch(b"\xff").space(Space::Lock).run()?),
         "lock" | "elect" | "lease" | "leader" | "check" | "race" => {
             return holds::execute(&client(), command)
         }
