@@ -3,7 +3,7 @@
 # It uses the cluster of CONCLAVE_ENDPOINTS and CONCLAVE_CREDENTIALS.
 # shellcheck source=tests/conformance/rust/lib.sh
 . "$(dirname "$0")/lib.sh"
-needs cargo
+needs_rust
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 unset CONCLAVE_LIB_DIR CARGO_TARGET_DIR

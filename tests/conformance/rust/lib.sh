@@ -6,8 +6,22 @@ HERE=$ROOT/tests/conformance/rust
 # shellcheck source=scripts/lib.sh
 . "$ROOT/scripts/lib.sh"
 
-needs() { # COMMAND...
-    "$@" --version > /dev/null 2>&1 || { echo "SKIPPED: $* is not installed" && exit 77; }
+skip() { echo "SKIPPED: $1" && exit 77; } # REASON
+
+needs() { "$@" --version > /dev/null 2>&1 || skip "$* is not installed"; } # COMMAND...
+
+needs_rust() {
+    local oldest found
+    needs cargo
+    oldest=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' "$ROOT/bindings/rust/Cargo.toml")
+    found=$(rustc -vV | sed -n 's/^release: //p')
+    printf '%s\n' "$oldest" "$found" | sort -CV || skip "Rust $found is older than $oldest"
+}
+
+fetch_crates() {
+    cargo fetch --quiet --offline 2> /dev/null && return
+    cargo metadata --no-deps --format-version 1 > /dev/null # a wrong manifest is no reason to skip
+    cargo fetch --quiet || skip "Cargo could not fetch the crates that the tests need"
 }
 
 guide_block() { # LANGUAGE NUMBER: prints that block of the guide
@@ -33,11 +47,12 @@ write_workspace() {
 
 # Changes into the workspace. PROGRAMS is then the folder of Cargo's profiles, and RUN starts a program in it.
 prepare() { # BUILD [VARIANT]
-    needs cargo
+    needs_rust
     BUILD=$(realpath -m "$1")
     mkdir -p "$BUILD/bindings/rust"
     cd "$BUILD/bindings/rust"
     (flock 9 && write_workspace) 9> workspace.lock
+    fetch_crates
     HOST=$(rustc -vV | sed -n 's/^host: //p')
     export CARGO_TARGET_DIR=$PWD/target CONCLAVE_LIB_DIR=$BUILD/client
     unset CARGO_BUILD_TARGET

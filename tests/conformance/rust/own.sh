@@ -5,7 +5,7 @@
 . "$(dirname "$0")/lib.sh"
 prepare "$@"
 
-# Cargo may have to download, so it builds before the network is gone.
+# The first pass has fetched the crates. The second one has a network of its own.
 if [ -z "${RUST_TESTS_BUILT:-}" ]; then
     cargo build --quiet --features "$FEATURES" --test own --examples
     if [ "${FULL:-0}" = 1 ] && [ -z "$FEATURES" ]; then "$HERE/dpdk.sh" "$BUILD" || [ $? = 77 ]; fi
