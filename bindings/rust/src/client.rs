@@ -16,7 +16,7 @@ use crate::txn::{Action, Condition};
 /// A plain `Client` is *shared*. It is `Send` and `Sync`, and its clones are the same client. A
 /// thread of the library renews its leases, and a second thread wakes its futures. It closes when
 /// its last clone, guard, future and watch are dropped. That drop blocks while releases are on
-/// their way, but for at most 250 ms.
+/// their way. If the cluster is silent, it gives up after 250 ms for each group.
 ///
 /// A `Client<Polled>` belongs to one thread: see [`polled`](crate::polled).
 ///

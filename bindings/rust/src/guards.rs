@@ -15,9 +15,11 @@ use crate::request::{Change, Upgrade};
 /// an operator takes it, and nothing interrupts your code then. So [`check`](Self::check) it before
 /// each piece of work, or wait until it is [`lost`](Self::lost), and fence your writes.
 ///
-/// A kept lock that is dropped by a panic is [given back](Self::give_back). After
-/// [`mem::forget`](std::mem::forget), a lock stays held until the client is closed or the process
-/// ends, and then until its TTL is over.
+/// A kept lock that is dropped by a panic is [given back](Self::give_back). To the guard, a `?` or
+/// a cancelled task looks like a normal end, so the lock stays kept and its token is used again.
+///
+/// After [`mem::forget`](std::mem::forget), a lock stays held until the client is closed or the
+/// process ends, and then until its TTL is over.
 #[derive(Debug)]
 #[must_use = "dropping the guard releases the lock"]
 pub struct Lock {
