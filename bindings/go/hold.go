@@ -132,8 +132,9 @@ func (h *Hold) Context() context.Context {
 }
 
 // Release ends the context of the hold, gives it up, and waits until the cluster has confirmed
-// that. It returns [ErrLockLost] if the hold was lost or released before. Whatever it returns, the
-// hold has ended: ctx only limits the wait. The release of a kept lock does not wait.
+// that. It returns [ErrLockLost] if the hold was lost or released before, even if ctx has ended.
+// Whatever it returns, the hold has ended: ctx only limits the wait. The release of a kept lock
+// does not wait.
 func (h *Hold) Release(ctx context.Context) error {
 	if isOver, s := h.beginRelease(); isOver {
 		return errorOf(s, h.name)
@@ -156,13 +157,15 @@ func (h *Hold) beginRelease() (isOver bool, s status) {
 	d := h.client.d
 	h.released = true
 	if h.notices != nil {
-		h.endNotices(d.check(h.item))
+		s = d.check(h.item)
+		h.endNotices(s)
 	}
-	if h.kept {
+	// After a loss, the program's context has often ended too, and would hide the reason.
+	if isOver = h.kept || s != C.CONCLAVE_OK; isOver {
 		h.loss = d.end(h.item)
 	}
 	d.holds.Add(-1)
-	return h.kept, h.loss
+	return isOver, h.loss
 }
 
 // request begins a call about the hold.

@@ -104,6 +104,14 @@ func TestReleaseWithAnEndedContextStillReleases(t *testing.T) {
 	expect(t, must(connect(t).Lock(ctx, name, conclave.Wait(patience))).Unlock(), nil)
 }
 
+func TestReleaseWithAnEndedContextReportsALoss(t *testing.T) {
+	lease := must(client.Lease(ctx, "any", longTTL))
+	lock := must(client.Lock(ctx, unique("lost"), conclave.UnderLease(lease)))
+	expect(t, lease.Close(), nil)
+	receive(t, lock.Context().Done())
+	expect(t, lock.Release(lock.Context()), conclave.ErrLockLost)
+}
+
 func TestKeptLockAllocatesOnlyItself(t *testing.T) {
 	c, name := connect(t), unique("kept")
 	allocations := testing.AllocsPerRun(1000, func() {
