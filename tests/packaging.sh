@@ -40,7 +40,7 @@ if command -v c++ > /dev/null; then
     mkdir "$work/cpp"
     cat > "$work/cpp/example.cpp" << 'END'
 #include <conclave.hpp>
-int main() { std::puts(conclave::Client::open().error().message()); }
+int main() { std::puts(Conclave::Client::open().error().message()); }
 END
     cat > "$work/cpp/CMakeLists.txt" << 'END'
 cmake_minimum_required(VERSION 3.13)

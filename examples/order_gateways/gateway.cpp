@@ -49,7 +49,7 @@ void freeze_at(std::string_view step, std::uint64_t order) {
     std::raise(SIGSTOP);
 }
 
-int send_orders(conclave::Client &client, const conclave::Lock &lock, std::uint64_t last) {
+int send_orders(Conclave::Client &client, const Conclave::Lock &lock, std::uint64_t last) {
     const auto recorded = client.get("{orders}/sent");
     if (!recorded) return stop(recorded.error().message());
     std::uint64_t order = 1 + (*recorded ? std::stoull((*recorded)->value) : 0);
@@ -62,7 +62,7 @@ int send_orders(conclave::Client &client, const conclave::Lock &lock, std::uint6
                 is_sent ? "already has" : "does not have", order);
     if (twist == "resend" || twist == "skip") is_sent = twist == "skip";
 
-    const auto fenced = conclave::PutOptions().if_token(lock);
+    const auto fenced = Conclave::PutOptions().if_token(lock);
     for (; order <= last; order++, is_sent = false) {
         if (!is_sent) {
             if (auto held = lock.check(); !held) return stop(held.error().message());
@@ -87,11 +87,11 @@ int main(int argc, char **argv) {
     std::setvbuf(stdout, nullptr, _IOLBF, 0);
     if (!connect_to_venue(argv[2])) return std::perror(argv[2]), 1;
 
-    auto client = conclave::Client::open();
+    auto client = Conclave::Client::open();
     if (!client) return stop(client.error().message());
     std::printf("%s stands by\n", name);
     const std::chrono::milliseconds ttl(std::atol(argv[4]));
-    auto lock = client->lock("{orders}/active", conclave::LockOptions().ttl(ttl).note(name));
+    auto lock = client->lock("{orders}/active", Conclave::LockOptions().ttl(ttl).note(name));
     if (!lock) return stop(lock.error().message());
     return send_orders(*client, *lock, std::strtoull(argv[3], nullptr, 10));
 }

@@ -33,9 +33,9 @@ class Loops {
     void start_pair(const std::string &name) {
         if (unstarted_ == 0) return;
         unstarted_--;
-        auto release = [this, &name](conclave::Result<conclave::Lock> lock) {
+        auto release = [this, &name](Conclave::Result<Conclave::Lock> lock) {
             results_++;
-            auto finish = [this, &name](const conclave::Result<void> &released) {
+            auto finish = [this, &name](const Conclave::Result<void> &released) {
                 released.value();
                 results_++;
                 unfinished_--;
@@ -46,14 +46,14 @@ class Loops {
         client_.try_lock(name, options_, release).value();
     }
 
-    static conclave::ClientOptions strict() {
-        conclave::ClientOptions options;
+    static Conclave::ClientOptions strict() {
+        Conclave::ClientOptions options;
         options.on_exception = [](const std::exception_ptr &) { std::terminate(); };
         return options;
     }
 
-    conclave::PolledClient client_ = conclave::PolledClient::open(strict()).value();
-    const conclave::LockOptions options_;
+    Conclave::PolledClient client_ = Conclave::PolledClient::open(strict()).value();
+    const Conclave::LockOptions options_;
     std::vector<std::string> names_;
     std::size_t unstarted_ = 0, unfinished_ = 0, results_ = 0;
 };
@@ -77,8 +77,8 @@ template <class Pairs> double measure(std::string_view mode, Pairs pairs, std::s
 double measure(std::string_view mode, std::size_t count) {
     if (mode == "polled") return measure(mode, Loops(1), count);
     if (mode == "rate") return measure(mode, Loops(overlapping_locks), count);
-    auto client = conclave::Client::open().value();
-    conclave::LockOptions options;
+    auto client = Conclave::Client::open().value();
+    Conclave::LockOptions options;
     if (mode == "kept") options.keep();
     auto blocking = [&](std::size_t pairs) {
         for (; pairs > 0; pairs--) client.try_lock("bench/cpp", options)->release().value();

@@ -6,17 +6,17 @@
 /// Locks, elections, keys, transactions and watches of a Conclave cluster.
 ///
 /// @code
-/// auto client = conclave::Client::open();
+/// auto client = Conclave::Client::open();
 /// if (!client) return fail(client.error());
 /// auto lock = client->lock("backup");
 /// if (!lock) return fail(lock.error());
 /// while (lock->held() && work(lock->token())) continue;
 /// @endcode
 ///
-/// - conclave::Client is for any number of threads. conclave::PolledClient belongs to one thread,
-///   and allocates no memory for a request. conclave::Operations lists what both can do.
-/// - Each call returns a conclave::Result. No failure of a call is an exception.
-/// - conclave::Lock, conclave::Leadership and conclave::Lease are guards.
+/// - Conclave::Client is for any number of threads. Conclave::PolledClient belongs to one thread,
+///   and allocates no memory for a request. Conclave::Operations lists what both can do.
+/// - Each call returns a Conclave::Result. No failure of a call is an exception.
+/// - Conclave::Lock, Conclave::Leadership and Conclave::Lease are guards.
 ///
 /// docs/guides/cpp.md has complete programs, and docs/reference/clients.md the rules that all
 /// clients share.

@@ -8,7 +8,7 @@
 
 #include "json.hpp"
 
-using namespace conclave;
+using namespace Conclave;
 using std::chrono::milliseconds;
 using Answer = Result<Json>;
 

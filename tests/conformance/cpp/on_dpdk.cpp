@@ -15,20 +15,20 @@ int main(int argc, char **argv) {
     device.address = argv[1];
     device.eal = argv[2];
     device.yield = true;
-    auto port = conclave::DpdkPort::start(device);
+    auto port = Conclave::DpdkPort::start(device);
     if (!port) return fail(port.error().message());
 
-    conclave::ClientOptions options;
+    Conclave::ClientOptions options;
     options.timeout = 90s;
     auto client = port->open(options).value();
     if (!client.descriptors().empty()) return fail("the client has a socket");
-    port = conclave::Error(CONCLAVE_CLOSED); // the client keeps the port running
+    port = Conclave::Error(CONCLAVE_CLOSED); // the client keeps the port running
 
-    auto lock = client.lock("{cpp}", conclave::LockOptions().ttl(1h)).value();
+    auto lock = client.lock("{cpp}", Conclave::LockOptions().ttl(1h)).value();
     bool is_written = false;
-    auto note = [&](conclave::Result<conclave::Written> put) { is_written = put->version == 1; };
+    auto note = [&](Conclave::Result<Conclave::Written> put) { is_written = put->version == 1; };
     const std::string token = std::to_string(lock.token());
-    client.put("{cpp}/token", token, conclave::PutOptions().if_token(lock), note).value();
+    client.put("{cpp}/token", token, Conclave::PutOptions().if_token(lock), note).value();
     while (!is_written) client.poll().value();
     lock.release().value();
     std::puts(token.c_str());

@@ -2,11 +2,12 @@
 #ifndef CONCLAVE_TESTS_SUPPORT_HPP
 #define CONCLAVE_TESTS_SUPPORT_HPP
 
+#include <conclave.h>
 #include <conclave.hpp>
 
 #include <gtest/gtest.h>
 
-using namespace conclave;
+using namespace Conclave;
 using namespace std::chrono_literals;
 
 constexpr auto patience = 90s; // only a test that fails waits so long

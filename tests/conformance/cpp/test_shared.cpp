@@ -6,6 +6,8 @@
 
 namespace {
 
+// Otherwise a function with such a parameter would not link with code that has only <conclave.h>.
+static_assert(std::is_same_v<conclave_t, struct conclave>);
 static_assert(!std::is_copy_constructible_v<Lock> && std::is_nothrow_move_constructible_v<Lock>);
 static_assert(!std::is_copy_assignable_v<Lease> && std::is_nothrow_move_assignable_v<Leadership>);
 static_assert(!std::is_copy_constructible_v<Client> && std::is_nothrow_move_assignable_v<Client>);

@@ -2,18 +2,11 @@
 #ifndef CONCLAVE_CPP_C_LIBRARY_HPP
 #define CONCLAVE_CPP_C_LIBRARY_HPP
 
-// C calls the struct behind conclave_t `conclave`, and C++ allows no namespace of the same name.
-// The struct is opaque, so it can have another name here.
-#ifdef CONCLAVE_H
-#error "Include <conclave.hpp> before the C headers of Conclave, or instead of them."
-#endif
-#define conclave conclave_handle
 #include <conclave/agent.h>
-#undef conclave
 
 #include <string_view>
 
-namespace conclave::detail {
+namespace Conclave::detail {
 
 inline conclave_bytes bytes_of(std::string_view text) noexcept {
     return {text.data(), text.size()};
@@ -41,6 +34,6 @@ struct Access {
     }
 };
 
-} // namespace conclave::detail
+} // namespace Conclave::detail
 
 #endif

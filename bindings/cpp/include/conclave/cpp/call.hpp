@@ -6,7 +6,7 @@
 #include "core.hpp"
 #include "values.hpp"
 
-namespace conclave {
+namespace Conclave {
 
 class Hold;
 
@@ -156,6 +156,6 @@ Reply<T, Done> submit(std::shared_ptr<Core> core, conclave_agent_call &call, Don
 }
 
 } // namespace detail
-} // namespace conclave
+} // namespace Conclave
 
 #endif

@@ -6,7 +6,7 @@
 
 #include "guards.hpp"
 
-namespace conclave {
+namespace Conclave {
 
 /// The terms of a lease. Locks and leaderships have one too.
 template <class Self> class Terms {
@@ -53,7 +53,7 @@ class LeaseOptions : public Terms<LeaseOptions> {
 template <class Self> class AcquireOptions : public Terms<Self> {
   public:
     /// Give up after this time: with ErrorKind::Busy if the lock is taken, and Unavailable if the
-    /// cluster is silent. At most 24 hours. Default: conclave::forever.
+    /// cluster is silent. At most 24 hours. Default: Conclave::forever.
     Self &wait(Duration time) noexcept { return this->call_.wait_ms = time.ms(), this->self(); }
     /// Hold it under this lease, which then decides all the terms.
     Self &lease(const Lease &under) noexcept {
@@ -233,6 +233,6 @@ class WatchOptions {
     conclave_agent_call call_;
 };
 
-} // namespace conclave
+} // namespace Conclave
 
 #endif

@@ -6,7 +6,7 @@
 #include "operations.hpp"
 #include "shared_core.hpp"
 
-namespace conclave {
+namespace Conclave {
 
 /// A client for any number of threads. It can be moved, but not copied.
 ///
@@ -41,6 +41,6 @@ class Client : public Operations<std::string> {
     using Operations::Operations;
 };
 
-} // namespace conclave
+} // namespace Conclave
 
 #endif

@@ -11,7 +11,7 @@
 
 #include "duration.hpp"
 
-namespace conclave {
+namespace Conclave {
 
 /// How much a client can do at once, in each group of the cluster. 0 selects the default.
 /// `operations`, `waits` and `watches` may be 4,000 together.
@@ -46,6 +46,6 @@ struct ClientOptions {
     std::function<void(std::exception_ptr)> on_exception{};
 };
 
-} // namespace conclave
+} // namespace Conclave
 
 #endif

@@ -15,7 +15,7 @@
 #include "listeners.hpp"
 #include "result.hpp"
 
-namespace conclave::detail {
+namespace Conclave::detail {
 
 // A result that the agent does not send: that of a cancelled call, or of a lock that was kept.
 struct OwnAnswer {
@@ -224,6 +224,6 @@ class Core : public std::enable_shared_from_this<Core> {
     std::condition_variable has_run_;
 };
 
-} // namespace conclave::detail
+} // namespace Conclave::detail
 
 #endif

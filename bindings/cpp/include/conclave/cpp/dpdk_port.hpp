@@ -7,7 +7,7 @@
 
 #include <conclave/dpdk.h>
 
-namespace conclave {
+namespace Conclave {
 
 /// A DPDK port, on which polled clients bypass the kernel. It can be moved, but not copied.
 ///
@@ -19,7 +19,7 @@ namespace conclave {
 /// conclave_dpdk_options options{};
 /// options.address = "10.0.0.9";
 /// options.eal = "-a 0000:01:00.0";
-/// auto port = conclave::DpdkPort::start(options);
+/// auto port = Conclave::DpdkPort::start(options);
 /// if (!port) return fail(port.error());
 /// auto client = port->open();
 /// @endcode
@@ -53,6 +53,6 @@ class DpdkPort {
     std::unique_ptr<conclave_dpdk_t, void (*)(conclave_dpdk_t *)> port_;
 };
 
-} // namespace conclave
+} // namespace Conclave
 
 #endif

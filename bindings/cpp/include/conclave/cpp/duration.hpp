@@ -8,10 +8,10 @@
 
 #include "c_library.hpp"
 
-namespace conclave {
+namespace Conclave {
 
 /// Any `std::chrono::duration`, rounded up to milliseconds. A negative one counts as zero. The
-/// `max()` of its type, and one that is too long for 63 bits, count as conclave::forever.
+/// `max()` of its type, and one that is too long for 63 bits, count as Conclave::forever.
 class Duration {
   public:
     /// Converts implicitly, so that you can pass `500ms` or `2s`.
@@ -50,6 +50,6 @@ constexpr std::uint32_t saturate(std::uint64_t number) noexcept {
 }
 
 } // namespace detail
-} // namespace conclave
+} // namespace Conclave
 
 #endif

@@ -7,7 +7,7 @@
 
 #include "call.hpp"
 
-namespace conclave {
+namespace Conclave {
 namespace detail {
 
 // Threads may use one guard together, and it can still be moved.
@@ -226,6 +226,6 @@ class Lease : public Hold {
     explicit Lease(detail::Granted &&granted) noexcept : Hold(std::move(granted)) {}
 };
 
-} // namespace conclave
+} // namespace Conclave
 
 #endif

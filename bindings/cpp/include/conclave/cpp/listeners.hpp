@@ -15,7 +15,7 @@
 
 #include "c_library.hpp"
 
-namespace conclave::detail {
+namespace Conclave::detail {
 
 class Core;
 
@@ -144,6 +144,6 @@ class Listeners {
     std::vector<Map::node_type> spare_;
 };
 
-} // namespace conclave::detail
+} // namespace Conclave::detail
 
 #endif

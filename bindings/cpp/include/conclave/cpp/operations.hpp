@@ -10,12 +10,12 @@
 #include "transaction.hpp"
 #include "watch.hpp"
 
-namespace conclave {
+namespace Conclave {
 
 /// The calls of a Client and of a PolledClient.
 ///
 /// Most have a last parameter `done`. Without it, the call waits for its result. With it, the call
-/// returns at once, and `done` gets that result: see conclave::Reply. A callback may be move-only,
+/// returns at once, and `done` gets that result: see Conclave::Reply. A callback may be move-only,
 /// and may use, close or destroy the client. A call copies its arguments before it returns.
 ///
 /// The name of a key, and any value, may have any bytes. Other names are UTF-8 without a zero byte.
@@ -291,6 +291,6 @@ template <class CallbackText> class Operations {
     }
 };
 
-} // namespace conclave
+} // namespace Conclave
 
 #endif

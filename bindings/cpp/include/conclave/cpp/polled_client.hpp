@@ -6,7 +6,7 @@
 #include "operations.hpp"
 #include "polled_core.hpp"
 
-namespace conclave {
+namespace Conclave {
 
 /// While it exists, the calls of a PolledClient gather, and share packets. A poll also sends them.
 class [[nodiscard]] Batch {
@@ -89,6 +89,6 @@ class PolledClient : public Operations<std::string_view> {
     }
 };
 
-} // namespace conclave
+} // namespace Conclave
 
 #endif

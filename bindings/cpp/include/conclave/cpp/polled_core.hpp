@@ -4,7 +4,7 @@
 
 #include "core.hpp"
 
-namespace conclave::detail {
+namespace Conclave::detail {
 
 // A callback may destroy the client. So whoever calls poll(), close() or await() holds a share.
 class PolledCore final : public Core {
@@ -75,6 +75,6 @@ class PolledCore final : public Core {
     std::vector<OwnAnswer> deferred_, due_;
 };
 
-} // namespace conclave::detail
+} // namespace Conclave::detail
 
 #endif

@@ -14,8 +14,8 @@
 
 #include "c_library.hpp"
 
-/// The client of Conclave.
-namespace conclave {
+/// The C++ client. The name has a capital letter because `conclave` is a struct of the C library.
+namespace Conclave {
 
 /// The failures that a program must tell apart.
 enum class ErrorKind {
@@ -223,6 +223,6 @@ inline Error error_of(const conclave_completion &failure) noexcept {
 }
 
 } // namespace detail
-} // namespace conclave
+} // namespace Conclave
 
 #endif

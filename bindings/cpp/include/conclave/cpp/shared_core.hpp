@@ -14,7 +14,7 @@
 #include "core.hpp"
 #include "values.hpp"
 
-namespace conclave::detail {
+namespace Conclave::detail {
 
 // A completion with copies of all that the listeners read.
 class SavedCompletion {
@@ -172,6 +172,6 @@ class SharedCore final : public Core {
     std::condition_variable has_work_;
 };
 
-} // namespace conclave::detail
+} // namespace Conclave::detail
 
 #endif

@@ -5,7 +5,7 @@
 
 #include "guards.hpp"
 
-namespace conclave {
+namespace Conclave {
 namespace detail {
 
 inline conclave_agent_step step_of(conclave_step_kind kind, std::string_view name,
@@ -153,7 +153,7 @@ inline Action erase_prefix(std::string_view prefix) noexcept {
 /// Conditions and actions, for Operations::transaction() and Operations::commit().
 ///
 /// @code
-/// conclave::Transaction change;
+/// Conclave::Transaction change;
 /// change.when(txn::version("config") == 3)
 ///     .then(txn::put("config", "new"))
 ///     .otherwise(txn::get("config"));
@@ -241,6 +241,6 @@ class Transaction {
     std::size_t conditions_ = 0, successes_ = 0;
 };
 
-} // namespace conclave
+} // namespace Conclave
 
 #endif

@@ -16,7 +16,7 @@
 
 #include "c_library.hpp"
 
-namespace conclave {
+namespace Conclave {
 
 /// The same name in two spaces means two different things.
 enum class Space {
@@ -309,6 +309,6 @@ template <class T> std::optional<T> read(As<std::optional<T>>, const conclave_re
 }
 
 } // namespace detail
-} // namespace conclave
+} // namespace Conclave
 
 #endif

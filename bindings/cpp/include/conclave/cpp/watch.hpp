@@ -8,7 +8,7 @@
 #include "core.hpp"
 #include "values.hpp"
 
-namespace conclave {
+namespace Conclave {
 namespace detail {
 
 // Tells the agent how much of a watch the program has got, so that it can go on.
@@ -147,6 +147,6 @@ class Watch {
     std::shared_ptr<detail::Inbox> inbox_;
 };
 
-} // namespace conclave
+} // namespace Conclave
 
 #endif
