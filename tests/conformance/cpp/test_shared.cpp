@@ -109,6 +109,17 @@ TEST_F(Shared, TransactionsOwnTheirTexts) {
     EXPECT_TRUE(client.commit(copy).error().step());
 }
 
+// If each condition moved the actions, this would take several minutes.
+TEST_F(Shared, ATransactionGrowsInLinearTime) {
+    const auto end = std::chrono::steady_clock::now() + patience;
+    Transaction huge;
+    for (int i = 0; i < 400'000; i++) {
+        huge.then(txn::get("k")).when(txn::version("k") == 0);
+        ASSERT_TRUE(std::chrono::steady_clock::now() < end);
+    }
+    EXPECT_EQ(status(client.commit(huge)), "bad_request");
+}
+
 // The callbacks run long after the library has reused its buffers.
 TEST_F(Shared, CallbacksGetCopiesAndMayBlock) {
     client.put(name, "value").value();

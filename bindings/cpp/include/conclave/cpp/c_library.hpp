@@ -27,7 +27,9 @@ inline conclave_agent_call call_of(conclave_agent_operation operation, std::stri
 
 // Lets the parts of the client read what the public classes keep private.
 struct Access {
-    template <class T> static decltype(auto) raw(const T &object) { return object.raw(); }
+    template <class T, class... Room> static auto raw(const T &object, Room &...room) {
+        return object.raw(room...);
+    }
     template <class T> static decltype(auto) wanted(const T &options) { return options.wanted(); }
     template <class T, class... Parts> static T make(Parts &&...parts) {
         return T(static_cast<Parts &&>(parts)...);

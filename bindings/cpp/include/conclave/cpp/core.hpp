@@ -50,6 +50,8 @@ class Core : public std::enable_shared_from_this<Core> {
     virtual void finish() noexcept = 0;
     virtual bool may_block() const noexcept = 0;
     virtual void await(sem_t &answered) noexcept = 0;
+    // Memory for the steps of a transaction until it has started. Null: the caller allocates it.
+    virtual std::vector<conclave_agent_step> *room_for_steps() noexcept { return nullptr; }
 
     // Both listeners may be empty. A token in the receipt means that the lock was kept: then
     // call.done does not run.

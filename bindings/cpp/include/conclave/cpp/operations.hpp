@@ -161,15 +161,14 @@ template <class CallbackText> class Operations {
     /// Runs one of the two lists of actions, in one revision. A false condition is no error.
     template <class Done = Blocking>
     Reply<BasicOutcome<Text<Done>>, Done> transaction(const Transaction &parts, Done done = {}) {
-        return submit<BasicOutcome<Text<Done>>>(call_with(CONCLAVE_AGENT_TRANSACT, parts),
-                                                std::move(done));
+        return transact<BasicOutcome<Text<Done>>>(CONCLAVE_AGENT_TRANSACT, parts, std::move(done));
     }
 
     /// Runs a transaction without Transaction::otherwise() and without results. A false condition
     /// gives ErrorKind::Conflict, or LockLost if it is about a token.
     template <class Done = Blocking>
     Reply<Committed, Done> commit(const Transaction &parts, Done done = {}) {
-        return submit<Committed>(call_with(CONCLAVE_AGENT_COMMIT, parts), std::move(done));
+        return transact<Committed>(CONCLAVE_AGENT_COMMIT, parts, std::move(done));
     }
 
     /// @}
@@ -255,13 +254,16 @@ template <class CallbackText> class Operations {
         return call;
     }
 
-    static conclave_agent_call call_with(conclave_agent_operation operation,
-                                         const Transaction &parts) {
-        const auto &steps = detail::Access::raw(parts);
+    template <class T, class Done>
+    Reply<T, Done> transact(conclave_agent_operation operation, const Transaction &parts,
+                            Done done) {
+        std::vector<conclave_agent_step> own;
+        auto &steps = core_ && core_->room_for_steps() ? *core_->room_for_steps() : own;
+        detail::Access::raw(parts, steps);
         auto call = detail::call_of(operation);
         call.steps = steps.data();
         call.step_count = steps.size();
-        return call;
+        return submit<T>(call, std::move(done));
     }
 
     template <class T, conclave_status Absent = CONCLAVE_OK, class Done>

@@ -22,6 +22,7 @@ class PolledCore final : public Core {
         if (auto opened = core->open(options, raw); !opened) return opened.error();
         core->deferred_.reserve(options.callbacks);
         core->due_.reserve(options.callbacks);
+        core->steps_.reserve(CONCLAVE_LONG_STEPS_MAX);
         return std::shared_ptr<Core>(std::move(core));
     }
 
@@ -53,6 +54,7 @@ class PolledCore final : public Core {
 
     void finish() noexcept override { close(); }
     bool may_block() const noexcept override { return !is_inside_; }
+    std::vector<conclave_agent_step> *room_for_steps() noexcept override { return &steps_; }
 
     void await(sem_t &answered) noexcept override {
         while (sem_trywait(&answered) != 0) (void)poll(UINT32_MAX);
@@ -73,6 +75,7 @@ class PolledCore final : public Core {
 
     bool is_inside_ = false; // a callback may be running
     std::vector<OwnAnswer> deferred_, due_;
+    std::vector<conclave_agent_step> steps_;
 };
 
 } // namespace Conclave::detail

@@ -162,83 +162,53 @@ inline Action erase_prefix(std::string_view prefix) noexcept {
 /// It copies the texts of its parts. You can call the three methods in any order.
 class Transaction {
   public:
-    /// Has no parts.
-    Transaction() noexcept = default;
-    /// Copies the parts.
-    Transaction(const Transaction &other)
-        : steps_(other.steps_), texts_(other.texts_), conditions_(other.conditions_),
-          successes_(other.successes_) {
-        move_texts(other.texts_.data(), texts_.data());
-    }
-    /// Takes over the parts, and leaves the other one empty.
-    Transaction(Transaction &&other) noexcept { swap(other); }
-    /// Replaces the parts.
-    Transaction &operator=(Transaction other) noexcept { return swap(other), *this; }
-
     /// Adds a condition.
-    Transaction &when(const txn::Condition &condition) {
-        insert(conditions_, condition.step);
-        return conditions_++, *this;
-    }
+    Transaction &when(const txn::Condition &condition) { return add(conditions_, condition.step); }
     /// Adds an action that runs if all conditions are true.
-    Transaction &then(const txn::Action &action) {
-        insert(conditions_ + successes_, action.step);
-        return successes_++, *this;
-    }
+    Transaction &then(const txn::Action &action) { return add(successes_, action.step); }
     /// Adds an action that runs if a condition is false.
     Transaction &otherwise(txn::Action action) {
         action.step.flags |= CONCLAVE_STEP_ELSE;
-        return insert(steps_.size(), action.step), *this;
+        return add(failures_, action.step);
     }
 
     /// Removes all parts, but keeps the memory. So a PolledClient can use one object for many
     /// transactions without allocating.
     void clear() noexcept {
-        steps_.clear();
+        for (Parts *parts : {&conditions_, &successes_, &failures_}) parts->clear();
         texts_.clear();
-        conditions_ = successes_ = 0;
     }
 
   private:
     friend detail::Access;
-    const std::vector<conclave_agent_step> &raw() const noexcept { return steps_; }
+    struct Part {
+        conclave_agent_step step; // its pointers are out of date
+        std::size_t offset;       // in texts_ of its name, which its value follows
+    };
+    using Parts = std::vector<Part>;
 
-    void swap(Transaction &other) noexcept {
-        steps_.swap(other.steps_);
-        texts_.swap(other.texts_);
-        std::swap(conditions_, other.conditions_);
-        std::swap(successes_, other.successes_);
+    Transaction &add(Parts &parts, const conclave_agent_step &step) {
+        const std::size_t offset = texts_.size();
+        for (conclave_bytes text : {step.name, step.value})
+            texts_ += detail::view_of(text.data, text.length);
+        parts.push_back({step, offset});
+        return *this;
     }
 
-    void insert(std::size_t position, conclave_agent_step step) {
-        make_room(step.name.length + step.value.length);
-        for (conclave_bytes *text : {&step.name, &step.value}) {
-            std::string_view given = detail::view_of(text->data, text->length);
-            text->data = texts_.data() + texts_.size();
-            texts_.insert(texts_.end(), given.begin(), given.end());
-        }
-        steps_.insert(steps_.begin() + static_cast<std::ptrdiff_t>(position), step);
-    }
-
-    void make_room(std::size_t bytes) {
-        if (bytes < texts_.capacity() - texts_.size()) return;
-        std::vector<char> larger;
-        larger.reserve(2 * texts_.size() + bytes + 256);
-        larger.assign(texts_.begin(), texts_.end());
-        move_texts(texts_.data(), larger.data());
-        texts_.swap(larger);
-    }
-
-    void move_texts(const char *from, const char *to) noexcept {
-        for (conclave_agent_step &step : steps_) {
-            for (conclave_bytes *text : {&step.name, &step.value})
-                text->data = to + (static_cast<const char *>(text->data) - from);
+    // Lists the steps in the order that the agent needs.
+    void raw(std::vector<conclave_agent_step> &steps) const {
+        steps.clear();
+        for (const Parts *parts : {&conditions_, &successes_, &failures_}) {
+            for (const Part &part : *parts) {
+                conclave_agent_step &step = steps.emplace_back(part.step);
+                step.name.data = texts_.data() + part.offset;
+                step.value.data = texts_.data() + part.offset + step.name.length;
+            }
         }
     }
 
-    std::vector<conclave_agent_step> steps_; // in the order that the agent needs
-    std::vector<char> texts_;                // to which the steps point
-    std::size_t conditions_ = 0, successes_ = 0;
+    Parts conditions_, successes_, failures_;
+    std::string texts_;
 };
 
 } // namespace Conclave
