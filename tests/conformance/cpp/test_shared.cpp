@@ -27,12 +27,12 @@ int count_threads() {
 class Shared : public testing::Test {
   protected:
     // Until `resume` is set, all later callbacks wait.
+    void stall() {
+        is_stalled = true;
+        eventually([this] { return resume.load(); });
+    }
     void stall_callbacks() {
-        auto stall = [this](const Result<bool> &) {
-            is_stalled = true;
-            eventually([this] { return resume.load(); });
-        };
-        client.check_token(name, 1, stall).value();
+        client.check_token(name, 1, [this](const Result<bool> &) { stall(); }).value();
         ASSERT_TRUE(eventually([this] { return is_stalled.load(); }));
     }
     void await_callbacks() {
@@ -258,7 +258,9 @@ TEST_F(Shared, ACallbackMayDestroyTheClientAndNoThreadRemains) {
 }
 
 TEST_F(Shared, AChildOfForkCanDropWhatItHasInherited) {
-    Lock lock = client.lock(name, lasting()).value();
+    Lock lock = client.lock(name, lasting().on_wanted([this] { stall(); })).value();
+    other.lock(name, lasting(), [](const Result<Lock> &) {}).value();
+    ASSERT_TRUE(eventually([this] { return is_stalled.load(); }));
     const pid_t child = fork();
     if (child == 0) {
         alarm(90);
@@ -266,6 +268,7 @@ TEST_F(Shared, AChildOfForkCanDropWhatItHasInherited) {
         lock = Lock();
         _exit(0);
     }
+    resume = true;
     int ending = -1;
     waitpid(child, &ending, 0);
     EXPECT_EQ(ending, 0);

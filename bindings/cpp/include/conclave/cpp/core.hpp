@@ -6,6 +6,7 @@
 #define CONCLAVE_CPP_CORE_HPP
 
 #include <semaphore.h>
+#include <unistd.h>
 
 #include <condition_variable>
 #include <mutex>
@@ -94,6 +95,7 @@ class Core : public std::enable_shared_from_this<Core> {
 
     // Removes the listeners of a guard or a watch, and waits if another thread is running one.
     void forget(std::uint64_t item) noexcept {
+        if (has_lost_threads()) return;
         for (Topic topic : {Topic::Loss, Topic::Stream, Topic::Inbox}) (void)take(topic, item);
         if (auto lock = guard(); lock && runner_ != std::this_thread::get_id())
             has_run_.wait(lock, [&] { return running_ != item; });
@@ -101,6 +103,9 @@ class Core : public std::enable_shared_from_this<Core> {
 
   protected:
     explicit Core(bool is_shared) noexcept : is_shared_(is_shared) {}
+
+    // In a child of fork(), a thread that is gone may have the mutex, or be in a listener.
+    bool has_lost_threads() const noexcept { return is_shared_ && process_ != getpid(); }
 
     // `raw` has the fields that depend on the form of the client.
     Result<void> open(const ClientOptions &options, conclave_agent_options raw) {
@@ -217,6 +222,7 @@ class Core : public std::enable_shared_from_this<Core> {
 #endif
 
     const bool is_shared_;
+    const pid_t process_ = getpid();
     conclave_agent_t *agent_ = nullptr;
     std::function<void(std::exception_ptr)> on_exception_;
     std::mutex mutex_; // guards the rest. The library's thread never takes it

@@ -5,7 +5,6 @@
 #define CONCLAVE_CPP_SHARED_CORE_HPP
 
 #include <pthread.h>
-#include <unistd.h>
 
 #include <csignal>
 #include <forward_list>
@@ -90,7 +89,7 @@ class SharedCore final : public Core {
     void close() noexcept override { conclave_agent_close(agent()); }
 
     void finish() noexcept override {
-        if (process_ != getpid()) return; // a child of fork() has none of the threads
+        if (has_lost_threads()) return;
         close();
         (void)pthread_join(dispatcher_, nullptr);
         if (pthread_equal(callback_thread_, pthread_self()))
@@ -165,7 +164,6 @@ class SharedCore final : public Core {
         has_work_.notify_one();
     }
 
-    const pid_t process_ = getpid();
     pthread_t dispatcher_{}, callback_thread_{};
     std::list<SavedCompletion> due_; // the mutex guards these three
     bool has_ended_ = false;
