@@ -61,6 +61,7 @@ TEST_F(Shared, ResultsCarryErrors) {
     EXPECT_EQ(status(client.lock(name, LockOptions().ttl(0s))), "bad_request");
     EXPECT_EQ(status(client.lock(name, LockOptions().shared().permits(2))), "bad_request");
     EXPECT_EQ(status(client.lock(name, LockOptions().permits(2).shared())), "bad_request");
+    EXPECT_EQ(status(client.put_sequential(name + '\0', "")), "bad_request");
 }
 
 TEST_F(Shared, OnlyTheLastOwnerOfAGuardReleases) {

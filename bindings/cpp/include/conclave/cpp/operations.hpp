@@ -132,11 +132,14 @@ template <class CallbackText> class Operations {
     }
 
     /// Creates a key whose name is `prefix` and the revision, so that names sort by age. The only
-    /// option that it allows is a lease.
+    /// option that it allows is a lease. The prefix must not contain a zero byte.
     template <class Done = Blocking>
     Reply<BasicCreated<Text<Done>>, Done>
     put_sequential(std::string_view prefix, std::string_view value, const PutOptions &options = {},
                    Done done = {}) {
+        if (prefix.find('\0') != prefix.npos) // the name in the result would end there
+            return Error(CONCLAVE_BAD_REQUEST,
+                         "The prefix of a sequential key must not contain a zero byte.");
         auto call = call_of(options, prefix, value);
         call.flags |= CONCLAVE_AGENT_SEQUENTIAL;
         return submit<BasicCreated<Text<Done>>>(call, std::move(done));
