@@ -171,6 +171,8 @@ TEST_F(Polled, ItRefusesCallsBeyondItsLimit) {
     for (int i = 0; i < 2; i++) begin(client.add(name, 1, {}, expect_status("ok")));
     EXPECT_EQ(client.add(name, 1, {}, expect_status("never")).error().kind(), ErrorKind::Full);
     settle();
+    options.callbacks = 1'000'001;
+    EXPECT_EQ(status(PolledClient::open(options)), "bad_request");
 }
 
 TEST_F(Polled, ACallbackMayNeitherPollNorWait) {

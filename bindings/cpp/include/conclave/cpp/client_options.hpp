@@ -40,7 +40,8 @@ struct ClientOptions {
     bool accept_open = false;
     /// How much the client can do at once.
     Limits limits{};
-    /// The number of callbacks for which memory is set aside. Each further one is allocated.
+    /// The number of callbacks for which memory is set aside, up to a million. Each further one is
+    /// allocated.
     std::uint32_t callbacks = 4096;
     /// Gets each exception that leaves a callback. Default: print one line to standard error.
     std::function<void(std::exception_ptr)> on_exception{};

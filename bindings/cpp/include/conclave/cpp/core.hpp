@@ -112,6 +112,8 @@ class Core : public std::enable_shared_from_this<Core> {
         if (options.endpoints.find('\0') != std::string::npos ||
             options.credentials.value_or("").find('\0') != std::string::npos)
             return Error(CONCLAVE_BAD_REQUEST, "Endpoints and credentials contain no zero byte.");
+        if (options.callbacks > 1'000'000)
+            return Error(CONCLAVE_BAD_REQUEST, "The option `callbacks` is at most a million.");
         raw.endpoints = options.endpoints.c_str();
         raw.credentials = options.credentials ? options.credentials->c_str() : nullptr;
         raw.cluster = options.cluster;
