@@ -204,6 +204,18 @@ TEST_F(Polled, ACallbackMayDestroyTheClient) {
     }
 }
 
+// The first page and the callback's result come in one poll. Only ASan is sure to see a mistake.
+TEST_F(Polled, ACallbackMayDestroyTheClientBetweenPages) {
+    for (int i = 0; i < 60; i++) client.put(key + std::to_string(i), value).value();
+    auto doomed = std::make_unique<PolledClient>(PolledClient::open(patient()).value());
+    doomed->get(key).value();
+    const Batch batch = doomed->batch();
+    doomed->check_token(name, 1, [&](const Result<bool> &) { doomed.reset(); }).value();
+    const Result<Page> all = doomed->keys(key);
+    EXPECT_TRUE(all ? all->entries.size() == 60 : status(all) == "closed");
+    while (doomed && doomed->poll(100ms)) continue;
+}
+
 TEST_F(Polled, TheCloseFreesCallbacksThatOwnGuards) {
     auto alive = std::make_shared<Lock>();
     *alive = client.lock(name, lasting().on_wanted([alive] {})).value();

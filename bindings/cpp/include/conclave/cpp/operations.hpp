@@ -284,9 +284,14 @@ template <class CallbackText> class Operations {
     }
 
     Result<Page> all_pages(Range range) {
-        Result<Page> all = page(range);
+        // During a page, a callback may destroy this object.
+        auto read = [core = core_](const Range &part) {
+            auto call = detail::Access::raw(part);
+            return detail::submit<Page>(core, call, Blocking());
+        };
+        Result<Page> all = read(range);
         while (all && all->more && !all->entries.empty()) {
-            Result<Page> next = page(range.after(all->entries.back().key));
+            Result<Page> next = read(range.after(all->entries.back().key));
             if (!next) return next;
             all->more = next->more && !next->entries.empty();
             for (Entry &entry : next->entries) all->entries.push_back(std::move(entry));
