@@ -224,6 +224,7 @@ TEST_F(Shared, AWatchCallsBackBeyondItsBufferUntilItClosesItself) {
     client.put(name, "too late").value();
     EXPECT_EQ(witness.next()->value, "too late");
     resume = true;
+    ASSERT_TRUE(eventually([&] { return calls >= 11; }));
     await_callbacks();
     EXPECT_EQ(calls, 11);
 }
