@@ -113,6 +113,27 @@ public class WaitingTest extends WithCluster {
   }
 
   @Test
+  public void threadsReuseTheirOwnKeptLocks() throws Exception {
+    List<FutureTask<Void>> users = new ArrayList<>();
+    for (int i = 0; i < 4; i++) {
+      String own = name + "/" + i;
+      long token = client.withLock(own, KEPT, Lock::token);
+      users.add(
+          new FutureTask<>(
+              () -> {
+                for (int round = 0; round < 100 * ROUNDS; round++) {
+                  assertEquals(token, (long) client.withLock(own, KEPT, Lock::token));
+                }
+                return null;
+              }));
+    }
+    users.forEach(user -> new Thread(user).start());
+    for (Future<Void> user : users) {
+      user.get();
+    }
+  }
+
+  @Test
   public void interruptedThreadWritesAndReleases() throws Exception {
     long token;
     try (Lock lock = client.lock(name, LONG)) {

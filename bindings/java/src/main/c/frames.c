@@ -39,8 +39,10 @@ enum conclave_status frame_open(uint64_t *frame, conclave_agent_fn deliver) {
     return status;
 }
 
+// It names every field. Otherwise GCC clears the struct first, which delays a kept lock.
 static struct conclave_agent_call read_call(uint64_t *frame) {
     return (struct conclave_agent_call){
+        .size = 0,
         .operation = (uint32_t)frame[CALL_OPERATION],
         .flags = (uint32_t)frame[CALL_FLAGS],
         .context = (void *)(uintptr_t)frame[CALL_CONTEXT],
@@ -65,7 +67,10 @@ static struct conclave_agent_call read_call(uint64_t *frame) {
         .permits = (uint32_t)frame[CALL_PERMITS],
         .priority = (uint32_t)frame[CALL_PRIORITY],
         .space = (uint32_t)frame[CALL_SPACE],
+        .reserved = 0,
+        .more_names = NULL,
         .more_count = frame[CALL_MORE_COUNT],
+        .steps = NULL,
         .step_count = frame[CALL_STEP_COUNT],
     };
 }

@@ -12,6 +12,8 @@ class Frame {
   private static final int KEPT_BYTES = 8 << 20;
   private static final int MAX_BYTES = 1 << 30;
   private static final int CHARACTER_BYTES = 4;
+  private static final byte[] ZEROS =
+      new byte[Math.max(Abi.CALL_SLOTS, Abi.OPEN_SLOTS) * Long.BYTES];
 
   /** No argument may be this long. Longer ones are cut, and the agent still refuses them. */
   private static final int TOO_LONG = Abi.LARGE_MAX + 1;
@@ -63,9 +65,7 @@ class Frame {
     }
     long bytes = (slots + furtherSlots) * Long.BYTES;
     reserve(bytes);
-    for (int slot = 0; slot < slots; slot++) {
-      set(slot, 0);
-    }
+    buffer.put(0, ZEROS, 0, slots * Long.BYTES);
     used = (int) bytes;
   }
 
@@ -89,11 +89,12 @@ class Frame {
   final long add(CharSequence text) {
     int length = Math.min(text.length(), TOO_LONG);
     reserve(used + (long) length * CHARACTER_BYTES);
+    ByteBuffer target = buffer; // the JIT would read the field again after each write
     int at = used;
     for (int i = 0; i < length; i++) {
       char plain = text.charAt(i);
       if (plain < 0x80) {
-        buffer.put(at++, (byte) plain);
+        target.put(at++, (byte) plain);
       } else {
         int character = Arguments.codePointAt(text, i);
         at = putCharacter(at, character);

@@ -163,7 +163,7 @@ public abstract class Hold implements AutoCloseable {
 
   private void finishEnding(ConclaveException loss) {
     endedBy = loss;
-    state = ENDED;
+    STATE.lazySet(this, ENDED); // the next line orders it before the read of the listener
     session.holds.decrementAndGet();
     Listener listening = listener;
     if (listening != null) {
@@ -179,6 +179,7 @@ public abstract class Hold implements AutoCloseable {
     LISTENER.compareAndSet(this, null, new Listener());
     session.dispatcher.listen(item, listener);
     int status = session.agent.check(item);
+    session.holds.get(); // pairs with the decrement in finishEnding()
     int seen = state;
     if (seen == ENDED) {
       listener.tell(endedBy);

@@ -1,6 +1,7 @@
 package conclave;
 
 import java.lang.ref.Reference;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -19,6 +20,11 @@ final class Session {
 
   private final Call call; // these two are guarded by dispatcher.starting
   private long lastContext;
+
+  /** For kept locks. Nobody waits for it, so it costs half as much as dispatcher.starting. */
+  private final Call spare = new Call();
+
+  private final AtomicBoolean spareIsTaken = new AtomicBoolean();
 
   Session(ClientOptions options) {
     Dispatcher thread = new Dispatcher();
@@ -90,16 +96,28 @@ final class Session {
     if (!options.keeps()) {
       return null;
     }
+    if (options.listener() == null && spareIsTaken.compareAndSet(false, true)) {
+      try {
+        return reuse(spare, name, options);
+      } finally {
+        spareIsTaken.setRelease(false);
+      }
+    }
     dispatcher.starting.lock();
     try {
-      if (agent.reuse(call.lock(name, options)) != Abi.OK) {
-        return null;
-      }
-      long token = call.get(Abi.CALL_RECEIPT_TOKEN);
-      return new Lock(this, call.item(), token, true, options.listener()).listening();
+      return reuse(call, name, options);
     } finally {
       dispatcher.starting.unlock();
-      Reference.reachabilityFence(this); // until the lock counts in holds
     }
+  }
+
+  private Lock reuse(Call frame, String name, LockOptions options) {
+    if (agent.reuse(frame.lock(name, options)) != Abi.OK) {
+      return null;
+    }
+    long token = frame.get(Abi.CALL_RECEIPT_TOKEN);
+    Lock lock = new Lock(this, frame.item(), token, true, options.listener()).listening();
+    Reference.reachabilityFence(this); // until the lock counts in holds
+    return lock;
   }
 }
