@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# On a system without Debian's packages, scripts/setup names what is missing and installs nothing.
+# On a system without Debian's packages, scripts/setup names what is missing and installs nothing. On Debian, it
+# installs no Java unless the system has a JDK.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 . scripts/lib.sh
@@ -33,3 +34,15 @@ for name in liburing libdpdk; do
 done
 [ "$(grep -c 'missing: the' "$work/said")" = 4 ] || die "it names too much: $(cat "$work/said")"
 [ ! -e "$work/installed" ] || die "it has called apt-get"
+
+# A Debian that has only apt.
+printf '#!/bin/sh\ncase "$*" in *" apt") echo installed ;; esac\n' | install /dev/stdin "$work/bin/dpkg-query"
+java_packages() { # OPTION...
+    ! PATH=$work/bin ./scripts/setup --check "$@" > "$work/said" 2>&1 || die "it misses nothing"
+    said ninja-build
+    grep -oE '[a-z-]*(jdk|jre|java|maven|junit4|checkstyle)' "$work/said" | xargs || true
+}
+[ -z "$(java_packages)" ] || die "it wants Java on a system without it: $(cat "$work/said")"
+ln -s "$(type -P false)" "$work/bin/javac"
+[ "$(java_packages)" = "junit4 libgoogle-gson-java checkstyle" ] || die "with a JDK, it says: $(cat "$work/said")"
+[ -z "$(java_packages --group build)" ] || die "it wants Java for the demo: $(cat "$work/said")"
