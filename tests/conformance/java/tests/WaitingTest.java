@@ -214,11 +214,12 @@ public class WaitingTest extends WithCluster {
     List<Future<?>> waiters = new ArrayList<>();
     try (Watch watch = client.watch(name);
         Lock held = client.lock(name, LONG)) {
-      waiters.add(threads.submit(() -> watch.next()));
+      Future<?> reader = threads.submit(() -> watch.next());
       for (int i = 0; i < 100; i++) {
         waiters.add(threads.submit(() -> client.withLock(name, LONG, Lock::token)));
       }
       threads.submit(() -> client.put(name, "still running")).get();
+      reader.get(); // closing the watch would drop its event
     }
     for (Future<?> waiter : waiters) {
       waiter.get();
