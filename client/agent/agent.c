@@ -33,10 +33,10 @@ static void leave_gate(const struct passage *passage) {
 
 // This thread has the agent until the end of the block. The arguments are what the function returns
 // if the agent is closed, and if another thread has it.
-#define AGENT_USE(agent, closed, contested)                                                        \
+#define AGENT_USE(agent, closed, ...)                                                              \
     __attribute__((cleanup(leave_gate))) struct passage passage = pass_gate(agent);                \
     if (passage.refused) return closed;                                                            \
-    HANDLE_USE((agent)->groups[0].handle, contested)
+    HANDLE_USE((agent)->groups[0].handle, ##__VA_ARGS__)
 #define AGENT_USE_WITH_STATUS(agent) AGENT_USE(agent, CONCLAVE_CLOSED, CONCLAVE_OTHER_THREAD)
 #define NOTHING
 
@@ -295,14 +295,14 @@ uint64_t conclave_agent_remaining_ms(conclave_agent_t *agent, uint64_t item) {
 }
 
 void conclave_agent_give_back(conclave_agent_t *agent, uint64_t item) {
-    AGENT_USE(agent, NOTHING, NOTHING);
+    AGENT_USE(agent, NOTHING);
     const struct agent_item *held = find_held(agent, item);
     if (held && held->claim.options.keep_ms != 0)
         (void)conclave_lock_give_back(held->group->handle, held->claim.name, held->lease->number);
 }
 
 void conclave_agent_read(conclave_agent_t *agent, uint64_t item, size_t bytes) {
-    AGENT_USE(agent, NOTHING, NOTHING);
+    AGENT_USE(agent, NOTHING);
     struct agent_item *watch = agent_item_find(agent, item);
     if (watch && watch->state == AGENT_WATCHING) agent_watch_read(watch, bytes);
 }
@@ -336,7 +336,7 @@ enum conclave_status conclave_agent_poll(conclave_agent_t *agent, uint32_t wait_
 }
 
 void conclave_agent_batch(conclave_agent_t *agent, bool begins) {
-    AGENT_USE(agent, NOTHING, NOTHING);
+    AGENT_USE(agent, NOTHING);
     for (uint32_t i = 0; agent->options.polled && i < agent->group_count; i++)
         (begins ? conclave_batch_begin : conclave_batch_end)(agent->groups[i].handle);
 }
