@@ -206,8 +206,9 @@ static void wrong_arguments_get_a_reason(void **state) {
     is(CONCLAVE_OTHER_GROUP, run(CALL(LIST, .name = TEXT("no braces"))));
     is(CONCLAVE_BAD_REQUEST, run(CALL(PUT, .name = TEXT("{a}key"), .lease = lock)));
     conclave_agent_t *first = agent;
-    ok(conclave_agent_open(&(struct conclave_agent_options){.endpoints = live_endpoints()}, &agent,
-                           NULL));
+    const struct conclave_agent_options options = {.endpoints = live_endpoints(),
+                                                   .timeout_ms = WAIT_MS};
+    ok(conclave_agent_open(&options, &agent, NULL));
     is(CONCLAVE_BAD_REQUEST, run(CALL(PUT, .name = TEXT("{a}key"), .item = lock)));
     conclave_agent_free(first);
 }
@@ -215,6 +216,7 @@ static void wrong_arguments_get_a_reason(void **state) {
 static void an_unread_watch_pauses_by_itself(void **state) {
     static char value[CONCLAVE_QUEUE_BYTES / 4];
     uint64_t watch = start(CALL(WATCH, .space = CONCLAVE_SPACE_KEY, .name = TEXT("{a}large")));
+    is(CONCLAVE_NOT_FOUND, run(CALL(GET, .name = TEXT("{a}large")))); // the watch runs by then
     for (int i = 0; i < 4; i++) {
         ok(conclave_key_put(other, "{a}large", 8, value, sizeof value, NULL, NULL));
         ok(next(CONCLAVE_COMPLETION_EVENT, watch));
@@ -261,6 +263,7 @@ static void a_polled_agent_refuses_at_its_limit_and_closes_in_a_callback(void **
     uint32_t told = 0;
     conclave_agent_free(agent);
     ok(conclave_agent_open(&(struct conclave_agent_options){.endpoints = live_endpoints(),
+                                                            .timeout_ms = WAIT_MS,
                                                             .operations = OPERATIONS,
                                                             .polled = true,
                                                             .deliver = close_at_once,
