@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "agent_parts.h"
 
@@ -31,11 +30,17 @@ static void leave_gate(const struct passage *passage) {
     if (passage->counted) atomic_fetch_sub(&passage->counted->gate, 1);
 }
 
+// A child of fork() must not touch the handles. They would become its own, and the agent would
+// repeat the parent's acquires and send its parked writes a second time.
+static bool is_inherited(const conclave_agent_t *agent) {
+    return !owner_is_here(&agent->groups[0].handle->owner);
+}
+
 // This thread has the agent until the end of the block. The arguments are what the function returns
 // if the agent is closed, and if another thread has it.
 #define AGENT_USE(agent, closed, ...)                                                              \
     __attribute__((cleanup(leave_gate))) struct passage passage = pass_gate(agent);                \
-    if (passage.refused) return closed;                                                            \
+    if (passage.refused || is_inherited(agent)) return closed;                                     \
     HANDLE_USE((agent)->groups[0].handle, ##__VA_ARGS__)
 #define AGENT_USE_WITH_STATUS(agent) AGENT_USE(agent, CONCLAVE_CLOSED, CONCLAVE_OTHER_THREAD)
 #define NOTHING
@@ -115,7 +120,6 @@ enum conclave_status conclave_agent_open(const struct conclave_agent_options *op
     conclave_agent_t *agent = calloc(1, sizeof *agent);
     *result = NULL;
     if (!agent) return refuse(CONCLAVE_SYSTEM, no_memory, error);
-    agent->process = getpid();
     const char *problem = take_options(agent, options);
     enum conclave_status status =
         problem ? refuse(CONCLAVE_BAD_REQUEST, problem, error) : open_handles(agent, error);
@@ -187,7 +191,10 @@ static void close_items(conclave_agent_t *agent) {
 }
 
 static void finish_closing(conclave_agent_t *agent) {
-    close_items(agent);
+    if (is_inherited(agent))
+        agent->has_ended = true;
+    else
+        close_items(agent);
     free_parts(agent);
     if (agent->queue)
         queue_add(agent->queue,
@@ -200,7 +207,7 @@ void conclave_agent_close(conclave_agent_t *agent) {
     const conclave_t *handle = agent->groups[0].handle;
     if (agent->options.polled && handle_calls_back(handle)) return; // the poll finishes it
     // In a child of fork(), the threads inside the gate may not exist.
-    while (atomic_load(&agent->gate) != AGENT_CLOSED && agent->process == getpid())
+    while (atomic_load(&agent->gate) != AGENT_CLOSED && !is_inherited(agent))
         (void)nanosleep(&(struct timespec){.tv_nsec = LEAVE_PAUSE_NS}, NULL);
     finish_closing(agent);
 }

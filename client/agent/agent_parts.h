@@ -111,9 +111,8 @@ struct agent_group {
 };
 
 struct conclave_agent {
-    _Atomic uint32_t gate; // the number of calls in progress, and AGENT_CLOSED
-    bool has_ended;        // the items are gone, so callbacks do nothing
-    pid_t process;
+    _Atomic uint32_t gate;                 // the number of calls in progress, and AGENT_CLOSED
+    bool has_ended;                        // the items are gone, so callbacks do nothing
     struct conclave_agent_options options; // with their defaults
     conclave_handles_t *handles;
     conclave_queue_t *queue; // NULL: options.deliver

@@ -151,10 +151,12 @@ static void retry_or_fail(struct agent_item *item, const struct conclave_result 
 }
 
 static void on_acquired(void *context, const struct conclave_result *result) {
+    struct agent_item *item = context;
+    if (item->agent->has_ended) return;
     if (result->status == CONCLAVE_OK)
-        finish_acquire(context, result);
+        finish_acquire(item, result);
     else
-        retry_or_fail(context, result);
+        retry_or_fail(item, result);
 }
 
 void agent_hold_proceed(struct agent_item *item, const struct conclave_result *lease) {

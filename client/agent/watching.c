@@ -27,6 +27,7 @@ static void on_event(void *context, const struct conclave_event *event) {
 
 static void on_end(void *context, enum conclave_status status, uint64_t revision) {
     struct agent_item *item = context;
+    if (item->agent->has_ended) return;
     struct conclave_completion completion = agent_completion(item, CONCLAVE_COMPLETION_END, status);
     completion.revision = revision;
     agent_item_free(item);

@@ -17,7 +17,8 @@
 // A *shared* agent has the library's thread, and any thread may call any function at any time, also
 // while another one closes it. A *polled* agent belongs to one thread at a time, works only inside
 // conclave_agent_poll(), and allocates memory only as docs/reference/c.md says for handles.
-// After fork(), the child opens an agent of its own.
+// In a child of fork(), an inherited agent acts as if it were closed, and its items get no
+// completions. The child may free it, and opens an agent of its own.
 #ifndef CONCLAVE_AGENT_H
 #define CONCLAVE_AGENT_H
 

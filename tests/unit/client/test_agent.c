@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -254,6 +255,24 @@ static void closing_ends_each_item_beside_other_calls(void **state) {
     assert_true(lease_of("{a}held", false) != 0); // a thread may still work under it
 }
 
+static void a_child_process_repeats_nothing(void **state) {
+    uint64_t held = hold(LOCK("{a}forked"));
+    uint64_t waiter = start(LOCK("{a}forked", .wait_ms = CONCLAVE_WAIT_FOREVER));
+    (void)start(CALL(WATCH, .name = TEXT("{a}nothing")));
+    pid_t child = fork();
+    if (child == 0) {
+        bool is_closed = conclave_agent_check(agent, held) == CONCLAVE_CLOSED &&
+                         conclave_agent_end(agent, held) == CONCLAVE_CLOSED;
+        conclave_agent_close(agent);
+        _exit(is_closed && conclave_agent_take(agent, 0)->kind == CONCLAVE_COMPLETION_POST ? 0 : 1);
+    }
+    int status;
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+    ok(conclave_agent_end(agent, held));
+    ok(next(CONCLAVE_COMPLETION_DONE, waiter));
+}
+
 static void close_at_once(void *told, const struct conclave_completion *completion) {
     ++*(uint32_t *)told;
     conclave_agent_close(agent);
@@ -288,6 +307,7 @@ SUITE(client_agent) {
         TEST(wrong_arguments_get_a_reason),
         TEST(an_unread_watch_pauses_by_itself),
         TEST(closing_ends_each_item_beside_other_calls),
+        TEST(a_child_process_repeats_nothing),
         TEST(a_polled_agent_refuses_at_its_limit_and_closes_in_a_callback),
     };
     live_conclave = argv[1];
