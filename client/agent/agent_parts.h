@@ -62,7 +62,7 @@ struct agent_claim { // what an acquire needs to begin again
     struct conclave_grant_options options;
     uint64_t end_ns;    // of the wait
     bool chooses_lease; // from the pool
-    bool has_retried;
+    bool has_new_lease; // it has waited for one to open
     const char *more_names[CONCLAVE_ALL_MAX];
     char name[CONCLAVE_NAME_MAX + 1];
     char text[CONCLAVE_VALUE_MAX]; // the further names, or the value

@@ -45,7 +45,7 @@ static conclave_grant_wanted_fn wanted_callback(const struct conclave_agent_call
 
 static void note_claim(struct agent_item *item, const struct conclave_agent_call *call) {
     struct agent_claim *claim = &item->claim;
-    claim->has_retried = false;
+    claim->has_new_lease = false;
     claim->options = (struct conclave_grant_options){
         .wait_ms = call->wait_ms,
         .kind = (enum conclave_grant_kind)call->kind,
@@ -92,6 +92,7 @@ static enum conclave_status ask(struct agent_item *item) {
     if (item->lease->state == AGENT_LEASE_ENDED) return CONCLAVE_NO_LEASE;
     if (item->lease->state == AGENT_LEASE_OPENING) {
         item->state = AGENT_LEASING;
+        claim->has_new_lease = true;
         list_append(&item->lease->waiters, &item->link);
         return CONCLAVE_OK;
     }
@@ -115,10 +116,11 @@ static bool can_pass(const struct agent_item *item, enum conclave_status status)
            (is_end_of_lease(status) && item->claim.chooses_lease);
 }
 
-// A lease of the pool can have ended before the call, so even a try gets a second one.
+// All leases of the pool can have ended before the call, so even a try goes on until it has had a
+// new one.
 static bool has_time(const struct agent_item *item, enum conclave_status status) {
     return handle_now_ns() < item->claim.end_ns ||
-           (is_end_of_lease(status) && !item->claim.has_retried);
+           (is_end_of_lease(status) && !item->claim.has_new_lease);
 }
 
 // CONCLAVE_OK: the acquire goes on. Otherwise its status.
@@ -126,7 +128,6 @@ static enum conclave_status retry(struct agent_item *item, enum conclave_status 
     while (can_pass(item, status)) {
         if (is_end_of_lease(status)) agent_pool_retire(item->lease);
         if (!has_time(item, status)) return CONCLAVE_TIMEOUT;
-        item->claim.has_retried = true;
         engine_note(item->group->handle->engine, ENGINE_COUNT_ACQUIRES_REPEATED);
         bool needs_lease = item->claim.chooses_lease && !item->lease->pooled;
         if (needs_lease && !choose_lease(item, &item->lease->terms)) return CONCLAVE_LIMIT;

@@ -144,6 +144,18 @@ static void a_wait_outlasts_its_lease(void **state) {
     (void)hold(LOCK("{a}taken")); // although it does not wait
 }
 
+static void a_try_passes_all_leases_that_have_ended(void **state) {
+    const struct conclave_agent_call *permit =
+        LOCK("{a}three", .kind = CONCLAVE_PERMIT, .permits = 3);
+    struct conclave_claim claims[3];
+    uint64_t items[3];
+    for (int i = 0; i < 3; i++) items[i] = hold(permit);
+    ok(conclave_lock_holders(other, "{a}three", claims, 3, NULL, NULL));
+    for (int i = 0; i < 3; i++) ok(run(CALL(RELEASE, .item = items[i])));
+    for (int i = 0; i < 3; i++) ok(conclave_lease_revoke(other, claims[i].lease));
+    (void)hold(permit);
+}
+
 static void a_kept_lock_needs_no_completion(void **state) {
     const struct conclave_agent_call *kept = LOCK("{a}kept", .keep_ms = CONCLAVE_KEEP_FOREVER);
     is(CONCLAVE_WOULD_BLOCK, conclave_agent_reuse(agent, kept, &receipt));
@@ -301,6 +313,7 @@ SUITE(client_agent) {
         TEST(locks_share_a_lease_and_permits_do_not),
         TEST(idle_leases_are_few),
         TEST(a_wait_outlasts_its_lease),
+        TEST(a_try_passes_all_leases_that_have_ended),
         TEST(a_kept_lock_needs_no_completion),
         TEST(calls_beyond_the_limit_wait_with_their_arguments),
         TEST(a_commit_tells_fences_from_conditions),
