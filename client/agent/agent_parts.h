@@ -31,7 +31,7 @@ enum agent_lease_state { AGENT_LEASE_OPENING, AGENT_LEASE_OPEN, AGENT_LEASE_ENDE
 
 struct agent_lease {
     struct list_link link; // in its group's `pool` or `free_leases`
-    struct list_link idle; // in `idle_leases`
+    struct list_link idle; // in `idle_leases` or `keeping_leases`
     struct list waiters;   // items, while it opens
     struct agent_group *group;
     struct agent_item *owner; // the program has opened it as this item
@@ -40,7 +40,7 @@ struct agent_lease {
     uint8_t state;  // enum agent_lease_state
     bool pooled;    // acquires may choose it
     bool sole;      // it serves one grant at a time
-    bool keeps;     // it has served a lock with keep_ms
+    bool keeps;     // it may have kept locks
     struct agent_terms terms;
     char note[CONCLAVE_NOTE_MAX + 1];
 };
@@ -103,8 +103,9 @@ struct agent_group {
     conclave_t *handle;
     uint32_t running, waiting; // count towards the options `operations` and `waits`
     struct list parked;
-    struct list pool;        // leases that an acquire can use now, the newest last
-    struct list idle_leases; // those of them without users, the oldest first
+    struct list pool;           // leases that an acquire can use now, the newest last
+    struct list idle_leases;    // those of them without users, the oldest first
+    struct list keeping_leases; // the same, for those that may have kept locks
     struct list free_leases;
     struct agent_lease *leases;
     uint32_t leases_made;

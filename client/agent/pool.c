@@ -57,16 +57,31 @@ enum conclave_status agent_pool_revoke(struct agent_lease *lease, conclave_done_
     return CONCLAVE_OK;
 }
 
-static bool revoke_oldest_idle(struct agent_group *group, bool spares_kept) {
-    EACH(agent_lease, lease, &group->idle_leases, idle) {
-        if (spares_kept && lease->keeps && has_locks(lease)) continue;
-        return agent_pool_revoke(lease, NULL, NULL) == CONCLAVE_OK;
-    }
-    return false;
+// Leases with kept locks come last. False: all leases have users.
+static bool revoke_oldest_idle(struct agent_group *group) {
+    struct list_link *oldest = group->idle_leases.first ?: group->keeping_leases.first;
+    if (oldest) (void)agent_pool_revoke(OBJECT_OF(oldest, agent_lease, idle), NULL, NULL);
+    return oldest != NULL;
 }
 
 void agent_pool_revoke_idle(struct agent_group *group) {
-    while (revoke_oldest_idle(group, false)) continue;
+    while (revoke_oldest_idle(group)) continue;
+}
+
+static void list_idle(struct agent_lease *lease) {
+    struct agent_group *group = lease->group;
+    list_append(lease->keeps ? &group->keeping_leases : &group->idle_leases, &lease->idle);
+    if (group->idle_leases.count > IDLE_MAX) (void)revoke_oldest_idle(group);
+}
+
+// Nothing tells when a kept lock has gone back, and asking is too slow for a release. So each new
+// lease pays for a look at two old ones.
+static void review_keeping(struct agent_group *group) {
+    for (uint32_t left = min_u32(2, group->keeping_leases.count); left > 0; left--) {
+        struct agent_lease *lease = OBJECT_OF(group->keeping_leases.first, agent_lease, idle);
+        lease->keeps = has_locks(lease);
+        list_idle(lease);
+    }
 }
 
 // ---------------------------------------------------------------- users
@@ -87,8 +102,7 @@ void agent_pool_leave(struct agent_lease *lease) {
     } else if (!lease->pooled) {
         (void)agent_pool_revoke(lease, NULL, NULL);
     } else {
-        list_append(&group->idle_leases, &lease->idle);
-        if (group->idle_leases.count > IDLE_MAX) (void)revoke_oldest_idle(group, true);
+        list_idle(lease);
     }
 }
 
@@ -120,12 +134,13 @@ static void on_opened(void *context, const struct conclave_result *result) {
 static struct agent_lease *take_slot(struct agent_group *group) {
     if (!group->free_leases.last && group->leases_made < group->agent->leases_max)
         return &group->leases[group->leases_made++];
-    if (!group->free_leases.last) (void)revoke_oldest_idle(group, false);
+    if (!group->free_leases.last) (void)revoke_oldest_idle(group);
     return OBJECT_OF(list_pop(&group->free_leases), agent_lease, link);
 }
 
 struct agent_lease *agent_pool_open(struct agent_group *group, const struct agent_terms *terms,
                                     bool sole, struct agent_item *owner) {
+    review_keeping(group);
     struct agent_lease *lease = take_slot(group);
     if (!lease) return NULL;
     *lease = (struct agent_lease){

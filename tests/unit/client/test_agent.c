@@ -125,6 +125,32 @@ static void idle_leases_are_few(void **state) {
     soon(other, !lease_lives(oldest));
 }
 
+// With a lease of its own. Returns that lease.
+static uint64_t keep(uint64_t number, bool gives_back) {
+    char name[32];
+    size_t length = (size_t)snprintf(name, sizeof name, "{a}keeps%u", (unsigned)number);
+    uint64_t item = hold(CALL(ACQUIRE, .name = {name, length}, .ttl_ms = LONG_TTL_MS + number,
+                              .keep_ms = CONCLAVE_KEEP_FOREVER));
+    uint64_t lease = lease_of(name, false);
+    if (gives_back) conclave_agent_give_back(agent, item);
+    ok(conclave_agent_end(agent, item));
+    return lease;
+}
+
+static void leases_with_kept_locks_do_not_count_as_idle(void **state) {
+    uint64_t keeping = keep(1, false), number = 2;
+    while (number < 20) (void)keep(number++, false);
+    uint64_t item = hold(LOCK("{a}plain")), plain = lease_of("{a}plain", false);
+    ok(run(CALL(RELEASE, .item = item)));
+    (void)hold(LOCK("{a}plain"));
+    assert_int_equal(lease_of("{a}plain", false), plain);
+
+    uint64_t emptied = keep(number++, true);
+    while (number < 1000 && lease_lives(emptied)) (void)keep(number++, true);
+    assert_false(lease_lives(emptied));
+    assert_true(lease_lives(keeping));
+}
+
 static void a_wait_outlasts_its_lease(void **state) {
     uint64_t token, lease = live_lease(other, LONG_TTL_MS), held = hold(LOCK("{a}beside"));
     ok(conclave_lock_acquire(other, "{a}taken", lease, 0, &token));
@@ -312,6 +338,7 @@ SUITE(client_agent) {
         TEST(an_end_in_any_state_leaves_no_lock),
         TEST(locks_share_a_lease_and_permits_do_not),
         TEST(idle_leases_are_few),
+        TEST(leases_with_kept_locks_do_not_count_as_idle),
         TEST(a_wait_outlasts_its_lease),
         TEST(a_try_passes_all_leases_that_have_ended),
         TEST(a_kept_lock_needs_no_completion),
