@@ -304,7 +304,9 @@ uint64_t conclave_agent_remaining_ms(conclave_agent_t *agent, uint64_t item) {
 void conclave_agent_give_back(conclave_agent_t *agent, uint64_t item) {
     AGENT_USE(agent, NOTHING);
     const struct agent_item *held = find_held(agent, item);
-    if (held && held->claim.options.keep_ms != 0)
+    // An acquire without keep_ms can use a kept lock too.
+    if (held && held->operation == CONCLAVE_AGENT_ACQUIRE &&
+        held->claim.options.kind <= CONCLAVE_SHARED)
         (void)conclave_lock_give_back(held->group->handle, held->claim.name, held->lease->number);
 }
 

@@ -231,7 +231,7 @@ enum conclave_status conclave_agent_check(conclave_agent_t *agent, uint64_t item
 uint64_t conclave_agent_token(conclave_agent_t *agent, uint64_t item);
 // As conclave_lease_remaining_ms(), for a grant or a lease.
 uint64_t conclave_agent_remaining_ms(conclave_agent_t *agent, uint64_t item);
-// As conclave_lock_give_back(), for a grant with keep_ms. Call it before the end of the item.
+// As conclave_lock_give_back(), for a grant. Call it before the end of the item.
 void conclave_agent_give_back(conclave_agent_t *agent, uint64_t item);
 // A watch of a shared agent pauses while CONCLAVE_QUEUE_BYTES of its events are unread. So report
 // the `bytes` of those completions when the program has got them. You may add up to 64 KiB first.

@@ -202,6 +202,16 @@ static void a_kept_lock_needs_no_completion(void **state) {
     is(CONCLAVE_WOULD_BLOCK, conclave_agent_reuse(agent, kept, &receipt));
 }
 
+static void any_use_can_give_a_kept_lock_back(void **state) {
+    const struct conclave_agent_call *kept = LOCK("{a}mixed", .keep_ms = CONCLAVE_KEEP_FOREVER);
+    ok(conclave_agent_end(agent, hold(kept)));
+    uint64_t plain = hold(LOCK("{a}mixed")), token = last->result->token;
+    conclave_agent_give_back(agent, plain);
+    ok(conclave_agent_end(agent, plain));
+    (void)hold(kept);
+    assert_true(last->result->token > token);
+}
+
 static void calls_beyond_the_limit_wait_with_their_arguments(void **state) {
     enum { COUNT = 500 };
     uint64_t fence = hold(LOCK("{a}fence")), sums = 0;
@@ -342,6 +352,7 @@ SUITE(client_agent) {
         TEST(a_wait_outlasts_its_lease),
         TEST(a_try_passes_all_leases_that_have_ended),
         TEST(a_kept_lock_needs_no_completion),
+        TEST(any_use_can_give_a_kept_lock_back),
         TEST(calls_beyond_the_limit_wait_with_their_arguments),
         TEST(a_commit_tells_fences_from_conditions),
         TEST(wrong_arguments_get_a_reason),
