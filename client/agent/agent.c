@@ -236,7 +236,7 @@ static enum conclave_status begin_item(conclave_agent_t *agent,
 static enum conclave_status
 start_item(struct agent_item *item, const struct conclave_agent_call *call, const char **reason) {
     if (call->operation == CONCLAVE_AGENT_ACQUIRE || call->operation == CONCLAVE_AGENT_OPEN_LEASE)
-        return agent_hold_start(item, call);
+        return agent_hold_start(item, call, reason);
     if (call->operation == CONCLAVE_AGENT_WATCH) return agent_watch_start(item, call);
     return agent_run_start(item, call, reason);
 }

@@ -136,6 +136,9 @@ enum conclave_status agent_check_call(conclave_agent_t *agent,
 struct agent_group *agent_check_reuse(conclave_agent_t *agent,
                                       const struct conclave_agent_call *call);
 bool agent_is_fence(const struct conclave_agent_step *step);
+static inline bool agent_bytes_equal(struct conclave_bytes a, struct conclave_bytes b) {
+    return a.length == b.length && (a.length == 0 || memcmp(a.data, b.data, a.length) == 0);
+}
 static inline char *agent_copy_text(char *to, struct conclave_bytes text) {
     if (text.length > 0) memcpy(to, text.data, text.length);
     to[text.length] = 0;
@@ -179,7 +182,7 @@ void agent_pool_revoke_idle(struct agent_group *group);
 // ---- holding.c
 // For ACQUIRE and OPEN_LEASE. After a refusal, the caller frees the item.
 enum conclave_status agent_hold_start(struct agent_item *item,
-                                      const struct conclave_agent_call *call);
+                                      const struct conclave_agent_call *call, const char **reason);
 bool agent_hold_reuse(struct agent_item *item, const struct conclave_agent_call *call);
 // The pool calls this for each waiter, when their lease is open or has failed.
 void agent_hold_proceed(struct agent_item *item, const struct conclave_result *lease);

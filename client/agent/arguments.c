@@ -140,6 +140,16 @@ static bool has_terms(const struct conclave_agent_call *call) {
     return call->ttl_ms || call->margin_ms || call->delay_ms || call->note.length;
 }
 
+static bool has_name_twice(const struct conclave_agent_call *call) {
+    for (size_t i = 0; i < call->more_count; i++) {
+        for (size_t k = 0; k < i; k++) {
+            if (agent_bytes_equal(call->more_names[i], call->more_names[k])) return true;
+        }
+        if (agent_bytes_equal(call->more_names[i], call->name)) return true;
+    }
+    return false;
+}
+
 static void check_more_names(struct call_review *review, const struct conclave_agent_call *call) {
     size_t bytes = NAME_OVERHEAD_BYTES + call->name.length;
     if (!require(review,
@@ -153,6 +163,8 @@ static void check_more_names(struct call_review *review, const struct conclave_a
     }
     (void)demand(review, bytes <= CONCLAVE_VALUE_MAX, CONCLAVE_TOO_LARGE,
                  "Names that are taken together have at most 1,024 bytes, with 4 more for each.");
+    if (review->status == CONCLAVE_OK)
+        (void)require(review, !has_name_twice(call), "Names that are taken together must differ.");
 }
 
 static void check_acquire(struct call_review *review, const struct conclave_agent_call *call) {
@@ -197,6 +209,8 @@ static void check_write(struct call_review *review, const struct conclave_agent_
                   "The TTL of a key is at most 136 years.");
     (void)require(review, call->operation == CONCLAVE_AGENT_PUT || !(call->lease || call->ttl_ms),
                   "Only a put has a lease or a TTL.");
+    (void)require(review, call->operation != CONCLAVE_AGENT_ADD || !compares,
+                  "An add can't compare the version: use a transaction.");
     (void)require(review, call->operation == CONCLAVE_AGENT_PUT || !compares || call->version,
                   "A key that exists has a version of at least 1.");
     if (!(call->flags & CONCLAVE_AGENT_SEQUENTIAL)) return;

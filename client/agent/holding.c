@@ -187,7 +187,7 @@ static enum conclave_status find_first_lease(struct agent_item *item,
 }
 
 enum conclave_status agent_hold_start(struct agent_item *item,
-                                      const struct conclave_agent_call *call) {
+                                      const struct conclave_agent_call *call, const char **reason) {
     if (item->group->waiting >= item->agent->options.waits) return CONCLAVE_LIMIT;
     note_claim(item, call);
     bool is_timed = call->wait_ms != 0 && call->wait_ms != CONCLAVE_WAIT_FOREVER;
@@ -196,7 +196,10 @@ enum conclave_status agent_hold_start(struct agent_item *item,
     enum conclave_status status = find_first_lease(item, call);
     if (status == CONCLAVE_OK) status = retry(item, ask(item));
     item->group->waiting += status == CONCLAVE_OK;
-    return status;
+    if (status != CONCLAVE_BUSY) return status;
+    *reason = "Under one lease, a leadership or a lock with several names can't take turns with "
+              "another acquire of the same name: give each a lease of its own.";
+    return CONCLAVE_WOULD_BLOCK; // the other status would blame the cluster
 }
 
 static struct agent_lease *lease_to_reuse(struct agent_group *group,

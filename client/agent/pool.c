@@ -15,8 +15,7 @@ struct agent_terms agent_terms_of(const struct conclave_agent_call *call) {
 
 static bool terms_equal(const struct agent_terms *a, const struct agent_terms *b) {
     return a->ttl_ms == b->ttl_ms && a->margin_ms == b->margin_ms && a->delay_ms == b->delay_ms &&
-           a->note.length == b->note.length &&
-           (a->note.length == 0 || memcmp(a->note.data, b->note.data, a->note.length) == 0);
+           agent_bytes_equal(a->note, b->note);
 }
 
 static bool has_locks(const struct agent_lease *lease) {

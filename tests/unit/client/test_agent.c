@@ -252,6 +252,10 @@ static void wrong_arguments_get_a_reason(void **state) {
     }
     uint64_t lock = hold(LOCK("{a}\xc3\xa4\xe2\x82\xac\xf0\x9f\x94\x92"));
     is(CONCLAVE_BAD_REQUEST, run(LOCK("a\0b")));
+    is(CONCLAVE_BAD_REQUEST, run(LOCK("{a}1", .more_names = &TEXT("{a}1"), .more_count = 1)));
+    assert_non_null(receipt.reason);
+    is(CONCLAVE_BAD_REQUEST,
+       run(CALL(ADD, .name = TEXT("{a}key"), .flags = CONCLAVE_AGENT_IF_VERSION, .version = 7)));
     is(CONCLAVE_OTHER_GROUP, run(CALL(LIST, .name = TEXT("no braces"))));
     is(CONCLAVE_BAD_REQUEST, run(CALL(PUT, .name = TEXT("{a}key"), .lease = lock)));
     conclave_agent_t *first = agent;
@@ -260,6 +264,15 @@ static void wrong_arguments_get_a_reason(void **state) {
     ok(conclave_agent_open(&options, &agent, NULL));
     is(CONCLAVE_BAD_REQUEST, run(CALL(PUT, .name = TEXT("{a}key"), .item = lock)));
     conclave_agent_free(first);
+}
+
+static void a_lease_that_leads_already_does_not_blame_the_cluster(void **state) {
+    uint64_t lease = hold(CALL(OPEN_LEASE, .name = TEXT("{a}"), .ttl_ms = LONG_TTL_MS));
+    const struct conclave_agent_call *campaign =
+        CALL(ACQUIRE, .name = TEXT("{a}leads"), .kind = CONCLAVE_LEADERSHIP, .lease = lease);
+    (void)hold(campaign);
+    is(CONCLAVE_WOULD_BLOCK, run(campaign));
+    assert_non_null(strstr(receipt.reason, "one lease"));
 }
 
 static void an_unread_watch_pauses_by_itself(void **state) {
@@ -356,6 +369,7 @@ SUITE(client_agent) {
         TEST(calls_beyond_the_limit_wait_with_their_arguments),
         TEST(a_commit_tells_fences_from_conditions),
         TEST(wrong_arguments_get_a_reason),
+        TEST(a_lease_that_leads_already_does_not_blame_the_cluster),
         TEST(an_unread_watch_pauses_by_itself),
         TEST(closing_ends_each_item_beside_other_calls),
         TEST(a_child_process_repeats_nothing),
