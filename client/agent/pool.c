@@ -115,9 +115,25 @@ static void on_lost(void *context, uint64_t number, enum conclave_status reason)
     if (lease->owner) agent_hold_lose(lease->owner, reason);
 }
 
+static void on_opened(void *context, const struct conclave_result *result);
+
+static bool ask_for_lease(struct agent_lease *lease) {
+    const struct conclave_lease_options options = {.ttl_ms = lease->terms.ttl_ms,
+                                                   .margin_ms = lease->terms.margin_ms,
+                                                   .delay_ms = (uint32_t)lease->terms.delay_ms,
+                                                   .on_lost = on_lost,
+                                                   .context = lease,
+                                                   .note = lease->note};
+    return conclave_lease_open_start(lease->group->handle, &options, on_opened, lease) ==
+           CONCLAVE_OK;
+}
+
 static void on_opened(void *context, const struct conclave_result *result) {
     struct agent_lease *lease = context;
     if (lease->group->agent->has_ended) return;
+    // Idle leases may be what has used up the quota.
+    if (result->status == CONCLAVE_FULL && revoke_oldest_idle(lease->group) && ask_for_lease(lease))
+        return;
     agent_pool_use(lease);
     lease->state = AGENT_LEASE_OPEN;
     lease->number = result->lease;
@@ -145,13 +161,7 @@ struct agent_lease *agent_pool_open(struct agent_group *group, const struct agen
     *lease = (struct agent_lease){
         .group = group, .owner = owner, .pooled = !owner, .sole = sole, .terms = *terms};
     lease->terms.note.data = agent_copy_text(lease->note, terms->note);
-    const struct conclave_lease_options options = {.ttl_ms = terms->ttl_ms,
-                                                   .margin_ms = terms->margin_ms,
-                                                   .delay_ms = (uint32_t)terms->delay_ms,
-                                                   .on_lost = on_lost,
-                                                   .context = lease,
-                                                   .note = lease->note};
-    if (conclave_lease_open_start(group->handle, &options, on_opened, lease) != CONCLAVE_OK) {
+    if (!ask_for_lease(lease)) {
         mark_ended(lease);
         return NULL;
     }

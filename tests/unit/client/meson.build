@@ -45,6 +45,11 @@ test('client_observer', executable('test_client_observer', 'test_observer.c',
   include_directories: [inc_public, inc_security, include_directories('../../../client/library')],
   dependencies: [cmocka, engine_dep, names_dep]), suite: 'unit')
 
+test('client_agent_parts', executable('test_client_agent_parts', 'test_agent_parts.c',
+  '../../../client/agent/pool.c',
+  include_directories: [inc_public, inc_security, inc_library, include_directories('../../../client/agent')],
+  dependencies: [cmocka, engine_dep, names_dep]), suite: 'unit')
+
 test('client_listing', executable('test_client_listing', 'test_listing.c', '../../../cli/verbs/listing.c',
   include_directories: [inc_public, inc_cli],
   dependencies: [wire_dep, cmocka]), suite: 'unit', timeout: 60)
