@@ -8,6 +8,7 @@
 //   running.c    the turns of all other calls
 //   sending.c    what those calls are for a handle
 //   watching.c   watches
+//   failures.c   what counts as an error, and its text
 //
 // The turn of the first handle guards everything. Callbacks of the handles may run the program's
 // `deliver`, which may start and end items. So a part finishes its changes before it tells.
@@ -89,6 +90,7 @@ struct agent_item {
         } parked;
         struct { // the steps whose failure is CONCLAVE_STALE_TOKEN
             uint32_t count;
+            bool has_others; // not all conditions are fences
             uint16_t steps[CONCLAVE_FENCES_MAX];
         } fences;
         struct {
@@ -205,6 +207,8 @@ void agent_run_cancel(struct agent_item *item); // it is AGENT_PARKED or _RUNNIN
 // Hands the call to its handle. `done` gets the item as its context.
 enum conclave_status agent_send(struct agent_item *item, const struct conclave_agent_call *call,
                                 conclave_done_fn done, const char **reason);
+
+// ---- failures.c
 // Makes the result of the handle that of the item's operation.
 void agent_adapt_result(const struct agent_item *item, struct conclave_result *result);
 

@@ -1,7 +1,22 @@
 // What the statuses mean for the user of a binding, who knows no handles.
 #include <stdio.h>
 
-#include "conclave/agent.h"
+#include "agent_parts.h"
+
+void agent_adapt_result(const struct agent_item *item, struct conclave_result *result) {
+    bool adds = item->operation == CONCLAVE_AGENT_ADD;
+    if (result->status != CONCLAVE_OK || (adds && item->fences.count == 0)) return;
+    if (result->succeeded) {
+        if (adds) result->status = result->results[0].status;
+        if (adds) result->sum = result->results[0].sum;
+        return;
+    }
+    // A cluster below feature level 13 may not name the step.
+    result->status = item->fences.has_others ? CONCLAVE_CONFLICT : CONCLAVE_STALE_TOKEN;
+    for (uint32_t i = 0; i < item->fences.count; i++) {
+        if (item->fences.steps[i] == result->step) result->status = CONCLAVE_STALE_TOKEN;
+    }
+}
 
 enum conclave_failure conclave_failure_of(enum conclave_status status) {
     switch (status) {

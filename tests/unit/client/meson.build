@@ -46,7 +46,7 @@ test('client_observer', executable('test_client_observer', 'test_observer.c',
   dependencies: [cmocka, engine_dep, names_dep]), suite: 'unit')
 
 test('client_agent_parts', executable('test_client_agent_parts', 'test_agent_parts.c',
-  '../../../client/agent/pool.c',
+  '../../../client/agent/pool.c', '../../../client/agent/failures.c', '../../../client/library/status.c',
   include_directories: [inc_public, inc_security, inc_library, include_directories('../../../client/agent')],
   dependencies: [cmocka, engine_dep, names_dep]), suite: 'unit')
 

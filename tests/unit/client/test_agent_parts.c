@@ -71,9 +71,18 @@ static void an_idle_lease_makes_room_in_the_quota(void **state) {
     (void)open_lease(CONCLAVE_FULL);
 }
 
+static void fences_fail_as_a_loss_on_an_older_cluster(void **state) {
+    struct agent_item commit = {.operation = CONCLAVE_AGENT_COMMIT,
+                                .fences = {.count = 2, .steps = {0, 1}}};
+    struct conclave_result result = {.step = CONCLAVE_NO_STEP};
+    agent_adapt_result(&commit, &result);
+    assert_int_equal(result.status, CONCLAVE_STALE_TOKEN);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_idle_lease_makes_room_in_the_quota),
+        cmocka_unit_test(fences_fail_as_a_loss_on_an_older_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
