@@ -137,9 +137,28 @@ static int configure_device(struct dpdk_device *device, struct setup *setup) {
                        : rte_eth_dev_adjust_nb_rx_tx_desc(device->id, &setup->rx, &setup->tx);
 }
 
+static void name_pool(uint16_t id, char name[RTE_MEMPOOL_NAMESIZE]) {
+    snprintf(name, RTE_MEMPOOL_NAMESIZE, "conclave_port_%u", id);
+}
+
+bool dpdk_devices_are_free(const uint16_t *ids, uint32_t count, char error[256]) {
+    for (uint32_t i = 0; i < count; i++) {
+        char pool[RTE_MEMPOOL_NAMESIZE], name[RTE_ETH_NAME_MAX_LEN] = "";
+        name_pool(ids[i], pool);
+        if (rte_mempool_lookup(pool) == NULL) continue;
+        rte_eth_dev_get_name_by_port(ids[i], name);
+        snprintf(error, 256,
+                 "another port of this process uses %.32s already: share that port, or set [port] "
+                 "device to another device",
+                 name);
+        return false;
+    }
+    return true;
+}
+
 static bool try_pool(struct dpdk_device *device, const struct setup *setup) {
-    char name[32];
-    snprintf(name, sizeof name, "conclave_port_%u", device->id);
+    char name[RTE_MEMPOOL_NAMESIZE];
+    name_pool(device->id, name);
     device->pool = rte_pktmbuf_pool_create(name, pool_size(setup->rx, setup->tx, setup->groups),
                                            POOL_CACHE, 0, RTE_MBUF_DEFAULT_BUF_SIZE, setup->socket);
     return device->pool != NULL;

@@ -51,6 +51,8 @@ uint32_t dpdk_devices_find(const char *names, uint16_t ids[PORT_DPDK_DEVICES_MAX
 // Moves devices to the end if an earlier one has the same kernel interface. They fail together with
 // it, so they are no links of their own. Returns the number of the others.
 uint32_t dpdk_devices_order(uint16_t *ids, uint32_t count);
+// False: a port of this process has one of them open, and `error` says what to do.
+bool dpdk_devices_are_free(const uint16_t *ids, uint32_t count, char error[256]);
 // Configures and starts a device. The struct must be zeroed. False: `error` says what to do, and
 // there is nothing to close. Describes the device in `link`.
 bool dpdk_device_open(struct dpdk_device *device, uint16_t id, struct port_link *link,

@@ -161,7 +161,8 @@ struct port *port_dpdk_open(const struct port_dpdk_options *options, char error[
     if (options->borrowed != NULL) return open_borrowed(options, error);
     if (!dpdk_eal_start(options->eal, error)) return NULL;
     uint32_t device_count = dpdk_devices_find(options->device, ids, error);
-    struct port_dpdk *dpdk = device_count > 0 ? create_port(options, error) : NULL;
+    if (device_count == 0 || !dpdk_devices_are_free(ids, device_count, error)) return NULL;
+    struct port_dpdk *dpdk = create_port(options, error);
     if (dpdk == NULL) return NULL;
     if (open_devices(dpdk, options, ids, device_count, error)) return finish_port(dpdk, options);
     dpdk_close(&dpdk->port);

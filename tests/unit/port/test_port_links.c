@@ -81,6 +81,9 @@ static void opening_names_what_is_wrong(void **state) {
     options.device = "net_ring_link0,net_ring_link1 , net_ring_link0";
     assert_null(port_dpdk_open(&options, error));
     assert_non_null(strstr(error, "names net_ring_link0 twice"));
+    options.device = "net_ring_link1";
+    assert_null(port_dpdk_open(&options, error));
+    if (!strstr(error, "uses net_ring_link1 already")) fail_msg("%s", error);
     options.device = " , ";
     assert_null(port_dpdk_open(&options, error));
     assert_non_null(strstr(error, "name one"));
