@@ -18,10 +18,11 @@ prepare() { # BUILD [VARIANT]
     BUILD=$(realpath "$1")
     OUT=$BUILD/bindings/cpp/${2:-plain}
     case ${2:-plain} in
-        plain) VARIANT=(-D_GLIBCXX_ASSERTIONS) ;;
+        plain) VARIANT=() ;;
+        clang) VARIANT=() CXX=clang++ ;;
         asan) VARIANT=(-D_GLIBCXX_ASSERTIONS -g1 '-fsanitize=address,undefined' -fno-sanitize-recover=all) ;;
         optimized) VARIANT=(-O2) ;;
-        *) die "there is no variant '$2': use asan, or none" ;;
+        *) die "there is no variant '$2': use asan, clang, or none" ;;
     esac
     mkdir -p "$OUT"
 }

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # own.sh BUILD [asan]: the tests of the C++ client, the programs of its guide, and the order gateways.
-# With FULL=1, it also uses a DPDK port, the other compiler, and the example as a reader runs it.
+# FULL=1 adds a DPDK port, C++20, all checks of clang-tidy, and the example's mistakes.
 [ -n "${OWN_NETWORK:-}" ] || exec "$(dirname "$0")/../../own_network.sh" "$0" "$@"
 # shellcheck source=tests/conformance/cpp/lib.sh
 . "$(dirname "$0")/lib.sh"
+# clang takes much less time, and the driver is built with the usual compiler.
+if [[ $# = 1 && ${FULL:-} != 1 ]] && command -v clang++ > /dev/null; then set -- "$1" clang; fi
 prepare "$@"
 "$CXX" -E -xc++ - <<< '#include <gtest/gtest_prod.h>' > /dev/null 2>&1 || skip "libgtest-dev is not installed"
 work=$(mktemp -d) dev=''
@@ -24,12 +26,21 @@ headline "the tests"
 headline "the programs of the guide, without exceptions"
 expected=('saving part 2 with token [1-9]' '{shop}/apples is 9' 'the second wait was cancelled' 'the mode is blue')
 [ -z "$(guide_block cpp $((${#expected[@]} + 1)))" ] || die "the guide has a program that this test does not know"
-for number in $(seq ${#expected[@]}); do
-    source=$OUT/guide$number.cpp
-    guide_block cpp "$number" > "$source.$$"
-    if cmp -s "$source.$$" "$source"; then rm "$source.$$"; else mv "$source.$$" "$source"; fi
-    program "guide$number" "$source" -fno-exceptions -fno-rtti
-    timeout 120 "$OUT/guide$number" > "$work/said" || die "program $number has failed"
+# As one program, which takes the number of the one to run.
+numbers=$(seq ${#expected[@]})
+{
+    for number in $numbers; do guide_block cpp "$number" | grep '^#include'; done
+    for number in $numbers; do
+        echo "namespace guide$number {" && guide_block cpp "$number" | grep -v '^#include' && echo "}"
+    done
+    echo 'int main(int, char **argv) {'
+    for number in $numbers; do echo "    if (std::atoi(argv[1]) == $number) return guide$number::main();"; done
+    echo '}'
+} > "$OUT/guide.cpp.$$"
+if cmp -s "$OUT/guide.cpp"{.$$,}; then rm "$OUT/guide.cpp.$$"; else mv "$OUT/guide.cpp"{.$$,}; fi
+program guide "$OUT/guide.cpp" -fno-exceptions -fno-rtti
+for number in $numbers; do
+    timeout 120 "$OUT/guide" "$number" > "$work/said" || die "program $number has failed"
     grep -q "${expected[number - 1]}" "$work/said" || die "program $number has printed: $(cat "$work/said")"
 done
 
@@ -48,21 +59,26 @@ runs=()
 side_by_side() { "$@" & runs+=($!); }
 side_by_side gateways 0 '0 sent twice, 0 lost, 0 refused' kill
 side_by_side gateways 0 '0 sent twice, 0 lost, 1 refused' pause
-side_by_side gateways 1 '1 sent twice, 0 lost' kill resend
-side_by_side gateways 1 '1 sent twice, 0 lost' pause no-fence
-side_by_side gateways 1 '0 sent twice, 1 lost' pause skip
+if [ "${FULL:-}" = 1 ]; then
+    side_by_side gateways 1 '1 sent twice, 0 lost' kill resend
+    side_by_side gateways 1 '1 sent twice, 0 lost' pause no-fence
+    side_by_side gateways 1 '0 sent twice, 1 lost' pause skip
+fi
 for run in "${runs[@]}"; do wait "$run"; done
 
-if [ "${FULL:-}" = 1 ]; then
+if [[ ${FULL:-} = 1 && $# = 1 ]]; then # no variant changes these
     headline "the example compiles itself"
     PROGRAMS='' gateways 0 '0 sent twice, 0 lost' kill
 
-    headline "clang++ and C++20"
-    if command -v clang++ > /dev/null; then
-        clang++ "${LANGUAGE[@]}" -fsyntax-only "$HERE"/test_*.cpp
-    fi
+    headline "each program of the guide alone, and C++20"
+    for number in $numbers; do guide_block cpp "$number" | "$CXX" "${LANGUAGE[@]}" -fsyntax-only -xc++ -; done
     "$CXX" "${LANGUAGE[@]}" -std=c++20 -fsyntax-only "$HERE/driver.cpp"
 
+    headline "all checks of clang-tidy"
+    "$HERE/lint.sh" || [ $? = 77 ]
+fi
+
+if [ "${FULL:-}" = 1 ]; then
     headline "a DPDK port"
     program on_dpdk "$HERE/on_dpdk.cpp" -lconclave-dpdk
     ASAN_OPTIONS=detect_leaks=0 "$HERE/dpdk.sh" "$BUILD" "$OUT/on_dpdk" || [ $? = 77 ] # DPDK keeps its memory
