@@ -8,6 +8,13 @@ package conclave
 #include <stdlib.h>
 #include "conclave/agent.h"
 
+// Go never looks inside. With an incomplete type, cgo would check this pointer in each call. The
+// Go struct `agent` would also count as free of pointers, and share a block with other tiny objects
+// that can keep its cleanup from running.
+struct conclave_agent {
+    char opaque;
+};
+
 struct submitted {
     enum conclave_status status;
     struct conclave_receipt receipt;
