@@ -10,7 +10,8 @@ from .tree import Skipped
 SKIPPED = 77  # the exit status of lint.sh if a tool is missing
 FOLDERS = "bindings/", "tests/conformance/", "bench/languages/", "examples/"  # the scripts also cover the root
 ENDINGS = {"cpp": (".cpp", ".hpp"), "rust": (".rs",), "java": (".java",), "go": (".go",)}
-VERSIONS = {"cpp": ["c++"], "rust": ["cargo"], "java": ["javac"], "go": ["go", "version"]}
+# Without the variable, an older Go would fetch the one that go.mod names.
+VERSIONS = {"cpp": ["c++"], "rust": ["cargo"], "java": ["javac"], "go": ["env", "GOTOOLCHAIN=local", "go", "version"]}
 # What the tools read beside the language's own files. {} is its name.
 INPUTS = """bindings/{}/* tests/conformance/{}/* bench/languages/{}/* examples/{}/* docs/guides/{}.md
     bindings/c/* include/* tests/conformance/*.sh""".split()

@@ -31,9 +31,9 @@ CPPCHECK = """cppcheck --quiet --error-exitcode=1 --std=c11 --max-configs=2 --in
 
 
 @functools.cache
-def version_of(program, option="--version"):
+def version_of(program, *arguments):
     try:
-        return subprocess.run([program, option], capture_output=True, text=True).stdout
+        return subprocess.run([program, *(arguments or ["--version"])], capture_output=True, text=True).stdout
     except FileNotFoundError:
         return ""  # Tree.run() says so
 

@@ -1,6 +1,9 @@
 """Plants faults for the rules on C++, Rust, Java and Go. The lint.sh here counts its runs, and refuses a word."""
+import os
+from unittest import mock
+
 from checkout import CheckoutTest
-from rules import languages
+from rules import languages, tools
 from rules.tree import Skipped, Tree
 
 SCRIPT = "tests/conformance/go/lint.sh"
@@ -57,6 +60,14 @@ class Languages(CheckoutTest):
         self.write_script("echo SKIPPED: Go is missing; exit 77")
         for _ in range(2):
             self.assertRaisesRegex(Skipped, "^Go is missing$", self.lint)
+
+    def test_no_other_go_is_fetched(self):
+        self.write("build/go", f'#!/bin/sh\necho "$GOTOOLCHAIN" > "{self.root}/build/toolchain"\n')
+        (self.root / "build/go").chmod(0o755)
+        tools.version_of.cache_clear()
+        with mock.patch.dict(os.environ, PATH=f"{self.root}/build:{os.environ['PATH']}", GOTOOLCHAIN="auto"):
+            self.lint()
+        self.assertEqual((self.root / "build/toolchain").read_text(), "local\n")
 
     def test_a_missing_script(self):
         (self.root / SCRIPT).unlink()

@@ -10,7 +10,7 @@ skip() {
     exit 77
 }
 command -v go > /dev/null || skip "Go is not installed"
-version=$(go env GOVERSION)
+version=$(GOTOOLCHAIN=local go env GOVERSION) # otherwise it would fetch the Go that the root's go.mod names
 printf '%s\n' go1.22 "$version" | sort --check=quiet --version-sort || skip "$version is older than go1.22"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
