@@ -3,6 +3,7 @@
 # shellcheck shell=bash
 
 declare -A LANGUAGES_PAIRS=([shared]=2000 [polled]=2000 [rate]=200000 [kept]=200000)
+LANGUAGES_LIMIT_S=300 # for one figure
 declare -A LANGUAGES_PROGRAM LANGUAGES_ETCD # the command line of each language
 
 # build.sh prints the command line last. It ends with 77 if the compiler is missing.
@@ -30,7 +31,8 @@ languages_build_etcd() {
     command -v mvn > /dev/null || { say "SKIPPED: jetcd, because Maven is not installed" && return; }
     if ! cmp -s $pom "$jetcd/pom.xml"; then
         rm -rf "$jetcd"
-        mvn -B -q --file $pom -DoutputDirectory="$jetcd" dependency:copy-dependencies
+        mvn -B -q --file $pom -DoutputDirectory="$jetcd" \
+            org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies
         cp $pom "$jetcd/pom.xml"
     fi
     javac --release 17 -proc:none -d "$jetcd" -cp "$jetcd/*" bench/languages/jetcd/JetcdPairs.java
@@ -41,11 +43,14 @@ languages_in_order() { # WORD...: every second round reverses their order
     if [ $((ROUND % 2)) = 1 ]; then printf '%s\n' "$@" | sort; else printf '%s\n' "$@" | sort -r; fi
 }
 
+languages_run() { eval "timeout --foreground --verbose $LANGUAGES_LIMIT_S $1"; } # COMMAND-LINE
+
 languages_mode() { # MODE
     local language figure
     for language in $(languages_in_order "${!LANGUAGES_PROGRAM[@]}"); do
         [ "$language" != go ] || [ "$1" = shared ] || [ "$1" = kept ] || continue # Go has no polled form
-        figure=$(eval "${LANGUAGES_PROGRAM[$language]} $1 ${LANGUAGES_PAIRS[$1]}") || die "$language has failed in the mode $1"
+        figure=$(languages_run "${LANGUAGES_PROGRAM[$language]} $1 ${LANGUAGES_PAIRS[$1]}") ||
+            die "$language has failed in the mode $1"
         record round:="$ROUND" language="$language" mode="$1" "$figure"
     done
 }
@@ -53,10 +58,15 @@ languages_mode() { # MODE
 languages_with_conclave() (
     running_cluster udp memory
     languages_mode rate
-    languages_mode kept
     bind_leader "$(cluster_leader_process)" "${CLUSTER_PID[@]}"
     languages_mode shared
     languages_mode polled
+)
+
+# A kept lock sends no packet. Nodes that poll would only take time from it, also on the other thread of a core.
+languages_with_idle_nodes() (
+    CLUSTER_IDLE='sleep' running_cluster udp memory
+    languages_mode kept
 )
 
 languages_with_etcd() (
@@ -66,7 +76,8 @@ languages_with_etcd() (
     peer_start etcd memory
     bind_leader "${PEER_PIDS[${PEER_ENDPOINTS#*:} - PEER_PORT - 1]}" "${PEER_PIDS[@]}"
     for language in $(languages_in_order "${!LANGUAGES_ETCD[@]}"); do
-        us=$(eval "${LANGUAGES_ETCD[$language]/\{\}/$PEER_ENDPOINTS}") || die "etcd's client for $language has failed"
+        us=$(languages_run "${LANGUAGES_ETCD[$language]/\{\}/$PEER_ENDPOINTS}") ||
+            die "etcd's client for $language has failed"
         record round:="$ROUND" language="$language" mode=etcd ns:="$(jq '. * 1000' <<< "$us")"
     done
 )
@@ -85,7 +96,7 @@ languages() {
     ticks=$(head -n 1 /proc/stat)
     for ROUND in $(seq "${OPTION[--rounds]:-5}"); do
         say "round $ROUND of ${OPTION[--rounds]:-5}"
-        for name in $(languages_in_order conclave etcd); do "languages_with_$name"; done
+        for name in $(languages_in_order conclave etcd idle_nodes); do "languages_with_$name"; done
     done
     record etcd="$etcd" ticks_before="$ticks" ticks_after="$(head -n 1 /proc/stat)" "$(compare_machine)"
     [ -z "${OPTION[--json]:-}" ] || jq -s '{run: last, figures: .[:-1]}' "$FIGURES" > "${OPTION[--json]}"
