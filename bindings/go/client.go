@@ -59,7 +59,8 @@ func (c Config) open() (*agent, error) {
 type Client struct{ d *dispatcher }
 
 // Connect returns a client as soon as the cluster has answered, or [ErrUnavailable] after the
-// timeout. The context only limits this call.
+// timeout. The context only limits this call: after its end, the attempt still has a thread until
+// the cluster answers or the timeout is over.
 func Connect(ctx context.Context, config Config) (*Client, error) {
 	if ctx.Err() != nil {
 		return nil, canceled(ctx, "")
