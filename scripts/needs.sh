@@ -22,6 +22,8 @@ provided_by() { # PACKAGE
     lua-check) echo program:luacheck ;;
     maven) echo optional-program:mvn ;;
     checkstyle) echo optional-program:checkstyle ;;
+    clang-tidy | doxygen) echo "optional-program:$1" ;;
+    libgtest-dev) echo optional-header:gtest/gtest_prod.h ;;
     lld) echo program:ld.lld ;;
     llvm) echo program:llvm-symbolizer ;;
     meson | pkg-config | jq | clang | clang-format | cppcheck | valgrind | shellcheck | python3 | mount | spin | gcovr | \
