@@ -82,6 +82,7 @@ def conversions(scene):
         client.upgrade(hold=mine, wait_ms=50)
     assert client.holds(mine)
     upgrading = client.start("upgrade", hold=mine)
+    scene.await_waiters(name, 1)
     other.release(hold=theirs)
     token = upgrading.answer().token
     assert token > theirs.token
@@ -147,6 +148,7 @@ def election(scene):
     expect(other.leader(name=name), token=first.token, value=b"changed")
 
     waiting = other.start("elect", name=name, value="second", ttl_ms=HOUR_MS)
+    scene.await_waiters(name, 1, "--election")
     client.release(hold=first)
     second = waiting.answer()
     expect(client.leader(name=name), token=second.token, value=b"second")
