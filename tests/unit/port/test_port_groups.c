@@ -4,6 +4,8 @@
 #include <stdatomic.h>
 #include <string.h>
 
+#include <rte_eth_ring.h>
+
 #include "dpdk_share.h"
 #include "net_frame.h"
 #include "ring_devices.h"
@@ -174,8 +176,12 @@ static void a_group_that_does_not_keep_up_loses_its_own(void **state) {
 static void each_group_needs_a_queue(void **state) {
     (void)state;
     char error[256] = "";
-    struct port_dpdk_options options = {
-        .endpoint = wire_endpoint_pack(US, 7100), .eal = RING_DEVICES_EAL, .groups = 3};
+    struct rte_ring *ring = rte_ring_create("spare", 16, SOCKET_ID_ANY, 0), *two[] = {ring, ring};
+    assert_true(rte_eth_from_rings("spare", two, 2, two, 2, 0) >= 0);
+    struct port_dpdk_options options = {.endpoint = wire_endpoint_pack(US, 7100),
+                                        .eal = RING_DEVICES_EAL,
+                                        .device = "net_ring_spare",
+                                        .groups = 3};
     assert_null(port_dpdk_open(&options, error));
     assert_non_null(strstr(error, "has 2 send queues, and each of 3 groups needs one"));
 }
