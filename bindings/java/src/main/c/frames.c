@@ -120,12 +120,12 @@ enum conclave_status frame_start(uint64_t *frame, conclave_agent_t *agent, frame
 
 // ---------------------------------------------------------------- to Java
 
-struct writer { // it goes on counting when the frame is full
+struct frame_writer { // it goes on counting when the frame is full
     uint64_t *frame;
     size_t capacity, used;
 };
 
-static uint64_t write_bytes(struct writer *writer, const void *data, size_t length) {
+static uint64_t write_bytes(struct frame_writer *writer, const void *data, size_t length) {
     size_t offset = writer->used;
     if (!data) return 0;
     writer->used += length;
@@ -133,8 +133,8 @@ static uint64_t write_bytes(struct writer *writer, const void *data, size_t leng
     return (uint64_t)offset << SPAN_SHIFT | length;
 }
 
-static void read_row(struct writer *writer, const struct conclave_result *result, uint32_t index,
-                     uint64_t row[ROW_SLOTS]) {
+static void read_row(struct frame_writer *writer, const struct conclave_result *result,
+                     uint32_t index, uint64_t row[ROW_SLOTS]) {
     if (result->entries) {
         const struct conclave_entry *entry = &result->entries[index];
         row[ROW_NAME] = write_bytes(writer, entry->name, entry->name_length);
@@ -153,7 +153,7 @@ static void read_row(struct writer *writer, const struct conclave_result *result
     }
 }
 
-static void write_result(struct writer *writer, const struct conclave_result *result) {
+static void write_result(struct frame_writer *writer, const struct conclave_result *result) {
     uint64_t *frame = writer->frame;
     uint32_t rows = result->entries || result->results ? result->listed : 0;
     writer->used += (size_t)rows * ROW_SLOTS * sizeof *frame;
@@ -179,7 +179,7 @@ static void write_result(struct writer *writer, const struct conclave_result *re
     frame[ANSWER_COUNT] = result->count;
 }
 
-static void write_event(struct writer *writer, const struct conclave_event *event) {
+static void write_event(struct frame_writer *writer, const struct conclave_event *event) {
     uint64_t *frame = writer->frame;
     frame[ANSWER_WHAT] = event->what;
     frame[ANSWER_NAME] = write_bytes(writer, event->name, event->name_length);
@@ -191,7 +191,7 @@ static void write_event(struct writer *writer, const struct conclave_event *even
 }
 
 void frame_answer(uint64_t *frame, size_t capacity, const struct conclave_completion *completion) {
-    struct writer writer = {frame, capacity, ANSWER_SLOTS * sizeof *frame};
+    struct frame_writer writer = {frame, capacity, ANSWER_SLOTS * sizeof *frame};
     memset(frame, 0, writer.used);
     frame[ANSWER_KIND] = completion->kind;
     frame[ANSWER_STATUS] = completion->status;

@@ -30,7 +30,7 @@ enum call_slot { // followed by a span for each further name, or by a row for ea
     CALL_OPERATION,
     CALL_FLAGS,
     CALL_CONTEXT,
-    CALL_HAS_WAITER, // the context is a struct waiter, which gets the DONE
+    CALL_HAS_WAITER, // the context is a struct java_waiter, which gets the DONE
     CALL_NAME,
     CALL_VALUE,
     CALL_AFTER,

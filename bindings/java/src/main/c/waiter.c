@@ -8,33 +8,33 @@
 
 #include "frames.h"
 
-struct waiter {
+struct java_waiter {
     sem_t woken;
     uint64_t *large; // an answer that does not fit into `small`
     uint64_t small[2 * ANSWER_SLOTS];
     char reason[CONCLAVE_MESSAGE_BYTES];
 };
 
-struct waiter *waiter_new(void) {
-    struct waiter *waiter = malloc(sizeof *waiter);
+struct java_waiter *waiter_new(void) {
+    struct java_waiter *waiter = malloc(sizeof *waiter);
     if (!waiter) return NULL;
     (void)sem_init(&waiter->woken, 0, 0);
     waiter->large = NULL;
     return waiter;
 }
 
-void waiter_free(struct waiter *waiter) {
+void waiter_free(struct java_waiter *waiter) {
     (void)sem_destroy(&waiter->woken);
     free(waiter->large);
     free(waiter);
 }
 
-uint64_t *waiter_answer(struct waiter *waiter) {
+uint64_t *waiter_answer(struct java_waiter *waiter) {
     return waiter->small[ANSWER_SIZE] <= sizeof waiter->small ? waiter->small : waiter->large;
 }
 
 void waiter_done(void *context, const struct conclave_completion *completion) {
-    struct waiter *waiter = context;
+    struct java_waiter *waiter = context;
     frame_answer(waiter->small, sizeof waiter->small, completion);
     size_t bytes = waiter->small[ANSWER_SIZE];
     if (bytes > sizeof waiter->small && (waiter->large = malloc(bytes)) != NULL)
@@ -47,11 +47,11 @@ void waiter_done(void *context, const struct conclave_completion *completion) {
     waiter_wake(waiter);
 }
 
-void waiter_wake(struct waiter *waiter) {
+void waiter_wake(struct java_waiter *waiter) {
     (void)sem_post(&waiter->woken);
 }
 
-bool waiter_await(struct waiter *waiter) {
+bool waiter_await(struct java_waiter *waiter) {
     struct timespec end;
     (void)clock_gettime(CLOCK_REALTIME, &end);
     end.tv_sec++;

@@ -5,21 +5,21 @@
 
 #include "conclave/agent.h"
 
-struct waiter;
+struct java_waiter;
 
-struct waiter *waiter_new(void); // NULL: there is no memory
+struct java_waiter *waiter_new(void); // NULL: there is no memory
 // Only after it was woken, or if its call has not started.
-void waiter_free(struct waiter *waiter);
+void waiter_free(struct java_waiter *waiter);
 
 // A waiter is woken exactly once: by the first function as the `done` of its call, with the waiter
 // as the context, or by the second one after conclave_agent_end() has cancelled that call.
 void waiter_done(void *context, const struct conclave_completion *completion);
-void waiter_wake(struct waiter *waiter);
+void waiter_wake(struct java_waiter *waiter);
 
 // False: about a second has passed, or a signal has come.
-bool waiter_await(struct waiter *waiter);
+bool waiter_await(struct java_waiter *waiter);
 // After waiter_done(): the whole frame of frame_answer(). It lives as long as the waiter, and so
 // does its reason. NULL: there was no memory for a large answer.
-uint64_t *waiter_answer(struct waiter *waiter);
+uint64_t *waiter_answer(struct java_waiter *waiter);
 
 #endif
