@@ -226,6 +226,10 @@ bool agent_is_fence(const struct conclave_agent_step *step) {
            step->kind == CONCLAVE_IF_EXCLUSIVE || step->kind == CONCLAVE_IF_LEADER;
 }
 
+static void check_token(struct call_review *review, uint64_t token) {
+    (void)require(review, token != 0, "A token is never 0.");
+}
+
 static void check_step(struct call_review *review, const struct conclave_agent_step *step) {
     check_value(review, step->value, CONCLAVE_LARGE_MAX);
     if (step->kind == CONCLAVE_IF_GRANT) {
@@ -238,6 +242,7 @@ static void check_step(struct call_review *review, const struct conclave_agent_s
         (void)check_bound(review, step->name);
     } else if (agent_is_fence(step)) {
         check_name(review, step->name);
+        check_token(review, step->number);
     } else {
         (void)check_key(review, step->name);
     }
@@ -310,8 +315,11 @@ static void check_operation(struct call_review *review, const struct conclave_ag
         (void)check_key(review, call->name);
         check_terms(review, call);
         break;
-    case CONCLAVE_AGENT_LEADER:
     case CONCLAVE_AGENT_CHECK:
+        check_name(review, call->name);
+        check_token(review, call->token);
+        break;
+    case CONCLAVE_AGENT_LEADER:
     case CONCLAVE_AGENT_DECIDE:
     case CONCLAVE_AGENT_DECIDED:
         check_name(review, call->name);

@@ -188,7 +188,10 @@ static enum conclave_status find_first_lease(struct agent_item *item,
 
 enum conclave_status agent_hold_start(struct agent_item *item,
                                       const struct conclave_agent_call *call, const char **reason) {
-    if (item->group->waiting >= item->agent->options.waits) return CONCLAVE_LIMIT;
+    if (item->group->waiting >= item->agent->options.waits) {
+        *reason = "It is the limit of waits, which counts open acquires.";
+        return CONCLAVE_LIMIT;
+    }
     note_claim(item, call);
     bool is_timed = call->wait_ms != 0 && call->wait_ms != CONCLAVE_WAIT_FOREVER;
     item->claim.end_ns = is_timed ? handle_now_ns() + call->wait_ms * MS_NS : call->wait_ms;

@@ -108,6 +108,13 @@ void agent_finish(struct agent_item *item, const struct conclave_result *result)
     struct conclave_completion completion =
         agent_completion(item, CONCLAVE_COMPLETION_DONE, result->status);
     conclave_agent_fn done = item->done;
+    struct conclave_result failure;
+    if (result->status != CONCLAVE_OK && item->operation != CONCLAVE_AGENT_TRANSACT &&
+        item->operation != CONCLAVE_AGENT_COMMIT) { // the program has given no steps
+        failure = *result;
+        failure.step = CONCLAVE_NO_STEP;
+        result = &failure;
+    }
     completion.result = result;
     if (item->state != AGENT_HELD) agent_item_free(item);
     if (done)

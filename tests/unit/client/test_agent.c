@@ -102,6 +102,7 @@ static void locks_share_a_lease_and_permits_do_not(void **state) {
     (void)hold(LOCK("{a}second"));
     assert_int_equal(lease_of("{a}first", false), lease_of("{a}second", false));
     is(CONCLAVE_WOULD_BLOCK, run(LOCK("{a}first")));
+    assert_int_equal(last->result->step, CONCLAVE_NO_STEP);
     ok(run(CALL(RELEASE, .item = first)));
     is(CONCLAVE_NOT_HOLDER, run(CALL(RELEASE, .item = first)));
 
@@ -256,6 +257,8 @@ static void wrong_arguments_get_a_reason(void **state) {
     assert_non_null(receipt.reason);
     is(CONCLAVE_BAD_REQUEST,
        run(CALL(ADD, .name = TEXT("{a}key"), .flags = CONCLAVE_AGENT_IF_VERSION, .version = 7)));
+    is(CONCLAVE_BAD_REQUEST, run(CALL(CHECK, .name = TEXT("{a}1"))));
+    assert_non_null(strstr(receipt.reason, "token"));
     is(CONCLAVE_OTHER_GROUP, run(CALL(LIST, .name = TEXT("no braces"))));
     is(CONCLAVE_BAD_REQUEST, run(CALL(PUT, .name = TEXT("{a}key"), .lease = lock)));
     conclave_agent_t *first = agent;
