@@ -138,9 +138,12 @@ void route_silence(struct engine_requests *requests, uint32_t index, uint64_t si
     requests->silence_ns = endpoint->silence_ns = requests->now_ns;
     endpoint->silent++;
     // What a node has said explains more than the silence of another one: there is no leader, or
-    // the node does not belong to the expected cluster or group.
-    bool explained = requests->trouble == TROUBLE_CLUSTER || requests->trouble == TROUBLE_GROUP ||
-                     (requests->trouble == TROUBLE_NO_LEADER && any_node_answers(requests));
+    // the node does not belong to the expected cluster or group. And a node that has just refused
+    // requests is not silent because one was sent too late for a reply.
+    bool explained =
+        requests->trouble == TROUBLE_CLUSTER || requests->trouble == TROUBLE_GROUP ||
+        (requests->trouble == TROUBLE_NO_LEADER && any_node_answers(requests)) ||
+        (requests->trouble == TROUBLE_BUSY && requests->now_ns - endpoint->heard_ns < RETRY_NS_MAX);
     if (!explained) requests->trouble = TROUBLE_SILENT;
     bool keep = requests->leader_confirmed == index && endpoint->silent < ROUTE_SILENT;
     if (!keep && requests->leader == index) try_next_node(requests);

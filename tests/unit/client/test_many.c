@@ -283,6 +283,23 @@ static void a_busy_leader_is_not_flooded(void **state) {
     harness_close(h);
 }
 
+static void a_busy_leader_is_not_called_silent(void **state) {
+    struct harness *h = open_cold();
+    const struct engine_call hasty = {
+        .op = WIRE_OP_LEASE_TTL, .lease = 1, .timeout_ns = h->latency_ns};
+    struct outcome read = {0};
+    h->fake.before = refuse_all;
+    start_adds(h, 1);
+    harness_run(h, SECOND);
+    assert_int_equal(engine_start(h->engine, h->now_ns, &hasty, outcome_done, &read), WIRE_OK);
+    assert_true(harness_until(h, &read.told, SECOND));
+    assert_non_null(strstr(engine_problem(h->engine), "quota of requests"));
+    h->deaf = true;
+    harness_run(h, 3 * SECOND);
+    assert_non_null(strstr(engine_problem(h->engine), "is silent"));
+    harness_close(h);
+}
+
 static void new_changes_wait_behind_refused_ones_but_reads_do_not(void **state) {
     struct harness *h = open_warm();
     const struct engine_call ttl = {.op = WIRE_OP_LEASE_TTL, .lease = 1};
@@ -424,6 +441,7 @@ SUITE(client_many) {
         cmocka_unit_test(a_stall_does_not_repeat_all_requests),
         cmocka_unit_test(lost_requests_are_repeated_when_the_leader_answers),
         cmocka_unit_test(a_busy_leader_is_not_flooded),
+        cmocka_unit_test(a_busy_leader_is_not_called_silent),
         cmocka_unit_test(new_changes_wait_behind_refused_ones_but_reads_do_not),
         cmocka_unit_test(trains_pause_if_they_never_arrive),
         cmocka_unit_test(changes_are_gathered_only_while_many_are_in_flight),
