@@ -55,6 +55,7 @@ impl Agent {
         context: *mut c_void,
         done: Option<Callback>,
     ) -> Result<Item> {
+        call.check()?;
         let mut receipt = NO_RECEIPT;
         let status = call.with_raw(steps, |raw| {
             (raw.context, raw.done) = (context, done);

@@ -3,6 +3,7 @@
 use std::time::Duration;
 use std::{mem, ptr};
 
+use crate::error::{Error, Result};
 use crate::ffi;
 use crate::txn::{Action, Condition};
 
@@ -50,6 +51,24 @@ pub(crate) fn positive_millis(duration: Duration) -> u64 {
     millis(duration).max(1)
 }
 
+/// A mistake in the arguments that C can't see.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Mistake {
+    SecondFence,
+    ZeroKeyTtl,
+}
+
+impl Mistake {
+    #[cold]
+    fn error(self) -> Error {
+        let message = match self {
+            Self::SecondFence => "A write takes one `if_token`: use `commit` for several.",
+            Self::ZeroKeyTtl => "The TTL of a key must be more than zero.",
+        };
+        Error::with_message(ffi::CONCLAVE_BAD_REQUEST, message)
+    }
+}
+
 /// `struct conclave_agent_call` with references instead of pointers.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Call<'a> {
@@ -81,6 +100,7 @@ pub(crate) struct Call<'a> {
     pub failure: &'a [Action<'a>],
     /// The most keys of all pages of a list. C does not see it.
     pub limit: Option<usize>,
+    pub mistake: Option<Mistake>,
 }
 
 /// Room for the steps of a transaction. A polled client reuses it.
@@ -120,6 +140,14 @@ impl<'a> Call<'a> {
     #[inline]
     pub fn tells_wanted(&self) -> bool {
         self.flags & ffi::CONCLAVE_AGENT_TELL_WANTED != 0
+    }
+
+    /// Fails if the call or one of its actions has a [`Mistake`].
+    #[inline]
+    pub fn check(&self) -> Result<()> {
+        let mut actions = self.success.iter().chain(self.failure);
+        let mistake = self.mistake.or_else(|| actions.find_map(|a| a.0.mistake));
+        mistake.map_or(Ok(()), |mistake| Err(mistake.error()))
     }
 
     /// All pointers of the struct that `function` gets are valid until it returns.
@@ -200,6 +228,7 @@ pub(crate) struct Step<'a> {
     pub value: &'a [u8],
     pub number: u64,
     pub amount: i64,
+    pub mistake: Option<Mistake>,
 }
 
 impl Step<'_> {

@@ -20,7 +20,7 @@
 
 use std::time::Duration;
 
-use crate::call::{positive_millis, AsLease, Fence, Step};
+use crate::call::{millis, AsLease, Fence, Mistake, Step};
 use crate::error::{Error, Result};
 use crate::ffi;
 
@@ -153,14 +153,15 @@ pub fn put_with_lease<'a>(
     })
 }
 
-/// Writes a key that the cluster deletes after this time.
+/// Writes a key that the cluster deletes after this time, which must be more than zero.
 pub fn put_with_ttl<'a>(
     key: &'a (impl AsRef<[u8]> + ?Sized),
     value: &'a (impl AsRef<[u8]> + ?Sized),
     ttl: Duration,
 ) -> Action<'a> {
     Action(Step {
-        amount: positive_millis(ttl).try_into().unwrap_or(i64::MAX),
+        amount: millis(ttl).try_into().unwrap_or(i64::MAX),
+        mistake: ttl.is_zero().then_some(Mistake::ZeroKeyTtl),
         ..put(key, value).0
     })
 }

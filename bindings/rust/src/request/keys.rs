@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::{plain, unless};
 use crate::answer::Reply;
-use crate::call::{positive_millis, AsLease, Call, Fence};
+use crate::call::{millis, AsLease, Call, Fence, Mistake};
 use crate::error::Result;
 use crate::ffi::{self, CONCLAVE_NOT_FOUND};
 use crate::pending::{Finish, Pending};
@@ -73,7 +73,13 @@ macro_rules! fence_option {
         impl<F> $name<'_, F> {
             /// The cluster accepts the write only while this lock or leadership of the same client
             /// is held. Otherwise it fails with [`ErrorKind::LockLost`].
+            ///
+            /// A write takes one fence. With a second one, it fails with
+            /// [`ErrorKind::InvalidArgument`]: use [`Client::commit`] for several.
             pub fn if_token(mut self, fence: &impl Fence) -> Self {
+                if self.call.item != 0 {
+                    self.call.mistake = Some(Mistake::SecondFence);
+                }
                 self.call.item = fence.fence().0;
                 self
             }
@@ -97,9 +103,13 @@ impl<F> Put<'_, F> {
         self
     }
 
-    /// The cluster deletes the key after this time. A key has either a lease or a TTL.
+    /// The cluster deletes the key after this time, which must be more than zero. A key has either
+    /// a lease or a TTL.
     pub fn ttl(mut self, ttl: Duration) -> Self {
-        self.call.ttl_ms = positive_millis(ttl);
+        if ttl.is_zero() {
+            self.call.mistake = Some(Mistake::ZeroKeyTtl);
+        }
+        self.call.ttl_ms = millis(ttl);
         self
     }
 }

@@ -223,8 +223,37 @@ fn arguments_never_wrap_or_turn_into_defaults() -> Result<()> {
         .unwrap_err();
     assert!(foreign.to_string().contains("one of this client"));
 
-    client.put("brief", "").ttl(Duration::ZERO).run()?;
+    let zero = [txn::put_with_ttl("brief", "", Duration::ZERO)];
+    for refusal in [
+        client.put("brief", "").ttl(Duration::ZERO).run().err(),
+        client.commit(&[], &zero).run().err(),
+        client.transaction(&[]).failure(&zero).run().err(),
+    ] {
+        assert!(refusal.unwrap().to_string().contains("more than zero"));
+    }
+    client.put("brief", "").ttl(Duration::from_nanos(1)).run()?;
     eventually("the TTL", || client.get("brief").run() == Ok(None));
+    Ok(())
+}
+
+#[test]
+fn a_second_fence_is_refused() -> Result<()> {
+    let (client, key) = (connect(), "fences");
+    let lost = client.lock("fences/lost").ttl(HOUR).run()?.fence();
+    let held = client.lock(key).ttl(HOUR).run()?;
+    client.put(key, "1").run()?;
+    let put = || client.put(key, "2").if_token(&lost).if_token(&held);
+    let add = client.add(key, 1).if_token(&lost).if_token(&held);
+    let delete = client.delete(key).if_token(&lost).if_token(&held);
+    for refusal in [
+        put().run().err(),
+        futures_lite::future::block_on(put().into_future()).err(),
+        add.run().err(),
+        delete.run().err(),
+    ] {
+        assert_eq!(refusal.unwrap().kind(), ErrorKind::InvalidArgument);
+    }
+    assert_eq!(client.get(key).run()?.unwrap().value, b"1");
     Ok(())
 }
 

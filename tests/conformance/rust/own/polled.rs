@@ -45,6 +45,9 @@ fn locks_and_elections() -> Result<()> {
     let token = finish(c, c.upgrade(lock).submit(0), |answer| answer.token())?;
     assert_eq!(c.token(lock), Some(token));
     hold(c, c.check_token("polled", token).submit(0))?;
+    let twice = c.put("polled", "").if_token(&lock).if_token(&lock);
+    let refusal = twice.submit(0).unwrap_err();
+    assert_eq!(refusal.kind(), ErrorKind::InvalidArgument);
     hold(c, c.downgrade(lock).submit(0))?;
     let waiting = c.lock("polled").ttl(HOUR).submit(0)?;
     assert_eq!(c.end(waiting).unwrap_err().kind(), ErrorKind::Cancelled);
