@@ -195,7 +195,7 @@ Answer do_check(const Json &command) {
     const std::uint64_t token = command["token"].number();
     auto valid = command["election"].flag() ? client(command).check_leader(name, token)
                                             : client(command).check_token(name, token);
-    if (!valid) return valid.error();
+    if (!valid.has_value()) return valid.error();
     return Json().flag("valid", *valid);
 }
 
@@ -277,7 +277,7 @@ Answer do_delete(const Json &command) {
     auto options = fenced<EraseOptions>(command);
     if (command["if_version"].exists()) options.if_version(command["if_version"].number());
     auto found = client(command).erase(command["key"].bytes(), options);
-    if (!found) return found.error();
+    if (!found.has_value()) return found.error();
     return Json().flag("found", *found);
 }
 

@@ -216,6 +216,18 @@ TEST_F(Polled, ACallbackMayDestroyTheClientBetweenPages) {
     while (doomed && doomed->poll(100ms)) continue;
 }
 
+TEST_F(Polled, OptionsChangeTheirFenceOnlyOnRequest) {
+    Lock lost = client.lock(named("lost"), lasting()).value();
+    const Lock held = client.lock(name, lasting()).value();
+    lost.release().value();
+    auto options = PutOptions().if_token(lost).if_token(held);
+    EXPECT_EQ(status(client.put(key, value, options, expect_status("none"))), "bad_request");
+    begin(client.put(key, value, options.without_token().if_token(held), expect_status("ok")));
+    settle();
+    options.without_token().if_token(lost);
+    EXPECT_EQ(client.put(key, value, options).error().kind(), ErrorKind::LockLost);
+}
+
 TEST_F(Polled, TheCloseFreesCallbacksThatOwnGuards) {
     auto alive = std::make_shared<Lock>();
     *alive = client.lock(name, lasting().on_wanted([alive] {})).value();

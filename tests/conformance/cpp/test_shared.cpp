@@ -11,6 +11,9 @@ static_assert(std::is_same_v<conclave_t, struct conclave>);
 static_assert(!std::is_copy_constructible_v<Lock> && std::is_nothrow_move_constructible_v<Lock>);
 static_assert(!std::is_copy_assignable_v<Lease> && std::is_nothrow_move_assignable_v<Leadership>);
 static_assert(!std::is_copy_constructible_v<Client> && std::is_nothrow_move_assignable_v<Client>);
+// Otherwise `if (client.check_token(name, stale))` would compile, and be true.
+static_assert(!std::is_constructible_v<bool, decltype(std::declval<Client>().check_token("", 1))>);
+static_assert(std::is_constructible_v<bool, Result<Lock>>);
 static_assert(Duration(1ns).ms() == 1 && Duration(1001us).ms() == 2 && Duration(0.1s).ms() == 100);
 static_assert(Duration(-1h).ms() == 0 && Duration(1e30s).ms() == forever.ms());
 static_assert(Duration(std::chrono::nanoseconds::max()).ms() == forever.ms());
@@ -82,6 +85,25 @@ TEST_F(Shared, AnEmptyGuardIsNoWayAroundAFence) {
     EXPECT_EQ(status(client.put(name, "", PutOptions().lease(Lease()))), "bad_request");
     EXPECT_FALSE(client.get(name).value());
     EXPECT_FALSE(none.held() || none.release() || none.upgrade() || none.token());
+}
+
+TEST_F(Shared, ASecondFenceIsRefused) {
+    Lock lost = client.lock(named("lost"), lasting()).value();
+    const Lock held = client.lock(name, lasting()).value();
+    lost.release().value();
+    client.put(name, "1").value();
+    auto twice = [&](auto options) { return options.if_token(lost).if_token(held); };
+    EXPECT_EQ(status(client.put(name, "2", twice(PutOptions()))), "bad_request");
+    EXPECT_EQ(status(client.add(name, 1, twice(AddOptions()))), "bad_request");
+    EXPECT_EQ(status(client.erase(name, twice(EraseOptions()))), "bad_request");
+    EXPECT_EQ(client.get(name).value().value().value, "1");
+}
+
+TEST_F(Shared, AKeyWithATtlOfZeroIsRefused) {
+    EXPECT_EQ(status(client.put(name, "", PutOptions().ttl(0s))), "bad_request");
+    EXPECT_EQ(status(client.put_sequential(name, "", PutOptions().ttl(0s))), "bad_request");
+    EXPECT_EQ(status(client.commit(Transaction().then(txn::put(name, "", -1s)))), "bad_request");
+    EXPECT_EQ(status(client.put(name, "", PutOptions().ttl(0s).ttl(1ns))), "ok");
 }
 
 TEST_F(Shared, AnExceptionGivesAKeptLockBack) {
@@ -171,7 +193,7 @@ TEST_F(Shared, AnEarlierLossIsReportedAtOnce) {
     ASSERT_TRUE(eventually([&] { return !lead.held(); }));
     await_callbacks();
     std::string seen;
-    lead.on_lost([&](const Error &loss) { seen += loss.status(); });
+    lead.on_lost([&](auto &loss) { seen += loss.status(); });
     EXPECT_EQ(seen, "preempted");
     usurper.release().value();
     usurper.on_lost([&](const Error &) { calls++; });

@@ -31,6 +31,7 @@ struct Access {
         return object.raw(room...);
     }
     template <class T> static decltype(auto) wanted(const T &options) { return options.wanted(); }
+    template <class T> static const char *refusal(const T &options) { return options.refusal(); }
     template <class T, class... Parts> static T make(Parts &&...parts) {
         return T(static_cast<Parts &&>(parts)...);
     }

@@ -100,7 +100,7 @@ template <class T, conclave_status Absent> class Waiter {
 
     Result<T> wait(std::uint64_t item) {
         core_.await(answered_);
-        if (facts_.tells_wanted && !*result_) core_.forget(item);
+        if (facts_.tells_wanted && !result_->has_value()) core_.forget(item);
         return std::move(*result_);
     }
 

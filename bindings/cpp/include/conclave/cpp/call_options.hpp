@@ -126,9 +126,15 @@ template <class Self> class WriteOptions {
   public:
     /// Write only while this lock or leadership holds, as the cluster sees it. Otherwise the call
     /// fails with ErrorKind::LockLost. The guard must be one of the same client.
+    ///
+    /// A write takes one fence. With a second one, it fails with ErrorKind::InvalidArgument: use
+    /// Operations::commit() for several.
     Self &if_token(const Grant &grant) noexcept {
+        has_second_fence_ = call_.item != 0;
         return call_.item = detail::Access::raw(grant), self();
     }
+    /// Removes the fence. To use these options with another, call `without_token().if_token(next)`.
+    Self &without_token() noexcept { return call_.item = 0, has_second_fence_ = false, self(); }
 
     /// @cond
   protected:
@@ -142,10 +148,20 @@ template <class Self> class WriteOptions {
     conclave_agent_call raw() const noexcept { return call_; }
 
     conclave_agent_call call_;
+    bool has_zero_ttl_ = false;
     /// @endcond
 
   private:
     friend detail::Access;
+    // A mistake that the agent can't see in the call, or null.
+    const char *refusal() const noexcept {
+        if (has_second_fence_)
+            return "A write takes one if_token(): use commit() for several, or call "
+                   "without_token() first to replace it.";
+        return has_zero_ttl_ ? detail::zero_key_ttl : nullptr;
+    }
+
+    bool has_second_fence_ = false;
 };
 
 /// For Operations::put().
@@ -160,9 +176,10 @@ class PutOptions : public WriteOptions<PutOptions> {
     PutOptions &lease(const Lease &under) noexcept {
         return call_.lease = detail::Access::raw(under), *this;
     }
-    /// The cluster deletes the key after this time.
+    /// The cluster deletes the key after this time, which must be more than zero.
     PutOptions &ttl(Duration time) noexcept {
-        return call_.ttl_ms = detail::nonzero_ms(time), *this;
+        has_zero_ttl_ = time.ms() == 0;
+        return call_.ttl_ms = time.ms(), *this;
     }
 };
 

@@ -40,6 +40,8 @@ inline constexpr Duration forever = std::chrono::milliseconds::max();
 
 namespace detail {
 
+inline constexpr char zero_key_ttl[] = "The TTL of a key must be more than zero.";
+
 // For fields in which 0 would select a default, or no limit at all.
 constexpr std::uint64_t nonzero_ms(Duration time) noexcept {
     return time.ms() ? time.ms() : 1;

@@ -33,6 +33,9 @@ template <class T> class Relaxed {
 /// Its destructor releases without waiting for the cluster, and does not report a loss. A guard
 /// may outlive its client. One that is default-constructed or moved from holds nothing. With a
 /// Client, several threads may call the methods of one guard.
+///
+/// A static or global guard does not release at exit: the process ends before the release is sent,
+/// and others wait for the TTL. Call release() before you exit.
 class Hold {
   public:
     /// True while it is certainly yours. It asks the clock, and sends nothing.
@@ -60,7 +63,8 @@ class Hold {
         core->listen_for_loss(
             item_, detail::Listener([tell = std::move(callback)](
                                         detail::Core &, const conclave_completion &loss) mutable {
-                tell(detail::error_of(loss));
+                const Error error = detail::error_of(loss); // `auto &` can't take a temporary
+                tell(error);
             }));
     }
 

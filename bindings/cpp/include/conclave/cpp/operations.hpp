@@ -18,6 +18,9 @@ namespace Conclave {
 /// returns at once, and `done` gets that result: see Conclave::Reply. A callback may be move-only,
 /// and may use, close or destroy the client. A call copies its arguments before it returns.
 ///
+/// `pthread_cancel()` does not end a call that waits. Limit its time, close() the client, or use a
+/// callback and Call::cancel().
+///
 /// The name of a key, and any value, may have any bytes. Other names are UTF-8 without a zero byte.
 ///
 /// @tparam CallbackText The type of the names and values that callbacks get.
@@ -87,7 +90,7 @@ template <class CallbackText> class Operations {
         return submit<Lease>(call_of(options, name), std::move(done));
     }
 
-    /// Asks the cluster whether this token holds the lock.
+    /// Asks the cluster whether this token holds the lock. The answer is the result's value().
     template <class Done = Blocking>
     Reply<bool, Done> check_token(std::string_view name, std::uint64_t token, Done done = {}) {
         return check(name, token, 0, std::move(done));
@@ -128,7 +131,7 @@ template <class CallbackText> class Operations {
     template <class Done = Blocking>
     Reply<Written, Done> put(std::string_view key, std::string_view value,
                              const PutOptions &options = {}, Done done = {}) {
-        return submit<Written>(call_of(options, key, value), std::move(done));
+        return submit_write<Written>(options, call_of(options, key, value), std::move(done));
     }
 
     /// Creates a key whose name is `prefix` and the revision, so that names sort by age. The only
@@ -142,14 +145,15 @@ template <class CallbackText> class Operations {
                          "The prefix of a sequential key must not contain a zero byte.");
         auto call = call_of(options, prefix, value);
         call.flags |= CONCLAVE_AGENT_SEQUENTIAL;
-        return submit<BasicCreated<Text<Done>>>(call, std::move(done));
+        return submit_write<BasicCreated<Text<Done>>>(options, call, std::move(done));
     }
 
     /// Deletes a key, and gives false if it was missing.
     template <class Done = Blocking>
     Reply<bool, Done> erase(std::string_view key, const EraseOptions &options = {},
                             Done done = {}) {
-        return submit<bool, CONCLAVE_NOT_FOUND>(call_of(options, key), std::move(done));
+        return submit_write<bool, CONCLAVE_NOT_FOUND>(options, call_of(options, key),
+                                                      std::move(done));
     }
 
     /// Adds to a key whose value is a decimal number, and gives the sum. A missing key counts as 0.
@@ -158,7 +162,7 @@ template <class CallbackText> class Operations {
                                   const AddOptions &options = {}, Done done = {}) {
         auto call = call_of(options, key);
         call.addend = addend;
-        return submit<std::int64_t>(call, std::move(done));
+        return submit_write<std::int64_t>(options, call, std::move(done));
     }
 
     /// Runs one of the two lists of actions, in one revision. A false condition is no error.
@@ -263,6 +267,10 @@ template <class CallbackText> class Operations {
         std::vector<conclave_agent_step> own;
         auto &steps = core_ && core_->room_for_steps() ? *core_->room_for_steps() : own;
         detail::Access::raw(parts, steps);
+        for (const conclave_agent_step &step : steps) {
+            if (step.kind == CONCLAVE_DO_PUT && step.amount == detail::zero_ttl_amount)
+                return Error(CONCLAVE_BAD_REQUEST, detail::zero_key_ttl);
+        }
         auto call = detail::call_of(operation);
         call.steps = steps.data();
         call.step_count = steps.size();
@@ -272,6 +280,13 @@ template <class CallbackText> class Operations {
     template <class T, conclave_status Absent = CONCLAVE_OK, class Done>
     Reply<T, Done> submit(conclave_agent_call call, Done done) {
         return detail::submit<T, Absent>(core_, call, std::move(done));
+    }
+
+    template <class T, conclave_status Absent = CONCLAVE_OK, class Options, class Done>
+    Reply<T, Done> submit_write(const Options &options, conclave_agent_call call, Done done) {
+        if (const char *reason = detail::Access::refusal(options))
+            return Error(CONCLAVE_BAD_REQUEST, reason);
+        return submit<T, Absent>(call, std::move(done));
     }
 
     template <class Done>

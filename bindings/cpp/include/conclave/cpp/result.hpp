@@ -149,8 +149,12 @@ template <class T> class [[nodiscard]] Result {
 
     /// True if the call has succeeded.
     bool has_value() const noexcept { return has_value_; }
-    /// True if the call has succeeded. For a `Result<bool>`, this is not the value.
-    explicit operator bool() const noexcept { return has_value_; }
+    /// True if the call has succeeded. A `Result<bool>` has no such conversion, because
+    /// `if (client.check_token(name, stale))` would be true: ask has_value() and value() instead.
+    template <class U = T, class = std::enable_if_t<!std::is_same_v<U, bool>>>
+    explicit operator bool() const noexcept {
+        return has_value_;
+    }
     /// The error. After a success, it has the status "ok" and none of the kinds.
     const Error &error() const noexcept { return has_value_ ? detail::no_error() : error_; }
 

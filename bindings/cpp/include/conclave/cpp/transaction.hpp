@@ -24,6 +24,9 @@ constexpr std::int64_t amount_of(std::uint64_t number) noexcept {
     return number < INT64_MAX ? static_cast<std::int64_t>(number) : INT64_MAX;
 }
 
+// The amount of a put whose TTL is zero. For the agent, 0 would mean that the key never ends.
+inline constexpr std::int64_t zero_ttl_amount = -1;
+
 } // namespace detail
 
 /// The parts of a Transaction. They only borrow their texts, so add them to it at once.
@@ -121,10 +124,10 @@ inline Action put(std::string_view key, std::string_view text, const Lease &leas
     return {detail::step_of(CONCLAVE_DO_PUT, key, text, detail::Access::raw(lease))};
 }
 
-/// Writes a key that ends after this time.
+/// Writes a key that ends after this time, which must be more than zero.
 inline Action put(std::string_view key, std::string_view text, Duration ttl) noexcept {
-    return {
-        detail::step_of(CONCLAVE_DO_PUT, key, text, 0, detail::amount_of(detail::nonzero_ms(ttl)))};
+    const std::int64_t amount = ttl.ms() ? detail::amount_of(ttl.ms()) : detail::zero_ttl_amount;
+    return {detail::step_of(CONCLAVE_DO_PUT, key, text, 0, amount)};
 }
 
 /// Adds to a key whose value is a decimal number.
