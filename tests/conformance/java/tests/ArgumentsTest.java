@@ -10,6 +10,7 @@ import conclave.ConflictException;
 import conclave.ElectionOptions;
 import conclave.InvalidArgumentException;
 import conclave.Lock;
+import conclave.LockLostException;
 import conclave.LockOptions;
 import conclave.Relation;
 import conclave.Space;
@@ -95,6 +96,19 @@ public class ArgumentsTest extends WithCluster {
     assertThrows(NullPointerException.class, () -> new WriteOptions().ifToken(null));
     assertThrows(NullPointerException.class, () -> client.lock(null));
     assertTrue(client.get(name).isEmpty());
+  }
+
+  @Test
+  public void secondFenceIsRefused() throws Exception {
+    Lock lost = client.lock(name, LONG);
+    lost.release();
+    try (Lock held = client.lock(name, LONG)) {
+      WriteOptions options = new WriteOptions().ifToken(lost);
+      refused(() -> options.ifToken(held));
+      refused(() -> new WriteOptions().ifItem(1).ifItem(2));
+      assertThrows(LockLostException.class, () -> client.put(name, "", options));
+      client.put(name, "", options.withoutToken().ifToken(held));
+    }
   }
 
   @Test

@@ -13,6 +13,7 @@ import conclave.Lock;
 import conclave.LockLostException;
 import conclave.LockOptions;
 import java.io.IOException;
+import java.lang.ref.WeakReference;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CancellationException;
@@ -76,6 +77,23 @@ public class CallbacksTest extends WithCluster {
     assertEquals("no_lease", late.onLost().get().status());
     assertThrows(LockLostException.class, early::close);
     early.close();
+  }
+
+  @Test
+  public void cancelledNoticeIsFreedAndLeavesOthers() throws Exception {
+    Lock lock = client.lock(name, LONG);
+    CompletableFuture<ConclaveException> other = lock.onLost();
+    CompletableFuture<ConclaveException> notice = lock.onLost();
+    WeakReference<?> weak = new WeakReference<>(notice);
+    notice.cancel(false);
+    notice = null;
+    eventually(
+        () -> {
+          System.gc();
+          return weak.get() == null;
+        });
+    client.close();
+    assertTrue(other.get() instanceof ClosedException);
   }
 
   @Test

@@ -72,7 +72,7 @@ public class GarbageTest extends WithCluster {
     long lock = done(polled.lock(text, shared, 0));
     done(polled.upgrade(lock, HOUR, 0));
     done(polled.checkToken(text, polled.token(lock), 0));
-    done(polled.put(key, value, fenced.ifItem(lock), 0));
+    done(polled.put(key, value, fenced.withoutToken().ifItem(lock), 0));
     steps.clear().ifItem(lock).ifValue(key, Relation.EQUAL, value).add(number, 1);
     done(polled.commit(steps, 0));
     done(polled.transaction(steps.get(key), 0));

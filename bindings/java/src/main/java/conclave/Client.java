@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
@@ -18,7 +19,8 @@ import java.util.concurrent.CompletableFuture;
  * <p><b>Futures.</b> They are completed on threads for callbacks, in any order. Their stages may
  * block, and may call or close the client. If you cancel a future, or complete it as {@code
  * orTimeout} does, the call is given up. A grant that races with that is released, but a write may
- * still happen. Cancelling a later stage has no such effect.
+ * still happen. Cancelling a later stage has no such effect, and can leak a lock, a leadership or a
+ * lease: see {@link #lockAsync(String)}.
  *
  * <p><b>Errors.</b> If the cluster does not answer in time, a call fails with an {@link
  * UnavailableException} if nothing was changed, and otherwise with an {@link
@@ -112,12 +114,21 @@ public final class Client implements AutoCloseable {
     return requests.lock(call -> call.lock(fixed, options), options).await();
   }
 
-  /** As {@link #lock(String)}, with a future. */
+  /**
+   * As {@link #lock(String)}, with a future. Prefer {@link #withLockAsync}, which always releases.
+   *
+   * <p><b>Cancel or time out only this future, never a later stage.</b> After a timeout of {@code
+   * lockAsync(name).thenAccept(work).orTimeout(...)}, the lock is still granted, but the work does
+   * not run. Nothing releases the lock then, and the client renews it until it is closed.
+   */
   public CompletableFuture<Lock> lockAsync(String name) {
     return lockAsync(name, LockOptions.DEFAULTS);
   }
 
-  /** As {@link #lock(String, LockOptions)}, with a future. */
+  /**
+   * As {@link #lock(String, LockOptions)}, with a future. <b>Cancelling a later stage leaks the
+   * lock</b>: see {@link #lockAsync(String)}.
+   */
   public CompletableFuture<Lock> lockAsync(String name, LockOptions options) {
     Lock kept = session.reuse(name, options);
     return kept != null
@@ -125,7 +136,10 @@ public final class Client implements AutoCloseable {
         : requests.lock(call -> call.lock(name, options), options).future();
   }
 
-  /** As {@link #lock(List, LockOptions)}, with a future. */
+  /**
+   * As {@link #lock(List, LockOptions)}, with a future. <b>Cancelling a later stage leaks the
+   * locks</b>: see {@link #lockAsync(String)}.
+   */
   public CompletableFuture<Lock> lockAsync(List<String> names, LockOptions options) {
     List<String> fixed = List.copyOf(names);
     return requests.lock(call -> call.lock(fixed, options), options).future();
@@ -158,7 +172,43 @@ public final class Client implements AutoCloseable {
    */
   public <T, E extends Exception> T withLock(String name, LockOptions options, Work<T, E> work)
       throws InterruptedException, E {
-    try (Lock lock = lock(name, options)) {
+    return workAndRelease(lock(name, options), work);
+  }
+
+  /**
+   * As {@link #withLock}, with a future that is completed after the release. The work runs on a
+   * thread for callbacks, and may block. The lock is released when the work returns, so the work
+   * must wait for any futures that need the lock.
+   *
+   * <p>If you cancel this future, or it times out, the wait ends and the work does not begin. Work
+   * that has begun is not interrupted, and keeps the lock until it returns. Cancelling a later
+   * stage stops nothing. In each case, the lock is released.
+   */
+  public <T> CompletableFuture<T> withLockAsync(String name, LockOptions options, Work<T, ?> work) {
+    Objects.requireNonNull(work);
+    CompletableFuture<Lock> granted = lockAsync(name, options);
+    CompletableFuture<T> result = new CompletableFuture<>();
+    result.whenComplete((value, thrown) -> granted.cancel(false));
+    granted.whenCompleteAsync(
+        (lock, failure) -> {
+          if (failure != null) {
+            result.completeExceptionally(failure);
+          } else if (result.isDone()) {
+            lock.discard();
+          } else {
+            try {
+              result.complete(workAndRelease(lock, work));
+            } catch (Throwable thrown) {
+              result.completeExceptionally(thrown);
+            }
+          }
+        },
+        Callbacks::execute);
+    return result;
+  }
+
+  private static <T, E extends Exception> T workAndRelease(Lock lock, Work<T, E> work) throws E {
+    try (lock) {
       try {
         return work.run(lock);
       } catch (Throwable thrown) {

@@ -1,7 +1,9 @@
 package conclave;
 
 import java.time.Duration;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
 import java.util.concurrent.atomic.AtomicReferenceFieldUpdater;
 
@@ -58,16 +60,12 @@ public abstract class Hold implements AutoCloseable {
    * {@link ClosedException} if the client is closed. It also reports a loss that has happened
    * before. If you release in time, the future is cancelled, so {@code thenAccept} runs only after
    * a loss.
+   *
+   * <p>Each future stays in memory until it is done. So ask once, or cancel those that you no
+   * longer need, which does not affect the others. In a loop, use {@link #isHeld}.
    */
   public final CompletableFuture<ConclaveException> onLost() {
-    CompletableFuture<ConclaveException> notice = new CompletableFuture<>();
-    CompletableFuture<ConclaveException> end = listen().end;
-    if (end.isDone()) {
-      pass(end.join(), notice);
-    } else {
-      end.thenAccept(loss -> Callbacks.execute(() -> pass(loss, notice)));
-    }
-    return notice;
+    return listen().newNotice();
   }
 
   private static void pass(ConclaveException loss, CompletableFuture<ConclaveException> notice) {
@@ -193,6 +191,20 @@ public abstract class Hold implements AutoCloseable {
     /** Its result is the loss, or null after a release. */
     private final CompletableFuture<ConclaveException> end = new CompletableFuture<>();
 
+    /** The program's open futures. As stages of end, they could not be removed after a cancel. */
+    private final Set<CompletableFuture<ConclaveException>> notices = ConcurrentHashMap.newKeySet();
+
+    /** Adds first, and looks afterwards. So either it sees the end, or tell() sees the notice. */
+    private CompletableFuture<ConclaveException> newNotice() {
+      CompletableFuture<ConclaveException> notice = new CompletableFuture<>();
+      notices.add(notice);
+      notice.handle((loss, thrown) -> notices.remove(notice));
+      if (end.isDone()) {
+        pass(end.join(), notice);
+      }
+      return notice;
+    }
+
     @Override
     public void receive(Answer answer) {
       if (answer.kind() == Abi.COMPLETION_WANTED) {
@@ -209,7 +221,9 @@ public abstract class Hold implements AutoCloseable {
 
     private void tell(ConclaveException loss) {
       session.dispatcher.forget(item);
-      end.complete(loss);
+      if (end.complete(loss)) {
+        notices.forEach(notice -> Callbacks.execute(() -> pass(loss, notice)));
+      }
     }
   }
 }

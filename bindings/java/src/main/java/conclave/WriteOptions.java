@@ -19,6 +19,9 @@ public final class WriteOptions {
   /**
    * Writes only while this lock or leadership of the same client holds. Otherwise the call fails
    * with a {@link LockLostException}.
+   *
+   * @throws InvalidArgumentException if these options have a fence already. Use {@link
+   *     Client#commit} for several, or {@link #withoutToken} to replace it
    */
   public WriteOptions ifToken(Grant grant) {
     return ifItem(grant.item);
@@ -26,7 +29,17 @@ public final class WriteOptions {
 
   /** As {@link #ifToken}, with the item of a {@link PolledClient}. */
   public WriteOptions ifItem(long item) {
+    Arguments.require(
+        fence == 0,
+        "A write takes one ifToken or ifItem: use commit for several, or call withoutToken first"
+            + " to replace it.");
     fence = Arguments.item(item);
+    return this;
+  }
+
+  /** Removes the fence. To use another one, call {@code withoutToken().ifToken(next)}. */
+  public WriteOptions withoutToken() {
+    fence = 0;
     return this;
   }
 
