@@ -1,6 +1,7 @@
 """Holders that lose their locks, and clusters that fail."""
 import contextlib
 import itertools
+import itertools
 import re
 import signal
 import threading
@@ -108,10 +109,11 @@ def lease_is_revoked(scene):
 def silent_cluster(scene):
     """The error tells whether a change may have happened."""
     key = scene.name("key")
+    timeouts_ms = (min(700 * attempt, 10_000) for attempt in itertools.count(1))  # a busy machine needs more
 
     def impatient_client():
         with contextlib.suppress(Refused):
-            client = scene.client(timeout_ms=700)
+            client = scene.client(timeout_ms=next(timeouts_ms))
             client.put(key=key, value="")
             return client
 

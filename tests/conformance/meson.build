@@ -8,11 +8,12 @@ conformance_short = {'suite': 'conformance', 'depends': conformance_needs, 'time
 conformance_full = {'suite': ['conformance', 'full'], 'depends': conformance_needs, 'timeout': 900, 'priority': 90}
 conformance_bash = find_program('bash', native: true)
 
+# The languages share their clusters here, because starting nodes takes more CPU time than the short cases.
+test('conformance_short', conformance, args: meson.project_build_root(), kwargs: conformance_short + {'priority': 100})
 foreach language, variants : {'python': [''], 'cpp': ['', 'asan'], 'rust': ['', 'asan'], 'go': ['', 'race'],
     'java': ['17', '25']}
   name = 'conformance_' + language
   own = [meson.current_source_dir() / language / 'own.sh', meson.project_build_root()]
-  test(name, conformance, args: [meson.project_build_root(), language], kwargs: conformance_short)
   if language != 'python' # it has the suites `python` and `install`
     test(name + '_own', conformance_bash, args: own, kwargs: conformance_short)
     test(name + '_install', find_program('installed.sh'), args: [meson.project_build_root(), language],
