@@ -1,7 +1,6 @@
 """Holders that lose their locks, and clusters that fail."""
 import contextlib
 import itertools
-import itertools
 import re
 import signal
 import threading
