@@ -23,9 +23,9 @@ done
 for file in $(git ls-tree -r --name-only 1d3f1e13cb68 docs 2> /dev/null) scripts/conclave.service; do
     [ -e "$prefix/share/doc/conclave/$file" ] || die "$file is no longer installed where release 0.6.0 had it"
 done
-while IFS=: read -r page link; do
+while IFS=: read -r page link; do # a link has no space, unlike the parameters of a lambda in C++
     [ -e "$(dirname "$page")/$link" ] || die "$page links to $link, which is not installed"
-done < <(cd "$work" && grep -roP --include='*.md' '\]\(\K(?!\w+://)[^)#]+' "$prefix/share/doc/conclave")
+done < <(cd "$work" && grep -roP --include='*.md' '\]\(\K(?!\w+://)[^)#\s]+(?=[)#])' "$prefix/share/doc/conclave")
 dangling=$(find "$prefix/share/doc/conclave" -xtype l)
 [ -z "$dangling" ] || die "these links lead nowhere: $dangling"
 port=$((20000 + RANDOM % 12000))
