@@ -220,7 +220,7 @@ struct wire_hello {
     uint64_t last_index;
     uint64_t seen_term; // newest entry that the receiver acknowledged, as far as the sender knows
     uint64_t seen_index;
-    uint32_t members; // hash of the sender's list of nodes
+    uint32_t members; // hash of the sender's voters, see roll_call_hash()
     uint8_t level;    // highest feature level that it supports
     // 1: it holds the cluster's level. Release 0.1.0 refuses unknown flags, but takes this byte for a part
     // of a high `level`, which does no harm.

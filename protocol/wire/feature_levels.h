@@ -61,6 +61,7 @@ enum feature {
     FEATURE_SHARED_KEYS = 13,     // shared keys can be changed, and can have a scope
     FEATURE_VALUE_RESERVE = 13,   // new large values leave room to replace the others
     FEATURE_TOLD_QUOTAS = 13,     // WIRE_OP_RIGHTS tells the caller's quotas
+    FEATURE_MIXED_HASH = 13,      // `members` of a WIRE_HELLO tells {1, 4} from {2, 3}
     FEATURE_PACKS = 13,           // a log entry can have several commands, see command_pack.h
 
     FEATURE_DEFERRED_FOLLOWERS = 13, // WIRE_APPEND_DEFERRABLE

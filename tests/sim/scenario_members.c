@@ -323,6 +323,28 @@ void play_founder_refuses_new_voter(struct scenario *s) {
     scenario_settle(s);
 }
 
+// Node 4 lists the nodes 1 to 4, and starts when 2, 3 and 5 vote. Both sets have the sum 10. It
+// accepts its leader, node 5, only after another node has sent it the table.
+void play_equal_sums_hide_table(struct scenario *s) {
+    scenario_seal(s);
+    struct caller *c = three_of_five(s);
+    scenario_machine(s, 4)->absent = scenario_machine(s, 5)->absent = false;
+    scenario_restart(s, 4);
+    scenario_crash(s, 4, ALL_LANDS);
+    GIVEN(s, scenario_machine(s, 4)->listed_count == 4);
+    scenario_restart(s, 5);
+    GIVEN(s, ask_at(c, WIRE_CHANGE_ADD, 0, 4, 4) == WIRE_OK);
+    GIVEN(s, ask_at(c, WIRE_CHANGE_REPLACE, 1, 5, 5) == WIRE_OK);
+    s->only_candidate = 5;
+    AWAIT(s, 3000, members_find(&s->sim->members.table, 1) == NULL);
+    scenario_crash(s, 1, ALL_LANDS);
+    scenario_elect(s, 5);
+    scenario_machine(s, 4)->lacks = false; // so it keeps its list
+    scenario_restart(s, 4);
+    scenario_run(s, 3000);
+    MUST(s, table_at(s, 4)->version != 0, "node 4 has not heard from its leader");
+}
+
 // Node 1 returns without its file of keys, so it has no committed table. Only node 3 is there.
 static void must_refuse_node_3(struct scenario *s, const char *condition) {
     sim_handshaker_lose_file(scenario_machine(s, 1));

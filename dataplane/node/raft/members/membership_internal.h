@@ -68,9 +68,10 @@ void changes_follow_table(struct membership *membership);
 
 void roll_call_begin(struct membership *membership, const struct store_recovered *found);
 uint32_t roll_call_step(struct membership *membership);
-// The members in a WIRE_HELLO. The lowest bit of an answer is inverted if the sender expects the
-// receiver at another address.
-uint32_t roll_call_hash(const struct wire_members *members);
+// The members in a WIRE_HELLO to or from a node that supports `level`, which is 0 if it is not
+// known. The lowest bit of an answer is inverted if the sender expects the receiver at another
+// address.
+uint32_t roll_call_hash(const struct wire_members *members, uint32_t level);
 uint16_t roll_call_own_disk(const struct membership *membership);              // enum wire_disk
 struct raft_log_end roll_call_own_newest(const struct membership *membership); // or its floor
 struct raft_log_end roll_call_log_end(const struct membership *membership);

@@ -20,7 +20,8 @@ static uint16_t find_disagreement(const struct membership *membership,
     const struct wire_members *own = raft_members(membership->raft),
                               *newer = roll_call_newer_table(membership);
     const struct wire_members_message *other = &membership->roll_call.other;
-    uint32_t hash = roll_call_hash(own), newer_hash = newer != NULL ? roll_call_hash(newer) : hash;
+    uint32_t hash = roll_call_hash(own, said->level),
+             newer_hash = newer != NULL ? roll_call_hash(newer, said->level) : hash;
     if (said->birth != 0 && membership->core->birth != 0 && said->birth != membership->core->birth)
         return WIRE_WAIT_BIRTH;
     if (said->members == 0 || said->members == hash || said->members == newer_hash)

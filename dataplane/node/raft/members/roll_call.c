@@ -28,6 +28,7 @@
 #include <string.h>
 
 #include "base.h"
+#include "conclave_random.h"
 #include "membership_internal.h"
 
 #define ANSWER_FRESH_NS SECOND_NS
@@ -53,11 +54,16 @@ uint16_t roll_call_own_disk(const struct membership *membership) {
     return roll->disk == WIRE_DISK_WHOLE ? WIRE_DISK_LOST : roll->disk;
 }
 
-uint32_t roll_call_hash(const struct wire_members *members) {
+// Without the mixing, most sets of ids with the same sum have the same hash.
+static uint32_t hash_id(uint16_t id, uint32_t level) {
+    uint64_t spread = id * 0x9e3779b97f4a7c15ull;
+    return 1 + (uint32_t)((level >= FEATURE_MIXED_HASH ? random_mix(spread) : spread) >> 32);
+}
+
+uint32_t roll_call_hash(const struct wire_members *members, uint32_t level) {
     uint32_t hash = 0;
     for (uint32_t i = 0; i < members->count; i++) // a sum, so their order does not matter
-        if (member_votes(&members->list[i]))
-            hash += 1 + (uint32_t)((members->list[i].id * 0x9e3779b97f4a7c15ull) >> 32);
+        if (member_votes(&members->list[i])) hash += hash_id(members->list[i].id, level);
     return hash;
 }
 
@@ -89,7 +95,7 @@ uint32_t membership_common_level(const struct membership *membership) {
 // ---------------------------------------------------------------- asking and answering
 
 static void send_hello(struct membership *membership, struct route route, uint32_t flags,
-                       uint64_t nonce, bool misplaced) {
+                       uint64_t nonce, uint32_t members) {
     const struct roll_call *roll = &membership->roll_call;
     struct raft_log_end newest = roll_call_own_newest(membership),
                         known = witness_newest(membership, route.node);
@@ -106,7 +112,7 @@ static void send_hello(struct membership *membership, struct route route, uint32
     hello->last_index = newest.index;
     hello->seen_term = known.term;
     hello->seen_index = known.index;
-    hello->members = roll_call_hash(raft_members(membership->raft)) ^ misplaced;
+    hello->members = members;
     hello->level = FEATURE_LEVEL_NEWEST;
     hello->holds = release_has_hold(membership);
     hello->state = roll_call_own_disk(membership);
@@ -118,9 +124,10 @@ static void repeat_question(struct membership *membership, struct peer *peer) {
     uint64_t endpoints[PEER_ENDPOINTS_MAX];
     uint32_t count = comms_peer_endpoints(membership->comms, peer, endpoints);
     if (count > 1 && !comms_peer_is_silent(membership->comms, peer)) count = 1;
+    uint32_t hash = roll_call_hash(raft_members(membership->raft), peer->roll.said.level);
     peer->roll.asked_ns = membership->core->now_ns;
     for (uint32_t i = 0; i < count; i++)
-        send_hello(membership, (struct route){endpoints[i], peer->id}, 0, peer->roll.nonce, false);
+        send_hello(membership, (struct route){endpoints[i], peer->id}, 0, peer->roll.nonce, hash);
 }
 
 // Answers to earlier questions no longer count.
@@ -160,10 +167,12 @@ static void answer_question(struct membership *membership, const struct wire_hel
     const struct wire_members *table = raft_members(membership->raft);
     bool member = members_find(table, source) != NULL;
     struct route back = {endpoint, source, hello->level >= FEATURE_FRAME_TARGETS};
-    send_hello(membership, back, WIRE_HELLO_ANSWER, hello->nonce, member && !admitted);
+    uint32_t hash = roll_call_hash(table, hello->level);
+    send_hello(membership, back, WIRE_HELLO_ANSWER, hello->nonce, hash ^ (member && !admitted));
+    // The sender knows this node's level only after the first answer.
+    bool agrees = hello->members == hash || hello->members == roll_call_hash(table, 0);
     // A moved disk also has to know up to which entry its table is the newest.
-    if (table->version != 0 &&
-        (!member || hello->members != roll_call_hash(table) || hello->state == WIRE_DISK_MOVED))
+    if (table->version != 0 && (!member || !agrees || hello->state == WIRE_DISK_MOVED))
         send_members(membership, back);
 }
 
