@@ -137,7 +137,6 @@ enum conclave_status agent_check_call(conclave_agent_t *agent,
 // The quick check of conclave_agent_reuse(). NULL: no kept lock can serve this call.
 struct agent_group *agent_check_reuse(conclave_agent_t *agent,
                                       const struct conclave_agent_call *call);
-bool agent_is_fence(const struct conclave_agent_step *step);
 static inline bool agent_bytes_equal(struct conclave_bytes a, struct conclave_bytes b) {
     return a.length == b.length && (a.length == 0 || memcmp(a.data, b.data, a.length) == 0);
 }

@@ -221,11 +221,6 @@ static void check_write(struct call_review *review, const struct conclave_agent_
                   "A sequential put takes a name of up to 235 bytes, and no option but a lease.");
 }
 
-bool agent_is_fence(const struct conclave_agent_step *step) {
-    return step->kind == CONCLAVE_IF_GRANT || step->kind == CONCLAVE_IF_LOCK ||
-           step->kind == CONCLAVE_IF_EXCLUSIVE || step->kind == CONCLAVE_IF_LEADER;
-}
-
 static void check_token(struct call_review *review, uint64_t token) {
     (void)require(review, token != 0, "A token is never 0.");
 }
@@ -240,7 +235,7 @@ static void check_step(struct call_review *review, const struct conclave_agent_s
         (void)check_bound(review, step->value);
     } else if (step->kind == CONCLAVE_DO_DELETE_PREFIX) {
         (void)check_bound(review, step->name);
-    } else if (agent_is_fence(step)) {
+    } else if (handle_is_fence(step->kind)) {
         check_name(review, step->name);
         check_token(review, step->number);
     } else {
@@ -258,7 +253,7 @@ static void check_steps(struct call_review *review, const struct conclave_agent_
         return;
     for (size_t i = 0; i < call->step_count; i++) {
         check_step(review, &call->steps[i]);
-        fences += agent_is_fence(&call->steps[i]);
+        fences += handle_is_fence(call->steps[i].kind);
         elses += (call->steps[i].flags & CONCLAVE_STEP_ELSE) != 0;
     }
     (void)require(review,

@@ -48,7 +48,7 @@ static enum conclave_status send_steps(struct agent_item *item,
         if (from->kind == CONCLAVE_DO_PUT && !find_lease(agent, from->number, &to->lease))
             return CONCLAVE_NO_LEASE;
         item->fences.has_others |= compares_keys(from);
-        if (agent_is_fence(from) && item->operation != CONCLAVE_AGENT_TRANSACT)
+        if (handle_is_fence(from->kind) && item->operation != CONCLAVE_AGENT_TRANSACT)
             item->fences.steps[item->fences.count++] = (uint16_t)i;
     }
     return conclave_transact_start(item->group->handle, agent->steps, count, done, item);

@@ -255,6 +255,11 @@ enum conclave_status handle_release(conclave_t *handle, uint8_t space, const cha
                                     uint64_t token, uint64_t lease, conclave_done_fn done,
                                     void *context);
 
+static inline bool handle_is_fence(uint8_t kind) { // of a step, as the program gives it
+    return kind == CONCLAVE_IF_GRANT || kind == CONCLAVE_IF_LOCK || kind == CONCLAVE_IF_EXCLUSIVE ||
+           kind == CONCLAVE_IF_LEADER;
+}
+
 // ---- grants.c: like handle_reuse_kept() and handle_release_kept_use(), during a turn. But they do
 // not drive the handle, so no callback runs. False: nothing has happened.
 bool handle_reuse_grant(conclave_t *handle, const struct engine_acquire_options *acquire,

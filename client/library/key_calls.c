@@ -91,11 +91,6 @@ enum conclave_status conclave_transact_start(conclave_t *handle, const struct co
 
 // ---------------------------------------------------------------- put and delete
 
-static bool is_fence(const struct conclave_step *step) {
-    return step->kind == CONCLAVE_IF_GRANT || step->kind == CONCLAVE_IF_LOCK ||
-           step->kind == CONCLAVE_IF_EXCLUSIVE || step->kind == CONCLAVE_IF_LEADER;
-}
-
 // What is wrong with them, or NULL. The engine checks the rest.
 static const char *check_options(const struct conclave_write_options *options, uint8_t kind) {
     if (!SIZED_FITS(options)) return BLOCKING_BAD_SIZE;
@@ -103,7 +98,7 @@ static const char *check_options(const struct conclave_write_options *options, u
         (options->fence_count > 0 && !options->fences))
         return "`fences` must have `fence_count` steps, and at most 32.";
     for (size_t i = 0; i < options->fence_count; i++) {
-        if (!is_fence(&options->fences[i]))
+        if (!handle_is_fence(options->fences[i].kind))
             return "Only a grant, a lock or a leadership can be a fence: use conclave_transact().";
     }
     if (kind == CONCLAVE_DO_DELETE &&
