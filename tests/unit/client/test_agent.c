@@ -337,6 +337,33 @@ static void a_child_process_repeats_nothing(void **state) {
     ok(next(CONCLAVE_COMPLETION_DONE, waiter));
 }
 
+static bool message_says(enum conclave_status status, const char *reason, const char *words) {
+    char message[CONCLAVE_MESSAGE_BYTES];
+    conclave_failure_message(status, reason, message);
+    return strstr(message, words) != NULL;
+}
+
+static void a_loss_names_its_causes(void **state) {
+    uint64_t held = hold(LOCK("{a}revoked"));
+    ok(conclave_lease_revoke(other, lease_of("{a}revoked", false)));
+    assert_true(message_says(next(CONCLAVE_COMPLETION_GRANT_LOST, held), NULL, "was revoked"));
+    assert_true(message_says(CONCLAVE_LEASE_EXPIRED, NULL, "did not poll"));
+}
+
+static void the_limit_of_waits_is_named(void **state) {
+    conclave_agent_free(agent);
+    ok(conclave_agent_open(&(struct conclave_agent_options){.endpoints = live_endpoints(),
+                                                            .timeout_ms = WAIT_MS,
+                                                            .waits = 1},
+                           &agent, NULL));
+    (void)hold(LOCK("{a}crowded"));
+    uint64_t waiter = start(LOCK("{a}crowded", .wait_ms = WAIT_MS));
+    is(CONCLAVE_LIMIT, run(LOCK("{a}free")));
+    assert_true(message_says(CONCLAVE_LIMIT, receipt.reason, "limit of waits"));
+    is(CONCLAVE_CANCELLED, conclave_agent_end(agent, waiter));
+    (void)hold(LOCK("{a}free"));
+}
+
 static void close_at_once(void *told, const struct conclave_completion *completion) {
     ++*(uint32_t *)told;
     conclave_agent_close(agent);
@@ -376,6 +403,8 @@ SUITE(client_agent) {
         TEST(an_unread_watch_pauses_by_itself),
         TEST(closing_ends_each_item_beside_other_calls),
         TEST(a_child_process_repeats_nothing),
+        TEST(a_loss_names_its_causes),
+        TEST(the_limit_of_waits_is_named),
         TEST(a_polled_agent_refuses_at_its_limit_and_closes_in_a_callback),
     };
     live_conclave = argv[1];
