@@ -1,6 +1,7 @@
 # The conformance test, and each language's own tests (docs/internals/conformance.md). A test builds what it needs, and
 # is skipped if the compiler is missing.
 test('conformance_judges', find_program('test_judges.py'), env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'conformance')
+test('conformance_rust_skips', find_program('rust/skips.sh'), suite: 'conformance')
 
 conformance = find_program('run.py')
 conformance_needs = [conclaved, conclave_cli, python_native, libconclave_shared, libconclave_static]
