@@ -163,6 +163,12 @@ static void advance_log(struct bft *bft) {
     }
 }
 
+static uint64_t next_wake_ns(const struct bft *bft) {
+    if (bft->steps_again) return 0;
+    return min_u64(min_u64(bft_views_due_ns(bft), bft_clock_due_ns(bft)),
+                   min_u64(bft_fetch_due_ns(bft), bft_send_due_ns(bft)));
+}
+
 void bft_step(struct bft *bft, uint64_t now_ns, const struct bft_event *events, uint32_t count,
               struct bft_effects *effects) {
     const struct bft_event *proposal = NULL;
@@ -171,7 +177,7 @@ void bft_step(struct bft *bft, uint64_t now_ns, const struct bft_event *events, 
     if (count == 0 && now_ns < bft->wake_ns) return;
     bft->effects = effects;
     bft->now_ns = bft->self->heard_ns = now_ns;
-    bft->wake_ns = BFT_NEVER;
+    bft->steps_again = false;
     for (const struct bft_event *event = events; event < events + count; event++) {
         on_event(bft, event);
         if (event->type == BFT_EVENT_PROPOSE) proposal = event;
@@ -185,6 +191,7 @@ void bft_step(struct bft *bft, uint64_t now_ns, const struct bft_event *events, 
     bft_propose_step(bft, proposal);
     bft_fetch_step(bft);
     bft_send_step(bft);
+    bft->wake_ns = next_wake_ns(bft);
     assert(chain_has(&bft->log, &bft->commit) &&
            !bft_ranks_below(&bft->newest.point, &bft->commit));
 }

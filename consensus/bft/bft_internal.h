@@ -9,6 +9,9 @@
 //
 // A message only changes what is known about its sender. Each step then draws the conclusions. So the
 // order of messages does not matter, and a liar has one voice however often it speaks.
+//
+// A function that asks a question takes a const pointer. A part with a timer has one function that
+// says when it is due. Its step acts at that time, and bft_step() makes the wake time of them all.
 #ifndef CONCLAVE_BFT_INTERNAL_H
 #define CONCLAVE_BFT_INTERNAL_H
 
@@ -80,6 +83,7 @@ struct bft_clock {
     struct bft_point timed; // it respects all batches up to here
     uint64_t lost_ns;       // by this view's batches
     uint64_t waits_ns;      // since then, a vote waits for the clock. 0: none does
+    uint64_t awaited_ns;    // the cluster time for which it waits, as of this step. 0: none
 };
 
 struct bft_outbox { // the sets of voters are those that get the message after this step
@@ -95,6 +99,7 @@ struct bft {
     uint32_t quorum, witnesses; // f + 1: one of them is correct
     uint32_t others;            // voters
     uint64_t now_ns, wake_ns;
+    bool steps_again; // at once, because a late part of this step has work for an early one
     struct bft_effects *effects;
 
     uint64_t view;
@@ -127,11 +132,6 @@ static inline uint32_t bft_number_of(const struct bft *bft, const struct bft_vot
 }
 static inline void bft_count(struct bft *bft, uint32_t counter, uint64_t n) {
     __atomic_store_n(&bft->counters[counter], bft->counters[counter] + n, __ATOMIC_RELAXED);
-}
-// False: a step is needed at that time.
-static inline bool bft_is_due(struct bft *bft, uint64_t due_ns) {
-    if (due_ns > bft->now_ns) bft->wake_ns = min_u64(bft->wake_ns, due_ns);
-    return due_ns <= bft->now_ns;
 }
 static inline bool bft_leads(const struct bft *bft) {
     return bft_primary(bft) == bft->options.voter;
@@ -176,6 +176,7 @@ uint64_t bft_weight_limit(const struct bft *bft); // for new batches, unless the
 // fetch.c
 void bft_on_part(struct bft *bft, struct bft_voter *from, const struct wire_bft_batch *part);
 void bft_fetch_step(struct bft *bft);
+uint64_t bft_fetch_due_ns(const struct bft *bft);
 // Sends at most `budget` parts of the batch, and returns their number.
 uint32_t bft_send_batch(struct bft *bft, uint32_t voters, const struct chain *chain,
                         uint64_t height, uint32_t offset, uint32_t budget);
@@ -203,6 +204,7 @@ void bft_end_replay(struct bft *bft);
 void bft_enter_view(struct bft *bft, uint64_t view);
 bool bft_is_idle(const struct bft *bft); // nothing that it has voted for waits for its commit
 void bft_views_step(struct bft *bft);
+uint64_t bft_views_due_ns(const struct bft *bft);
 
 // view_change.c
 void bft_on_report(struct bft *bft, struct bft_voter *from, const struct wire_bft_report *report);
@@ -218,7 +220,9 @@ const struct bft_point *bft_candidate(const struct bft *bft, const struct bft_vo
 void bft_recovery_step(struct bft *bft);
 
 // clock.c
-bool bft_clock_allows(struct bft *bft, const struct bft_point *point);
+bool bft_clock_allows(const struct bft *bft, const struct bft_point *point);
+void bft_clock_await(struct bft *bft, const struct bft_point *point); // which it does not allow yet
+uint64_t bft_clock_due_ns(const struct bft *bft);
 void bft_clock_pass(struct bft *bft,
                     const struct bft_point *point); // a correct node has voted for it
 void bft_clock_reset(struct bft *bft, const struct bft_point *point);
@@ -231,5 +235,6 @@ void bft_emit(struct bft *bft, uint32_t voters, const struct wire_head *head);
 void bft_repeat_to(struct bft *bft, uint32_t voters);
 void bft_describe_self(struct bft *bft);
 void bft_send_step(struct bft *bft);
+uint64_t bft_send_due_ns(const struct bft *bft);
 
 #endif

@@ -27,14 +27,20 @@ static uint64_t earliest_ns(const struct bft *bft, const struct bft_point *point
     return point->time_ns - min_u64(point->time_ns, bft->options.tolerance_ns);
 }
 
-bool bft_clock_allows(struct bft *bft, const struct bft_point *point) {
+bool bft_clock_allows(const struct bft *bft, const struct bft_point *point) {
+    return bft_local_time(bft, earliest_ns(bft, point)) <= bft->now_ns;
+}
+
+void bft_clock_await(struct bft *bft, const struct bft_point *point) {
     struct bft_clock *clock = &bft->clock;
-    if (!bft_is_due(bft, bft_local_time(bft, earliest_ns(bft, point)))) {
-        if (clock->waits_ns == 0) bft_count(bft, BFT_COUNT_CLOCK_WAITS, 1);
-        if (clock->waits_ns == 0) clock->waits_ns = bft->now_ns;
-        return false;
-    }
-    return true;
+    clock->awaited_ns = earliest_ns(bft, point);
+    if (clock->waits_ns != 0) return;
+    clock->waits_ns = bft->now_ns;
+    bft_count(bft, BFT_COUNT_CLOCK_WAITS, 1);
+}
+
+uint64_t bft_clock_due_ns(const struct bft *bft) {
+    return bft->clock.awaited_ns != 0 ? bft_local_time(bft, bft->clock.awaited_ns) : BFT_NEVER;
 }
 
 void bft_clock_reset(struct bft *bft, const struct bft_point *point) {

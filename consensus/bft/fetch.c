@@ -141,14 +141,13 @@ static void ask(struct bft *bft, const struct bft_point *goal) {
     bft_count(bft, BFT_COUNT_FETCHES, 1);
     fetch->answered = fetch->gained = false;
     fetch->due_ns = bft->now_ns + bft_timeout_ns(bft) / 8;
-    (void)bft_is_due(bft, fetch->due_ns);
 }
 
 // A liar could answer for ever, so no node is the source for longer than half a timeout.
 static void continue_with_source(struct bft *bft) {
     struct bft_fetch *fetch = &bft->fetch;
     const struct bft_point *goal = goal_at(bft, &bft->voters[fetch->source]);
-    if (goal != NULL && !fetch->answered && !bft_is_due(bft, fetch->due_ns)) return;
+    if (goal != NULL && !fetch->answered && bft->now_ns < fetch->due_ns) return;
     if (fetch->gained) bft->out.asks = bft->others; // they vouch for what has arrived
     if (goal != NULL && fetch->gained && bft->now_ns < fetch->chosen_ns + bft_timeout_ns(bft) / 2) {
         ask(bft, goal);
@@ -168,7 +167,7 @@ static void choose_source(struct bft *bft) {
         const struct bft_point *goal = goal_at(bft, &bft->voters[voter]);
         if (goal == NULL) continue;
         fetch->due_ns = min_u64(fetch->due_ns, bft->now_ns + bft_timeout_ns(bft) / 128);
-        if (!bft_is_due(bft, fetch->due_ns)) return;
+        if (bft->now_ns < fetch->due_ns) return;
         fetch->source = voter;
         fetch->chosen_ns = bft->now_ns;
         ask(bft, goal);
@@ -186,6 +185,10 @@ void bft_fetch_step(struct bft *bft) {
         bft->fetch.at = *chain_at(&bft->log, bft->log.end);
     if (bft->fetch.source != BFT_NOBODY) continue_with_source(bft);
     if (bft->fetch.source == BFT_NOBODY) choose_source(bft);
+}
+
+uint64_t bft_fetch_due_ns(const struct bft *bft) {
+    return bft->fetch.due_ns;
 }
 
 bool bft_is_behind(const struct bft *bft) {

@@ -61,7 +61,7 @@ static void end_recovery(struct bft *bft, uint64_t first_view) {
     bft->first_view = first_view;
     bft->writes.hard_sequence++;
     bft->out.asks = bft->others;
-    bft->wake_ns = 0;
+    bft->steps_again = true;
 }
 
 void bft_recovery_step(struct bft *bft) {
@@ -72,7 +72,7 @@ void bft_recovery_step(struct bft *bft) {
         end_recovery(bft, bft->first_view);
     } else if (bft->commit.view >= bft->first_view) {
         bft->writes.wanted = bft->commit.index;
-        if (bft->options.memory) bft->wake_ns = 0;
+        bft->steps_again = bft->options.memory;
     } else if (cluster_is_new(bft) && all_begin_alike(bft)) {
         end_recovery(bft, bft->view + 1);
     } else if (bft->options.disk == BFT_DISK_COPIED && bft->first_view == BFT_NEVER &&

@@ -58,7 +58,7 @@ static void repeat_if_stuck(struct bft *bft) {
         out->pause_ns = 0;
         return;
     }
-    if (out->pause_ns != 0 && !bft_is_due(bft, out->repeat_ns)) return;
+    if (out->pause_ns != 0 && bft->now_ns < out->repeat_ns) return;
     if (out->pause_ns != 0) {
         bft_repeat_to(bft, out->asks = bft->others);
         bft_count(bft, BFT_COUNT_REPEATS, 1);
@@ -66,7 +66,6 @@ static void repeat_if_stuck(struct bft *bft) {
     out->pause_ns = out->pause_ns == 0 ? bft->options.heartbeat_ns / 4
                                        : min_u64(2 * out->pause_ns, bft_timeout_ns(bft) / 4);
     out->repeat_ns = bft->now_ns + out->pause_ns;
-    (void)bft_is_due(bft, out->repeat_ns);
 }
 
 void bft_send_step(struct bft *bft) {
@@ -78,5 +77,9 @@ void bft_send_step(struct bft *bft) {
     bft_emit(bft, out->report, &bft->self->report.head);
     bft_emit(bft, out->endorsed, &bft->self->endorsed.head);
     out->state = out->asks = out->votes[0] = out->votes[1] = out->report = out->endorsed = 0;
-    (void)bft_is_due(bft, out->heartbeat_ns);
+}
+
+uint64_t bft_send_due_ns(const struct bft *bft) {
+    const struct bft_outbox *out = &bft->out;
+    return min_u64(out->heartbeat_ns, out->pause_ns != 0 ? out->repeat_ns : BFT_NEVER);
 }

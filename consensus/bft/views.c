@@ -49,55 +49,82 @@ static uint32_t count_voters(const struct bft *bft, uint64_t heard_since_ns) {
     return count;
 }
 
-// A node that has restarted can vote only in the next view. It is ready when it follows this one.
-// A liar could use that to shorten all turns but its own. So each node gets FAVOURS at once, and then one in as many turns.
-static bool does_favour(struct bft *bft) {
-    uint64_t cost_ns = FAVOURS * bft->options.turn_ns;
-    EACH_VOTER(bft, voter) {
-        uint64_t *favoured_ns = &bft->favoured_ns[bft_number_of(bft, voter)];
-        if (!(voter->state.head.flags & WIRE_BFT_MUTE) || voter->state.commit.view != bft->view ||
-            *favoured_ns > bft->now_ns + (FAVOURS - 1) * cost_ns)
-            continue;
-        if (!bft_is_due(bft, bft->views.gathered_ns + 2 * bft->options.timeout_ns)) return false;
-        *favoured_ns = max_u64(*favoured_ns, bft->now_ns) + cost_ns;
-        return true;
-    }
-    return false;
-}
+// ---------------------------------------------------------------- when this node gives up
+//
+// Each of these functions returns a local time, which may be 0 or BFT_NEVER.
 
-static bool resigns(struct bft *bft) {
-    const struct bft_views *views = &bft->views;
-    if (bft_is_mute(bft) ||
-        (bft_view_works(bft) &&
-         (bft_is_due(bft, views->gathered_ns + bft->options.turn_ns) || does_favour(bft))))
-        return true;
-    const struct bft_point *open = bft_last_vote(bft->self);
-    if (open->view != bft->view || open->round == 1 || !bft_ranks_below(&bft->newest.point, open) ||
-        !bft_is_due(bft, views->proposed_ns + bft_timeout_ns(bft) * 3 / 4))
-        return false;
-    bft->effects->refused =
-        count_voters(bft, views->proposed_ns + bft_timeout_ns(bft) / 4) >= bft->quorum;
-    return true;
-}
-
-// With more than f accused nodes, the fault is probably this node's own.
-static bool distrusts_primary(struct bft *bft) {
-    uint64_t timeout_ns = bft_timeout_ns(bft);
-    uint32_t accused = bft_accused(bft);
-    return (accused >> bft_primary(bft) & 1 && bft_count_voters(accused) < bft->witnesses) ||
-           bft->clock.lost_ns > timeout_ns ||
-           bft_is_due(bft, bft->voters[bft_primary(bft)].heard_ns + timeout_ns) ||
-           bft_is_due(bft, bft->views.gathered_ns + bft->options.turn_ns + timeout_ns);
-}
-
-static bool gives_up(struct bft *bft) {
+static uint64_t stalled_ns(const struct bft *bft) {
     const struct bft_views *views = &bft->views;
     uint64_t since_ns =
         bft_view_works(bft) ? max_u64(views->progress_ns, views->gathered_ns) : views->gathered_ns;
-    uint64_t patience_ns = bft_timeout_ns(bft) + (bft_is_idle(bft) ? bft->options.idle_ns : 0);
-    return views->suspects || bft_is_due(bft, since_ns + patience_ns) ||
-           (bft_leads(bft) ? resigns(bft) : distrusts_primary(bft));
+    return since_ns + bft_timeout_ns(bft) + (bft_is_idle(bft) ? bft->options.idle_ns : 0);
 }
+
+// With more than f accused nodes, the fault is probably this node's own.
+static uint64_t distrust_ns(const struct bft *bft) {
+    uint64_t timeout_ns = bft_timeout_ns(bft);
+    uint32_t accused = bft_accused(bft);
+    if ((accused >> bft_primary(bft) & 1 && bft_count_voters(accused) < bft->witnesses) ||
+        bft->clock.lost_ns > timeout_ns)
+        return 0;
+    return timeout_ns + min_u64(bft->voters[bft_primary(bft)].heard_ns,
+                                bft->views.gathered_ns + bft->options.turn_ns);
+}
+
+static uint64_t turn_end_ns(const struct bft *bft) {
+    if (bft_is_mute(bft)) return 0;
+    return bft_view_works(bft) ? bft->views.gathered_ns + bft->options.turn_ns : BFT_NEVER;
+}
+
+static uint64_t favour_cost_ns(const struct bft *bft) {
+    return FAVOURS * bft->options.turn_ns;
+}
+
+// A node that has restarted can vote only in the next view. It is ready when it follows this one.
+// A liar could use that to shorten all turns but its own. So each node gets FAVOURS at once, and
+// then one in as many turns.
+static uint64_t favour_ns(const struct bft *bft, uint32_t voter) {
+    const struct wire_bft_state *state = &bft->voters[voter].state;
+    if (!(state->head.flags & WIRE_BFT_MUTE) || state->commit.view != bft->view ||
+        !bft_view_works(bft))
+        return BFT_NEVER;
+    uint64_t paid_ns = bft->favoured_ns[voter], credit_ns = (FAVOURS - 1) * favour_cost_ns(bft);
+    return max_u64(paid_ns - min_u64(paid_ns, credit_ns),
+                   bft->views.gathered_ns + 2 * bft->options.timeout_ns);
+}
+
+static uint32_t first_to_favour(const struct bft *bft) {
+    uint32_t first = 0;
+    for (uint32_t voter = 1; voter < bft->options.node_count; voter++)
+        if (favour_ns(bft, voter) < favour_ns(bft, first)) first = voter;
+    return first;
+}
+
+static uint64_t no_certificate_ns(const struct bft *bft) {
+    const struct bft_point *open = bft_last_vote(bft->self);
+    return open->view == bft->view && open->round > 1 && bft_ranks_below(&bft->newest.point, open)
+               ? bft->views.proposed_ns + bft_timeout_ns(bft) * 3 / 4
+               : BFT_NEVER;
+}
+
+// The primary's reasons that have no further effect, and all those of a backup.
+static uint64_t give_up_ns(const struct bft *bft) {
+    if (bft->views.suspects) return 0;
+    return min_u64(stalled_ns(bft), bft_leads(bft) ? turn_end_ns(bft) : distrust_ns(bft));
+}
+
+static bool judges_view(const struct bft *bft) {
+    return bft->views.gathered_ns != 0 && bft->self->state.wish <= bft->view;
+}
+
+uint64_t bft_views_due_ns(const struct bft *bft) {
+    if (!judges_view(bft)) return BFT_NEVER;
+    if (!bft_leads(bft)) return give_up_ns(bft);
+    return min_u64(give_up_ns(bft),
+                   min_u64(favour_ns(bft, first_to_favour(bft)), no_certificate_ns(bft)));
+}
+
+// ---------------------------------------------------------------- wishes
 
 static void wish_for(struct bft *bft, uint64_t view) {
     if (view <= bft->self->state.wish) return;
@@ -105,14 +132,26 @@ static void wish_for(struct bft *bft, uint64_t view) {
     bft->out.state = bft->others;
 }
 
+// The primary resigns, although its turn is not over.
+static void note_early_end(struct bft *bft) {
+    uint32_t voter = first_to_favour(bft);
+    uint64_t *favoured_ns = &bft->favoured_ns[voter];
+    if (favour_ns(bft, voter) <= bft->now_ns)
+        *favoured_ns = max_u64(*favoured_ns, bft->now_ns) + favour_cost_ns(bft);
+    else
+        bft->effects->refused =
+            count_voters(bft, bft->views.proposed_ns + bft_timeout_ns(bft) / 4) >= bft->quorum;
+}
+
 // Nobody goes further before a quorum has come this far. recovery.c relies on that.
 static void judge_view(struct bft *bft) {
     if (bft->views.gathered_ns == 0 && count_gathered(bft) >= bft->quorum)
         bft->views.gathered_ns = bft->now_ns;
-    if (bft->views.gathered_ns == 0 || bft->self->state.wish > bft->view) return;
+    if (!judges_view(bft)) return;
     if (bft->voters[bft_primary(bft)].state.wish > bft->view) {
         wish_for(bft, bft->view + 1);
-    } else if (gives_up(bft)) {
+    } else if (bft_views_due_ns(bft) <= bft->now_ns) {
+        if (give_up_ns(bft) > bft->now_ns) note_early_end(bft);
         wish_for(bft, bft->view + 1);
         bft_count(bft, bft_leads(bft) ? BFT_COUNT_RESIGNATIONS : BFT_COUNT_SUSPICIONS, 1);
     }

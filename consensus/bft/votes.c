@@ -60,6 +60,8 @@ static void judge_proposal(struct bft *bft, const struct bft_point *point) {
         bft->unjudged = *point;
     else if (bft_clock_allows(bft, point))
         bft_vote(bft, point);
+    else
+        bft_clock_await(bft, point);
 }
 
 // The MACs are not checked here. Those of the correct voters are valid for everybody, and they are enough.
@@ -98,7 +100,7 @@ static bool follow_others(struct bft *bft, const struct bft_point *point) {
 }
 
 bool bft_votes_step(struct bft *bft) {
-    bft->unjudged.height = 0;
+    bft->unjudged.height = bft->clock.awaited_ns = 0;
     if (!bft_may_vote(bft)) return false;
     bool certified = false;
     for (uint64_t round = bft->newest.point.round + 1, end = round + 2; round != end; round++) {
