@@ -10,7 +10,7 @@ size_t bft_bytes(const struct bft_options *options) {
 }
 
 size_t bft_draft_bytes(const struct bft_options *options) {
-    return chain_bytes(options->log_bytes);
+    return options->node_count * chain_bytes(options->log_bytes);
 }
 
 static bool options_are_valid(const struct bft_options *o) {
@@ -35,19 +35,23 @@ struct bft *bft_create(void *memory, void *draft, const struct bft_options *opti
                                                .limits = options->limits,
                                                .level = FEATURE_LEVEL_NEWEST};
     chain_create(&bft->log, options->log_bytes, rest);
-    chain_create(&bft->draft, options->log_bytes, draft);
+    rest = draft;
+    EACH_VOTER(bft, voter) {
+        chain_create(&voter->draft, options->log_bytes,
+                     carve(&rest, chain_bytes(options->log_bytes)));
+        voter->fetch.due_ns = BFT_NEVER;
+    }
     return bft;
 }
 
 // Votes are not written to the disk, so the node does not know those of the view in which it has stopped.
 void bft_start(struct bft *bft, uint64_t now_ns) {
     enum bft_disk disk = bft->options.disk;
-    bft->now_ns = bft->views.entered_ns = bft->fetch.advanced_ns = now_ns;
+    bft->now_ns = bft->views.entered_ns = bft->advanced_ns = now_ns;
     bft->recovering = disk != BFT_DISK_WHOLE;
     bft->view = bft->self->state.view = disk != BFT_DISK_BLANK ? bft->options.view : 0;
     bft->first_view = bft->recovering ? BFT_NEVER : bft->view + 1;
-    bft->fetch.source = BFT_NOBODY;
-    bft->fetch.due_ns = BFT_NEVER;
+    bft->source.voter = BFT_NOBODY;
     bft_end_replay(bft);
     bft_clock_reset(bft, chain_at(&bft->log, bft->log.end));
     bft->out.asks = bft->others;

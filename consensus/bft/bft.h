@@ -94,7 +94,7 @@ struct bft_message {
 };
 
 #define BFT_BURST        40u // parts of batches in one answer. The largest batch has fewer
-#define BFT_MESSAGES_MAX (BFT_NODES_MAX * (BFT_BURST + 1) + 8)
+#define BFT_MESSAGES_MAX (BFT_NODES_MAX * (BFT_BURST + 2) + 8)
 
 struct bft_effects { // valid until the next step
     bool
@@ -141,7 +141,8 @@ struct bft_options {
 
 struct bft;
 
-// Both regions are zeroed and aligned to 64. Usually only the beginning of the second one is used.
+// Both regions are zeroed and aligned to 64. The second one has a part for each node, and usually
+// only the beginning of each part is used.
 size_t bft_bytes(const struct bft_options *options);
 size_t bft_draft_bytes(const struct bft_options *options);
 // NULL: an option is out of range.

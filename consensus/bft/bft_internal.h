@@ -1,6 +1,6 @@
 // The state of bft.h, and the files that share it:
 //
-//   logs.c         the log, and the draft beside it     fetch.c     batches from other nodes
+//   logs.c         the log, and the drafts beside it    fetch.c     batches from other nodes
 //   propose.c      the primary's batches                votes.c     PREPARE and certificates
 //   commit.c       COMMIT                               persist.c   what is written, and read again
 //   views.c        when a view ends                     view_change.c  which log the next one continues
@@ -19,11 +19,23 @@
 
 #define BFT_NEVER  UINT64_MAX
 #define BFT_NOBODY BFT_NODES_MAX
+// What is certified but not committed must fit into one write, see persist.c.
+#define BFT_WINDOW_BYTES (128u << 10)
 
 struct bft_assembly { // a batch of which parts have arrived
     struct wire_bft_batch first;
     uint32_t have;
     _Alignas(8) uint8_t bytes[BFT_BATCH_BYTES];
+};
+
+enum bft_need { BFT_NEEDS_NOTHING, BFT_NEEDS_NEAR, BFT_NEEDS_FAR };
+
+struct bft_fetch { // from one voter
+    enum bft_need need;
+    bool asked, answered, gained; // the open question
+    uint64_t asked_height;        // its answer should begin after this one
+    uint64_t due_ns;              // of the next question, or the end of the wait for an answer
+    struct bft_point at;          // the last batch that has arrived
 };
 
 struct bft_voter {     // what a node has said. This node is one of them
@@ -37,6 +49,8 @@ struct bft_voter {     // what a node has said. This node is one of them
     uint64_t waited_ns;
     const struct wire_bft_fetch *question; // in this step
     struct bft_assembly assembly;          // this node's own: for proposals and the replay
+    struct chain draft;                    // this node's own: the way to its last vote
+    struct bft_fetch fetch;
 };
 
 struct bft_record { // the content of BFT_ENTRY_RECORD
@@ -69,13 +83,10 @@ struct bft_views {
     bool suspects;
 };
 
-struct bft_fetch {
-    uint32_t source, next; // voters
-    uint64_t due_ns;       // of the first question, or the end of the wait for an answer
-    uint64_t chosen_ns;
-    uint64_t advanced_ns; // the commit index
-    bool answered, gained;
-    struct bft_point at; // the last batch that has arrived
+struct bft_source {   // of the batches that lie far ahead
+    uint32_t voter;   // or BFT_NOBODY
+    uint32_t next;    // the search for the next one begins here
+    uint64_t ends_ns; // its turn, at the latest
 };
 
 struct bft_clock {
@@ -90,7 +101,7 @@ struct bft_outbox { // the sets of voters are those that get the message after t
     uint32_t state, asks, votes[2], report, endorsed;
     uint64_t heartbeat_ns, repeat_ns, pause_ns;
     struct wire_bft_state states[BFT_NODES_MAX];
-    struct wire_bft_fetch fetch;
+    struct wire_bft_fetch fetches[BFT_NODES_MAX];
     struct wire_bft_batch parts[BFT_MESSAGES_MAX];
 };
 
@@ -108,15 +119,16 @@ struct bft {
     struct bft_certificate newest;
     struct bft_point commit, checkpoint;
     struct bft_point unjudged, approved;
-    struct chain log, draft;
+    struct chain log;
     uint32_t misfits, accused; // voters
     uint64_t accused_ns[BFT_NODES_MAX];
     uint64_t favoured_ns[BFT_NODES_MAX]; // see views.c
     uint64_t committed_ns;               // the last time since this start. 0: never
+    uint64_t advanced_ns;                // the same, or the start
 
     struct bft_writes writes;
     struct bft_views views;
-    struct bft_fetch fetch;
+    struct bft_source source;
     struct bft_clock clock;
     struct bft_outbox out;
     uint64_t counters[BFT_COUNTERS];
@@ -157,7 +169,7 @@ void bft_accuse(struct bft *bft, uint32_t voter, enum bft_lie lie);
 uint64_t bft_field_reached(const struct bft *bft, size_t offset, uint32_t enough);
 
 // logs.c
-bool bft_holds(const struct bft *bft, const struct bft_point *point); // in the log or in the draft
+bool bft_holds(const struct bft *bft, const struct bft_point *point); // in the log or in a draft
 // The chain that has this height on the way to a point that this node holds.
 const struct chain *bft_way_to(const struct bft *bft, const struct bft_point *point,
                                uint64_t height);
@@ -167,8 +179,14 @@ const struct bft_point *bft_parent(const struct bft *bft, const struct bft_point
 // Makes a batch of these bytes. False: see chain_measure().
 bool bft_link(const struct bft *bft, const struct bft_point *parent,
               const struct bft_assembly *assembly, struct bft_batch *batch);
-bool bft_draft(struct bft *bft, const struct bft_point *parent,
-               const struct bft_batch *batch); // false: no room
+bool bft_is_near(const struct bft *bft, const struct bft_point *point); // to the end of the log
+bool bft_may_extend(const struct bft *bft, const struct bft_voter *voter,
+                    const struct bft_point *parent);
+// After bft_may_extend(), or for this node itself. False: no room.
+bool bft_draft(struct bft *bft, struct bft_voter *voter, struct bft_point parent,
+               const struct bft_batch *batch);
+void bft_keep(struct bft *bft, const struct bft_point *point); // in this node's own draft
+void bft_trim_drafts(struct bft *bft); // after a change of the log or of the commit point
 // Moves the way to this point into the log. Returns how far there was room.
 const struct bft_point *bft_settle(struct bft *bft, struct bft_point point);
 uint64_t bft_weight_limit(const struct bft *bft); // for new batches, unless they open a view
@@ -177,6 +195,8 @@ uint64_t bft_weight_limit(const struct bft *bft); // for new batches, unless the
 void bft_on_part(struct bft *bft, struct bft_voter *from, const struct wire_bft_batch *part);
 void bft_fetch_step(struct bft *bft);
 uint64_t bft_fetch_due_ns(const struct bft *bft);
+// The height at which this voter is asked to name its committed point.
+uint64_t bft_fetched_height(const struct bft *bft, const struct bft_voter *voter);
 // Sends at most `budget` parts of the batch, and returns their number.
 uint32_t bft_send_batch(struct bft *bft, uint32_t voters, const struct chain *chain,
                         uint64_t height, uint32_t offset, uint32_t budget);

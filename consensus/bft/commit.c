@@ -37,10 +37,10 @@ static void set_commit(struct bft *bft, const struct bft_point *point) {
     bft->commit = *point;
     if (!bft_ranks_below(point, &bft->newest.point) && !bft_point_equals(point, &bft->newest.point))
         bft->newest = (struct bft_certificate){.point = *point};
-    if (bft->draft.base < point->height) chain_reset(&bft->draft, *point);
+    bft_trim_drafts(bft);
     if (point->view > bft->view) bft_enter_view(bft, point->view);
     if (point->view == bft->view && point->round > 1) bft->views.failures = 0;
-    bft->views.progress_ns = bft->fetch.advanced_ns = bft->committed_ns = bft->now_ns;
+    bft->views.progress_ns = bft->advanced_ns = bft->committed_ns = bft->now_ns;
     bft->out.pause_ns = 0;
 }
 
@@ -65,7 +65,7 @@ void bft_on_checkpoint(struct bft *bft, const struct bft_point *point) {
     if (!chain_has(&bft->log, point)) {
         assert(point->index > bft->commit.index);
         chain_reset(&bft->log, *point);
-        chain_reset(&bft->draft, *point);
+        bft_trim_drafts(bft);
         bft_cut_writes(bft);
         bft_clock_reset(bft, point);
     }

@@ -1,5 +1,8 @@
-// Batches from other nodes. The primary sends each one once. A node that misses one asks for it, and so does
-// a node that the primary leaves out on purpose. It asks one node at a time, and all of them in turn.
+// Batches from other nodes. The primary sends each one once. A node that misses one asks for it,
+// and so does a node that the primary leaves out on purpose.
+//
+// It asks all nodes at once that have a near goal, so no liar can delay a vote. Far goals take too
+// many bytes for that. Their nodes take turns as the *source*, and a turn has a fixed length.
 //
 // Whatever arrives is only a draft, until votes or commits of others name its digest.
 #include "bft_internal.h"
@@ -54,13 +57,8 @@ static void answer(struct bft *bft, uint32_t voter, const struct wire_bft_fetch 
 
 // ---------------------------------------------------------------- receiving
 
-// The primary must not be able to undo what another node is sending.
-static bool is_welcome(const struct bft *bft, uint32_t voter, const struct bft_point *parent) {
-    if (!bft_descends(bft, parent, &bft->commit)) return false;
-    if (voter == bft->fetch.source) return true;
-    return voter == bft_primary(bft) &&
-           (bft->fetch.source == BFT_NOBODY || bft->draft.base == bft->draft.end ||
-            bft_point_equals(parent, chain_at(&bft->draft, bft->draft.end)));
+static uint64_t patience_ns(const struct bft *bft) { // for the next part of an answer
+    return bft_timeout_ns(bft) / 8;
 }
 
 // Parts count only in their order.
@@ -79,23 +77,28 @@ static bool assemble(struct bft_assembly *assembly, const struct wire_bft_batch 
     return true;
 }
 
-void bft_on_part(struct bft *bft, struct bft_voter *from, const struct wire_bft_batch *part) {
-    struct bft_fetch *fetch = &bft->fetch;
-    uint32_t voter = bft_number_of(bft, from);
+static bool take_batch(struct bft *bft, struct bft_voter *from, const struct wire_bft_batch *part) {
     struct bft_batch batch;
-    bool taken = is_welcome(bft, voter, &part->parent) && assemble(&from->assembly, part);
-    if (taken && from->assembly.have == part->total) {
-        bool sound = bft_link(bft, &part->parent, &from->assembly, &batch) &&
-                     mark_of(&batch.point) == part->mark;
-        if (!sound) bft_accuse(bft, voter, BFT_LIE_BATCH);
-        taken = sound && bft_draft(bft, &part->parent, &batch);
-        if (taken && !bft_descends(bft, &fetch->at, &batch.point)) fetch->at = batch.point;
-        from->assembly.have = 0;
-    }
+    bool sound = bft_link(bft, &part->parent, &from->assembly, &batch) &&
+                 mark_of(&batch.point) == part->mark;
+    from->assembly.have = 0;
+    if (!sound) bft_accuse(bft, bft_number_of(bft, from), BFT_LIE_BATCH);
+    if (!sound || !bft_draft(bft, from, part->parent, &batch)) return false;
+    from->fetch.at = batch.point;
+    return true;
+}
+
+// A repeated question gets two answers. If both led to the next question, all would be sent twice.
+void bft_on_part(struct bft *bft, struct bft_voter *from, const struct wire_bft_batch *part) {
+    struct bft_fetch *fetch = &from->fetch;
+    bool taken = bft_may_extend(bft, from, &part->parent) && assemble(&from->assembly, part);
+    if (taken && from->assembly.have == part->total) taken = take_batch(bft, from, part);
     bft_count(bft, BFT_COUNT_DROP_PARTS, !taken);
-    if (voter != fetch->source) return;
+    if (!fetch->asked) return;
+    if (taken) fetch->due_ns = bft->now_ns + patience_ns(bft);
     fetch->gained |= taken;
-    fetch->answered |= (part->head.flags & WIRE_BFT_LAST) != 0;
+    fetch->answered |=
+        part->head.flags & WIRE_BFT_LAST && part->parent.height >= fetch->asked_height;
 }
 
 // ---------------------------------------------------------------- asking
@@ -114,7 +117,7 @@ static bool lacks_vote(const struct bft *bft, const struct bft_voter *voter,
 
 // What this node needs of that one. NULL: nothing.
 static const struct bft_point *goal_at(const struct bft *bft, const struct bft_voter *voter) {
-    if (voter == bft->self || voter->state.oldest > max_u64(bft->log.end, bft->draft.end))
+    if (voter == bft->self || voter->state.oldest > max_u64(bft->log.end, voter->draft.end))
         return NULL;
     if (bft_leads(bft) && bft_last_vote(bft->self)->view < bft->view &&
         lacks(bft, bft_candidate(bft, voter)))
@@ -128,67 +131,105 @@ static const struct bft_point *goal_at(const struct bft *bft, const struct bft_v
                : NULL;
 }
 
-static void ask(struct bft *bft, const struct bft_point *goal) {
-    struct bft_fetch *fetch = &bft->fetch;
-    const struct bft_assembly *assembly = &bft->voters[fetch->source].assembly;
-    bft->out.fetch = (struct wire_bft_fetch){{WIRE_BFT_FETCH, sizeof bft->out.fetch},
-                                             *goal,
-                                             fetch->at,
-                                             bft->commit.height,
-                                             assembly->first.mark,
-                                             assembly->have};
-    bft_emit(bft, 1u << fetch->source, &bft->out.fetch.head);
-    bft_count(bft, BFT_COUNT_FETCHES, 1);
-    fetch->answered = fetch->gained = false;
-    fetch->due_ns = bft->now_ns + bft_timeout_ns(bft) / 8;
+static bool is_source(const struct bft *bft, const struct bft_voter *voter) {
+    return bft_number_of(bft, voter) == bft->source.voter;
 }
 
-// A liar could answer for ever, so no node is the source for longer than half a timeout.
-static void continue_with_source(struct bft *bft) {
-    struct bft_fetch *fetch = &bft->fetch;
-    const struct bft_point *goal = goal_at(bft, &bft->voters[fetch->source]);
-    if (goal != NULL && !fetch->answered && bft->now_ns < fetch->due_ns) return;
-    if (fetch->gained) bft->out.asks = bft->others; // they vouch for what has arrived
-    if (goal != NULL && fetch->gained && bft->now_ns < fetch->chosen_ns + bft_timeout_ns(bft) / 2) {
-        ask(bft, goal);
-        return;
-    }
-    bft_count(bft, BFT_COUNT_FETCHES_FAILED, goal != NULL && !fetch->gained);
-    fetch->next = fetch->source + 1;
-    fetch->source = BFT_NOBODY;
-    fetch->due_ns = BFT_NEVER;
+static bool may_ask(const struct bft *bft, const struct bft_voter *voter) {
+    return voter->fetch.need == BFT_NEEDS_NEAR || is_source(bft, voter);
 }
 
 // A batch that is missing for a moment is probably on its way.
-static void choose_source(struct bft *bft) {
-    struct bft_fetch *fetch = &bft->fetch;
+static uint64_t soon_ns(const struct bft *bft) {
+    return bft->now_ns + bft->options.timeout_ns / 128;
+}
+
+static void ask(struct bft *bft, struct bft_voter *voter) {
+    struct bft_fetch *fetch = &voter->fetch;
+    struct wire_bft_fetch *question = &bft->out.fetches[bft_number_of(bft, voter)];
+    if (!bft_may_extend(bft, voter, &fetch->at)) fetch->at = *chain_at(&bft->log, bft->log.end);
+    *question = (struct wire_bft_fetch){{WIRE_BFT_FETCH, sizeof *question},
+                                        .goal = *goal_at(bft, voter),
+                                        .have = fetch->at,
+                                        .commit = bft->commit.height,
+                                        .mark = voter->assembly.first.mark,
+                                        .offset = voter->assembly.have};
+    bft_emit(bft, 1u << bft_number_of(bft, voter), &question->head);
+    bft_count(bft, BFT_COUNT_FETCHES, 1);
+    fetch->asked = true;
+    fetch->answered = fetch->gained = false;
+    fetch->asked_height = fetch->at.height;
+    fetch->due_ns = bft->now_ns + patience_ns(bft);
+}
+
+// In the second half of its turn, a source is replaced between two answers, so that none is wasted.
+static void end_question(struct bft *bft, struct bft_voter *voter) {
+    struct bft_fetch *fetch = &voter->fetch;
+    fetch->asked = false;
+    fetch->due_ns = fetch->gained ? bft->now_ns : soon_ns(bft);
+    if (fetch->gained) bft->out.asks = bft->others; // they vouch for what has arrived
+    bft_count(bft, BFT_COUNT_FETCHES_FAILED, fetch->need != BFT_NEEDS_NOTHING && !fetch->gained);
+    if (is_source(bft, voter) &&
+        (!fetch->gained || bft->now_ns + bft->options.timeout_ns / 2 >= bft->source.ends_ns))
+        bft->source.ends_ns = 0;
+}
+
+static void review_need(struct bft *bft, struct bft_voter *voter) {
+    struct bft_fetch *fetch = &voter->fetch;
+    const struct bft_point *goal = goal_at(bft, voter);
+    fetch->need = goal == NULL             ? BFT_NEEDS_NOTHING
+                  : bft_is_near(bft, goal) ? BFT_NEEDS_NEAR
+                                           : BFT_NEEDS_FAR;
+    if (fetch->asked && (goal == NULL || fetch->answered || bft->now_ns >= fetch->due_ns))
+        end_question(bft, voter);
+    if (!fetch->asked)
+        fetch->due_ns = goal != NULL ? min_u64(fetch->due_ns, soon_ns(bft)) : BFT_NEVER;
+}
+
+// The next source continues where the last one has stopped. If that was false, it begins at the
+// commit point. The turn does not grow with the timeout, or a liar's would grow with each failure.
+static void pass_turn(struct bft *bft) {
+    struct bft_source *source = &bft->source;
+    const struct bft_voter *last = source->voter != BFT_NOBODY ? &bft->voters[source->voter] : NULL;
+    if (last != NULL && last->fetch.need == BFT_NEEDS_FAR && bft->now_ns < source->ends_ns) return;
+    source->voter = BFT_NOBODY;
     for (uint32_t i = 0; i < bft->options.node_count; i++) {
-        uint32_t voter = (fetch->next + i) % bft->options.node_count;
-        const struct bft_point *goal = goal_at(bft, &bft->voters[voter]);
-        if (goal == NULL) continue;
-        fetch->due_ns = min_u64(fetch->due_ns, bft->now_ns + bft_timeout_ns(bft) / 128);
-        if (bft->now_ns < fetch->due_ns) return;
-        fetch->source = voter;
-        fetch->chosen_ns = bft->now_ns;
-        ask(bft, goal);
+        uint32_t number = (source->next + i) % bft->options.node_count;
+        struct bft_voter *voter = &bft->voters[number];
+        if (voter->fetch.need != BFT_NEEDS_FAR) continue;
+        if (last != NULL && bft_may_extend(bft, voter, &last->fetch.at))
+            voter->fetch.at = last->fetch.at;
+        *source = (struct bft_source){number, number + 1, bft->now_ns + bft->options.timeout_ns};
         return;
     }
-    fetch->due_ns = BFT_NEVER;
 }
 
 void bft_fetch_step(struct bft *bft) {
     EACH_VOTER(bft, voter) {
         if (voter->question != NULL) answer(bft, bft_number_of(bft, voter), voter->question);
         voter->question = NULL;
+        review_need(bft, voter);
     }
-    if (!bft_descends(bft, &bft->fetch.at, &bft->commit))
-        bft->fetch.at = *chain_at(&bft->log, bft->log.end);
-    if (bft->fetch.source != BFT_NOBODY) continue_with_source(bft);
-    if (bft->fetch.source == BFT_NOBODY) choose_source(bft);
+    pass_turn(bft);
+    EACH_VOTER(bft, voter) {
+        if (may_ask(bft, voter) && bft->now_ns >= voter->fetch.due_ns) ask(bft, voter);
+    }
 }
 
 uint64_t bft_fetch_due_ns(const struct bft *bft) {
-    return bft->fetch.due_ns;
+    uint64_t due_ns = bft->source.voter != BFT_NOBODY ? bft->source.ends_ns : BFT_NEVER;
+    EACH_VOTER(bft, voter) {
+        if (voter->fetch.asked || may_ask(bft, voter))
+            due_ns = min_u64(due_ns, voter->fetch.due_ns);
+    }
+    return due_ns;
+}
+
+// A voter vouches for its own batches, unless it waits for its turn as the source.
+uint64_t bft_fetched_height(const struct bft *bft, const struct bft_voter *voter) {
+    if (voter->fetch.need == BFT_NEEDS_FAR) voter = &bft->voters[bft->source.voter];
+    const struct bft_point *at = &voter->fetch.at;
+    return at->height > bft->log.end && bft_holds(bft, at) ? at->height : bft->log.end;
 }
 
 bool bft_is_behind(const struct bft *bft) {
@@ -198,5 +239,5 @@ bool bft_is_behind(const struct bft *bft) {
 // A liar may claim to have the missing batches, so a wait without progress counts too.
 bool bft_needs_checkpoint(const struct bft *bft, uint64_t now_ns) {
     return BFT_REACHED(bft, oldest, bft->witnesses) > bft->log.end ||
-           now_ns >= bft->fetch.advanced_ns + bft->options.timeout_ns;
+           now_ns >= bft->advanced_ns + bft->options.timeout_ns;
 }

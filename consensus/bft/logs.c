@@ -1,22 +1,35 @@
-// A node has two chains. The *log* has what is certified or committed, and goes to the disk. The *draft*
-// branches off from it, and has what only one node has said so far. So no liar can make a node drop the
-// entries of its newest certificate: only a newer certificate or a commit replaces them.
+// The *log* has what is certified or committed, and goes to the disk. Only a newer certificate or a
+// commit replaces its entries. Every voter also has a *draft* here, which branches off from the log
+// and has the batches that this voter has sent. So a liar can displace only its own batches.
+//
+// This node's own draft has the way to its last vote.
 #include "bft_internal.h"
-
-// What is certified but not committed must fit into one write, see persist.c.
-#define WINDOW_BYTES (128u << 10)
 
 bool bft_has(const struct bft *bft, const struct bft_point *point) {
     return chain_has(&bft->log, point);
 }
 
+// The base of a draft that has batches is in the log. That of an empty one means nothing.
+static bool draft_has(const struct chain *draft, const struct bft_point *point) {
+    return point->height > draft->base && chain_has(draft, point);
+}
+
+static const struct chain *find_holder(const struct bft *bft, const struct bft_point *point) {
+    if (chain_has(&bft->log, point)) return &bft->log;
+    EACH_VOTER(bft, voter) {
+        if (draft_has(&voter->draft, point)) return &voter->draft;
+    }
+    return NULL;
+}
+
 bool bft_holds(const struct bft *bft, const struct bft_point *point) {
-    return chain_has(&bft->log, point) || chain_has(&bft->draft, point);
+    return find_holder(bft, point) != NULL;
 }
 
 const struct chain *bft_way_to(const struct bft *bft, const struct bft_point *point,
                                uint64_t height) {
-    return height > bft->draft.base && chain_has(&bft->draft, point) ? &bft->draft : &bft->log;
+    const struct chain *holder = find_holder(bft, point);
+    return holder != NULL && height > holder->base ? holder : &bft->log;
 }
 
 bool bft_descends(const struct bft *bft, const struct bft_point *point,
@@ -38,37 +51,81 @@ bool bft_link(const struct bft *bft, const struct bft_point *parent,
     return true;
 }
 
-bool bft_draft(struct bft *bft, const struct bft_point *parent, const struct bft_batch *batch) {
-    if (bft_holds(bft, &batch->point)) return true;
-    if (chain_has(&bft->log, parent)) chain_reset(&bft->draft, *parent);
-    if (!chain_fits(&bft->draft, &batch->point)) return false;
-    bft->draft.end = batch->point.height - 1;
-    chain_append(&bft->draft, batch);
+// ---------------------------------------------------------------- drafts
+
+bool bft_is_near(const struct bft *bft, const struct bft_point *point) {
+    return point->weight <= chain_at(&bft->log, bft->log.end)->weight + BFT_WINDOW_BYTES;
+}
+
+// The way to a parent in another draft is copied, so it must be short.
+bool bft_may_extend(const struct bft *bft, const struct bft_voter *voter,
+                    const struct bft_point *parent) {
+    return bft_descends(bft, parent, &bft->commit) &&
+           (draft_has(&voter->draft, parent) || bft_is_near(bft, parent));
+}
+
+// Afterwards the draft has this point, perhaps as its base.
+static void lead_to(struct bft *bft, struct chain *draft, const struct bft_point *point) {
+    if (draft_has(draft, point)) return;
+    const struct chain *holder = find_holder(bft, point);
+    chain_reset(draft, holder == &bft->log ? *point : *chain_at(holder, holder->base));
+    while (draft->end < point->height) {
+        struct bft_batch batch = chain_batch(holder, draft->end + 1);
+        chain_append(draft, &batch);
+    }
+}
+
+bool bft_draft(struct bft *bft, struct bft_voter *voter, struct bft_point parent,
+               const struct bft_batch *batch) {
+    struct chain *draft = &voter->draft;
+    if (chain_has(&bft->log, &batch->point) || draft_has(draft, &batch->point)) return true;
+    lead_to(bft, draft, &parent);
+    if (!chain_fits(draft, &batch->point)) return false;
+    draft->end = parent.height;
+    chain_append(draft, batch);
     return true;
 }
 
+void bft_keep(struct bft *bft, const struct bft_point *point) {
+    if (!chain_has(&bft->log, point)) lead_to(bft, &bft->self->draft, point);
+}
+
+void bft_trim_drafts(struct bft *bft) {
+    EACH_VOTER(bft, voter) {
+        struct chain *draft = &voter->draft;
+        while (draft->base < draft->end && chain_has(&bft->log, chain_at(draft, draft->base + 1)))
+            draft->base++;
+        if (draft->base < draft->end && (draft->base < bft->commit.height ||
+                                         !chain_has(&bft->log, chain_at(draft, draft->base))))
+            draft->end = draft->base;
+    }
+}
+
+// ---------------------------------------------------------------- the log
+
 // Batches leave the log only when their room is needed, because other nodes may still ask for them.
 const struct bft_point *bft_settle(struct bft *bft, struct bft_point point) {
-    struct chain *log = &bft->log, *draft = &bft->draft;
-    if (chain_has(log, &point)) return chain_at(log, point.height);
-    assert(chain_has(draft, &point) && draft->base >= bft->commit.height);
+    struct chain *log = &bft->log;
+    const struct chain *draft = find_holder(bft, &point);
+    if (draft == log) return chain_at(log, point.height);
+    assert(draft != NULL && draft->base >= bft->commit.height);
     if (log->end > draft->base) {
         log->end = draft->base;
         bft_cut_writes(bft);
     }
-    while (draft->base < point.height) {
-        struct bft_batch batch = chain_batch(draft, draft->base + 1);
+    while (log->end < point.height) {
+        struct bft_batch batch = chain_batch(draft, log->end + 1);
         if (batch.point.weight - bft->checkpoint.weight > log->capacity) break;
         while (!chain_fits(log, &batch.point)) log->base++;
         chain_append(log, &batch);
-        draft->base++;
     }
+    bft_trim_drafts(bft);
     return chain_at(log, log->end);
 }
 
 // The last quarter of the log is left for the batches that open views.
 uint64_t bft_weight_limit(const struct bft *bft) {
     uint64_t quarter = bft->options.log_bytes / 4;
-    return min_u64(bft->commit.weight + min_u64(WINDOW_BYTES, quarter / 2),
+    return min_u64(bft->commit.weight + min_u64(BFT_WINDOW_BYTES, quarter / 2),
                    bft->checkpoint.weight + 3 * quarter);
 }

@@ -134,7 +134,6 @@ void bft_end_replay(struct bft *bft) {
     struct bft_writes *writes = &bft->writes;
     bft->log.end =
         chain_has(&bft->log, &bft->newest.point) ? bft->newest.point.height : bft->commit.height;
-    chain_reset(&bft->draft, bft->commit);
     writes->height = bft->log.end;
     writes->durable = bft_last(bft);
     writes->record = (struct bft_record){bft->commit, bft->newest};

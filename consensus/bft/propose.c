@@ -30,7 +30,7 @@ static void propose(struct bft *bft, struct bft_point parent, uint64_t time_ns,
     }
     bool sound = bft_link(bft, &parent, assembly, &batch);
     assert(sound && "the caller has kept to bft_room()");
-    if (!bft_draft(bft, &parent, &batch)) return;
+    if (!bft_draft(bft, bft->self, parent, &batch)) return;
     uint64_t height = batch.point.height;
     (void)bft_send_batch(bft, bft->others, bft_way_to(bft, &batch.point, height), height, 0,
                          BFT_BURST);

@@ -30,7 +30,6 @@ void bft_describe_self(struct bft *bft) {
     state->commit = bft->commit;
     state->timed = bft->clock.timed;
     state->clock_ns = bft_time(bft, bft->now_ns);
-    state->fetched = bft->fetch.at.height;
     state->oldest = bft->log.base;
     state->recorded = bft->writes.commit.index;
 }
@@ -45,6 +44,7 @@ static void send_states(struct bft *bft, uint32_t voters) {
         struct wire_bft_state *state = &bft->out.states[to];
         *state = bft->self->state;
         state->echo = theirs->start;
+        state->fetched = bft_fetched_height(bft, &bft->voters[to]);
         state->vouched = *chain_at(
             &bft->log, max_u64(bft->log.base, min_u64(theirs->fetched, bft->commit.height)));
         if (bft->out.asks >> to & 1) state->head.flags |= WIRE_BFT_ASKS;

@@ -21,7 +21,6 @@ void bft_enter_view(struct bft *bft, uint64_t view) {
                                 .failures = min_u32(views->failures + failed, DOUBLINGS_MAX)};
     bft->view = view;
     bft->writes.hard_sequence++;
-    bft->fetch.next = bft_primary(bft);
     bft->clock.lost_ns = bft->clock.waits_ns = bft->out.pause_ns = 0;
     if (bft_descends(bft, &bft->clock.timed, &bft->newest.point))
         bft->clock.timed = bft->newest.point;

@@ -34,6 +34,7 @@ void bft_vote(struct bft *bft, const struct bft_point *point) {
     if (bft_is_idle(bft)) bft->views.progress_ns = bft->now_ns;
     vote->head = (struct wire_head){WIRE_BFT_VOTE, sizeof *vote};
     vote->point = *point;
+    if (bft_last_vote(bft->self) == &vote->point) bft_keep(bft, point);
     for (uint32_t to = 0; to < bft->options.node_count; to++)
         crypto->mac(crypto->keys, bft->options.voter, to, point, vote->macs.for_seat[to]);
     bft->out.votes[point->round % 2] = bft->others;

@@ -82,7 +82,7 @@ struct wire_bft_state {
     struct bft_point timed;   // the log for which `clock_ns` holds
     uint64_t clock_ns;
     uint64_t waited_ns; // for its clock, before its last vote
-    uint64_t fetched;   // height of the last batch that it has got
+    uint64_t fetched;   // the receiver is asked to vouch for this height
     uint64_t oldest;    // it has the batches above this height
     uint64_t recorded;  // the commit index on its disk
     uint32_t log_bytes; // must be the same on all nodes

@@ -2,6 +2,7 @@
 #include "group.h"
 
 #include <stdlib.h>
+#include <sys/mman.h>
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -47,7 +48,8 @@ void group_start(uint32_t voter, enum bft_disk disk) {
                                         .disk = disk,
                                         .view = member->hard_view,
                                         .crypto = {hash, mac}};
-    member->draft = zeroed(bft_draft_bytes(&options));
+    member->draft = mmap(NULL, bft_draft_bytes(&options), PROT_READ | PROT_WRITE,
+                         MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     member->bft = bft_create(zeroed(bft_bytes(&options)), member->draft, &options);
     member->hard_sequence = member->mail_count = 0;
     member->disk_waits = false;
@@ -58,8 +60,8 @@ void group_start(uint32_t voter, enum bft_disk disk) {
 
 void group_stop(uint32_t voter) {
     struct member *member = &group.members[voter];
+    if (member->bft != NULL) munmap(member->draft, bft_draft_bytes(&member->bft->options));
     free(member->bft);
-    free(member->draft);
     member->bft = member->draft = NULL;
 }
 
@@ -68,6 +70,21 @@ void group_send(uint32_t from, uint32_t to, const union mail *mail) {
     if (member->mail_count == GROUP_MAIL || !wire_bft_is_sound(&mail->head)) return;
     member->senders[member->mail_count] = from;
     memcpy(&member->mail[member->mail_count++], mail, mail->head.length);
+}
+
+struct bft_point group_send_invented(uint32_t from, uint32_t to, const struct bft_point *parent) {
+    const struct raft_entry entry = {parent->view, parent->time_ns + 1, &group.now_ns, 8,
+                                     RAFT_ENTRY_COMMAND};
+    union mail mail = {.batch = {{WIRE_BFT_BATCH}, *parent}};
+    uint8_t *bytes = mail.bytes + sizeof mail.batch;
+    struct bft_point point;
+    mail.batch.total = chain_write_entry(bytes, &entry);
+    mail.head.length = (uint16_t)(sizeof mail.batch + mail.batch.total);
+    if (!chain_measure(parent, bytes, mail.batch.total, &point)) abort();
+    hash(parent, bytes, mail.batch.total, point.digest);
+    memcpy(&mail.batch.mark, point.digest, sizeof mail.batch.mark);
+    group_send(from, to, &mail);
+    return point;
 }
 
 static void send_all(uint32_t from, const struct bft_message *m) {

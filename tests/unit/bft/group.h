@@ -16,6 +16,7 @@ union mail {
     struct wire_bft_vote vote;
     struct wire_bft_report report;
     struct wire_bft_endorse endorse;
+    struct wire_bft_batch batch;
     uint8_t bytes[WIRE_FRAME_MAX];
 };
 
@@ -55,5 +56,7 @@ bool group_orders(uint32_t entries,
 void group_stop(uint32_t voter);
 void group_start(uint32_t voter, enum bft_disk disk);
 void group_send(uint32_t from, uint32_t to, const union mail *mail);
+// Sends a well-formed batch that nobody has proposed.
+struct bft_point group_send_invented(uint32_t from, uint32_t to, const struct bft_point *parent);
 
 #endif

@@ -1,0 +1,157 @@
+// Rules F1 to F4 of docs/internals/byzantine-protocol.md: no liar keeps a node from the batches
+// that it lacks.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "group.h"
+#include "suite.h"
+
+#define VICTIM 3u
+#define FAR    600u // batches
+
+static struct wire_bft_state claims[BFT_NODES_MAX];
+static uint32_t parts, questions; // to and from the victim
+
+static bool victim_is_cut_off(uint32_t from, uint32_t to, union mail *mail) {
+    return from != VICTIM && to != VICTIM;
+}
+
+static void leave_victim_behind(uint32_t batches) {
+    group.filter = victim_is_cut_off;
+    for (group.work = batches; group.work > 0;) group_run(MS_NS);
+    group_run(MS_NS);
+    group.filter = NULL;
+}
+
+// From now on it only claims a commit that does not exist.
+static void turn_liar(uint32_t voter) {
+    claims[voter] = core(voter)->self->state;
+    claims[voter].commit.digest[0] ^= 1;
+    group.liars |= 1u << voter;
+    group_stop(voter);
+}
+
+// They send well-formed batches that nobody has proposed, and never end an answer.
+static void run_beside_liars(uint64_t ns) {
+    for (uint64_t end_ns = group.now_ns + ns; group.now_ns < end_ns; group_run(100 * US_NS)) {
+        for (uint32_t liar = 0; liar < group.count; liar++) {
+            if (!(group.liars >> liar & 1)) continue;
+            claims[liar].sequence++;
+            group_send(liar, VICTIM, &(union mail){.state = claims[liar]});
+            (void)group_send_invented(liar, VICTIM, &core(VICTIM)->commit);
+        }
+    }
+}
+
+static void junk_delays_no_vote(void **state) {
+    group_open(4);
+    leave_victim_behind(3);
+    turn_liar(0);
+    group.work = 5;
+    uint64_t commit = bft_commit(core(1));
+    run_beside_liars(TIMEOUT / 3);
+    assert_int_equal(bft_commit(core(VICTIM)), commit + 5);
+}
+
+static void liars_are_the_source_for_a_fixed_time(void **state) {
+    group_open(7);
+    leave_victim_behind(FAR);
+    turn_liar(0);
+    turn_liar(2);
+    core(VICTIM)->views.failures = 5;
+    uint64_t commit = bft_commit(core(1));
+    run_beside_liars(TIMEOUT / 2);
+    assert_true(bft_commit(core(VICTIM)) < commit); // so a liar has the first turn
+    run_beside_liars(2 * TIMEOUT);
+    assert_true(bft_commit(core(VICTIM)) >= commit);
+}
+
+static bool only_the_primary_votes(uint32_t from, uint32_t to, union mail *mail) {
+    return mail->head.type != WIRE_BFT_VOTE || from == 1;
+}
+
+static void a_primary_cannot_take_a_batch_back(void **state) {
+    group_open(7);
+    group_run(MS_NS);
+    group.filter = only_the_primary_votes;
+    group.work = 1;
+    group_run(MS_NS);
+    struct bft_point voted = *bft_last_vote(core(VICTIM)->self);
+    assert_false(bft_has(core(VICTIM), &voted));
+    struct bft_point other = group_send_invented(1, VICTIM, &core(VICTIM)->commit);
+    group_run(100 * US_NS);
+    assert_true(bft_holds(core(VICTIM), &other));
+    assert_true(bft_holds(core(VICTIM), &voted));
+}
+
+static bool only_the_victim_gets_votes(uint32_t from, uint32_t to, union mail *mail) {
+    return mail->head.type != WIRE_BFT_VOTE || to == VICTIM || from == 1;
+}
+
+static void let_disks_wait(bool wait) {
+    for (uint32_t voter = 0; voter < group.count; voter++) group.members[voter].disk_waits = wait;
+}
+
+// The victim's log ends with a certificate that the others have replaced. So their answers begin at
+// its commit point, and the first one has only batches that it knows.
+static void a_fetch_passes_batches_that_the_node_has(void **state) {
+    group_open(4);
+    let_disks_wait(true);
+    group.work = 2 * BFT_BURST;
+    group_run(TIMEOUT / 2);
+    group.filter = only_the_victim_gets_votes;
+    group.work = 1;
+    group_run(MS_NS);
+    struct bft_point lone = core(VICTIM)->newest.point;
+    assert_true(lone.height > core(0)->newest.point.height);
+    group.filter = victim_is_cut_off;
+    core(1)->views.suspects = true;
+    core(1)->wake_ns = 0;
+    while (bft_last_vote(core(2)->self)->view < 2) group_run(100 * US_NS);
+    let_disks_wait(false);
+    group_run(10 * MS_NS);
+    group.filter = NULL;
+    assert_true(group_orders(3, TIMEOUT));
+    assert_false(bft_has(core(VICTIM), &lone));
+}
+
+static union mail first_question;
+static uint32_t first_source;
+
+static bool counts_the_fetch(uint32_t from, uint32_t to, union mail *mail) {
+    parts += mail->head.type == WIRE_BFT_BATCH && to == VICTIM;
+    if (mail->head.type == WIRE_BFT_FETCH && questions++ == 0) {
+        first_question = *mail;
+        first_source = to;
+    }
+    return true;
+}
+
+static void a_repeated_answer_is_not_repeated_for_ever(void **state) {
+    group_open(4);
+    leave_victim_behind(3 * FAR);
+    parts = questions = 0;
+    group.filter = counts_the_fetch;
+    while (parts == 0) group_run(100 * US_NS);
+    group_send(VICTIM, first_source, &first_question);
+    group_run(TIMEOUT / 2);
+    assert_int_equal(bft_commit(core(VICTIM)), bft_commit(core(1)));
+    assert_in_range(parts, 3 * FAR, 4 * FAR);
+}
+
+SUITE(bft_fetch) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(junk_delays_no_vote),
+        cmocka_unit_test(liars_are_the_source_for_a_fixed_time),
+        cmocka_unit_test(a_primary_cannot_take_a_batch_back),
+        cmocka_unit_test(a_fetch_passes_batches_that_the_node_has),
+        cmocka_unit_test(a_repeated_answer_is_not_repeated_for_ever),
+    };
+    int failed = cmocka_run_group_tests_name("bft_fetch", tests, NULL, NULL);
+    group_close();
+    return failed;
+}
