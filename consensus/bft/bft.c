@@ -44,7 +44,7 @@ struct bft *bft_create(void *memory, void *draft, const struct bft_options *opti
     return bft;
 }
 
-// Votes are not written to the disk, so the node does not know those of the view in which it has stopped.
+// R1: votes are not written to the disk, so the node does not know those of its last view.
 void bft_start(struct bft *bft, uint64_t now_ns) {
     enum bft_disk disk = bft->options.disk;
     bft->now_ns = bft->views.entered_ns = bft->advanced_ns = now_ns;
@@ -57,6 +57,7 @@ void bft_start(struct bft *bft, uint64_t now_ns) {
     bft->out.asks = bft->others;
 }
 
+// A1
 void bft_accuse(struct bft *bft, uint32_t voter, enum bft_lie lie) {
     bft->accused |= 1u << voter & bft->others;
     bft->accused_ns[voter] = bft->now_ns;
@@ -196,8 +197,7 @@ void bft_step(struct bft *bft, uint64_t now_ns, const struct bft_event *events, 
     bft_fetch_step(bft);
     bft_send_step(bft);
     bft->wake_ns = next_wake_ns(bft);
-    assert(chain_has(&bft->log, &bft->commit) &&
-           !bft_ranks_below(&bft->newest.point, &bft->commit));
+    bft_check_invariants(bft);
 }
 
 uint64_t bft_wake_ns(const struct bft *bft) {

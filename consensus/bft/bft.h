@@ -2,7 +2,7 @@
 // f of 3f + 1 nodes do anything at all.
 //
 // It has the three phases of PBFT (Castro and Liskov 2002) over a chain of batches, with one write to
-// the disk and no signatures. docs/internals/byzantine-design.md explains it, and
+// the disk and no signatures. docs/internals/byzantine-protocol.md has its rules, and
 // tests/spin/view_change.pml is its model. It makes no system calls, reads no clock, allocates no
 // memory and sees no keys.
 //

@@ -1,4 +1,5 @@
-// The state of bft.h, and the files that share it:
+// The state of bft.h, and the files that share it. Names such as V1 are rules of
+// docs/internals/byzantine-protocol.md.
 //
 //   logs.c         the log, and the drafts beside it    fetch.c     batches from other nodes
 //   propose.c      the primary's batches                votes.c     PREPARE and certificates
@@ -6,6 +7,7 @@
 //   views.c        when a view ends                     view_change.c  which log the next one continues
 //   recovery.c     first start and emptied disks        clock.c     cluster time
 //   send.c         messages and their repetition        observe.c   queries and counters
+//   invariants.c   the rules as assertions
 //
 // A message only changes what is known about its sender. Each step then draws the conclusions. So the
 // order of messages does not matter, and a liar has one voice however often it speaks.
@@ -17,8 +19,9 @@
 
 #include "chain.h"
 
-#define BFT_NEVER  UINT64_MAX
-#define BFT_NOBODY BFT_NODES_MAX
+#define BFT_NEVER         UINT64_MAX
+#define BFT_NOBODY        BFT_NODES_MAX
+#define BFT_DOUBLINGS_MAX 5u
 // What is certified but not committed must fit into one write, see persist.c.
 #define BFT_WINDOW_BYTES (128u << 10)
 
@@ -231,6 +234,7 @@ void bft_on_report(struct bft *bft, struct bft_voter *from, const struct wire_bf
 void bft_on_endorse(struct bft *bft, struct bft_voter *from,
                     const struct wire_bft_endorse *endorse);
 void bft_view_change_step(struct bft *bft);
+uint32_t bft_count_endorsements(const struct bft *bft, const struct bft_point *point);
 bool bft_is_safe_base(const struct bft *bft, const struct bft_point *point);
 // For the primary: this voter's log, if all correct nodes will accept it as the base. Otherwise
 // NULL.
@@ -249,6 +253,13 @@ void bft_clock_reset(struct bft *bft, const struct bft_point *point);
 void bft_clock_compare(struct bft *bft,
                        const struct bft_voter *from); // after its state has arrived
 void bft_clock_open_view(struct bft *bft);            // for the primary
+
+// invariants.c
+void bft_check_vote(const struct bft *bft, const struct bft_point *point);
+void bft_check_endorsement(const struct bft *bft, const struct bft_point *point);
+void bft_check_commit(const struct bft *bft, const struct bft_point *point);
+void bft_check_wish(const struct bft *bft, uint64_t view);
+void bft_check_invariants(const struct bft *bft);
 
 // send.c
 void bft_emit(struct bft *bft, uint32_t voters, const struct wire_head *head);

@@ -27,6 +27,7 @@ static uint64_t earliest_ns(const struct bft *bft, const struct bft_point *point
     return point->time_ns - min_u64(point->time_ns, bft->options.tolerance_ns);
 }
 
+// T2
 bool bft_clock_allows(const struct bft *bft, const struct bft_point *point) {
     return bft_local_time(bft, earliest_ns(bft, point)) <= bft->now_ns;
 }
@@ -48,7 +49,7 @@ void bft_clock_reset(struct bft *bft, const struct bft_point *point) {
     set_clock(bft, earliest_ns(bft, point));
 }
 
-// The first batch of a view has no request, so its time promises nothing.
+// T1. The first batch of a view has no request, so its time promises nothing.
 void bft_clock_pass(struct bft *bft, const struct bft_point *point) {
     struct bft_clock *clock = &bft->clock;
     uint64_t time_ns = bft_time(bft, bft->now_ns);
@@ -62,9 +63,12 @@ void bft_clock_pass(struct bft *bft, const struct bft_point *point) {
         return;
     }
     clock->timed = *point;
-    if (point->round == 1 || time_ns <= point->time_ns) return;
-    clock->lost_ns += time_ns - point->time_ns;
-    set_clock(bft, point->time_ns);
+    if (point->round == 1) return;
+    if (time_ns > point->time_ns) {
+        clock->lost_ns += time_ns - point->time_ns;
+        set_clock(bft, point->time_ns);
+    }
+    assert(bft_time(bft, bft->now_ns) <= point->time_ns && "T1");
 }
 
 // The time that f + 1 clocks have reached, of those that respect all that this node's does. 0: too few do.

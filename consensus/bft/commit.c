@@ -11,6 +11,7 @@ static uint64_t stored_by(const struct bft *bft, const struct bft_voter *voter) 
     return chain_has(&bft->log, theirs) ? theirs->height : 0;
 }
 
+// C2
 static const struct bft_point *stored_by_quorum(const struct bft *bft) {
     uint64_t heights[BFT_NODES_MAX];
     if (bft->newest.point.height <= bft->commit.height || !chain_has(&bft->log, &bft->newest.point))
@@ -26,13 +27,14 @@ static const struct bft_point *vouched_by(const struct bft *bft, const struct bf
     return bft_holds(bft, &voter->state.commit) ? &voter->state.commit : &voter->state.vouched;
 }
 
+// C3
 static bool has_witnesses(const struct bft *bft, const struct bft_point *point) {
     uint32_t count = 0;
     EACH_VOTER(bft, voter) count += bft_descends(bft, vouched_by(bft, voter), point);
     return count >= bft->witnesses;
 }
 
-// A committed point serves as a certificate: it ranks at least as high as all that it contains.
+// C4. A committed point serves as a certificate: it ranks at least as high as all that it contains.
 static void set_commit(struct bft *bft, const struct bft_point *point) {
     bft->commit = *point;
     if (!bft_ranks_below(point, &bft->newest.point) && !bft_point_equals(point, &bft->newest.point))
@@ -55,6 +57,7 @@ bool bft_commit_step(struct bft *bft) {
     }
     best = bft_settle(bft, *best);
     if (best->height == bft->commit.height) return false;
+    bft_check_commit(bft, best);
     bft_clock_pass(bft, best);
     set_commit(bft, best);
     return true;

@@ -1,8 +1,8 @@
 // Batches from other nodes. The primary sends each one once. A node that misses one asks for it,
 // and so does a node that the primary leaves out on purpose.
 //
-// It asks all nodes at once that have a near goal, so no liar can delay a vote. Far goals take too
-// many bytes for that. Their nodes take turns as the *source*, and a turn has a fixed length.
+// It asks all nodes at once that have a near goal, so no liar can delay a vote (F3). Far goals take
+// too many bytes for that. Their nodes take turns of a fixed length as the *source* (F4).
 //
 // Whatever arrives is only a draft, until votes or commits of others name its digest.
 #include "bft_internal.h"

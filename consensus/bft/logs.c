@@ -1,8 +1,8 @@
 // The *log* has what is certified or committed, and goes to the disk. Only a newer certificate or a
 // commit replaces its entries. Every voter also has a *draft* here, which branches off from the log
-// and has the batches that this voter has sent. So a liar can displace only its own batches.
+// and has the batches that this voter has sent. So a liar can displace only its own (F1).
 //
-// This node's own draft has the way to its last vote.
+// This node's own draft has the way to its last vote (F2).
 #include "bft_internal.h"
 
 bool bft_has(const struct bft *bft, const struct bft_point *point) {

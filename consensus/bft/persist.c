@@ -46,7 +46,7 @@ void bft_on_written(struct bft *bft, bool durable) {
     if (!durable) return;
     writes->durable = max_u64(writes->durable, flight->last);
     writes->commit = flight->commit;
-    bft->self->state.durable = flight->certified;
+    bft->self->state.durable = flight->certified; // C1
     bft->out.state = bft->others;
 }
 

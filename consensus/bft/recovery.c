@@ -9,7 +9,8 @@ static bool has_answered(const struct bft *bft, const struct bft_voter *voter) {
     return voter != bft->self && voter->state.echo == bft->options.start;
 }
 
-// The lowest view that a quorum has not passed, plus two. A liar can delay that, but not raise it for good.
+// R2: the lowest view that a quorum has not passed, plus two. A liar can delay that, but not raise
+// it for good.
 static uint64_t find_first_view(const struct bft *bft) {
     uint64_t views[BFT_NODES_MAX];
     uint32_t count = 0;
@@ -28,8 +29,8 @@ static bool all_have_answered(const struct bft *bft) {
     return true;
 }
 
-// No node has ever had a certificate. A damaged disk without any state may have lost them, but not without a
-// quorum of whole disks showing it.
+// R3: no node has ever had a certificate. A damaged disk without any state may have lost them, but
+// not without a quorum of whole disks showing it.
 static bool cluster_is_new(const struct bft *bft) {
     uint32_t whole = 0;
     bool damaged = false;
@@ -74,6 +75,7 @@ void bft_recovery_step(struct bft *bft) {
         bft->writes.wanted = bft->commit.index;
         bft->steps_again = bft->options.memory;
     } else if (cluster_is_new(bft) && all_begin_alike(bft)) {
+        assert(bft->self->state.durable.round == 0 && "R3");
         end_recovery(bft, bft->view + 1);
     } else if (bft->options.disk == BFT_DISK_COPIED && bft->first_view == BFT_NEVER &&
                all_have_answered(bft)) {

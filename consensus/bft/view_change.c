@@ -52,8 +52,8 @@ static void check_certificate(struct bft *bft, struct bft_voter *voter) {
         bft_accuse(bft, bft_number_of(bft, voter), BFT_LIE_CERTIFICATE);
 }
 
-// A committed point may have lost its votes on all disks. Then f + 1 correct nodes report it, or a higher one.
-// The first view waits for all nodes, so that none of them has to join like an emptied one.
+// N2. A committed point may have lost its votes on all disks. Then f + 1 correct nodes report it,
+// or a higher one. The first view waits for all nodes, so that none has to join like an emptied one.
 static bool deserves_endorsement(const struct bft *bft, const struct bft_voter *owner) {
     const struct bft_point *point = &owner->report.certificate.point;
     uint32_t equal = 0, lower = 0;
@@ -73,26 +73,28 @@ static bool endorses(const struct bft *bft, const struct bft_voter *voter,
     return false;
 }
 
-static uint32_t count_endorsements(const struct bft *bft, const struct bft_point *point) {
+uint32_t bft_count_endorsements(const struct bft *bft, const struct bft_point *point) {
     uint32_t count = 0;
     EACH_VOTER(bft, voter) count += endorses(bft, voter, point);
     return count;
 }
 
+// N3
 bool bft_is_safe_base(const struct bft *bft, const struct bft_point *point) {
-    return endorses(bft, bft->self, point) || count_endorsements(bft, point) >= bft->witnesses;
+    return endorses(bft, bft->self, point) || bft_count_endorsements(bft, point) >= bft->witnesses;
 }
 
+// N4
 const struct bft_point *bft_candidate(const struct bft *bft, const struct bft_voter *voter) {
     const struct bft_point *point = &voter->report.certificate.point;
     return voter->report.view == bft->view &&
-                   count_endorsements(bft, point) >= 2 * bft->witnesses - 1
+                   bft_count_endorsements(bft, point) >= 2 * bft->witnesses - 1
                ? point
                : NULL;
 }
 
-// The node has made no certificate since it left the old view, and makes none after a restart. So the
-// report covers every COMMIT that it has sent or will send for earlier views.
+// N1. The node has made no certificate since it left the old view, and makes none after a restart.
+// So the report covers every COMMIT that it has sent or will send for earlier views.
 static void announce_view(struct bft *bft) {
     struct bft_voter *self = bft->self;
     self->state.view = bft->view;
@@ -116,6 +118,7 @@ void bft_view_change_step(struct bft *bft) {
         if (voter->report.view != bft->view || bft->views.endorsed & bit) continue;
         if (voter->checked != bft->view) check_certificate(bft, voter);
         if (endorses(bft, bft->self, point) || !deserves_endorsement(bft, voter)) continue;
+        bft_check_endorsement(bft, point);
         own->points[own->count++] = *point;
         bft->views.endorsed |= bit;
         bft->out.endorsed = bft->others;

@@ -5,9 +5,9 @@
 // quorum of wishes ends the view.
 #include "bft_internal.h"
 
-#define DOUBLINGS_MAX 5u
-#define FAVOURS       8u
+#define FAVOURS 8u
 
+// W5
 uint64_t bft_timeout_ns(const struct bft *bft) {
     return bft->options.timeout_ns << bft->views.failures;
 }
@@ -18,7 +18,7 @@ void bft_enter_view(struct bft *bft, uint64_t view) {
     bool failed = !worked && views->gathered_ns != 0 &&
                   bft->now_ns - views->gathered_ns >= bft_timeout_ns(bft) / 2;
     *views = (struct bft_views){.entered_ns = bft->now_ns,
-                                .failures = min_u32(views->failures + failed, DOUBLINGS_MAX)};
+                                .failures = min_u32(views->failures + failed, BFT_DOUBLINGS_MAX)};
     bft->view = view;
     bft->writes.hard_sequence++;
     bft->clock.lost_ns = bft->clock.waits_ns = bft->out.pause_ns = 0;
@@ -50,7 +50,7 @@ static uint32_t count_voters(const struct bft *bft, uint64_t heard_since_ns) {
 
 // ---------------------------------------------------------------- when this node gives up
 //
-// Each of these functions returns a local time, which may be 0 or BFT_NEVER.
+// W2. Each of these functions returns a local time, which may be 0 or BFT_NEVER.
 
 static uint64_t stalled_ns(const struct bft *bft) {
     const struct bft_views *views = &bft->views;
@@ -79,7 +79,7 @@ static uint64_t favour_cost_ns(const struct bft *bft) {
     return FAVOURS * bft->options.turn_ns;
 }
 
-// A node that has restarted can vote only in the next view. It is ready when it follows this one.
+// W6. A node that has restarted can vote only in the next view. It is ready when it follows this one.
 // A liar could use that to shorten all turns but its own. So each node gets FAVOURS at once, and
 // then one in as many turns.
 static uint64_t favour_ns(const struct bft *bft, uint32_t voter) {
@@ -127,6 +127,7 @@ uint64_t bft_views_due_ns(const struct bft *bft) {
 
 static void wish_for(struct bft *bft, uint64_t view) {
     if (view <= bft->self->state.wish) return;
+    bft_check_wish(bft, view);
     bft->self->state.wish = view;
     bft->out.state = bft->others;
 }
@@ -140,9 +141,10 @@ static void note_early_end(struct bft *bft) {
     else
         bft->effects->refused =
             count_voters(bft, bft->views.proposed_ns + bft_timeout_ns(bft) / 4) >= bft->quorum;
+    assert(*favoured_ns <= bft->now_ns + FAVOURS * favour_cost_ns(bft) && "W6");
 }
 
-// Nobody goes further before a quorum has come this far. recovery.c relies on that.
+// W1: nobody goes further before a quorum has come this far. R2 relies on that.
 static void judge_view(struct bft *bft) {
     if (bft->views.gathered_ns == 0 && count_gathered(bft) >= bft->quorum)
         bft->views.gathered_ns = bft->now_ns;
@@ -156,6 +158,7 @@ static void judge_view(struct bft *bft) {
     }
 }
 
+// W3 and W4
 void bft_views_step(struct bft *bft) {
     judge_view(bft);
     wish_for(bft, max_u64(bft->view, BFT_REACHED(bft, wish, bft->witnesses)));

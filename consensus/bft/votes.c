@@ -30,17 +30,19 @@ uint32_t bft_voters(const struct bft *bft, const struct bft_point *point) {
 void bft_vote(struct bft *bft, const struct bft_point *point) {
     const struct bft_crypto *crypto = &bft->options.crypto;
     struct wire_bft_vote *vote = &bft->self->votes[point->round % 2];
-    assert(bft_may_vote(bft) && point->view == bft->view && bft_ranks_below(&vote->point, point));
+    bft_check_vote(bft, point);
     if (bft_is_idle(bft)) bft->views.progress_ns = bft->now_ns;
     vote->head = (struct wire_head){WIRE_BFT_VOTE, sizeof *vote};
     vote->point = *point;
     if (bft_last_vote(bft->self) == &vote->point) bft_keep(bft, point);
+    assert(bft_holds(bft, point) && "F2");
     for (uint32_t to = 0; to < bft->options.node_count; to++)
         crypto->mac(crypto->keys, bft->options.voter, to, point, vote->macs.for_seat[to]);
     bft->out.votes[point->round % 2] = bft->others;
     bft_clock_pass(bft, point);
 }
 
+// V1
 static bool is_open(const struct bft *bft, const struct bft_point *point) {
     return point->view == bft->view && point->height > bft->commit.height &&
            bft_ranks_below(&bft->self->votes[point->round % 2].point, point) &&
@@ -54,6 +56,7 @@ static bool may_follow_parent(const struct bft *bft, const struct bft_point *poi
     return bft_point_equals(parent, &bft->newest.point) && point->weight <= bft_weight_limit(bft);
 }
 
+// V2
 static void judge_proposal(struct bft *bft, const struct bft_point *point) {
     if (!is_open(bft, point) || !may_follow_parent(bft, point)) return;
     bft_clock_pass(bft, bft_parent(bft, point));
@@ -65,8 +68,11 @@ static void judge_proposal(struct bft *bft, const struct bft_point *point) {
         bft_clock_await(bft, point);
 }
 
-// The MACs are not checked here. Those of the correct voters are valid for everybody, and they are enough.
+// V4. The MACs are not checked here. Those of the correct voters are valid for everybody, and they
+// are enough.
 static void certify(struct bft *bft, const struct bft_point *point, uint32_t voters) {
+    assert(point->view == bft->view && bft_ranks_below(&bft->newest.point, point) &&
+           bft_count_voters(voters) >= bft->quorum && "V4");
     (void)bft_settle(bft, *point);
     bft->newest.point = *point;
     bft->newest.voters = 0;
@@ -78,7 +84,7 @@ static void certify(struct bft *bft, const struct bft_point *point, uint32_t vot
     bft_clock_pass(bft, point);
 }
 
-// One of f + 1 voters is correct, and has judged the batch. True: it has got its certificate.
+// V3: one of f + 1 voters is correct, and has judged the batch. True: it has got its certificate.
 static bool follow_others(struct bft *bft, const struct bft_point *point) {
     if (point->view != bft->view || !bft_ranks_below(&bft->commit, point)) return false;
     uint32_t voters = bft_voters(bft, point);

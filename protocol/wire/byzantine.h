@@ -1,5 +1,5 @@
-// The messages between nodes in the Byzantine mode. docs/internals/byzantine-design.md explains the
-// protocol.
+// The messages between nodes in the Byzantine mode. docs/internals/byzantine-protocol.md has the
+// rules.
 //
 // The layout rules of conclave_wire.h apply. Each node is a *voter*, and its number is the place of
 // its id in the sorted list of all ids. Sets of nodes have one bit for each voter.

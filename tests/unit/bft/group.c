@@ -150,7 +150,9 @@ static void step(uint32_t voter) {
     group.work -= count > 0 && events[count - 1].type == BFT_EVENT_PROPOSE;
     member->mail_count = 0;
     for (uint32_t i = 0; i < effects.message_count; i++) send_all(voter, &effects.messages[i]);
-    if (!(group.liars >> voter & 1)) check_commits(member->bft, before);
+    if (group.liars >> voter & 1) return;
+    check_commits(member->bft, before);
+    assert((bft_accused(member->bft) & ~group.liars) == 0);
 }
 
 void group_run(uint64_t ns) {

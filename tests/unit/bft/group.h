@@ -1,5 +1,6 @@
 // Cores of the Byzantine mode with a network that the test controls. Each step takes a tenth of a millisecond, and so
-// does a message or a write. Node 1 is the first primary. Every step checks that correct nodes commit the same log.
+// does a message or a write. Node 1 is the first primary. Every step checks that correct nodes commit the same log,
+// and accuse none of each other.
 #ifndef TESTS_BFT_GROUP_H
 #define TESTS_BFT_GROUP_H
 

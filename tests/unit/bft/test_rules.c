@@ -1,0 +1,116 @@
+// One lie for each rule of docs/internals/byzantine-protocol.md that the other suites leave out.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "group.h"
+#include "suite.h"
+
+static void (*lie)(struct wire_bft_state *state);
+
+static bool node_0_lies(uint32_t from, uint32_t to, union mail *mail) {
+    if (from == 0 && mail->head.type == WIRE_BFT_STATE) lie(&mail->state);
+    return true;
+}
+
+static void open_beside_liar(void (*falsify)(struct wire_bft_state *state)) {
+    group_open(4);
+    lie = falsify;
+    group.liars = 1;
+    group.filter = node_0_lies;
+}
+
+static void propose(uint32_t to, const struct bft_point *point) {
+    group_send(1, to,
+               &(union mail){.vote = {{WIRE_BFT_VOTE, sizeof(struct wire_bft_vote)}, *point}});
+    group_run(MS_NS);
+}
+
+static void a_batch_needs_a_parent_with_a_certificate(void **state) { // V2
+    group_open(4);
+    group_run(MS_NS);
+    group.liars = 1 << 1;
+    group_stop(1);
+    struct bft_point first = group_send_invented(1, 0, &core(0)->commit);
+    struct bft_point second = group_send_invented(1, 0, &first);
+    propose(0, &first);
+    propose(0, &second);
+    assert_true(bft_point_equals(bft_last_vote(core(0)->self), &first));
+}
+
+static void two_nodes_of_four_end_no_view(void **state) { // W1
+    group_open(4);
+    for (uint32_t voter = 0; voter < 4; voter++) group_stop(voter);
+    group_start(0, BFT_DISK_WHOLE);
+    group_start(1, BFT_DISK_WHOLE);
+    group_run(5 * TIMEOUT);
+    assert_int_equal(core(0)->self->state.wish, 1);
+    assert_int_equal(core(1)->self->state.wish, 1);
+}
+
+static void claim_later_view(struct wire_bft_state *state) {
+    state->wish = state->view = 100;
+}
+
+static void one_node_ends_no_view(void **state) { // W3 and W4
+    open_beside_liar(claim_later_view);
+    assert_true(group_orders(3, TIMEOUT));
+    for (uint32_t voter = 1; voter < 4; voter++) assert_int_equal(core(voter)->self->state.wish, 1);
+}
+
+static void claim_restart(struct wire_bft_state *state) {
+    state->head.flags |= WIRE_BFT_MUTE;
+}
+
+// Each of the three correct primaries resigns eight times, and the liar after each of them.
+static void a_node_gets_few_favours(void **state) { // W6
+    open_beside_liar(claim_restart);
+    for (uint32_t timeouts = 0; timeouts < 80; timeouts++) {
+        core(0)->views.suspects = bft_primary(core(0)) == 0;
+        group_run(TIMEOUT);
+    }
+    assert_int_equal(bft_view(core(1)), 1 + 8 * 4);
+}
+
+static void claim_later_time(struct wire_bft_state *state) {
+    state->clock_ns += 1000 * SECOND_NS;
+}
+
+static void one_node_moves_no_clock(void **state) { // T1
+    open_beside_liar(claim_later_time);
+    uint64_t before_ns = bft_time(core(2), group.now_ns);
+    group_run(TIMEOUT);
+    assert_true(bft_time(core(2), group.now_ns) <= before_ns + TIMEOUT + TOLERANCE);
+}
+
+static bool repeats_old_votes(uint32_t from, uint32_t to, union mail *mail) {
+    static union mail first;
+    if (from != 0 || to != 2 || mail->head.type != WIRE_BFT_VOTE) return true;
+    if (first.head.type == 0) first = *mail;
+    group_send(from, to, &first);
+    return true;
+}
+
+static void a_late_vote_is_no_lie(void **state) { // A1, which group.c checks
+    group_open(4);
+    group.filter = repeats_old_votes;
+    assert_true(group_orders(10, TIMEOUT));
+    assert_true(bft_counter(core(2), BFT_COUNT_DROP_STALE) > 0);
+}
+
+SUITE(bft_rules) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_batch_needs_a_parent_with_a_certificate),
+        cmocka_unit_test(two_nodes_of_four_end_no_view),
+        cmocka_unit_test(one_node_ends_no_view),
+        cmocka_unit_test(a_node_gets_few_favours),
+        cmocka_unit_test(one_node_moves_no_clock),
+        cmocka_unit_test(a_late_vote_is_no_lie),
+    };
+    int failed = cmocka_run_group_tests_name("bft_rules", tests, NULL, NULL);
+    group_close();
+    return failed;
+}
