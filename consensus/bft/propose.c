@@ -6,10 +6,11 @@ static bool holds_office(const struct bft *bft) {
     return bft_leads(bft) && bft_may_vote(bft) && bft->self->state.wish <= bft->view;
 }
 
+// A later view may have committed another log, before this node has heard of that view.
 uint32_t bft_room(const struct bft *bft) {
     const struct bft_point *last = bft_last_vote(bft->self);
     if (!holds_office(bft) || last->view != bft->view ||
-        !bft_point_equals(last, &bft->newest.point))
+        !bft_point_equals(last, &bft->newest.point) || !bft_has(bft, last))
         return 0;
     uint64_t limit = min_u64(bft_weight_limit(bft), last->weight + BFT_BATCH_BYTES);
     uint64_t used = last->weight + CHAIN_BATCH_WEIGHT;

@@ -41,6 +41,33 @@ static void a_batch_needs_a_parent_with_a_certificate(void **state) { // V2
     assert_true(bft_point_equals(bft_last_vote(core(0)->self), &first));
 }
 
+static bool only_node_2_gets_votes(uint32_t from, uint32_t to, union mail *mail) {
+    return mail->head.type != WIRE_BFT_VOTE || to == 2 || from == 2;
+}
+
+// Node 2 alone has the certificate of its first batch. Three nodes then vouch for a batch of view 1,
+// which view 3 has committed.
+static void a_primary_does_not_extend_a_log_that_it_has_lost(void **state) {
+    group_open(7);
+    group_run(MS_NS);
+    group.filter = only_node_2_gets_votes;
+    core(1)->views.suspects = true;
+    core(1)->wake_ns = 0;
+    while (bft_room(core(2)) == 0) group_run(100 * US_NS);
+    for (uint32_t voter = 0; voter < 7; voter++)
+        if (voter != 2) group_stop(voter);
+    struct bft_point other = group_send_invented(3, 2, &core(2)->commit);
+    for (uint32_t voter = 3; voter < 6; voter++) {
+        union mail mail = {.state = core(2)->voters[voter].state};
+        mail.state.sequence += 100;
+        mail.state.commit = other;
+        group_send(voter, 2, &mail);
+    }
+    group_run(MS_NS);
+    assert_true(bft_point_equals(&core(2)->commit, &other));
+    assert_int_equal(bft_room(core(2)), 0);
+}
+
 static void two_nodes_of_four_end_no_view(void **state) { // W1
     group_open(4);
     for (uint32_t voter = 0; voter < 4; voter++) group_stop(voter);
@@ -104,6 +131,7 @@ static void a_late_vote_is_no_lie(void **state) { // A1, which group.c checks
 SUITE(bft_rules) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_batch_needs_a_parent_with_a_certificate),
+        cmocka_unit_test(a_primary_does_not_extend_a_log_that_it_has_lost),
         cmocka_unit_test(two_nodes_of_four_end_no_view),
         cmocka_unit_test(one_node_ends_no_view),
         cmocka_unit_test(a_node_gets_few_favours),
