@@ -1,6 +1,7 @@
 # The manual against the programs, and the rules for its form.
 test('manual_names', find_program('names.py'), args: conclave_cli, suite: 'transcript', timeout: 120)
 test('manual_rules', find_program('test_pages.py'), env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'unit')
+test('manual_byzantine_rules', find_program('test_byzantine_rules.py'), suite: 'unit')
 test('manual_languages_block', find_program('test_languages_block.py'), suite: 'unit')
 test('manual_wire', find_program('../own_network.sh'), args: [files('test_wire.py'), conclave_cli, conclaved],
   env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'cluster', timeout: 300)
