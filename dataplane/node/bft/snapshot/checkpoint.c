@@ -202,7 +202,7 @@ static uint64_t job_wake_ns(const struct checkpoints *checkpoints) {
     case JOB_RESTORE:
         return snapshot_restore_wake_ns(checkpoints->shared);
     default:
-        return checkpoints->transfer.ask_ns;
+        return transfer_wake_ns(checkpoints);
     }
 }
 

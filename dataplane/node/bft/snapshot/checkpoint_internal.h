@@ -4,16 +4,7 @@
 
 #include "checkpoint.h"
 #include "snapshot/snapshot_protocol.h"
-
-struct checkpoint_transfer { // to this node
-    struct bft_checkpoint goal;
-    uint32_t source; // voter
-    uint32_t in_flight;
-    uint64_t offset, missing; // of the block, and a bit for each of its parts
-    uint64_t ask_ns, until_ns;
-    struct store_request *block; // NULL: none was free yet
-    bool failed;
-};
+#include "transfer.h"
 
 struct checkpoints {
     struct snapshots *shared;
@@ -31,25 +22,12 @@ struct checkpoints {
     bool replaces;         // the last write of another snapshot is in flight
     struct cipher_hash hash;
     uint64_t hashed_bytes;
-    struct checkpoint_transfer transfer;
-
-    struct wire_bft_chunk questions[BFT_NODES_MAX]; // of other nodes. Without `wanted`: none
-    struct wire_bft_chunk answering;                // while it `reads`
-    uint32_t served;                                // voter
-    bool reads;
-    uint64_t asked_ns;
+    struct checkpoint_transfers transfers;
+    uint64_t asked_ns; // when another node last got a part of the stored one
 };
 
 void checkpoint_stored(struct checkpoints *checkpoints, const struct bft_checkpoint *checkpoint);
 uint32_t checkpoint_vouchers(const struct checkpoints *checkpoints,
                              const struct bft_checkpoint *checkpoint);
-
-void transfer_choose(struct checkpoints *checkpoints); // begins one if that is needed and possible
-void transfer_on_chunk(struct checkpoints *checkpoints, uint32_t voter,
-                       const struct wire_bft_chunk *chunk);
-void transfer_written(struct checkpoints *checkpoints, struct store_request *request);
-void transfer_step(struct checkpoints *checkpoints);
-void transfer_serve(struct checkpoints *checkpoints);
-void transfer_read(struct checkpoints *checkpoints, struct store_request *request);
 
 #endif

@@ -18,10 +18,11 @@ static bool can_answer(const struct checkpoints *checkpoints,
 
 void transfer_serve(struct checkpoints *checkpoints) {
     const struct wire_members *voters = &checkpoints->core->replica.voters;
-    for (uint32_t i = 1;
-         i <= voters->count && !checkpoints->reads && writer_can_lend(checkpoints->writer); i++) {
-        uint32_t voter = (checkpoints->served + i) % voters->count;
-        struct wire_bft_chunk *question = &checkpoints->questions[voter];
+    for (uint32_t i = 1; i <= voters->count && !checkpoints->transfers.reads &&
+                         writer_can_lend(checkpoints->writer);
+         i++) {
+        uint32_t voter = (checkpoints->transfers.served + i) % voters->count;
+        struct wire_bft_chunk *question = &checkpoints->transfers.questions[voter];
         if (question->wanted == 0) continue;
         if (can_answer(checkpoints, question)) {
             struct store_request *request = writer_lend(checkpoints->writer);
@@ -29,9 +30,9 @@ void transfer_serve(struct checkpoints *checkpoints) {
             request->snapshot.offset = question->offset;
             request->snapshot.peer = voters->list[voter].id;
             writer_submit(checkpoints->writer, request);
-            checkpoints->reads = true;
-            checkpoints->served = voter;
-            checkpoints->answering = *question;
+            checkpoints->transfers.reads = true;
+            checkpoints->transfers.served = voter;
+            checkpoints->transfers.answering = *question;
             checkpoints->asked_ns = checkpoints->core->now_ns;
         } else {
             core_count(checkpoints->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
@@ -41,8 +42,8 @@ void transfer_serve(struct checkpoints *checkpoints) {
 }
 
 void transfer_read(struct checkpoints *checkpoints, struct store_request *request) {
-    const struct wire_bft_chunk *question = &checkpoints->answering;
-    checkpoints->reads = false;
+    const struct wire_bft_chunk *question = &checkpoints->transfers.answering;
+    checkpoints->transfers.reads = false;
     if (request->status != 0 && can_answer(checkpoints, question))
         checkpoints->shared->unreadable = true;
     for (uint32_t at = 0; at < request->bytes && can_answer(checkpoints, question);
@@ -52,8 +53,9 @@ void transfer_read(struct checkpoints *checkpoints, struct store_request *reques
                                             question->index,
                                             question->offset + at};
         if (question->wanted >> at / WIRE_BFT_CHUNK_BYTES & 1)
-            bft_io_send(checkpoints->io, &(struct bft_message){1u << checkpoints->served, bytes,
-                                                               &part.head, request->data + at});
+            bft_io_send(checkpoints->io,
+                        &(struct bft_message){1u << checkpoints->transfers.served, bytes,
+                                              &part.head, request->data + at});
     }
     writer_take_back(checkpoints->writer, request);
 }
@@ -73,7 +75,7 @@ void transfer_choose(struct checkpoints *checkpoints) {
         !(checkpoints->diverged || bft_needs_checkpoint(core->replica.bft, core->now_ns)))
         return;
     for (uint32_t i = 1; i <= core->replica.voters.count; i++) {
-        uint32_t voter = (checkpoints->transfer.source + i) % core->replica.voters.count;
+        uint32_t voter = (checkpoints->transfers.in.source + i) % core->replica.voters.count;
         const struct bft_checkpoint *offered = &checkpoints->offers[voter].stored;
         if (voter == core->replica.voter || offered->bytes == 0 ||
             !is_needed(checkpoints, offered) ||
@@ -81,8 +83,8 @@ void transfer_choose(struct checkpoints *checkpoints) {
             checkpoint_vouchers(checkpoints, offered) <
                 bft_vouchers_needed(core->replica.bft, &offered->point))
             continue;
-        checkpoints->transfer = (struct checkpoint_transfer){.goal = *offered, .source = voter};
-        checkpoints->transfer.until_ns = core->now_ns + 2 * core->options.election_ns;
+        checkpoints->transfers.in = (struct checkpoint_transfer){.goal = *offered, .source = voter};
+        checkpoints->transfers.in.until_ns = core->now_ns + 2 * core->options.election_ns;
         cipher_hash_begin(&checkpoints->hash);
         checkpoints->shared->job = JOB_RECEIVE;
         return;
@@ -92,11 +94,11 @@ void transfer_choose(struct checkpoints *checkpoints) {
 static bool has_right_digest(struct checkpoints *checkpoints) {
     uint8_t digest[BFT_DIGEST_BYTES];
     cipher_hash_end(&checkpoints->hash, digest);
-    return memcmp(digest, checkpoints->transfer.goal.digest, sizeof digest) == 0;
+    return memcmp(digest, checkpoints->transfers.in.goal.digest, sizeof digest) == 0;
 }
 
 static void write_block(struct checkpoints *checkpoints) {
-    struct checkpoint_transfer *transfer = &checkpoints->transfer;
+    struct checkpoint_transfer *transfer = &checkpoints->transfers.in;
     const struct bft_point *point = &transfer->goal.point;
     struct store_request *block = transfer->block;
     uint64_t offset = transfer->offset;
@@ -136,13 +138,14 @@ static bool take_part(struct checkpoint_transfer *transfer, const struct wire_bf
 void transfer_on_chunk(struct checkpoints *checkpoints, uint32_t voter,
                        const struct wire_bft_chunk *chunk) {
     if (chunk->wanted != 0)
-        checkpoints->questions[voter] = *chunk;
-    else if (voter != checkpoints->transfer.source || !take_part(&checkpoints->transfer, chunk))
+        checkpoints->transfers.questions[voter] = *chunk;
+    else if (voter != checkpoints->transfers.in.source ||
+             !take_part(&checkpoints->transfers.in, chunk))
         core_count(checkpoints->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
 }
 
 static void ask_for_block(struct checkpoints *checkpoints) {
-    struct checkpoint_transfer *transfer = &checkpoints->transfer;
+    struct checkpoint_transfer *transfer = &checkpoints->transfers.in;
     uint64_t now_ns = checkpoints->core->now_ns;
     if (transfer->block != NULL && now_ns < transfer->ask_ns) return;
     transfer->ask_ns = now_ns + checkpoints->core->options.election_ns / 16;
@@ -163,7 +166,7 @@ static void ask_for_block(struct checkpoints *checkpoints) {
 }
 
 void transfer_step(struct checkpoints *checkpoints) {
-    struct checkpoint_transfer *transfer = &checkpoints->transfer;
+    struct checkpoint_transfer *transfer = &checkpoints->transfers.in;
     const struct bft_checkpoint *offered = &checkpoints->offers[transfer->source].stored;
     transfer->failed |= !is_needed(checkpoints, &transfer->goal);
     if (!transfer->failed && transfer->block != NULL && transfer->missing == 0)
@@ -183,8 +186,12 @@ void transfer_step(struct checkpoints *checkpoints) {
     core_count(checkpoints->core, CONSENSUS_COUNT_CHUNKS_REFUSED, 1);
 }
 
+uint64_t transfer_wake_ns(const struct checkpoints *checkpoints) {
+    return checkpoints->transfers.in.ask_ns;
+}
+
 void transfer_written(struct checkpoints *checkpoints, struct store_request *request) {
-    struct checkpoint_transfer *transfer = &checkpoints->transfer;
+    struct checkpoint_transfer *transfer = &checkpoints->transfers.in;
     transfer->in_flight--;
     if (request->status != 0) {
         core_count(checkpoints->core, CONSENSUS_COUNT_SNAPSHOTS_FAILED, !transfer->failed);
