@@ -22,7 +22,7 @@ struct order *order_open(struct stage_consensus *stage, struct bft_io *io, char 
 enum order_verdict order_submit(struct order *order, uint64_t endpoint,
                                 const struct wire_request *request, struct order_terms terms,
                                 const struct order_answer **answer) {
-    struct slot *slot = slot_for(order, request);
+    struct slot *slot = slot_obtain(order, request);
     slot->answer.endpoint = endpoint;
     slot->wanted_ns = order->core->now_ns;
     *answer = &slot->answer;
@@ -43,7 +43,7 @@ enum order_verdict order_submit(struct order *order, uint64_t endpoint,
 
 uint64_t order_applied(struct order *order, const struct wire_request *request,
                        const struct machine_reply *reply) {
-    struct slot *slot = slot_for(order, request);
+    struct slot *slot = slot_obtain(order, request);
     slot_rest(order, slot, SLOT_APPLIED);
     slot->number = machine_number(order->machine);
     slot->answer.reply = *reply;
@@ -62,7 +62,8 @@ static void scan_log(struct order *order) {
     if (order->scanned.truncations != bft_truncations(order->bft))
         memset(&order->scanned, 0, sizeof order->scanned);
     order->scanned.truncations = bft_truncations(order->bft);
-    for (uint64_t index = max_u64(order->scanned.index, applied) + 1; index <= last; index++) {
+    uint64_t first = max_u64(max_u64(order->scanned.index, applied) + 1, bft_first(order->bft));
+    for (uint64_t index = first; index <= last; index++) {
         struct raft_entry entry = bft_entry_at(order->bft, index);
         const struct wire_request *request = entry.data;
         if (entry.type != RAFT_ENTRY_COMMAND || request->op != WIRE_OP_ACCESS_CHANGE) continue;
@@ -72,14 +73,18 @@ static void scan_log(struct order *order) {
     order->scanned.index = last;
 }
 
-bool order_access_may_change(struct order *order) {
-    scan_log(order);
-    return order->scanned.access > machine_applied(order->machine);
+// It is, apart from the first round after a start or a restore.
+static bool log_is_scanned(const struct order *order) {
+    return order->scanned.index == bft_last(order->bft) &&
+           order->scanned.truncations == bft_truncations(order->bft);
 }
 
-bool order_awaits_revocation(struct order *order) {
-    scan_log(order);
-    return order->scanned.revocation > machine_applied(order->machine);
+bool order_access_may_change(const struct order *order) {
+    return !log_is_scanned(order) || order->scanned.access > machine_applied(order->machine);
+}
+
+bool order_awaits_revocation(const struct order *order) {
+    return !log_is_scanned(order) || order->scanned.revocation > machine_applied(order->machine);
 }
 
 // ---------------------------------------------------------------- the round
@@ -114,10 +119,9 @@ static void follow_view(struct order *order) {
     primary_begin_view(order);
 }
 
-bool order_can_propose(struct order *order) {
-    if (order->core->restoring) return false;
-    follow_view(order);
-    return order_leads(order) && bft_room(order->bft) > 0 && !order_awaits_revocation(order);
+bool order_can_propose(const struct order *order) {
+    return !order->core->restoring && order_leads(order) && bft_room(order->bft) > 0 &&
+           !order_awaits_revocation(order);
 }
 
 // A checkpoint of other nodes may contain the requests that wait here, and revocations.
@@ -134,6 +138,9 @@ void order_step(struct order *order) {
 
 void order_stepped(struct order *order) {
     if (order->io->effects.refused) primary_doubt_clients(order);
+    if (order->core->restoring) return;
+    scan_log(order);
+    follow_view(order);
 }
 
 uint64_t order_wake_ns(const struct order *order) {

@@ -42,7 +42,8 @@ void order_on_copy(struct order *order, uint32_t voter, const struct wire_bft_co
 // For each applied entry of a client. Keeps the reply for retries, and returns the client's endpoint or 0.
 uint64_t order_applied(struct order *order, const struct wire_request *request,
                        const struct machine_reply *reply);
-bool order_access_may_change(struct order *order); // by an entry of the log that is not applied yet
+// By an entry of the log that is not applied yet.
+bool order_access_may_change(const struct order *order);
 
 // What all nodes say that they support. A node that lacks it would stop at the entry, so backups check this too.
 struct order_common {
@@ -53,7 +54,7 @@ struct order_common order_common(const struct order *order);
 
 // ---- In the order of a round
 
-bool order_can_propose(struct order *order);
+bool order_can_propose(const struct order *order);
 // Then: adds an entry of the primary itself, and returns its zeroed bytes. NULL: there is no room.
 void *order_own_entry(struct order *order, uint8_t type, uint32_t length);
 void order_step(struct order *order);    // proposes or approves a batch, and spreads requests

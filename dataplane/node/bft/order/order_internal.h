@@ -124,14 +124,14 @@ static inline uint64_t order_patience_ns(const struct order *order) { // before 
 }
 
 // order.c
-bool order_awaits_revocation(struct order *order);
+bool order_awaits_revocation(const struct order *order);
 bool order_is_current(const struct order *order);
 
 // slots.c
 bool slots_open(struct order *order, char error[256]);
 struct slot *slot_find(const struct order *order, const void *request, uint32_t length);
-struct slot *slot_for(struct order *order,
-                      const struct wire_request *request); // found, or SLOT_UNUSED
+// The request's slot. If it has none, it gets one that is SLOT_UNUSED.
+struct slot *slot_obtain(struct order *order, const struct wire_request *request);
 bool slot_begin_wait(struct order *order,
                      struct slot *slot); // false: its identity has had its share
 void slot_rumour(struct order *order, struct slot *slot, uint32_t teller);

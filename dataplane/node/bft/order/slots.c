@@ -67,7 +67,7 @@ static struct slot *take_oldest(struct slots *slots) {
     return slot;
 }
 
-struct slot *slot_for(struct order *order, const struct wire_request *request) {
+struct slot *slot_obtain(struct order *order, const struct wire_request *request) {
     struct slots *slots = &order->slots;
     uint32_t hash = hash_of(order, request, request->head.length);
     struct slot *slot = search(slots, hash, request, request->head.length);

@@ -27,7 +27,7 @@ void spread_count_holders(struct order *order, struct slot *slot) {
 void order_on_copy(struct order *order, uint32_t voter, const struct wire_bft_copy *copy) {
     bool counts =
         !order->core->restoring && copy->applied >= machine_changes(order->machine).access;
-    struct slot *slot = counts ? slot_for(order, (const struct wire_request *)(copy + 1)) : NULL;
+    struct slot *slot = counts ? slot_obtain(order, (const struct wire_request *)(copy + 1)) : NULL;
     if (slot == NULL || (slot->state == SLOT_APPLIED && copy->applied < slot->number)) {
         bft_io_count(order->io, ORDER_COUNT_DROP_COPIES);
         return;

@@ -38,8 +38,8 @@ static void answer_busy(struct bft_service *service, uint64_t endpoint,
 }
 
 // Each node asks the keepers, because they believe only f + 1.
-static struct order_terms terms_for(struct bft_service *service,
-                                    const struct wire_request *request) {
+static struct order_terms settle_terms(struct bft_service *service,
+                                       const struct wire_request *request) {
     bool waits = request_is_try(request) &&
                  machine_try_meets_keepers(service->machine, request, UINT64_MAX, true);
     core_count(service->core, CONSENSUS_COUNT_TRIES_DELAYED, waits);
@@ -92,7 +92,8 @@ static void answer_again(struct bft_service *service, const struct wire_request 
 static void submit(struct bft_service *service, uint64_t endpoint,
                    const struct wire_request *request) {
     const struct order_answer *answer;
-    switch (order_submit(service->order, endpoint, request, terms_for(service, request), &answer)) {
+    const struct order_terms terms = settle_terms(service, request);
+    switch (order_submit(service->order, endpoint, request, terms, &answer)) {
     case ORDER_WAITS:
         return;
     case ORDER_ANSWERED:
