@@ -13,26 +13,26 @@
 
 enum slot_state {
     SLOT_UNUSED,
-    SLOT_RUMOURED, // by at most f other nodes
-    SLOT_WAITING,  // from here on, the request is known to be the client's
+    SLOT_WAITING,
     SLOT_SET_ASIDE,
     SLOT_APPLIED,
 };
 
 TAILQ_HEAD(slot_list, slot);
 
+// Only a request that is known to be its client's gets a slot.
 struct slot {
     uint32_t hash;
-    TAILQ_ENTRY(slot) age;   // in `waiting`, `spare` or a list of `rumours`
+    TAILQ_ENTRY(slot) age;   // in `waiting`, `aside` or `done`
     TAILQ_ENTRY(slot) timer; // while it waits
     TAILQ_ENTRY(slot) turn;  // in `queue`
-    struct slot_list *queue; // the primary's `ready`, `delayed` or `proposed`. NULL: none
+    struct slot_list *queue; // one of the primary's. NULL: none
     uint64_t arrived_ns, wanted_ns, due_ns;
     uint64_t spread_ns; // 0: not yet
     uint64_t delay_ns;
     uint64_t number;  // of the last applied entry, when the request arrived or was applied
     uint16_t holders; // voters
-    uint8_t state, teller, announcements;
+    uint8_t state, announcements;
     bool repeated; // by its client, since it was applied
     bool measured; // see speed.c
     struct order_answer answer;
@@ -48,17 +48,38 @@ struct slot_annex {
 
 #define ORDER_OWNERS (1u << WIRE_OWNER_BITS)
 
+// The copy of a request that has no slot.
+struct rumour {
+    uint32_t hash; // as in a slot
+    bool stands;
+    uint8_t digest[16];
+};
+
+// Each voter has a ring of its own, with room for all requests that can wait at a correct node.
+struct rumours {
+    struct rumour *all;
+    struct index by_hash; // it counts them from 1
+    uint32_t standing;
+    uint64_t told_ns; // the newest one
+    uint64_t first[BFT_NODES_MAX], next[BFT_NODES_MAX];
+};
+
 struct slots {
     struct slot *all;
     struct slot_annex *annexes;
     struct index by_hash; // it counts the slots from 1
-    uint32_t count, used, waiting_count;
-    struct slot_list waiting, spare, timers, rumours[BFT_NODES_MAX];
-    uint32_t rumour_count[BFT_NODES_MAX];
+    uint32_t count, used, waiting_count, aside_count;
+    struct slot_list waiting, aside, done, timers;
+    struct rumours rumours;
     uint32_t waiting_of[ORDER_OWNERS];
 };
 
 #define ORDER_OWN_MAX 8u
+
+struct order_owner {       // what the primary knows of an identity
+    struct slot_list held; // its requests that must be spread first
+    uint64_t doubted_ns;   // until then, all of them must
+};
 
 struct order_primary {
     struct slot_list ready, delayed, proposed;
@@ -67,7 +88,7 @@ struct order_primary {
     uint32_t count, weight;
     struct raft_entry entries[BFT_BATCH_ENTRIES];
     _Alignas(8) uint8_t own[ORDER_OWN_MAX][WIRE_COMMAND_MAX];
-    uint64_t doubted_ns[ORDER_OWNERS]; // until then, this identity's requests must be spread first
+    struct order_owner owners[ORDER_OWNERS];
 };
 
 struct order_speed {
@@ -122,6 +143,10 @@ static inline bool order_leads(const struct order *order) {
 static inline uint64_t order_patience_ns(const struct order *order) { // before a request is spread
     return order->core->options.election_ns / 8;
 }
+// A client that still wants its request has repeated it within this time.
+static inline uint64_t order_memory_ns(const struct order *order) {
+    return max_u64(2 * SECOND_NS, 4 * bft_timeout_ns(order->bft));
+}
 
 // order.c
 bool order_awaits_revocation(const struct order *order);
@@ -132,9 +157,10 @@ bool slots_open(struct order *order, char error[256]);
 struct slot *slot_find(const struct order *order, const void *request, uint32_t length);
 // The request's slot. If it has none, it gets one that is SLOT_UNUSED.
 struct slot *slot_obtain(struct order *order, const struct wire_request *request);
-bool slot_begin_wait(struct order *order,
-                     struct slot *slot); // false: its identity has had its share
-void slot_rumour(struct order *order, struct slot *slot, uint32_t teller);
+bool slot_may_wait(const struct order *order, const struct slot *slot); // its identity has room
+bool slot_begin_wait(struct order *order, struct slot *slot); // false: it may not, and is set aside
+// Notes the copy of a request that has no slot. Returns all voters that have sent one.
+uint32_t slots_note_rumour(struct order *order, uint32_t voter, const struct wire_request *request);
 void slot_rest(struct order *order, struct slot *slot, enum slot_state state);
 void slot_queue(struct slot *slot, struct slot_list *queue); // which may be NULL
 void slots_forget(struct order *order);                      // all that is not applied
@@ -147,6 +173,7 @@ void spread_step(struct order *order);
 
 // primary.c
 void primary_consider(struct order *order, struct slot *slot);
+void primary_make_room(struct order *order, const struct slot *slot); // it has f + 1 copies
 void primary_begin_view(struct order *order);
 void primary_step(struct order *order);
 void primary_note_late(struct order *order, const struct slot *slot); // its timer has ended

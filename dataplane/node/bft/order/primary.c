@@ -10,19 +10,32 @@ static bool backups_may_lack(const struct order *order, const struct slot *slot)
     uint64_t now_ns = order->core->now_ns;
     bool left_over = slot->arrived_ns + order_patience_ns(order) < order->view_ns;
     return slot->spread_ns == 0 &&
-           (left_over || now_ns < order->primary.doubted_ns[slot_owner(slot)]);
+           (left_over || now_ns < order->primary.owners[slot_owner(slot)].doubted_ns);
 }
 
 void primary_consider(struct order *order, struct slot *slot) {
     struct order_primary *primary = &order->primary;
-    if (!order_leads(order) || slot->queue != NULL) return;
+    if (!order_leads(order)) return;
+    struct slot_list *held = &primary->owners[slot_owner(slot)].held;
+    if (slot->queue != NULL && slot->queue != held) return;
     if (backups_may_lack(order, slot)) {
+        if (TAILQ_EMPTY(held)) TAILQ_INIT(held); // most of these lists are never used
+        if (slot->queue == NULL) slot_queue(slot, held);
         if (slot->announcements == 0 && comms_free_packets(order->io->comms) > OUTBOX_PACKETS / 2)
             spread_announce(order, slot);
         return;
     }
     slot_queue(slot, slot->delay_ns != 0 ? &primary->delayed : &primary->ready);
     if (slot->delay_ns != 0) primary->delayed_ns = 0;
+}
+
+// Requests that only the primary has could fill their identity's share for ever.
+void primary_make_room(struct order *order, const struct slot *slot) {
+    const struct slot_list *held = &order->primary.owners[slot_owner(slot)].held;
+    while (order_leads(order) && !slot_may_wait(order, slot) && !TAILQ_EMPTY(held)) {
+        slot_rest(order, TAILQ_FIRST(held), SLOT_SET_ASIDE);
+        bft_io_count(order->io, ORDER_COUNT_DROP_REQUESTS);
+    }
 }
 
 void primary_begin_view(struct order *order) {
@@ -35,7 +48,7 @@ void primary_begin_view(struct order *order) {
 
 static void doubt(struct order *order, const struct slot *slot, uint64_t for_ns) {
     uint64_t now_ns = order->core->now_ns,
-             *doubted_ns = &order->primary.doubted_ns[slot_owner(slot)];
+             *doubted_ns = &order->primary.owners[slot_owner(slot)].doubted_ns;
     if (slot->spread_ns != 0 || slot->announcements == 0) return;
     if (*doubted_ns <= now_ns) bft_io_count(order->io, ORDER_COUNT_CLIENTS_DOUBTED);
     *doubted_ns = max_u64(*doubted_ns, now_ns + for_ns);

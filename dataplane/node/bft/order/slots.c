@@ -1,5 +1,9 @@
 // The table of requests, found by their bytes. A request stays after it was applied, until its slot is needed:
 // the client's copy may arrive late, or again.
+//
+// What is not proved displaces nothing that is. A request that only f other nodes tell of is a
+// *rumour*. It takes no slot, and can push out only older rumours of the same node. Requests that
+// were refused leave half of the free slots to those that were applied.
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -8,7 +12,18 @@
 #define LOG_BYTES_PER_SLOT 4096u
 #define SLOTS_MIN          512u
 #define SLOTS_MAX          65536u
-#define RUMOUR_SHARE       64u // of the slots, for each other node
+
+// Most nodes never hear many rumours, so these get their pages when they are used.
+static bool open_rumours(struct order *order, char error[256]) {
+    struct rumours *rumours = &order->slots.rumours;
+    uint32_t count = order->slots.count * order->core->replica.voters.count;
+    uint8_t *memory = node_memory_reserve(
+        &order->core->memory, index_bytes(count) + count * sizeof *rumours->all, false, error);
+    if (memory == NULL) return false;
+    index_create(&rumours->by_hash, count, &memory);
+    rumours->all = (struct rumour *)(void *)memory;
+    return true;
+}
 
 bool slots_open(struct order *order, char error[256]) {
     struct slots *slots = &order->slots;
@@ -20,15 +35,106 @@ bool slots_open(struct order *order, char error[256]) {
     if (slots->all == NULL || slots->annexes == NULL || buckets == NULL) return false;
     index_create(&slots->by_hash, slots->count, &buckets);
     TAILQ_INIT(&slots->waiting);
-    TAILQ_INIT(&slots->spare);
+    TAILQ_INIT(&slots->aside);
+    TAILQ_INIT(&slots->done);
     TAILQ_INIT(&slots->timers);
-    for (uint32_t voter = 0; voter < BFT_NODES_MAX; voter++) TAILQ_INIT(&slots->rumours[voter]);
-    return true;
+    return open_rumours(order, error);
 }
 
 static uint32_t hash_of(const struct order *order, const void *request, uint32_t length) {
     return (uint32_t)XXH3_64bits_withSeed(request, length, order->core->options.watch_secret[0]);
 }
+
+// ---------------------------------------------------------------- rumours
+
+// Nobody knows the secret, so nobody can search for two requests with the same short digest.
+static struct rumour rumour_of(const struct order *order, uint32_t hash,
+                               const struct wire_request *request) {
+    const struct node_options *options = &order->core->options;
+    struct rumour rumour = {hash, true};
+    struct cipher_hash state;
+    uint8_t digest[BFT_DIGEST_BYTES];
+    cipher_hash_begin(&state);
+    cipher_hash_add(&state, options->watch_secret, sizeof options->watch_secret);
+    cipher_hash_add(&state, request, request->head.length);
+    cipher_hash_end(&state, digest);
+    memcpy(rumour.digest, digest, sizeof rumour.digest);
+    return rumour;
+}
+
+// Returns their voters. places[voter] is the number of each.
+static uint32_t find_rumours(const struct slots *slots, const struct rumour *like,
+                             uint32_t places[BFT_NODES_MAX]) {
+    const struct index *index = &slots->rumours.by_hash;
+    uint32_t voters = 0;
+    for (struct index_at at = index_first(index, like->hash); at.slot != 0;
+         at = index_next(index, like->hash, at)) {
+        uint32_t place = at.slot - 1, voter = place / slots->count;
+        if (memcmp(slots->rumours.all[place].digest, like->digest, sizeof like->digest) != 0)
+            continue;
+        voters |= 1u << voter;
+        places[voter] = place;
+    }
+    return voters;
+}
+
+static uint32_t ring_place(const struct slots *slots, uint32_t voter, uint64_t position) {
+    return voter * slots->count + (uint32_t)(position % slots->count);
+}
+
+static bool end_rumour(struct rumours *rumours, uint32_t place) { // false: it had ended
+    struct rumour *rumour = &rumours->all[place];
+    if (!rumour->stands) return false;
+    index_remove(&rumours->by_hash, rumour->hash, place + 1);
+    rumour->stands = false;
+    rumours->standing--;
+    return true;
+}
+
+static void drop_oldest_rumour(struct order *order, uint32_t voter) {
+    struct rumours *rumours = &order->slots.rumours;
+    if (end_rumour(rumours, ring_place(&order->slots, voter, rumours->first[voter]++)))
+        bft_io_count(order->io, ORDER_COUNT_DROP_COPIES);
+}
+
+static void drop_rumours(struct order *order) {
+    const struct rumours *rumours = &order->slots.rumours;
+    for (uint32_t voter = 0; voter < BFT_NODES_MAX; voter++)
+        while (rumours->first[voter] != rumours->next[voter]) drop_oldest_rumour(order, voter);
+}
+
+uint32_t slots_note_rumour(struct order *order, uint32_t voter,
+                           const struct wire_request *request) {
+    struct slots *slots = &order->slots;
+    struct rumours *rumours = &slots->rumours;
+    const struct rumour rumour =
+        rumour_of(order, hash_of(order, request, request->head.length), request);
+    uint32_t places[BFT_NODES_MAX], voters = find_rumours(slots, &rumour, places);
+    rumours->told_ns = order->core->now_ns;
+    if (voters >> voter & 1) return voters;
+    if (rumours->next[voter] - rumours->first[voter] == slots->count)
+        drop_oldest_rumour(order, voter);
+    uint32_t place = ring_place(slots, voter, rumours->next[voter]++);
+    rumours->all[place] = rumour;
+    index_add(&rumours->by_hash, rumour.hash, place + 1);
+    rumours->standing++;
+    return voters | 1u << voter;
+}
+
+// Ends the rumours of a new slot's request, and returns their voters. When nobody repeats any
+// rumour, all are dropped, so that other requests need no search.
+static uint32_t confirm_rumours(struct order *order, const struct slot *slot) {
+    struct rumours *rumours = &order->slots.rumours;
+    if (order->core->now_ns - rumours->told_ns >= order_memory_ns(order)) drop_rumours(order);
+    if (index_first(&rumours->by_hash, slot->hash).slot == 0) return 0;
+    const struct rumour rumour = rumour_of(order, slot->hash, slot->request);
+    uint32_t places[BFT_NODES_MAX], voters = find_rumours(&order->slots, &rumour, places);
+    for (uint32_t voter = 0; voter < BFT_NODES_MAX; voter++)
+        if (voters >> voter & 1) (void)end_rumour(rumours, places[voter]);
+    return voters;
+}
+
+// ---------------------------------------------------------------- slots
 
 static uint32_t number_of(const struct slots *slots, const struct slot *slot) {
     return (uint32_t)(slot - slots->all) + 1;
@@ -50,37 +156,11 @@ struct slot *slot_find(const struct order *order, const void *request, uint32_t 
 }
 
 // The oldest slots are in no cache. Each call fetches what a later one will need.
-static void prefetch_spares(const struct slots *slots) {
-    const struct slot *second = TAILQ_NEXT(TAILQ_FIRST(&slots->spare), age);
+static void prefetch_next(const struct slots *slots, const struct slot *oldest) {
+    const struct slot *second = TAILQ_NEXT(TAILQ_NEXT(oldest, age), age);
     const char *third = (const char *)TAILQ_NEXT(second, age);
     __builtin_prefetch(index_home(&slots->by_hash, second->hash));
     for (size_t at = 0; at < sizeof(struct slot); at += 64) __builtin_prefetch(third + at, 1);
-}
-
-// A tenth of the slots is always spare.
-static struct slot *take_oldest(struct slots *slots) {
-    if (slots->used < slots->count) return &slots->all[slots->used++];
-    struct slot *slot = TAILQ_FIRST(&slots->spare);
-    TAILQ_REMOVE(&slots->spare, slot, age);
-    index_remove(&slots->by_hash, slot->hash, number_of(slots, slot));
-    prefetch_spares(slots);
-    return slot;
-}
-
-struct slot *slot_obtain(struct order *order, const struct wire_request *request) {
-    struct slots *slots = &order->slots;
-    uint32_t hash = hash_of(order, request, request->head.length);
-    struct slot *slot = search(slots, hash, request, request->head.length);
-    if (slot != NULL) return slot;
-    slot = take_oldest(slots);
-    memset(slot, 0, offsetof(struct slot, answer.reply));
-    void *room =
-        request->head.length <= sizeof slot->room ? slot->room : slot_annex(slots, slot)->request;
-    slot->request = memcpy(room, request, request->head.length);
-    slot->hash = hash;
-    index_add(&slots->by_hash, hash, number_of(slots, slot));
-    TAILQ_INSERT_TAIL(&slots->spare, slot, age);
-    return slot;
 }
 
 void slot_queue(struct slot *slot, struct slot_list *queue) {
@@ -90,45 +170,78 @@ void slot_queue(struct slot *slot, struct slot_list *queue) {
 }
 
 static void leave_lists(struct slots *slots, struct slot *slot) {
-    if (slot->state == SLOT_WAITING) {
+    switch (slot->state) {
+    case SLOT_WAITING:
         TAILQ_REMOVE(&slots->waiting, slot, age);
         TAILQ_REMOVE(&slots->timers, slot, timer);
         slot_queue(slot, NULL);
         slots->waiting_count--;
         slots->waiting_of[slot_owner(slot)]--;
-    } else if (slot->state == SLOT_RUMOURED) {
-        TAILQ_REMOVE(&slots->rumours[slot->teller], slot, age);
-        slots->rumour_count[slot->teller]--;
-    } else {
-        TAILQ_REMOVE(&slots->spare, slot, age);
+        return;
+    case SLOT_SET_ASIDE:
+        TAILQ_REMOVE(&slots->aside, slot, age);
+        slots->aside_count--;
+        return;
+    default:
+        TAILQ_REMOVE(&slots->done, slot, age);
     }
 }
 
+// At least a quarter of the slots does not wait.
+static struct slot *take_oldest(struct order *order) {
+    struct slots *slots = &order->slots;
+    if (slots->used < slots->count) return &slots->all[slots->used++];
+    struct slot *slot = TAILQ_FIRST(&slots->aside);
+    if (slot == NULL || (2 * slots->aside_count < slots->count - slots->waiting_count &&
+                         order->core->now_ns - slot->wanted_ns < 2 * order_memory_ns(order))) {
+        slot = TAILQ_FIRST(&slots->done);
+        prefetch_next(slots, slot);
+    }
+    leave_lists(slots, slot);
+    index_remove(&slots->by_hash, slot->hash, number_of(slots, slot));
+    return slot;
+}
+
+struct slot *slot_obtain(struct order *order, const struct wire_request *request) {
+    struct slots *slots = &order->slots;
+    uint32_t hash = hash_of(order, request, request->head.length);
+    struct slot *slot = search(slots, hash, request, request->head.length);
+    if (slot != NULL) return slot;
+    slot = take_oldest(order);
+    memset(slot, 0, offsetof(struct slot, answer.reply));
+    void *room =
+        request->head.length <= sizeof slot->room ? slot->room : slot_annex(slots, slot)->request;
+    slot->request = memcpy(room, request, request->head.length);
+    slot->hash = hash;
+    index_add(&slots->by_hash, hash, number_of(slots, slot));
+    TAILQ_INSERT_TAIL(&slots->done, slot, age);
+    if (slots->rumours.standing != 0) slot->holders = (uint16_t)confirm_rumours(order, slot);
+    return slot;
+}
+
+// A client can have its request refused again and again. That must not erase the copies of others.
 void slot_rest(struct order *order, struct slot *slot, enum slot_state state) {
-    leave_lists(&order->slots, slot);
-    TAILQ_INSERT_TAIL(&order->slots.spare, slot, age);
+    struct slots *slots = &order->slots;
+    bool is_aside = state == SLOT_SET_ASIDE;
+    if (!is_aside || slot->state == SLOT_WAITING) slot->holders = slot->announcements = 0;
+    leave_lists(slots, slot);
+    struct slot_list *list = is_aside ? &slots->aside : &slots->done;
+    TAILQ_INSERT_TAIL(list, slot, age);
+    slots->aside_count += is_aside;
     slot->state = state;
-    slot->holders = 0;
     slot->repeated = slot->measured = false;
 }
 
-void slot_rumour(struct order *order, struct slot *slot, uint32_t teller) {
-    struct slots *slots = &order->slots;
-    if (slots->rumour_count[teller] == slots->count / RUMOUR_SHARE) {
-        slot_rest(order, TAILQ_FIRST(&slots->rumours[teller]), SLOT_UNUSED);
-        bft_io_count(order->io, ORDER_COUNT_DROP_COPIES);
-    }
-    leave_lists(slots, slot);
-    TAILQ_INSERT_TAIL(&slots->rumours[teller], slot, age);
-    slots->rumour_count[teller]++;
-    slot->state = SLOT_RUMOURED;
-    slot->teller = (uint8_t)teller;
+// An identity never has more requests waiting than there is room left for the others.
+bool slot_may_wait(const struct order *order, const struct slot *slot) {
+    const struct slots *slots = &order->slots;
+    return slots->waiting_count + slots->waiting_of[slot_owner(slot)] < slots->count / 4 * 3;
 }
 
-// An identity never has more requests waiting than there is room left for the others.
 bool slot_begin_wait(struct order *order, struct slot *slot) {
     struct slots *slots = &order->slots;
-    if (slots->waiting_count + slots->waiting_of[slot_owner(slot)] >= slots->count / 4 * 3) {
+    slot->wanted_ns = order->core->now_ns;
+    if (!slot_may_wait(order, slot)) {
         slot_rest(order, slot, SLOT_SET_ASIDE);
         return false;
     }
@@ -139,7 +252,7 @@ bool slot_begin_wait(struct order *order, struct slot *slot) {
     slots->waiting_of[slot_owner(slot)]++;
     slot->state = SLOT_WAITING;
     slot->holders |= 1u << order->voter;
-    slot->arrived_ns = slot->wanted_ns = order->core->now_ns;
+    slot->arrived_ns = order->core->now_ns;
     slot->due_ns = slot->arrived_ns + order_patience_ns(order);
     slot->spread_ns = slot->announcements = 0;
     slot->number = machine_number(order->machine);
@@ -148,6 +261,7 @@ bool slot_begin_wait(struct order *order, struct slot *slot) {
 
 void slots_forget(struct order *order) {
     struct slots *slots = &order->slots;
+    drop_rumours(order);
     for (struct slot *slot = slots->all; slot < slots->all + slots->used; slot++) {
         slot->holders = 0;
         slot->repeated = false;

@@ -4,8 +4,6 @@
 // Under overload every request waits. Copies must not add much to that.
 #define TIMERS_AT_ONCE 32u
 #define PAUSE_NS       MS_NS
-#define FORGOTTEN_NS                                                                               \
-    (2 * SECOND_NS) // a client that still wants its request has repeated it by then
 
 void spread_announce(struct order *order, struct slot *slot) {
     const struct wire_bft_copy copy = {
@@ -23,27 +21,37 @@ void spread_count_holders(struct order *order, struct slot *slot) {
         slot->spread_ns = order->core->now_ns;
 }
 
+// The others may count this request against the primary. So the primary makes room for it, and a
+// node that has none still confirms it.
+static void wait_for_others(struct order *order, struct slot *slot) {
+    primary_make_room(order, slot);
+    if (!slot_begin_wait(order, slot) && slot->announcements == 0) spread_announce(order, slot);
+}
+
 // A request that was applied here waits again if f + 1 nodes have got it anew, after they had forgotten it.
 void order_on_copy(struct order *order, uint32_t voter, const struct wire_bft_copy *copy) {
-    bool counts =
-        !order->core->restoring && copy->applied >= machine_changes(order->machine).access;
-    struct slot *slot = counts ? slot_obtain(order, (const struct wire_request *)(copy + 1)) : NULL;
-    if (slot == NULL || (slot->state == SLOT_APPLIED && copy->applied < slot->number)) {
+    const struct wire_request *request = (const struct wire_request *)(copy + 1);
+    struct slot *slot = slot_find(order, request, request->head.length);
+    if (order->core->restoring || copy->applied < machine_changes(order->machine).access ||
+        (slot != NULL && slot->state == SLOT_APPLIED && copy->applied < slot->number)) {
         bft_io_count(order->io, ORDER_COUNT_DROP_COPIES);
         return;
     }
-    if (slot->state == SLOT_UNUSED) slot_rumour(order, slot, voter);
+    if (slot == NULL) {
+        if (bft_count_voters(slots_note_rumour(order, voter, request)) <= order->faults) return;
+        slot = slot_obtain(order, request);
+    }
     slot->holders |= 1u << voter;
-    if (slot->state != SLOT_WAITING &&
-        (bft_count_voters(slot->holders) <= order->faults || !slot_begin_wait(order, slot)))
-        return;
+    if (slot->state != SLOT_WAITING && bft_count_voters(slot->holders) > order->faults)
+        wait_for_others(order, slot);
+    if (slot->state != SLOT_WAITING) return;
     spread_count_holders(order, slot);
     primary_consider(order, slot);
 }
 
 static void on_timer(struct order *order, struct slot *slot) {
     uint64_t now_ns = order->core->now_ns, timeout_ns = bft_timeout_ns(order->bft);
-    if (now_ns - slot->wanted_ns >= max_u64(FORGOTTEN_NS, 4 * timeout_ns)) {
+    if (now_ns - slot->wanted_ns >= order_memory_ns(order)) {
         slot_rest(order, slot, SLOT_SET_ASIDE);
         bft_io_count(order->io, ORDER_COUNT_DROP_REQUESTS);
         return;
