@@ -1,6 +1,11 @@
 /* The view change of the Byzantine mode (consensus/bft), with one liar, restarts and emptied disks.
+ * Names such as V1 are rules of docs/internals/byzantine-protocol.md.
  *
  * Claim: no two committed logs conflict.
+ *
+ * Claim with -DPROGRESS: once all correct nodes have reported, they all endorse a log that one of
+ * them holds, without the liar's help. So a correct primary can open the view. This claim is
+ * optional, so that it cannot refute a variant in place of the first one.
  *
  * A log is WHITE until it has the entry at which two logs differ, and RED or BLUE from then on. Its rank is the
  * view and round of its last batch. The liar has no state, because it always does what helps most: it is the
@@ -11,16 +16,20 @@
  * to one in which the rounds follow each other. A node that skips a step stands for lost and late messages.
  *
  * Variants that are wrong on purpose:
- *   UNCONFIRMED    a certificate is believed without checking its votes
- *   ANY_CHAIN      a report of the same rank counts even if it is for another log
- *   NO_PARENT      a node votes for a batch whose predecessor has no certificate
- *   ROUND_FIRST    the round counts more than the view
- *   VOTES_AGAIN    a node votes in the view in which it has crashed
- *   COMMIT_EARLY   COMMIT leaves before the certificate is on the disk
- *   FORGETS        a vote in a new view replaces the newest certificate
- *   SMALL_QUORUM   2f + 1 votes are a quorum, also with -DNODES=5
- *   NOT_SILENT     a node with an emptied disk takes part at once
- *   ONE_ABOVE      it returns in the view after the one that the others have shown it
+ *   UNCONFIRMED    N2: a certificate is believed without checking its votes
+ *   ANY_CHAIN      N2: a report of the same rank counts even if it is for another log
+ *   NO_PARENT      V2: a node votes for a batch whose predecessor has no certificate
+ *   ROUND_FIRST    N2: in a rank, the round counts more than the view
+ *   VOTES_AGAIN    R1: a node votes in the view in which it has crashed
+ *   COMMIT_EARLY   C1: COMMIT leaves before the certificate is on the disk
+ *   FORGETS        V4: a vote in a new view replaces the newest certificate
+ *   SMALL_QUORUM   V4: 2f + 1 votes are a quorum, also with -DNODES=5
+ *   NOT_SILENT     R2: a node with an emptied disk takes part at once
+ *   ONE_ABOVE      R2: it returns in the view after the one that the others have shown it
+ *
+ * Variants that are safe, but make no progress:
+ *   ONLY_MACS      N2: f + 1 equal reports are no proof of a correct vote
+ *   HIGHEST        N4: the primary waits for the endorsed log of the highest rank
  */
 #ifndef NODES
 #define NODES 4
@@ -55,6 +64,7 @@ byte votes[3], commits[3];
 byte committed;                      /* set of colours */
 byte known_rank, known_colour, known_view; /* a committed log that the other nodes can vouch for */
 byte node, c, count;
+byte owner, equal;                   /* of a report, and how many nodes have made the same one */
 
 #define TAKES_PART(n) (floor == 0 || n != 0)
 #define CONTINUATIONS(of) (of == WHITE -> 7 : 1 << of)
@@ -68,8 +78,39 @@ byte node, c, count;
 #else
 #define COVERED (rank[node] < SHOWN || (rank[node] == SHOWN && colour[node] == c))
 #endif
+#ifdef ONLY_MACS
+#define WITNESSED false
+#else
+#define WITNESSED (equal >= 2)
+#endif
+#ifdef HIGHEST
+#define TAKEN (rank[owner] >= voted[WHITE] && rank[owner] >= voted[RED] && rank[owner] >= voted[BLUE])
+#else
+#define TAKEN true
+#endif
+/* C4: a committed point may have lost its votes on all disks. The starting point never had any. */
+#define HAS_MACS (rank[owner] > known_rank)
 
-/* A log is endorsed if a quorum reports it, or logs of lower rank. */
+/* N2 and N4, with the correct nodes' reports alone. A node holds the log that it reports. An emptied
+ * node is a second fault, so nothing is promised until it has recovered. */
+inline check_progress() {
+    d_step {
+        for (owner : 0 .. CORRECT - 1) {
+            for (node : 0 .. CORRECT - 1) {
+                equal = equal + (rank[node] == rank[owner] && colour[node] == colour[owner]);
+                count = count + (rank[node] < rank[owner])
+            }
+            c = c + ((HAS_MACS || WITNESSED) && equal + count >= QUORUM && TAKEN);
+            equal = 0;
+            count = 0
+        }
+        assert(floor != 0 || c > 0);
+        owner = 0;
+        c = 0
+    }
+}
+
+/* N1 to N3. A log is endorsed if a quorum reports it, or logs of lower rank. */
 inline endorse() {
     d_step {
         allowed = 0;
@@ -91,7 +132,8 @@ inline cast(what) {
     voted[what] = (RANK > voted[what] -> RANK : voted[what])
 }
 
-/* A restart costs a node nothing but its further votes in this view, and it may always leave those out. */
+/* V1 and V3. A restart costs a node nothing but its further votes in this view (R1), and it may
+ * always leave those out. */
 inline vote() {
     choose_colour();
     if
@@ -108,6 +150,7 @@ inline vote() {
     c = 0
 }
 
+/* V4 and C1 */
 inline certify() {
     choose_colour();
     if
@@ -123,6 +166,7 @@ inline certify() {
     c = 0
 }
 
+/* V2 and C2 */
 inline end_round() {
 #ifndef NO_PARENT
     allowed = 0;
@@ -160,7 +204,8 @@ inline sort_nodes() {
     }
 }
 
-/* The others may show an emptied node a view that is one behind its own. */
+/* R2. The others may show an emptied node a view that is one behind its own (W1). It recovers with a
+ * commit point that they vouch for (C3, C4). */
 inline strike_disk() {
     if
     :: floor == 0 ->
@@ -186,6 +231,9 @@ inline strike_disk() {
 
 init {
     for (view : 1 .. VIEWS) {
+#ifdef PROGRESS
+        check_progress();
+#endif
         endorse();
         for (round : 1 .. ROUNDS) {
             for (node : 0 .. CORRECT - 1) { atomic { vote() } }
