@@ -10,6 +10,9 @@
 // A copy begins again after a change of leader, and when the parts of a snapshot had to be merged.
 #define ATTEMPTS_MAX 8u
 #define ROUND_NS     SECOND_NS
+// The time for a snapshot grows with the state, and in the Byzantine mode so does the pause before
+// it. Neither depends on the handle's timeout.
+#define SNAPSHOT_NS (300 * SECOND_NS)
 
 struct backup_copy {
     uint64_t stream;
@@ -63,14 +66,26 @@ static bool write_block(conclave_t *handle, struct conclave_backup_sink *backup,
     return written;
 }
 
-static uint16_t copy_stream(conclave_t *handle, struct conclave_backup_sink *backup,
-                            struct backup_copy *copy) {
-    // Any read tells a revision that contains all that was acknowledged before this call.
-    struct engine_result result = blocking_request(
+// Any read tells a revision that contains all that was acknowledged before it. Index 0: it failed.
+static struct engine_result read_revision(conclave_t *handle) {
+    return blocking_request(
         handle, &(struct engine_call){.op = WIRE_OP_LEASE_TTL, .lease = UINT64_MAX}, NULL, 0);
-    if (result.index == 0) return result.status;
-    result = blocking_request(
-        handle, &(struct engine_call){.op = WIRE_OP_BACKUP, .revision = result.index}, NULL, 0);
+}
+
+// Waits for a snapshot with this revision, for as long as the cluster answers reads.
+static struct engine_result await_stream(conclave_t *handle, uint64_t revision) {
+    for (uint64_t until_ns = handle_now_ns() + SNAPSHOT_NS;;) {
+        struct engine_result result = blocking_request(
+            handle, &(struct engine_call){.op = WIRE_OP_BACKUP, .revision = revision}, NULL, 0);
+        if (result.status != ENGINE_TIMEOUT || handle_now_ns() >= until_ns) return result;
+        result = read_revision(handle);
+        if (result.index == 0) return result;
+    }
+}
+
+static uint16_t copy_stream(conclave_t *handle, struct conclave_backup_sink *backup,
+                            struct backup_copy *copy, uint64_t revision) {
+    struct engine_result result = await_stream(handle, revision);
     copy->stream = result.stream;
     backup->bytes = result.total;
     backup->revision = result.index;
@@ -93,9 +108,12 @@ enum conclave_status conclave_backup(conclave_t *handle, struct conclave_backup_
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct backup_copy *copy = calloc(1, sizeof *copy);
     if (!copy) return CONCLAVE_SYSTEM;
-    uint16_t status = WIRE_COMPACTED;
+    // All attempts ask for the same revision. A newer one would need yet another snapshot, and two
+    // backups would replace each other's.
+    const struct engine_result read = read_revision(handle);
+    uint16_t status = read.index != 0 ? WIRE_COMPACTED : read.status;
     for (uint32_t i = 0; i < ATTEMPTS_MAX && status == WIRE_COMPACTED; i++)
-        status = copy_stream(handle, backup, copy);
+        status = copy_stream(handle, backup, copy, read.index);
     free(copy);
     return (enum conclave_status)status;
 }
