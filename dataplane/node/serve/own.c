@@ -68,6 +68,11 @@ void service_propose_limits(struct service *service) {
     core_count(service->core, CONSENSUS_COUNT_LIMITS, 1);
 }
 
+void service_propose_state_limit(struct service *service, uint32_t kib) {
+    struct wire_request *request = service_propose_own(service, WIRE_OP_LIMIT_STATE, 0);
+    if (request != NULL) request->room_kib = kib != ROOM_UNLIMITED ? kib : 0;
+}
+
 bool service_propose_level(struct service *service, uint32_t to) {
     struct wire_level level = {core_random(service->core), service->core->options.first_number};
     struct wire_request *request = service_propose_own(service, WIRE_OP_RAISE_LEVEL, sizeof level);

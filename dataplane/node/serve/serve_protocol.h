@@ -106,6 +106,7 @@ struct wire_request *service_propose_own(struct service *service, uint16_t op, u
 void service_expire(struct service *service, uint64_t time_ns);   // proposes what is due
 void service_propose_limits(struct service *service);             // those of this node
 bool service_propose_level(struct service *service, uint32_t to); // false: the log has no room
+void service_propose_state_limit(struct service *service, uint32_t kib); // or ROOM_UNLIMITED
 
 // ---- Committed entries, and reads
 

@@ -10,6 +10,13 @@
 #include "comms/comms.h"
 #include "persist/persist.h"
 
+#define ROOM_UNLIMITED UINT32_MAX
+
+// Disks and the state machine say 0 for a room without a limit. This makes rooms comparable.
+static inline uint32_t room_unlimited_if_0(uint32_t kib) {
+    return kib != 0 ? kib : ROOM_UNLIMITED;
+}
+
 struct snapshots;
 
 // NULL: `error` says what to do.

@@ -2,9 +2,7 @@
 #ifndef CONCLAVE_NODE_SPACE_LIMIT_H
 #define CONCLAVE_NODE_SPACE_LIMIT_H
 
-#include "conclave_ops.h"
-
-#define ROOM_UNLIMITED UINT32_MAX
+#include "snapshot/snapshot.h"
 
 struct rooms {       // the largest state that fits on each disk, in KiB
     uint32_t voters; // all of them, including the leader

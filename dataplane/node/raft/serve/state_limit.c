@@ -5,15 +5,11 @@
 #include "raft_service_internal.h"
 #include "space_limit.h"
 
-static uint32_t unlimited_if_0(uint32_t room_kib) {
-    return room_kib != 0 ? room_kib : ROOM_UNLIMITED;
-}
-
 // True: some member lacks space.
 static bool collect_rooms(const struct raft_service *service, struct rooms *rooms) {
     const struct wire_members *table = raft_members(service->raft);
     *rooms = (struct rooms){.voters = members_voters(table),
-                            .own_kib = unlimited_if_0(snapshots_room_kib(service->snapshots))};
+                            .own_kib = room_unlimited_if_0(snapshots_room_kib(service->snapshots))};
     bool lacking = rooms->own_kib != ROOM_UNLIMITED;
     EACH_MEMBER(service->comms, table, member, peer) {
         lacking |= peer->reported.room_kib != 0;
@@ -21,7 +17,7 @@ static bool collect_rooms(const struct raft_service *service, struct rooms *room
             !raft_peer_works(service->raft, peer->id, service->core->now_ns))
             continue;
         rooms->others[rooms->count].id = peer->id;
-        rooms->others[rooms->count++].kib = unlimited_if_0(peer->reported.room_kib);
+        rooms->others[rooms->count++].kib = room_unlimited_if_0(peer->reported.room_kib);
     }
     return lacking;
 }
@@ -42,8 +38,7 @@ bool raft_service_limit_state(struct raft_service *service) {
     const struct space_verdict verdict = space_limit(&rooms);
     uint32_t kib = verdict.limit_kib;
     if (verdict.successor != 0) membership_hand_over(service->membership, verdict.successor);
-    if (kib == 0 || kib == unlimited_if_0(machine_room_kib(service->machine))) return lacking;
-    struct wire_request *request = service_propose_own(service->shared, WIRE_OP_LIMIT_STATE, 0);
-    if (request != NULL) request->room_kib = kib != ROOM_UNLIMITED ? kib : 0;
+    if (kib == 0 || kib == room_unlimited_if_0(machine_room_kib(service->machine))) return lacking;
+    service_propose_state_limit(service->shared, kib);
     return service->limit.proposed = true;
 }
