@@ -49,7 +49,8 @@ bool wire_bft_is_sound(const struct wire_head *head) {
     case WIRE_BFT_COPY:
         return copy_is_sound(message);
     case WIRE_BFT_OFFER:
-        return head->length == sizeof(struct wire_bft_offer);
+        return head->length == sizeof(struct wire_bft_offer) ||
+               head->length == WIRE_BFT_OFFER_SHORT;
     case WIRE_BFT_CHUNK:
         return head->length >= sizeof(struct wire_bft_chunk);
     default:

@@ -141,11 +141,19 @@ struct bft_checkpoint {
     uint8_t digest[BFT_DIGEST_BYTES];
 };
 
+struct wire_bft_room { // sizes of the state in KiB. UINT32_MAX: any
+    uint32_t own_kib;  // the largest that fits on the sender's disk
+    uint32_t wish_kib; // the limit that it wants for the cluster. 0: it does not know yet
+};
+
 struct wire_bft_offer {
     struct wire_head head;
     struct bft_checkpoint stored;    // the sender can send this one
     struct bft_checkpoint hashed[2]; // the last ones that it has computed
+    struct wire_bft_room room;       // left out if both are UINT32_MAX, as always below level 13
 };
+#define WIRE_BFT_OFFER_SHORT (sizeof(struct wire_bft_offer) - sizeof(struct wire_bft_room))
+static_assert(WIRE_BFT_OFFER_SHORT == 368, "as in release 0.6.0");
 
 #define WIRE_BFT_CHUNK_BYTES 1368u
 struct wire_bft_chunk { // asks for parts of a snapshot's block, or is followed by one of them

@@ -65,6 +65,9 @@ enum feature {
     FEATURE_PACKS = 13,           // a log entry can have several commands, see command_pack.h
 
     FEATURE_DEFERRED_FOLLOWERS = 13, // WIRE_APPEND_DEFERRABLE
+
+    FEATURE_BFT_STATE_LIMIT = 13,   // the Byzantine mode has FEATURE_STATE_LIMIT too
+    FEATURE_VOTED_CHECKPOINTS = 13, // backups refuse an early BFT_ENTRY_CHECKPOINT; none is ignored
 };
 
 #define FEATURE_LEVEL_NEWEST 13u // the highest level that this release supports

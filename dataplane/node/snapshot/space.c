@@ -1,6 +1,6 @@
 // Disk space. The log has a fixed size, so only snapshots need more space over time. A node reserves
 // that space ahead of need. If it can't, it reports how large a state still fits, and the leader
-// limits the state (raft/serve/state_limit.c).
+// limits the state (raft/serve/state_limit.c, bft/snapshot/room.c).
 #include "snapshot_internal.h"
 
 // A file has the parts from one merge to the next. With room for so many packed states, merges are

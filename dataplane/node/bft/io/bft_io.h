@@ -8,6 +8,12 @@
 #include "order_counters.h"
 #include "stage/stage_consensus.h"
 
+// Which of the primary's own entries this node votes for. snapshot/ writes it, and order/ reads it.
+struct bft_consent {
+    uint32_t least_kib, most_kib; // limits of the state that it has wished for lately. 0: none
+    uint64_t checkpoint_ns;       // the cluster time from which a primary may ask for another one
+};
+
 struct bft_io {
     struct core *core;
     struct comms *comms;
@@ -15,6 +21,7 @@ struct bft_io {
     struct bft *bft;
 
     uint64_t probe_ns; // when the paths are looked at next
+    struct bft_consent consent;
     uint32_t event_count;
     struct bft_event events[RAFT_EVENTS_MAX]; // for the next bft_step()
     struct bft_effects effects;               // of the last one

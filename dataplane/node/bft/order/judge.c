@@ -27,9 +27,32 @@ struct order_common order_common(const struct order *order) {
 }
 
 static enum judgement judge_level(const struct order *order, const struct wire_request *request) {
-
     if (request->level < FEATURE_KEPT_LOCKS) return JUDGED_LIE;
     return good_if(request->level <= order_common(order).level);
+}
+
+// A checkpoint and a limit of the state are judged by the effect of the previous one. So they begin
+// their batch, and wait until all earlier entries are applied.
+static enum judgement judge_first(const struct order *order, bool agrees) {
+    if (order->judged.bytes != 0) return JUDGED_LIE;
+    return good_if(agrees && machine_applied(order->machine) == bft_last(order->bft));
+}
+
+// The limit may move towards one that this node has wished for. Other nodes may have heard of other
+// rooms, so no limit proves a lie.
+static enum judgement judge_state_limit(const struct order *order,
+                                        const struct wire_request *request) {
+    const struct bft_consent *consent = &order->io->consent;
+    if (request->room_kib >= ROOM_UNLIMITED) return JUDGED_LIE;
+    uint32_t kib = room_unlimited_if_0((uint32_t)request->room_kib),
+             present = room_unlimited_if_0(machine_room_kib(order->machine));
+    bool lowers = kib < present && consent->least_kib != 0 && kib >= consent->least_kib;
+    return judge_first(order, lowers || (kib > present && kib <= consent->most_kib));
+}
+
+static enum judgement judge_checkpoint(const struct order *order, const struct raft_entry *entry) {
+    if (!machine_has(order->machine, FEATURE_VOTED_CHECKPOINTS)) return JUDGED_GOOD;
+    return judge_first(order, entry->time_ns >= order->io->consent.checkpoint_ns);
 }
 
 // An expiry has no effect before its time, so it needs no state to judge it.
@@ -50,6 +73,8 @@ static enum judgement judge_own_command(const struct order *order, const struct 
                        order_common(order).limits);
     case WIRE_OP_RAISE_LEVEL:
         return judge_level(order, request);
+    case WIRE_OP_LIMIT_STATE:
+        return judge_state_limit(order, request);
     default:
         return JUDGED_LIE;
     }
@@ -70,7 +95,7 @@ static enum judgement judge_entry(struct order *order, const struct bft_batch *b
     const struct wire_request *request = entry->data;
     if (batch->point.round == 1)
         return good_if(batch->point.index > 1 || are_own_limits(order, entry->data, entry->length));
-    if (entry->type == BFT_ENTRY_CHECKPOINT) return JUDGED_GOOD;
+    if (entry->type == BFT_ENTRY_CHECKPOINT) return judge_checkpoint(order, entry);
     if (entry->length < sizeof *request) return JUDGED_LIE;
     if (entry->type == RAFT_ENTRY_COMMAND && wire_op_is_internal(request->op))
         return judge_own_command(order, entry);

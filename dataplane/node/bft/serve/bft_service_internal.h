@@ -13,6 +13,7 @@ struct bft_upkeep {
     uint64_t view;          // of the last tick that this node has proposed
     uint64_t ticked_ns;     // when it did
     uint64_t next_raise_ns; // no higher level or limits are proposed before this time
+    uint64_t awaited;       // index of its last checkpoint or limit of the state in that view
 };
 
 struct bft_service {

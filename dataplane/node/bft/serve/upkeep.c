@@ -1,8 +1,6 @@
 // The primary's own commands in the Byzantine mode, and how the backups notice that it leaves them out.
 #include "bft_service_internal.h"
 
-#define AGAIN_NS (50 * MS_NS) // a command is applied before it is proposed again
-
 // A liar can make the backups refuse a raise, and that costs the primary its turn.
 #define RAISE_AGAIN_NS (10 * SECOND_NS)
 
@@ -24,10 +22,26 @@ static void propose_raises(struct bft_service *service) {
         service_propose_limits(service->shared);
 }
 
-static void propose_tick(struct bft_service *service, uint64_t time_ns) {
-    propose_raises(service);
-    if (time_ns >= checkpoints_wanted_ns(service->checkpoints))
+// The cluster time from which a limit of the state or a checkpoint should be proposed. The backups
+// judge these by the effect of the previous one, so that must be applied.
+static uint64_t first_entry_due_ns(const struct bft_service *service) {
+    if (machine_applied(service->machine) < service->upkeep.awaited) return UINT64_MAX;
+    if (checkpoints_due_limit_kib(service->checkpoints) != 0) return 0;
+    return checkpoints_wanted_ns(service->checkpoints);
+}
+
+// No other entry may come before it in its batch.
+static void propose_first_entry(struct bft_service *service) {
+    uint32_t kib = checkpoints_due_limit_kib(service->checkpoints);
+    if (kib != 0)
+        service_propose_state_limit(service->shared, kib);
+    else
         (void)order_own_entry(service->order, BFT_ENTRY_CHECKPOINT, 0);
+    service->upkeep.awaited = bft_last(service->core->replica.bft) + 1;
+}
+
+static void propose_tick(struct bft_service *service) {
+    propose_raises(service);
     core_count(service->core, CONSENSUS_COUNT_TICKS,
                service_propose_own(service->shared, WIRE_OP_TICK, 0) != NULL);
     service->upkeep.ticked_ns = service->core->now_ns;
@@ -35,11 +49,8 @@ static void propose_tick(struct bft_service *service, uint64_t time_ns) {
 }
 
 static uint64_t tick_due_ns(const struct bft_service *service) {
-    const struct bft *bft = service->core->replica.bft;
-    uint64_t ticked_ns = service->upkeep.ticked_ns,
-             wanted_ns = bft_local_time(bft, checkpoints_wanted_ns(service->checkpoints));
-    if (service->upkeep.view != bft_view(bft)) return 0;
-    return min_u64(ticked_ns + BFT_SERVICE_TICK_NS, max_u64(ticked_ns + AGAIN_NS, wanted_ns));
+    if (service->upkeep.view != bft_view(service->core->replica.bft)) return 0;
+    return service->upkeep.ticked_ns + BFT_SERVICE_TICK_NS;
 }
 
 static bool is_overdue(struct machine *machine, uint64_t time_ns) {
@@ -54,9 +65,10 @@ static bool is_overdue(struct machine *machine, uint64_t time_ns) {
 
 static void watch_primary(struct bft_service *service, uint64_t time_ns) {
     uint64_t late_ns = time_ns - min_u64(time_ns, bft_timeout_ns(service->core->replica.bft));
-    bool is_new = !machine_has(service->machine, FEATURE_KEPT_LOCKS);
-    if ((is_new || machine_next_due(service->machine) <= late_ns) &&
-        order_may_blame(service->order) && (is_new || is_overdue(service->machine, late_ns)))
+    bool lacks = !machine_has(service->machine, FEATURE_KEPT_LOCKS) ||
+                 checkpoints_limit_is_overdue(service->checkpoints);
+    if ((lacks || machine_next_due(service->machine) <= late_ns) &&
+        order_may_blame(service->order) && (lacks || is_overdue(service->machine, late_ns)))
         order_blame(service->order, ORDER_COUNT_WITHHELD);
 }
 
@@ -67,7 +79,9 @@ void bft_service_upkeep(struct bft_service *service) {
         if (!core->restoring) watch_primary(service, time_ns);
         return;
     }
-    if (core->now_ns >= tick_due_ns(service)) propose_tick(service, time_ns);
+    if (service->upkeep.view != bft_view(core->replica.bft)) service->upkeep.awaited = 0;
+    if (time_ns >= first_entry_due_ns(service)) propose_first_entry(service);
+    if (core->now_ns >= tick_due_ns(service)) propose_tick(service);
     service_expire(service->shared, time_ns);
 }
 
@@ -78,7 +92,7 @@ uint64_t bft_service_wake_ns(const struct bft_service *service) {
         return 0; // its thread can't wake this one
     uint64_t wake_ns = service_search_wake_ns(service->shared);
     if (!order_can_propose(service->order)) return wake_ns;
-    wake_ns = min_u64(
-        wake_ns, bft_local_time(service->core->replica.bft, machine_next_due(service->machine)));
+    uint64_t due_ns = min_u64(machine_next_due(service->machine), first_entry_due_ns(service));
+    wake_ns = min_u64(wake_ns, bft_local_time(service->core->replica.bft, due_ns));
     return min_u64(wake_ns, tick_due_ns(service));
 }

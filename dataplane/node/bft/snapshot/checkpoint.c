@@ -7,8 +7,8 @@ static_assert(sizeof(struct bft_point) == MACHINE_LABEL_BYTES, "the snapshot car
 
 void checkpoints_begin(struct checkpoints *checkpoints, const struct bft_checkpoint *loaded) {
     checkpoints->own = &checkpoints->offers[checkpoints->core->replica.voter];
-    *checkpoints->own =
-        (struct wire_bft_offer){{WIRE_BFT_OFFER, sizeof *checkpoints->own}, *loaded, {*loaded}};
+    *checkpoints->own = (struct wire_bft_offer){
+        {WIRE_BFT_OFFER, sizeof *checkpoints->own}, *loaded, {*loaded}, checkpoints->own->room};
     checkpoints->last = loaded->point;
     checkpoints->asked = UINT64_MAX;
 }
@@ -34,18 +34,28 @@ uint64_t checkpoints_apply_limit(const struct checkpoints *checkpoints) {
     return next != NULL ? next->index : bft_commit(checkpoints->core->replica.bft);
 }
 
-// The cluster time from which a primary may ask for another one. A liar must not keep the nodes
-// busy with them.
+// Between two checkpoints that a primary asks for. A liar must not keep the nodes busy with them.
+static uint64_t pause_ns(const struct checkpoints *checkpoints) {
+    return SECOND_NS + machine_state_bytes(checkpoints->machine) * PAUSE_NS_PER_BYTE;
+}
+
+// In cluster time.
 static uint64_t pause_end_ns(const struct checkpoints *checkpoints) {
-    const struct bft_point *last = &checkpoints->last;
-    if (last->index == 0) return 0;
-    return last->time_ns + SECOND_NS +
-           machine_state_bytes(checkpoints->machine) * PAUSE_NS_PER_BYTE;
+    return checkpoints->last.index != 0 ? checkpoints->last.time_ns + pause_ns(checkpoints) : 0;
+}
+
+// Without a vote on it, each node must find the pause from what a snapshot tells. That does not say
+// whether a primary has asked for it, so a backup has to wait after regular checkpoints too.
+static uint64_t ignored_until_ns(const struct checkpoints *checkpoints) {
+    if (machine_has(checkpoints->machine, FEATURE_VOTED_CHECKPOINTS)) return 0;
+    return pause_end_ns(checkpoints);
 }
 
 void checkpoints_note_asked(struct checkpoints *checkpoints) {
-    if (machine_time(checkpoints->machine) >= pause_end_ns(checkpoints))
-        checkpoints->asked = machine_applied(checkpoints->machine);
+    uint64_t time_ns = machine_time(checkpoints->machine);
+    if (time_ns < ignored_until_ns(checkpoints)) return;
+    checkpoints->asked = machine_applied(checkpoints->machine);
+    checkpoints->io->consent.checkpoint_ns = time_ns + pause_ns(checkpoints);
 }
 
 uint64_t checkpoints_wanted_ns(const struct checkpoints *checkpoints) {
@@ -53,7 +63,7 @@ uint64_t checkpoints_wanted_ns(const struct checkpoints *checkpoints) {
                   max_u64(checkpoints->shared->backup.wanted, checkpoints->shared->scrub.wanted) >
                       checkpoints->shared->newest.index;
     if (!wanted || checkpoints->shared->job != JOB_NONE) return UINT64_MAX;
-    return pause_end_ns(checkpoints);
+    return max_u64(ignored_until_ns(checkpoints), checkpoints->io->consent.checkpoint_ns);
 }
 
 // NULL: the state is not at a checkpoint that still has to be taken.
@@ -162,7 +172,9 @@ void checkpoints_on_message(struct checkpoints *checkpoints, uint32_t voter,
         transfer_on_chunk(checkpoints, voter, (const struct wire_bft_chunk *)head);
         return;
     }
-    *offer = *(const struct wire_bft_offer *)head;
+    offer->room = (struct wire_bft_room){ROOM_UNLIMITED, ROOM_UNLIMITED};
+    memcpy(offer, head, head->length);
+    room_review(checkpoints);
     compare(checkpoints, &offer->hashed[0]);
     compare(checkpoints, &offer->hashed[1]);
     transfer_choose(checkpoints);
@@ -188,6 +200,8 @@ void checkpoints_completed(void *context, struct store_request *request) {
 static void send_offer(struct checkpoints *checkpoints) {
     struct wire_bft_offer offer = *checkpoints->own;
     if (checkpoints->shared->unreadable) offer.stored = (struct bft_checkpoint){0};
+    if (offer.room.own_kib == ROOM_UNLIMITED && offer.room.wish_kib == ROOM_UNLIMITED)
+        offer.head.length = WIRE_BFT_OFFER_SHORT;
     bft_io_send(checkpoints->io, &(struct bft_message){.voters = UINT32_MAX, .head = &offer.head});
     checkpoints->offer_ns = checkpoints->core->now_ns + checkpoints->core->options.election_ns / 2;
 }
@@ -220,11 +234,13 @@ uint32_t checkpoints_step(struct checkpoints *checkpoints, bool busy) {
     } else if (checkpoints->shared->job == JOB_RECEIVE) {
         transfer_step(checkpoints);
     }
+    if (room_has_changed(checkpoints)) room_review(checkpoints);
     if (checkpoints->core->now_ns >= checkpoints->offer_ns) send_offer(checkpoints);
     return work + snapshots_scrub(checkpoints->shared);
 }
 
 uint64_t checkpoints_wake_ns(const struct checkpoints *checkpoints) {
+    if (room_has_changed(checkpoints)) return 0;
     return min_u64(min_u64(job_wake_ns(checkpoints), checkpoints->offer_ns),
                    checkpoints->shared->scrub.due_ns);
 }

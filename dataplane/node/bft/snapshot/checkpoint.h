@@ -32,4 +32,9 @@ void checkpoints_note_asked(struct checkpoints *checkpoints);
 // UINT64_MAX: never.
 uint64_t checkpoints_wanted_ns(const struct checkpoints *checkpoints);
 
+// The limit of the state that the primary should propose, which may be ROOM_UNLIMITED. 0: the
+// present one stays.
+uint32_t checkpoints_due_limit_kib(const struct checkpoints *checkpoints);
+bool checkpoints_limit_is_overdue(const struct checkpoints *checkpoints); // by a timeout
+
 #endif
