@@ -49,6 +49,12 @@ void bft_clock_reset(struct bft *bft, const struct bft_point *point) {
     set_clock(bft, earliest_ns(bft, point));
 }
 
+// W2. In an earlier view, a liar may have held a batch back, or set only some clocks back. The present
+// primary then evens the clocks out with its first stamp, and is not to blame for that.
+static bool counts_against_primary(const struct bft *bft, const struct bft_point *point) {
+    return point->view == bft->view && point->round > 2;
+}
+
 // T1. The first batch of a view has no request, so its time promises nothing.
 void bft_clock_pass(struct bft *bft, const struct bft_point *point) {
     struct bft_clock *clock = &bft->clock;
@@ -65,13 +71,19 @@ void bft_clock_pass(struct bft *bft, const struct bft_point *point) {
     clock->timed = *point;
     if (point->round == 1) return;
     if (time_ns > point->time_ns) {
-        clock->lost_ns += time_ns - point->time_ns;
+        if (counts_against_primary(bft, point)) clock->lost_ns += time_ns - point->time_ns;
         set_clock(bft, point->time_ns);
     }
     assert(bft_time(bft, bft->now_ns) <= point->time_ns && "T1");
 }
 
-// The time that f + 1 clocks have reached, of those that respect all that this node's does. 0: too few do.
+// T3: f of these other clocks are correct. With the primary, their nodes are enough for V3.
+static uint32_t backers_of_primary(const struct bft *bft) {
+    return 2 * (bft->witnesses - 1);
+}
+
+// The time that enough clocks have reached, of those that respect all that this node's does. 0: too
+// few do.
 static uint64_t witnessed_ns(const struct bft *bft) {
     uint64_t times[BFT_NODES_MAX];
     uint32_t count = 0;
@@ -81,7 +93,7 @@ static uint64_t witnessed_ns(const struct bft *bft) {
             bft_descends(bft, &voter->state.timed, &bft->clock.timed))
             times[count++] = voter->state.clock_ns + (bft->now_ns - voter->heard_ns);
     }
-    return bft_reached_by(times, count, bft->witnesses);
+    return bft_reached_by(times, count, bft_leads(bft) ? backers_of_primary(bft) : bft->witnesses);
 }
 
 static void lose_time(struct bft *bft, uint64_t lost_ns) {
@@ -107,13 +119,15 @@ void bft_clock_compare(struct bft *bft, const struct bft_voter *from) {
     bft->clock.lost_ns -= min_u64(bft->clock.lost_ns, gained_ns);
 }
 
-// After a power cut, the node that has started first is ahead of all others.
+// T3. After a power cut, the node that has started first is ahead of all others. So are the nodes that
+// have got a liar's batch early.
 void bft_clock_open_view(struct bft *bft) {
     uint64_t times[BFT_NODES_MAX], time_ns = bft_time(bft, bft->now_ns);
     EACH_VOTER(bft, voter) {
         times[bft_number_of(bft, voter)] =
             voter->heard_ns != 0 ? voter->state.clock_ns + (bft->now_ns - voter->heard_ns) : 0;
     }
-    uint64_t common_ns = bft_reached_by(times, bft->options.node_count, bft->witnesses);
+    uint64_t common_ns =
+        bft_reached_by(times, bft->options.node_count, backers_of_primary(bft) + 1);
     lose_time(bft, time_ns - min_u64(time_ns, common_ns + bft->options.tolerance_ns / 2));
 }

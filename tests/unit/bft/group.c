@@ -73,28 +73,20 @@ void group_send(uint32_t from, uint32_t to, const union mail *mail) {
 }
 
 struct bft_point group_send_invented(uint32_t from, uint32_t to, const struct bft_point *parent) {
-    const struct raft_entry entry = {parent->view, parent->time_ns + 1, &group.now_ns, 8,
-                                     RAFT_ENTRY_COMMAND};
-    union mail mail = {.batch = {{WIRE_BFT_BATCH}, *parent}};
-    uint8_t *bytes = mail.bytes + sizeof mail.batch;
-    struct bft_point point;
-    mail.batch.total = chain_write_entry(bytes, &entry);
-    mail.head.length = (uint16_t)(sizeof mail.batch + mail.batch.total);
-    if (!chain_measure(parent, bytes, mail.batch.total, &point)) abort();
-    hash(parent, bytes, mail.batch.total, point.digest);
-    memcpy(&mail.batch.mark, point.digest, sizeof mail.batch.mark);
+    union mail mail;
+    struct bft_point point = invent_batch(&(struct bft_crypto){hash, mac}, parent,
+                                          (uint32_t)(group.now_ns / STEP_NS), &mail);
     group_send(from, to, &mail);
     return point;
 }
 
-static void send_all(uint32_t from, const struct bft_message *m) {
-    uint32_t head_bytes = m->head->length - m->body_bytes;
+static void send_all(void *sender, const struct bft_message *m) {
+    uint32_t from = (uint32_t)((struct member *)sender - group.members);
     for (uint32_t to = 0; to < group.count; to++) {
         union mail mail;
-        memcpy(&mail, m->head, head_bytes);
-        if (m->body_bytes > 0) memcpy(mail.bytes + head_bytes, m->body, m->body_bytes);
-        if (m->voters >> to & 1 && (group.filter == NULL || group.filter(from, to, &mail)))
-            group_send(from, to, &mail);
+        if (!(m->voters >> to & 1)) continue;
+        invent_copy(m, &mail);
+        if (group.filter == NULL || group.filter(from, to, &mail)) group_send(from, to, &mail);
     }
 }
 
@@ -136,6 +128,7 @@ static void step(uint32_t voter) {
     static const struct raft_entry entry = {
         .data = &group.now_ns, .length = 8, .type = RAFT_ENTRY_COMMAND};
     struct member *member = &group.members[voter];
+    struct planner *planner = &group.planners[voter];
     struct bft_batch batch;
     uint32_t count = write_disk(member, events);
     uint64_t before = member->bft->commit.height;
@@ -144,15 +137,17 @@ static void step(uint32_t voter) {
                                              .message = &member->mail[i].head};
     if (bft_unjudged(member->bft, &batch))
         events[count++] = (struct bft_event){BFT_EVENT_APPROVE, .point = batch.point};
-    if (group.work > 0 && bft_room(member->bft) > 0)
+    if (group.work > 0 && bft_room(member->bft) > 0 && plan_lets_propose(planner))
         events[count++] = (struct bft_event){BFT_EVENT_PROPOSE, .propose = {&entry, 1}};
     bft_step(member->bft, group.now_ns, events, count, &effects);
     group.work -= count > 0 && events[count - 1].type == BFT_EVENT_PROPOSE;
+    plan_step(planner, member->bft, events, count, &effects, (struct plan_post){send_all, member});
     member->mail_count = 0;
-    for (uint32_t i = 0; i < effects.message_count; i++) send_all(voter, &effects.messages[i]);
+    for (uint32_t i = 0; i < effects.message_count; i++) send_all(member, &effects.messages[i]);
     if (group.liars >> voter & 1) return;
     check_commits(member->bft, before);
     assert((bft_accused(member->bft) & ~group.liars) == 0);
+    if (group.stepped != NULL) group.stepped();
 }
 
 void group_run(uint64_t ns) {

@@ -4,22 +4,13 @@
 #ifndef TESTS_BFT_GROUP_H
 #define TESTS_BFT_GROUP_H
 
-#include "bft/bft_internal.h"
+#include "invent.h"
+#include "plan.h"
 
 #define TIMEOUT    (100 * MS_NS)
 #define TOLERANCE  (10 * MS_NS)
 #define GROUP_MAIL 512u
 #define GROUP_DISK 8192u
-
-union mail {
-    struct wire_head head;
-    struct wire_bft_state state;
-    struct wire_bft_vote vote;
-    struct wire_bft_report report;
-    struct wire_bft_endorse endorse;
-    struct wire_bft_batch batch;
-    uint8_t bytes[WIRE_FRAME_MAX];
-};
 
 struct member {
     struct bft *bft; // NULL: it is down
@@ -41,6 +32,8 @@ extern struct group {
     uint32_t work; // entries that wait for a primary
     bool (*filter)(uint32_t from, uint32_t to,
                    union mail *mail);       // may change it. False: it is lost
+    void (*stepped)(void);                  // after each step of a correct node. May be NULL
+    struct planner planners[7];             // for liars with a plan
     struct bft_point committed[GROUP_DISK]; // by height
     struct member members[7];
 } group;

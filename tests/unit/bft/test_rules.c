@@ -45,8 +45,8 @@ static bool only_node_2_gets_votes(uint32_t from, uint32_t to, union mail *mail)
     return mail->head.type != WIRE_BFT_VOTE || to == 2 || from == 2;
 }
 
-// Node 2 alone has the certificate of its first batch. Three nodes then vouch for a batch of view 1,
-// which view 3 has committed.
+// Node 2 alone has the certificate of its first batch. Three nodes then vouch for a batch of
+// view 1, which view 3 has committed.
 static void a_primary_does_not_extend_a_log_that_it_has_lost(void **state) {
     group_open(7);
     group_run(MS_NS);
@@ -113,6 +113,22 @@ static void one_node_moves_no_clock(void **state) { // T1
     assert_true(bft_time(core(2), group.now_ns) <= before_ns + TIMEOUT + TOLERANCE);
 }
 
+static bool liars_urge_the_primary(uint32_t from, uint32_t to, union mail *mail) {
+    if (group.liars >> from & 1 && to == 1 && mail->head.type == WIRE_BFT_STATE)
+        claim_later_time(&mail->state);
+    return true;
+}
+
+static void a_primary_does_not_follow_one_correct_clock(void **state) { // T3
+    group_open(7);
+    group_run(MS_NS);
+    group.liars = 1 << 0 | 1 << 2;
+    group.filter = liars_urge_the_primary;
+    core(3)->clock.offset_ns += 10 * TIMEOUT;
+    group_run(TIMEOUT / 2);
+    assert_true(group_orders(3, TIMEOUT / 2));
+}
+
 static bool repeats_old_votes(uint32_t from, uint32_t to, union mail *mail) {
     static union mail first;
     if (from != 0 || to != 2 || mail->head.type != WIRE_BFT_VOTE) return true;
@@ -136,6 +152,7 @@ SUITE(bft_rules) {
         cmocka_unit_test(one_node_ends_no_view),
         cmocka_unit_test(a_node_gets_few_favours),
         cmocka_unit_test(one_node_moves_no_clock),
+        cmocka_unit_test(a_primary_does_not_follow_one_correct_clock),
         cmocka_unit_test(a_late_vote_is_no_lie),
     };
     int failed = cmocka_run_group_tests_name("bft_rules", tests, NULL, NULL);
