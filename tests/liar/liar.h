@@ -7,6 +7,7 @@
 #include "bft/io/bft_io.h"
 #include "comms/comms_internal.h"
 #include "conclave_random.h"
+#include "plan.h"
 
 enum lie {
     LIE_REPLIES,    // false replies, events and watches. All liars say the same
@@ -39,7 +40,8 @@ struct liar {
     struct bft_event events[RAFT_EVENTS_MAX + 1];
     struct raft_entry entries[BFT_BATCH_ENTRIES];
     _Alignas(8) uint8_t forged[WIRE_COMMAND_MAX], replayed[WIRE_COMMAND_MAX];
-    uint64_t replay_ns; // 0: it has nothing to replay
+    uint64_t replay_ns;     // 0: it has nothing to replay
+    struct planner planner; // what it sends passes through the lies too
 };
 
 // The program provides this. NULL: that node is honest.

@@ -1,4 +1,4 @@
-liar_sources = files('messages.c', 'primary.c')
+liar_sources = files('messages.c', 'primary.c') + plan_sources + progress_sources
 liar_wraps = '-Wl,--wrap=bft_step,--wrap=bft_room,--wrap=bft_io_send,--wrap=comms_send_reply'
 # Link-time optimization would go around the wraps.
 if not get_option('b_lto')

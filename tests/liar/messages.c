@@ -1,25 +1,8 @@
 // What a liar sends. Each receiver may get something else.
 #include "feed.h"
+#include "invent.h"
 #include "liar.h"
 #include "operations.h"
-
-union message {
-    struct wire_head head;
-    struct wire_bft_state state;
-    struct wire_bft_vote vote;
-    struct wire_bft_report report;
-    struct wire_bft_endorse endorse;
-    struct wire_bft_batch batch;
-    struct wire_bft_offer offer;
-    struct wire_bft_chunk chunk;
-    uint64_t words[WIRE_FRAME_MAX / 8];
-};
-
-static void sign(const struct bft *bft, const struct bft_point *point, struct bft_macs *macs) {
-    for (uint32_t to = 0; to < bft->options.node_count; to++)
-        bft->options.crypto.mac(bft->options.crypto.keys, bft->options.voter, to, point,
-                                macs->for_seat[to]);
-}
 
 static void alter_number(struct liar *liar, uint64_t *number) {
     const uint64_t others[] = {
@@ -29,7 +12,7 @@ static void alter_number(struct liar *liar, uint64_t *number) {
 }
 
 // The same requests a nanosecond later are another batch, and just as valid.
-static void equivocate(struct liar *liar, const struct bft *bft, union message *m) {
+static void equivocate(struct liar *liar, const struct bft *bft, union mail *m) {
     uint8_t *bytes = (uint8_t *)(&m->batch + 1);
     const struct bft_point *last = bft_last_vote(bft->self);
     if (m->head.length != sizeof m->batch + m->batch.total ||
@@ -51,22 +34,6 @@ static void switch_to_fake(const struct liar *liar, struct bft_point *point) {
     if (liar->real.round != 0 && bft_point_equals(point, &liar->real)) *point = liar->fake;
 }
 
-// Its best try: the votes that it has seen for a batch without a certificate.
-static void collect_votes(const struct bft *bft, const struct bft_point *point,
-                          struct bft_certificate *certificate) {
-    uint32_t count = 0;
-    *certificate = (struct bft_certificate){*point};
-    for (uint32_t voter = 0; voter < bft->options.node_count && count < BFT_QUORUM_MAX; voter++) {
-        if (voter == bft->options.voter)
-            sign(bft, point, &certificate->votes[count++]);
-        else if (bft_voters(bft, point) >> voter & 1)
-            certificate->votes[count++] = bft->voters[voter].votes[point->round % 2].macs;
-        else
-            continue;
-        certificate->voters |= 1u << voter;
-    }
-}
-
 static void falsify_report(struct liar *liar, const struct bft *bft,
                            struct wire_bft_report *report) {
     struct bft_point invented = report->certificate.point;
@@ -77,17 +44,17 @@ static void falsify_report(struct liar *liar, const struct bft *bft,
         report->certificate = liar->old;
         return;
     case 1:
-        collect_votes(bft, bft_last_vote(bft->self), &report->certificate);
+        invent_certificate(bft, bft_last_vote(bft->self), &report->certificate);
         return;
     case 2:
-        collect_votes(bft, &liar->fake, &report->certificate);
+        invent_certificate(bft, &liar->fake, &report->certificate);
         return;
     default:
-        collect_votes(bft, &invented, &report->certificate);
+        invent_certificate(bft, &invented, &report->certificate);
     }
 }
 
-static void falsify(struct liar *liar, const struct bft *bft, bool victim, union message *m) {
+static void falsify(struct liar *liar, const struct bft *bft, bool victim, union mail *m) {
     switch (m->head.type) {
     case WIRE_BFT_BATCH:
         if (victim) equivocate(liar, bft, m);
@@ -158,19 +125,16 @@ __typeof__(comms_send_reply) __real_comms_send_reply, __wrap_comms_send_reply;
 void __wrap_bft_io_send(struct bft_io *io, const struct bft_message *honest) {
     struct liar *liar = liar_of(io->core);
     const struct bft *bft = io->bft;
-    uint32_t head_bytes = honest->head->length - honest->body_bytes;
     if (liar == NULL) __real_bft_io_send(io, honest);
     for (uint32_t voter = 0; liar != NULL && voter < bft->options.node_count; voter++) {
-        union message m;
+        union mail m;
         bool victim = liar->victims >> voter & 1;
         if (!(honest->voters >> voter & 1) || (victim && liar_always(liar, LIE_SHUN))) continue;
-        memcpy(&m, honest->head, head_bytes);
-        if (honest->body_bytes > 0)
-            memcpy((uint8_t *)&m + head_bytes, honest->body, honest->body_bytes);
+        invent_copy(honest, &m);
         falsify(liar, bft, victim, &m);
         if (liar_sometimes(liar, LIE_ALTER))
             alter_number(liar, &m.words[1 + liar_draw(liar, min_u32(m.head.length / 8 - 1, 56))]);
-        if (m.head.type == WIRE_BFT_VOTE) sign(bft, &m.vote.point, &m.vote.macs);
+        if (m.head.type == WIRE_BFT_VOTE) invent_macs(bft, &m.vote.point, &m.vote.macs);
         for (uint32_t to = 0; m.head.type == WIRE_BFT_VOTE && to < bft->options.node_count; to++)
             m.vote.macs.for_seat[to][0] ^= to != voter && liar_always(liar, LIE_MACS);
         if (wire_bft_is_sound(&m.head))

@@ -72,6 +72,10 @@ static void begin_view(struct liar *liar, const struct bft *bft) {
     if (liar_draw(liar, 4) == 0) liar->old = bft->newest;
 }
 
+static void send_planned(void *io, const struct bft_message *message) {
+    bft_io_send(io, message);
+}
+
 // NOLINTBEGIN(bugprone-reserved-identifier)
 __typeof__(bft_step) __real_bft_step, __wrap_bft_step;
 __typeof__(bft_room) __real_bft_room, __wrap_bft_room;
@@ -98,10 +102,14 @@ void __wrap_bft_step(struct bft *bft, uint64_t now_ns, const struct bft_event *e
             liar->next_batch_ns = now_ns + bft->options.timeout_ns / 4;
     }
     __real_bft_step(bft, now_ns, liar->events, count, effects);
+    void *io = (uint8_t *)effects - offsetof(struct bft_io, effects);
+    plan_step(&liar->planner, bft, events, count, effects, (struct plan_post){send_planned, io});
 }
 
 uint32_t __wrap_bft_room(const struct bft *bft) {
     const struct liar *liar = liar_of(bft->options.crypto.keys);
-    return liar != NULL && bft->now_ns < liar->next_batch_ns ? 0 : __real_bft_room(bft);
+    bool waits =
+        liar != NULL && (bft->now_ns < liar->next_batch_ns || !plan_lets_propose(&liar->planner));
+    return waits ? 0 : __real_bft_room(bft);
 }
 // NOLINTEND(bugprone-reserved-identifier)

@@ -1,5 +1,6 @@
-// `lying_conclaved` is conclaved with these files. It tells the lies that $LIES names, such as "replies,forge", from its
-// first commit on. $LIES_PERCENT says how often (default 100).
+// `lying_conclaved` is conclaved with these files. From its first commit on, it tells the lies and
+// follows the plans that $LIES names, such as "replies,forge,junk". $LIES_PERCENT says how often it
+// tells a lie (default 100). It has no allies.
 #include <stdlib.h>
 
 #include "liar.h"
@@ -12,6 +13,8 @@ struct liar *liar_of(const struct core *core) {
         liar.random = core->options.seed;
         for (uint32_t lie = 0; lies != NULL && lie < LIES; lie++)
             liar.lies |= (uint32_t)(strstr(lies, lie_names[lie]) != NULL) << lie;
+        for (uint32_t plan = 0; lies != NULL && plan < PLANS; plan++)
+            liar.planner.plans |= (uint32_t)(strstr(lies, plan_names[plan]) != NULL) << plan;
     }
     return bft_commit(core->replica.bft) > 0 ? &liar : NULL;
 }

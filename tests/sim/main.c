@@ -100,7 +100,11 @@ static void print_summary(const struct sim_stats *s, uint64_t lives, double simu
     for (uint32_t lie = 0; lie < LIES; lie++)
         printf("%s%s %" PRIu64, lie % 6 == 0 ? "\n           " : ", ", lie_names[lie],
                s->lies[lie]);
-    printf("\n");
+    printf("\nplans      in %" PRIu64 " lives", s->planning);
+    for (uint32_t plan = 0; plan < PLANS; plan++)
+        printf("%s%s %" PRIu64, plan % 6 == 0 ? "\n           " : ", ", plan_names[plan],
+               s->plans[plan]);
+    printf("\nprogress   checked in %" PRIu64 " views of correct primaries\n", s->judged_views);
 }
 
 static bool parse_faults(char *names, sim_fault_set *faults) {

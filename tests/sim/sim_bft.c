@@ -18,6 +18,26 @@ static void deal_keys(struct sim_bft *bft) {
             bft->keys[a].shared[b][0] = (uint8_t)(1u << a | 1u << b);
 }
 
+static void deal_plans(struct sim *sim, uint32_t plans) {
+    struct sim_bft *bft = sim->bft;
+    uint32_t allies = bft->liars & ((1u << bft->voters) - 1);
+    for (struct liar *liar = bft->minds; liar < bft->minds + sim->node_count; liar++)
+        liar->planner = (struct planner){plans, allies, sim->options.seed};
+}
+
+// Most lies get a liar accused, or spoil its messages. So most planners tell none.
+static void draw_plans(struct sim *sim) {
+    struct sim_bft *bft = sim->bft;
+    if (bft->liars == 0 || sim_draw(sim, 2) == 0) return;
+    uint32_t plans = (uint32_t)sim_draw(sim, PLANS_ALL + 1);
+    plans |= sim_draw(sim, 4) == 0 ? PLANS_FETCH_STALL : (uint32_t)sim_draw(sim, PLANS_ALL + 1);
+    bool lies = sim->options.extra_liar || sim_draw(sim, 3) == 0;
+    for (uint32_t i = 0; !lies && i < sim->node_count; i++) bft->minds[i].lies = 0;
+    if (sim_draw(sim, 4) != 0) bft->turn_ns = (50 + sim_draw(sim, 200)) * SIM_MS;
+    deal_plans(sim, plans);
+    sim_trace(sim, "they follow the plans %#x%s", plans, lies ? "" : ", without those lies");
+}
+
 static void draw_liars(struct sim *sim) {
     struct sim_bft *bft = sim->bft;
     uint32_t most = bft_faults_of(bft->voters),
@@ -43,6 +63,7 @@ static void draw_liars(struct sim *sim) {
     if (count > 0) sim->faults.rate[SIM_MOVE_ALL] = 0; // that needs the word of all nodes
     sim_trace(sim, "%u nodes; the machines %#x tell the lies %#x, in %u %%", bft->voters,
               bft->liars, lies, percent);
+    draw_plans(sim);
 }
 
 static void follow_script(struct sim *sim, const struct sim_bft_script *script) {
@@ -53,6 +74,10 @@ static void follow_script(struct sim *sim, const struct sim_bft_script *script) 
     bft->liars = script->lies == 0 ? 0 : sim->options.extra_liar ? 6 : 2;
     for (uint32_t i = 0; i < bft->voters; i++)
         bft->minds[i] = (struct liar){script->lies, .percent = 100, .view = 1};
+    if (script->plans == 0) return;
+    bft->turn_ns = SIM_ELECTION_NS;
+    bft->liars = ((1u << bft_faults_of(bft->voters)) - 1) << 1;
+    deal_plans(sim, script->plans);
 }
 
 void sim_bft_create(struct sim *sim) {
@@ -142,12 +167,49 @@ void sim_bft_step(struct sim *sim) {
 void sim_bft_count(struct sim *sim) {
     sim->stats.twins += sim->bft->lying && sim->node_count > sim->bft->voters;
     sim->stats.lying += sim->bft->lying && sim->bft->liars != 0;
-    for (uint32_t i = 0; i < sim->node_count; i++)
-        for (uint32_t lie = 0; lie < LIES; lie++)
-            sim->stats.lies[lie] += sim->bft->minds[i].told[lie];
+    sim->stats.planning += sim->bft->lying && sim->bft->minds[0].planner.plans != 0;
+    sim->stats.judged_views += sim->bft->progress.views;
+    for (const struct liar *liar = sim->bft->minds; liar < sim->bft->minds + sim->node_count;
+         liar++) {
+        for (uint32_t lie = 0; lie < LIES; lie++) sim->stats.lies[lie] += liar->told[lie];
+        for (uint32_t plan = 0; plan < PLANS; plan++)
+            sim->stats.plans[plan] += liar->planner.followed[plan];
+    }
 }
 
 // ---------------------------------------------------------------- rules
+
+// Delayed datagrams and slow writes outlast the faults. A script may cause faults of its own.
+static bool faults_have_ended(const struct sim *sim) {
+    uint64_t healed_ns = sim->liveness.healed_ns;
+    if (sim->options.script != NULL) return sim->options.script->plans != 0 && sim->bft->lying;
+    return healed_ns != 0 && !sim->options.extra_liar &&
+           sim->now_ns >= max_u64(healed_ns, sim->slow_snapshots_ns) + SIM_ELECTION_NS;
+}
+
+// After a restart, it takes a handshake before the nodes hear each other again.
+static bool is_in_touch(const struct sim *sim, const struct bft *bft) {
+    for (uint32_t voter = 0; voter < sim->bft->voters; voter++)
+        if (!(sim->bft->liars >> voter & 1) &&
+            bft->voters[voter].heard_ns + 2 * bft->options.heartbeat_ns < bft->now_ns)
+            return false;
+    return true;
+}
+
+static void check_progress(struct sim *sim) {
+    struct progress *progress = &sim->bft->progress;
+    struct progress_cores cores = {.calm = faults_have_ended(sim)};
+    for (const struct sim_machine *machine = sim->machines;
+         machine < sim->machines + sim->bft->voters; machine++) {
+        if (sim_lies(sim, machine)) continue;
+        if (machine->node != NULL) cores.list[cores.count++] = node_replica(machine->node)->bft;
+        cores.calm = cores.calm && machine->node != NULL &&
+                     is_in_touch(sim, node_replica(machine->node)->bft);
+    }
+    const char *broken = progress_check(progress, &cores, sim->now_ns);
+    if (broken != NULL)
+        sim_broken(sim, "view %lu has a correct primary, but %s", progress->view, broken);
+}
 
 void sim_bft_check(struct sim *sim, const struct sim_machine *machine) {
     const struct bft *bft = node_replica(machine->node)->bft;
@@ -159,6 +221,7 @@ void sim_bft_check(struct sim *sim, const struct sim_machine *machine) {
     if (node_lies(machine->node).repairs != 0 &&
         (sim->options.script == NULL || !sim->options.script->may_diverge))
         sim_broken(sim, "the checkpoint of node %u differs from the others'", machine->id);
+    check_progress(sim);
     if (bft->newest.voters == 0) return;
     if (known->view == point->view && known->round == point->round &&
         !bft_point_equals(known, point))

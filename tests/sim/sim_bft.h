@@ -2,11 +2,15 @@
 // their lies. Some have a *twin*, a second machine with the same id and keys (Bano et al. 2021). The reader may be a client
 // that sends each request to one node only.
 //
+// In half of the lives they also follow plans. Once the faults have ended, each view of a correct
+// primary must keep the rule of progress.h.
+//
 // No rule is checked on a liar. The fault budget of sim_faults.c counts only correct nodes, and needs a quorum of them.
 #ifndef CONCLAVE_SIM_BFT_H
 #define CONCLAVE_SIM_BFT_H
 
 #include "../liar/liar.h"
+#include "../liar/progress.h"
 #include "sim.h"
 
 #define SIM_CERTIFICATES 4096u
@@ -15,6 +19,9 @@ struct sim_bft_script { // for tests, in place of chance
     uint32_t lies;      // of node 2, at each occasion
     bool client_lies, may_diverge;
     void (*observe)(void); // called every millisecond. May be NULL
+    // Of f nodes from node 2 on. Turns are then short, and the rule of progress holds from the
+    // beginning. So the life must have no faults.
+    uint32_t plans;
 };
 
 struct sim_bft {
@@ -24,6 +31,7 @@ struct sim_bft {
         twins_heard; // a bit for each place in the net, modulo 32: it hears twins instead of their originals
     bool lying, client_lies;
     uint64_t turn_ns;
+    struct progress progress;
     struct voter_keys keys[SIM_MACHINES_MAX];
     struct liar minds[SIM_MACHINES_MAX];
     struct bft_point certified[SIM_CERTIFICATES];

@@ -139,6 +139,26 @@ static void a_replayed_request_gets_no_vote(void **state) {
     assert_int_equal(seen.view, 2);
 }
 
+// The simulator checks each view of a correct primary.
+static void live_with_plans(uint32_t nodes, uint32_t plans) {
+    struct sim_options options = calm_options(1);
+    options.nodes = nodes;
+    options.clients = 2;
+    options.faulty_ns = nodes * 300 * SIM_MS; // each node leads twice
+    options.script = &(struct sim_bft_script){.plans = plans};
+    if (!sim_live(sim, &options)) fail_msg("%s", sim->broken_rule);
+    assert_true(sim->stats.judged_views >= nodes);
+}
+
+static void a_false_commit_and_junk_stall_no_view(void **state) {
+    live_with_plans(4, PLANS_FETCH_STALL);
+    assert_true(sim->stats.plans[PLAN_UNEVEN] > 0 && sim->stats.plans[PLAN_JUNK] > 0);
+}
+
+static void two_liars_of_seven_stop_no_view(void **state) {
+    live_with_plans(7, PLANS_ALL);
+}
+
 // This shows that the checkers can see what the other lives exclude.
 static void two_liars_of_four_are_found_out(void **state) {
     static const struct {
@@ -167,6 +187,8 @@ SUITE(bft_nodes) {
         cmocka_unit_test(a_damaged_state_is_repaired),
         cmocka_unit_test(some_stored_checkpoint_has_enough_vouchers),
         cmocka_unit_test(a_replayed_request_gets_no_vote),
+        cmocka_unit_test(a_false_commit_and_junk_stall_no_view),
+        cmocka_unit_test(two_liars_of_seven_stop_no_view),
         cmocka_unit_test(two_liars_of_four_are_found_out),
     };
     sim = calloc(1, sizeof *sim);
