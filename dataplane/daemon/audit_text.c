@@ -129,8 +129,12 @@ void audit_text(const struct node_audit *record, char *text, size_t bytes) {
     }
     say(&line, "audit: ");
     say_who(&line, record);
-    if (op == 0) {
+    if (record->denial != 0) {
         say_denial(&line, record);
+    } else if (op == 0) { // see audit_doubt()
+        say(&line, " has held up other clients: its requests reach some nodes late or never. For a "
+                   "while, they wait until most nodes have them. If this goes on, check its "
+                   "network, or revoke it");
     } else if (takes) {
         say(&line, ": ");
         say_taken(&line, record);

@@ -12,10 +12,11 @@
 
 #include "base.h"
 
-// Any identity can cause denials and releases by token. So they get only one record for each of
-// these times, apart from bursts, and only half of the ring.
+// Any identity can cause denials, releases by token and doubts. So they get only one record for each
+// of these times, apart from bursts, and only half of the ring.
 #define DENIAL_NS  (100 * MS_NS)
 #define RELEASE_NS SECOND_NS
+#define DOUBT_NS   SECOND_NS
 #define BURST      20u
 
 // An operator makes a few changes at a time. If there are more than this at once, the rest is
@@ -32,6 +33,7 @@ struct audit {
     bool leader_heard;
     uint64_t denials_ns;  // the denials that were recorded have used up the time until then
     uint64_t releases_ns; // the same for what is_routine()
+    uint64_t doubts_ns;   // and for audit_doubt()
     struct node_audit records[AUDIT_KEPT];
 };
 
@@ -164,6 +166,14 @@ void audit_change(struct audit *audit, uint64_t endpoint, const struct wire_requ
 
 void audit_action(struct audit *audit, uint64_t endpoint, const struct wire_request *request) {
     if (audit->core->options.security.handshakes != NULL) audit_change(audit, endpoint, request);
+}
+
+bool audit_doubt(struct audit *audit, uint64_t endpoint, uint32_t stamp) {
+    const struct wire_request nothing = {.head.flags = stamp};
+    if (begin_rationed(audit, endpoint, &nothing, &audit->doubts_ns, DOUBT_NS) == NULL)
+        return false;
+    end_record(audit);
+    return true;
 }
 
 bool audit_next(struct audit *audit, struct node_audit *record) {

@@ -31,6 +31,9 @@ void audit_change(struct audit *audit, uint64_t endpoint, const struct wire_requ
 // A request that changes no state has begun a backup, tracing, or a change of the leader. Only a
 // secure cluster records that.
 void audit_action(struct audit *audit, uint64_t endpoint, const struct wire_request *request);
+// The Byzantine mode: the identity with this stamp has held up other clients. The record's request
+// has no operation. False: there were too many such records lately.
+bool audit_doubt(struct audit *audit, uint64_t endpoint, uint32_t stamp);
 
 bool audit_next(struct audit *audit, struct node_audit *record); // see node_next_audit()
 

@@ -7,6 +7,7 @@ struct order *order_open(struct stage_consensus *stage, struct bft_io *io, char 
     if (order == NULL) return NULL;
     order->core = core;
     order->io = io;
+    order->audit = stage->audit;
     order->machine = stage->machine;
     order->bft = io->bft;
     order->voter = core->replica.voter;
@@ -36,7 +37,10 @@ enum order_verdict order_submit(struct order *order, uint64_t endpoint,
     bool is_asked_for = slot->holders != 0;
     if (!slot_begin_wait(order, slot)) return ORDER_FULL;
     slot->delay_ns = terms.delay_ns;
-    if (is_asked_for) spread_count_holders(order, slot);
+    if (is_asked_for)
+        spread_count_holders(order, slot);
+    else if (speed_wants_proof(order))
+        spread_soon(order, slot);
     primary_consider(order, slot);
     return ORDER_WAITS;
 }
@@ -113,9 +117,9 @@ static void follow_view(struct order *order) {
         bft_view_at(order->bft, machine_applied(order->machine)) != view)
         return;
     order->view = view;
-    order->view_ns = order->speed.began_ns = order->core->now_ns;
-    order->speed.sum_ns = order->speed.count = order->speed.slow_windows = 0;
+    order->view_ns = order->core->now_ns;
     order->blamed = false;
+    speed_begin_view(order);
     primary_begin_view(order);
 }
 
@@ -128,12 +132,16 @@ bool order_can_propose(const struct order *order) {
 void order_step(struct order *order) {
     if (order->core->restoring && !order->restores) slots_forget(order);
     order->restores = order->core->restoring;
-    if (order->restores) return;
+    if (order->restores) {
+        order->speed.lack.since_ns = 0;
+        return;
+    }
     spread_step(order);
     if (order_can_propose(order))
         primary_step(order);
     else
         judge_step(order);
+    speed_watch_lack(order);
 }
 
 void order_stepped(struct order *order) {

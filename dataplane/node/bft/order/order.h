@@ -5,6 +5,9 @@
 // With f + 1 copies it is the client's own, and with 2 f + 1 every correct primary must order it. So neither
 // a lost packet nor a client that sends to only some nodes makes a primary look like a censor.
 //
+// The primary does not wait for that, so a client can hold up a batch by sending to the backups late.
+// They complain of it, and the primary then *doubts* the identity: it spreads its requests first.
+//
 // This part reads the state machine, sends through io/, and changes the core only by events.
 #ifndef CONCLAVE_NODE_ORDER_H
 #define CONCLAVE_NODE_ORDER_H

@@ -2,7 +2,7 @@
 //
 //   order.c    the round, and views         slots.c    the table of requests
 //   spread.c   copies between nodes         primary.c  what the primary proposes
-//   judge.c    what a backup votes for      speed.c    primaries that are slow on purpose
+//   judge.c    what a backup votes for      speed.c    who makes requests wait
 #ifndef CONCLAVE_NODE_ORDER_INTERNAL_H
 #define CONCLAVE_NODE_ORDER_INTERNAL_H
 
@@ -30,8 +30,9 @@ struct slot {
     uint64_t arrived_ns, wanted_ns, due_ns;
     uint64_t spread_ns; // 0: not yet
     uint64_t delay_ns;
-    uint64_t number;  // of the last applied entry, when the request arrived or was applied
-    uint16_t holders; // voters
+    uint64_t excused_ns; // speed_excused_ns() when it arrived
+    uint64_t number;     // of the last applied entry, when the request arrived or was applied
+    uint16_t holders;    // voters
     uint8_t state, announcements;
     bool repeated; // by its client, since it was applied
     bool measured; // see speed.c
@@ -76,9 +77,12 @@ struct slots {
 
 #define ORDER_OWN_MAX 8u
 
-struct order_owner {       // what the primary knows of an identity
-    struct slot_list held; // its requests that must be spread first
-    uint64_t doubted_ns;   // until then, all of them must
+struct order_owner {                 // what the primary knows of an identity
+    struct slot_list held;           // its requests that must be spread first
+    uint64_t doubted_ns;             // until then, all of them must
+    uint64_t announced_ns;           // until then, the primary sends its copies at once
+    uint64_t named_ns;               // the audit log does not name it again before
+    uint64_t paid_ns[BFT_NODES_MAX]; // see order_charge(), by the word of each backup
 };
 
 struct order_primary {
@@ -91,15 +95,29 @@ struct order_primary {
     struct order_owner owners[ORDER_OWNERS];
 };
 
+struct order_lack {    // of a request of the open batch, at a backup
+    uint64_t since_ns; // 0: it lacks none
+    struct bft_point point;
+    size_t offset;
+    uint32_t primary;
+    bool excuses; // the primary
+    _Alignas(8) uint8_t request[WIRE_COMMAND_MAX];
+};
+
 struct order_speed {
     uint64_t began_ns, sum_ns, count;
+    uint64_t proved_ns; // the part of the sum in which the requests were spread
     uint32_t slow_windows;
     uint64_t mean_ns[BFT_NODES_MAX]; // in the last window of each primary
+    uint64_t excused_ns;             // all lacks that have ended, and were not the primary's fault
+    uint64_t paid_ns;                // see order_charge(), for those of this view
+    struct order_lack lack;
 };
 
 struct order {
     struct core *core;
     struct bft_io *io;
+    struct audit *audit;
     const struct machine *machine;
     const struct bft *bft;
     uint32_t voter, faults;
@@ -143,6 +161,22 @@ static inline bool order_leads(const struct order *order) {
 static inline uint64_t order_patience_ns(const struct order *order) { // before a request is spread
     return order->core->options.election_ns / 8;
 }
+static inline uint64_t order_noise_ns(const struct order *order) { // shorter waits never matter
+    return order->core->options.election_ns / 128;
+}
+
+// An identity may hold the batches up for one part in ORDER_LATE_SHARE of the time, and for
+// order_patience_ns() at once. Its lacks so far have used up the time until `paid_ns`. This returns
+// that time after one more.
+#define ORDER_LATE_SHARE 128u
+static inline uint64_t order_charge(const struct order *order, uint64_t paid_ns,
+                                    uint64_t lacked_ns) {
+    return max_u64(paid_ns, order->core->now_ns) + ORDER_LATE_SHARE * lacked_ns;
+}
+static inline uint64_t order_credit_ns(const struct order *order) {
+    return ORDER_LATE_SHARE * order_patience_ns(order);
+}
+
 // A client that still wants its request has repeated it within this time.
 static inline uint64_t order_memory_ns(const struct order *order) {
     return max_u64(2 * SECOND_NS, 4 * bft_timeout_ns(order->bft));
@@ -167,6 +201,8 @@ void slots_forget(struct order *order);                      // all that is not 
 
 // spread.c
 void spread_announce(struct order *order, struct slot *slot);
+void spread_complain(struct order *order, const struct order_lack *lack);
+void spread_soon(struct order *order, struct slot *slot); // it has just begun to wait
 void spread_count_holders(struct order *order, struct slot *slot);
 uint64_t spread_wake_ns(const struct order *order);
 void spread_step(struct order *order);
@@ -176,7 +212,8 @@ void primary_consider(struct order *order, struct slot *slot);
 void primary_make_room(struct order *order, const struct slot *slot); // it has f + 1 copies
 void primary_begin_view(struct order *order);
 void primary_step(struct order *order);
-void primary_note_late(struct order *order, const struct slot *slot); // its timer has ended
+void primary_on_complaint(struct order *order, uint32_t voter, const struct slot *slot,
+                          uint64_t lacked_ns);
 void primary_doubt_clients(struct order *order);
 
 // judge.c and speed.c
@@ -184,5 +221,9 @@ void judge_step(struct order *order);
 void speed_note(struct order *order, struct slot *slot,
                 uint64_t time_ns); // it was proposed with this stamp
 void speed_step(struct order *order);
+void speed_begin_view(struct order *order);
+void speed_watch_lack(struct order *order); // after judge_step()
+uint64_t speed_excused_ns(const struct order *order);
+bool speed_wants_proof(const struct order *order);
 
 #endif

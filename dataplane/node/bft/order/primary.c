@@ -1,10 +1,15 @@
 // What the primary proposes: its own commands, and then the requests in the order of their arrival.
 //
-// It trusts that the backups have a request too. A client that sends to the primary alone stalls that batch,
-// and the primary has to resign. In its next turns, it then waits until that identity's requests are spread.
+// It trusts that the backups have a request too. If they don't, the batch waits, and all other
+// clients with it (Clement et al. 2009). So the primary doubts an identity, and waits until its
+// requests are spread:
+//
+//   - while f + 1 backups say that it has held them up for more than its share of the time;
+//   - for DOUBT_NS after its request has cost this primary its turn.
 #include "order_internal.h"
 
 #define DOUBT_NS (600 * SECOND_NS)
+#define NAME_NS  (60 * SECOND_NS) // between two lines of the audit log for one identity
 
 static bool backups_may_lack(const struct order *order, const struct slot *slot) {
     uint64_t now_ns = order->core->now_ns;
@@ -13,16 +18,22 @@ static bool backups_may_lack(const struct order *order, const struct slot *slot)
            (left_over || now_ns < order->primary.owners[slot_owner(slot)].doubted_ns);
 }
 
+static void hold(struct slot_list *held, struct slot *slot) {
+    if (TAILQ_EMPTY(held)) TAILQ_INIT(held); // most of these lists are never used
+    if (slot->queue != held) slot_queue(slot, held);
+}
+
 void primary_consider(struct order *order, struct slot *slot) {
     struct order_primary *primary = &order->primary;
     if (!order_leads(order)) return;
-    struct slot_list *held = &primary->owners[slot_owner(slot)].held;
-    if (slot->queue != NULL && slot->queue != held) return;
-    if (backups_may_lack(order, slot)) {
-        if (TAILQ_EMPTY(held)) TAILQ_INIT(held); // most of these lists are never used
-        if (slot->queue == NULL) slot_queue(slot, held);
-        if (slot->announcements == 0 && comms_free_packets(order->io->comms) > OUTBOX_PACKETS / 2)
-            spread_announce(order, slot);
+    struct order_owner *owner = &primary->owners[slot_owner(slot)];
+    if (slot->queue != NULL && slot->queue != &owner->held) return;
+    bool waits = backups_may_lack(order, slot);
+    if ((waits || order->core->now_ns < owner->announced_ns) && slot->announcements == 0 &&
+        comms_free_packets(order->io->comms) > OUTBOX_PACKETS / 2)
+        spread_announce(order, slot);
+    if (waits) {
+        hold(&owner->held, slot);
         return;
     }
     slot_queue(slot, slot->delay_ns != 0 ? &primary->delayed : &primary->ready);
@@ -46,23 +57,41 @@ void primary_begin_view(struct order *order) {
     }
 }
 
+// ---------------------------------------------------------------- doubts
+
 static void doubt(struct order *order, const struct slot *slot, uint64_t for_ns) {
-    uint64_t now_ns = order->core->now_ns,
-             *doubted_ns = &order->primary.owners[slot_owner(slot)].doubted_ns;
-    if (slot->spread_ns != 0 || slot->announcements == 0) return;
+    struct order_owner *owner = &order->primary.owners[slot_owner(slot)];
+    uint64_t now_ns = order->core->now_ns, *doubted_ns = &owner->doubted_ns;
     if (*doubted_ns <= now_ns) bft_io_count(order->io, ORDER_COUNT_CLIENTS_DOUBTED);
     *doubted_ns = max_u64(*doubted_ns, now_ns + for_ns);
+    if (now_ns >= owner->named_ns &&
+        audit_doubt(order->audit, slot->answer.endpoint, slot->request->head.flags))
+        owner->named_ns = now_ns + NAME_NS;
 }
 
+// The correct nodes alone spread the request of a correct client.
 void primary_doubt_clients(struct order *order) {
     struct slot *slot;
-    TAILQ_FOREACH(slot, &order->primary.proposed, turn) doubt(order, slot, DOUBT_NS);
+    TAILQ_FOREACH(slot, &order->primary.proposed, turn) {
+        if (slot->spread_ns == 0 && slot->announcements != 0) doubt(order, slot, DOUBT_NS);
+    }
 }
 
-// Its client may send to the backups late on purpose. But it may also have lost packets, so the doubt is short.
-void primary_note_late(struct order *order, const struct slot *slot) {
-    if (slot->queue == &order->primary.proposed) doubt(order, slot, SECOND_NS);
+// A batch also waits if each backup lacks another request. Then the backups can help each other, so
+// the word of one is enough for copies. These delay nothing.
+void primary_on_complaint(struct order *order, uint32_t voter, const struct slot *slot,
+                          uint64_t lacked_ns) {
+    struct order_owner *owner = &order->primary.owners[slot_owner(slot)];
+    uint64_t now_ns = order->core->now_ns, allowed_ns = now_ns + order_credit_ns(order);
+    uint64_t paid_ns = owner->paid_ns[voter] =
+        min_u64(order_charge(order, owner->paid_ns[voter], lacked_ns), allowed_ns + DOUBT_NS);
+    if (paid_ns <= allowed_ns) return;
+    owner->announced_ns = max_u64(owner->announced_ns, now_ns + (paid_ns - allowed_ns));
+    uint64_t witnessed_ns = bft_reached_by(owner->paid_ns, BFT_NODES_MAX, order->faults + 1);
+    if (witnessed_ns > allowed_ns) doubt(order, slot, witnessed_ns - allowed_ns);
 }
+
+// ---------------------------------------------------------------- batches
 
 static bool add_entry(struct order_primary *primary, uint32_t room, uint8_t type, const void *data,
                       uint32_t length) {
@@ -104,6 +133,11 @@ void primary_step(struct order *order) {
     uint32_t room = bft_room(order->bft);
     release_tries(order);
     for (struct slot *slot; (slot = TAILQ_FIRST(&primary->ready)) != NULL;) {
+        if (backups_may_lack(order, slot)) { // the doubt has begun after it had arrived
+            slot_queue(slot, NULL);
+            primary_consider(order, slot);
+            continue;
+        }
         if (!add_entry(primary, room, entry_type_of(slot->request), slot->request,
                        slot->request->head.length))
             break;

@@ -255,6 +255,7 @@ bool slot_begin_wait(struct order *order, struct slot *slot) {
     slot->arrived_ns = order->core->now_ns;
     slot->due_ns = slot->arrived_ns + order_patience_ns(order);
     slot->spread_ns = slot->announcements = 0;
+    slot->excused_ns = speed_excused_ns(order);
     slot->number = machine_number(order->machine);
     return true;
 }

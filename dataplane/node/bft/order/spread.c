@@ -15,6 +15,27 @@ void spread_announce(struct order *order, struct slot *slot) {
     bft_io_count(order->io, ORDER_COUNT_COPIES_SENT);
 }
 
+// A copy with flags is a *complaint*: its sender has lacked the request for this many times
+// order_noise_ns(). Release 0.6.0 takes it for an outdated copy. The sender may not know that the
+// request is the client's own, so only the primary that has proposed it gets this message.
+void spread_complain(struct order *order, const struct order_lack *lack) {
+    const struct wire_request *request = (const void *)lack->request;
+    uint64_t noise_ns = order_noise_ns(order),
+             times = (order->core->now_ns - lack->since_ns + noise_ns - 1) / noise_ns;
+    const struct wire_bft_copy copy = {{WIRE_BFT_COPY,
+                                        (uint16_t)(sizeof copy + request->head.length),
+                                        (uint32_t)min_u64(times, UINT8_MAX)}};
+    bft_io_send(order->io, &(struct bft_message){1u << lack->primary, request->head.length,
+                                                 &copy.head, request});
+    bft_io_count(order->io, ORDER_COUNT_LATE_REQUESTS);
+}
+
+void spread_soon(struct order *order, struct slot *slot) {
+    TAILQ_REMOVE(&order->slots.timers, slot, timer);
+    TAILQ_INSERT_HEAD(&order->slots.timers, slot, timer);
+    slot->due_ns = order->core->now_ns;
+}
+
 void spread_count_holders(struct order *order, struct slot *slot) {
     if (slot->announcements == 0) spread_announce(order, slot);
     if (slot->spread_ns == 0 && bft_count_voters(slot->holders) > 2 * order->faults)
@@ -22,17 +43,26 @@ void spread_count_holders(struct order *order, struct slot *slot) {
 }
 
 // The others may count this request against the primary. So the primary makes room for it, and a
-// node that has none still confirms it.
+// node that has none still confirms it. Only a node that has it from the client knows whether it
+// must wait for keepers, so this one does not measure it.
 static void wait_for_others(struct order *order, struct slot *slot) {
     primary_make_room(order, slot);
-    if (!slot_begin_wait(order, slot) && slot->announcements == 0) spread_announce(order, slot);
+    if (slot_begin_wait(order, slot))
+        slot->measured = true;
+    else if (slot->announcements == 0)
+        spread_announce(order, slot);
 }
 
 // A request that was applied here waits again if f + 1 nodes have got it anew, after they had forgotten it.
 void order_on_copy(struct order *order, uint32_t voter, const struct wire_bft_copy *copy) {
     const struct wire_request *request = (const struct wire_request *)(copy + 1);
     struct slot *slot = slot_find(order, request, request->head.length);
-    if (order->core->restoring || copy->applied < machine_changes(order->machine).access ||
+    if (copy->head.flags != 0 && slot != NULL && !order->core->restoring) {
+        primary_on_complaint(order, voter, slot, copy->head.flags * order_noise_ns(order));
+        return;
+    }
+    if (order->core->restoring || copy->head.flags != 0 ||
+        copy->applied < machine_changes(order->machine).access ||
         (slot != NULL && slot->state == SLOT_APPLIED && copy->applied < slot->number)) {
         bft_io_count(order->io, ORDER_COUNT_DROP_COPIES);
         return;
@@ -59,7 +89,6 @@ static void on_timer(struct order *order, struct slot *slot) {
     TAILQ_REMOVE(&order->slots.timers, slot, timer);
     TAILQ_INSERT_TAIL(&order->slots.timers, slot, timer);
     slot->due_ns = now_ns + order_patience_ns(order);
-    primary_note_late(order, slot);
     if (order_is_current(order) && bft_has_leader(order->bft)) spread_announce(order, slot);
     if (slot->spread_ns != 0 && now_ns >= slot->spread_ns + slot->delay_ns + timeout_ns &&
         order_may_blame(order))
