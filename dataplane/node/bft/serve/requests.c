@@ -89,9 +89,30 @@ static void answer_again(struct bft_service *service, const struct wire_request 
     send_result(service, answer->endpoint, request, &reply);
 }
 
+// A read that the roles forbid needs no place in the log. As in bft_service_admit(), the client
+// believes a quorum, so all nodes must be of a release that does this. Other denials depend on
+// leases and claims, and a denied change must use up its sequence number. 0: the log decides.
+static uint16_t find_early_denial(const struct bft_service *service,
+                                  const struct wire_request *request) {
+    if (wire_op_is_logged(request->op)) return 0;
+    uint16_t denial = machine_denial(service->machine, request);
+    if (denial == 0 || denial >= WIRE_DENIED_IDENTITY || denial == WIRE_MAY_LOCK) return 0;
+    bool is_sure = machine_level(service->machine) > FEATURE_KEPT_LOCKS &&
+                   !replica_recovering(&service->core->replica) &&
+                   !order_access_may_change(service->order);
+    return is_sure ? denial : 0;
+}
+
 static void submit(struct bft_service *service, uint64_t endpoint,
                    const struct wire_request *request) {
     const struct order_answer *answer;
+    uint16_t denial = find_early_denial(service, request);
+    if (denial != 0) { // the primary may not be sure yet, and propose it
+        (void)order_submit(service->order, 0, request, (struct order_terms){.declined = true},
+                           &answer);
+        service_deny(service->shared, endpoint, request, &(struct caller_stamp){0}, denial);
+        return;
+    }
     const struct order_terms terms = settle_terms(service, request);
     switch (order_submit(service->order, endpoint, request, terms, &answer)) {
     case ORDER_WAITS:
