@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "sim_internal.h"
+#include "sim_net.h"
 #include "wire.h"
 
 #define NET_PLACES_MAX   32u
@@ -52,6 +53,8 @@ struct place {
     const struct sim_credentials *credentials; // NULL: an administrator's
     sim_net_reset_fn tell_reset;               // or NULL
     void *reset_context;
+    struct sim_link link;
+    uint64_t link_free_ns; // its queue is empty then
     bool narrow;
     bool cut_to[NET_PLACES_MAX]; // by place number
 };
@@ -113,10 +116,21 @@ static struct datagram *heap_pop(struct place *place) {
     return top;
 }
 
+// When a datagram that is sent now has crossed the link to this place. UINT64_MAX: it is lost.
+static uint64_t cross_link(struct place *to, uint64_t now_ns, uint32_t length) {
+    const struct sim_link *link = &to->link;
+    if (link->bits_per_second == 0) return now_ns + link->delay_ns;
+    if (to->link_free_ns > now_ns + link->queue_ns) return UINT64_MAX;
+    to->link_free_ns =
+        max_u64(to->link_free_ns, now_ns) + 8 * SECOND_NS * length / link->bits_per_second;
+    return to->link_free_ns + link->delay_ns;
+}
+
 static void deliver(struct sim_net *net, struct place *to, uint64_t from, const void *bytes,
                     uint32_t length) {
     struct sim *sim = net->sim;
-    if (to->count == NET_QUEUE_MAX) {
+    uint64_t crossed_ns = cross_link(to, sim->now_ns, length);
+    if (to->count == NET_QUEUE_MAX || crossed_ns == UINT64_MAX) {
         sim->stats.faults[SIM_LOSS]++;
         return;
     }
@@ -125,7 +139,7 @@ static void deliver(struct sim_net *net, struct place *to, uint64_t from, const 
     datagram->order = net->order++;
     datagram->length = length;
     memcpy(datagram->bytes, bytes, length);
-    datagram->due_ns = sim->now_ns + 5000 + sim_draw(sim, 20000);
+    datagram->due_ns = crossed_ns + 5000 + sim_draw(sim, 20000);
     if (sim_strikes(sim, SIM_DELAY)) datagram->due_ns += sim_draw(sim, 50 * SIM_MS);
     if (sim_strikes(sim, SIM_FLIP)) {
         uint32_t bit = (uint32_t)sim_draw(sim, length * 8u);
@@ -365,6 +379,10 @@ void sim_net_move(struct sim_net *net, uint64_t from, uint64_t to) {
 
 void sim_net_narrow(struct sim_net *net, uint64_t endpoint) {
     place_of(net, endpoint)->narrow = true;
+}
+
+void sim_net_set_link(struct sim_net *net, uint64_t endpoint, struct sim_link link) {
+    place_of(net, endpoint)->link = link;
 }
 
 void sim_net_detour(struct sim_net *net, uint64_t sender, uint64_t a, uint64_t b,

@@ -1,0 +1,16 @@
+// Slow and long links of the simulated network. sim.h has the rest of sim_net.c.
+#ifndef CONCLAVE_SIM_NET_H
+#define CONCLAVE_SIM_NET_H
+
+#include "sim.h"
+
+struct sim_link {
+    uint64_t bits_per_second; // 0: no limit
+    uint64_t queue_ns;        // a datagram that would wait longer for the link is lost
+    uint64_t delay_ns;        // after that
+};
+
+// All datagrams to this endpoint share this link, also after sim_net_heal().
+void sim_net_set_link(struct sim_net *net, uint64_t endpoint, struct sim_link link);
+
+#endif
