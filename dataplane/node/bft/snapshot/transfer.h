@@ -1,25 +1,69 @@
 // The transfer of checkpoints between nodes: its state, and what checkpoint.c calls.
+//
+// A checkpoint consists of *blocks*, and a block of *parts*, which each fill a frame. The receiver
+// drives the transfer with *questions* for parts of one block. A *source* only answers them.
 #ifndef CONCLAVE_NODE_TRANSFER_H
 #define CONCLAVE_NODE_TRANSFER_H
 
 #include "checkpoint.h"
 
-struct checkpoint_transfer { // to this node
+#define TRANSFER_BLOCKS    16u // that can be on their way at once
+#define TRANSFER_QUESTIONS (2 * TRANSFER_BLOCKS)
+
+struct transfer_block { // a bit for each part
+    uint64_t missing;
+    uint64_t due;   // missing, and in no open question
+    uint64_t asked; // at any time
+};
+
+struct transfer_attempt { // to get one checkpoint, from its first byte on
     struct bft_checkpoint goal;
-    uint32_t source; // voter
-    uint32_t in_flight;
-    uint64_t offset, missing; // of the block, and a bit for each of its parts
-    uint64_t ask_ns, until_ns;
-    struct store_request *block; // NULL: none was free yet
-    bool failed;
+    uint64_t first;                                // the block that is written next
+    uint32_t senders;                              // voters from which it has parts
+    struct transfer_block blocks[TRANSFER_BLOCKS]; // from `first` on, in a ring
+};
+
+struct transfer_question {
+    uint64_t block, awaited;
+    uint64_t asked_ns;
+    uint64_t lost_ns; // the rest counts as lost then. UINT64_MAX: nothing has overtaken it
+    uint32_t parts;   // how many it has asked for
+    bool repeats;     // so a part may be the answer to an earlier question
+};
+
+struct transfer_pace {          // of the questions to the present source
+    uint32_t window, threshold; // bytes that may be awaited, and where their quick growth ends
+    uint64_t trip_ns, deviation_ns, shortest_ns; // to the first part of an answer. 0: not known
+    uint64_t timeout_ns;
+    uint64_t asked_ns, heard_ns, cut_ns; // the last question, part, and cut of the window
+    uint32_t count;
+    struct transfer_question open[TRANSFER_QUESTIONS]; // the oldest first
+};
+
+struct transfer_turns {    // of the sources, until a checkpoint has been stored
+    uint32_t source;       // voter
+    uint32_t passed, slow; // voters whose turn has ended in this lap, and those that were too slow
+    uint32_t doublings;    // of the time that a source gets for a block
+    bool apart;            // the parts of different sources must not be mixed
+    uint64_t ends_ns;
+};
+
+struct transfer_receiver {
+    struct transfer_attempt attempt;
+    struct transfer_pace pace;
+    struct transfer_turns turns;
+    uint32_t in_flight; // writes
+    bool failed;        // it ends when they have
+    uint64_t rest_ns;   // the next transfer does not begin earlier
+    uint8_t bytes[TRANSFER_BLOCKS][STORE_SNAPSHOT_BYTES];
 };
 
 struct checkpoint_transfers {
-    struct checkpoint_transfer in;
     struct wire_bft_chunk questions[BFT_NODES_MAX]; // of other nodes. Without `wanted`: none
     struct wire_bft_chunk answering;                // while it `reads`
     uint32_t served;                                // voter
     bool reads;
+    struct transfer_receiver in;
 };
 
 void transfer_choose(struct checkpoints *checkpoints); // begins one if that is needed and possible
