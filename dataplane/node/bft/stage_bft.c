@@ -5,6 +5,12 @@
 #include "bft_protocol.h"
 #include "members.h"
 
+struct voter_process { // that counts for a voter. Its `start` tells it from others with the same id
+    uint64_t endpoint; // 0: none has been heard
+    uint64_t start, view; // from the last STATE of a process that was not recovering
+    uint64_t replaced;    // the start of one that is older than that
+};
+
 struct stage_bft {
     struct stage_consensus *shared;
     struct core *core;
@@ -16,6 +22,8 @@ struct stage_bft {
     bool has_more; // the state has changed after the requests were looked at
     struct cipher_hash load_hash;
     struct bft_checkpoint checkpoint; // that was loaded
+    struct voter_process processes[BFT_NODES_MAX];
+    uint64_t started_ns;
     struct bft_io io;
 };
 
@@ -149,6 +157,7 @@ static bool restore_entry(void *context, uint64_t index, const struct raft_entry
 static void start(void *context, struct store *store, const struct store_recovered *found) {
     struct stage_bft *stage = context;
     bft_start(stage->bft, stage->core->now_ns);
+    stage->started_ns = stage->core->now_ns;
     comms_begin(stage->comms);
     checkpoints_begin(stage->checkpoints, &stage->checkpoint);
 }
@@ -174,6 +183,41 @@ static void take_message(struct stage_bft *stage, struct peer *peer, uint32_t vo
     }
 }
 
+// The channel has proved the sender's id, so it may have any address. But a process whose successor
+// has recovered does not know the successor's promises. Its view gives it away, because a recovery
+// ends two views later (R2).
+static enum peer_place judge_sender(struct voter_process *known, uint64_t endpoint,
+                                    const struct wire_head *first) {
+    const struct wire_bft_state *state = (const void *)first;
+    if (endpoint == known->endpoint) return PEER_ANYWHERE;
+    if (first->type != WIRE_BFT_STATE)
+        return known->endpoint == 0 ? PEER_AT_KNOWN_ADDRESS : PEER_NOWHERE;
+    if (!(first->flags & WIRE_BFT_RECOVERING) && state->start != known->start &&
+        state->view < known->view)
+        known->replaced = state->start;
+    return state->start == known->replaced ? PEER_NOWHERE : PEER_ANYWHERE;
+}
+
+// After a start, the addresses of the configuration have a timeout to be heard first. A liar's view
+// counts only up to this node's own, or it could lock out its successor.
+static struct peer *admit_voter(struct stage_bft *stage, uint32_t voter,
+                                const struct packet *packet, const struct wire_head *first) {
+    struct voter_process *known = &stage->processes[voter];
+    const struct wire_bft_state *state = (const void *)first;
+    enum peer_place place = judge_sender(known, packet->endpoint, first);
+    if (place == PEER_ANYWHERE &&
+        stage->core->now_ns < stage->started_ns + stage->core->options.election_ns)
+        place = PEER_AT_KNOWN_ADDRESS;
+    struct peer *peer = comms_admit_sender_at(stage->comms, packet, first, place);
+    if (peer == NULL) return NULL;
+    known->endpoint = packet->endpoint;
+    if (first->type == WIRE_BFT_STATE && !(first->flags & WIRE_BFT_RECOVERING)) {
+        known->start = state->start;
+        known->view = min_u64(state->view, bft_view(stage->bft));
+    }
+    return peer;
+}
+
 // No node speaks for a client, so nothing is relayed.
 static void take_frame(struct stage_bft *stage, struct packet *packet) {
     struct wire_frame *frame = (struct wire_frame *)packet->data;
@@ -187,11 +231,12 @@ static void take_frame(struct stage_bft *stage, struct packet *packet) {
         return;
     }
     const struct wire_head *head = wire_next(frame, &offset);
-    struct peer *peer =
-        head != NULL && member != NULL ? comms_admit_sender(stage->comms, packet, head) : NULL;
     core_count(stage->core, CONSENSUS_COUNT_DROP_SOURCE, member == NULL);
+    if (head == NULL || member == NULL) return;
+    uint32_t voter = (uint32_t)(member - voters->list);
+    struct peer *peer = admit_voter(stage, voter, packet, head);
     for (; peer != NULL && head != NULL; head = wire_next(frame, &offset))
-        take_message(stage, peer, (uint32_t)(member - voters->list), head);
+        take_message(stage, peer, voter, head);
 }
 
 static uint32_t receive(struct stage_bft *stage) {

@@ -120,6 +120,11 @@ const struct packet *comms_current_packet(const struct comms *comms); // the las
 // The node that has sent this frame, whose first message is `first`. NULL: the frame must be dropped.
 struct peer *comms_admit_sender(struct comms *comms, const struct packet *packet,
                                 const struct wire_head *first);
+// The same for a protocol that knows better where this sender may be. In any case, a node gets
+// another address only while the one in use is silent.
+enum peer_place { PEER_NOWHERE, PEER_AT_KNOWN_ADDRESS, PEER_ANYWHERE };
+struct peer *comms_admit_sender_at(struct comms *comms, const struct packet *packet,
+                                   const struct wire_head *first, enum peer_place place);
 void comms_note_reported(struct comms *comms, struct peer *peer,
                          const struct wire_append_reply *in);
 // Sends all frames, and gives the received ones back. Until then, events may point into them.

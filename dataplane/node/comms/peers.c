@@ -3,6 +3,7 @@
 // Two processes with the same id must never both count. So a node gets another address only while the
 // one in use is silent. An address that no operator has named also needs a sender with all its data. A
 // copy of a data directory is not such a sender, until a leader or all other nodes have admitted it.
+// The Byzantine mode judges senders itself.
 #include "comms_internal.h"
 #include "members.h"
 
@@ -198,26 +199,33 @@ static void note_release(const struct comms *comms, struct peer *peer,
         peer->knows_target = false;
 }
 
-struct peer *comms_admit_sender(struct comms *comms, const struct packet *packet,
-                                const struct wire_head *first) {
+struct peer *comms_admit_sender_at(struct comms *comms, const struct packet *packet,
+                                   const struct wire_head *first, enum peer_place place) {
     const struct wire_frame *frame = (const struct wire_frame *)packet->data;
     const struct wire_members *applied = machine_members(comms->machine);
     struct peer *peer = peers_find(&comms->peers, frame->source);
     bool foreign = frame->counter != comms->core->birth && frame->counter != 0 &&
                    comms->core->birth != 0 && !(frame->flags & WIRE_FRAME_RELAY);
-    if (foreign || (applied != NULL && members_have_retired(applied, frame->source)))
+    if (foreign || place == PEER_NOWHERE ||
+        (applied != NULL && members_have_retired(applied, frame->source)))
         peer = NULL;
     else if (peer != NULL && peer->endpoint == packet->endpoint)
         peer->heard_ns = comms->core->now_ns;
     else
-        peer = admit_stranger(comms, frame->source, packet->endpoint,
-                              vouches_for_sender(comms, frame, first));
+        peer = admit_stranger(comms, frame->source, packet->endpoint, place == PEER_ANYWHERE);
     if (peer == NULL && !foreign) note_misplaced(comms, frame->source, packet->endpoint);
     if (peer == NULL && first->type != WIRE_HELLO)
         core_count(comms->core, foreign ? CONSENSUS_COUNT_DROP_BIRTH : CONSENSUS_COUNT_DROP_SOURCE,
                    1);
     if (peer != NULL) note_release(comms, peer, frame, first);
     return peer;
+}
+
+struct peer *comms_admit_sender(struct comms *comms, const struct packet *packet,
+                                const struct wire_head *first) {
+    bool vouched = vouches_for_sender(comms, (const struct wire_frame *)packet->data, first);
+    return comms_admit_sender_at(comms, packet, first,
+                                 vouched ? PEER_ANYWHERE : PEER_AT_KNOWN_ADDRESS);
 }
 
 void comms_note_reported(struct comms *comms, struct peer *peer,
