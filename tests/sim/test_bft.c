@@ -140,8 +140,8 @@ static void a_replayed_request_gets_no_vote(void **state) {
 }
 
 // The simulator checks each view of a correct primary.
-static void live_with_plans(uint32_t nodes, uint32_t plans) {
-    struct sim_options options = calm_options(1);
+static void live_with_plans(uint32_t nodes, uint32_t plans, uint64_t seed) {
+    struct sim_options options = calm_options(seed);
     options.nodes = nodes;
     options.clients = 2;
     options.faulty_ns = nodes * 300 * SIM_MS; // each node leads twice
@@ -150,13 +150,16 @@ static void live_with_plans(uint32_t nodes, uint32_t plans) {
     assert_true(sim->stats.judged_views >= nodes);
 }
 
+// The liar rests from each plan in some views, so not every life has the whole stall.
 static void a_false_commit_and_junk_stall_no_view(void **state) {
-    live_with_plans(4, PLANS_FETCH_STALL);
-    assert_true(sim->stats.plans[PLAN_UNEVEN] > 0 && sim->stats.plans[PLAN_JUNK] > 0);
+    for (uint64_t seed = 1; seed <= 4; seed++) {
+        live_with_plans(4, PLANS_FETCH_STALL, seed);
+        assert_true(sim->stats.plans[PLAN_UNEVEN] > 0 && sim->stats.plans[PLAN_JUNK] > 0);
+    }
 }
 
 static void two_liars_of_seven_stop_no_view(void **state) {
-    live_with_plans(7, PLANS_ALL);
+    live_with_plans(7, PLANS_ALL, 1);
 }
 
 // This shows that the checkers can see what the other lives exclude.
