@@ -173,10 +173,26 @@ static bool is_printable(const char *text) {
     return true;
 }
 
-static char *escaped(const char *bytes, size_t length) { // the caller's
+// Like shown_character(), but also 0 for a character at which some language splits words or lines,
+// or that changes the direction of the text.
+static size_t word_character(const char *text, size_t length) {
+    static const uint16_t blanks[][2] = {
+        {0x20, 0x20},     {0xa0, 0xa0},     {0x1680, 0x1680}, {0x180e, 0x180e}, {0x2000, 0x200b},
+        {0x2028, 0x202f}, {0x205f, 0x205f}, {0x2066, 0x2069}, {0x3000, 0x3000}, {0xfeff, 0xfeff}};
+    size_t step = shown_character(text, length);
+    uint32_t code = (unsigned char)text[0] & (step > 1 ? 0x7fu >> step : 0x7fu);
+    for (size_t i = 1; i < step; i++) code = code << 6 | ((unsigned char)text[i] & 0x3f);
+    for (size_t i = 0; i < sizeof blanks / sizeof *blanks; i++)
+        if (code >= blanks[i][0] && code <= blanks[i][1]) return 0;
+    return step;
+}
+
+// Escapes each byte for which `plain` returns 0. The caller frees the result.
+static char *escaped_unless(size_t (*plain)(const char *, size_t), const char *bytes,
+                            size_t length) {
     char *text = allocate(4 * length), *to = text;
     for (size_t i = 0, step; i < length; i += step) {
-        step = shown_character(bytes + i, length - i);
+        step = plain(bytes + i, length - i);
         if (escape_of(bytes[i])) {
             *to++ = '\\';
             *to++ = escape_of(bytes[i]);
@@ -193,6 +209,10 @@ static char *escaped(const char *bytes, size_t length) { // the caller's
     return text;
 }
 
+static char *escaped(const char *bytes, size_t length) { // the caller's
+    return escaped_unless(shown_character, bytes, length);
+}
+
 char *output_shown(const char *bytes, size_t length) {
     return output_manner.hex ? hex_of(bytes, length) : escaped(bytes, length);
 }
@@ -205,6 +225,12 @@ static bool fits_json(const char *text) {
 
 void cell_text(struct cell *cell, const char *text) {
     char *shown = is_printable(text) || fits_json(text) ? NULL : escaped(text, strlen(text));
+    cell_raw(cell, shown ? shown : text);
+    free(shown);
+}
+
+void cell_word(struct cell *cell, const char *text) {
+    char *shown = fits_json(text) ? NULL : escaped_unless(word_character, text, strlen(text));
     cell_raw(cell, shown ? shown : text);
     free(shown);
 }

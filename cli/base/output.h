@@ -77,6 +77,9 @@ struct cell *records_add(struct records *records);
 void cell_number(struct cell *cell, uint64_t number);
 // Copies the text. If it has characters that could harm a terminal, they are escaped as in a value.
 void cell_text(struct cell *cell, const char *text);
+// The same, for a text from a stranger on which scripts decide. Except in JSON, blanks and
+// backslashes are escaped too, so it is always one word, and no two texts look the same.
+void cell_word(struct cell *cell, const char *text);
 void cell_name(struct cell *cell, const char *name, size_t length); // of a key
 void cell_raw(struct cell *cell, const char *text); // never escaped: for cells that are not printed
 void cell_bytes(struct cell *cell, const void *bytes, size_t length); // escaped, or hexadecimal

@@ -9,6 +9,9 @@ foreach name : ['usage', 'help', 'unreachable', 'lock', 'queue', 'lost', 'lease'
 endforeach
 test('transcript_upgrade', transcript_runner, args: [conclave_cli, files('upgrade.txt')],
   suite: 'transcript', timeout: 180, priority: 5)
+sign_proof = executable('sign_proof', 'sign_proof.c', dependencies: [security_dep, wire_dep])
+test('transcript_proof', transcript_runner, args: [conclave_cli, files('proof.txt')],
+  env: {'SIGN_PROOF': sign_proof.full_path()}, depends: sign_proof, suite: 'transcript', timeout: 180)
 # It measures time.
 test('transcript_in_time', transcript_runner, args: [conclave_cli, files('in_time.txt')],
   suite: ['transcript', 'full'], timeout: 180, priority: 5)
