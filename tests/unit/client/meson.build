@@ -1,6 +1,6 @@
 # The tests of the engine share a virtual network and a cluster without Raft.
 names = ['engine', 'seek', 'locks', 'holding', 'orphans', 'several', 'watch', 'groups', 'session', 'many',
-  'timers', 'feed', 'refusals', 'commit', 'keeping', 'tasks', 'shortcuts']
+  'timers', 'feed', 'refusals', 'commit', 'keeping', 'tasks', 'shortcuts', 'agree']
 fakes = ['fake_cluster.c', 'fake_watch.c', 'harness.c', '../../../dataplane/node/watch/watch_past.c']
 sources = fakes
 foreach name : names

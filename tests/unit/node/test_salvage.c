@@ -123,10 +123,12 @@ struct look {
     int result;
 };
 
+static uint32_t protocol_mark; // in the group of new disks
+
 static struct store_options options_of(struct disk *disk, uint32_t group) {
     return (struct store_options){.disk = disk,
                                   .cluster = 7,
-                                  .group = wire_group_pack(group, 2),
+                                  .group = wire_group_pack(group, 2) | protocol_mark,
                                   .node = 1,
                                   .node_count = 3,
                                   .nodes = {1, 2, 3},
@@ -269,6 +271,50 @@ static void power_may_go_at_any_time(void **state) {
     for (uint32_t i = 0; i < 2; i++) disk_memory_destroy(disks[i]);
 }
 
+static int use_byzantine_mode(void **state) {
+    protocol_mark = STORE_GROUP_BFT;
+    return 0;
+}
+
+static int use_raft(void **state) {
+    protocol_mark = 0;
+    return 0;
+}
+
+// A node takes a snapshot with a label for a checkpoint of a cluster that has run.
+static void is_first_checkpoint(struct disk *disk) {
+    struct salvage_state loaded;
+    uint8_t label[MACHINE_LABEL_BYTES];
+    char error[SALVAGE_ERROR] = "";
+    assert_int_equal(salvage_load(&loaded, disk, error), SALVAGE_DONE);
+    assert_false(machine_restored_label(loaded.machine, label));
+    assert_true(machine_number(loaded.machine) == 5 + SALVAGE_SKIP);
+    salvage_unload(&loaded);
+}
+
+// If the first run has written the new state, the second one does not rebuild it.
+static void an_interrupted_byzantine_recovery_is_finished(void **state) {
+    struct disk *disk = make_disk(0);
+    size_t point = disk_memory_point(disk);
+    char error[SALVAGE_ERROR] = "";
+    uint32_t rebuilt_before = 0;
+    for (uint32_t writes = 0;; writes++) {
+        struct salvage found;
+        disk_memory_cut_power(disk, writes, 0);
+        if (build(&disk, 1, error) == SALVAGE_DONE) break;
+        disk_memory_cut_power(disk, UINT32_MAX, 0);
+        assert_int_equal(salvage_inspect_on(&disk, 1, &found, error), SALVAGE_DONE);
+        assert_true(found.bft);
+        bool is_rebuilt = found.group[0].birth == BIRTH;
+        rebuilt_before += is_rebuilt && found.unfinished;
+        if (!is_rebuilt || found.unfinished) rebuild(disk);
+        is_first_checkpoint(disk);
+        disk_memory_rollback(disk, point);
+    }
+    assert_true(rebuilt_before > 0);
+    disk_memory_destroy(disk);
+}
+
 static void what_is_lost_is_told(void **state) {
     (void)state;
     struct salvage found;
@@ -406,6 +452,8 @@ SUITE(salvage) {
     const struct CMUnitTest tests[] = {
         THREE(all_is_there_and_numbers_go_on_higher),
         cmocka_unit_test(power_may_go_at_any_time),
+        cmocka_unit_test_setup_teardown(an_interrupted_byzantine_recovery_is_finished,
+                                        use_byzantine_mode, use_raft),
         cmocka_unit_test(a_later_level_is_told_from_damage),
         cmocka_unit_test(a_state_without_numbers_begins_with_the_time),
         cmocka_unit_test(what_is_lost_is_told),
