@@ -118,7 +118,9 @@ static json_t *pace_json(const struct health_node *leader) {
     if (leader == NULL || leader->report.pace.window_ms == 0) return json_null();
     const struct wire_pace *pace = &leader->report.pace;
     json_t *steps = json_array();
-    for (uint32_t hop = 0; hop < WIRE_HOPS && pace->samples != 0; hop++)
+    bool has_steps = false; // the Byzantine mode measures none
+    for (uint32_t hop = 0; hop < WIRE_HOPS; hop++) has_steps |= pace->hop_ns[hop] != 0;
+    for (uint32_t hop = 0; hop < WIRE_HOPS && has_steps; hop++)
         steps = append(steps,
                        json_pack("{ss sI sb}", "step", health_hop_name(hop), "mean_ns",
                                  (json_int_t)pace->hop_ns[hop], "parallel", hop > WIRE_HOP_ANSWER));

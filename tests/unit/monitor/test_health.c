@@ -286,6 +286,36 @@ static void a_missing_comma_is_a_note(void **state) {
     expect_findings("note names_joined 0;", true);
 }
 
+static void accuse(uint16_t accuser, uint16_t accused) {
+    member(accuser)->report.status.flags |= WIRE_STATUS_BFT;
+    member(accuser)->report.followers[accused - 1].progress.state = WIRE_PROGRESS_LIES;
+}
+
+static void one_accuser_counts_once(void **state) {
+    accuse(3, 1);
+    expect_findings("warning lies 1;", true);
+    picture.reports[0].list[picture.reports[0].count++] = *member(3); // at a second address
+    expect_findings("warning lies 1;", true);
+    accuse(2, 1);
+    expect_findings("problem lies 1;", true);
+}
+
+static size_t count_steps(void) {
+    picture_draw(&picture, groups, NOW_NS, WALL_S);
+    json_t *view = view_cluster(&picture.cluster, false), *steps;
+    assert_int_equal(json_unpack(view, "{s[{s{so}}]}", "groups", "pace", "steps", &steps), 0);
+    size_t count = json_array_size(steps);
+    json_decref(view);
+    return count;
+}
+
+static void steps_are_shown_only_if_they_were_measured(void **state) {
+    member(1)->report.pace = (struct wire_pace){.window_ms = 1000, .samples = 5, .p50_ns = 9000};
+    assert_int_equal(count_steps(), 0);
+    member(1)->report.pace.hop_ns[WIRE_HOP_COMMIT] = 8000;
+    assert_int_equal(count_steps(), WIRE_HOPS);
+}
+
 static void expect_text(const char *bytes, const char *shown) {
     json_t *text = view_text(bytes, strlen(bytes));
     assert_string_equal(json_string_value(text), shown);
@@ -322,6 +352,8 @@ SUITE(monitor_health) {
         cmocka_unit_test_setup(gateways_beyond_the_limit_are_not_taken_for_gone, set_up),
         cmocka_unit_test_setup(nothing_about_a_gateway_is_more_than_a_warning, set_up),
         cmocka_unit_test_setup(a_missing_comma_is_a_note, set_up),
+        cmocka_unit_test_setup(one_accuser_counts_once, set_up),
+        cmocka_unit_test_setup(steps_are_shown_only_if_they_were_measured, set_up),
         cmocka_unit_test_setup(names_cannot_control_a_terminal, set_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
