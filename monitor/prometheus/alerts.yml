@@ -9,6 +9,8 @@ groups:
       # Each node judges the whole cluster. This rule joins their reports, so that one trouble gives one alert.
       # If your targets have further labels that differ between the nodes of a cluster, add them to this list.
       # A node that is cut off or removed has no leader, and takes all others to be down.
+      # In the Byzantine mode, the term rises with each turn. There a lost leader is one that a node has given up on,
+      # unless another alert gives the cause.
       - record: conclave:troubles
         expr: >-
           max without (instance, pod, node, kubernetes_pod_name, kubernetes_node, controller_revision_hash,
@@ -21,6 +23,11 @@ groups:
             or label_replace(increase(conclave_gateway_requests_over_quota_total[5m]), "kind", "over_rate", "", "")
             or label_replace(increase(conclave_raft_prevotes_started_total[15m]) > 3
                              and changes(conclave_term[15m]) > 3, "kind", "elections", "", "")
+            or label_replace(increase(conclave_bft_suspicions_total[15m]) > 10
+                             unless increase(conclave_bft_views_failed_total[15m]) > 3
+                             unless on (job, instance) max_over_time(conclave_findings{kind=~"down|lies"}[15m]),
+                             "kind", "elections", "", "")
+            or label_replace(increase(conclave_bft_views_failed_total[15m]) > 3, "kind", "views_failed", "", "")
           ) > 0
       - alert: ConclaveNodeUnreachable
         expr: up{job=~".*conclave.*",job!~".*gateway.*"} == 0
@@ -51,7 +58,8 @@ groups:
           summary: "{{ $labels.instance }} knows no leader"
           description: >-
             If all nodes report it, the cluster serves nobody: start the nodes that are down, until more than half reach
-            each other. Otherwise check that node's network. (docs/operating/troubleshooting.md)
+            each other. The Byzantine mode needs more than two thirds, with disks that work. Otherwise check that node's
+            network. (docs/operating/troubleshooting.md)
       - alert: ConclaveWritesStuck
         expr: conclave:troubles{kind="writes_stuck"}
         for: 15s
@@ -106,6 +114,20 @@ groups:
           summary: "Node {{ $labels.member }} is accused of lying"
           description: >-
             See who accuses it with 'conclave status --check', and stop the faulty node. (docs/operating/byzantine.md)
+      - alert: ConclaveViewsFail
+        expr: conclave:troubles{kind="views_failed"}
+        labels: {severity: warning}
+        annotations:
+          summary: "Turns of primaries end again and again without a committed request"
+          description: >-
+            Requests wait during each such turn. Look for a node with a stalled disk or a bad link, and stop it. If all
+            nodes are slow, raise [raft] election. (docs/reference/alerts.md)
+      - alert: ConclaveStateDiverged
+        expr: increase(conclave_order_diverged_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The state of {{ $labels.instance }} differed from that of the other nodes, so it took theirs"
+          description: "Test that host's memory. If the memory is sound, keep the node's log, and report a bug."
       - alert: ConclaveDiskFull
         expr: conclave:troubles{kind="disk_full"}
         for: 1m
@@ -136,8 +158,8 @@ groups:
         annotations:
           summary: "Writes at {{ $labels.instance }} take more than 100 ms (p99)"
           description: >-
-            Find the slow step with 'conclave trace'. Lower the rule's limit to what your clients need.
-            (docs/operating/slow.md)
+            Compare the nodes in 'conclave top'. With Raft, 'conclave trace' finds the slow step. Lower the rule's limit
+            to what your clients need. (docs/operating/slow.md)
       - alert: ConclaveTableFull
         expr: >-
           conclave:troubles{kind="table_full"} or on (job, namespace)
@@ -179,6 +201,7 @@ groups:
           rate(conclave_frame_rx_shed_client_total[5m]) +
           rate(conclave_node_busy_log_total[5m]) +
           rate(conclave_node_busy_reads_total[5m]) > 10
+          or rate(conclave_order_busy_total[5m]) > 10
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -304,7 +327,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "An upgrade has been unfinished for a day ({{ $labels.kind }})"
-          description: "Confirm it, or go back. (docs/operating/upgrading.md)"
+          description: >-
+            Upgrade the remaining nodes, confirm the upgrade if it is held, or go back. (docs/operating/upgrading.md)
 
       # Gateways, as the nodes see them in the register. Three rules also cover those that are not registered.
       - alert: ConclaveGatewayGone

@@ -514,3 +514,60 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 25m
         exp_samples: [{labels: '{alertname="ConclaveRateLimited"}', value: 1}]
+  - interval: 1m # the Byzantine mode: regular turns, and a few restarts
+    input_series:
+      - *scraped
+      - {series: 'conclave_term{instance="a"}', values: 1+6x30}
+      - {series: 'conclave_bft_suspicions_total{instance="a"}', values: 0x10 7x20}
+      - {series: 'conclave_bft_views_failed_total{instance="a"}', values: 0x10 2x20}
+      - {series: 'conclave_order_diverged_total{instance="a"}', values: 0x30}
+      - {series: 'conclave_order_busy_total{instance="a"}', values: 0+60x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []
+  - interval: 1m # a primary is replaced in each of its turns
+    input_series:
+      - *scraped
+      - {series: 'conclave_bft_suspicions_total{instance="a"}', values: 0+1x30}
+      - {series: 'conclave_bft_suspicions_total{instance="b"}', values: 0+1x30}
+      - {series: 'conclave_bft_views_failed_total{instance="a"}', values: 0x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveFrequentElections"}', value: 1}]
+  - interval: 1m # the same, because it was down until a moment ago
+    input_series:
+      - *scraped
+      - {series: 'conclave_bft_suspicions_total{instance="a"}', values: 0+1x30}
+      - {series: 'conclave_findings{instance="a",kind="down",member="3"}', values: 1x17 stale}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []
+  - interval: 1m # views fail
+    input_series:
+      - *scraped
+      - {series: 'conclave_bft_suspicions_total{instance="a"}', values: 0+1x30}
+      - {series: 'conclave_bft_views_failed_total{instance="a"}', values: 0+1x30}
+      - {series: 'conclave_bft_views_failed_total{instance="b"}', values: 0+1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveViewsFail"}', value: 1}]
+  - interval: 1m # a node has taken the state of the others
+    input_series:
+      - *scraped
+      - {series: 'conclave_order_diverged_total{instance="a"}', values: 0x10 1x20}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveStateDiverged"}', value: 1}]
+  - interval: 1m # too many requests wait for their order
+    input_series:
+      - *scraped
+      - {series: 'conclave_order_busy_total{instance="a"}', values: 0+6000x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveRequestsRefused"}', value: 1}]

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A real Prometheus scrapes three nodes, and evaluates the alert rules and the dashboard's queries.
-# incidents.sh does so for a secure cluster with gateways.
+# incidents.sh does so for a secure cluster with gateways, and byzantine.sh covers the metrics of that mode.
 #
 #   tests/monitor/prometheus.sh BUILD udp
 . "$(dirname "$0")/lib.sh"
@@ -24,7 +24,7 @@ prometheus_start
 say "the rules use only metrics that exist, and a healthy cluster fires none"
 finds 'sum(up) == 3'
 conclave snapshot save "$CLUSTER_DIR/backup" > /dev/null
-grep -o 'conclave_[a-z_]*' "$RULES" | sort -u | grep -Ev 'findings|_security_|_gateway_' | while read -r metric; do finds "$metric"; done
+grep -o 'conclave_[a-z_]*' "$RULES" | sort -u | grep -Ev 'findings|_security_|_gateway_|_bft_|_order_' | while read -r metric; do finds "$metric"; done
 conclave trace --count 300 > /dev/null 2>&1
 finds 'sum(rate(conclave_write_seconds_count[1m])) > 0'
 # A busy machine does make disks and writes slow.
@@ -35,7 +35,7 @@ put_values 95 > /dev/null
 fires ConclaveTableNearlyFull
 put_values 101 > /dev/null 2>&1 || true
 fires ConclaveTableFull 'cause="keys"'
-dashboard_queries | grep -v 'conclave-gateway' | while read -r expression; do finds "$expression"; done
+dashboard_queries | grep -Ev 'conclave-gateway|_bft_|_order_' | while read -r expression; do finds "$expression"; done
 cluster_stop 3
 cluster_start 3
 wait_caught_up 3
