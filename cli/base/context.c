@@ -228,6 +228,15 @@ enum exit_status cli_failed_with(const struct cli *cli, const conclave_t *handle
     return exit_status_of(status);
 }
 
+// The library refuses both of these at once, and sends nothing: any proof with Raft, and otherwise
+// a name that is too long.
+bool cli_is_byzantine(const struct cli *cli) {
+    char name[CONCLAVE_NAME_MAX + 2] = "";
+    struct conclave_proof proof;
+    memset(name, 'x', CONCLAVE_NAME_MAX + 1);
+    return conclave_proof_of_lock(cli->handle, name, 1, &proof) == CONCLAVE_TOO_LARGE;
+}
+
 enum exit_status cli_admin_failed(const struct cli *cli, const char *what,
                                   enum conclave_status status) {
     if (status != CONCLAVE_BAD_REQUEST) return cli_failed(cli, what, status);

@@ -68,6 +68,8 @@ bool cli_next_group(struct cli *cli);
 // filled in.
 enum exit_status cli_open_with(struct cli *cli, struct conclave_options options);
 bool cli_keeps_handle(const struct cli *cli); // does the shell keep cli->handle open?
+// Do the credentials of the open cli->handle have a list of voters? No node is asked.
+bool cli_is_byzantine(const struct cli *cli);
 // Closes cli->handle, unless the shell keeps it.
 void cli_close(struct cli *cli);
 const char *cli_endpoints(const struct cli *cli);

@@ -187,6 +187,10 @@ static void print_cluster(const struct credentials_order *order, const struct co
                  directory);
     if (order->gateways.count) gateway_files_print(&order->gateways, directory, 3);
     (void)printf("\nKeep %s/authority safe: whoever has it can make credentials.\n", directory);
+    if (order->bft)
+        (void)puts("The Byzantine mode is experimental. When the nodes have their directories, "
+                   "move these off\nthis machine: together they speak for the cluster, and a "
+                   "stolen " VOTER_FILE " cannot be replaced.");
 }
 
 static bool check_key(const struct credentials_order *order) {
@@ -242,8 +246,10 @@ static int run_cluster_new(struct cli *cli, struct args *args) {
     if (made) print_cluster(&order, &config, endpoints);
     if (made && order.id != id && output_manner.format != OUTPUT_JSON)
         output_error("warning",
-                     "These keys are new, so nodes that already have keys refuse them. For a "
-                     "further node of a secure cluster, use 'conclave cluster extend'.");
+                     "These keys are new, so nodes that already have keys refuse them. %s",
+                     order.bft ? "A cluster in the Byzantine mode cannot get further nodes."
+                               : "For a further node of a secure cluster, use 'conclave cluster "
+                                 "extend'.");
     free(endpoints);
     return made ? EXIT_DONE : files_failed(order.error);
 }
@@ -425,7 +431,8 @@ static const struct option_spec cluster_options[] = {
      "the cluster's id (default: a random one). Give it to make keys for an open cluster that "
      "exists"},
     {0, "protocol", "raft|bft", OPTION_CHOICE, AT(bft), 0, 0,
-     "raft (default) survives crashes; bft also survives nodes that lie, and needs at least 4"},
+     "raft (default) survives crashes; bft (experimental) also survives a broken or captured "
+     "host, and needs at least 4 nodes"},
     {0, "groups", "N", OPTION_NUMBER, AT(groups), 1, CONCLAVE_GROUPS_MAX,
      "number of Raft groups (default 1)"},
     {0, "data-dir", "DIR", OPTION_TEXT, AT(data_dir), 0, 0,

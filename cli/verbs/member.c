@@ -8,6 +8,7 @@
 #include "cli.h"
 #include "conclave/admin.h"
 #include "shared_secret.h"
+#include "survey.h"
 #include "verbs.h"
 
 #define POLL_US     50000
@@ -22,11 +23,29 @@ struct member_listing { // of all groups
     struct conclave_members group[CONCLAVE_GROUPS_MAX];
 };
 
+// In the Byzantine mode, the nodes refuse the question for members, but their reports have them.
+static enum exit_status list_voters(struct cli *cli, struct member_listing *listing) {
+    static struct survey survey;
+    cli_close(cli);
+    enum exit_status status = survey_begin(&survey, cli);
+    if (status == EXIT_DONE) status = fanout_reached(cli, &survey.fanouts);
+    if (status == EXIT_DONE) survey_reports(&survey);
+    listing->groups = 1;
+    if (status == EXIT_DONE && !survey_voters(&survey, listing->group)) {
+        output_error("refused", "No node tells its members: the cluster has not started yet, or "
+                                "does not accept this identity. See 'conclave status'.");
+        status = EXIT_REFUSED;
+    }
+    survey_end(&survey);
+    return status;
+}
+
 static enum exit_status list_groups(struct cli *cli, struct member_listing *listing) {
     cli_close(cli);
     cli->one_group = cli->group != NULL;
     enum exit_status opened = cli_open(cli);
     if (opened != EXIT_DONE) return opened;
+    if (cli_is_byzantine(cli)) return list_voters(cli, listing);
     listing->groups = 0;
     do {
         enum conclave_status status =
@@ -77,7 +96,8 @@ enum { NODE, ADDRESS, ROLE, GOAL, STATE, BEHIND, WAITS_FOR, GROUP };
 static void add_member(struct cell *cells, const struct conclave_members *members,
                        const struct conclave_member *member) {
     static const char *const goals[] = {"", "voter", "learner", "gone"};
-    static const char *const states[] = {"works", "leads", "silent", "catches_up"};
+    static const char *const states[] = {"works", "leads", "silent", "catches_up", "accused"};
+    static_assert(sizeof states / sizeof *states == WIRE_PROGRESS_LIES + 1, "a word for each");
     char text[WAITS_BYTES];
     const char *waits = waits_for(members, member, text);
     if (!waits && member->at_old_address) waits = WAITS_MOVE;
@@ -86,7 +106,7 @@ static void add_member(struct cell *cells, const struct conclave_members *member
     cell_text(&cells[ROLE], member->votes ? "voter" : "learner");
     cell_text(&cells[GOAL], goals[member->goal]);
     cell_text(&cells[STATE],
-              member->state <= CONCLAVE_MEMBER_CATCHES_UP ? states[member->state] : "unknown");
+              (unsigned)member->state <= WIRE_PROGRESS_LIES ? states[member->state] : "unknown");
     if (member->state == CONCLAVE_MEMBER_SILENT) cells[STATE].colour = COLOUR_BAD;
     cell_number(&cells[BEHIND], member->behind);
     if (waits) cell_text(&cells[WAITS_FOR], waits);
@@ -304,7 +324,10 @@ const struct verb verb_member_list = {
             "  goal       voter, learner or gone\n"
             "  state      leads, works, catches_up or silent, as the leader sees it\n"
             "  behind     committed entries that it lacks\n"
-            "  waits_for  what keeps it from its goal",
+            "  waits_for  what keeps it from its goal\n"
+            "\n"
+            "In the Byzantine mode, the state can also be accused. That is one node's word: "
+            "'conclave status --check' compares those of all nodes.",
     .example = "  $ conclave member list -w table\n",
     .exits = 1u << EXIT_UNREACHABLE | 1u << EXIT_REFUSED,
     .run = run_list,

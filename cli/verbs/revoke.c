@@ -142,10 +142,12 @@ static int run_revoke(struct cli *cli, struct args *args) {
     }
     if (ends != EXIT_DONE) return ends;
     if (strncmp(r.name, "conclave://", 11) == 0 && strstr(r.name, "/node/") != NULL)
-        output_error(
-            "warning",
-            "This shuts out no node. To do that, run 'conclave member remove', and add the "
-            "node again with a new id.");
+        output_error("warning", "This shuts out no node. %s",
+                     cli_is_byzantine(cli)
+                         ? "In the Byzantine mode, only a new cluster does: see "
+                           "docs/operating/byzantine.md."
+                         : "To do that, run 'conclave member remove', and add the node again with "
+                           "a new id.");
     else if (!r.known)
         output_error("warning",
                      "The revocation is stored, but the cluster has no identity '%s'. If you have "

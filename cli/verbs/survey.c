@@ -14,6 +14,7 @@
 #define CATCH_UP_MS  1000u
 #define ASK_EVERY_MS 50u
 
+static_assert(sizeof((struct conclave_member *)0)->address >= ENDPOINT_TEXT_BYTES, "it fits");
 static_assert(FANOUT_NODES_MAX == HEALTH_NODES_MAX, "each node is judged");
 
 // ---------------------------------------------------------------- questions
@@ -76,7 +77,7 @@ static const char *handshake_failure(const struct fanout_node *node) {
 }
 
 static void describe_node(struct health_node *to, const struct fanout_node *from,
-                          const struct survey_answers *answers) {
+                          const struct survey_answers *answers, bool is_byzantine) {
     *to = (struct health_node){.endpoint = from->endpoint,
                                .id = node_answered(from) || from->member == 0 ? from->node.node
                                                                               : from->member,
@@ -85,6 +86,7 @@ static void describe_node(struct health_node *to, const struct fanout_node *from
     if (!node_answered(from)) return;
     to->answer = answers->has_report ? HEALTH_REPORT : HEALTH_STATUS;
     to->report = answers->has_report ? answers->report : survey_report_from_status(from);
+    if (is_byzantine) to->report.status.flags |= WIRE_STATUS_BFT; // only a report has this flag
     to->settings = answers->settings[0] ? answers->settings : NULL;
     to->denies_settings = answers->denies_settings;
     to->links = from->links;
@@ -111,7 +113,8 @@ static void describe_groups(struct survey *survey) {
         group->number = fanout->group;
         group->count = fanout->count;
         for (uint32_t i = 0; i < fanout->count; i++)
-            describe_node(&group->nodes[i], &fanout->nodes[i], &survey->answers[g][i]);
+            describe_node(&group->nodes[i], &fanout->nodes[i], &survey->answers[g][i],
+                          survey->is_byzantine);
         health_take_members(group);
         if (g == 0 && !group->knows_followers && survey->listed.count != 0)
             take_listed(group, &survey->listed);
@@ -136,6 +139,7 @@ enum exit_status survey_begin(struct survey *survey, struct cli *cli) {
     survey->cli = cli;
     survey->listed.count = 0;
     enum exit_status exit_status = fanout_ask(cli, &survey->fanouts, ask_for_status);
+    survey->is_byzantine = exit_status == EXIT_DONE && cli_is_byzantine(cli);
     survey->cluster =
         (struct health_cluster){.groups = survey->groups, .count = survey->fanouts.count};
     for (uint32_t g = 0; g < survey->fanouts.count; g++) survey->groups[g].due = 0;
@@ -184,6 +188,32 @@ static void find_members(struct survey *survey, bool must_ask_leader) {
 
 void survey_members(struct survey *survey) {
     find_members(survey, false);
+}
+
+static const struct health_node *choose_witness(const struct health_group *group) {
+    const struct health_node *leader = health_leader(group);
+    if (leader && leader->answer == HEALTH_REPORT) return leader;
+    for (uint32_t i = 0; i < group->count; i++)
+        if (group->nodes[i].answer == HEALTH_REPORT) return &group->nodes[i];
+    return NULL;
+}
+
+bool survey_voters(const struct survey *survey, struct conclave_members *voters) {
+    const struct fanout *fanout = survey->fanouts.list;
+    const struct health_node *witness = choose_witness(survey->groups);
+    if (!witness) return false;
+    *voters = addresses_in(&witness->report.members);
+    for (uint32_t i = 0; i < voters->count; i++) {
+        struct conclave_member *voter = &voters->list[i];
+        voter->votes = true;
+        voter->goal = CONCLAVE_GOAL_VOTER;
+        voter->state = witness->report.followers[i].progress.state;
+        voter->behind = witness->report.followers[i].progress.behind;
+        for (const struct fanout_node *n = fanout->nodes; n < fanout->nodes + fanout->count; n++)
+            if (node_answered(n) && n->node.node == voter->id)
+                memcpy(voter->address, n->address, sizeof n->address);
+    }
+    return true;
 }
 
 // ---------------------------------------------------------------- gateways

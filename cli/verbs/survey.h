@@ -20,6 +20,7 @@ struct survey { // too large for the stack
     struct health_cluster cluster;
     struct health_group groups[CONCLAVE_GROUPS_MAX];
     // Private.
+    bool is_byzantine;
     struct health_gateways gateways;
     struct survey_answers answers[CONCLAVE_GROUPS_MAX][FANOUT_NODES_MAX];
     struct conclave_members listed; // by the leader. count 0: it was not asked, or has refused
@@ -36,6 +37,9 @@ void survey_check(struct survey *survey);
 // For a live view: asks everything again. Call it about once a second. Meanwhile the nodes trace requests,
 // and search for the longest waits.
 void survey_again(struct survey *survey);
+// After survey_reports(), in the Byzantine mode. There each node hears from all others, so this is
+// the leader's view, or else that of the first node with a report. False: none has sent one.
+bool survey_voters(const struct survey *survey, struct conclave_members *voters);
 void survey_end(struct survey *survey);
 
 // survey_status.c: the parts of a report that the answer to STATUS has, for nodes that send no report.

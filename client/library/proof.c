@@ -9,6 +9,7 @@ static_assert(sizeof(struct wire_statement) + BFT_QUORUM_MAX * sizeof(struct wir
 static enum conclave_status prove(conclave_t *handle, uint8_t space, const char *name,
                                   uint64_t token, struct conclave_proof *proof) {
     proof->length = 0;
+    // cli_is_byzantine() relies on the order of these two.
     if (name == NULL || handle->voters.count == 0) return blocking_refuse(CONCLAVE_BAD_REQUEST);
     if (strlen(name) > CONCLAVE_NAME_MAX) return blocking_refuse(CONCLAVE_TOO_LARGE);
     const struct engine_call call = {.op = WIRE_OP_PROVE,

@@ -9,11 +9,6 @@
 
 #define LIST_BYTES (WIRE_HEALTH_NODES * (ENDPOINT_TEXT_BYTES + 20))
 
-// A node hears nothing from a cluster that refuses its keys, and so takes it for a new one.
-#define WRONG_KEYS                                                                                 \
-    "If they run already, this node may have a wrong secret or certificate: make its files with "  \
-    "'conclave cluster extend', and do not start a new cluster. "
-
 // "node 2 (10.0.0.2:7100) and node 3 (10.0.0.3:7100)"
 static const char *list(const struct node_options *options, const uint16_t on[WIRE_HEALTH_NODES],
                         char text[LIST_BYTES]) {
@@ -30,6 +25,16 @@ static const char *list(const struct node_options *options, const uint16_t on[WI
                 length += sprintf(text + length, " (%s)", endpoint_text(node->endpoint, address));
     }
     return length > 0 ? text : "the other nodes";
+}
+
+// A node hears nothing from a cluster that refuses its keys, and so takes it for a new one.
+static const char *advise_on_keys(const struct node_options *options) {
+    if (options->bft.keys != NULL)
+        return "If they run already, this node may have a wrong certificate or the keys of another "
+               "cluster: give it the files that were made together with theirs. ";
+    if (options->security.handshakes == NULL) return "";
+    return "If they run already, this node may have a wrong secret or certificate: make its files "
+           "with 'conclave cluster extend', and do not start a new cluster. ";
 }
 
 static void most_are_lost(bool memory, const char *why, char text[HEALTH_TEXT_BYTES]) {
@@ -92,7 +97,7 @@ void health_text_wait(const struct node_options *options, const struct wire_heal
         snprintf(text, HEALTH_TEXT_BYTES,
                  "its data directory is new, and a new cluster starts only when all its nodes run. "
                  "Waiting for %s. %s%s",
-                 on, options->security.handshakes != NULL ? WRONG_KEYS : "",
+                 on, advise_on_keys(options),
                  options->bft.keys != NULL
                      ? "The Byzantine mode cannot start without them"
                      : "To start the cluster without them, restart every remaining node with "
@@ -108,11 +113,13 @@ void health_text_wait(const struct node_options *options, const struct wire_heal
     case WIRE_WAIT_LEADER:
         snprintf(text, HEALTH_TEXT_BYTES,
                  "%s%s. The node votes again when a leader has brought it up to date. This happens "
-                 "automatically when most of the other nodes run",
+                 "automatically when %s",
                  health->state == WIRE_DISK_BLANK
                      ? "its data directory is empty, but other nodes have data"
                      : "its disk may lack data that this node has acknowledged",
-                 why);
+                 why,
+                 options->bft.keys != NULL ? "more than two thirds of all nodes vote"
+                                           : "most of the other nodes run");
         break;
     case WIRE_WAIT_OPERATOR:
         most_are_lost(options->memory, why, text);

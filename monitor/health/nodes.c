@@ -60,7 +60,7 @@ static const char *const reasons[] = {
     [WIRE_WAIT_COPY] = "Its data directory was copied or restored. It votes again when a leader "
                        "has brought it up to date, or when all nodes run. Waiting for %s.",
     [WIRE_WAIT_LEADER] = "Its disk has lost data. It votes again when a leader has brought it up "
-                         "to date, which needs most of the other nodes.",
+                         "to date, which needs ",
     [WIRE_WAIT_OPERATOR] =
         "Most nodes have lost their data, so the cluster does not start by itself. Bring back the "
         "missing disks, or see conclave cluster recover --help.",
@@ -88,11 +88,16 @@ static_assert(HEALTH_QUORUM_LOST - HEALTH_FIRST_START == WIRE_WAIT_RESTORE - WIR
 static void tell_waiting(struct judge *judge, const struct health_node *node) {
     const struct wire_health *health = &node->report.health;
     uint16_t wait = health->wait <= WIRE_WAIT_RESTORE ? health->wait : WIRE_WAIT_LEADER;
+    bool is_byzantine = node->report.status.flags & WIRE_STATUS_BFT;
     char ids[96], why[400];
     (void)snprintf(why, sizeof why, reasons[wait], node_list_text(health->on, ids));
-    if (wait == WIRE_WAIT_FIRST_START && !(node->report.status.flags & WIRE_STATUS_BFT))
+    if (wait == WIRE_WAIT_FIRST_START && !is_byzantine)
         (void)sprintf(strchr(why, 0), " To start a new cluster without them, restart this node "
                                       "with conclaved --first-start.");
+    if (wait == WIRE_WAIT_LEADER)
+        (void)sprintf(strchr(why, 0), "%s.",
+                      is_byzantine ? "more than two thirds of all nodes"
+                                   : "most of the other nodes");
     if (wait == WIRE_WAIT_LEADER && health->on[0])
         (void)sprintf(strchr(why, 0), " No contact with %s.", ids);
     judge_find(judge, HEALTH_FIRST_START + wait - WIRE_WAIT_FIRST_START, node->id, "Node %u %s. %s",

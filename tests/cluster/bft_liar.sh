@@ -11,6 +11,7 @@ start_liar 2 replies,equivocate,forge,report,commit,macs,chunks
 conclave put started 1 > /dev/null
 
 eventually "status to name the liar" ends_with 15 'Node 2 was caught lying by nodes' conclave status --check
+eventually "the list of members to name it" ends_with 0 '^2 .* state=accused' conclave member list
 metrics_name_it() { curl -sf "http://$port/metrics" | grep 'kind="lies"' | grep -q '"2"'; }
 eventually "the metrics to name it" metrics_name_it
 diff <(conclave counters --explain | awk '/^(bft|order)[.]/ { print $2 }' | sort) \
@@ -25,12 +26,15 @@ done
 
 say "a proof"
 # shellcheck disable=SC2016 # the inner shell has the token
-proof=$(conclave lock disk -- sh -c '"$0" proof get disk "$CONCLAVE_TOKEN"' "$BIN/client/conclave")
-expect 0 conclave proof verify --voters "$CLUSTER_DIR/keys/voters.pem" "$proof"
-said '^disk [0-9]* exclusive (administrator)'
-read -r _ token _ < "$CLUSTER_DIR/said"
+held=$(conclave lock disk -- sh -c 'echo "$CONCLAVE_TOKEN" "$("$0" proof get disk "$CONCLAVE_TOKEN")"' "$BIN/client/conclave")
+read -r token proof <<< "$held"
+verify() { conclave proof verify --voters "$CLUSTER_DIR/keys/voters.pem" "$@"; }
+expect 0 verify --name disk --holder '(administrator)' --above $((token - 1)) -- "$proof"
+said "^disk $token exclusive (administrator) "
+expect 5 verify --name disk --above "$token" -- "$proof"
+expect 8 verify --name disk --kind leader -- "$proof"
+expect 8 verify --name disl -- "${proof/6469736b/6469736c}"
 expect 5 conclave proof get disk "$token"
-expect 8 conclave proof verify --voters "$CLUSTER_DIR/keys/voters.pem" "${proof/6469736b/6469736c}"
 
 say "released programs have no lies"
 if nm "$BIN/dataplane/conclaved" "$BIN/client/conclave" | grep -E ' (liar_of|lie_names)$'; then die "they have"; fi

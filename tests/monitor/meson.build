@@ -10,6 +10,8 @@ foreach name, how : {
     depends: cluster_programs, suite: how[0] > 20 ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout,
     priority: how[0])
 endforeach
+test('monitor_byzantine', find_program('byzantine.sh'), args: [meson.project_build_root(), 'udp'],
+  depends: cluster_programs, suite: ['cluster', 'mutants'], timeout: cluster_timeout, priority: 6)
 talkative_driver = shared_module('talkative_driver', 'talkative_driver.c',
   dependencies: dpdk_dep.partial_dependency(compile_args: true, includes: true), override_options: ['b_sanitize=none'])
 test('status_cards', find_program('cards.sh'), args: [meson.project_build_root(), 'dpdk'],

@@ -1,0 +1,65 @@
+// What the log and the findings advise a node that waits. The Byzantine mode refuses some of it.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "health.h"
+#include "health_text.h"
+#include "suite.h"
+
+// All that a node in the Byzantine mode can wait for.
+static const uint16_t waits[] = {WIRE_WAIT_FIRST_START, WIRE_WAIT_LEADER, WIRE_WAIT_SETTINGS,
+                                 WIRE_WAIT_RESTORE};
+static const char *const only_for_raft[] = {"--first-start", "cluster extend", "most of the other",
+                                            "More than half"};
+#define COUNT(list) (sizeof(list) / sizeof *(list))
+
+static void add_sentence(void *text, const struct health_finding *finding) {
+    strcat(text, finding->sentence);
+}
+
+// Appends the node's line in the log, and the findings about it.
+static void add_advice(bool is_byzantine, uint16_t wait, char *text) {
+    static struct health_group group;
+    static max_align_t unused; // the texts only ask whether the node has these parts
+    const struct wire_health health = {.wait = wait, .on = {2}};
+    const struct node_options options = {.id = 1,
+                                         .security.handshakes = (void *)&unused,
+                                         .bft.keys = is_byzantine ? (void *)&unused : NULL};
+    health_text_wait(&options, &health, "", strchr(text, 0));
+    group.count = 1;
+    group.nodes[0] = (struct health_node){
+        .id = 1,
+        .answer = HEALTH_STATUS,
+        .report = {.status = {.nodes = 4, .flags = is_byzantine ? WIRE_STATUS_BFT : 0},
+                   .health = health}};
+    health_judge(&(struct health_cluster){.groups = &group, .count = 1}, add_sentence, text);
+}
+
+static void check_advice(bool is_byzantine) {
+    char text[COUNT(waits) * 3 * HEALTH_TEXT_BYTES] = "";
+    for (size_t i = 0; i < COUNT(waits); i++) add_advice(is_byzantine, waits[i], text);
+    for (size_t i = 0; i < COUNT(only_for_raft); i++)
+        if ((strstr(text, only_for_raft[i]) != NULL) == is_byzantine)
+            fail_msg("'%s' is %s in: %s", only_for_raft[i], is_byzantine ? "wrong" : "missing",
+                     text);
+}
+
+static void raft_gets_its_advice(void **state) {
+    check_advice(false);
+}
+
+static void the_byzantine_mode_gets_none_of_it(void **state) {
+    check_advice(true);
+}
+
+SUITE(monitor_advice) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(raft_gets_its_advice),
+        cmocka_unit_test(the_byzantine_mode_gets_none_of_it),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
