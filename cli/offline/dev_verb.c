@@ -9,7 +9,7 @@ static const struct option_spec options[] = {
     {0, "nodes", "N", OPTION_NUMBER, AT(nodes), 1, CONCLAVE_ENDPOINTS_MAX,
      "number of nodes, 1 to 9 (default 3; 4 with bft)"},
     {0, "protocol", DEV_PROTOCOLS, OPTION_CHOICE, AT(protocol), 0, 0,
-     "raft (default), or bft: the Byzantine mode, with keys for its nodes and for you"},
+     "raft (default), or bft: the experimental Byzantine mode, with keys for its nodes and you"},
     {0, "groups", "N", OPTION_NUMBER, AT(groups), 1, CONCLAVE_GROUPS_MAX,
      "divide the names among N groups, as on machines with many cores (default 1)"},
     {0, "data", "DIR", OPTION_TEXT, AT(data), 0, 0,
