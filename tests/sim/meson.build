@@ -36,9 +36,12 @@ test('sim_bft', sim, env: unfilled, args: ['--bft', '--seeds', (first / 5).to_st
 test('sim_bft_check_wake', sim, args: ['--bft', '--check-wake', '--seeds', '5', '--from', '6000'],
   suite: ['sim', 'full'], should_fail: true, timeout: 120)
 test('sim_bft_more', sim, env: unfilled, args: ['--bft', '--seeds', first.to_string(), '--from', '1000'], suite: ['sim', 'full'], timeout: 480, priority: 40)
-test('bft_nodes', executable('test_bft', 'test_bft.c', objects: sim.extract_objects(sim_sources), link_args: sim_wraps,
-    link_with: checkers, include_directories: [inc_test_disk], dependencies: [suite_dep, model_dep, node_dep, engine_dep, salvage_dep]),
-  args: 'bft_nodes', suite: 'unit', timeout: 240)
+bft_lives = executable('test_bft', 'test_bft.c', 'test_bft_clients.c', 'test_bft_disks.c', 'test_bft_transfer.c',
+  objects: sim.extract_objects(sim_sources), link_args: sim_wraps, link_with: checkers,
+  include_directories: [inc_test_disk], dependencies: [suite_dep, model_dep, node_dep, engine_dep, salvage_dep])
+foreach name : ['bft_nodes', 'bft_clients', 'bft_disks', 'bft_transfer']
+  test(name, bft_lives, args: name, suite: 'unit', timeout: 240)
+endforeach
 test('checkers',
   executable('test_checkers', 'test_checkers.c', link_with: checkers, dependencies: [model_dep, cmocka]),
   args: meson.current_source_dir(), suite: 'sim')
