@@ -96,6 +96,7 @@ struct conclave_backup_sink {
 };
 
 // Copies the state of the handle's group, as it was at one moment during this call.
+// While the cluster answers, it waits up to five minutes for the nodes to write a snapshot.
 enum conclave_status conclave_backup(conclave_t *handle, struct conclave_backup_sink *backup)
     CONCLAVE_SIZED(conclave_backup);
 

@@ -45,6 +45,10 @@ test('client_observer', executable('test_client_observer', 'test_observer.c',
   include_directories: [inc_public, inc_security, include_directories('../../../client/library')],
   dependencies: [cmocka, engine_dep, names_dep]), suite: 'unit')
 
+test('client_backup', executable('test_client_backup', 'test_backup.c', '../../../client/library/backup.c',
+  include_directories: [inc_public, inc_security, inc_library],
+  dependencies: [cmocka, engine_dep, names_dep]), suite: 'unit')
+
 test('client_agent_parts', executable('test_client_agent_parts', 'test_agent_parts.c',
   '../../../client/agent/pool.c', '../../../client/agent/failures.c', '../../../client/library/status.c',
   include_directories: [inc_public, inc_security, inc_library, include_directories('../../../client/agent')],
