@@ -360,6 +360,7 @@ static void the_next_source_continues(void **state) {
     empty_node_4(fast);
     uint64_t took_ns = await_checkpoint();
     assert_in_range(took_ns, 0, 4 * ELECTION_NS);
+    assert_int_equal(scenario_counter(&world.scenario, 4, "order.sources_changed"), 1);
     assert_sent_at_most(105);
 }
 
@@ -409,6 +410,7 @@ static void poison_spoils_one_attempt(void **state) {
     sim_net_set_link(sim->net, node_4->endpoint, very_slow);
     await_checkpoint();
     assert_sent_at_most(290);
+    assert_int_equal(scenario_counter(&world.scenario, 4, "order.false_checkpoints"), 1);
     assert_int_equal(bft_accused(bft_of(node_4)), 0);
 }
 

@@ -16,6 +16,8 @@ enum order_counter {
     ORDER_COUNT_WITHHELD,
     ORDER_COUNT_SLOW_PRIMARIES,
     ORDER_COUNT_DIVERGED,
+    ORDER_COUNT_SOURCES_CHANGED,
+    ORDER_COUNT_FALSE_CHECKPOINTS,
     ORDER_COUNT_PROOFS,
     ORDER_COUNTERS
 };
@@ -33,6 +35,8 @@ static inline const char *order_counter_name(uint32_t counter) {
         [ORDER_COUNT_WITHHELD] = "withheld",
         [ORDER_COUNT_SLOW_PRIMARIES] = "slow_primaries",
         [ORDER_COUNT_DIVERGED] = "diverged",
+        [ORDER_COUNT_SOURCES_CHANGED] = "sources_changed",
+        [ORDER_COUNT_FALSE_CHECKPOINTS] = "false_checkpoints",
         [ORDER_COUNT_PROOFS] = "proofs",
     };
     return names[counter];

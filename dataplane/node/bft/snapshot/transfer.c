@@ -298,6 +298,8 @@ static void begin_turn(struct checkpoints *checkpoints, uint32_t source) {
     in->turns.ends_ns = latest_end_ns(checkpoints);
     if (continues && source == in->turns.source) return;
     if (!continues) begin_attempt(checkpoints, checkpoints->offers[source].stored);
+    if (checkpoints->shared->job == JOB_RECEIVE && source != in->turns.source)
+        bft_io_count(checkpoints->io, ORDER_COUNT_SOURCES_CHANGED);
     close_questions(in);
     in->turns.source = source;
     in->pace = (struct transfer_pace){2 * WINDOW_MIN, WINDOW_MAX,
@@ -330,6 +332,7 @@ static void review_turn(struct checkpoints *checkpoints) {
 // until a liar is caught. So each liar spoils at most two attempts.
 static void reject_attempt(struct checkpoints *checkpoints) {
     struct transfer_receiver *in = &checkpoints->transfers.in;
+    bft_io_count(checkpoints->io, ORDER_COUNT_FALSE_CHECKPOINTS);
     in->turns.apart = bft_count_voters(in->attempt.senders) > 1;
     if (!in->turns.apart)
         bft_io_accuse(checkpoints->io, (uint32_t)__builtin_ctz(in->attempt.senders),
