@@ -130,6 +130,8 @@ struct wire_bft_fetch { // asks for the batches that lead to `goal`
     uint64_t mark, offset; // the sender has this much of that batch
 };
 
+// With flags, it is no copy but a complaint to the primary: the sender has lacked this request of a
+// batch for `flags` / 128 of the base timeout.
 struct wire_bft_copy { // followed by a stamped request, which the sender knows to be its client's
     struct wire_head head;
     uint64_t applied; // number of the sender's last applied entry

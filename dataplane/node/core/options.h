@@ -144,7 +144,8 @@ struct node_options {
 };
 
 // For the audit log: a forced release, a use of another identity's lease, a change of roles, identities,
-// members or the leader, a backup, tracing, or a request that was denied.
+// members or the leader, a backup, tracing, or a request that was denied. A request without an
+// operation says that `who` has held up other clients, see audit_doubt().
 struct node_audit {
     uint64_t index;      // of the log entry. 0: there is none
     uint64_t address;    // of the client. 0: not known, because another node has taken the request
