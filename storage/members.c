@@ -103,8 +103,10 @@ int members_open(struct store *store, struct store_recovered *recovered, char *e
     bool lenient = own && store->options.nodes_may_differ && was->count <= RAFT_NODES_MAX;
     snprintf(lenient ? recovered->other_nodes : error, STORE_ERROR_BYTES,
              "[cluster] nodes has the ids %s, but this data directory began in a cluster with "
-             "the ids %s. Editing the list does not change the cluster: use 'conclave member'",
-             list_nodes(&wanted, now), list_nodes(was, before));
+             "the ids %s. Editing the list does not change the cluster: %s",
+             list_nodes(&wanted, now), list_nodes(was, before),
+             store->options.group & STORE_GROUP_BFT ? "restore a backup into a new one"
+                                                    : "use 'conclave member'");
     if (lenient) keep_recorded_nodes(store, was);
     return lenient ? 0 : -EINVAL;
 }

@@ -166,7 +166,7 @@ static void log_refusals(struct host_security *security, uint64_t now_s) {
         [NODE_REFUSED_TICKET] =
             ("a ticket that has ended, or is of another cluster, or comes from "
              "a secret that this node does not accept. If one of the two is a new node, it has a "
-             "wrong secret: make its files with 'conclave cluster extend'")};
+             "wrong secret: with Raft, make its files with 'conclave cluster extend'")};
     for (uint32_t kind = 0; kind < NODE_REFUSALS; kind++) {
         char address[ENDPOINT_TEXT_BYTES];
         uint64_t from = now_s - security->refusal_s[kind] >= REFUSAL_PAUSE_S

@@ -39,6 +39,10 @@ for metric in $(cat "$RULES" "$DASHBOARD" | grep -o 'conclave_[a-z_]*' | sort -u
     family=${metric%_bucket}
     grep -q "^# TYPE ${family%_count} " "$CLUSTER_DIR/metrics" || die "this mode lacks $metric"
 done
+is_measured() { # HISTOGRAM
+    conclave put measured 1 > /dev/null && has_answer 1 /metrics 200 "^conclave_$1_seconds_count.* [1-9]"
+}
+for histogram in write disk; do eventually "a duration of a $histogram" is_measured $histogram; done
 
 say "a member is down"
 cluster_kill 4

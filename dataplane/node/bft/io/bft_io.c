@@ -13,6 +13,20 @@ void bft_io_accuse(struct bft_io *io, uint32_t voter, enum bft_lie lie) {
         (struct bft_event){BFT_EVENT_ACCUSE, voter, .lie = lie};
 }
 
+// ---------------------------------------------------------------- durations
+
+// One per millisecond, chosen by its beginning. So a stall counts for all that it has held up.
+static void measure(struct bft_io *io, struct histogram *histogram, uint64_t *next_ns,
+                    uint64_t began_ns) {
+    if (began_ns < *next_ns) return;
+    *next_ns = began_ns + MS_NS;
+    histogram_add(histogram, io->core->now_ns - min_u64(began_ns, io->core->now_ns));
+}
+
+void bft_io_measure_request(struct bft_io *io, uint64_t arrived_ns) {
+    measure(io, &io->core->timings.request, &io->measured.request_ns, arrived_ns);
+}
+
 // ---------------------------------------------------------------- writing
 
 static_assert(BFT_WRITES_MAX == STAGE_APPENDS && BFT_WRITE_BYTES + STORE_BLOCK <= STORE_BATCH_BYTES,
@@ -41,7 +55,9 @@ uint32_t bft_io_persist(struct bft_io *io, bool log_is_replaced) {
 
 // ---------------------------------------------------------------- finished writes, and opening
 
-static void appended(void *io, const struct store_request *request) {
+static void appended(void *context, const struct store_request *request) {
+    struct bft_io *io = context;
+    measure(io, &io->core->timings.disk, &io->measured.write_ns, request->submitted_ns);
     (void)bft_io_add_event(io, BFT_EVENT_DURABLE);
 }
 

@@ -22,6 +22,9 @@ struct bft_io {
 
     uint64_t probe_ns; // when the paths are looked at next
     struct bft_consent consent;
+    struct {
+        uint64_t request_ns, write_ns; // what begins earlier is left out of the histograms
+    } measured;
     uint32_t event_count;
     struct bft_event events[RAFT_EVENTS_MAX]; // for the next bft_step()
     struct bft_effects effects;               // of the last one
@@ -36,6 +39,9 @@ void bft_io_accuse(struct bft_io *io, uint32_t voter, enum bft_lie lie);
 static inline void bft_io_count(struct bft_io *io, enum order_counter counter) {
     COUNTER_ADD(io->counters[counter], 1);
 }
+
+// For the metrics: a command that has waited at this node since then is applied now.
+void bft_io_measure_request(struct bft_io *io, uint64_t arrived_ns);
 
 // ---- To the other nodes
 

@@ -48,6 +48,9 @@ enum order_verdict order_submit(struct order *order, uint64_t endpoint,
 uint64_t order_applied(struct order *order, const struct wire_request *request,
                        const struct machine_reply *reply) {
     struct slot *slot = slot_obtain(order, request);
+    if (slot->state == SLOT_WAITING && slot->delay_ns == 0 &&
+        entry_type_of(request) == RAFT_ENTRY_COMMAND)
+        bft_io_measure_request(order->io, slot->arrived_ns);
     slot_rest(order, slot, SLOT_APPLIED);
     slot->number = machine_number(order->machine);
     slot->answer.reply = *reply;
