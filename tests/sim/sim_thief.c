@@ -100,7 +100,9 @@ void sim_thief_check_accepted(const struct sim_thief *thief, const struct sim_ma
     if (source == FROM_FILES)
         sim_broken(thief->seal->sim, "node %u accepts a ticket made from a removed node's files",
                    machine->id);
-    if (source == FROM_MEMORY &&
+    // A node never withdraws the key of its own links, because that key never leaves its memory.
+    bool is_own_link = ticket->origin.node != 0 && machine->id == (uint16_t)ticket->fingerprint;
+    if (source == FROM_MEMORY && !is_own_link &&
         sim_handshaker_has_expelled(machine, (uint16_t)ticket->fingerprint))
         sim_broken(thief->seal->sim, "node %u accepts a key of a removed node after the grace",
                    machine->id);
