@@ -45,8 +45,11 @@ static void withdraw(const struct keyring *ring, struct keyring_key *key) {
     key->end_s = min_u64(key->end_s, ring->removal_s + KEYRING_GRACE_S);
 }
 
+// A table that a removed node has made can have the same numbers, and still lack a removal.
 static bool is_older(const struct wire_members *a, const struct wire_members *b) {
-    return a->version < b->version || removals_of(a) < removals_of(b);
+    bool revives = false;
+    for (uint32_t i = 0; i < a->count; i++) revives |= members_have_retired(b, a->list[i].id);
+    return revives || a->version < b->version || removals_of(a) < removals_of(b);
 }
 
 static void take_roster(struct keyring *ring, const struct keyring_roster *roster, bool reborn,

@@ -177,6 +177,19 @@ static void a_node_that_learns_of_its_removal_keeps_no_key_on_disk(void **state)
     assert_int_equal(files[4].slots[0].node, 0);
 }
 
+// The table that node 3 makes has as many removals as the one in its ring, and the same version.
+static void a_made_table_brings_no_removed_node_back(void **state) {
+    struct keyring_roster made = roster;
+    members_drop(&made.members, 3);
+    made.members.version++;
+    remove_last();
+    tell(3);
+    const struct ticket_key old = key_of(3);
+    assert_true(keyring_set_roster(&rings[3], &made, now_s));
+    assert_true(members_have_retired(&rings[3].roster.members, NODES));
+    assert_int_equal(standing(3, old), TICKET_ENDING);
+}
+
 // Node 3 has lost its log, so it makes the table of its removal from the first one.
 static void a_node_learns_of_its_removal_from_an_older_table(void **state) {
     struct keyring_roster made = roster;
@@ -235,6 +248,7 @@ SUITE(security_keyring) {
         TEST(tickets_survive_restarts_of_all_nodes),
         TEST(the_file_of_a_removed_node_gives_no_key),
         TEST(a_node_that_learns_of_its_removal_keeps_no_key_on_disk),
+        TEST(a_made_table_brings_no_removed_node_back),
         TEST(a_node_learns_of_its_removal_from_an_older_table),
         TEST(the_only_voter_opens_its_file_alone),
         TEST(another_birth_has_nothing_to_do_with_this_one),
