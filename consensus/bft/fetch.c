@@ -186,8 +186,8 @@ static void review_need(struct bft *bft, struct bft_voter *voter) {
         fetch->due_ns = goal != NULL ? min_u64(fetch->due_ns, soon_ns(bft)) : BFT_NEVER;
 }
 
-// The next source continues where the last one has stopped. If that was false, it begins at the
-// commit point. The turn does not grow with the timeout, or a liar's would grow with each failure.
+// Each source continues where it has stopped itself, so no liar can set it back. The turn does not
+// grow with the timeout, or a liar's would grow with each failure.
 static void pass_turn(struct bft *bft) {
     struct bft_source *source = &bft->source;
     const struct bft_voter *last = source->voter != BFT_NOBODY ? &bft->voters[source->voter] : NULL;
@@ -197,8 +197,6 @@ static void pass_turn(struct bft *bft) {
         uint32_t number = (source->next + i) % bft->options.node_count;
         struct bft_voter *voter = &bft->voters[number];
         if (voter->fetch.need != BFT_NEEDS_FAR) continue;
-        if (last != NULL && bft_may_extend(bft, voter, &last->fetch.at))
-            voter->fetch.at = last->fetch.at;
         *source = (struct bft_source){number, number + 1, bft->now_ns + bft->options.timeout_ns};
         return;
     }

@@ -57,6 +57,22 @@ static void junk_delays_no_vote(void **state) {
     assert_int_equal(bft_commit(core(VICTIM)), commit + 5);
 }
 
+static bool checks_the_questions(uint32_t from, uint32_t to, union mail *mail) {
+    if (from == VICTIM && core(to) != NULL && mail->head.type == WIRE_BFT_FETCH)
+        assert_true(bft_has(core(to), &((struct wire_bft_fetch *)mail)->have));
+    return true;
+}
+
+static void a_liar_does_not_set_the_next_source_back(void **state) {
+    group_open(4);
+    leave_victim_behind(FAR);
+    turn_liar(0);
+    group.filter = checks_the_questions;
+    uint64_t commit = bft_commit(core(1));
+    run_beside_liars(2 * TIMEOUT);
+    assert_true(bft_commit(core(VICTIM)) >= commit);
+}
+
 static void liars_are_the_source_for_a_fixed_time(void **state) {
     group_open(7);
     leave_victim_behind(FAR);
@@ -146,6 +162,7 @@ static void a_repeated_answer_is_not_repeated_for_ever(void **state) {
 SUITE(bft_fetch) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(junk_delays_no_vote),
+        cmocka_unit_test(a_liar_does_not_set_the_next_source_back),
         cmocka_unit_test(liars_are_the_source_for_a_fixed_time),
         cmocka_unit_test(a_primary_cannot_take_a_batch_back),
         cmocka_unit_test(a_fetch_passes_batches_that_the_node_has),
