@@ -9,7 +9,7 @@
 
 #include "bft/bft_internal.h"
 
-enum plan {
+enum liar_plan {
     // What they do with the last batch of a liar's turn: plan_turn.c
     PLAN_UNEVEN, // some nodes get only its vote, and only one gets its COMMIT
     PLAN_HIDE,   // one node gets it. They report that as a certificate, and hold the batch back

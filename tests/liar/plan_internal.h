@@ -10,14 +10,16 @@
 
 #define PLANS_OF_TURN (1u << PLAN_UNEVEN | 1u << PLAN_HIDE | 1u << PLAN_SWAP | 1u << PLAN_LATE)
 
-static inline bool plan_is_on(const struct planner *planner, enum plan plan) {
+static inline bool plan_is_on(const struct planner *planner, enum liar_plan plan) {
     return planner->roles.plans >> plan & 1;
 }
-static inline bool plan_follow(struct planner *planner, enum plan plan) { // the same, and counts it
+static inline bool plan_follow(struct planner *planner,
+                               enum liar_plan plan) { // the same, and counts it
     planner->followed[plan] += plan_is_on(planner, plan);
     return plan_is_on(planner, plan);
 }
-static inline uint64_t plan_variant(const struct planner *planner, enum plan plan, uint64_t below) {
+static inline uint64_t plan_variant(const struct planner *planner, enum liar_plan plan,
+                                    uint64_t below) {
     return random_mix(planner->roles.dice + plan) % below;
 }
 static inline uint32_t
