@@ -117,7 +117,7 @@ MODULES: dict[str, tuple[str, str]] = {
                                     "protocol/wire storage " + node_parts("comms raft/io")),
     "dataplane/node/raft/snapshot": ("raft_snapshots.h", node_parts("snapshot raft/io")),
     "dataplane/node/raft/serve": ("raft_service.h", "protocol/wire "
-                                  + node_parts("serve raft/trace raft/members raft/snapshot")),
+                                  + node_parts("snapshot serve raft/trace raft/members raft/snapshot")),
     "dataplane/node/raft": ("raft_protocol.h", node_parts("stage raft/serve")),
     "dataplane/node/bft/io": ("bft_io.h", node_parts("stage")),
     "dataplane/node/bft/order": ("order.h",
