@@ -130,4 +130,5 @@ void bft_clock_open_view(struct bft *bft) {
     uint64_t common_ns =
         bft_reached_by(times, bft->options.node_count, backers_of_primary(bft) + 1);
     lose_time(bft, time_ns - min_u64(time_ns, common_ns + bft->options.tolerance_ns / 2));
+    assert(bft_time(bft, bft->now_ns) <= common_ns + bft->options.tolerance_ns / 2 && "T3");
 }
