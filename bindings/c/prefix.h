@@ -24,7 +24,6 @@
 #pragma redefine_extname agent_hold_release conclave__agent_hold_release
 #pragma redefine_extname agent_hold_reuse conclave__agent_hold_reuse
 #pragma redefine_extname agent_hold_start conclave__agent_hold_start
-#pragma redefine_extname agent_is_fence conclave__agent_is_fence
 #pragma redefine_extname agent_item_find conclave__agent_item_find
 #pragma redefine_extname agent_item_free conclave__agent_item_free
 #pragma redefine_extname agent_item_is_foreign conclave__agent_item_is_foreign
