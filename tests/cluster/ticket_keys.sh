@@ -80,6 +80,10 @@ cluster_kill "${all[@]}"
 rm -r data*
 expect 0 conclave snapshot restore backup --config keys/node-1/node.ini
 start_all
+# A change would be repeated during the new handshake. Its session is gone, so it would end as unknown.
+before=$(size_of shell.log)
+echo "get shell" >&"$SHELL_INPUT"
+eventually "the shell to read" has_grown shell.log "$before"
 shell_writes || die "after the restore: $(cat shell.log)"
 ! has_logged 1 "$UNUSABLE" || die "node 1 warns of its file"
 eventually "new files" files_are_complete
