@@ -14,7 +14,6 @@
 #define FAR    600u // batches
 
 static struct wire_bft_state claims[BFT_NODES_MAX];
-static uint32_t parts, questions; // to and from the victim
 
 static bool victim_is_cut_off(uint32_t from, uint32_t to, union mail *mail) {
     return from != VICTIM && to != VICTIM;
@@ -135,28 +134,25 @@ static void a_fetch_passes_batches_that_the_node_has(void **state) {
     assert_false(bft_has(core(VICTIM), &lone));
 }
 
-static union mail first_question;
-static uint32_t first_source;
+static union mail last_part;
+static uint32_t source, questions;
 
-static bool counts_the_fetch(uint32_t from, uint32_t to, union mail *mail) {
-    parts += mail->head.type == WIRE_BFT_BATCH && to == VICTIM;
-    if (mail->head.type == WIRE_BFT_FETCH && questions++ == 0) {
-        first_question = *mail;
-        first_source = to;
+static bool answers_one_question(uint32_t from, uint32_t to, union mail *mail) {
+    if (mail->head.type == WIRE_BFT_BATCH && mail->head.flags & WIRE_BFT_LAST) {
+        last_part = *mail;
+        source = from;
     }
-    return true;
+    return mail->head.type != WIRE_BFT_FETCH || ++questions == 1;
 }
 
 static void a_repeated_answer_is_not_repeated_for_ever(void **state) {
     group_open(4);
-    leave_victim_behind(3 * FAR);
-    parts = questions = 0;
-    group.filter = counts_the_fetch;
-    while (parts == 0) group_run(100 * US_NS);
-    group_send(VICTIM, first_source, &first_question);
-    group_run(TIMEOUT / 2);
-    assert_int_equal(bft_commit(core(VICTIM)), bft_commit(core(1)));
-    assert_in_range(parts, 3 * FAR, 4 * FAR);
+    leave_victim_behind(FAR);
+    group.filter = answers_one_question;
+    while (questions < 2) group_run(100 * US_NS);
+    group_send(source, VICTIM, &last_part);
+    group_run(2 * MS_NS);
+    assert_int_equal(questions, 2);
 }
 
 SUITE(bft_fetch) {
