@@ -106,6 +106,13 @@ static bool follow_others(struct bft *bft, const struct bft_point *point) {
     return true;
 }
 
+// V3: the others may not know of the commit, and then need this vote for their certificate.
+void bft_vote_for_commit(struct bft *bft, const struct bft_point *point) {
+    if (!bft_may_vote(bft) || !is_open(bft, point)) return;
+    bft_vote(bft, point);
+    bft_count(bft, BFT_COUNT_VOTES_FOLLOWED, 1);
+}
+
 bool bft_votes_step(struct bft *bft) {
     bft->unjudged.height = bft->clock.awaited_ns = 0;
     if (!bft_may_vote(bft)) return false;

@@ -68,6 +68,30 @@ static void a_primary_does_not_extend_a_log_that_it_has_lost(void **state) {
     assert_int_equal(bft_room(core(2)), 0);
 }
 
+static bool node_3_gets_votes;
+
+// The liars 5 and 6 help nodes 0 to 2 to a certificate, but only the primary and node 3 to a commit.
+static bool liars_leave_node_4_out(uint32_t from, uint32_t to, union mail *mail) {
+    bool is_vote = mail->head.type == WIRE_BFT_VOTE;
+    if (from >= 5 && to < 5) return is_vote ? to <= 2 : to == 1 || to == 3;
+    return !is_vote || to != 3 || node_3_gets_votes;
+}
+
+static void a_node_votes_for_what_it_learns_to_be_committed(void **state) { // V3
+    group_open(7);
+    group_run(5 * MS_NS);
+    uint64_t before = bft_commit(core(1));
+    group.liars = 1 << 5 | 1 << 6;
+    group.filter = liars_leave_node_4_out;
+    group.work = 1;
+    node_3_gets_votes = false;
+    while (bft_commit(core(3)) == before) group_run(100 * US_NS);
+    node_3_gets_votes = true;
+    group_run(TIMEOUT / 10);
+    for (uint32_t voter = 0; voter < 5; voter++)
+        assert_int_equal(bft_commit(core(voter)), before + 1);
+}
+
 static void two_nodes_of_four_end_no_view(void **state) { // W1
     group_open(4);
     for (uint32_t voter = 0; voter < 4; voter++) group_stop(voter);
@@ -148,6 +172,7 @@ SUITE(bft_rules) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_batch_needs_a_parent_with_a_certificate),
         cmocka_unit_test(a_primary_does_not_extend_a_log_that_it_has_lost),
+        cmocka_unit_test(a_node_votes_for_what_it_learns_to_be_committed),
         cmocka_unit_test(two_nodes_of_four_end_no_view),
         cmocka_unit_test(one_node_ends_no_view),
         cmocka_unit_test(a_node_gets_few_favours),
