@@ -47,7 +47,7 @@ struct bft *bft_create(void *memory, void *draft, const struct bft_options *opti
 // R1: votes are not written to the disk, so the node does not know those of its last view.
 void bft_start(struct bft *bft, uint64_t now_ns) {
     enum bft_disk disk = bft->options.disk;
-    bft->now_ns = bft->views.entered_ns = bft->advanced_ns = now_ns;
+    bft->now_ns = bft->advanced_ns = now_ns;
     bft->recovering = disk != BFT_DISK_WHOLE;
     bft->view = bft->self->state.view = disk != BFT_DISK_BLANK ? bft->options.view : 0;
     bft->first_view = bft->recovering ? BFT_NEVER : bft->view + 1;

@@ -77,7 +77,6 @@ struct bft_writes {
 };
 
 struct bft_views {
-    uint64_t entered_ns;
     uint64_t gathered_ns; // when a quorum had come to this view. 0: not yet
     uint64_t progress_ns; // the last commit, or the vote that ended an idle time
     uint64_t proposed_ns;

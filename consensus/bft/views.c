@@ -17,8 +17,7 @@ void bft_enter_view(struct bft *bft, uint64_t view) {
     bool worked = bft->commit.view >= bft->view && bft->commit.round > 1;
     bool failed = !worked && views->gathered_ns != 0 &&
                   bft->now_ns - views->gathered_ns >= bft_timeout_ns(bft) / 2;
-    *views = (struct bft_views){.entered_ns = bft->now_ns,
-                                .failures = min_u32(views->failures + failed, BFT_DOUBLINGS_MAX)};
+    *views = (struct bft_views){.failures = min_u32(views->failures + failed, BFT_DOUBLINGS_MAX)};
     bft->view = view;
     bft->writes.hard_sequence++;
     bft->clock.lost_ns = bft->clock.waits_ns = bft->out.pause_ns = 0;

@@ -25,6 +25,9 @@ static struct progress progress;
 static uint64_t mixed_lives = 100;
 static uint64_t followed[PLANS]; // in all lives
 static uint32_t cut_off;         // voters
+static struct stay {
+    uint64_t view, since_ns;
+} stays[7]; // by voter
 
 static bool is_correct(uint32_t voter) {
     return !(group.liars >> voter & 1);
@@ -49,6 +52,7 @@ static void open_life(struct life chosen) {
     progress = (struct progress){.view = 1};
     group.stepped = check_progress;
     cut_off = 0;
+    memset(stays, 0, sizeof stays);
 }
 
 static void begin_plans(void) {
@@ -68,8 +72,9 @@ static void end_turns(void) {
     for (uint32_t voter = 0; voter < group.count; voter++) {
         struct bft *bft = core(voter);
         uint64_t rounds = 5 + random_mix(life.seed + bft->view) % 8;
+        if (stays[voter].view != bft->view) stays[voter] = (struct stay){bft->view, group.now_ns};
         if (bft_leads(bft) ? bft_view_works(bft) && bft->commit.round >= rounds
-                           : group.now_ns > bft->views.entered_ns + 2 * bft_timeout_ns(bft))
+                           : group.now_ns > stays[voter].since_ns + 2 * bft_timeout_ns(bft))
             suspect(bft);
     }
 }
