@@ -31,10 +31,8 @@ test('sim_twice', sim, args: ['--twice', '--seeds', '15', '--from', '5000'], sui
 test('sim_check_wake', sim, args: ['--check-wake', '--seeds', '40', '--from', '6000'], suite: ['sim', 'full'], timeout: 120)
 # The Byzantine mode, with liars. Its lives take twice as long.
 test('sim_bft', sim, env: unfilled, args: ['--bft', '--seeds', (first / 5).to_string()], suite: 'sim', timeout: 480, priority: 20)
-# That mode is exempt from --check-wake, because its stage does not yet report all work in its wake-up time.
-# This test turns red when that has been mended.
-test('sim_bft_check_wake', sim, args: ['--bft', '--check-wake', '--seeds', '5', '--from', '6000'],
-  suite: ['sim', 'full'], should_fail: true, timeout: 120)
+test('sim_bft_check_wake', sim, args: ['--bft', '--check-wake', '--seeds', '20', '--from', '6000'],
+  suite: ['sim', 'full'], timeout: 120)
 test('sim_bft_more', sim, env: unfilled, args: ['--bft', '--seeds', first.to_string(), '--from', '1000'], suite: ['sim', 'full'], timeout: 480, priority: 40)
 bft_lives = executable('test_bft', 'test_bft.c', 'test_bft_clients.c', 'test_bft_disks.c', 'test_bft_transfer.c',
   objects: sim.extract_objects(sim_sources), link_args: sim_wraps, link_with: checkers,

@@ -19,7 +19,7 @@ struct stage_bft {
     struct order *order;
     struct checkpoints *checkpoints;
     struct bft_service *service;
-    bool has_more; // the state has changed after the requests were looked at
+    bool has_more; // a late part of the last round may have left work for an early one
     struct cipher_hash load_hash;
     struct bft_checkpoint checkpoint; // that was loaded
     struct voter_process processes[BFT_NODES_MAX];
@@ -297,7 +297,7 @@ static uint32_t poll_round(void *context, bool due) {
         applied + bft_service_send_proofs(stage->service) + watches_answer(shared->watches, false);
     bool restoring = core->restoring;
     work += checkpoints_step(stage->checkpoints, work > 0);
-    stage->has_more = applied > 0 || restoring != core->restoring;
+    stage->has_more = work > 0 || restoring != core->restoring;
     bft_io_probe_paths(&stage->io);
     service_search_waits(shared->service);
     if (core->now_ns >= shared->reports.due_ns) reports_step(&shared->reports);
@@ -308,8 +308,8 @@ static uint64_t round_wake_ns(const void *context) {
     const struct stage_bft *stage = context;
     if (stage->io.event_count > 0 || stage->has_more) return 0;
     uint64_t wake_ns = min_u64(bft_wake_ns(stage->bft), bft_service_wake_ns(stage->service));
-    return min_u64(min_u64(wake_ns, order_wake_ns(stage->order)),
-                   checkpoints_wake_ns(stage->checkpoints));
+    wake_ns = min_u64(wake_ns, min_u64(order_wake_ns(stage->order), stage->io.probe_ns));
+    return min_u64(wake_ns, checkpoints_wake_ns(stage->checkpoints));
 }
 
 static const char *check_parts(const void *context) {
@@ -372,7 +372,6 @@ const struct node_protocol bft_protocol = {
     .add_counters = add_counters,
     .poll = poll_round,
     .wake_ns = round_wake_ns,
-    .wake_is_complete = false,
     .check = check_parts,
     .members = members,
     .follow_members = follow_members,

@@ -299,7 +299,6 @@ const struct node_protocol raft_protocol = {
     .add_counters = add_counters,
     .poll = poll_round,
     .wake_ns = round_wake_ns,
-    .wake_is_complete = true,
     .check = check_parts,
     .members = members,
     .follow_members = follow_members,

@@ -12,9 +12,12 @@
 static_assert(WIRE_BACKUP_BLOCK == STORE_SNAPSHOT_BYTES && WIRE_BACKUP_BYTES <= WIRE_ANSWER_MAX,
               "answers fit");
 
+uint64_t snapshot_backup_ends_ns(const struct snapshots *snapshots) {
+    return snapshots->backup.stream != 0 ? snapshots->backup.heard_ns + RUNS_NS : 0;
+}
+
 bool snapshot_backup_runs(const struct snapshots *snapshots) {
-    return snapshots->backup.stream != 0 &&
-           snapshots->core->now_ns - snapshots->backup.heard_ns < RUNS_NS;
+    return snapshots->core->now_ns < snapshot_backup_ends_ns(snapshots);
 }
 
 uint64_t snapshots_backup_age_ms(const struct snapshots *snapshots) {

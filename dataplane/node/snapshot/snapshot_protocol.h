@@ -156,6 +156,7 @@ uint32_t snapshot_restore_step(struct snapshots *snapshots);
 uint64_t snapshot_restore_wake_ns(const struct snapshots *snapshots);
 
 bool snapshot_backup_runs(const struct snapshots *snapshots);
+uint64_t snapshot_backup_ends_ns(const struct snapshots *snapshots); // without a further question
 
 // ---- Finished requests to the disk. The protocol hands each one to the file that has borrowed it
 

@@ -38,7 +38,6 @@ struct node_protocol {
     // Not `due`: wake_ns() is still ahead, and the round runs only because something has arrived.
     uint32_t (*poll)(void *context, bool due);
     uint64_t (*wake_ns)(const void *context);
-    bool wake_is_complete; // it reports all work. Otherwise each poll runs a round
     const char *(*check)(const void *context);
 
     // ---- For the host. See the functions of node.h with these names

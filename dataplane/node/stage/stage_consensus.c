@@ -58,7 +58,7 @@ uint32_t stage_consensus_poll(struct stage_consensus *stage, uint64_t now_ns) {
     bool due = now_ns >= stage->quiet_until_ns;
     if (!input && !due) return 0;
     stage->quiet_until_ns = 0;
-    if (due && stage->protocol->wake_is_complete) stage->latest_due_ns = now_ns + NODE_QUIET_MAX_NS;
+    if (due) stage->latest_due_ns = now_ns + NODE_QUIET_MAX_NS;
     return run_round(stage, now_ns, due);
 }
 

@@ -14,6 +14,7 @@ struct bft_upkeep {
     uint64_t ticked_ns;     // when it did
     uint64_t next_raise_ns; // no higher level or limits are proposed before this time
     uint64_t awaited;       // index of its last checkpoint or limit of the state in that view
+    uint64_t watch_ns;      // when it looks next for commands that the primary has left out
 };
 
 struct bft_service {

@@ -63,8 +63,13 @@ static bool is_overdue(struct machine *machine, uint64_t time_ns) {
            machine_due_keys(machine, time_ns, keys, &count) > 0;
 }
 
+static uint64_t watch_due_ns(const struct bft_service *service) {
+    return service->core->restoring ? UINT64_MAX : service->upkeep.watch_ns;
+}
+
 static void watch_primary(struct bft_service *service, uint64_t time_ns) {
     uint64_t late_ns = time_ns - min_u64(time_ns, bft_timeout_ns(service->core->replica.bft));
+    service->upkeep.watch_ns = service->core->now_ns + service->core->options.heartbeat_ns;
     bool lacks = !machine_has(service->machine, FEATURE_KEPT_LOCKS) ||
                  checkpoints_limit_is_overdue(service->checkpoints);
     if ((lacks || machine_next_due(service->machine) <= late_ns) &&
@@ -76,7 +81,7 @@ void bft_service_upkeep(struct bft_service *service) {
     const struct core *core = service->core;
     uint64_t time_ns = bft_time(core->replica.bft, core->now_ns);
     if (!order_can_propose(service->order)) {
-        if (!core->restoring) watch_primary(service, time_ns);
+        if (core->now_ns >= watch_due_ns(service)) watch_primary(service, time_ns);
         return;
     }
     if (service->upkeep.view != bft_view(core->replica.bft)) service->upkeep.awaited = 0;
@@ -85,13 +90,12 @@ void bft_service_upkeep(struct bft_service *service) {
     service_expire(service->shared, time_ns);
 }
 
-// A backup looks with each heartbeat.
 uint64_t bft_service_wake_ns(const struct bft_service *service) {
     if (checkpoints_apply_limit(service->checkpoints) > machine_applied(service->machine)) return 0;
     if (notary_is_busy(service->core->options.bft.notary))
         return 0; // its thread can't wake this one
     uint64_t wake_ns = service_search_wake_ns(service->shared);
-    if (!order_can_propose(service->order)) return wake_ns;
+    if (!order_can_propose(service->order)) return min_u64(wake_ns, watch_due_ns(service));
     uint64_t due_ns = min_u64(machine_next_due(service->machine), first_entry_due_ns(service));
     wake_ns = min_u64(wake_ns, bft_local_time(service->core->replica.bft, due_ns));
     return min_u64(wake_ns, tick_due_ns(service));

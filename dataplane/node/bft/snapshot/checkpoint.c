@@ -103,17 +103,20 @@ static bool is_stable(const struct checkpoints *checkpoints) {
 
 // Whoever reads the old one gets time until the next one is due. A liar could read for ever, so a
 // backup waits less.
+static uint64_t finish_due_ns(const struct checkpoints *checkpoints) {
+    const struct snapshots *shared = checkpoints->shared;
+    if (shared->taker.filling == NULL || machine_snapshot_active(checkpoints->machine) ||
+        !is_stable(checkpoints))
+        return UINT64_MAX;
+    if (holds_up_entries(checkpoints)) return 0;
+    uint64_t sent_ns = checkpoints->asked_ns + checkpoints->core->options.election_ns;
+    if (shared->backup.wanted <= shared->newest.index)
+        return max_u64(sent_ns, snapshot_backup_ends_ns(shared));
+    return machine_time(checkpoints->machine) < pause_end_ns(checkpoints) ? sent_ns : 0;
+}
+
 static void finish_taking(struct checkpoints *checkpoints) {
-    const struct core *core = checkpoints->core;
-    bool awaited = checkpoints->shared->backup.wanted > checkpoints->shared->newest.index;
-    bool is_sent = core->now_ns < checkpoints->asked_ns + core->options.election_ns;
-    bool is_read = awaited
-                       ? is_sent && machine_time(checkpoints->machine) < pause_end_ns(checkpoints)
-                       : is_sent || snapshot_backup_runs(checkpoints->shared);
-    if (checkpoints->shared->taker.filling == NULL ||
-        machine_snapshot_active(checkpoints->machine) || !is_stable(checkpoints) ||
-        (is_read && !holds_up_entries(checkpoints)))
-        return;
+    if (checkpoints->core->now_ns < finish_due_ns(checkpoints)) return;
     checkpoints->replaces = true;
     snapshot_take_finish(checkpoints->shared);
 }
@@ -212,7 +215,7 @@ static uint64_t job_wake_ns(const struct checkpoints *checkpoints) {
         return point_to_take(checkpoints) != NULL ? checkpoints->shared->taker.retry_ns
                                                   : UINT64_MAX;
     case JOB_TAKE:
-        return snapshot_take_wake_ns(checkpoints->shared);
+        return min_u64(snapshot_take_wake_ns(checkpoints->shared), finish_due_ns(checkpoints));
     case JOB_RESTORE:
         return snapshot_restore_wake_ns(checkpoints->shared);
     default:
