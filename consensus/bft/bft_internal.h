@@ -252,7 +252,7 @@ void bft_clock_pass(struct bft *bft,
 void bft_clock_reset(struct bft *bft, const struct bft_point *point);
 void bft_clock_compare(struct bft *bft,
                        const struct bft_voter *from); // after its state has arrived
-void bft_clock_open_view(struct bft *bft);            // for the primary
+void bft_clock_open_view(struct bft *bft, const struct bft_point *base); // for the primary
 
 // invariants.c
 void bft_check_vote(const struct bft *bft, const struct bft_point *point);

@@ -119,14 +119,20 @@ void bft_clock_compare(struct bft *bft, const struct bft_voter *from) {
     bft->clock.lost_ns -= min_u64(bft->clock.lost_ns, gained_ns);
 }
 
+// A node that has not seen the base yet will set its clock back for it.
+static uint64_t expected_ns(const struct bft *bft, const struct bft_voter *voter,
+                            const struct bft_point *base) {
+    if (voter->heard_ns == 0) return 0;
+    if (voter != bft->self && !bft_descends(bft, &voter->state.timed, base))
+        return earliest_ns(bft, base);
+    return voter->state.clock_ns + (bft->now_ns - voter->heard_ns);
+}
+
 // T3. After a power cut, the node that has started first is ahead of all others. So are the nodes that
 // have got a liar's batch early.
-void bft_clock_open_view(struct bft *bft) {
+void bft_clock_open_view(struct bft *bft, const struct bft_point *base) {
     uint64_t times[BFT_NODES_MAX], time_ns = bft_time(bft, bft->now_ns);
-    EACH_VOTER(bft, voter) {
-        times[bft_number_of(bft, voter)] =
-            voter->heard_ns != 0 ? voter->state.clock_ns + (bft->now_ns - voter->heard_ns) : 0;
-    }
+    EACH_VOTER(bft, voter) times[bft_number_of(bft, voter)] = expected_ns(bft, voter, base);
     uint64_t common_ns =
         bft_reached_by(times, bft->options.node_count, backers_of_primary(bft) + 1);
     lose_time(bft, time_ns - min_u64(time_ns, common_ns + bft->options.tolerance_ns / 2));

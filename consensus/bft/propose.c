@@ -48,7 +48,7 @@ static void open_view(struct bft *bft) {
         const struct bft_point *base = bft_candidate(bft, voter);
         if (base == NULL || !bft_descends(bft, base, &bft->commit)) continue;
         bft_clock_pass(bft, base);
-        bft_clock_open_view(bft);
+        bft_clock_open_view(bft, base);
         propose(bft, *base, 0, &noop, 1);
         return;
     }

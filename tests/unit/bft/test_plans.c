@@ -118,6 +118,11 @@ static void uneven_clocks_stop_no_view(void **state) {
     live_with(1u << PLAN_LATE | 1u << PLAN_CLOCKS | 1u << PLAN_ABSTAIN | 1u << PLAN_WISH);
 }
 
+// Two correct nodes vote for a liar's last batch. The others first see it when the next view opens.
+static void clocks_that_go_back_late_stop_no_view(void **state) {
+    live((struct life){7, 0xfeb, 841});
+}
+
 static void no_mix_of_plans_stops_a_view(void **state) {
     static const uint32_t sizes[] = {4, 7, 4, 7, 4, 7, 5, 6};
     memset(followed, 0, sizeof followed);
@@ -162,6 +167,7 @@ SUITE(bft_plans) {
         cmocka_unit_test(a_false_commit_and_junk_stall_no_fetch),
         cmocka_unit_test(a_hidden_batch_stops_no_view),
         cmocka_unit_test(uneven_clocks_stop_no_view),
+        cmocka_unit_test(clocks_that_go_back_late_stop_no_view),
         cmocka_unit_test(no_mix_of_plans_stops_a_view),
         cmocka_unit_test(a_node_that_is_far_behind_catches_up),
     };
