@@ -23,11 +23,9 @@ struct life {
 static struct life life;
 static struct progress progress;
 static uint64_t mixed_lives = 100;
-static uint64_t followed[PLANS]; // in all lives
-static uint32_t cut_off;         // voters
-static struct stay {
-    uint64_t view, since_ns;
-} stays[7]; // by voter
+static uint64_t followed[PLANS];                          // in all lives
+static uint32_t cut_off;                                  // voters
+static struct stay { uint64_t view, since_ns; } stays[7]; // by voter
 
 static bool is_correct(uint32_t voter) {
     return !(group.liars >> voter & 1);

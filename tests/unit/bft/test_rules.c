@@ -70,7 +70,7 @@ static void a_primary_does_not_extend_a_log_that_it_has_lost(void **state) {
 
 static bool node_3_gets_votes;
 
-// The liars 5 and 6 help nodes 0 to 2 to a certificate, but only the primary and node 3 to a commit.
+// The liars 5 and 6 help nodes 0 to 2 to a certificate, but only nodes 1 and 3 to a commit.
 static bool liars_leave_node_4_out(uint32_t from, uint32_t to, union mail *mail) {
     bool is_vote = mail->head.type == WIRE_BFT_VOTE;
     if (from >= 5 && to < 5) return is_vote ? to <= 2 : to == 1 || to == 3;
