@@ -34,6 +34,7 @@ node_lib = static_library('conclave_node',
   'bft/order/speed.c', 'bft/order/spread.c',
   'bft/serve/bft_service.c', 'bft/serve/requests.c', 'bft/serve/status.c', 'bft/serve/upkeep.c',
   'bft/snapshot/checkpoint.c', 'bft/snapshot/room.c', 'bft/snapshot/transfer.c',
+  'bft/snapshot/transfer_pace.c', 'bft/snapshot/transfer_source.c', 'bft/snapshot/transfer_turns.c',
   include_directories: inc_port,
   dependencies: [raft_dep, bft_dep, machine_dep, storage_dep, security_dep, wire_dep, dpdk_dep])
 node_dep = declare_dependency(link_with: [node_lib, conclave_port], include_directories: [inc_port, inc_node],

@@ -1,0 +1,120 @@
+// The turns of the sources of a checkpoint. See transfer.h.
+//
+// A source keeps its turn while it offers the goal and is fast enough. The next one continues where
+// it has stopped. No node gets a second turn in a *lap*, in which all possible sources have one.
+#include "transfer_internal.h"
+
+#define CREDIT_BLOCKS 4u // a source may fall behind by the time for so many
+#define DOUBLINGS_MAX 5u
+
+static bool offers_goal(const struct checkpoints *checkpoints, uint32_t voter) {
+    const struct bft_checkpoint *goal = &checkpoints->transfers.in.attempt.goal;
+    return memcmp(&checkpoints->offers[voter].stored, goal, sizeof *goal) == 0;
+}
+
+// An accused node may have been repaired, so it is the last resort.
+static uint32_t possible_sources(const struct checkpoints *checkpoints) {
+    const struct replica *replica = &checkpoints->core->replica;
+    uint32_t sources = 0;
+    for (uint32_t voter = 0; voter < replica->voters.count; voter++) {
+        const struct bft_checkpoint *offered = &checkpoints->offers[voter].stored;
+        if (voter != replica->voter && offered->bytes != 0 &&
+            transfer_is_needed(checkpoints, offered) &&
+            bft_peer(replica->bft, voter, checkpoints->core->now_ns) != NULL &&
+            (offers_goal(checkpoints, voter) ||
+             checkpoint_vouchers(checkpoints, offered) >=
+                 bft_vouchers_needed(replica->bft, &offered->point)))
+            sources |= 1u << voter;
+    }
+    uint32_t trusted = sources & ~bft_accused(replica->bft);
+    return trusted != 0 ? trusted : sources;
+}
+
+// The time that a source gets for each block.
+static uint64_t patience_ns(const struct checkpoints *checkpoints) {
+    return checkpoints->core->options.election_ns / 2 << checkpoints->transfers.in.turns.doublings;
+}
+
+static uint64_t latest_end_ns(const struct checkpoints *checkpoints) {
+    return checkpoints->core->now_ns + CREDIT_BLOCKS * patience_ns(checkpoints);
+}
+
+// If all but f of several sources were too slow, the cause is this node's link.
+static void begin_lap(struct transfer_turns *turns, uint32_t sources, uint32_t faults) {
+    uint32_t count = bft_count_voters(sources), slow = bft_count_voters(sources & turns->slow);
+    if (count > 1 && slow > 0 && slow + faults >= count)
+        turns->doublings = min_u32(turns->doublings + 1, DOUBLINGS_MAX);
+    turns->passed = turns->slow = 0;
+}
+
+// While a correct node offers the goal, no other offer displaces it.
+static uint32_t choose_source(struct checkpoints *checkpoints, uint32_t sources) {
+    struct transfer_turns *turns = &checkpoints->transfers.in.turns;
+    uint32_t nodes = checkpoints->core->replica.voters.count, same = 0;
+    for (uint32_t voter = 0; voter < nodes; voter++)
+        same |= sources & (uint32_t)offers_goal(checkpoints, voter) << voter;
+    if (bft_count_voters(same) > bft_faults_of(nodes)) sources = same;
+    if ((sources & ~turns->passed) == 0) begin_lap(turns, sources, bft_faults_of(nodes));
+    sources &= ~turns->passed;
+    if (sources & same) sources &= same;
+    uint32_t later = sources & -(2u << turns->source);
+    return (uint32_t)__builtin_ctz(later != 0 ? later : sources);
+}
+
+static void begin_turn(struct checkpoints *checkpoints, uint32_t source) {
+    struct transfer_receiver *in = &checkpoints->transfers.in;
+    bool continues = offers_goal(checkpoints, source) &&
+                     !(in->turns.apart && (in->attempt.senders & ~(1u << source)));
+    in->turns.ends_ns = latest_end_ns(checkpoints);
+    if (continues && source == in->turns.source) return;
+    if (!continues) transfer_begin_attempt(checkpoints, checkpoints->offers[source].stored);
+    if (checkpoints->shared->job == JOB_RECEIVE && source != in->turns.source)
+        bft_io_count(checkpoints->io, ORDER_COUNT_SOURCES_CHANGED);
+    transfer_pace_begin(in, checkpoints->core);
+    in->turns.source = source;
+}
+
+bool transfer_turns_begin(struct checkpoints *checkpoints) {
+    uint32_t sources = possible_sources(checkpoints);
+    if (sources != 0) begin_turn(checkpoints, choose_source(checkpoints, sources));
+    return sources != 0;
+}
+
+// Each block earns its source more time. A wait for this node's disk costs it nothing.
+void transfer_turns_note_block(struct checkpoints *checkpoints) {
+    struct transfer_turns *turns = &checkpoints->transfers.in.turns;
+    uint64_t from_ns = max_u64(turns->ends_ns, checkpoints->core->now_ns);
+    turns->ends_ns = min_u64(from_ns + patience_ns(checkpoints), latest_end_ns(checkpoints));
+}
+
+// Without a possible source, the transfer keeps what it has, and waits.
+static void pass_turn(struct checkpoints *checkpoints) {
+    struct transfer_turns *turns = &checkpoints->transfers.in.turns;
+    turns->passed |= 1u << turns->source;
+    if (!transfer_turns_begin(checkpoints) && checkpoints->core->now_ns >= turns->ends_ns)
+        turns->ends_ns = latest_end_ns(checkpoints);
+}
+
+// Batches may arrive meanwhile. If they wait for a checkpoint of this node, the transfer makes way.
+void transfer_turns_review(struct checkpoints *checkpoints) {
+    struct transfer_receiver *in = &checkpoints->transfers.in;
+    bool slow = checkpoints->core->now_ns >= in->turns.ends_ns;
+    if (!slow && offers_goal(checkpoints, in->turns.source)) return;
+    in->turns.slow |= (uint32_t)slow << in->turns.source;
+    in->failed = !checkpoints->diverged &&
+                 checkpoints_apply_limit(checkpoints) < bft_commit(checkpoints->core->replica.bft);
+    if (!in->failed) pass_turn(checkpoints);
+}
+
+// Of several senders, nobody knows which one has lied. The next attempts then have only one each,
+// until a liar is caught. So each liar spoils at most two attempts.
+void transfer_turns_reject_attempt(struct checkpoints *checkpoints) {
+    struct transfer_receiver *in = &checkpoints->transfers.in;
+    bft_io_count(checkpoints->io, ORDER_COUNT_FALSE_CHECKPOINTS);
+    in->turns.apart = bft_count_voters(in->attempt.senders) > 1;
+    if (!in->turns.apart)
+        bft_io_accuse(checkpoints->io, (uint32_t)__builtin_ctz(in->attempt.senders),
+                      BFT_LIE_CHECKPOINT);
+    transfer_begin_attempt(checkpoints, in->attempt.goal);
+    pass_turn(checkpoints);
+}
