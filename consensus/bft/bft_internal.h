@@ -210,7 +210,6 @@ void bft_propose_step(struct bft *bft, const struct bft_event *proposal); // whi
 void bft_on_vote(struct bft *bft, struct bft_voter *from, const struct wire_bft_vote *vote);
 uint32_t bft_voters(const struct bft *bft, const struct bft_point *point);
 void bft_vote(struct bft *bft, const struct bft_point *point);
-void bft_vote_for_commit(struct bft *bft, const struct bft_point *point); // before it is set
 bool bft_votes_step(struct bft *bft); // true: there is a new certificate
 
 // commit.c

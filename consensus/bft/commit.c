@@ -58,7 +58,6 @@ bool bft_commit_step(struct bft *bft) {
     best = bft_settle(bft, *best);
     if (best->height == bft->commit.height) return false;
     bft_check_commit(bft, best);
-    bft_vote_for_commit(bft, best);
     bft_clock_pass(bft, best);
     set_commit(bft, best);
     return true;

@@ -5,23 +5,14 @@
 
 // ---------------------------------------------------------------- before a promise
 
-static bool may_be_committed(const struct bft *bft, const struct bft_point *point) {
-    uint32_t stored = 0, vouched = 0;
-    EACH_VOTER(bft, voter) {
-        stored += !bft_ranks_below(&voter->state.durable, point);
-        vouched +=
-            max_u64(voter->state.commit.height, voter->state.vouched.height) >= point->height;
-    }
-    return stored >= bft->quorum || vouched >= bft->witnesses;
-}
-
 void bft_check_vote(const struct bft *bft, const struct bft_point *point) {
     const struct bft_point *parent = bft_parent(bft, point);
     assert(point->view == bft->self->state.view && point->view == bft->view && "V1");
     assert(bft_ranks_below(&bft->self->votes[point->round % 2].point, point) && "V1");
     assert(point->view >= bft->first_view && "R1");
-    if (bft_count_voters(bft_voters(bft, point)) >= bft->witnesses) return;
-    if (bft_has(bft, point) && may_be_committed(bft, point)) return;
+    if (bft_count_voters(bft_voters(bft, point)) >= bft->witnesses ||
+        bft_point_equals(point, &bft->commit))
+        return;
     if (point->round > 1)
         assert(bft_point_equals(parent, &bft->newest.point) && "V2");
     else if (bft_leads(bft))
@@ -43,7 +34,13 @@ void bft_check_endorsement(const struct bft *bft, const struct bft_point *point)
 }
 
 void bft_check_commit(const struct bft *bft, const struct bft_point *point) {
-    assert(may_be_committed(bft, point) && "C2, C3");
+    uint32_t stored = 0, vouched = 0;
+    EACH_VOTER(bft, voter) {
+        stored += !bft_ranks_below(&voter->state.durable, point);
+        vouched +=
+            max_u64(voter->state.commit.height, voter->state.vouched.height) >= point->height;
+    }
+    assert((stored >= bft->quorum || vouched >= bft->witnesses) && "C2, C3");
     assert(point->height > bft->commit.height && chain_has(&bft->log, &bft->commit) && "C4");
 }
 

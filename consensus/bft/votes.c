@@ -107,8 +107,11 @@ static bool follow_others(struct bft *bft, const struct bft_point *point) {
 }
 
 // V3: the others may not know of the commit, and then need this vote for their certificate.
-void bft_vote_for_commit(struct bft *bft, const struct bft_point *point) {
-    if (!bft_may_vote(bft) || !is_open(bft, point)) return;
+static void vote_for_commit(struct bft *bft) {
+    const struct bft_point *point = &bft->commit;
+    if (point->view != bft->view || point->height == bft->log.base ||
+        !bft_ranks_below(&bft->self->votes[point->round % 2].point, point))
+        return;
     bft_vote(bft, point);
     bft_count(bft, BFT_COUNT_VOTES_FOLLOWED, 1);
 }
@@ -116,6 +119,7 @@ void bft_vote_for_commit(struct bft *bft, const struct bft_point *point) {
 bool bft_votes_step(struct bft *bft) {
     bft->unjudged.height = bft->clock.awaited_ns = 0;
     if (!bft_may_vote(bft)) return false;
+    vote_for_commit(bft);
     bool certified = false;
     for (uint64_t round = bft->newest.point.round + 1, end = round + 2; round != end; round++) {
         if (!bft_leads(bft))

@@ -52,7 +52,7 @@ void group_start(uint32_t voter, enum bft_disk disk) {
                          MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     member->bft = bft_create(zeroed(bft_bytes(&options)), member->draft, &options);
     member->hard_sequence = member->mail_count = 0;
-    member->disk_waits = false;
+    member->disk_waits = member->view_waits = false;
     for (uint32_t i = 0; i < member->stored_count; i++)
         if (!bft_restore_entry(member->bft, member->disk[i].index, &member->disk[i].entry)) abort();
     bft_start(member->bft, group.now_ns);
@@ -99,6 +99,7 @@ static void store(struct member *member, uint64_t index, struct raft_entry entry
 static uint32_t write_disk(struct member *member, struct bft_event *events) {
     struct raft_hard_state hard = bft_hard_state(member->bft);
     uint32_t count = 0;
+    if (member->view_waits) return 0;
     if (hard.sequence != member->hard_sequence)
         events[count++] =
             (struct bft_event){BFT_EVENT_HARD_STATE_DURABLE, .sequence = hard.sequence};

@@ -15,7 +15,7 @@
 struct member {
     struct bft *bft; // NULL: it is down
     void *draft;
-    bool disk_waits;
+    bool disk_waits, view_waits; // with the log, and with the hard state
     uint64_t hard_view, hard_sequence;
     uint32_t mail_count, stored_count;
     uint32_t senders[GROUP_MAIL];

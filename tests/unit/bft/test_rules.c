@@ -92,6 +92,19 @@ static void a_node_votes_for_what_it_learns_to_be_committed(void **state) { // V
         assert_int_equal(bft_commit(core(voter)), before + 1);
 }
 
+static void a_commit_gets_its_vote_when_the_view_is_on_the_disk(void **state) { // V1 and V3
+    group_open(4);
+    group.members[3].view_waits = true;
+    core(1)->views.suspects = true;
+    core(1)->wake_ns = 0;
+    group_run(TIMEOUT / 2);
+    assert_int_equal(core(3)->commit.view, 2);
+    assert_int_equal(bft_last_vote(core(3)->self)->view, 1);
+    group.members[3].view_waits = false;
+    group_run(MS_NS);
+    assert_true(bft_point_equals(bft_last_vote(core(3)->self), &core(3)->commit));
+}
+
 static void two_nodes_of_four_end_no_view(void **state) { // W1
     group_open(4);
     for (uint32_t voter = 0; voter < 4; voter++) group_stop(voter);
@@ -173,6 +186,7 @@ SUITE(bft_rules) {
         cmocka_unit_test(a_batch_needs_a_parent_with_a_certificate),
         cmocka_unit_test(a_primary_does_not_extend_a_log_that_it_has_lost),
         cmocka_unit_test(a_node_votes_for_what_it_learns_to_be_committed),
+        cmocka_unit_test(a_commit_gets_its_vote_when_the_view_is_on_the_disk),
         cmocka_unit_test(two_nodes_of_four_end_no_view),
         cmocka_unit_test(one_node_ends_no_view),
         cmocka_unit_test(a_node_gets_few_favours),
