@@ -27,6 +27,7 @@ static struct world {
     struct caller *caller;
     uint32_t keys;
     plan_fn plan;
+    void (*each_step)(void);                  // or NULL
     uint32_t liars_wanted;                    // the first nodes that node 4 asks follow the plan
     uint32_t planners;                        // voters
     bool plan_is_honest;                      // so nobody may accuse them
@@ -110,6 +111,7 @@ static void step(void) {
         if (node_failure(m->node) != NULL) fail_msg("%s", node_failure(m->node));
     }
     caller_receive(world.caller);
+    if (world.each_step != NULL) world.each_step();
 }
 
 static void run(uint64_t ms) {
@@ -459,6 +461,34 @@ static void a_transfer_does_not_hold_up_batches(void **state) {
     assert_int_equal(counted(node_4, CONSENSUS_COUNT_SNAPSHOTS_RECEIVED), 0);
 }
 
+// As node 1, and often enough to keep node 4 from replacing its checkpoint.
+static void read_from_node_4(void) {
+    _Alignas(8) uint8_t bytes[WIRE_FRAME_MAX];
+    struct wire_writer writer;
+    if (sim->now_ns < world.passed_ns + ELECTION_NS / 4) return;
+    world.passed_ns = sim->now_ns;
+    wire_begin(&writer, bytes, sizeof bytes, SIM_CLUSTER, 0, 1);
+    struct wire_bft_chunk *question = wire_add(&writer, WIRE_BFT_CHUNK, 0, sizeof *question);
+    question->index = bft_of(node_4)->checkpoint.index;
+    question->wanted = 1;
+    sim_net_inject(sim->net, sim->machines[0].endpoint, node_4->endpoint, bytes,
+                   wire_finish(&writer));
+}
+
+static void a_reader_keeps_no_node_from_catching_up(void **state) {
+    BEGIN(4, false);
+    put_keys(KEYS / 4);
+    uint64_t stored = bft_of(node_4)->checkpoint.index;
+    world.each_step = read_from_node_4;
+    put_keys(KEYS / 5);
+    assert_true(stored != 0 && bft_of(&sim->machines[1])->checkpoint.index > stored);
+    assert_int_equal(bft_of(node_4)->checkpoint.index, stored);
+    world.loss_percent = 100;
+    put_keys(KEYS);
+    world.loss_percent = 0;
+    WITHIN(3000, counted(node_4, CONSENSUS_COUNT_SNAPSHOTS_RECEIVED) > 0);
+}
+
 // ---------------------------------------------------------------- addresses
 
 // Nobody's configuration has its address.
@@ -577,6 +607,7 @@ SUITE(bft_transfer) {
         TEST(two_liars_of_seven_spoil_one_attempt),
         TEST(no_offer_displaces_the_goal),
         TEST(a_transfer_does_not_hold_up_batches),
+        TEST(a_reader_keeps_no_node_from_catching_up),
         TEST(a_successor_votes_at_a_new_address),
         TEST(a_node_moves_with_its_disk),
         TEST(nobody_takes_the_address_of_another_node),

@@ -102,13 +102,13 @@ static bool is_stable(const struct checkpoints *checkpoints) {
 }
 
 // Whoever reads the old one gets time until the next one is due. A liar could read for ever, so a
-// backup waits less.
+// backup waits less, and a transfer to this node does not wait at all.
 static uint64_t finish_due_ns(const struct checkpoints *checkpoints) {
     const struct snapshots *shared = checkpoints->shared;
     if (shared->taker.filling == NULL || machine_snapshot_active(checkpoints->machine) ||
         !is_stable(checkpoints))
         return UINT64_MAX;
-    if (holds_up_entries(checkpoints)) return 0;
+    if (holds_up_entries(checkpoints) || checkpoints->lags_far) return 0;
     uint64_t sent_ns = checkpoints->asked_ns + checkpoints->core->options.election_ns;
     if (shared->backup.wanted <= shared->newest.index)
         return max_u64(sent_ns, snapshot_backup_ends_ns(shared));
@@ -180,6 +180,9 @@ void checkpoints_on_message(struct checkpoints *checkpoints, uint32_t voter,
     room_review(checkpoints);
     compare(checkpoints, &offer->hashed[0]);
     compare(checkpoints, &offer->hashed[1]);
+    const struct bft *bft = checkpoints->core->replica.bft;
+    checkpoints->lags_far =
+        bft_is_behind(bft) && bft_needs_checkpoint(bft, checkpoints->core->now_ns);
     transfer_choose(checkpoints);
 }
 
