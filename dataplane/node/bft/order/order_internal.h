@@ -33,7 +33,8 @@ struct slot {
     uint64_t excused_ns; // speed_excused_ns() when it arrived
     uint64_t number;     // of the last applied entry, when the request arrived or was applied
     uint16_t holders;    // voters
-    uint8_t state, announcements;
+    uint8_t state;
+    bool announced; // this node has sent its copy
     bool repeated; // by its client, since it was applied
     bool measured; // see speed.c
     struct order_answer answer;

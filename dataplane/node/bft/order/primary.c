@@ -29,7 +29,7 @@ void primary_consider(struct order *order, struct slot *slot) {
     struct order_owner *owner = &primary->owners[slot_owner(slot)];
     if (slot->queue != NULL && slot->queue != &owner->held) return;
     bool waits = backups_may_lack(order, slot);
-    if ((waits || order->core->now_ns < owner->announced_ns) && slot->announcements == 0 &&
+    if ((waits || order->core->now_ns < owner->announced_ns) && !slot->announced &&
         comms_free_packets(order->io->comms) > OUTBOX_PACKETS / 2)
         spread_announce(order, slot);
     if (waits) {
@@ -73,7 +73,7 @@ static void doubt(struct order *order, const struct slot *slot, uint64_t for_ns)
 void primary_doubt_clients(struct order *order) {
     struct slot *slot;
     TAILQ_FOREACH(slot, &order->primary.proposed, turn) {
-        if (slot->spread_ns == 0 && slot->announcements != 0) doubt(order, slot, DOUBT_NS);
+        if (slot->spread_ns == 0 && slot->announced) doubt(order, slot, DOUBT_NS);
     }
 }
 

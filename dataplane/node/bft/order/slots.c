@@ -223,7 +223,10 @@ struct slot *slot_obtain(struct order *order, const struct wire_request *request
 void slot_rest(struct order *order, struct slot *slot, enum slot_state state) {
     struct slots *slots = &order->slots;
     bool is_aside = state == SLOT_SET_ASIDE;
-    if (!is_aside || slot->state == SLOT_WAITING) slot->holders = slot->announcements = 0;
+    if (!is_aside || slot->state == SLOT_WAITING) {
+        slot->holders = 0;
+        slot->announced = false;
+    }
     leave_lists(slots, slot);
     struct slot_list *list = is_aside ? &slots->aside : &slots->done;
     TAILQ_INSERT_TAIL(list, slot, age);
@@ -254,7 +257,8 @@ bool slot_begin_wait(struct order *order, struct slot *slot) {
     slot->holders |= 1u << order->voter;
     slot->arrived_ns = order->core->now_ns;
     slot->due_ns = slot->arrived_ns + order_patience_ns(order);
-    slot->spread_ns = slot->announcements = 0;
+    slot->spread_ns = 0;
+    slot->announced = false;
     slot->excused_ns = speed_excused_ns(order);
     slot->number = machine_number(order->machine);
     return true;

@@ -11,7 +11,7 @@ void spread_announce(struct order *order, struct slot *slot) {
         machine_number(order->machine)};
     bft_io_send(order->io, &(struct bft_message){UINT32_MAX, slot->request->head.length, &copy.head,
                                                  slot->request});
-    slot->announcements += slot->announcements < UINT8_MAX;
+    slot->announced = true;
     bft_io_count(order->io, ORDER_COUNT_COPIES_SENT);
 }
 
@@ -37,7 +37,7 @@ void spread_soon(struct order *order, struct slot *slot) {
 }
 
 void spread_count_holders(struct order *order, struct slot *slot) {
-    if (slot->announcements == 0) spread_announce(order, slot);
+    if (!slot->announced) spread_announce(order, slot);
     if (slot->spread_ns == 0 && bft_count_voters(slot->holders) > 2 * order->faults)
         slot->spread_ns = order->core->now_ns;
 }
@@ -49,7 +49,7 @@ static void wait_for_others(struct order *order, struct slot *slot) {
     primary_make_room(order, slot);
     if (slot_begin_wait(order, slot))
         slot->measured = true;
-    else if (slot->announcements == 0)
+    else if (!slot->announced)
         spread_announce(order, slot);
 }
 
