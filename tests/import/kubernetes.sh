@@ -44,8 +44,8 @@ objects | contents | diff "$CLUSTER_DIR/before" - > "$CLUSTER_DIR/said" || die "
 ends_with 1 Conflict kubectl replace --filename "$CLUSTER_DIR/stale.json" || die "a stale update is accepted"
 ends_with 0 '"code":410' kubectl get --raw "/api/v1/configmaps?watch=1&timeoutSeconds=60&resourceVersion=$remembered" ||
     die "a watch from a revision of etcd does not end: $(cat "$CLUSTER_DIR/said")"
-kubectl get --raw "/api/v1/namespaces/shop/configmaps?watch=1&resourceVersion=$(kubectl get --raw /api/v1/configmaps |
-    jq -r .metadata.resourceVersion)" > "$CLUSTER_DIR/watch" 2>&1 &
+before_change=$(kubectl get --raw /api/v1/configmaps | jq -r .metadata.resourceVersion)
+kubectl get --raw "/api/v1/namespaces/shop/configmaps?watch=1&resourceVersion=$before_change" > "$CLUSTER_DIR/watch" 2>&1 &
 expect 0 kubectl patch configmap settings --patch '{"data": {"colour": "green"}}'
 eventually "the watch to see the change" grep -qs green "$CLUSTER_DIR/watch"
 expect 0 kubectl scale deployment web --replicas 5
