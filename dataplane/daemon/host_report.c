@@ -368,7 +368,7 @@ static enum log_level report_disk(struct host *host, char text[HOST_REPORT_BYTES
         snprintf(amount, sizeof amount, "at least %" PRIu64 " MiB",
                  (host->lacking_bytes >> 20) + 1);
     snprintf(text, HOST_REPORT_BYTES,
-             "%s: the disk of %s is full. If most nodes are in this state, the cluster soon "
+             "%s: the disk of %s is full. If too many disks are full, the cluster soon "
              "refuses new keys and locks. Free %s; no restart is needed",
              host->name, host->config.data_dir, amount);
     return LEVEL_ERROR;

@@ -3,11 +3,27 @@
 #include "byzantine.h"
 #include "judge.h"
 
+// A liar can claim any term. So a node that more than f nodes name as their leader comes first.
+static bool is_backed(const struct health_group *group, const struct health_node *leader) {
+    uint32_t backers = 1;
+    EACH_NODE(group, node) {
+        backers += health_has_answered(node) && node->id != leader->id &&
+                   node->report.status.leader == leader->id;
+    }
+    return backers > health_faults(group);
+}
+
+static bool outranks(const struct health_group *group, const struct health_node *a,
+                     const struct health_node *b) {
+    if (is_backed(group, a) != is_backed(group, b)) return is_backed(group, a);
+    return a->report.status.term > b->report.status.term;
+}
+
 const struct health_node *health_leader(const struct health_group *group) {
     const struct health_node *leader = NULL;
     EACH_NODE(group, node) {
         if (health_has_answered(node) && node->report.status.role == WIRE_ROLE_LEADER &&
-            (leader == NULL || node->report.status.term > leader->report.status.term))
+            (leader == NULL || outranks(group, node, leader)))
             leader = node;
     }
     return leader;

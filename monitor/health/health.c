@@ -4,7 +4,7 @@
 
 #include "judge.h"
 
-enum effect { SERVES, STOPS };
+enum effect { SERVES, STOPS, STOPS_RAFT };
 
 static const struct {
     const char *name;
@@ -32,7 +32,7 @@ const char *health_hop_name(enum wire_hop hop) {
 }
 
 bool health_stops_node(const struct health_finding *finding, uint16_t id) {
-    return kinds[finding->kind].effect == STOPS && (finding->node == 0 || finding->node == id);
+    return finding->stops && (finding->node == 0 || finding->node == id);
 }
 
 // ---------------------------------------------------------------- findings
@@ -57,8 +57,9 @@ pass_on(struct judge *judge, struct health_finding *finding, const char *format,
     if (judge->cluster->count > 1 && !judge->whole_nodes)
         length = (size_t)sprintf(finding->sentence, "Group %u: ", finding->group);
     (void)vsnprintf(finding->sentence + length, sizeof finding->sentence - length, format, list);
-    if (kinds[finding->kind].effect == STOPS && finding->node != 0 &&
-        !judge_has_explained(judge, finding->node))
+    enum effect effect = kinds[finding->kind].effect;
+    finding->stops = effect == STOPS || (effect == STOPS_RAFT && health_faults(judge->group) == 0);
+    if (finding->stops && finding->node != 0 && !judge_has_explained(judge, finding->node))
         judge->explained.ids[judge->explained.count++] = finding->node;
     judge->verdict.counts[finding->severity]++;
     judge->sink(judge->context, finding);

@@ -125,6 +125,7 @@ struct health_finding {
     enum health_kind kind;
     enum health_severity severity;
     uint16_t node;       // 0: it is about the cluster, or about an endpoint whose id is not known
+    bool stops;          // see health_stops_node()
     uint32_t group;      // or HEALTH_WHOLE_NODES
     char sentence[900];  // says what to do. It can contain any bytes from a node's texts
     const char *cause;   // a constant word that tells findings of one kind apart. NULL: none

@@ -8,6 +8,13 @@
 
 // ---------------------------------------------------------------- contradictions
 
+// In the Byzantine mode, one faulty node can cause a contradiction, and must not stop the clients.
+static const char *advice_or(const struct judge *judge, const char *with_raft) {
+    if (health_faults(judge->group) == 0) return with_raft;
+    return "one of them is faulty, but the answers are still right. Stop the one that differs "
+           "from the other nodes, and see docs/operating/byzantine.md";
+}
+
 static void compare_states(struct judge *judge, const struct health_node *a,
                            const struct health_node *b) {
     const struct wire_status *one = &a->report.status, *other = &b->report.status;
@@ -20,15 +27,15 @@ static void compare_states(struct judge *judge, const struct health_node *a,
     }
     if (health_states_differ(a, b))
         judge_find(judge, HEALTH_STATE_DIFFERS, 0,
-                   "%s and %s have executed the same %ju entries with different results: stop "
-                   "all clients that write, keep both data directories, and report a bug.",
-                   a->endpoint, b->endpoint, (uintmax_t)one->applied);
+                   "%s and %s have executed the same %ju entries with different results: %s.",
+                   a->endpoint, b->endpoint, (uintmax_t)one->applied,
+                   advice_or(judge, "stop all clients that write, keep both data directories, and "
+                                    "report a bug"));
     if (one->role == WIRE_ROLE_LEADER && other->role == WIRE_ROLE_LEADER &&
         one->term == other->term && one->node != other->node)
-        judge_find(
-            judge, HEALTH_TWO_LEADERS, 0,
-            "%s and %s are both leader in term %ju: keep both data directories, and report a bug.",
-            a->endpoint, b->endpoint, (uintmax_t)one->term);
+        judge_find(judge, HEALTH_TWO_LEADERS, 0, "%s and %s are both leader in term %ju: %s.",
+                   a->endpoint, b->endpoint, (uintmax_t)one->term,
+                   advice_or(judge, "keep both data directories, and report a bug"));
 }
 
 void judge_contradictions(struct judge *judge) {

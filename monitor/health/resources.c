@@ -13,7 +13,7 @@ void judge_disks(struct judge *judge) {
         if (node->report.status.flags & WIRE_STATUS_DISK_FULL)
             judge_find(
                 judge, HEALTH_DISK_FULL, node->id,
-                "The disk of node %u is full. If most disks are full, the cluster refuses "
+                "The disk of node %u is full. If too many disks are full, the cluster refuses "
                 "new keys and locks. Free some space: its log says how much. No restart is needed.",
                 node->id);
         if (node->report.health.closed_ms != 0)

@@ -106,7 +106,9 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The nodes contradict each other ({{ $labels.kind }})"
-          description: "Stop all clients that write, keep all data directories, and report a bug."
+          description: >-
+            With Raft, stop all clients that write, keep all data directories, and report a bug.
+            In the Byzantine mode, stop only the node that differs from the others.
       - alert: ConclaveNodeLies
         expr: max without (level) (conclave:troubles{kind="lies"})
         labels: {severity: critical}

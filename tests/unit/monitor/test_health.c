@@ -300,6 +300,30 @@ static void one_accuser_counts_once(void **state) {
     expect_findings("problem lies 1;", true);
 }
 
+static void refuse_to_stop_clients(void *context, const struct health_finding *finding) {
+    assert_null(strstr(finding->sentence, "stop all clients"));
+}
+
+static void one_liar_stops_no_node_and_no_client(void **state) {
+    member(2)->report.status.flags |= WIRE_STATUS_BFT;
+    member(3)->report.status.state_hash = 5;
+    member(3)->report.status.applied = member(1)->report.status.applied = 99;
+    expect_findings("problem state_differs 0;", true);
+    health_judge(&picture.cluster, refuse_to_stop_clients, NULL);
+}
+
+static void a_claim_to_lead_needs_backers(void **state) {
+    struct wire_status *liar = &member(3)->report.status;
+    liar->role = WIRE_ROLE_LEADER;
+    liar->leader = 3;
+    liar->term = 1000;
+    picture_draw(&picture, groups, NOW_NS, WALL_S);
+    assert_int_equal(health_leader(picture.cluster.groups)->id, 3);
+    member(2)->report.status.flags |= WIRE_STATUS_BFT;
+    picture_draw(&picture, groups, NOW_NS, WALL_S);
+    assert_int_equal(health_leader(picture.cluster.groups)->id, 1);
+}
+
 static size_t count_steps(void) {
     picture_draw(&picture, groups, NOW_NS, WALL_S);
     json_t *view = view_cluster(&picture.cluster, false), *steps;
@@ -353,6 +377,8 @@ SUITE(monitor_health) {
         cmocka_unit_test_setup(nothing_about_a_gateway_is_more_than_a_warning, set_up),
         cmocka_unit_test_setup(a_missing_comma_is_a_note, set_up),
         cmocka_unit_test_setup(one_accuser_counts_once, set_up),
+        cmocka_unit_test_setup(one_liar_stops_no_node_and_no_client, set_up),
+        cmocka_unit_test_setup(a_claim_to_lead_needs_backers, set_up),
         cmocka_unit_test_setup(steps_are_shown_only_if_they_were_measured, set_up),
         cmocka_unit_test_setup(names_cannot_control_a_terminal, set_up),
     };
