@@ -174,16 +174,17 @@ bool passes_are_refused(const struct passes *passes) {
     return is_hopeless(passes, failed);
 }
 
+// A handshake that has ended tells more than one that is only slow.
 const char *passes_failure(const struct passes *passes) {
-    const char *failure = NULL;
+    const struct node_pass *worst = NULL;
     uint32_t working = 0;
     EACH_PASS(passes, one) {
-        if (one->search.failure[0] != 0)
-            failure = one->search.failure;
-        else
+        if (one->search.failure[0] == 0)
             working += one->channel != 0;
+        else if (worst == NULL || one->failed || !worst->failed)
+            worst = one;
     }
-    return working < enough(passes) ? failure : NULL;
+    return worst != NULL && working < enough(passes) ? worst->search.failure : NULL;
 }
 
 // ---------------------------------------------------------------- datagrams

@@ -13,13 +13,14 @@ foreach name : names
 endforeach
 
 # The same cluster behind real handshakes and channels. The program replaces time(), also for OpenSSL.
-program = executable('unit_sealing', 'test_sealing.c', 'test_crowd.c', 'sealed_world.c', '../security/parties.c',
+program = executable('unit_sealing', 'test_sealing.c', 'test_crowd.c', 'test_passes.c', 'sealed_world.c',
+  '../security/parties.c',
   '../../../client/library/sealing.c', '../../../client/library/search.c', '../../../client/library/tickets.c',
   '../../../client/library/sealing_tickets.c', '../../../client/library/sealing_passes.c',
   '../../../client/library/turns.c', '../../../client/library/passes.c', fakes, export_dynamic: true,
   include_directories: [inc_node, include_directories('../security', '../../../client/library')],
   dependencies: [suite_dep, engine_dep, machine_dep, security_dep, names_dep])
-foreach name : ['sealing', 'crowd']
+foreach name : ['sealing', 'crowd', 'passes']
   test('client_' + name, program, args: 'client_' + name, suite: 'unit', timeout: 120)
 endforeach
 

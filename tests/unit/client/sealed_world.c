@@ -38,7 +38,7 @@ static void send_to_client(void *context, uint64_t to, const void *bytes, uint32
 static void emit(void *context, uint32_t node, uint64_t to, const void *bytes, uint32_t length) {
     _Alignas(8) uint8_t frame[WIRE_FRAME_MAX];
     memcpy(frame, bytes, length);
-    if (world.nodes[node].fault != WORLD_DOWN &&
+    if (world.nodes[node].fault != WORLD_DOWN && world.nodes[node].fault != WORLD_LOSES_REPLIES &&
         acceptor_seal(world.nodes[node].acceptor, to, frame, length) != 0)
         send_to_client(&world.nodes[node], to, frame, length);
 }
@@ -191,18 +191,18 @@ void world_revoke(void) {
 
 // ---------------------------------------------------------------- opening and closing
 
-static void open_node(uint32_t at) {
+static void open_node(uint32_t at, const char *authority) {
     struct acceptor *acceptor = parties_node(&parties_secrets, PARTIES_CLUSTER, (uint8_t)(at + 1));
     acceptor->options.node = (uint16_t)(at + 1);
     acceptor->options.send = send_to_client;
     acceptor->options.context = &world.nodes[at];
     world.nodes[at].acceptor = acceptor;
-    world_certify_node(at, "authority", DAY_S);
+    world_certify_node(at, authority, DAY_S);
     world.members.list[world.members.count++] = (struct wire_member){
         .id = acceptor->options.node, .goal = WIRE_GOAL_VOTER, .flags = WIRE_MEMBER_VOTES};
 }
 
-void world_open(void) {
+void world_open(const char *authority) {
     static const struct transport_ops ops = {.send = send_to_node, .flush = flush};
     struct engine_options options = harness_options();
     options.cluster = PARTIES_CLUSTER;
@@ -211,8 +211,8 @@ void world_open(void) {
         (struct world){harness_open_with(1, &options), .transport.ops = &ops, .members.version = 1};
     world.harness->fake.cluster = PARTIES_CLUSTER;
     world.harness->fake.emit = emit;
-    for (uint32_t i = 0; i < FAKE_NODES; i++) open_node(i);
-    world_certify_client("authority", "alice", DAY_S);
+    for (uint32_t i = 0; i < FAKE_NODES; i++) open_node(i, authority);
+    world_certify_client(authority, "alice", DAY_S);
     if (sealing_open(&world.sealing, &world.transport, parties_file("client"), NULL, false,
                      &world.voters, error) != CONCLAVE_OK)
         abort();

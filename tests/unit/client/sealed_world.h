@@ -10,7 +10,13 @@
 
 #define WORLD_INBOX 256u
 
-enum world_fault { WORLD_WORKS, WORLD_DOWN, WORLD_ONLY_COOKIES, WORLD_GARBAGE };
+enum world_fault {
+    WORLD_WORKS,
+    WORLD_DOWN,
+    WORLD_ONLY_COOKIES,
+    WORLD_GARBAGE,
+    WORLD_LOSES_REPLIES
+};
 
 struct world_node {
     enum world_fault fault;
@@ -34,12 +40,12 @@ struct world {
 extern struct world world;
 
 // The client's file is parties_file("client"), and is for "alice".
-void world_open(void);
+// `authority` is the name of a file of parties_file(). It is made if it does not exist.
+void world_open(const char *authority);
 void world_close(void);
 void world_run(uint64_t for_ns);
 bool world_until(const int *flag, uint64_t limit_ns); // false: *flag is still 0
 uint64_t world_wall_s(void);
-// `authority` is the name of a file of parties_file().
 void world_certify_client(const char *authority, const char *name, uint64_t valid_s);
 void world_certify_node(uint32_t node, const char *authority, uint64_t valid_s);
 void world_revoke(void); // all credentials that exist now. A second passes

@@ -76,7 +76,7 @@ static void begin_crowd(uint32_t count) {
     struct engine_options options = harness_options();
     options.endpoint_count = 1;
     harness = harness_open_with(1, &options);
-    world_open();
+    world_open("authority");
     path = strdup(parties_file("client"));
     clients = calloc(count, sizeof *clients);
     head = tail = asks = 0;

@@ -20,7 +20,7 @@ static struct outcome outcome;
 static int events, watch_end;
 
 static int set_up(void **state) {
-    world_open();
+    world_open("authority");
     events = watch_end = 0;
     return 0;
 }
@@ -234,7 +234,7 @@ static void bad_nodes_fail_no_client(void **state) {
         assert_int_equal(change(3 * SECOND), WIRE_OK);
         assert_null(sealing_problem(world.sealing));
         world_close();
-        world_open();
+        world_open("authority");
     }
 }
 
@@ -249,7 +249,7 @@ static void the_error_names_the_node_and_the_cause(void **state) {
         assert_problem("10.0.0.1:7100");
         assert_problem(causes[how]);
         world_close();
-        world_open();
+        world_open("authority");
     }
 }
 
