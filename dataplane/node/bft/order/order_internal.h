@@ -35,8 +35,8 @@ struct slot {
     uint16_t holders;    // voters
     uint8_t state;
     bool announced; // this node has sent its copy
-    bool repeated; // by its client, since it was applied
-    bool measured; // see speed.c
+    bool repeated;  // by its client, since it was applied
+    bool measured;  // see speed.c
     struct order_answer answer;
     const struct wire_request *request; // in `room`, or in its annex
     _Alignas(8) uint8_t room[160];
