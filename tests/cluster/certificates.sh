@@ -24,8 +24,7 @@ give new1.pem 1
 eventually "the new date" counter_above 1 security.certificate_end_s "$end"
 
 headline "it keeps the old one if the file is incomplete, or another node's, or open to others"
-cp keys/node-2/node.pem new2.pem
-cp keys/node-3/node.pem new3.pem
+for node in "${ALL_NODES[@]:1}"; do cp "keys/node-$node/node.pem" "new$node.pem"; done
 head -c -100 new1.pem > keys/node-1/node.pem
 cp new1.pem keys/node-2/node.pem
 chmod 644 keys/node-3/node.pem
@@ -37,7 +36,8 @@ chmod 600 keys/node-3/node.pem
 give newN.pem 1 2
 
 headline "or if it ends before the authority's certificate, or has that of another authority"
-conclave cluster new --id 0xc0c1 --nodes "$(sed -n 's/^nodes = //p' keys/node-1/node.ini)" --dir next > /dev/null
+conclave cluster new --id 0xc0c1 --nodes "$(sed -n 's/^nodes = //p' keys/node-1/node.ini)" --dir next \
+    ${CLUSTER_BFT:+--protocol bft} > /dev/null
 : > node1.log
 : > node2.log
 sed '/END CERTIFICATE/q' new1.pem > keys/node-1/node.pem
@@ -48,16 +48,20 @@ for node in 1 2; do
 done
 
 headline "the authority is replaced"
+if in_bft; then # the list of voters stays
+    sed -i '/BEGIN CONCLAVE VOTERS/,$d' next/authority/authority.pem next/node-*/node.pem
+    for file in next/authority/authority.pem next/node-*/node.pem; do add_voters "$file"; done
+fi
 shell_start "$CONCLAVE_CREDENTIALS"
-for node in 1 2 3; do certificate next | cat "new$node.pem" - > "both$node.pem"; done
-give bothN.pem 1 2 3
+for node in "${ALL_NODES[@]}"; do certificate next | cat "new$node.pem" - > "both$node.pem"; done
+give bothN.pem "${ALL_NODES[@]}"
 conclave credentials new admin --authority next/authority --out admin.pem > /dev/null
 certificate keys | cat admin.pem - > witness.pem
 cp witness.pem both.pem
 export CONCLAVE_CREDENTIALS=$PWD/both.pem
-for node in 1 2 3; do certificate keys | cat "next/node-$node/node.pem" - > "both$node.pem"; done
-give bothN.pem 1 2 3
-give next/node-N/node.pem 1 2 3
+for node in "${ALL_NODES[@]}"; do certificate keys | cat "next/node-$node/node.pem" - > "both$node.pem"; done
+give bothN.pem "${ALL_NODES[@]}"
+give next/node-N/node.pem "${ALL_NODES[@]}"
 replaced=$SECONDS
 cp admin.pem witness.pem
 certificate next | cat keys/admin/admin.pem - > old.pem
@@ -68,7 +72,7 @@ if [ "${3:-}" = grace ]; then
     ! shell_writes || die "a ticket from the old authority still works"
 fi
 witness_works
-for node in 1 2 3; do counter_is $node security.calls_failed 0 || die "a handshake of node $node has failed"; done
+for node in "${ALL_NODES[@]}"; do counter_is "$node" security.calls_failed 0 || die "a handshake of node $node has failed"; done
 restart 1
 witness_stop
 states_equal

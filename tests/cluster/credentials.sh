@@ -37,11 +37,12 @@ grep -q revoked "$CLUSTER_DIR/held.log" || die "it says: $(cat "$CLUSTER_DIR/hel
 
 headline "warnings fail only a strict check"
 says 0 healthy --strict
-sed -i 's/^administrators = .*/&, carol\naccept = both/' "$CLUSTER_DIR/node3.ini"
+sed -i 's/^administrators = .*/&, carol/' "$CLUSTER_DIR/node3.ini"
+in_bft || sed -i '/^administrators/a accept = both' "$CLUSTER_DIR/node3.ini"
 restart_with 3 1h
 says 0 'certificate of node 3 expires' --check
 says 0 'administrators is admin,carol on node 3' --check
-says 0 'Node 3 has .* accept = both' --check
+in_bft || says 0 'Node 3 has .* accept = both' --check
 says 0 '"warnings"' --check -w json
 says 15 'certificate of node 3 expires' --strict
 
@@ -49,5 +50,5 @@ headline "a node whose certificate has expired is named, and fails no client"
 restart_with 3 4s
 says 15 "$(endpoint 3) has failed: the certificate of the node.* has expired" --check
 says 0 "$(endpoint 3) has failed"
-conclave put x 1 -e "$(endpoint 3),$(endpoint 1),$(endpoint 2)" > /dev/null
+conclave put x 1 -e "$(endpoint 3),$(cut -d, -f1,2,4- <<< "$ENDPOINTS")" > /dev/null
 cluster_test_end

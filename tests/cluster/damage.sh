@@ -60,11 +60,11 @@ say "the end of the leader's log is damaged, and all nodes restart"
 node=$(a_leader)
 kill -STOP "$LEDGER"
 eventually "all nodes to have the same log" logs_are_equal
-cluster_kill 1 2 3
+cluster_kill "${ALL_NODES[@]}"
 segment=$(newest_segment "$node")
 at=$(last_block "$segment")
 overwrite "$segment" $((at + 100)) 64
-cluster_start 1 2 3
+cluster_start "${ALL_NODES[@]}"
 cluster_wait_leader
 kill -CONT "$LEDGER"
 wait_caught_up "$node"

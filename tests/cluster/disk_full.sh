@@ -22,7 +22,7 @@ unmount "$CLUSTER_DIR/data1"
 rm -rf "$CLUSTER_DIR/data1"
 
 small_disk 3 128
-cluster_start 1 2 3
+cluster_start "${ALL_NODES[@]}"
 cluster_wait_leader
 say "node 3's disk fills up"
 fill_disk 3

@@ -7,7 +7,7 @@ CLUSTER_NODES=1
 . "$(dirname "$0")/lib_keys.sh"
 keys_prepare "$@"
 # A slow disk must not end the short leases.
-sed -i '/^\[node\]/a durability = memory' keys/node-1/node.ini
+sed -i '/^\[node\]/a durability = memory' keys/node-*/node.ini
 start_all
 conclave role set all read,write,lock
 says() { grep -q -- "$2" "$1.out" || die "$1 does not say '$2': $(cat "$1.out")"; } # CLIENT PATTERN

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The leader, a follower, two nodes and all three nodes are killed while a client acquires and releases locks. No
+# The leader, a follower, two nodes and all nodes are killed while a client acquires and releases locks. No
 # acknowledged change may be lost, tokens must rise, no request may be executed twice, and at the end all nodes must
 # have the same state.
 #
@@ -27,9 +27,9 @@ cluster_kill "$follower"
 wait_commits 200
 restart "$follower"
 
-say "killing all three nodes"
-cluster_kill 1 2 3
-restart 1 2 3
+say "killing all nodes"
+cluster_kill "${ALL_NODES[@]}"
+restart "${ALL_NODES[@]}"
 
 say "killing two nodes at once, twice"
 leader=$(a_leader)

@@ -25,7 +25,12 @@ claim_ports() {
     die "other tests have all ports"
 }
 [ $ISOLATED = 1 ] || claim_ports
+# With CLUSTER_BFT=1, a test runs in the Byzantine mode, whatever number of nodes and groups it asks for.
+in_bft() { [ -n "${CLUSTER_BFT:-}" ]; }
+if in_bft; then CLUSTER_NODES=4 CLUSTER_GROUPS=1; fi
 . scripts/cluster.sh
+# shellcheck disable=SC2034 # for the tests
+mapfile -t ALL_NODES < <(seq "$CLUSTER_NODES")
 
 # The command line, with a generous --timeout unless it has one. Verbs that ask every node wait only STATUS_PATIENCE
 # seconds, because they also wait for nodes that are down.
@@ -83,10 +88,15 @@ cluster_test_clean() {
 
 # Starts a client that acquires and releases locks until ledger_stop, and checks every reply against all earlier
 # ones (ledger.c). With several groups, each can have one.
+# It has no credentials, so witness.c takes its place in the Byzantine mode.
 ledger_start() { # [GROUP]
     local group=${1:-0}
-    start_in_net "$BIN/tests/cluster/ledger" "$ENDPOINTS" 3600 "$group" \
-        > "$CLUSTER_DIR/ledger$group.json" 2> "$CLUSTER_DIR/ledger$group.log"
+    if in_bft; then
+        start_in_net "$BIN/tests/cluster/witness" "$ENDPOINTS" "{witness}" > /dev/null 2> "$CLUSTER_DIR/ledger0.json"
+    else
+        start_in_net "$BIN/tests/cluster/ledger" "$ENDPOINTS" 3600 "$group" \
+            > "$CLUSTER_DIR/ledger$group.json" 2> "$CLUSTER_DIR/ledger$group.log"
+    fi
     LEDGER="$LEDGER $!"
     BIN=${NEW:-$BIN} wait_commits 200 "$group"
 }
@@ -132,6 +142,9 @@ fill_disk() { dd if=/dev/zero of="$CLUSTER_DIR/data$1/filler" bs=64k status=none
 put_values() { # COUNT: different keys, with 1,000 bytes that cannot be packed
     head -c $(($1 * 750)) /dev/urandom | base64 -w 1000 | awk '{ print "put value/" NR, $0 }' | conclave shell
 }
+
+pre_shared() { in_bft || echo --pre-shared; } # that mode has only certificates
+add_voters() { ! in_bft || cat "$CLUSTER_DIR/keys/voters.pem" >> "$1"; } # CREDENTIALS of another authority
 
 endpoint() { cut -d, -f"$1" <<< "$ENDPOINTS"; } # NODE
 running() { kill -0 "${CLUSTER_PID[$1]}" 2> /dev/null; }

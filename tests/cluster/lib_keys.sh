@@ -9,8 +9,13 @@ umask 077
 keys_prepare() { # BUILD PORT [OPTION of cluster new...]
     local node
     cluster_test_prepare "$1" "$2"
-    cluster_secure "$BIN" --id 0xc0c1 "${@:3}"
     cd "$CLUSTER_DIR" || exit
+    if in_bft; then # `cluster new` sets these
+        rm -r keys
+        sed -i '/^\[security\]/,/^key =/d; /^log_size/d' node?.ini
+    fi
+    cluster_secure "$BIN" --id 0xc0c1 ${CLUSTER_BFT:+--protocol bft} "${@:3}"
+    ! in_bft || for node in "${ALL_NODES[@]}"; do set_key "$node" log_size "$CLUSTER_LOG"; done
     for node in $(seq "$CLUSTER_NODES"); do set_key "$node" data_dir "$CLUSTER_DIR/data$node"; done
 }
 set_key() { sed -i "s|^$2 = .*|$2 = $3|" "keys/node-$1/node.ini"; } # NODE KEY VALUE

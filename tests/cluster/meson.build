@@ -147,6 +147,14 @@ foreach name, words : {'bft_kills_udp': ['bft_kills', 'udp'], 'bft_kills_dpdk': 
   test(name, find_program(words[0] + '.sh'), args: [meson.project_build_root(), words[1]], depends: cluster_programs,
     suite: name == 'bft_kills_udp' ? 'cluster' : ['cluster', 'full'], timeout: cluster_timeout, priority: 12)
 endforeach
+# The operating tests in that mode. docs/internals/byzantine-design.md says why the others are left out.
+foreach name, seconds : {'kills': 20, 'pause': 10, 'exclusion': 12, 'damage': 12, 'disk_full': 12, 'disks_full': 40,
+    'scrub': 20, 'gauges': 5, 'security': 25, 'owners': 5, 'credentials': 22, 'expiry': 8, 'revocation': 20,
+    'certificates': 21, 'own_authority': 5, 'rush': 4, 'split': 15, 'gateway_files': 5}
+  test(name + '_bft', find_program(name + '.sh'), args: [meson.project_build_root(), 'udp', name == 'split' ? 'secure' : []],
+    env: {'CLUSTER_BFT': '1'}, depends: [with_gateway, rush], suite: ['cluster', 'full'], timeout: cluster_timeout,
+    priority: seconds)
+endforeach
 # The idle policies, and captures of the ports.
 foreach policy : ['auto', 'spin', 'yield', 'sleep']
   test('idle_' + policy, find_program('idle.sh'), args: [meson.project_build_root(), policy], depends: cluster_programs,

@@ -13,16 +13,18 @@ certify() { # NAME SIGNER EXTENSION...
 client() { # NAME SIGNER [EXTENSION]
     certify "$@" extendedKeyUsage=clientAuth
     cat "$1.key" "$1.crt" "$2.crt" root.crt > "$1.pem"
+    add_voters "$1.pem"
 }
 authority=('basicConstraints=critical,CA:TRUE' keyUsage=keyCertSign)
 PREFIX=spiffe://example.org/conclave/
 certify root '' "${authority[@]}"
 DAYS=20 certify ours root "${authority[@]}"
 certify sibling root "${authority[@]}"
-for node in 1 2 3; do
+for node in "${ALL_NODES[@]}"; do
     certify "node$node" ours "subjectAltName=URI:conclave://0xc0c1/node/$node" extendedKeyUsage=serverAuth
     cat "node$node.key" "node$node.crt" ours.crt > "keys/node-$node/node.pem"
-    set_key $node administrators "${PREFIX}admin, admin\nuri_prefix = $PREFIX"
+    add_voters "keys/node-$node/node.pem"
+    set_key "$node" administrators "${PREFIX}admin, admin\nuri_prefix = $PREFIX"
 done
 client operator ours "subjectAltName=URI:${PREFIX}admin"
 client laptop sibling "subjectAltName=URI:${PREFIX}admin"
@@ -56,6 +58,7 @@ conclave status -e "$(endpoint 1)" --timeout "${CLUSTER_PATIENCE}s" > /dev/null
 headline "a node does not start with a certificate that its own authorities refuse"
 cp keys/node-3/node.pem good.pem
 cat node3.key node3.crt sibling.crt > keys/node-3/node.pem
+add_voters keys/node-3/node.pem
 ! "$BIN/dataplane/conclaved" --check --config keys/node-3/node.ini 2> said || die "--check accepts it"
 grep -q 'do not vouch' said || die "--check says: $(cat said)"
 cp good.pem keys/node-3/node.pem
@@ -64,6 +67,7 @@ headline "a node from the other intermediate gets no channel"
 cluster_stop 3
 certify node3 sibling subjectAltName=URI:conclave://0xc0c1/node/3 extendedKeyUsage=serverAuth
 cat node3.key node3.crt sibling.crt root.crt > keys/node-3/node.pem
+add_voters keys/node-3/node.pem
 cluster_start 3
 any_logs 'the handshake with node 3 .* has failed: .*not trusted'
 counter_is 3 security.calls 0 || die "node 3 has got a ticket"

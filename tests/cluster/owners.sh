@@ -34,7 +34,7 @@ done
 shows '["billing"]' billing holders jobs/1
 shows '[null]' viewer locks
 ends_with 0 ' identity=billing$' as operator holders jobs/1 || die "the line lacks the identity"
-ends_with 0 'GROUP  IDENTITY$' as operator lease list -w table || die "the table lacks the identity"
+ends_with 0 "$(in_bft || echo GROUP)  IDENTITY\$" as operator lease list -w table || die "the table lacks the identity"
 expect 8 as viewer lease grant 1m
 
 headline "the owner releases a lock that its role has lost"
@@ -57,6 +57,7 @@ as operator put "$key" "$(printf %02000d 0)" --lease "$lease" > /dev/null
 audited "ran commit with lease $lease of another identity"
 as operator snapshot save "$CLUSTER_DIR/backup" > /dev/null
 audited 'began a backup'
+! in_bft || { cluster_test_end && exit; } # it refuses the rest
 for node in 1 2; do change_members as operator member lead $node; done
 audited 'asked to hand the lead to node'
 as operator trace --count 1 > /dev/null

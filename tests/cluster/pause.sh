@@ -21,7 +21,7 @@ wait $pause
 cluster_signal CONT "$old"
 wait_caught_up "$old"
 wait_commits 200
-[ "$(counter "$old" raft.terms_led)" -ge 1 ] || die "node $old never led"
+in_bft || [ "$(counter "$old" raft.terms_led)" -ge 1 ] || die "node $old never led"
 ledger_stop
 states_equal
 cluster_test_end

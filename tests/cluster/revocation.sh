@@ -14,9 +14,9 @@ said() { grep -q -- "$1" "$CLUSTER_DIR/said" || die "expected '$1' in: $(cat "$C
 audited() { cat "$CLUSTER_DIR"/node*.log | grep -q -- "audit: $1"; }
 issue() { conclave credentials new "$1" --authority "$keys/authority" --out "$keys/$2.pem" "${@:3}" > /dev/null; } # NAME FILE
 fingerprint() { conclave credentials show "$keys/$1.pem" -w json | jq -r .fingerprint; }
-works() { for group in 0 1; do expect 0 as "$1" get --prefix app/ --group $group; done; }
+works() { for group in $(seq 0 $((CLUSTER_GROUPS - 1))); do expect 0 as "$1" get --prefix app/ --group $group; done; }
 revoked() {
-    for group in 0 1; do
+    for group in $(seq 0 $((CLUSTER_GROUPS - 1))); do
         expect 8 as "$1" get --prefix app/ --group $group
         said revoked
     done
@@ -28,17 +28,19 @@ issue_at() ( # NAME FILE DATE
     openssl ca -batch -notext -config ca.ini -cert authority/authority.pem -keyfile authority/authority.pem -in request \
         -out "$2.crt" -days 30 -startdate "$(date -u -d "$3" +%y%m%d%H%M%SZ)" 2> /dev/null
     sed -n '/BEGIN CERT/,/END CERT/p' authority/authority.pem | cat "$2.key" "$2.crt" - > "$2.pem"
+    add_voters "$2.pem"
 )
 has_level() { conclave identity revoke nobody --fingerprint 0000000000000001 2> /dev/null; }
 eventually "the newest feature level" has_level
 conclave role set app read,write,lock:app/
 for name in app fast slow gone; do conclave identity set $name app; done
-for number in 1 2 3 4; do conclave put app/$number x > /dev/null; done
+for number in "${ALL_NODES[@]}" 4; do conclave put app/$number x > /dev/null; done
 
 headline "one key is revoked, and another client of the name keeps its lock and its events"
 issue app kept
 issue app leaked
-issue app shared --pre-shared
+# shellcheck disable=SC2046 # one word or none
+issue app shared $(pre_shared)
 spawn_as kept lock app/held --ttl 5s > "$CLUSTER_DIR/held"
 holder=$!
 from=$(($(conclave put app/watched 0 -w json | jq .revision) + 1))
@@ -88,21 +90,25 @@ expect 0 conclave identity revoke admin --file "$keys/second.crt"
 [ ! -s "$CLUSTER_DIR/said" ] || die "a warning: $(cat "$CLUSTER_DIR/said")"
 revoked second
 
-headline "credentials with a date in the future"
-issue_at fast used '+2 minutes'
-issue_at slow unused '+2 minutes'
-from=$(conclave put app/watched 4 -w json | jq .revision)
-expect 0 as used watch app/watched --from "$from" --count 1 # in one group only, and perhaps at a follower
-expect 0 conclave identity revoke fast
-said "work only if they are made at least"
-revoked used
-said "They are dated"
-conclave identity revoke slow
-issue slow fresh
-works fresh
-revoked unused
-expect 0 conclave identity revocations
-said "slow fingerprint=$(fingerprint unused)"
+early_credentials() {
+    headline "credentials with a date in the future"
+    issue_at fast used '+2 minutes'
+    issue_at slow unused '+2 minutes'
+    from=$(conclave put app/watched 4 -w json | jq .revision)
+    expect 0 as used watch app/watched --from "$from" --count 1 # in one group only, and perhaps at a follower
+    expect 0 conclave identity revoke fast
+    said "work only if they are made at least"
+    revoked used
+    said "They are dated"
+    conclave identity revoke slow
+    issue slow fresh
+    works fresh
+    revoked unused
+    expect 0 conclave identity revocations
+    said "slow fingerprint=$(fingerprint unused)"
+}
+# The Byzantine mode lets them wait for their date.
+if in_bft; then conclave identity revoke slow; else early_credentials; fi
 
 headline "the limit does not fall, and an issuer that backdates is told so"
 conclave identity revoke slow --older-than 2d
@@ -112,26 +118,26 @@ said "dated $(conclave credentials show "$keys/backdated.pem" -w json | jq -r .v
 
 headline "a removal ends the leases"
 issue gone gone
-for number in 1 2 3 4; do as gone lock app/lock$number --detach --ttl 24h > /dev/null; done
+for number in "${ALL_NODES[@]}" 4; do as gone lock app/lock$number --detach --ttl 24h > /dev/null; done
 as kept lock app/stays --detach --ttl 24h > /dev/null
 conclave identity remove gone --end-leases
-for number in 1 2 3 4; do conclave lock app/lock$number --try -- true; done
+for number in "${ALL_NODES[@]}" 4; do conclave lock app/lock$number --try -- true; done
 [ "$(holder_token app/stays)" != 0 ] || die "the lease of another identity has ended"
 
 headline "a restore says what it undoes"
 conclave snapshot save "$CLUSTER_DIR/backup" > /dev/null
 conclave identity revoke app --file "$keys/kept.pem"
 restore() {
-    cluster_stop 1 2 3
-    rm -r "$CLUSTER_DIR"/data[123]
+    cluster_stop "${ALL_NODES[@]}"
+    rm -r "$CLUSTER_DIR"/data?
     expect 0 conclave snapshot restore "$CLUSTER_DIR/backup" --config "$CLUSTER_DIR/node1.ini" "$@"
 }
 restore
 said "Later revocations are undone"
-said "Still revoked in group 1: 'app' with the fingerprint $(fingerprint leaked)"
+said "Still revoked in group $((CLUSTER_GROUPS - 1)): 'app' with the fingerprint $(fingerprint leaked)"
 expect 0 conclave cluster recover "$CLUSTER_DIR/data1" --dry-run
 said "Later revocations are undone"
-cluster_start 1 2 3
+cluster_start "${ALL_NODES[@]}"
 works kept
 revoked leaked
 
@@ -141,15 +147,15 @@ start_with_new_credentials() { # FILE
     said "gateways, use .conclave credentials renew"
     issue admin "$1"
     export CONCLAVE_CREDENTIALS=$keys/$1.pem
-    cluster_start 1 2 3
+    cluster_start "${ALL_NODES[@]}"
     works "$1"
 }
 restore --revoke-credentials
 start_with_new_credentials third
 revoked kept
 revoked admin/admin
-cluster_stop 1 2 3
-rm -r "$CLUSTER_DIR"/data[23]
+cluster_stop "${ALL_NODES[@]}"
+rm -r "$CLUSTER_DIR"/data[2-9]
 expect 0 conclave cluster recover "$CLUSTER_DIR/data1" --yes --revoke-credentials
 start_with_new_credentials fourth
 revoked third

@@ -9,7 +9,7 @@ CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
 cluster_test_prepare "$@"
 data=$CLUSTER_DIR/data3
 sed -i '/^segments/a scrub = 200ms' "$CLUSTER_DIR/node3.ini"
-cluster_start 1 2 3
+cluster_start "${ALL_NODES[@]}"
 cluster_wait_leader
 
 damage() { head -c 4096 /dev/urandom | dd of="$1" bs=4096 seek="$2" conv=notrunc,fsync status=none; }
@@ -91,7 +91,7 @@ cp "$backup" "$backup.damaged"
 damage "$backup.damaged" 1
 for file in "$backup.short" "$backup.damaged" "$data/members" /dev/null; do expect 14 conclave snapshot inspect "$file"; done
 expect 8 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini" # its node runs
-cluster_stop 1 2 3
+cluster_stop "${ALL_NODES[@]}"
 expect 8 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini"
 says 'has the data of a node'
 
@@ -99,7 +99,7 @@ say "a restore without leases ends a running watch"
 rm -r "$CLUSTER_DIR"/data?
 expect 14 conclave snapshot restore "$backup.damaged" --config "$CLUSTER_DIR/node1.ini"
 expect 0 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini" --drop-leases
-cluster_start 1 2 3
+cluster_start "${ALL_NODES[@]}"
 [ "$(conclave get late)" = 20 ] && [ "$(holder_token door)" = 0 ] || die "the key is missing, or the lock is there"
 eventually "the watch to end" eval "! kill -0 $watcher 2> /dev/null"
 expect 12 wait $watcher

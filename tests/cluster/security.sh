@@ -24,7 +24,8 @@ headline "a role limited to team-a/"
 conclave role set team-a read,write,lock:team-a/
 conclave identity set alice team-a --quota watches=1
 conclave credentials new alice --authority "$keys/authority" --out "$keys/alice.pem"
-conclave credentials new greedy --pre-shared --authority "$keys/authority" --out "$keys/greedy.pem"
+# shellcheck disable=SC2046 # one word or none
+conclave credentials new greedy $(pre_shared) --authority "$keys/authority" --out "$keys/greedy.pem"
 expect 8 as greedy get team-a/1
 said "identity"
 for name in team-b/{1..4} team-a team-a/{1..4}; do conclave put "$name" "value of $name" > /dev/null; done
@@ -40,17 +41,17 @@ denied lock elect team-b/other me -- true
 denied force force-release team-a/lock --yes
 denied admin role set team-a admin
 denied admin snapshot save "$CLUSTER_DIR/backup"
-denied monitor member remove 3 # it reads the members first
+in_bft || denied monitor member remove 3 # it reads the members first
 denied monitor counters --timeout "${CLUSTER_PATIENCE}s"
 denied read txn 'if exists team-b/1 then get team-b/1'
 [ "$(as alice get --prefix '' -w json | jq -c '[.. | .name? // empty] | sort')" = '["team-a/1","team-a/2","team-a/3","team-a/4"]' ] ||
     die "a list has other names than those of team-a"
-for group in 0 1; do # the names of team-b come first in the history
+for group in $(seq 0 $((CLUSTER_GROUPS - 1))); do # the names of team-b come first in the history
     as alice watch --prefix team --group $group --from 1 --count 1 > "$CLUSTER_DIR/said"
     said "team-a/"
 done
 watchers=()
-for _ in 1 2 3 4; do # more than the three nodes have room for
+for _ in "${ALL_NODES[@]}" 4; do # more than the three nodes have room for
     CONCLAVE_CREDENTIALS=$keys/alice.pem start_in_net "$BIN/client/conclave" watch team-a/1 2>> "$CLUSTER_DIR/watches"
     watchers+=($!)
 done
@@ -71,11 +72,12 @@ headline "certificates of another authority, with an intermediate one"
     certify middle root keyUsage=keyCertSign
     certify leaf middle subjectAltName=URI:spiffe://example.org/app
     sed -n '/BEGIN CERT/,/END CERT/p' authority/authority.pem | cat leaf.key leaf.crt middle.crt - > foreign.pem
+    add_voters foreign.pem
 )
 conclave identity set spiffe://example.org/app team-a
 expect 8 as foreign get team-a/1
 eventually "the audit line of a handshake" audited 'refused the handshake of "spiffe://example.org/app"'
-for node in 1 2 3; do cat "$keys/root.crt" >> "$keys/node-$node/node.pem"; done # for the next start
+for node in "${ALL_NODES[@]}"; do cat "$keys/root.crt" >> "$keys/node-$node/node.pem"; done # for the next start
 
 headline "a greedy client costs nobody a lease"
 conclave identity set greedy team-a --quota requests=200,keys=10
@@ -107,8 +109,8 @@ expect 8 as alice get team-a/1
 said "revoked"
 
 headline "roles survive a restart of all nodes, and garbage changes nothing"
-cluster_kill 1 2 3
-cluster_start 1 2 3
+cluster_kill "${ALL_NODES[@]}"
+cluster_start "${ALL_NODES[@]}"
 [ "$(as greedy get team-a/2)" = "value of team-a/2" ] || die "the role is gone"
 expect 8 as alice get team-a/1
 expect 0 as foreign get team-a/1
@@ -127,7 +129,9 @@ states_equal
 
 headline "secrets stay in their files"
 pid=${CLUSTER_PID[1]}
-grep -hv -- ----- "$keys"/node-1/cluster.secret "$keys"/node-1/node.pem | grep -E '^[A-Za-z0-9+/=]{40,}$' > "$CLUSTER_DIR/lines"
+secret=$keys/node-1/cluster.secret
+! in_bft || secret=$keys/node-1/voter.key
+grep -hv -- ----- "$secret" "$keys"/node-1/node.pem | grep -E '^[A-Za-z0-9+/=]{40,}$' > "$CLUSTER_DIR/lines"
 "$BIN/dataplane/conclaved" --config "$CLUSTER_DIR/node1.ini" --check > "$CLUSTER_DIR/check.log"
 ! grep -qaFf "$CLUSTER_DIR/lines" "$CLUSTER_DIR"/*.log "/proc/$pid/cmdline" || die "a key is in a log or in the process title"
 grep -qE '^Max core file size +0 +0' "/proc/$pid/limits" || die "the node may dump core"
@@ -137,7 +141,7 @@ for task in "/proc/$pid"/task/*; do
     [ "$(grep -cE '^(CapEff:.0+|CapPrm:.0+|NoNewPrivs:.1|Seccomp:.2)$' <<< "$facts")" = 4 ] ||
         die "the thread $name is not hardened"
 done
-chmod g+r "$keys/node-1/cluster.secret" "$keys/greedy.pem"
+chmod g+r "$secret" "$keys/greedy.pem"
 expect 2 "$BIN/dataplane/conclaved" --config "$CLUSTER_DIR/node1.ini" --check
 said "chmod 600"
 expect 2 as greedy get team-a/1

@@ -21,7 +21,7 @@ is_split() { # NODE
     [ "$(grep -lx 'lcore[0-9]*' "/proc/${CLUSTER_PID[$1]}"/task/*/comm 2> /dev/null | sed 's/comm$/status/' |
         xargs grep -cE '^Cpus_allowed_list:.[0-9]+$' | grep -c ':1$')" = 3 ]
 }
-for node in 1 2 3; do eventually "node $node to have three pinned threads" is_split $node; done
+for node in "${ALL_NODES[@]}"; do eventually "node $node to have three pinned threads" is_split "$node"; done
 
 # The programs may be the only clients, and may end before a late test looks at the log.
 has_worked() { leader_has_applied "$2" 0 || ! kill -0 "$1" 2> /dev/null; } # PROCESS INDEX
@@ -47,7 +47,7 @@ kill_during_exclusion KILL "$(a_leader)"
 
 # All that makes other threads touch the state of the stages.
 say "counters, a backup, new certificates and a clean stop"
-cluster_signal USR1 1 2 3
+cluster_signal USR1 "${ALL_NODES[@]}"
 conclave snapshot save backup > /dev/null
 if [ "$3" = secure ]; then
     touch keys/node-*/node.pem
@@ -57,9 +57,9 @@ kill_during_exclusion TERM "$(a_leader)"
 
 [ "$3" != secure ] || witness_stop # on a busy machine, its lease would not outlast the next step
 say "killing all nodes"
-kill_during_exclusion KILL 1 2 3
+kill_during_exclusion KILL "${ALL_NODES[@]}"
 [ "$3" = secure ] || ledger_stop
 states_equal
 cluster_test_end
-cluster_stop 1 2 3
+cluster_stop "${ALL_NODES[@]}"
 ! grep -h -A 60 ThreadSanitizer node*.log || die "ThreadSanitizer has found something"
