@@ -1,4 +1,5 @@
 # Three secure nodes and three gateways, as `conclave cluster new` sets them up. servers.sh sources it, and describes its functions.
+# In the Byzantine mode, a fourth node tells the $LIES. The faults strike only the others.
 # shellcheck shell=bash
 # shellcheck disable=SC2034 # for servers.sh
 ETCD_ADDRESSES=("$(host_address 1):2379" "$(host_address 2):2379" "$(host_address 3):2379")
@@ -32,12 +33,13 @@ wrap_history() { # MIB
 servers_set_up() {
     local number
     CLUSTER_PROGRAM=$2/dataplane/conclaved GATEWAY_BUILDS=("${@:3}")
-    for number in 1 2 3; do
-        set_key $number history "$1MiB"
+    for number in "${ALL_NODES[@]}"; do
+        set_key "$number" history "$1MiB"
         ln -s "$RECORDS/node$number.log" .
-        configure_gateway $number
     done
+    for number in 1 2 3; do configure_gateway $number; done
     cluster_start 1 2 3
+    ! in_bft || CLUSTER_PROGRAM=$2/tests/liar/lying_conclaved cluster_start 4
     {
         conclave role set mirror read:
         conclave identity set conclave://gateway mirror

@@ -24,6 +24,12 @@ foreach name, how : {'doors': [40, [], ['--doors', 'built_in', doors_short]],
     'doors_each_fault': [80, ['full'], ['--doors', 'built_in']],
     'doors_clients': [100, ['clients', 'installed_clients'], []],
     'doors_originals': [120, ['clients', 'installed_clients'], ['--originals', '--history', '16']]}
+  # With all its clients, a trial needs a small machine for itself. The suites of other libraries would time out beside it.
   test(name, doors_trial, args: [meson.project_build_root(), how[2]], env: doors_env, depends: doors_programs,
+    is_parallel: 'clients' not in how[1],
     suite: ['trial'] + how[1], timeout: cluster_timeout, priority: how[0])
 endforeach
+if is_variable('lying_conclaved')
+  test('doors_byzantine', doors_trial, args: [meson.project_build_root(), '--liar', '--doors', 'built_in', '--history', '16'],
+    env: doors_env, depends: [doors_programs, lying_conclaved], suite: ['trial', 'full'], timeout: cluster_timeout, priority: 90)
+endif

@@ -27,6 +27,8 @@ for program in nft curl openssl ping; do command -v $program > /dev/null || skip
 BUILD=$2
 # shellcheck disable=SC2034 # for cluster_init
 CLUSTER_SEGMENT=16MiB CLUSTER_LOG=16MiB CLUSTER_HOST=$NODES_HOST
+# shellcheck disable=SC2034 # the same
+! in_bft || CLUSTER_SEGMENT=64MiB CLUSTER_LOG=64MiB
 export no_proxy='*' PYTHONDONTWRITEBYTECODE=1 ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-halt_on_error=1:print_stacktrace=1}
 

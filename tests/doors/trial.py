@@ -5,6 +5,7 @@ checker judges what they have recorded. docs/internals/doors.md describes it. It
 Exit status: 0 passed, 1 failed, 2 a wrong command line, 77 it cannot run here."""
 import argparse
 import json
+import os
 import shlex
 import shutil
 import subprocess
@@ -26,6 +27,7 @@ HOSTS = 1, 2, 3
 START_S, PATIENCE_S, TIMED_PATIENCE_S = 240, 90, 20  # for progress before the faults, and after them
 REST_S = 0.7  # after each step
 SKIPPED = 77
+LIES = "replies,equivocate,forge,report,commit,macs,chunks,uneven,hide,swap,late,abstain,wish,clocks,claim,junk"
 
 
 class ServersEnded(Exception):
@@ -35,9 +37,10 @@ class ServersEnded(Exception):
 class Servers:
     """Calls the functions of servers.sh."""
 
-    def __init__(self, *arguments):
+    def __init__(self, *arguments, lies=None):
         pipes = dict(stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
-        self.process = subprocess.Popen([HERE / "servers.sh", *arguments], **pipes)
+        mode = dict(CLUSTER_BFT="1", LIES=lies) if lies else {}
+        self.process = subprocess.Popen([HERE / "servers.sh", *arguments], env={**os.environ, **mode}, **pipes)
 
     def __call__(self, *words):
         try:
@@ -192,6 +195,7 @@ def parse_options():
     add("--nodes", type=build_with("dataplane/conclaved"), metavar="BUILD", help="of the nodes")
     add("--history", type=int, choices=(4, 16, 64), default=64, help="MiB at each node; loads grow with it")
     add("--originals", action="store_true", help="etcd and Redis take the place of Conclave")
+    add("--liar", nargs="?", const=LIES, metavar="LIES", help="the Byzantine mode, where a fourth node lies")
     add("--timed", action="store_true", help="judge speed too; for a machine that does nothing else")
     add("--strict", action="store_true", help="expect no failures")
     add("--json", action="store_true", help="print the result as JSON")
@@ -202,6 +206,8 @@ def parse_options():
         parser.error("--seconds cannot be negative")
     if options.check and not (options.check / "trial.events").exists():
         parser.error(f"{options.check} has no trial.events")
+    if options.liar and options.originals:
+        parser.error("--liar and --originals exclude each other")
     options.gateways = options.gateways or [options.build]
     return options
 
@@ -215,7 +221,8 @@ def judge(options, events):
 
 def conduct(options, history):
     """Returns 0 if the trial has run to its end."""
-    servers = Servers("originals" if options.originals else "conclave", options.build, history.folder)
+    kind = "originals" if options.originals else "conclave"
+    servers = Servers(kind, options.build, history.folder, lies=options.liar)
     try:
         trial = Trial(options, servers, history)
         doors = list(trial.available_doors())
