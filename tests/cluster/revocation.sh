@@ -34,7 +34,7 @@ has_level() { conclave identity revoke nobody --fingerprint 0000000000000001 2> 
 eventually "the newest feature level" has_level
 conclave role set app read,write,lock:app/
 for name in app fast slow gone; do conclave identity set $name app; done
-for number in "${ALL_NODES[@]}" 4; do conclave put app/$number x > /dev/null; done
+for number in 1 2 3 4; do conclave put app/$number x > /dev/null; done
 
 headline "one key is revoked, and another client of the name keeps its lock and its events"
 issue app kept
@@ -118,10 +118,10 @@ said "dated $(conclave credentials show "$keys/backdated.pem" -w json | jq -r .v
 
 headline "a removal ends the leases"
 issue gone gone
-for number in "${ALL_NODES[@]}" 4; do as gone lock app/lock$number --detach --ttl 24h > /dev/null; done
+for number in 1 2 3 4; do as gone lock app/lock$number --detach --ttl 24h > /dev/null; done
 as kept lock app/stays --detach --ttl 24h > /dev/null
 conclave identity remove gone --end-leases
-for number in "${ALL_NODES[@]}" 4; do conclave lock app/lock$number --try -- true; done
+for number in 1 2 3 4; do conclave lock app/lock$number --try -- true; done
 [ "$(holder_token app/stays)" != 0 ] || die "the lease of another identity has ended"
 
 headline "a restore says what it undoes"
