@@ -51,7 +51,7 @@ for group in $(seq 0 $((CLUSTER_GROUPS - 1))); do # the names of team-b come fir
     said "team-a/"
 done
 watchers=()
-for _ in 1 2 3 4; do # more than the three nodes have room for
+for _ in "${ALL_NODES[@]}" more; do # than the nodes have room for
     CONCLAVE_CREDENTIALS=$keys/alice.pem start_in_net "$BIN/client/conclave" watch team-a/1 2>> "$CLUSTER_DIR/watches"
     watchers+=($!)
 done
