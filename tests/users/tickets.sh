@@ -16,13 +16,21 @@ act_with() { # CREDENTIALS: starts put_for, which keeps its ticket
     "$BIN/tests/users/put_for" "$ENDPOINTS" "$1" alice.der < lines > answers &
     BACKGROUND+=($!)
 }
-put_ends() { # STATUS
+put_ends() { # PATTERN of the status
     local before
     before=$(size_of answers)
     echo >&"$INPUT"
     eventually "put_for to answer" has_grown answers "$before"
-    [[ $(tail -n 1 answers) == "$1 "* ]] || die "the put has not ended with '$1': $(tail -n 1 answers)"
+    [[ $(tail -n 1 answers) =~ ^($1)\  ]] || die "the put has not ended with '$1': $(tail -n 1 answers)"
     expect 0 as alice.pem put team-a/own 1
+}
+# The first put is sent again on a new channel. Its client cannot know whether the node has got it before the restart.
+put_is_denied_after_restart() {
+    local count
+    count=$(conclave get team-a/count)
+    put_ends 'unknown|denied'
+    put_ends denied
+    [ "$(conclave get team-a/count)" = "$count" ] || die "a put was executed"
 }
 restart_with() { # KEY VALUE
     set_key 1 "$1" "$2"
@@ -39,11 +47,11 @@ put_ends ok
 
 headline "it is taken out of [security] gateways, or its client becomes an administrator"
 restart_with gateways other
-put_ends denied
+put_is_denied_after_restart
 restart_with gateways other,gateway
 put_ends ok
 restart_with administrators admin,alice
-put_ends denied
+put_is_denied_after_restart
 restart_with administrators admin
 put_ends ok
 
