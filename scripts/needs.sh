@@ -24,6 +24,7 @@ provided_by() { # PACKAGE
     checkstyle) echo optional-program:checkstyle ;;
     clang-tidy | doxygen) echo "optional-program:$1" ;;
     libgtest-dev) echo optional-header:gtest/gtest_prod.h ;;
+    libhttp-parser-dev) echo optional-header:http_parser.h ;;
     lld) echo program:ld.lld ;;
     llvm) echo program:llvm-symbolizer ;;
     meson | pkg-config | jq | clang | clang-format | cppcheck | valgrind | shellcheck | python3 | mount | spin | gcovr | \
