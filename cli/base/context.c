@@ -264,7 +264,10 @@ static void print_json(const struct records *records, json_t *object, const char
 void cli_print(struct records *records, json_t *object, const char *key) {
     if (output_manner.format == OUTPUT_SIMPLE) records_print_simple(records);
     if (output_manner.format == OUTPUT_TABLE) records_print_table(records);
-    if (output_manner.format == OUTPUT_JSON) print_json(records, object, key);
+    if (output_manner.format == OUTPUT_JSON)
+        print_json(records, object, key);
+    else
+        json_decref(object);
     records_end(records);
 }
 

@@ -87,8 +87,8 @@ enum exit_status cli_admin_failed(const struct cli *cli, const char *what,
 void cli_tell_waiting(const struct cli *cli);
 // Tells the user that the default endpoints were used, if so; "" otherwise.
 const char *cli_endpoints_hint(const struct cli *cli);
-// Prints the records in the requested format, and frees them. With JSON, they become the member
-// `key` of `object`. Without an object, one record is printed as an object, and several as a list.
+// Prints the records in the requested format, and frees them and `object`. With JSON, they become
+// its member `key`. Without an object, one record is printed as an object, and several as a list.
 void cli_print(struct records *records, json_t *object, const char *key);
 // For streams: prints each record on its own line, without delay.
 void cli_print_lines(struct records *records);

@@ -142,7 +142,7 @@ static int run_renew(struct cli *cli, struct args *args) {
         return EXIT_USAGE;
     }
     visit_words(&walk, words.word, words.count);
-    cli_print(&walk.changed, output_manner.format == OUTPUT_JSON ? json_object() : NULL, "files");
+    cli_print(&walk.changed, json_object(), "files");
     return walk.has_failed ? EXIT_SYSTEM : EXIT_DONE;
 }
 

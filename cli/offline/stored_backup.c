@@ -36,7 +36,7 @@ void stored_print_backup(const char *path, const struct backup_summary *summary)
         cell_number(&cells[LOCKS], group->locks);
         cell_number(&cells[LEASES], group->leases);
     }
-    cli_print(&records, output_manner.format == OUTPUT_JSON ? json_object() : NULL, "groups");
+    cli_print(&records, json_object(), "groups");
 }
 
 void stored_warn_of_unchecked(const struct backup_summary *summary) {

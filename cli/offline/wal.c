@@ -143,7 +143,7 @@ static enum exit_status describe_segment(const char *path, const struct segment 
     if (entries || empty)
         records_end(&records);
     else
-        cli_print(&records, output_manner.format == OUTPUT_JSON ? json_object() : NULL, "runs");
+        cli_print(&records, json_object(), "runs");
     if (empty)
         return stored_failed(path, "", SALVAGE_NOTHING,
                              "has no entries: it is unused so far, or is not a file of the log");

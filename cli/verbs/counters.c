@@ -123,7 +123,7 @@ static int explain_counters(void) {
         cell_text(&cells[1], counter_metric_name(counter, metric));
         cell_text(&cells[2], counter->text);
     }
-    cli_print(&records, output_manner.format == OUTPUT_JSON ? json_object() : NULL, "counters");
+    cli_print(&records, json_object(), "counters");
     return EXIT_DONE;
 }
 

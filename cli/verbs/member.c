@@ -123,7 +123,7 @@ static void print_listing(const struct member_listing *listing) {
             if (listing->groups > 1) cell_number(&cells[GROUP], g);
         }
     }
-    cli_print(&records, output_manner.format == OUTPUT_JSON ? json_object() : NULL, "members");
+    cli_print(&records, json_object(), "members");
 }
 
 static int run_list(struct cli *cli, struct args *args) {

@@ -40,7 +40,7 @@ static void print_nodes(const struct fanouts *fanouts) {
     if (fanouts->count == 1) records.column_count = GROUP;
     for (const struct fanout *one = fanouts->list; one < fanouts->list + fanouts->count; one++)
         for (uint32_t i = 0; i < one->count; i++) add_node(&records, one->group, &one->nodes[i]);
-    cli_print(&records, output_manner.format == OUTPUT_JSON ? json_object() : NULL, "nodes");
+    cli_print(&records, json_object(), "nodes");
 }
 
 static int run_status(struct cli *cli, struct args *args) {
