@@ -162,20 +162,23 @@ static void two_liars_of_seven_stop_no_view(void **state) {
     live_with_plans(7, PLANS_ALL, 1);
 }
 
-// This shows that the checkers can see what the other lives exclude.
-static void two_liars_of_four_are_found_out(void **state) {
-    static const struct {
-        uint32_t lies;
-        const char *rule;
-    } cases[] = {{1u << LIE_REPLIES, "token"}, {1u << LIE_FORGE, "index"}};
-    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct sim_options options = calm_options(1);
+// The seed decides which rule breaks first.
+static void find_out(enum lie lie, const char *rule) {
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        struct sim_options options = calm_options(seed);
         options.extra_liar = true;
-        options.script = &(struct sim_bft_script){cases[i].lies};
+        options.script = &(struct sim_bft_script){1u << lie};
         assert_false(sim_live(sim, &options));
         print_message("%s\n", sim->broken_rule);
-        assert_non_null(strstr(sim->broken_rule, cases[i].rule));
+        if (strstr(sim->broken_rule, rule) != NULL) return;
     }
+    fail_msg("no life breaks a rule about the %s", rule);
+}
+
+// This shows that the checkers can see what the other lives exclude.
+static void two_liars_of_four_are_found_out(void **state) {
+    find_out(LIE_REPLIES, "both hold");
+    find_out(LIE_FORGE, "index");
 }
 
 SUITE(bft_nodes) {

@@ -305,7 +305,7 @@ static void a_forbidden_read_stays_out_of_the_log(void **state) {
 static void fill_share_at_primary(void) {
     if (life.phase > 1) guest_reads(1u << PRIMARY, 0, 0); // for any room that is left
     if (!is_time(SIM_ELECTION_NS)) return;
-    if (life.phase == 0) guest_reads(1u << PRIMARY, BACKUPS, SIM_ELECTION_NS / 2);
+    if (life.phase == 0) guest_reads(1u << PRIMARY, BACKUPS, SIM_ELECTION_NS / 4);
     for (uint32_t i = 0; life.phase == 1 && i < 300; i++) guest_reads(1u << PRIMARY, 0, 0);
     if (life.phase == 2) {
         life.served = 0;

@@ -39,6 +39,7 @@ static struct sim *sim;
 static struct {
     const struct step *steps, *step;
     uint64_t began_ns, count; // of this step
+    uint64_t needed;          // the index that a backup must contain
     struct engine *engine;
     bool asks, answered;
     bool backs_up; // the checkers don't know that request
@@ -382,10 +383,15 @@ static void older_nodes_hear_of_no_limit(void **state) {
 
 // ---------------------------------------------------------------- checkpoints on demand
 
-// A backup begins within this time after the client's last answer.
+// The checkpoint for a backup is stored within this time after the client's last answer. The client
+// learns that when it repeats its question.
 static bool begin_backup(uint64_t ms) {
-    if (!life.asks) life.count = life.result.index;
-    REQUIRE(step_ms() <= ms);
+    uint64_t stored = snapshots_newest_index(stage_of(1)->snapshots);
+    if (!life.asks) {
+        life.count = life.result.index;
+        life.needed = machine_applied(stage_of(1)->machine);
+    }
+    REQUIRE(step_ms() <= ms || stored >= life.needed);
     return succeeds((struct engine_call){.op = WIRE_OP_BACKUP, .revision = life.count});
 }
 
