@@ -18,6 +18,7 @@ foreach name, how : {'patroni': [300, 'patroni'], 'differential': [150, 'differe
     'redlock': [50, 'redis/node', 'redlock'], 'redis_semaphore': [30, 'redis/node', 'redis-semaphore'],
     'redsync': [80, 'redis/redsync'], 'redisson': [60, 'redis/redisson']}
   test(name, find_program(how[1] + '.sh'), args: [meson.project_build_root(), how.get(2, [])],
+    is_parallel: name not in ['redsync', 'pottery'], # their suites allow a request only 0.2 to 0.4 s
     depends: clients_programs, suite: ['clients', 'installed_clients'], timeout: cluster_timeout, priority: how[0])
 endforeach
 
