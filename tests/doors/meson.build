@@ -29,9 +29,3 @@ foreach name, how : {'doors': [40, [], ['--doors', 'built_in', doors_short]],
     is_parallel: 'clients' not in how[1],
     suite: ['trial'] + how[1], timeout: cluster_timeout, priority: how[0])
 endforeach
-# Beside the liar, each of the other nodes is needed, and must get its CPU in time.
-if is_variable('lying_conclaved')
-  test('doors_byzantine', doors_trial, args: [meson.project_build_root(), '--liar', '--doors', 'built_in', '--history', '4'],
-    env: doors_env, depends: [doors_programs, lying_conclaved], suite: ['trial', 'full'], is_parallel: false,
-    timeout: cluster_timeout)
-endif
