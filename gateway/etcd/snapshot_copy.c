@@ -13,7 +13,7 @@
 #define PIECES      ((WIRE_BACKUP_BLOCK + WIRE_BACKUP_BYTES - 1) / WIRE_BACKUP_BYTES)
 #define OPEN_MAX    32u // the user's other calls need operations too
 #define REPEATS_MAX 8u
-#define SNAPSHOT_NS (60 * SECOND_NS) // for the leader to write one
+#define SNAPSHOT_NS (300 * SECOND_NS) // for the cluster to write one, as long as it answers reads
 
 struct snapshot_copy {
     struct snapshot_order *order;
@@ -21,6 +21,8 @@ struct snapshot_copy {
     int file;
     struct backup_header header; // its last stream grows
     uint32_t repeats;
+    uint64_t revision; // that the group's snapshot must have. 0: it is not known yet
+    uint64_t until_ns; // of the wait for that snapshot
     uint64_t stream, stream_bytes;
     // The block that is being read
     uint32_t asked, open;
@@ -33,6 +35,7 @@ struct snapshot_copy {
 };
 
 static void begin_group(struct snapshot_copy *copy);
+static void begin_attempt(struct snapshot_copy *copy);
 static void read_block(struct snapshot_copy *copy);
 
 static struct backup_stream *copied(struct snapshot_copy *copy) {
@@ -55,7 +58,7 @@ static bool has_failed(struct snapshot_copy *copy, uint16_t status) {
     if (copy->order->is_cancelled) status = WIRE_CANCELLED;
     if (status == WIRE_COMPACTED && copy->repeats++ < REPEATS_MAX) {
         metrics[COUNT_SNAPSHOT_REPEATS]++;
-        begin_group(copy);
+        begin_attempt(copy);
     } else if (status != WIRE_OK) {
         end(copy, status);
     }
@@ -129,8 +132,14 @@ static void read_block(struct snapshot_copy *copy) {
 
 // ---------------------------------------------------------------- groups
 
+static void ask_barrier(struct snapshot_copy *copy);
+
 static void take_stream(void *context, const struct engine_result *result) {
     struct snapshot_copy *copy = context;
+    if (result->status == ENGINE_TIMEOUT && upstream_now_ns(copy->upstream) < copy->until_ns) {
+        ask_barrier(copy);
+        return;
+    }
     if (has_failed(copy, result->status)) return;
     if (copy->file < 0 && (copy->file = copy->order->open(copy->order->context)) < 0) {
         end(copy, CONCLAVE_SYSTEM);
@@ -143,25 +152,36 @@ static void take_stream(void *context, const struct engine_result *result) {
     read_block(copy);
 }
 
-// The snapshot must have all that was acknowledged before this call.
+// The snapshot must have all that was acknowledged before the first barrier. A newer revision would
+// need yet another snapshot, and two copies would replace each other's.
 static void take_barrier(void *context, const struct engine_result *result) {
     struct snapshot_copy *copy = context;
-    const struct engine_call call = {
-        .op = WIRE_OP_BACKUP, .revision = result->index, .timeout_ns = SNAPSHOT_NS};
-    if (!has_failed(copy, result->status))
-        (void)has_failed(copy, upstream_call(copy->upstream, &call, take_stream, copy));
+    if (has_failed(copy, result->status)) return;
+    if (copy->revision == 0) copy->revision = result->index;
+    const struct engine_call call = {.op = WIRE_OP_BACKUP, .revision = copy->revision};
+    (void)has_failed(copy, upstream_call(copy->upstream, &call, take_stream, copy));
+}
+
+static void ask_barrier(struct snapshot_copy *copy) {
+    uint16_t status = upstream_call(copy->upstream, &(struct engine_call){.op = WIRE_OP_BARRIER},
+                                    take_barrier, copy);
+    if (status != WIRE_OK) end(copy, status);
+}
+
+static void begin_attempt(struct snapshot_copy *copy) {
+    *copied(copy) = (struct backup_stream){0};
+    copy->until_ns = upstream_now_ns(copy->upstream) + SNAPSHOT_NS;
+    ask_barrier(copy);
 }
 
 static void begin_group(struct snapshot_copy *copy) {
-    *copied(copy) = (struct backup_stream){0};
+    copy->revision = 0;
     copy->upstream =
         users_upstream_to_group(copy->order->users, copy->order->upstream, copy->header.groups);
-    uint16_t status =
-        copy->upstream == NULL
-            ? CONCLAVE_SYSTEM
-            : upstream_call(copy->upstream, &(struct engine_call){.op = WIRE_OP_BARRIER},
-                            take_barrier, copy);
-    if (status != WIRE_OK) end(copy, status);
+    if (copy->upstream != NULL)
+        begin_attempt(copy);
+    else
+        end(copy, CONCLAVE_SYSTEM);
 }
 
 void snapshot_copy(struct snapshot_order *order) {
