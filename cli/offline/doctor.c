@@ -16,7 +16,7 @@ static const struct {
     [REPAIRABLE] =
         {"repairable",
          "The directory is damaged, and the other nodes can repair it. Check the disk, then start\n"
-         "the node while most of the others run. If most disks are damaged or lost, see\n"
+         "the node while the cluster works. If most disks are damaged or lost, see\n"
          "conclave cluster recover --help."},
     [ONLY_COPY] =
         {"damaged",

@@ -115,8 +115,8 @@ static const struct {
      "A name belongs to another group of the cluster, so nothing was changed: names that are used "
      "together need the same part in braces, for example {job7}/in and {job7}/out."},
     {CONCLAVE_TIMEOUT, "timeout",
-     "No answer came in time; nothing was changed. Check that more than half of the nodes "
-     "run and can be reached, then try again."},
+     "No answer came in time; nothing was changed. Check with `conclave status` that enough "
+     "nodes run and can be reached, then try again."},
     {CONCLAVE_CLOSED, "closed",
      "The handle was closed before the answer came: the change may have happened."},
     {CONCLAVE_LIMIT, "limit",
