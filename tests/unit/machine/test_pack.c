@@ -68,17 +68,24 @@ static void each_command_has_a_number_also_after_a_restart(void **state) {
     lab_close(lab);
 }
 
+// client_open() would give each lab another nonce, and so another hash.
+static uint64_t hash_after_put(const char *name) {
+    lab = lab_open(&limits);
+    lab_raise_to(lab, FEATURE_PACKS, FIRST_NUMBER);
+    client = (struct client){
+        .session = lab_apply(lab, &(struct ask){.op = WIRE_OP_SESSION_OPEN, .token = 1}).token};
+    wire_pack_begin(&writer, pack);
+    add((struct ask){WIRE_OP_PUT, .name = name});
+    add_puts(2);
+    assert_int_equal(apply_pack().status, WIRE_OK);
+    uint64_t hash = machine_hash(lab->machine);
+    lab_close(lab);
+    return hash;
+}
+
 static void the_hash_covers_each_command(void **state) {
-    uint64_t hashes[2];
-    for (uint32_t i = 0; i < 2; i++) {
-        begin(FEATURE_PACKS);
-        add((struct ask){WIRE_OP_PUT, .name = i == 0 ? "a" : "b"});
-        add_puts(2);
-        apply_pack();
-        hashes[i] = machine_hash(lab->machine);
-        lab_close(lab);
-    }
-    assert_int_not_equal(hashes[0], hashes[1]);
+    assert_int_equal(hash_after_put("a"), hash_after_put("a"));
+    assert_int_not_equal(hash_after_put("a"), hash_after_put("b"));
 }
 
 static void a_retry_is_recognized_across_the_upgrade(void **state) {
