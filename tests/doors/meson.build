@@ -29,3 +29,7 @@ foreach name, how : {'doors': [40, [], ['--doors', 'built_in', doors_short]],
     is_parallel: 'clients' not in how[1],
     suite: ['trial'] + how[1], timeout: cluster_timeout, priority: how[0])
 endforeach
+# Beside a liar, the cluster needs each of its other nodes. So this trial has the machine for itself.
+test('doors_liar', doors_trial, args: [meson.project_build_root(), '--liar', '--doors', 'built_in', '--history', '4'],
+  env: doors_env, depends: doors_programs + lying_conclaved, is_parallel: false, suite: ['trial', 'full'],
+  timeout: cluster_timeout, priority: 100)
