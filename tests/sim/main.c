@@ -28,6 +28,7 @@ static const char help[] =
     "                 (default 6000)\n"
     "  --nodes N, --clients N   use these numbers instead of random ones\n"
     "  --bft          the Byzantine mode, with up to f liars; --extra-liar: with f + 1\n"
+    "  --plans        the same, but each life has f liars that follow plans\n"
     "  --without A,B  switch these faults off; --without help lists all\n"
     "  --with A,B     let these faults strike in every life, at their highest rate\n"
     "  --open         without security; otherwise seven of eight lives are sealed\n"
@@ -170,6 +171,7 @@ static const struct option names[] = {{"seed", required_argument, NULL, 's'},
                                       {"open", no_argument, NULL, 'o'},
                                       {"bft", no_argument, NULL, 'b'},
                                       {"extra-liar", no_argument, NULL, 'x'},
+                                      {"plans", no_argument, NULL, 'p'},
                                       {"help", no_argument, NULL, 'h'},
                                       {0}};
 
@@ -195,6 +197,9 @@ static bool parse(int argc, char **argv, struct sim_plan *plan, enum mode *mode)
             break;
         case 'x':
             options->extra_liar = options->bft = true;
+            break;
+        case 'p':
+            options->plans = options->bft = true;
             break;
         case 'b':
             options->bft = true;

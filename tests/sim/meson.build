@@ -33,7 +33,7 @@ test('sim_check_wake', sim, args: ['--check-wake', '--seeds', '40', '--from', '6
 test('sim_bft', sim, env: unfilled, args: ['--bft', '--seeds', (first / 5).to_string()], suite: 'sim', timeout: 480, priority: 20)
 test('sim_bft_check_wake', sim, args: ['--bft', '--check-wake', '--seeds', '20', '--from', '6000'],
   suite: ['sim', 'full'], timeout: 120)
-test('sim_bft_more', sim, env: unfilled, args: ['--bft', '--seeds', first.to_string(), '--from', '1000'], suite: ['sim', 'full'], timeout: 480, priority: 40)
+test('sim_bft_more', sim, env: unfilled, args: ['--plans', '--seeds', first.to_string(), '--from', '1000'], suite: ['sim', 'full'], timeout: 480, priority: 40)
 bft_lives = executable('test_bft', 'test_bft.c', 'test_bft_clients.c', 'test_bft_disks.c', 'test_bft_transfer.c',
   objects: sim.extract_objects(sim_sources), link_args: sim_wraps, link_with: checkers,
   include_directories: [inc_test_disk], dependencies: [suite_dep, model_dep, node_dep, engine_dep, salvage_dep])

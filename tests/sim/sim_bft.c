@@ -28,7 +28,7 @@ static void deal_plans(struct sim *sim, uint32_t plans) {
 // Most lies get a liar accused, or spoil its messages. So most planners tell none.
 static void draw_plans(struct sim *sim) {
     struct sim_bft *bft = sim->bft;
-    if (bft->liars == 0 || sim_draw(sim, 2) == 0) return;
+    if (bft->liars == 0 || (sim_draw(sim, 2) == 0 && !sim->options.plans)) return;
     uint32_t plans = (uint32_t)sim_draw(sim, PLANS_ALL + 1);
     plans |= sim_draw(sim, 4) == 0 ? PLANS_FETCH_STALL : (uint32_t)sim_draw(sim, PLANS_ALL + 1);
     bool lies = sim->options.extra_liar || sim_draw(sim, 3) == 0;
@@ -44,6 +44,7 @@ static void draw_liars(struct sim *sim) {
              count = sim_draw(sim, 4) != 0 ? most : (uint32_t)sim_draw(sim, most);
     uint32_t lies = 1u << sim_draw(sim, LIES),
              percent = sim_draw(sim, 3) == 0 ? 100 : 1 + (uint32_t)sim_draw(sim, 20);
+    if (sim->options.plans) count = most;
     if (sim->options.extra_liar) count = most + 1;
     for (uint64_t more = sim_draw(sim, 6); more > 0; more--) lies |= 1u << sim_draw(sim, LIES);
     while (bft_count_voters(bft->liars) < count) bft->liars |= 1u << sim_draw(sim, bft->voters);
