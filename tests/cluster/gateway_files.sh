@@ -18,7 +18,7 @@ headline "the files work as they are"
 expect 0 conclave cluster gateway 1@127.0.0.1 --names localhost --dir keys
 conclave role set mirror read: > /dev/null
 conclave identity set conclave://gateway mirror > /dev/null
-conclave role set team-a "read,write:$(in_bft || echo '{etcd}/')team-a/" > /dev/null
+conclave role set team-a "read,write:$(with_groups '{etcd}/')team-a/" > /dev/null
 conclave identity set shop team-a > /dev/null
 conclave credentials new shop --split --authority keys/authority > /dev/null
 gateway_be_patient keys/gateway-1/gateway.ini

@@ -29,7 +29,6 @@ claim_ports() {
 in_bft() { [ -n "${CLUSTER_BFT:-}" ]; }
 if in_bft; then CLUSTER_NODES=4 CLUSTER_GROUPS=1; fi
 . scripts/cluster.sh
-# shellcheck disable=SC2034 # for the tests
 mapfile -t ALL_NODES < <(seq "$CLUSTER_NODES")
 
 # The command line, with a generous --timeout unless it has one. Verbs that ask every node wait only STATUS_PATIENCE
@@ -57,8 +56,7 @@ cluster_test_prepare() {
 }
 cluster_test_begin() { # BUILD PORT [DRIVER]
     cluster_test_prepare "$@"
-    # shellcheck disable=SC2046 # one argument for each node
-    cluster_start $(seq "$CLUSTER_NODES")
+    cluster_start "${ALL_NODES[@]}"
     cluster_wait_leader
 }
 # The kernel closes the files of an io_uring a moment after its process has ended.
@@ -143,6 +141,7 @@ put_values() { # COUNT: different keys, with 1,000 bytes that cannot be packed
     head -c $(($1 * 750)) /dev/urandom | base64 -w 1000 | awk '{ print "put value/" NR, $0 }' | conclave shell
 }
 
+with_groups() { [ "$CLUSTER_GROUPS" = 1 ] || echo "$1"; } # TEXT
 pre_shared() { in_bft || echo --pre-shared; } # that mode has only certificates
 add_voters() { ! in_bft || cat "$CLUSTER_DIR/keys/voters.pem" >> "$1"; } # CREDENTIALS of another authority
 

@@ -16,12 +16,11 @@ keys_prepare() { # BUILD PORT [OPTION of cluster new...]
     fi
     cluster_secure "$BIN" --id 0xc0c1 ${CLUSTER_BFT:+--protocol bft} "${@:3}"
     ! in_bft || for node in "${ALL_NODES[@]}"; do set_key "$node" log_size "$CLUSTER_LOG"; done
-    for node in $(seq "$CLUSTER_NODES"); do set_key "$node" data_dir "$CLUSTER_DIR/data$node"; done
+    for node in "${ALL_NODES[@]}"; do set_key "$node" data_dir "$CLUSTER_DIR/data$node"; done
 }
 set_key() { sed -i "s|^$2 = .*|$2 = $3|" "keys/node-$1/node.ini"; } # NODE KEY VALUE
 start_all() {
-    # shellcheck disable=SC2046 # one argument for each node
-    cluster_start $(seq "$CLUSTER_NODES")
+    cluster_start "${ALL_NODES[@]}"
     conclave put started 1 > /dev/null
     eventually "all nodes to have the same log" logs_are_equal
 }

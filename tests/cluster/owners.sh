@@ -34,7 +34,7 @@ done
 shows '["billing"]' billing holders jobs/1
 shows '[null]' viewer locks
 ends_with 0 ' identity=billing$' as operator holders jobs/1 || die "the line lacks the identity"
-ends_with 0 "$(in_bft || echo GROUP)  IDENTITY\$" as operator lease list -w table || die "the table lacks the identity"
+ends_with 0 "$(with_groups GROUP)  IDENTITY\$" as operator lease list -w table || die "the table lacks the identity"
 expect 8 as viewer lease grant 1m
 
 headline "the owner releases a lock that its role has lost"

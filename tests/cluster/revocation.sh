@@ -134,7 +134,7 @@ restore() {
 }
 restore
 said "Later revocations are undone"
-said "Still revoked$(in_bft || echo ' in group 1'): 'app' with the fingerprint $(fingerprint leaked)"
+said "Still revoked$(with_groups ' in group 1'): 'app' with the fingerprint $(fingerprint leaked)"
 expect 0 conclave cluster recover "$CLUSTER_DIR/data1" --dry-run
 said "Later revocations are undone"
 cluster_start "${ALL_NODES[@]}"

@@ -7,11 +7,10 @@ CLUSTER_NODES=$3 CLUSTER_GROUPS=$4
 . "$(dirname "$0")/lib_keys.sh"
 keys_prepare "$1" "$2"
 start_all
-mapfile -t all < <(seq "$CLUSTER_NODES")
 crash_all() { # [COMMAND...] runs while the nodes are down
-    cluster_kill "${all[@]}"
+    cluster_kill "${ALL_NODES[@]}"
     "$@"
-    cluster_start "${all[@]}"
+    cluster_start "${ALL_NODES[@]}"
     witness_works
 }
 # The offsets are those of struct keyring_file.
@@ -52,7 +51,7 @@ conclave snapshot save backup > /dev/null
 
 headline "a file that is damaged, missing or another node's costs only handshakes"
 UNUSABLE='cannot use its file ticket-keys'
-damage() { for node in "${all[@]}"; do printf XXXXXXXX | dd of="data$node/ticket-keys" bs=1 seek=2000 conv=notrunc status=none; done; }
+damage() { for node in "${ALL_NODES[@]}"; do printf XXXXXXXX | dd of="data$node/ticket-keys" bs=1 seek=2000 conv=notrunc status=none; done; }
 crash_all damage
 logs 1 "$UNUSABLE"
 eventually "new files" files_are_complete
@@ -70,13 +69,13 @@ witness_stop
 
 headline "a recovered cluster and a restored one work"
 shell_start "$CONCLAVE_CREDENTIALS"
-cluster_kill "${all[@]}"
-for node in "${all[@]:1}"; do rm -r "data$node"; done
+cluster_kill "${ALL_NODES[@]}"
+for node in "${ALL_NODES[@]:1}"; do rm -r "data$node"; done
 expect 0 conclave cluster recover data1 --yes
 : > node1.log
 start_all
 shell_writes || die "after the recovery: $(cat shell.log)"
-cluster_kill "${all[@]}"
+cluster_kill "${ALL_NODES[@]}"
 rm -r data*
 expect 0 conclave snapshot restore backup --config keys/node-1/node.ini
 start_all
