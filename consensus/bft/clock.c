@@ -82,6 +82,10 @@ static uint32_t backers_of_primary(const struct bft *bft) {
     return 2 * (bft->witnesses - 1);
 }
 
+static uint64_t clock_of(const struct bft *bft, const struct bft_voter *voter) {
+    return voter->state.clock_ns + (bft->now_ns - voter->heard_ns);
+}
+
 // The time that enough clocks have reached, of those that respect all that this node's does. 0: too
 // few do.
 static uint64_t witnessed_ns(const struct bft *bft) {
@@ -91,7 +95,7 @@ static uint64_t witnessed_ns(const struct bft *bft) {
     EACH_VOTER(bft, voter) {
         if (voter != bft->self && voter->heard_ns != 0 &&
             bft_descends(bft, &voter->state.timed, &bft->clock.timed))
-            times[count++] = voter->state.clock_ns + (bft->now_ns - voter->heard_ns);
+            times[count++] = clock_of(bft, voter);
     }
     return bft_reached_by(times, count, bft_leads(bft) ? backers_of_primary(bft) : bft->witnesses);
 }
@@ -125,7 +129,7 @@ static uint64_t expected_ns(const struct bft *bft, const struct bft_voter *voter
     if (voter->heard_ns == 0) return 0;
     if (voter != bft->self && !bft_descends(bft, &voter->state.timed, base))
         return earliest_ns(bft, base);
-    return voter->state.clock_ns + (bft->now_ns - voter->heard_ns);
+    return clock_of(bft, voter);
 }
 
 // T3. After a power cut, the node that has started first is ahead of all others. So are the nodes that
