@@ -35,9 +35,10 @@ test('sim_bft_check_wake', sim, args: ['--bft', '--check-wake', '--seeds', '20',
   suite: ['sim', 'full'], timeout: 120)
 test('sim_bft_more', sim, env: unfilled, args: ['--plans', '--seeds', first.to_string(), '--from', '1000'], suite: ['sim', 'full'], timeout: 480, priority: 40)
 bft_lives = executable('test_bft', 'test_bft.c', 'test_bft_clients.c', 'test_bft_disks.c', 'test_bft_transfer.c',
+  'test_bft_raises.c',
   objects: sim.extract_objects(sim_sources), link_args: sim_wraps, link_with: checkers,
   include_directories: [inc_test_disk], dependencies: [suite_dep, model_dep, node_dep, engine_dep, salvage_dep])
-foreach name : ['bft_nodes', 'bft_clients', 'bft_disks', 'bft_transfer']
+foreach name : ['bft_nodes', 'bft_clients', 'bft_disks', 'bft_raises', 'bft_transfer']
   test(name, bft_lives, args: name, suite: 'unit', timeout: 240)
 endforeach
 test('checkers',

@@ -1,8 +1,17 @@
 // The primary's own commands in the Byzantine mode, and how the backups notice that it leaves them out.
 #include "bft_service_internal.h"
 
-// A liar can make the backups refuse a raise, and that costs the primary its turn.
-#define RAISE_AGAIN_NS (10 * SECOND_NS)
+#define RAISE_AGAIN_NS       (10 * SECOND_NS)
+#define RAISE_AGAIN_TIMEOUTS 64u // if that is longer
+
+// A liar can make the backups refuse a raise, and that costs the primary its turn. So it seldom
+// tries, and only if the last view has worked. Otherwise a lap of failing views can outlast the
+// pause, and then each view fails.
+static bool may_raise(const struct bft_service *service) {
+    const struct core *core = service->core;
+    return core->now_ns >= service->upkeep.next_raise_ns &&
+           bft_timeout_ns(core->replica.bft) == core->options.election_ns;
+}
 
 static void propose_raises(struct bft_service *service) {
     struct core *core = service->core;
@@ -12,10 +21,10 @@ static void propose_raises(struct bft_service *service) {
         (void)service_propose_level(service->shared, common.level);
         return;
     }
-    if (core->now_ns < service->upkeep.next_raise_ns ||
-        !(level || (common.limits && machine_has_spare(service->machine))))
+    if (!may_raise(service) || !(level || (common.limits && machine_has_spare(service->machine))))
         return;
-    service->upkeep.next_raise_ns = core->now_ns + RAISE_AGAIN_NS;
+    service->upkeep.next_raise_ns =
+        core->now_ns + max_u64(RAISE_AGAIN_NS, RAISE_AGAIN_TIMEOUTS * core->options.election_ns);
     if (level)
         (void)service_propose_level(service->shared, common.level);
     else
