@@ -381,6 +381,31 @@ static void a_source_that_dribbles_loses_its_turn(void **state) {
     assert_in_range(took_ns, 0, 5 * ELECTION_NS);
 }
 
+// Each block comes a little sooner than is demanded. The liar votes no more, so node 4 is needed.
+static bool stay_just_fast_enough(uint32_t voter, struct wire_head *head) {
+    sim_net_set_link(sim->net, node_4->endpoint, (struct sim_link){9 * MBIT, 200 * SIM_MS});
+    return true;
+}
+
+static bool is_no_vote_of_liar(void *context, uint64_t from, uint64_t to, const void *bytes,
+                               uint32_t length) {
+    uint16_t source = ((const struct wire_frame *)bytes)->source;
+    bool is_liar = source != 0 && world.planners >> (source - 1) & 1;
+    return (!is_liar || to == node_4->endpoint) && meddle(context, from, to, bytes, length);
+}
+
+static void a_source_that_is_just_fast_enough_loses_its_turn(void **state) {
+    BEGIN(4, false);
+    plan(1, stay_just_fast_enough, true);
+    empty_node_4(fast);
+    sim_net_set_filter(sim->net, is_no_vote_of_liar, NULL);
+    WITHIN(5000, world.planners != 0);
+    run(7 * ELECTION_NS / SIM_MS);
+    assert_int_equal(scenario_counter(&world.scenario, 4, "order.sources_changed"), 0);
+    await_checkpoint();
+    assert_in_range(world.sent[__builtin_ctz(world.planners)], 1, world.bytes * 2 / 3);
+}
+
 static bool falsify(uint32_t voter, struct wire_head *head) {
     if (head->type == WIRE_BFT_CHUNK) ((uint8_t *)head)[head->length - 1] ^= 1;
     return true;
@@ -602,6 +627,7 @@ SUITE(bft_transfer) {
         TEST(an_outage_loses_nothing),
         TEST(the_next_source_continues),
         TEST(a_source_that_dribbles_loses_its_turn),
+        TEST(a_source_that_is_just_fast_enough_loses_its_turn),
         TEST(a_false_source_is_accused),
         TEST(poison_spoils_one_attempt),
         TEST(two_liars_of_seven_spoil_one_attempt),

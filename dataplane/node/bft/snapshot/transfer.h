@@ -46,6 +46,10 @@ struct transfer_turns {    // of the sources, until a checkpoint has been stored
     uint32_t doublings;    // of the time that a source gets for a block
     bool apart;            // the parts of different sources must not be mixed
     uint64_t ends_ns;
+    bool has_had_enough; // the source, although it is fast enough
+    uint32_t long_turns; // that have ended so
+    uint64_t long_ns;    // when the present one becomes long
+    uint64_t commit;     // of the other nodes, when that time was set
 };
 
 struct transfer_receiver {

@@ -2,10 +2,13 @@
 //
 // A source keeps its turn while it offers the goal and is fast enough. The next one continues where
 // it has stopped. No node gets a second turn in a *lap*, in which all possible sources have one.
+//
+// A liar could be just fast enough, while the cluster waits for this node. So a long turn ends too.
 #include "transfer_internal.h"
 
 #define CREDIT_BLOCKS 4u // a source may fall behind by the time for so many
 #define DOUBLINGS_MAX 5u
+#define LONG_BLOCKS   16u // a turn is long after the time for so many
 
 static bool offers_goal(const struct checkpoints *checkpoints, uint32_t voter) {
     const struct bft_checkpoint *goal = &checkpoints->transfers.in.attempt.goal;
@@ -39,6 +42,37 @@ static uint64_t latest_end_ns(const struct checkpoints *checkpoints) {
     return checkpoints->core->now_ns + CREDIT_BLOCKS * patience_ns(checkpoints);
 }
 
+// The highest that f + 1 nodes name.
+static uint64_t commit_of_others(const struct checkpoints *checkpoints) {
+    const struct replica *replica = &checkpoints->core->replica;
+    uint64_t heights[BFT_NODES_MAX] = {0};
+    for (uint32_t voter = 0; voter < replica->voters.count; voter++) {
+        const struct wire_bft_state *peer =
+            bft_peer(replica->bft, voter, checkpoints->core->now_ns);
+        if (peer != NULL) heights[voter] = peer->commit.height;
+    }
+    return bft_reached_by(heights, BFT_NODES_MAX, bft_faults_of(replica->voters.count) + 1);
+}
+
+// A source may have to begin at the first byte. So the time doubles when all have had enough.
+static void allow_long_turn(struct checkpoints *checkpoints) {
+    struct transfer_turns *turns = &checkpoints->transfers.in.turns;
+    uint32_t laps = turns->long_turns / (checkpoints->core->replica.voters.count - 1);
+    turns->long_ns =
+        checkpoints->core->now_ns + (LONG_BLOCKS * patience_ns(checkpoints) << min_u32(laps, 16));
+    turns->commit = commit_of_others(checkpoints);
+    turns->has_had_enough = false;
+}
+
+// While the cluster works without this node, a change of the source could only lose time.
+static void judge_long_turn(struct checkpoints *checkpoints) {
+    struct transfer_turns *turns = &checkpoints->transfers.in.turns;
+    bool stands_still = commit_of_others(checkpoints) <= turns->commit;
+    allow_long_turn(checkpoints);
+    turns->has_had_enough = stands_still;
+    turns->long_turns += stands_still;
+}
+
 // If all but f of several sources were too slow, the cause is this node's link.
 static void begin_lap(struct transfer_turns *turns, uint32_t sources, uint32_t faults) {
     uint32_t count = bft_count_voters(sources), slow = bft_count_voters(sources & turns->slow);
@@ -66,6 +100,7 @@ static void begin_turn(struct checkpoints *checkpoints, uint32_t source) {
     bool continues = offers_goal(checkpoints, source) &&
                      !(in->turns.apart && (in->attempt.senders & ~(1u << source)));
     in->turns.ends_ns = latest_end_ns(checkpoints);
+    allow_long_turn(checkpoints);
     if (continues && source == in->turns.source) return;
     if (!continues) transfer_begin_attempt(checkpoints, checkpoints->offers[source].stored);
     if (checkpoints->shared->job == JOB_RECEIVE && source != in->turns.source)
@@ -85,12 +120,14 @@ void transfer_turns_note_block(struct checkpoints *checkpoints) {
     struct transfer_turns *turns = &checkpoints->transfers.in.turns;
     uint64_t from_ns = max_u64(turns->ends_ns, checkpoints->core->now_ns);
     turns->ends_ns = min_u64(from_ns + patience_ns(checkpoints), latest_end_ns(checkpoints));
+    if (checkpoints->core->now_ns >= turns->long_ns) judge_long_turn(checkpoints);
 }
 
 // Without a possible source, the transfer keeps what it has, and waits.
 static void pass_turn(struct checkpoints *checkpoints) {
     struct transfer_turns *turns = &checkpoints->transfers.in.turns;
     turns->passed |= 1u << turns->source;
+    turns->has_had_enough = false;
     if (!transfer_turns_begin(checkpoints) && checkpoints->core->now_ns >= turns->ends_ns)
         turns->ends_ns = latest_end_ns(checkpoints);
 }
@@ -99,7 +136,7 @@ static void pass_turn(struct checkpoints *checkpoints) {
 void transfer_turns_review(struct checkpoints *checkpoints) {
     struct transfer_receiver *in = &checkpoints->transfers.in;
     bool slow = checkpoints->core->now_ns >= in->turns.ends_ns;
-    if (!slow && offers_goal(checkpoints, in->turns.source)) return;
+    if (!slow && !in->turns.has_had_enough && offers_goal(checkpoints, in->turns.source)) return;
     in->turns.slow |= (uint32_t)slow << in->turns.source;
     in->failed = !checkpoints->diverged &&
                  checkpoints_apply_limit(checkpoints) < bft_commit(checkpoints->core->replica.bft);
