@@ -64,10 +64,31 @@ cluster_start 1 2 3 4
 has_data
 
 say "a backup"
+conclave put later 1 > /dev/null
+eventually "all nodes to have the same log" logs_are_equal
 cluster_stop 1 2 3 4
-rm -r data?
+rm -r data1 data2 data3
 expect 0 conclave snapshot restore one.backup --config node3.ini
-cluster_start 1 2 3 4
+cluster_start 3 4
+eventually "status to name the node that was not emptied" ends_with 13 'Node 3 .* another cluster than that of node 4' \
+    conclave status --check
+cluster_stop 4
+mv data4 before
+cluster_start 1 2 4
 has_data
 await_health
+
+say "a directory from before the restore stays out, and keeps its data"
+cluster_stop 4
+rm -r data4
+mv before data4
+keys_of_4() { conclave cluster inspect data4 -w json | jq -c '[.. | objects | .term?, .keys? | numbers]'; }
+keys=$(keys_of_4)
+[ "$keys" != '[]' ] || die "inspect shows nothing"
+cluster_start 4
+eventually "status to say so" ends_with 15 'Node 4 .* another cluster than that of nodes 1, 2 and 3' conclave status --check
+! grep lying said || die "a correct node is accused"
+has_data
+cluster_stop 4
+[ "$(keys_of_4)" = "$keys" ] || die "the directory has changed from $keys to $(keys_of_4)"
 cluster_test_end

@@ -124,6 +124,8 @@ static bool open_parts(void *context, const struct consensus_links *links,
     struct stage_bft *stage = context;
     struct stage_consensus *shared = stage->shared;
     stage->comms = shared->comms;
+    if (disk_of(found, stage->core->options.memory) != BFT_DISK_BLANK)
+        stage->core->birth = found->birth;
     if (!open_core(stage, found, error)) return false;
     bft_io_open(&stage->io, shared);
     stage->order = order_open(shared, &stage->io, error);
@@ -234,6 +236,8 @@ static void take_frame(struct stage_bft *stage, struct packet *packet) {
     core_count(stage->core, CONSENSUS_COUNT_DROP_SOURCE, member == NULL);
     if (head == NULL || member == NULL) return;
     uint32_t voter = (uint32_t)(member - voters->list);
+    if (comms_is_foreign(stage->comms, frame))
+        stage->io.foreign_ns[voter] = stage->core->now_ns + stage->core->options.election_ns;
     struct peer *peer = admit_voter(stage, voter, packet, head);
     for (; peer != NULL && head != NULL; head = wire_next(frame, &offset))
         take_message(stage, peer, voter, head);
@@ -277,6 +281,13 @@ static void take_command(struct stage_bft *stage) {
         (void)bft_io_add_event(&stage->io, BFT_EVENT_SUSPECT);
 }
 
+// From then on, this node and those from before a restore do not hear each other.
+static void learn_birth(struct stage_bft *stage) {
+    if (stage->core->restoring) return;
+    stage->core->birth = machine_birth(stage->shared->machine);
+    if (stage->core->birth != 0) writer_save_birth(stage->shared->writer);
+}
+
 static uint32_t poll_round(void *context, bool due) {
     struct stage_bft *stage = context;
     struct stage_consensus *shared = stage->shared;
@@ -289,6 +300,7 @@ static uint32_t poll_round(void *context, bool due) {
     work += received + step(stage);
     work += propose_and_vote(stage);
     comms_send_now(stage->comms);
+    if (core->birth == 0) learn_birth(stage);
     work += bft_io_persist(&stage->io, checkpoints_replace_log(stage->checkpoints));
     uint32_t applied = bft_service_apply(stage->service);
     if (applied > 0)

@@ -199,13 +199,17 @@ static void note_release(const struct comms *comms, struct peer *peer,
         peer->knows_target = false;
 }
 
+bool comms_is_foreign(const struct comms *comms, const struct wire_frame *frame) {
+    return frame->counter != comms->core->birth && frame->counter != 0 && comms->core->birth != 0 &&
+           !(frame->flags & WIRE_FRAME_RELAY);
+}
+
 struct peer *comms_admit_sender_at(struct comms *comms, const struct packet *packet,
                                    const struct wire_head *first, enum peer_place place) {
     const struct wire_frame *frame = (const struct wire_frame *)packet->data;
     const struct wire_members *applied = machine_members(comms->machine);
     struct peer *peer = peers_find(&comms->peers, frame->source);
-    bool foreign = frame->counter != comms->core->birth && frame->counter != 0 &&
-                   comms->core->birth != 0 && !(frame->flags & WIRE_FRAME_RELAY);
+    bool foreign = comms_is_foreign(comms, frame);
     if (foreign || place == PEER_NOWHERE ||
         (applied != NULL && members_have_retired(applied, frame->source)))
         peer = NULL;

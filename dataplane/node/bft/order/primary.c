@@ -78,7 +78,7 @@ void primary_doubt_clients(struct order *order) {
 }
 
 // A batch also waits if each backup lacks another request. Then the backups can help each other, so
-// the word of one is enough for copies. These delay nothing.
+// the word of one is enough for copies. These only add to the load.
 void primary_on_complaint(struct order *order, uint32_t voter, const struct slot *slot,
                           uint64_t lacked_ns) {
     struct order_owner *owner = &order->primary.owners[slot_owner(slot)];

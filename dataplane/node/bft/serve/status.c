@@ -1,7 +1,15 @@
 // What a node in the Byzantine mode says about itself and the others. It is only its word.
 #include "bft_service_internal.h"
 
-static enum wire_wait find_wait(const struct core *core) {
+static uint32_t foreign_voters(const struct bft_service *service) {
+    uint32_t voters = 0;
+    for (uint32_t voter = 0; voter < BFT_NODES_MAX; voter++)
+        voters |= (uint32_t)(service->core->now_ns < service->io->foreign_ns[voter]) << voter;
+    return voters;
+}
+
+static enum wire_wait find_wait(const struct bft_service *service) {
+    const struct core *core = service->core;
     const struct bft *bft = core->replica.bft;
     uint32_t whole = 0, heard = 0, used = 0;
     for (uint32_t voter = 0; voter < core->replica.voters.count; voter++) {
@@ -12,6 +20,7 @@ static enum wire_wait find_wait(const struct core *core) {
         used += peer->durable.round != 0 || peer->head.flags & WIRE_BFT_DAMAGED;
     }
     if (bft_has_leader(bft)) return bft_recovering(bft) ? WIRE_WAIT_LEADER : WIRE_WAIT_NOTHING;
+    if (foreign_voters(service) != 0) return WIRE_WAIT_BIRTH;
     if (bft_misfits(bft) != 0) return WIRE_WAIT_SETTINGS;
     if (used == 0) return WIRE_WAIT_FIRST_START;
     if (!bft_recovering(bft)) return WIRE_WAIT_NOTHING;
@@ -32,14 +41,15 @@ void bft_service_health(const void *context, struct wire_health *health) {
         .state = !bft_recovering(bft) ? WIRE_DISK_WHOLE
                  : bft_last(bft) == 0 ? WIRE_DISK_BLANK
                                       : WIRE_DISK_LOST,
-        .wait = find_wait(core),
+        .wait = find_wait(service),
         .closed_ms =
             (uint32_t)((closed_ns - min_u64(closed_ns, bft_time(bft, core->now_ns))) / MS_NS)};
     for (uint32_t voter = 0; voter < core->replica.voters.count; voter++) {
         const struct wire_bft_state *peer = bft_peer(bft, voter, core->now_ns);
         uint16_t id = core->replica.voters.list[voter].id;
-        bool awaited =
-            health->wait == WIRE_WAIT_SETTINGS ? bft_misfits(bft) >> voter & 1 : peer == NULL;
+        bool awaited = health->wait == WIRE_WAIT_SETTINGS ? bft_misfits(bft) >> voter & 1
+                       : health->wait == WIRE_WAIT_BIRTH  ? foreign_voters(service) >> voter & 1
+                                                          : peer == NULL;
         if (voter == core->replica.voter) continue;
         if (awaited && health->wait != WIRE_WAIT_NOTHING) health->on[on++] = id;
         if (peer != NULL && peer->head.flags & WIRE_BFT_RECOVERING &&
