@@ -59,7 +59,7 @@ pass_on(struct judge *judge, struct health_finding *finding, const char *format,
     (void)vsnprintf(finding->sentence + length, sizeof finding->sentence - length, format, list);
     enum effect effect = kinds[finding->kind].effect;
     finding->stops = effect == STOPS || (effect == STOPS_RAFT && health_faults(judge->group) == 0);
-    if (finding->stops && finding->node != 0 && !judge_has_explained(judge, finding->node))
+    if (effect != SERVES && finding->node != 0 && !judge_has_explained(judge, finding->node))
         judge->explained.ids[judge->explained.count++] = finding->node;
     judge->verdict.counts[finding->severity]++;
     judge->sink(judge->context, finding);

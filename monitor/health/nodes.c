@@ -134,9 +134,11 @@ void judge_leader(struct judge *judge) {
                    "nodes can reach each other. More than %s are needed.",
                    health_faults(judge->group) > 0 ? "two thirds" : "half");
     if (led && judge->cluster->leader_silent && judge->group == judge->cluster->groups)
-        judge_find(judge, HEALTH_NO_LEADER, 0,
-                   "The nodes know a leader, but it does not answer reads: check that it runs, and "
-                   "its network.");
+        judge_find(judge, HEALTH_NO_LEADER, 0, "The nodes know a leader, but %s.",
+                   health_faults(judge->group) > 0
+                       ? "too few of them answer reads: name all nodes as endpoints, and check "
+                         "their network"
+                       : "it does not answer reads: check that it runs, and its network");
 }
 
 void judge_progress(struct judge *judge) {
@@ -154,7 +156,8 @@ void judge_progress(struct judge *judge) {
             continue;
         if (status->leader == 0)
             judge_find(judge, HEALTH_NO_LEADER, node->id,
-                       "Node %u knows no leader, but others do: check its network.", node->id);
+                       "Node %u knows no leader, but others do: check its network%s.", node->id,
+                       health_faults(group) > 0 ? ", and the room on its disk" : "");
         else if (status->applied < group->due)
             judge_find(judge, HEALTH_BEHIND, node->id,
                        "Node %u is %ju entries behind. " BEHIND_ADVICE, node->id,

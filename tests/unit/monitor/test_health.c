@@ -312,6 +312,18 @@ static void one_liar_stops_no_node_and_no_client(void **state) {
     health_judge(&picture.cluster, refuse_to_stop_clients, NULL);
 }
 
+static void a_lying_leader_stops_no_node(void **state) {
+    struct wire_report *liar = &member(1)->report;
+    member(2)->report.status.flags |= WIRE_STATUS_BFT;
+    liar->uncommitted_ms = 9000;
+    liar->followers[1].progress.state = WIRE_PROGRESS_SILENT;
+    expect_findings("problem writes_stuck 0;problem down 2;", true);
+    liar->health.level = 99;
+    liar->uncommitted_ms = 0;
+    expect_findings(
+        "problem release_too_old 2;problem release_too_old 1;problem release_too_old 3;", true);
+}
+
 static void a_claim_to_lead_needs_backers(void **state) {
     struct wire_status *liar = &member(3)->report.status;
     liar->role = WIRE_ROLE_LEADER;
@@ -378,6 +390,7 @@ SUITE(monitor_health) {
         cmocka_unit_test_setup(a_missing_comma_is_a_note, set_up),
         cmocka_unit_test_setup(one_accuser_counts_once, set_up),
         cmocka_unit_test_setup(one_liar_stops_no_node_and_no_client, set_up),
+        cmocka_unit_test_setup(a_lying_leader_stops_no_node, set_up),
         cmocka_unit_test_setup(a_claim_to_lead_needs_backers, set_up),
         cmocka_unit_test_setup(steps_are_shown_only_if_they_were_measured, set_up),
         cmocka_unit_test_setup(names_cannot_control_a_terminal, set_up),
