@@ -54,6 +54,7 @@ bool sim_net_is_cut(const struct sim_net *net, uint64_t a, uint64_t b);
 void sim_net_heal(struct sim_net *net);
 void sim_net_move(struct sim_net *net, uint64_t from, uint64_t to); // the port gets another address
 void sim_net_narrow(struct sim_net *net, uint64_t endpoint);        // its link drops long datagrams
+bool sim_net_is_narrow(struct sim_net *net, uint64_t from, uint64_t to);
 // Until sim_net_heal(), datagrams of `sender` for `a` arrive at `b`, and those for `b` at `a`. `disguised`
 // says which datagrams of these two to the sender seem to come from the other one.
 enum sim_disguise {

@@ -4,6 +4,7 @@
 
 #include "requests/agree.h"
 #include "sim_internal.h"
+#include "stage/stage_consensus.h"
 
 static struct sim *current;
 
@@ -197,6 +198,21 @@ static bool is_in_touch(const struct sim *sim, const struct bft *bft) {
     return true;
 }
 
+// A narrow path stays so. It loses long frames until some rounds of probes have found that out.
+static bool knows_its_paths(const struct sim *sim, const struct sim_machine *machine) {
+    const char *core = node_replica(machine->node)->bft->options.crypto.keys;
+    const struct stage_consensus *stage =
+        (const void *)(core - offsetof(struct stage_consensus, core));
+    for (uint32_t voter = 0; voter < sim->bft->voters; voter++) {
+        const struct sim_machine *other = &sim->machines[voter];
+        const struct peer *peer = peers_find(&stage->comms->peers, other->id);
+        if (peer != NULL && !sim_lies(sim, other) && !peer->path.narrow &&
+            sim_net_is_narrow(sim->net, machine->endpoint, other->endpoint))
+            return false;
+    }
+    return true;
+}
+
 static void check_progress(struct sim *sim) {
     struct progress *progress = &sim->bft->progress;
     struct progress_cores cores = {.calm = faults_have_ended(sim)};
@@ -205,7 +221,8 @@ static void check_progress(struct sim *sim) {
         if (sim_lies(sim, machine)) continue;
         if (machine->node != NULL) cores.list[cores.count++] = node_replica(machine->node)->bft;
         cores.calm = cores.calm && machine->node != NULL &&
-                     is_in_touch(sim, node_replica(machine->node)->bft);
+                     is_in_touch(sim, node_replica(machine->node)->bft) &&
+                     knows_its_paths(sim, machine);
     }
     const char *broken = progress_check(progress, &cores, sim->now_ns);
     if (broken != NULL)

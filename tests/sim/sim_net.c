@@ -377,6 +377,10 @@ void sim_net_move(struct sim_net *net, uint64_t from, uint64_t to) {
     place->endpoint = place->port.endpoint = to;
 }
 
+bool sim_net_is_narrow(struct sim_net *net, uint64_t from, uint64_t to) {
+    return place_of(net, from)->narrow || place_of(net, to)->narrow;
+}
+
 void sim_net_narrow(struct sim_net *net, uint64_t endpoint) {
     place_of(net, endpoint)->narrow = true;
 }

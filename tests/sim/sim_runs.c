@@ -44,6 +44,7 @@ void sim_print_command(const struct sim_options *options) {
         printf(" --calm %" PRIu64, (uint64_t)(options->calm_ns / SIM_MS));
     if (options->open) printf(" --open");
     if (options->bft) printf(options->extra_liar ? " --extra-liar" : " --bft");
+    if (options->plans) printf(" --plans");
     if (options->nodes != 0) printf(" --nodes %u", options->nodes);
     if (options->clients != 0) printf(" --clients %u", options->clients);
     print_faults(" --with ", options->with);
