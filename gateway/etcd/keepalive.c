@@ -1,6 +1,6 @@
 // LeaseKeepAlive. A lease is renewed only when its client asks, and the answer comes after the renewal is committed.
+#include "commit/renewals.h"
 #include "long_call.h"
-#include "renewals.h"
 
 #define OPEN_MAX 128u // renewals of a stream. Its further messages wait
 
@@ -11,7 +11,8 @@ struct keepalive_stream {
     bool ended;
 };
 
-static void take_renewal(void *context, enum etcd_error error, int64_t id, int64_t ttl_s) {
+static void take_renewal(void *context, uint16_t status, int64_t id, uint64_t ttl_ms) {
+    enum etcd_error error = etcd_error_of(status);
     struct keepalive_stream *stream = context;
     struct long_call *long_call = &stream->long_call;
     if (error != ETCD_OK && error != ETCD_LEASE_NOT_FOUND) long_call_end(long_call, error);
@@ -20,7 +21,7 @@ static void take_renewal(void *context, enum etcd_error error, int64_t id, int64
     Etcd__LeaseResponse response = ETCD__LEASE_RESPONSE__INIT;
     response.header = &header;
     response.id = id;
-    response.ttl = ttl_s;
+    response.ttl = (int64_t)(ttl_ms / 1000);
     rpc_send(long_call->call, &response.base);
     if (stream->open-- == OPEN_MAX) rpc_pause(long_call->call, false);
     if (stream->ended && stream->open == 0) long_call_end(long_call, ETCD_OK);
@@ -33,13 +34,13 @@ static void ended(struct long_call *long_call) {
 }
 
 static void clear(struct long_call *long_call) {
-    renewals_let_go(long_call->etcd);
+    renewals_let_go(long_call->etcd->keyspace);
 }
 
 static struct keepalive_stream *begin(struct rpc_call *call) {
     static const struct long_call_hooks hooks = {.ended = ended, .clear = clear};
     struct keepalive_stream *stream = long_call_begin(call, &hooks, sizeof *stream);
-    stream->renewals = renewals_hold(stream->long_call.etcd);
+    stream->renewals = renewals_hold(stream->long_call.etcd->keyspace);
     return stream;
 }
 
@@ -49,5 +50,5 @@ void keepalive_take(struct rpc_call *call, const ProtobufCMessage *request) {
     if (++stream->open == OPEN_MAX) rpc_pause(call, true);
     long_call_hold(&stream->long_call);
     renewals_start(stream->renewals, stream->long_call.upstream,
-                   ((const Etcd__LeaseRequest *)request)->id, take_renewal, stream);
+                   names_of_etcd(((const Etcd__LeaseRequest *)request)->id), take_renewal, stream);
 }

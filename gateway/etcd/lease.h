@@ -1,27 +1,18 @@
-// Leases. An id of etcd is an internal key that is bound to a lease of the cluster (mirror/names.h).
+// etcd's rules for the leases of commit/leases.h.
 #ifndef CONCLAVE_GATEWAY_ETCD_LEASE_H
 #define CONCLAVE_GATEWAY_ETCD_LEASE_H
 
-#include "service.h"
+#include "commit/leases.h"
 
-const struct version *lease_find_key(const struct mirror *mirror,
-                                     int64_t id); // NULL: there is none
-// The cluster's lease with this id, if keys can be bound to it. 0: the mirror has none. A restore gives each lease
-// a new number, so that it runs out.
-uint64_t lease_find_usable(const struct mirror *mirror, int64_t id);
+#define ETCD_TTL_S_MIN 2 // as with its default timing
 
-// The `mode` of a grant or a renewal: patient, if the cluster has such leases.
-uint8_t lease_flags(const struct upstream *upstream);
-
-// id 0: a random one. `done` may be called at once, here and below.
-typedef void lease_granted_fn(void *context, enum etcd_error error, int64_t id, int64_t ttl_s);
-void lease_grant_id(struct upstream *upstream, int64_t id, int64_t ttl_s, lease_granted_fn *done,
-                    void *context);
-
-// Sends WIRE_OP_LEASE_REVOKE or _TTL for the lease with this id. `result` is NULL after an error.
-typedef void lease_done_fn(void *context, enum etcd_error error, int64_t id,
-                           const struct engine_result *result);
-void lease_send(struct upstream *upstream, uint16_t op, int64_t id, lease_done_fn *done,
-                void *context);
+// id 0: a random one.
+static inline void lease_grant_id(struct upstream *upstream, int64_t id, int64_t ttl_s,
+                                  lease_granted_fn *done, void *context) {
+    ttl_s = CLAMP(ttl_s, ETCD_TTL_S_MIN, (int64_t)(WIRE_LONG_TTL_MS_MAX / 1000));
+    const struct lease_order order = {names_of_etcd(id != 0 ? id : lease_draw_id()),
+                                      (uint64_t)ttl_s * 1000, bytes_of_text(upstream->identity)};
+    lease_grant_named(upstream, &order, done, context);
+}
 
 #endif

@@ -6,12 +6,13 @@
 
 #define TTL_S_MAX 9000000000
 
-static void reply_granted(void *call, enum etcd_error error, int64_t id, int64_t ttl_s) {
+static void reply_granted(void *call, uint16_t status, int64_t id, uint64_t ttl_ms) {
+    enum etcd_error error = status == WIRE_CONFLICT ? ETCD_LEASE_EXISTS : etcd_error_of(status);
     Etcd__ResponseHeader header = etcd_header(rpc_context(call), etcd_revision(rpc_context(call)));
     Etcd__LeaseResponse response = ETCD__LEASE_RESPONSE__INIT;
     response.header = &header;
     response.id = id;
-    response.ttl = ttl_s;
+    response.ttl = (int64_t)(ttl_ms / 1000);
     etcd_answer(call, error, &response.base);
 }
 
@@ -24,17 +25,17 @@ void lease_grant_call(struct rpc_call *call, const ProtobufCMessage *message) {
 }
 
 // The barrier brings the revision in which the lease's keys were deleted.
-static void take_revoked(void *call, enum etcd_error error, int64_t id,
+static void take_revoked(void *call, uint16_t status, int64_t id,
                          const struct engine_result *result) {
-    if (error == ETCD_OK)
+    if (status == WIRE_OK)
         etcd_reply_after_sync(call);
     else
-        etcd_finish(call, error);
+        etcd_finish(call, etcd_error_of(status));
 }
 
 void lease_revoke_call(struct rpc_call *call, const ProtobufCMessage *request) {
-    lease_send(rpc_user(call), WIRE_OP_LEASE_REVOKE, ((const Etcd__LeaseRequest *)request)->id,
-               take_revoked, call);
+    lease_send(rpc_user(call), WIRE_OP_LEASE_REVOKE,
+               names_of_etcd(((const Etcd__LeaseRequest *)request)->id), take_revoked, call);
 }
 
 // ---------------------------------------------------------------- reading
@@ -42,7 +43,7 @@ void lease_revoke_call(struct rpc_call *call, const ProtobufCMessage *request) {
 // False: the caller may not read one of them.
 static bool list_keys(struct rpc_call *call, struct view *view,
                       Etcd__LeaseTimeToLiveResponse *response) {
-    const struct version *key = lease_find_key(view->mirror, response->id);
+    const struct version *key = lease_find_key(view->mirror, names_of_etcd(response->id));
     if (key == NULL) return true;
     g_autoptr(GPtrArray) versions = mirror_keys_of_lease(view->mirror, key->lease);
     response->keys = view_take(view, versions->len * sizeof *response->keys);
@@ -56,8 +57,9 @@ static bool list_keys(struct rpc_call *call, struct view *view,
     return true;
 }
 
-static void reply_with_ttl(struct rpc_call *call, enum etcd_error error, int64_t id,
+static void reply_with_ttl(struct rpc_call *call, uint16_t status, int64_t id,
                            const struct engine_result *result, bool with_keys) {
+    enum etcd_error error = etcd_error_of(status);
     const struct etcd *etcd = rpc_context(call);
     struct view view = {etcd->mirror};
     Etcd__ResponseHeader header = etcd_header(etcd, etcd_revision(etcd));
@@ -75,19 +77,18 @@ static void reply_with_ttl(struct rpc_call *call, enum etcd_error error, int64_t
     view_clear(&view);
 }
 
-static void take_ttl(void *call, enum etcd_error error, int64_t id,
-                     const struct engine_result *result) {
-    reply_with_ttl(call, error, id, result, false);
+static void take_ttl(void *call, uint16_t status, int64_t id, const struct engine_result *result) {
+    reply_with_ttl(call, status, id, result, false);
 }
 
-static void take_ttl_and_keys(void *call, enum etcd_error error, int64_t id,
+static void take_ttl_and_keys(void *call, uint16_t status, int64_t id,
                               const struct engine_result *result) {
-    reply_with_ttl(call, error, id, result, true);
+    reply_with_ttl(call, status, id, result, true);
 }
 
 static void read_ttl(struct rpc_call *call, const ProtobufCMessage *message) {
     const Etcd__LeaseTimeToLiveRequest *request = (const void *)message;
-    lease_send(rpc_user(call), WIRE_OP_LEASE_TTL, request->id,
+    lease_send(rpc_user(call), WIRE_OP_LEASE_TTL, names_of_etcd(request->id),
                request->keys ? take_ttl_and_keys : take_ttl, call);
 }
 
@@ -106,8 +107,7 @@ static void reply_with_leases(struct rpc_call *call, const ProtobufCMessage *req
         Etcd__LeaseStatus status = ETCD__LEASE_STATUS__INIT;
         if (key->length >= sizeof key->lease &&
             names_read_lease(mirror_prefix(etcd->mirror), key->key->name, &status.id) &&
-            (all || bytes_equal(bytes_after(version_value(key), sizeof key->lease),
-                                bytes_of_text(upstream->identity))))
+            (all || bytes_equal(lease_record(key), bytes_of_text(upstream->identity))))
             g_ptr_array_add(leases, g_memdup2(&status, sizeof status));
     }
     Etcd__ResponseHeader header = etcd_header(etcd, etcd_revision(etcd));

@@ -182,10 +182,10 @@ static void write_key(struct claim_call *claim) {
     start_txn(claim, op, take_key);
 }
 
-static void take_lease(void *context, enum etcd_error error, int64_t id, int64_t ttl_s) {
+static void take_lease(void *context, uint16_t status, int64_t id, uint64_t ttl_ms) {
     struct claim_call *claim = context;
     claim->lease = id;
-    if (error != ETCD_OK) long_call_end(&claim->long_call, error);
+    if (status != WIRE_OK) long_call_end(&claim->long_call, etcd_error_of(status));
     if (long_call_let_go(&claim->long_call)) write_key(claim);
 }
 

@@ -153,7 +153,8 @@ static enum etcd_error plan_range(struct planner *planner, const Etcd__RangeRequ
 
 static enum etcd_error plan_one_put(struct job *job, const Etcd__PutRequest *put) {
     struct plan *plan = &job->plan;
-    uint64_t lease = put->lease != 0 ? lease_find_usable(plan->mirror, put->lease) : 0;
+    uint64_t lease =
+        put->lease != 0 ? lease_find_usable(plan->mirror, names_of_etcd(put->lease)) : 0;
     uint8_t flags = (put->ignore_value ? CONCLAVE_STEP_KEEP_VALUE : 0) |
                     (put->ignore_lease ? CONCLAVE_STEP_KEEP_LEASE : 0);
     if (put->lease != 0 && lease == 0) return ETCD_LEASE_NOT_FOUND;

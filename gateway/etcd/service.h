@@ -33,7 +33,6 @@ struct etcd {
     struct rpc_service service;
     uint64_t member_id;
     struct counts counts;
-    struct renewals *renewals;           // see renewals.h
     GQueue long_call, unfinished, ended; // see long_call.c
     struct event *tick, *sweep;
     struct users *users;

@@ -26,7 +26,7 @@ static bool fill(struct grant_batch *batch, struct target *target, const struct 
         struct import_lease *lease = leases->wanted->pdata[batch->next++];
         if (lease->native != 0) continue;
         batch->grants[batch->count++] = (struct import_grant){
-            target, lease, 0, names_of_lease(target->mirror_prefix, lease->id)};
+            target, lease, 0, names_of_lease(target->mirror_prefix, names_of_etcd(lease->id))};
     }
     return batch->count > 0;
 }

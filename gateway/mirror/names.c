@@ -76,21 +76,29 @@ uint8_t *names_take_header(struct bytes prefix, struct bytes stored, struct byte
     return name;
 }
 
-struct stored_name names_of_lease(struct bytes prefix, int64_t id) {
-    struct stored_name name = {{WIRE_INTERNAL_SHARED, 'l'}, 2};
-    uint64_t number = GUINT64_TO_BE((uint64_t)id);
+struct stored_name names_of_lease(struct bytes prefix, struct lease_name lease) {
+    struct stored_name name = {{WIRE_INTERNAL_SHARED, lease.kind}, 2};
+    uint64_t number = GUINT64_TO_BE((uint64_t)lease.id);
     append(&name, prefix);
+    append(&name, lease.scope);
     append(&name, (struct bytes){(const uint8_t *)&number, sizeof number});
     return name;
 }
 
-bool names_read_lease(struct bytes prefix, struct bytes name, int64_t *id) {
+bool names_read_any_lease(struct bytes prefix, struct bytes name, struct lease_name *lease) {
     uint64_t number;
-    if (name.length < sizeof number) return false;
+    if (name.length < sizeof number || name.data[1] != lease->kind) return false;
     memcpy(&number, name.data + name.length - sizeof number, sizeof number);
-    *id = (int64_t)GUINT64_FROM_BE(number);
-    struct stored_name expected = names_of_lease(prefix, *id);
+    lease->id = (int64_t)GUINT64_FROM_BE(number);
+    struct stored_name expected = names_of_lease(prefix, *lease);
     return bytes_equal(stored_bytes(&expected), name);
+}
+
+bool names_read_lease(struct bytes prefix, struct bytes name, int64_t *id) {
+    struct lease_name lease = names_of_etcd(0);
+    bool is_lease = names_read_any_lease(prefix, name, &lease);
+    *id = lease.id;
+    return is_lease;
 }
 
 struct stored_name names_of_compaction(struct bytes prefix) {

@@ -4,8 +4,9 @@
 // and its SHA-256, with the tag NAMES_TAG_LONG. The value then begins with a header: the name's length in 4 bytes,
 // and the rest of the name. Each zero byte of the hash is stored as 1, because older clients end a name at a zero.
 //
-// A lease that clients know by an id has the internal key 0, 'l', prefix, id in 8 bytes. That key is bound to the
-// cluster's lease. Its value is that lease's id in 8 bytes, and the name of the identity that has granted it.
+// A lease that clients know by an id has the internal key 0, kind, prefix, scope, id in 8 bytes.
+// That key is bound to the cluster's lease. Its value is that lease's id in 8 bytes, and a record.
+// etcd's have the kind 'l' and no scope, and their record is the identity that has granted them.
 //
 // The internal key prefix, 0xff, "compacted" has the revision of the last compaction, in 8 bytes.
 //
@@ -51,9 +52,18 @@ uint8_t *names_add_header(struct bytes prefix, struct bytes name, struct bytes v
 uint8_t *names_take_header(struct bytes prefix, struct bytes stored, struct bytes *value,
                            size_t *length);
 
-struct stored_name names_of_lease(struct bytes prefix, int64_t id);
-bool names_read_lease(struct bytes prefix, struct bytes name,
-                      int64_t *id); // false: it is no such name
+struct lease_name {
+    uint8_t kind;
+    struct bytes scope; // at most 64 bytes, which outlast each use
+    int64_t id;
+};
+static inline struct lease_name names_of_etcd(int64_t id) {
+    return (struct lease_name){'l', .id = id};
+}
+struct stored_name names_of_lease(struct bytes prefix, struct lease_name lease);
+// Sets lease->id. False: it is no name with that kind and scope.
+bool names_read_any_lease(struct bytes prefix, struct bytes name, struct lease_name *lease);
+bool names_read_lease(struct bytes prefix, struct bytes name, int64_t *id); // the same, for etcd's
 struct stored_name names_of_compaction(struct bytes prefix);
 uint64_t
 names_read_number(struct bytes value); // at the beginning of a value. 0 if that is too short

@@ -1,8 +1,8 @@
 // Renewals of many leases: beside other work, without a mirror, and across an outage.
+#include "commit/renewals.h"
 #include "common/metrics.h"
 #include "gateways.h"
 #include "lease.h"
-#include "renewals.h"
 
 #define LEASES 60u // their ids count from 1
 #define COPIES 5u  // of each renewal in a round
@@ -53,8 +53,9 @@ static void await_answers(struct world *world) {
              told.open);
 }
 
-static void take_answer(void *world, enum etcd_error error, int64_t id, int64_t ttl_s) {
-    RULE((struct world *)world, error != ETCD_OK || ttl_s == TTL_S + id % 2,
+static void take_answer(void *world, uint16_t status, int64_t id, uint64_t ttl_ms) {
+    enum etcd_error error = etcd_error_of(status);
+    RULE((struct world *)world, error != ETCD_OK || ttl_ms == (uint64_t)(TTL_S + id % 2) * 1000,
          "a lease has another TTL");
     told.open--;
     told.succeeded += error == ETCD_OK;
@@ -63,7 +64,7 @@ static void take_answer(void *world, enum etcd_error error, int64_t id, int64_t 
     told.timed_out += error == ETCD_TIMEOUT;
 }
 
-static void take_revoked(void *world, enum etcd_error error, int64_t id,
+static void take_revoked(void *world, uint16_t status, int64_t id,
                          const struct engine_result *result) {
     told.open--;
 }
@@ -76,7 +77,7 @@ static void grant_id(struct host *host, int64_t id) {
 
 static void revoke_id(struct host *host, int64_t id) {
     told.open++;
-    lease_send(&host->upstream, WIRE_OP_LEASE_REVOKE, id, take_revoked, NULL);
+    lease_send(&host->upstream, WIRE_OP_LEASE_REVOKE, names_of_etcd(id), take_revoked, NULL);
     await_answers(host->world);
 }
 
@@ -86,8 +87,8 @@ static uint64_t renew(struct host *host, uint32_t leases, uint32_t copies) {
     guint waiting = host->upstream.backlog.length;
     told = (__typeof__(told)){.open = leases * copies};
     for (uint32_t i = 0; i < leases * copies; i++)
-        renewals_start(host->etcd.renewals, &host->upstream, 1 + i % leases, take_answer,
-                       host->world);
+        renewals_start(host->keyspace.renewals, &host->upstream, names_of_etcd(1 + i % leases),
+                       take_answer, host->world);
     RULE(host->world, host->upstream.backlog.length <= waiting,
          "a renewal waits behind other work");
     await_answers(host->world);
@@ -128,7 +129,7 @@ static void play_with_ended_leases(struct world *world, struct host *host, struc
 }
 
 static void play_with_a_foreign_lease(struct world *world, struct host *host) {
-    foreign.lease = lease_find_usable(host->keyspace.mirror, LEASES);
+    foreign.lease = lease_find_usable(host->keyspace.mirror, names_of_etcd(LEASES));
     (void)renew(host, LEASES, 1);
     RULE(world, told.succeeded == LEASES - 1 && told.denied == 1,
          "another's lease spoils renewals");
@@ -159,8 +160,8 @@ void renewing_play(struct world *world) {
     struct host *first = &world->hosts[0], *second = &world->hosts[1];
     second->tick_ns = UINT64_MAX;
     while (!host_serves(first)) step(world);
-    (void)renewals_hold(&first->etcd);
-    (void)renewals_hold(&second->etcd);
+    (void)renewals_hold(&first->keyspace);
+    (void)renewals_hold(&second->keyspace);
     for (int64_t id = 1; id <= LEASES; id++) {
         if (id == 2) first->keyspace.barrier.level = 0;
         grant_id(first, id);
@@ -170,6 +171,6 @@ void renewing_play(struct world *world) {
     play_with_a_foreign_lease(world, first);
     play_with_ended_leases(world, first, second);
     play_outage(world, second);
-    renewals_let_go(&first->etcd);
-    renewals_let_go(&second->etcd);
+    renewals_let_go(&first->keyspace);
+    renewals_let_go(&second->keyspace);
 }

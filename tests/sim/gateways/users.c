@@ -119,14 +119,15 @@ static void take_txn(void *user, enum etcd_error error, const Etcd__ResponseOp *
     finish(user, error);
 }
 
-static void take_lease(void *user, enum etcd_error error, int64_t id, int64_t ttl_s) {
+static void take_lease(void *user, uint16_t status, int64_t id, uint64_t ttl_ms) {
+    enum etcd_error error = status == WIRE_CONFLICT ? ETCD_LEASE_EXISTS : etcd_error_of(status);
     if (error == ETCD_OK) ((struct user *)user)->world->lease = (uint64_t)id;
     finish(user, error);
 }
 
-static void take_revoked(void *user, enum etcd_error error, int64_t id,
+static void take_revoked(void *user, uint16_t status, int64_t id,
                          const struct engine_result *result) {
-    finish(user, error);
+    finish(user, etcd_error_of(status));
 }
 
 // ---------------------------------------------------------------- requests
@@ -200,8 +201,8 @@ void user_step(struct user *user) {
     if (what == 0)
         lease_grant_id(&host->upstream, -1 - (int64_t)DRAW(world, 3), 2, take_lease, user);
     else if (what == 1)
-        lease_send(&host->upstream, WIRE_OP_LEASE_REVOKE, -1 - (int64_t)DRAW(world, 3),
-                   take_revoked, user);
+        lease_send(&host->upstream, WIRE_OP_LEASE_REVOKE,
+                   names_of_etcd(-1 - (int64_t)DRAW(world, 3)), take_revoked, user);
     else
         send_txn(user);
 }

@@ -50,7 +50,7 @@ static void an_image_of_another_prefix_is_not_used(void **state) {
 }
 
 static void a_loaded_lease_that_is_newer_than_all_keys_is_in_each_later_image(void **state) {
-    struct stored_name lease = names_of_lease(TEXT(""), 7);
+    struct stored_name lease = names_of_lease(TEXT(""), names_of_etcd(7));
     struct mirror *mirror = mirror_create(TEXT(""), MIB);
     mirror_load(mirror,
                 &(struct record){stored_bytes(&lease), {0}, 90, 90, 1, 89, .internal = true});
@@ -98,8 +98,8 @@ static void an_image_in_pieces_gives_the_same_as_a_whole_one(void **state) {
 }
 
 static void an_image_has_no_internal_keys_of_other_prefixes(void **state) {
-    const struct stored_name own = names_of_lease(TEXT("a/"), 7),
-                             other = names_of_lease(TEXT("a/b"), 7);
+    const struct stored_name own = names_of_lease(TEXT("a/"), names_of_etcd(7)),
+                             other = names_of_lease(TEXT("a/b"), names_of_etcd(7));
     const struct bytes names[] = {TEXT("b/\377m"),
                                   stored_bytes(&other),
                                   TEXT("a/\377m"),

@@ -26,7 +26,8 @@ static void stored_names_never_change(void **state) {
     assert_int_equal(stored.length, 255);
     assert_memory_equal(stored.data + 221, "nn\x23\xc4\x3a\xdd", 6); // from sha256sum
     assert_int_equal(names_store(PREFIX, bytes_head(TEXT(name), 253)).data[254], 'n');
-    assert_memory_equal(names_of_lease(PREFIX, 258).data, "\0lp/\0\0\0\0\0\0\1\2", 12);
+    assert_memory_equal(names_of_lease(PREFIX, names_of_etcd(258)).data, "\0lp/\0\0\0\0\0\0\1\2",
+                        12);
     assert_memory_equal(names_of_compaction(PREFIX).data, "p/\377compacted", 12);
 }
 
@@ -86,7 +87,7 @@ static void watches_begin_after_the_deletion_of_a_key_that_was_never_loaded(void
 }
 
 static void old_versions_keep_the_id_of_a_lease_that_has_ended(void **state) {
-    struct stored_name lease = names_of_lease(PREFIX, -4);
+    struct stored_name lease = names_of_lease(PREFIX, names_of_etcd(-4));
     struct mirror *mirror = mirror_create(PREFIX, MIB);
     mirror_load(mirror, &(struct record){TEXT("p/a"), {0}, 11, 11, 1, .lease = 9});
     mirror_load(mirror, &(struct record){TEXT("p/native"), {0}, 11, 11, 1, .lease = 8});

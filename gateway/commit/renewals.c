@@ -6,8 +6,6 @@
 #include "renewals.h"
 
 #include "common/metrics.h"
-#include "lease.h"
-#include "mirror/names.h"
 
 #define BATCH_LEASES (WIRE_VALUE_MAX / sizeof(uint64_t))
 #define BATCHES_MAX  4u // open requests of an upstream. Renewals gather while they wait for one
@@ -18,7 +16,7 @@ struct renewals {
     struct keyspace *keyspace;
     uint32_t holds;
     GHashTable *lanes;           // by upstream
-    GHashTable *ttls, *old_ttls; // in seconds, by the cluster's lease
+    GHashTable *ttls, *old_ttls; // in ms, by the cluster's lease
     uint64_t ttls_ns;            // when `ttls` was begun ...
     uint64_t birth, level;       // ... and for which cluster
 };
@@ -37,7 +35,8 @@ struct renewal_lane { // the renewals of one upstream. It exists while there are
 
 struct renewal {
     struct renewal_lane *lane;
-    int64_t id, ttl_s;
+    struct lease_name name;
+    uint64_t ttl_ms;
     uint64_t lease; // 0: it must be looked up
     uint64_t deadline_ns;
     bool looked_up;
@@ -71,42 +70,42 @@ static void forget_old_ttls(struct renewals *renewals, uint64_t now_ns) {
     renewals->level = barrier->level;
 }
 
-static int64_t find_ttl(const struct renewals *renewals, uint64_t lease) { // 0: it is not known
+static uint64_t find_ttl(const struct renewals *renewals, uint64_t lease) { // 0: it is not known
     void *ttl = g_hash_table_lookup(renewals->ttls, GSIZE_TO_POINTER(lease));
     if (ttl == NULL) ttl = g_hash_table_lookup(renewals->old_ttls, GSIZE_TO_POINTER(lease));
-    return (int64_t)GPOINTER_TO_SIZE(ttl);
+    return GPOINTER_TO_SIZE(ttl);
 }
 
 // ---------------------------------------------------------------- one renewal
 
 static void finish(struct renewal *renewal, uint16_t status) {
-    enum etcd_error error = etcd_error_of(status);
-    if (error == ETCD_OK)
+    if (status == WIRE_OK)
         g_hash_table_insert(renewal->lane->renewals->ttls, GSIZE_TO_POINTER(renewal->lease),
-                            GSIZE_TO_POINTER(renewal->ttl_s));
-    metrics[error == ETCD_OK ? COUNT_RENEWALS : COUNT_RENEWALS_FAILED]++;
-    renewal->done(renewal->context, error, renewal->id, error == ETCD_OK ? renewal->ttl_s : 0);
+                            GSIZE_TO_POINTER(renewal->ttl_ms));
+    metrics[status == WIRE_OK ? COUNT_RENEWALS : COUNT_RENEWALS_FAILED]++;
+    renewal->done(renewal->context, status, renewal->name.id,
+                  status == WIRE_OK ? renewal->ttl_ms : 0);
     g_free(renewal);
 }
 
 static void enqueue(struct renewal *renewal, uint64_t lease) {
     struct renewal_lane *lane = renewal->lane;
     renewal->lease = lease;
-    renewal->ttl_s = find_ttl(lane->renewals, lease);
-    g_queue_push_tail(renewal->ttl_s != 0 ? &lane->batches.waiting : &lane->singles.waiting,
+    renewal->ttl_ms = find_ttl(lane->renewals, lease);
+    g_queue_push_tail(renewal->ttl_ms != 0 ? &lane->batches.waiting : &lane->singles.waiting,
                       renewal);
 }
 
 // The mirror may be out of date, and the id may belong to another lease by now.
 static void take_status(struct renewal *renewal, uint16_t status) {
-    if (etcd_error_of(status) == ETCD_LEASE_NOT_FOUND && !renewal->looked_up)
+    if (lease_is_gone(status) && !renewal->looked_up)
         enqueue(renewal, 0);
     else
         finish(renewal, status);
 }
 
 static struct stored_name name_of(const struct renewal *renewal) {
-    return names_of_lease(mirror_prefix(renewal->lane->renewals->keyspace->mirror), renewal->id);
+    return names_of_lease(mirror_prefix(renewal->lane->renewals->keyspace->mirror), renewal->name);
 }
 
 // The scan has the first key from this name on. As in lease_find_usable(), 0 means none.
@@ -145,7 +144,7 @@ static void take_single(void *context, const struct engine_result *result) {
     if (renewal->lease == 0) {
         take_scan(renewal, result);
     } else {
-        renewal->ttl_s = (int64_t)(result->ttl_ms / 1000);
+        renewal->ttl_ms = result->ttl_ms;
         take_status(renewal, result->status);
     }
     lane->is_held = was_held;
@@ -246,7 +245,7 @@ static void continue_lane(struct renewal_lane *lane) {
         g_hash_table_remove(lane->renewals->lanes, lane->upstream);
 }
 
-void renewals_start(struct renewals *renewals, struct upstream *upstream, int64_t id,
+void renewals_start(struct renewals *renewals, struct upstream *upstream, struct lease_name name,
                     renewal_done_fn *done, void *context) {
     const struct keyspace *keyspace = renewals->keyspace;
     uint64_t now_ns = upstream_now_ns(upstream);
@@ -257,35 +256,35 @@ void renewals_start(struct renewals *renewals, struct upstream *upstream, int64_
         g_hash_table_insert(renewals->lanes, upstream, lane);
     }
     struct renewal *renewal = g_new(struct renewal, 1);
-    *renewal = (struct renewal){lane, id, .deadline_ns = now_ns + keyspace->timeout_ns,
+    *renewal = (struct renewal){lane, name, .deadline_ns = now_ns + keyspace->timeout_ns,
                                 .done = done, .context = context};
     forget_old_ttls(renewals, now_ns);
     enqueue(renewal,
-            mirror_state(keyspace->mirror)->open ? lease_find_usable(keyspace->mirror, id) : 0);
+            mirror_state(keyspace->mirror)->open ? lease_find_usable(keyspace->mirror, name) : 0);
     continue_lane(lane);
 }
 
 // ---------------------------------------------------------------- the object
 
-struct renewals *renewals_hold(struct etcd *etcd) {
-    if (etcd->renewals == NULL) {
-        etcd->renewals = g_new(struct renewals, 1);
-        *etcd->renewals =
-            (struct renewals){.keyspace = etcd->keyspace,
+struct renewals *renewals_hold(struct keyspace *keyspace) {
+    if (keyspace->renewals == NULL) {
+        keyspace->renewals = g_new(struct renewals, 1);
+        *keyspace->renewals =
+            (struct renewals){.keyspace = keyspace,
                               .lanes = g_hash_table_new_full(NULL, NULL, NULL, g_free),
                               .ttls = g_hash_table_new(NULL, NULL),
                               .old_ttls = g_hash_table_new(NULL, NULL)};
     }
-    etcd->renewals->holds++;
-    return etcd->renewals;
+    keyspace->renewals->holds++;
+    return keyspace->renewals;
 }
 
-void renewals_let_go(struct etcd *etcd) {
-    struct renewals *renewals = etcd->renewals;
+void renewals_let_go(struct keyspace *keyspace) {
+    struct renewals *renewals = keyspace->renewals;
     if (--renewals->holds > 0) return;
     assert(g_hash_table_size(renewals->lanes) == 0);
     g_hash_table_unref(renewals->lanes);
     g_hash_table_unref(renewals->ttls);
     g_hash_table_unref(renewals->old_ttls);
-    g_clear_pointer(&etcd->renewals, g_free);
+    g_clear_pointer(&keyspace->renewals, g_free);
 }

@@ -1,0 +1,44 @@
+// Leases that clients know by an id of their protocol. Such an id is a shared key that is bound to
+// a patient lease of the cluster (mirror/names.h). renewals.h renews them.
+#ifndef CONCLAVE_GATEWAY_LEASES_H
+#define CONCLAVE_GATEWAY_LEASES_H
+
+#include "plan.h"
+#include "upstream.h"
+
+// The key of this id. NULL: the mirror has none.
+const struct version *lease_find_key(const struct mirror *mirror, struct lease_name name);
+// The cluster's lease with this id, if keys can be bound to it. 0: the mirror has none. A restore
+// gives each lease a new number, so that it runs out.
+uint64_t lease_find_usable(const struct mirror *mirror, struct lease_name name);
+struct bytes lease_record(const struct version *key);
+// Gives the key of a usable lease another record.
+void lease_plan_record(struct plan *plan, struct lease_name name, uint64_t lease,
+                       struct bytes record);
+
+// The `mode` of a grant or a renewal: patient, if the cluster has such leases.
+uint8_t lease_flags(const struct upstream *upstream);
+int64_t lease_draw_id(void); // above 0
+
+struct lease_order {
+    struct lease_name name;
+    uint64_t ttl_ms;
+    struct bytes record; // for the key. It is copied, like the note
+    const char *note;    // for the cluster's list of leases. May be NULL
+};
+// WIRE_CONFLICT: the id is in use. `done` may be called at once, here and below.
+typedef void lease_granted_fn(void *context, uint16_t status, int64_t id, uint64_t ttl_ms);
+void lease_grant_named(struct upstream *upstream, const struct lease_order *order,
+                       lease_granted_fn *done, void *context);
+
+// Sends WIRE_OP_LEASE_REVOKE or _TTL. `result` is NULL after an error.
+typedef void lease_done_fn(void *context, uint16_t status, int64_t id,
+                           const struct engine_result *result);
+void lease_send(struct upstream *upstream, uint16_t op, struct lease_name name, lease_done_fn *done,
+                void *context);
+
+static inline bool lease_is_gone(uint16_t status) {
+    return status == WIRE_NO_LEASE || status == WIRE_LEASE_EXPIRED;
+}
+
+#endif
