@@ -117,9 +117,13 @@ const struct version *plan_read(struct plan *plan, struct bytes name) {
     return version;
 }
 
+void plan_guard_internal(struct plan *plan, struct bytes name, const struct version *version) {
+    guard(plan, copy(plan, name), version, CONCLAVE_STEP_INTERNAL);
+}
+
 const struct version *plan_read_internal(struct plan *plan, struct bytes name) {
     const struct version *version = mirror_get_internal(plan->mirror, name);
-    guard(plan, copy(plan, name), version, CONCLAVE_STEP_INTERNAL);
+    plan_guard_internal(plan, name, version);
     return version;
 }
 

@@ -33,6 +33,7 @@ const struct version *plan_read(struct plan *plan, struct bytes name);
 const struct version *plan_read_internal(struct plan *plan, struct bytes name);
 void plan_guard(struct plan *plan, struct bytes name,
                 const struct version *version); // that was read. NULL: none
+void plan_guard_internal(struct plan *plan, struct bytes name, const struct version *version);
 void plan_guard_range(struct plan *plan, struct range range);
 // The same in two steps, for a caller that counts the keys in slices. The cluster guards a wider
 // range if a bound is long, so that is the one to count. Its bytes belong to the plan.

@@ -364,9 +364,14 @@ const struct version *mirror_get(const struct mirror *mirror, struct bytes name,
     return key != NULL ? key_version(key, revision) : NULL;
 }
 
-const struct version *mirror_get_internal(const struct mirror *mirror, struct bytes name) {
+const struct version *mirror_get_internal_at(const struct mirror *mirror, struct bytes name,
+                                             uint64_t revision) {
     const struct mirror_key *key = catalog_find(&mirror->internal, name);
-    return key != NULL ? key_version(key, UINT64_MAX) : NULL;
+    return key != NULL ? key_version(key, revision) : NULL;
+}
+
+const struct version *mirror_get_internal(const struct mirror *mirror, struct bytes name) {
+    return mirror_get_internal_at(mirror, name, UINT64_MAX);
 }
 
 uint64_t mirror_last_change(const struct mirror *mirror, struct bytes name) {

@@ -100,7 +100,10 @@ const struct mirror_state *mirror_state(const struct mirror *mirror);
 uint64_t mirror_key_count(const struct mirror *mirror); // with deleted ones that it still knows
 // NULL: there is no such key at this revision.
 const struct version *mirror_get(const struct mirror *mirror, struct bytes name, uint64_t revision);
+// Internal keys have their stored names. The first function also sees unfinished revisions.
 const struct version *mirror_get_internal(const struct mirror *mirror, struct bytes name);
+const struct version *mirror_get_internal_at(const struct mirror *mirror, struct bytes name,
+                                             uint64_t revision);
 const struct version *key_version(const struct mirror_key *key, uint64_t revision);
 // The revision of the last change of a key before this revision. 0: the history does not have it.
 uint64_t mirror_change_before(const struct mirror *mirror, uint64_t revision);

@@ -35,26 +35,27 @@ static void run_one(struct run run, const struct arguments *arguments) {
     watchdog_start(2);
     command_run_inside(&run, command, arguments->items, arguments->count);
     watchdog_stop();
-    store_check(run.store);
+    redis_store_check(redis_store_of(run.store));
     if (run.store->failure == STORE_GOOD) {
         struct bytes rest = buffer_bytes(&run.reply->buffer);
         skip_reply(&rest);
         MUST(rest.length == 0);
-        store_keep(run.store);
+        redis_store_keep(redis_store_of(run.store));
     } else {
-        store_undo(run.store);
+        redis_store_undo(redis_store_of(run.store));
     }
     reply_clear(run.reply);
 }
 
 // After all changes and all undoing, its items are still what its value says.
-static void check_collection(struct redis_slot *slot) {
-    if (slot->now.items == NULL) return;
-    struct bytes value = store_value(slot);
-    g_autofree uint8_t *again = g_malloc(slot->now.items->bytes);
+static void check_collection(const struct key_store *store, struct key_slot *slot) {
+    struct items *items = slot->now.decoded;
+    if (items == NULL) return;
+    struct bytes value = store_value(store, slot);
+    g_autofree uint8_t *again = g_malloc(items->bytes);
     struct items *decoded = items_decode(slot->now.type, value, NULL);
-    items_encode(slot->now.items, again);
-    MUST(decoded != NULL && bytes_equal(value, (struct bytes){again, slot->now.items->bytes}));
+    items_encode(items, again);
+    MUST(decoded != NULL && bytes_equal(value, (struct bytes){again, items->bytes}));
     items_release(decoded);
 }
 
@@ -93,21 +94,22 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     redis.options = &options;
     redis.keyspace = &keyspace;
     redis.registrar = register_create(&keyspace, &register_options);
-    store_init(&store, &upstream);
+    redis_store_init(&store, &upstream);
     struct run run = {.reply = &(struct reply){2 + size % 2},
                       .place = &session.place,
                       &shared,
                       &session,
-                      &store,
+                      &store.keys,
                       &upstream};
     for (struct resp_reading reading; (reading = reader_read(&reader, &rest)).kind == READ_REQUEST;
          g_free(reading.arguments))
         run_one(run, reading.arguments);
-    store_plan(&store, &plan);
+    redis_store_plan(&store, &plan);
     MUST(plan.guards + plan.actions <= CONCLAVE_STEPS_MAX);
-    for (guint i = 0; i < store.slots->len; i++) check_collection(store.slots->pdata[i]);
+    for (guint i = 0; i < store.keys.slots->len; i++)
+        check_collection(&store.keys, store.keys.slots->pdata[i]);
     plan_clear(&plan);
-    store_clear(&store);
+    redis_store_clear(&store);
     reader_clear(&reader);
     register_free(redis.registrar);
     mirror_free(keyspace.mirror);

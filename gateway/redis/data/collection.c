@@ -6,7 +6,7 @@ bool collection_open(struct collection *collection, struct run *run, struct byte
     return collection_open_slot(collection, run, run_read(run, key), type);
 }
 
-bool collection_open_slot(struct collection *collection, struct run *run, struct redis_slot *slot,
+bool collection_open_slot(struct collection *collection, struct run *run, struct key_slot *slot,
                           enum value_type type) {
     struct items *items = !slot->now.exists        ? items_create(type)
                           : slot->now.type == type ? items_acquire(store_items(run->store, slot))

@@ -7,7 +7,7 @@
 
 struct collection {
     struct run *run;
-    struct redis_slot *slot;
+    struct key_slot *slot;
     struct items *items; // NULL: it is not open
     uint64_t changes;    // of the items, when it was opened
 };
@@ -19,7 +19,7 @@ void collection_clear(struct collection *collection);
 // A missing key is empty. False: it has replied that the key has another type.
 bool collection_open(struct collection *collection, struct run *run, struct bytes key,
                      enum value_type type);
-bool collection_open_slot(struct collection *collection, struct run *run, struct redis_slot *slot,
+bool collection_open_slot(struct collection *collection, struct run *run, struct key_slot *slot,
                           enum value_type type); // likewise, for one that was read
 // Writes it if it has changed. An empty one is deleted.
 void collection_save(struct collection *collection);

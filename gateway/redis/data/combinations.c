@@ -59,7 +59,7 @@ static bool read_key_count(const struct combination *combination, uint32_t at, u
 static bool open_sources(struct combination *combination, uint32_t first, uint32_t count) {
     struct run *run = combination->run;
     for (uint32_t at = first; at < first + count; at++) {
-        struct redis_slot *slot = run_read_source(run, run->args[at]);
+        struct key_slot *slot = run_read_source(run, run->args[at]);
         struct weighted_set source = {.weight = 1};
         if (!collection_open_slot(&source.set, run, slot,
                                   slot->now.type == TYPE_SET ? TYPE_SET : combination->type))
@@ -147,7 +147,7 @@ static void put(struct items *result, const struct item *old, struct bytes name,
 
 static void add_all(const struct combination *combination, const struct weighted_set *source,
                     struct items *result) {
-    struct redis_store *store = combination->run->store;
+    struct key_store *store = combination->run->store;
     for (size_t i = 0; i < collection_length(&source->set) && store_may_go_on(store); i++) {
         const struct item *item = items_at(source->set.items, i);
         const struct item *old = items_find(result, item->name);
@@ -205,7 +205,7 @@ static void reply_members(const struct combination *combination, struct items *r
 }
 
 static void replace_target(struct run *run, struct items *result) {
-    struct redis_slot *slot = (items_length(result) > 0 ? run_find : run_read)(run, run->args[1]);
+    struct key_slot *slot = (items_length(result) > 0 ? run_find : run_read)(run, run->args[1]);
     if (items_length(result) > 0) {
         store_put_items(run->store, slot, result);
         store_set_ttl(run->store, slot, 0);

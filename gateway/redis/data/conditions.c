@@ -28,8 +28,8 @@ bool condition_read(const struct run *run, uint32_t at, struct redis_condition *
     return false;
 }
 
-bool condition_check(struct run *run, struct redis_condition condition,
-                     const struct redis_slot *slot, bool *holds) {
+bool condition_check(struct run *run, struct redis_condition condition, const struct key_slot *slot,
+                     bool *holds) {
     char room[DIGEST_DIGITS + 1];
     bool is_equal = slot->now.exists;
     assert(condition.at != 0 && slot->now.is_guarded && slot->now.type <= TYPE_STRING);
@@ -48,14 +48,14 @@ bool condition_check(struct run *run, struct redis_condition condition,
 // ---------------------------------------------------------------- commands
 
 void condition_digest(struct run *run) {
-    const struct redis_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
+    const struct key_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
     if (slot != NULL && slot->now.exists)
         reply_text(run->reply, digest_of(slot->now.value, (char[DIGEST_DIGITS + 1]){0}));
     else if (slot != NULL)
         reply_null(run->reply);
 }
 
-static void delete_if(struct run *run, struct redis_slot *slot, struct redis_condition condition) {
+static void delete_if(struct run *run, struct key_slot *slot, struct redis_condition condition) {
     bool holds;
     if (!condition_check(run, condition, slot, &holds)) return;
     if (holds) store_delete(run->store, slot);
@@ -68,7 +68,7 @@ void condition_delete(struct run *run) {
         (run->count == 2 ? key_delete : run_refuse_arity)(run);
         return;
     }
-    struct redis_slot *slot = run_read(run, run->args[1]);
+    struct key_slot *slot = run_read(run, run->args[1]);
     if (!slot->now.exists)
         reply_integer(run->reply, 0);
     else if (slot->now.type != TYPE_STRING)
@@ -80,6 +80,6 @@ void condition_delete(struct run *run) {
 }
 
 void condition_delete_if_equal(struct run *run) {
-    struct redis_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
+    struct key_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
     if (slot != NULL) delete_if(run, slot, (struct redis_condition){2});
 }

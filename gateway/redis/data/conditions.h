@@ -13,7 +13,7 @@ struct redis_condition {
 // Reads the word at `at`, which its operand must follow. False: it is no condition.
 bool condition_read(const struct run *run, uint32_t at, struct redis_condition *condition);
 // For a string that was read, or a missing key. False: it has replied with an error.
-bool condition_check(struct run *run, struct redis_condition condition,
-                     const struct redis_slot *slot, bool *holds);
+bool condition_check(struct run *run, struct redis_condition condition, const struct key_slot *slot,
+                     bool *holds);
 
 #endif

@@ -27,7 +27,7 @@ bool expiry_read(struct run *run, uint32_t at, enum ttl_form form, uint64_t *ttl
     return true;
 }
 
-void expiry_set(struct run *run, struct redis_slot *slot, uint64_t ttl_ms) {
+void expiry_set(struct run *run, struct key_slot *slot, uint64_t ttl_ms) {
     if (ttl_ms == 0)
         store_delete(run->store, slot);
     else
@@ -74,7 +74,7 @@ static void expire(struct run *run, enum ttl_form form) {
     struct conditions conditions = {0};
     int64_t ms;
     if (!read_conditions(run, &conditions) || !read_ms(run, 2, form, INT64_MIN, &ms)) return;
-    struct redis_slot *slot = run_read(run, run->args[1]);
+    struct key_slot *slot = run_read(run, run->args[1]);
     bool applies =
         slot->now.exists && conditions_hold(conditions, store_ttl_ms(run->store, slot), ms);
     if (applies) expiry_set(run, slot, (uint64_t)MAX(ms, 0));
@@ -98,7 +98,7 @@ void expiry_at_ms(struct run *run) {
 }
 
 void expiry_remove(struct run *run) {
-    struct redis_slot *slot = run_read(run, run->args[1]);
+    struct key_slot *slot = run_read(run, run->args[1]);
     bool has_ttl = store_ttl_ms(run->store, slot) >= 0;
     if (has_ttl) store_set_ttl(run->store, slot, 0);
     reply_integer(run->reply, has_ttl);
@@ -107,7 +107,7 @@ void expiry_remove(struct run *run) {
 // ---------------------------------------------------------------- reading
 
 static void reply_end(struct run *run, int64_t since_ms, int64_t unit_ms) {
-    const struct redis_slot *slot = run_read(run, run->args[1]);
+    const struct key_slot *slot = run_read(run, run->args[1]);
     int64_t left_ms = store_ttl_ms(run->store, slot);
     reply_integer(run->reply, !slot->now.exists ? -2
                               : left_ms < 0     ? -1

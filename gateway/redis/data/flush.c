@@ -56,7 +56,7 @@ static bool delete_slice(struct run *run, const struct ranges *ranges) {
 }
 
 // Before the first slice, so that a denial has changed nothing, and names no key.
-static bool may_delete(struct redis_store *store, const struct ranges *ranges) {
+static bool may_delete(struct key_store *store, const struct ranges *ranges) {
     for (uint32_t i = 0; i < ranges->count; i++)
         store_require_range(store, WIRE_MAY_WRITE, ranges->items[i]);
     return store->failure == STORE_GOOD;

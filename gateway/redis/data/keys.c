@@ -15,7 +15,7 @@ void key_type(struct run *run) {
 void key_delete(struct run *run) {
     int64_t count = 0;
     for (uint32_t i = 1; i < run->count && store_may_go_on(run->store); i++) {
-        struct redis_slot *slot = run_read(run, run->args[i]);
+        struct key_slot *slot = run_read(run, run->args[i]);
         if (!slot->now.exists) continue;
         store_delete(run->store, slot);
         count++;
@@ -26,32 +26,32 @@ void key_delete(struct run *run) {
 // ---------------------------------------------------------------- renaming
 
 // NULL: it has replied with an error.
-static struct redis_slot *read_source(struct run *run) {
-    struct redis_slot *source = run_read(run, run->args[1]);
+static struct key_slot *read_source(struct run *run) {
+    struct key_slot *source = run_read(run, run->args[1]);
     if (!source->now.exists) reply_error(run->reply, "ERR no such key");
     return source->now.exists ? source : NULL;
 }
 
-static void move(struct redis_store *store, struct redis_slot *source, struct redis_slot *target) {
+static void move(struct key_store *store, struct key_slot *source, struct key_slot *target) {
     if (source == target) return;
     int64_t ttl_ms = store_ttl_ms(store, source);
     store_delete(store, target);
-    store_put(store, target, store_value(source), source->now.type);
+    store_put(store, target, store_value(store, source), source->now.type);
     store_set_ttl(store, target, ttl_ms < 0 ? 0 : (uint64_t)MAX(ttl_ms, 1));
     store_delete(store, source);
 }
 
 void key_rename(struct run *run) {
-    struct redis_slot *source = read_source(run);
+    struct key_slot *source = read_source(run);
     if (source == NULL) return;
     move(run->store, source, run_find(run, run->args[2]));
     reply_ok(run->reply);
 }
 
 void key_rename_if_new(struct run *run) {
-    struct redis_slot *source = read_source(run);
+    struct key_slot *source = read_source(run);
     if (source == NULL) return;
-    struct redis_slot *target = run_read(run, run->args[2]);
+    struct key_slot *target = run_read(run, run->args[2]);
     reply_integer(run->reply, !target->now.exists);
     if (!target->now.exists) move(run->store, source, target);
 }
@@ -70,7 +70,7 @@ void key_token(struct run *run) {
                                 "`conclave upgrade status` shows them");
         return;
     }
-    const struct redis_slot *slot = run_read(run, run->args[1]);
+    const struct key_slot *slot = run_read(run, run->args[1]);
     bool is_held = slot->now.exists;
     if (is_held && run->count == 3 && slot->now.type == TYPE_STRING) {
         is_held = bytes_equal(slot->now.value, run->args[2]);

@@ -3,7 +3,7 @@
 
 #include <glib.h>
 
-#include "mirror/names.h"
+#include "commit/store.h"
 
 #define RESERVED     "~redis/"
 #define FOLDER_BYTES sizeof(RESERVED "255/255/")
@@ -33,16 +33,7 @@ static struct bytes join(struct place place, struct bytes folder, struct bytes k
 struct bytes *layout_name(struct place place, struct bytes key) {
     char room[FOLDER_BYTES];
     struct bytes folder = is_in_main(place, key) ? (struct bytes){0} : folder_of(place, room);
-    struct bytes *name =
-        g_malloc0(sizeof *name + place.prefix.length + folder.length + key.length + 1);
-    *name = join(place, folder, key, (uint8_t *)(name + 1));
-    return name;
-}
-
-struct bytes *layout_copy(const struct bytes *name) {
-    struct bytes *copy = g_malloc0(sizeof *copy + name->length + 1);
-    *copy = (struct bytes){memcpy(copy + 1, name->data, name->length), name->length};
-    return copy;
+    return store_make_name(place.prefix, folder, key);
 }
 
 bool layout_key(struct place place, struct bytes name, struct bytes *key) {

@@ -24,7 +24,6 @@ struct place {
 
 // The name in the mirror. A zero byte follows it. Free it with g_free().
 struct bytes *layout_name(struct place place, struct bytes key);
-struct bytes *layout_copy(const struct bytes *name); // likewise
 // The inverse, for a name in layout_ranges() of this place. False: it is no key's name.
 bool layout_key(struct place place, struct bytes name, struct bytes *key);
 

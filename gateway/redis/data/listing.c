@@ -1,43 +1,11 @@
-// The ranges of a store. See store.h.
-#include "layout.h"
-#include "mirror/names.h"
-#include "store.h"
+// Lists the keys of a store. See contents.h.
+#include "contents.h"
 
-static void add_range(struct redis_store *store, struct range range, bool is_deleted) {
-    struct store_range *copy = g_malloc(sizeof *copy + range.from.length + range.to.length);
-    struct bytes both = names_join(range.from, range.to, (uint8_t *)(copy + 1), SIZE_MAX);
-    *copy = (struct store_range){
-        {bytes_head(both, range.from.length), bytes_after(both, range.from.length)}, is_deleted};
-    g_ptr_array_add(store->ranges, copy);
-    ++*(is_deleted ? &store->totals.actions : &store->totals.guards);
-}
-
-void store_delete_range(struct redis_store *store, struct range range) {
-    for (guint i = 0; i < store->slots->len; i++) {
-        const struct redis_slot *slot = store->slots->pdata[i];
-        if (range_contains(range, *slot->name))
-            store_delete(store, store_find(store, layout_copy(slot->name)));
-    }
-    add_range(store, range, true);
-    store->has_deleted_range = true;
-}
-
-bool store_range_is_deleted(const struct redis_store *store, struct bytes name) {
-    if (!store->has_deleted_range) return false;
-    for (guint i = 0; i < store->ranges->len; i++) {
-        const struct store_range *range = store->ranges->pdata[i];
-        if (range->is_deleted && range_contains(range->range, name)) return true;
-    }
-    return false;
-}
-
-// ---------------------------------------------------------------- visiting
-
-static bool visit_slot(const struct store_walk *walk, const struct redis_slot *slot) {
+static bool visit_slot(const struct store_walk *walk, const struct key_slot *slot) {
     return !slot->now.exists || walk->visit(walk->context, *slot->name, slot->now.type);
 }
 
-static bool visit_key(const struct redis_store *store, const struct store_walk *walk,
+static bool visit_key(const struct key_store *store, const struct store_walk *walk,
                       const struct mirror_key *key) {
     const struct version *version = key_version(key, walk->revision);
     return version == NULL || store_range_is_deleted(store, key->name) ||
@@ -46,14 +14,14 @@ static bool visit_key(const struct redis_store *store, const struct store_walk *
 }
 
 static gint compare_slots(gconstpointer a, gconstpointer b) {
-    return bytes_compare(*(*(const struct redis_slot *const *)a)->name,
-                         *(*(const struct redis_slot *const *)b)->name);
+    return bytes_compare(*(*(const struct key_slot *const *)a)->name,
+                         *(*(const struct key_slot *const *)b)->name);
 }
 
-static GPtrArray *sorted_changes(const struct redis_store *store, struct range range) {
+static GPtrArray *sorted_changes(const struct key_store *store, struct range range) {
     GPtrArray *slots = g_ptr_array_new();
     for (guint i = 0; i < store->slots->len; i++) {
-        struct redis_slot *slot = store->slots->pdata[i];
+        struct key_slot *slot = store->slots->pdata[i];
         if (slot->now.has_new_value && range_contains(range, *slot->name))
             g_ptr_array_add(slots, slot);
     }
@@ -61,18 +29,18 @@ static GPtrArray *sorted_changes(const struct redis_store *store, struct range r
     return slots;
 }
 
-static bool visit_readable(struct redis_store *store, struct range range, struct store_walk *walk) {
+static bool visit_readable(struct key_store *store, struct range range, struct store_walk *walk) {
     if (range_is_empty(range)) return true;
     g_autoptr(GPtrArray) changes = sorted_changes(store, range);
     struct cursor cursor = mirror_cursor(store->upstream->keyspace->mirror, range, false);
     const struct mirror_key *key = cursor_next_key(&cursor);
     for (guint i = 0; (i < changes->len || key != NULL) && store_may_go_on(store);) {
-        const struct redis_slot *slot = i < changes->len ? changes->pdata[i] : NULL;
+        const struct key_slot *slot = i < changes->len ? changes->pdata[i] : NULL;
         int order = slot == NULL ? 1 : key == NULL ? -1 : bytes_compare(*slot->name, key->name);
         struct bytes name = order <= 0 ? *slot->name : key->name;
         if (walk->work <= 0 ||
             !(order <= 0 ? visit_slot(walk, slot) : visit_key(store, walk, key))) {
-            add_range(store, (struct range){range.from, name}, false);
+            store_read_range(store, (struct range){range.from, name});
             walk->next = name;
             return false;
         }
@@ -80,7 +48,7 @@ static bool visit_readable(struct redis_store *store, struct range range, struct
         if (order <= 0) i++;
         if (order >= 0) key = cursor_next_key(&cursor);
     }
-    add_range(store, range, false);
+    store_read_range(store, range);
     return true;
 }
 
@@ -91,7 +59,7 @@ static struct range overlap(struct range a, struct range b) {
 }
 
 // It never looks at other keys. So neither a cursor nor the number of pages tells anything of them.
-bool store_visit(struct redis_store *store, struct range range, struct store_walk *walk) {
+bool store_visit(struct key_store *store, struct range range, struct store_walk *walk) {
     const struct upstream *upstream = store->upstream;
     if (upstream_may(upstream, WIRE_MAY_READ, range)) return visit_readable(store, range, walk);
     struct bytes common = mirror_prefix(upstream->keyspace->mirror);

@@ -15,29 +15,29 @@ bool run_has_word(const struct run *run, uint32_t at, const char *word) {
 
 // ---------------------------------------------------------------- keys
 
-struct redis_slot *run_find(struct run *run, struct bytes key) {
-    struct redis_slot *slot = store_find(run->store, layout_name(*run->place, key));
+struct key_slot *run_find(struct run *run, struct bytes key) {
+    struct key_slot *slot = store_find(run->store, layout_name(*run->place, key));
     if (run->command->flags & COMMAND_WRITES)
         store_require(run->store, WIRE_MAY_WRITE, *slot->name);
     return slot;
 }
 
-static struct redis_slot *read_slot(struct run *run, struct redis_slot *slot) {
+static struct key_slot *read_slot(struct run *run, struct key_slot *slot) {
     store_read(run->store, slot);
     if (run->command->flags & COMMAND_READS) store_show(slot, run->place->database);
     return slot;
 }
 
-struct redis_slot *run_read(struct run *run, struct bytes key) {
+struct key_slot *run_read(struct run *run, struct bytes key) {
     return read_slot(run, run_find(run, key));
 }
 
-struct redis_slot *run_read_source(struct run *run, struct bytes key) {
+struct key_slot *run_read_source(struct run *run, struct bytes key) {
     return read_slot(run, store_find(run->store, layout_name(*run->place, key)));
 }
 
-struct redis_slot *run_read_as(struct run *run, struct bytes key, enum value_type type) {
-    struct redis_slot *slot = run_read(run, key);
+struct key_slot *run_read_as(struct run *run, struct bytes key, enum value_type type) {
+    struct key_slot *slot = run_read(run, key);
     if (!slot->now.exists || slot->now.type == type) return slot;
     run_refuse_type(run);
     return NULL;

@@ -5,10 +5,10 @@
 #ifndef CONCLAVE_GATEWAY_REDIS_RUN_H
 #define CONCLAVE_GATEWAY_REDIS_RUN_H
 
+#include "contents.h"
 #include "layout.h"
 #include "redis/resp/numbers.h"
 #include "redis/resp/reply.h"
-#include "store.h"
 
 #define REDIS_VERSION        "7.0.15" // whose replies these are
 #define REDIS_VERSION_NUMBER 0x07000f
@@ -43,7 +43,7 @@ struct run {
     struct place *place;
     struct shared *shared;
     struct redis_session *session;
-    struct redis_store *store; // NULL unless it, or what it is part of, has keys
+    struct key_store *store;   // NULL unless it, or what it is part of, has keys
     struct upstream *upstream; // of its user. NULL before a login
     bool is_nested;            // in a transaction or a script, where the outcome must be RUN_DONE
     bool is_in_script;
@@ -110,13 +110,13 @@ void command_run_inside(const struct run *outer, const struct command *command,
 
 bool run_has_word(const struct run *run, uint32_t at,
                   const char *word); // in any case. False beyond the last argument
-struct redis_slot *run_find(struct run *run, struct bytes key); // only to overwrite it
-struct redis_slot *run_read(struct run *run, struct bytes key);
-struct redis_slot *run_read_source(struct run *run, struct bytes key); // which it never writes
+struct key_slot *run_find(struct run *run, struct bytes key); // only to overwrite it
+struct key_slot *run_read(struct run *run, struct bytes key);
+struct key_slot *run_read_source(struct run *run, struct bytes key); // which it never writes
 
 // After false or NULL, these have replied with an error.
-struct redis_slot *run_read_as(struct run *run, struct bytes key,
-                               enum value_type type); // it may be missing
+struct key_slot *run_read_as(struct run *run, struct bytes key,
+                             enum value_type type); // it may be missing
 bool run_read_integer(struct run *run, uint32_t at, int64_t *number);
 bool run_read_count(struct run *run, uint32_t at, int64_t *number); // not negative
 bool run_read_amount(struct run *run, uint32_t at, const char *option, int64_t *number); // likewise
@@ -144,7 +144,7 @@ struct span span_of(int64_t first, int64_t last, size_t length);
 enum ttl_form { TTL_SECONDS, TTL_MS, TTL_AT_SECONDS, TTL_AT_MS };
 // Reads the TTL of SET and its relatives. 0: that time has passed. False: it has replied with an error.
 bool expiry_read(struct run *run, uint32_t at, enum ttl_form form, uint64_t *ttl_ms);
-void expiry_set(struct run *run, struct redis_slot *slot, uint64_t ttl_ms); // 0 deletes the key
+void expiry_set(struct run *run, struct key_slot *slot, uint64_t ttl_ms); // 0 deletes the key
 
 // ---------------------------------------------------------------- scan.c
 

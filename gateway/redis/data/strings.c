@@ -1,7 +1,7 @@
 // The commands for strings. A string is a plain value, which native clients read and write too.
 #include "conditions.h"
 
-static void reply_value(struct run *run, const struct redis_slot *slot) {
+static void reply_value(struct run *run, const struct key_slot *slot) {
     if (slot->now.type == TYPE_STRING)
         reply_string(run->reply, slot->now.value);
     else
@@ -9,13 +9,13 @@ static void reply_value(struct run *run, const struct redis_slot *slot) {
 }
 
 // Replies as GET does. NULL: that was an error.
-static struct redis_slot *get(struct run *run) {
-    struct redis_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
+static struct key_slot *get(struct run *run) {
+    struct key_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
     if (slot != NULL) reply_value(run, slot);
     return slot;
 }
 
-static void replace(struct run *run, struct redis_slot *slot, struct bytes value) {
+static void replace(struct run *run, struct key_slot *slot, struct bytes value) {
     store_put(run->store, slot, value, TYPE_STRING);
     store_set_ttl(run->store, slot, 0);
 }
@@ -33,7 +33,7 @@ void string_get_many(struct run *run) {
 }
 
 void string_length(struct run *run) {
-    const struct redis_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
+    const struct key_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
     if (slot != NULL) reply_integer(run->reply, (int64_t)slot->now.value.length);
 }
 
@@ -41,7 +41,7 @@ void string_length(struct run *run) {
 void string_get_range(struct run *run) {
     int64_t first, last;
     if (!run_read_integer(run, 2, &first) || !run_read_integer(run, 3, &last)) return;
-    const struct redis_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
+    const struct key_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
     if (slot == NULL) return;
     struct bytes value = slot->now.value;
     if (last < -(int64_t)value.length && (first >= 0 || first <= last)) last = 0;
@@ -112,8 +112,8 @@ static void set(struct run *run, struct bytes value, struct options options) {
     uint64_t ttl_ms = 0;
     if (options.ttl_at != 0 && !expiry_read(run, options.ttl_at, options.ttl_form, &ttl_ms)) return;
     bool compares = options.condition.at != 0, holds = true;
-    struct redis_slot *slot = options.gets || compares ? run_read_as(run, run->args[1], TYPE_STRING)
-                                                       : run_find(run, run->args[1]);
+    struct key_slot *slot = options.gets || compares ? run_read_as(run, run->args[1], TYPE_STRING)
+                                                     : run_find(run, run->args[1]);
     if (slot == NULL || (compares && !condition_check(run, options.condition, slot, &holds)))
         return;
     if (options.gets) reply_value(run, slot);
@@ -151,7 +151,7 @@ void string_get_and_expire(struct run *run) {
     struct options options = {0};
     uint64_t ttl_ms = 0;
     if (!read_options(run, false, &options)) return;
-    struct redis_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
+    struct key_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
     if (slot == NULL || (slot->now.exists && options.ttl_at != 0 &&
                          !expiry_read(run, options.ttl_at, options.ttl_form, &ttl_ms)))
         return;
@@ -164,7 +164,7 @@ void string_get_and_expire(struct run *run) {
 // ---------------------------------------------------------------- other changes
 
 void string_take(struct run *run) {
-    struct redis_slot *slot = get(run);
+    struct key_slot *slot = get(run);
     if (slot != NULL && slot->now.exists) store_delete(run->store, slot);
 }
 
@@ -195,7 +195,7 @@ void string_set_many_if_new(struct run *run) {
 }
 
 void string_append(struct run *run) {
-    struct redis_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
+    struct key_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
     if (slot == NULL) return;
     struct buffer both = {0};
     buffer_add(&both, slot->now.value);
@@ -208,7 +208,7 @@ void string_append(struct run *run) {
 // ---------------------------------------------------------------- counters
 
 static void add(struct run *run, int64_t more) {
-    struct redis_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
+    struct key_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
     int64_t sum = 0;
     if (slot == NULL) return;
     if (slot->now.exists && !number_read_integer(slot->now.value, &sum)) {
@@ -235,7 +235,7 @@ void string_decrement(struct run *run) {
 }
 
 void string_add_float(struct run *run) {
-    struct redis_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
+    struct key_slot *slot = run_read_as(run, run->args[1], TYPE_STRING);
     long double sum = 0, more;
     if (slot == NULL) return;
     if ((slot->now.exists && !number_read_long_double(slot->now.value, &sum)) ||

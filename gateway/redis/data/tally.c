@@ -1,7 +1,7 @@
 // See tally.h.
 #include "tally.h"
 
-#include "layout.h"
+#include "commit/store.h"
 
 #define PART_BYTES  640u
 #define COUNT_BYTES sizeof(uint32_t)
@@ -121,7 +121,7 @@ static struct bytes *join_parts(const struct mirror *mirror, struct tally_id id,
     const struct bytes name = {whole->data, whole->len};
     if (name.length == 0) return NULL;
     const struct tally_id found = tally_id_of(id.kind, name);
-    return memcmp(&found, &id, sizeof id) == 0 ? layout_copy(&name) : NULL;
+    return memcmp(&found, &id, sizeof id) == 0 ? store_copy_name(&name) : NULL;
 }
 
 uint64_t tally_sum(const struct mirror *mirror, struct tally_id id, uint64_t own_lease,

@@ -67,8 +67,8 @@ static void run_command(struct execution *execution, const struct bytes *args, u
     outer.place = &execution->place;
     outer.is_in_script = true;
     reply_cut(outer.reply, 0);
-    if (problem == NULL && command == NULL && outer.store->unknown == NULL)
-        outer.store->unknown = bytes_copy(bytes_head(args[0], KIB));
+    if (problem == NULL && command == NULL && redis_store_of(outer.store)->unknown == NULL)
+        redis_store_of(outer.store)->unknown = bytes_copy(bytes_head(args[0], KIB));
     if (refusal != NULL)
         reply_error(outer.reply, "ERR %s", refusal);
     else

@@ -74,29 +74,29 @@ static void clear_member(struct member *member) {
 // ---------------------------------------------------------------- reservations
 
 static void reserve_keys(struct batch *batch) {
-    for (guint i = 0; i < batch->store.slots->len; i++) {
-        struct redis_slot *slot = batch->store.slots->pdata[i];
+    for (guint i = 0; i < batch->store.keys.slots->len; i++) {
+        struct key_slot *slot = batch->store.keys.slots->pdata[i];
         if (content_is_changed(&slot->now))
             g_hash_table_replace(batch->redis->reservations, slot->name, batch);
     }
 }
 
 static void release_keys(struct batch *batch) {
-    for (guint i = 0; batch->store.slots != NULL && i < batch->store.slots->len; i++) {
-        const struct redis_slot *slot = batch->store.slots->pdata[i];
+    for (guint i = 0; batch->store.keys.slots != NULL && i < batch->store.keys.slots->len; i++) {
+        const struct key_slot *slot = batch->store.keys.slots->pdata[i];
         if (content_is_changed(&slot->now) &&
             g_hash_table_lookup(batch->redis->reservations, slot->name) == batch)
             g_hash_table_remove(batch->redis->reservations, slot->name);
     }
-    store_clear(&batch->store);
+    redis_store_clear(&batch->store);
 }
 
 // The batch that has reserved a key which the current request has read, or NULL. Nobody waits for
 // the quota of another identity.
 static struct batch *find_rival(const struct batch *batch, const struct request *request) {
     if (is_reading(batch) || request->is_slow || request->deferrals >= DEFERRALS_MAX) return NULL;
-    for (guint i = 0; i < batch->store.touched->len; i++) {
-        const struct redis_slot *slot = batch->store.touched->pdata[i];
+    for (guint i = 0; i < batch->store.keys.touched->len; i++) {
+        const struct key_slot *slot = batch->store.keys.touched->pdata[i];
         struct batch *rival = slot->now.is_guarded
                                   ? g_hash_table_lookup(batch->redis->reservations, slot->name)
                                   : NULL;
@@ -119,7 +119,7 @@ struct planning {
 
 // Decides about a request that has run. False: it leaves the batch.
 static bool may_stay(struct batch *batch, struct planning *planning, struct request *request) {
-    struct redis_store *store = &batch->store;
+    struct key_store *store = &batch->store.keys;
     struct batch *rival = find_rival(batch, request);
     if (store->failure == STORE_OUT_OF_TIME && !request->is_slow) {
         metrics[COUNT_REDIS_SCRIPTS_SLOW]++;
@@ -150,12 +150,12 @@ static void execute(struct run *run, const struct request *request, uint32_t scr
         run->outcome = RUN_DONE;
     }
     store_fail(run->store, session_check_reply(run->session, run->reply, length));
-    store_check(run->store);
+    redis_store_check(redis_store_of(run->store));
 }
 
 static bool run_request(struct batch *batch, struct planning *planning, struct member *member,
                         struct request *request) {
-    struct redis_store *store = &batch->store;
+    struct key_store *store = &batch->store.keys;
     struct place place = member->place;
     struct run run = session_run(member->session, request, &member->reply);
     size_t length = reply_length(run.reply);
@@ -167,9 +167,10 @@ static bool run_request(struct batch *batch, struct planning *planning, struct m
     bool stays = may_stay(batch, planning, request);
     if (stays && failure == STORE_GOOD) {
         tracking_note(member->session, store, member->count == 0, &member->accesses);
-        if (store->unknown != NULL)
-            member->unknown = g_slist_prepend(member->unknown, g_steal_pointer(&store->unknown));
-        store_keep(store);
+        if (batch->store.unknown != NULL)
+            member->unknown =
+                g_slist_prepend(member->unknown, g_steal_pointer(&batch->store.unknown));
+        redis_store_keep(&batch->store);
         member->place = place;
         member->outcome = run.outcome;
         member->waited_keys = run.waited_keys;
@@ -177,7 +178,7 @@ static bool run_request(struct batch *batch, struct planning *planning, struct m
         member->slice = run.slice;
     } else {
         progress_clear(&run.slice);
-        store_undo(store);
+        redis_store_undo(&batch->store);
         transaction_rewind(member->session);
         reply_cut(run.reply, length);
         // A refusal has no guards, so it needs a barrier. A write behind it would prevent that.
@@ -189,7 +190,7 @@ static bool run_request(struct batch *batch, struct planning *planning, struct m
 }
 
 static bool is_full(const struct batch *batch, struct planning *planning) {
-    const struct store_totals *totals = &batch->store.totals, *first = &planning->first;
+    const struct store_totals *totals = &batch->store.keys.totals, *first = &planning->first;
     uint64_t now_ns = node_clock_ns();
     if (planning->end_ns == 0) {
         planning->end_ns = now_ns + max_u64(PLAN_NS, now_ns - planning->began_ns);
@@ -270,7 +271,7 @@ static void plan_members(struct batch *batch) {
     struct planning planning = {.began_ns = node_clock_ns(), .most = batch->requests};
     if (++batch->plans > PLANS_UNHALVED) planning.most = (planning.most + 1) / 2;
     release_keys(batch);
-    store_init(&batch->store, job->upstream);
+    redis_store_init(&batch->store, job->upstream);
     batch->requests = 0;
     guint kept = 0;
     for (guint i = 0; i < batch->members->len; i++) {
@@ -283,8 +284,8 @@ static void plan_members(struct batch *batch) {
     }
     g_array_set_size(batch->members, kept);
     job->serializable = kept == 0; // it needs no barrier for nobody
-    if (job->synced || !batch->store.wants_barrier) {
-        store_plan(&batch->store, &job->plan);
+    if (job->synced || !batch->store.keys.wants_barrier) {
+        redis_store_plan(&batch->store, &job->plan);
         reserve_keys(batch);
     }
     if (batch->lane == NULL) batch->busy_ns += node_clock_ns() - planning.began_ns;

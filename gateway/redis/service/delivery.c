@@ -59,7 +59,7 @@ void delivery_write(struct redis_session *session, const struct topic *topic, en
 static void write_message(struct redis_session *session, const struct topic *topic,
                           enum topic_kind kind, GBytes *packed) {
     struct message message = message_unpack(packed);
-    g_autofree struct bytes *name = layout_copy(&message.channel);
+    g_autofree struct bytes *name = store_copy_name(&message.channel);
     (void)layout_key(topic->place, *name, &message.channel);
     if (sentinel_owns_channel(message.channel)) return;
     if (store_may(session->upstream, WIRE_MAY_READ, *name))

@@ -258,7 +258,7 @@ void slices_end(struct redis_session *session);                         // it ne
 
 // Adds what the store's current request has done to *accesses, which it may create. They point
 // into the store. `is_first`: among the session's requests.
-void tracking_note(const struct redis_session *session, const struct redis_store *store,
+void tracking_note(const struct redis_session *session, const struct key_store *store,
                    bool is_first, GArray **accesses);
 // After the replies of a batch, with the revisions of its job. `accesses` may be NULL.
 void tracking_take(struct redis_session *session, const GArray *accesses, uint64_t before,

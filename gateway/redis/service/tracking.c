@@ -23,7 +23,7 @@ struct tracked {
 };
 
 struct access { // of one request to one key
-    const struct redis_slot *slot;
+    const struct key_slot *slot;
     uint8_t database;
     bool has_new_value;
     bool was_read_early, was_read_last; // before and after the last change of the request
@@ -97,7 +97,7 @@ static struct tracked *add(struct redis_session *session, const struct access *a
     static const struct watcher_hooks hooks = {deliver, compacted};
     struct redis *redis = session->redis;
     struct tracked *key = g_new(struct tracked, 1);
-    struct bytes *name = layout_copy(access->slot->name);
+    struct bytes *name = store_copy_name(access->slot->name);
     *key = (struct tracked){{&hooks, range_of_name(*name), revision + 1, session_share(session)},
                             session,
                             name,
@@ -120,11 +120,11 @@ static bool tracks_reads(const struct tracking_mode *mode, bool is_first) {
     return mode->is_opt_in ? has_exception : !(mode->is_opt_out && has_exception);
 }
 
-void tracking_note(const struct redis_session *session, const struct redis_store *store,
+void tracking_note(const struct redis_session *session, const struct key_store *store,
                    bool is_first, GArray **accesses) {
     const struct tracking_mode *mode = &session->tracking.mode;
     for (guint i = 0; mode->is_on && i < store->touched->len; i++) {
-        const struct redis_slot *slot = store->touched->pdata[i];
+        const struct key_slot *slot = store->touched->pdata[i];
         bool was_read = slot->shown.was && tracks_reads(mode, is_first);
         const struct access access = {
             .slot = slot,
@@ -147,7 +147,7 @@ static bool needs_no_news(const struct redis_session *session, const struct acce
 
 static void take_access(struct redis_session *session, const struct access *access, uint64_t before,
                         uint64_t after) {
-    const struct redis_slot *slot = access->slot;
+    const struct key_slot *slot = access->slot;
     struct tracked *key = find(session, slot->name);
     bool has_written = access->writes != access->writes_before;
     bool is_last = access->writes == slot->now.writes; // no later request has written it

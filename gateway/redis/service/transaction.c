@@ -115,7 +115,7 @@ static bool watched_key_has_changed(struct run *run) {
     for (gpointer name, value;
          store_may_go_on(run->store) && g_hash_table_iter_next(&each, &name, &value);) {
         const struct watched_key *watch = value;
-        struct redis_slot *slot = store_find(run->store, layout_copy(name));
+        struct key_slot *slot = store_find(run->store, store_copy_name(name));
         store_read(run->store, slot);
         if (content_is_changed(&slot->now) ||
             watch->generation != mirror_state(mirror)->generation ||

@@ -4,12 +4,10 @@
 // can have, neighbours in the order of names are *joined*: one guard for their range replaces
 // theirs, and one deletion of a range replaces several. Such a guard also fails if another key of
 // the range changes. So only as much is joined as is necessary, and the closest neighbours first.
+// Ranges have no internal keys, so a store with one of these joins nothing.
 #include <assert.h>
 
-#include "common/metrics.h"
-#include "message.h"
 #include "store.h"
-#include "warnings.h"
 
 #define STRANGERS_MAX 8u   // other keys between two that are joined
 #define SKIPPED_MAX   256u // likewise, with deleted ones
@@ -17,28 +15,28 @@
 #define NEVER_JOINED  (2 * ADJACENT)
 
 struct neighbour { // a key that was read, and the gap before it
-    struct redis_slot *slot;
+    struct key_slot *slot;
     uint16_t closeness; // 0: the gap cannot be joined
     uint8_t strangers;
     bool may_delete; // all of the gap
 };
 
-static const struct mirror *mirror_of(const struct redis_store *store) {
+static const struct mirror *mirror_of(const struct key_store *store) {
     return store->upstream->keyspace->mirror;
 }
 
-static bool is_deletion(const struct redis_slot *slot) {
+static bool is_deletion(const struct key_slot *slot) {
     return !slot->now.exists && content_is_changed(&slot->now);
 }
 
-static struct range range_between(const struct redis_slot *first, const struct redis_slot *last) {
+static struct range range_between(const struct key_slot *first, const struct key_slot *last) {
     return (struct range){*first->name, range_of_name(*last->name).to};
 }
 
 // ---------------------------------------------------------------- gaps
 
 // The cluster knows only the beginning of a long name, so that cannot be a bound.
-static bool can_be_bound(const struct redis_store *store, const struct redis_slot *slot) {
+static bool can_be_bound(const struct key_store *store, const struct key_slot *slot) {
     return mirror_prefix(mirror_of(store)).length + slot->name->length < NAMES_LONG_HEAD;
 }
 
@@ -55,9 +53,9 @@ static unsigned count_strangers(const struct mirror *mirror, struct range gap) {
 }
 
 // The longer the prefix that two names share, the less likely is a new key between them.
-static void measure_gap(const struct redis_store *store, const struct redis_slot *before,
+static void measure_gap(const struct key_store *store, const struct key_slot *before,
                         struct neighbour *neighbour) {
-    const struct redis_slot *slot = neighbour->slot;
+    const struct key_slot *slot = neighbour->slot;
     struct range both = range_between(before, slot);
     if (!can_be_bound(store, before) || !can_be_bound(store, slot) ||
         !upstream_may(store->upstream, WIRE_MAY_READ, both))
@@ -79,7 +77,7 @@ static gint compare_names(gconstpointer a, gconstpointer b) {
                          *((const struct neighbour *)b)->slot->name);
 }
 
-static GArray *find_neighbours(const struct redis_store *store) {
+static GArray *find_neighbours(const struct key_store *store) {
     GArray *all = g_array_sized_new(false, false, sizeof(struct neighbour), store->totals.guards);
     for (guint i = 0; i < store->slots->len; i++) {
         const struct neighbour neighbour = {store->slots->pdata[i]};
@@ -96,7 +94,7 @@ static GArray *find_neighbours(const struct redis_store *store) {
 
 struct series { // of neighbours that one step covers
     guint end;  // the first one after it
-    const struct redis_slot *first, *last;
+    const struct key_slot *first, *last;
     uint32_t keys;      // that exist in its range
     uint32_t deletions; // among its slots
 };
@@ -120,7 +118,7 @@ struct cost {
     uint32_t steps, keys_in_ranges;
 };
 
-static struct cost cost_of(const struct redis_store *store, const struct joining *joining) {
+static struct cost cost_of(const struct key_store *store, const struct joining *joining) {
     struct cost cost = {store->totals.guards + store->totals.actions};
     struct series series;
     for (guint at = 0; at < joining->neighbours->len; at = series.end) {
@@ -135,14 +133,15 @@ static struct cost cost_of(const struct redis_store *store, const struct joining
     return cost;
 }
 
-uint32_t store_steps_max(const struct redis_store *store) {
+uint32_t store_steps_max(const struct key_store *store) {
     return wire_barrier_steps_max(&store->upstream->keyspace->barrier);
 }
 
-bool store_join(struct redis_store *store) {
+bool store_join(struct key_store *store) {
     struct joining *joining = &store->joining;
     unsigned fits = 1, is_too_high = NEVER_JOINED;
-    if (store->totals.guards > CONCLAVE_RANGE_KEYS_MAX) return false;
+    if (store->totals.guards > CONCLAVE_RANGE_KEYS_MAX || store->by_name[true] != NULL)
+        return false;
     assert(joining->neighbours == NULL);
     joining->neighbours = find_neighbours(store);
     while (fits + 1 < is_too_high) {
@@ -157,7 +156,43 @@ bool store_join(struct redis_store *store) {
 
 // ---------------------------------------------------------------- the plan
 
-static void plan_guards(const struct redis_store *store, struct plan *plan) {
+static void plan_slot_guard(const struct key_slot *slot, struct plan *plan) {
+    if (!slot->is_internal) {
+        plan_guard(plan, *slot->name, slot->base);
+        return;
+    }
+    struct stored_name stored = names_store(mirror_prefix(plan->mirror), *slot->name);
+    plan_guard_internal(plan, stored_bytes(&stored), slot->base);
+}
+
+static void plan_change(const struct key_store *store, struct key_slot *slot, struct plan *plan) {
+    const struct content *now = &slot->now;
+    struct stored_name stored;
+    struct bytes name = *slot->name;
+    if (slot->is_internal) {
+        stored = names_store(mirror_prefix(plan->mirror), name);
+        name = stored_bytes(&stored);
+    }
+    if (!now->exists) {
+        if (slot->is_internal)
+            plan_delete_internal(plan, name);
+        else
+            plan_delete(plan, range_of_name(name));
+        return;
+    }
+    const struct conclave_step step = {
+        .flags = (now->has_new_value ? 0 : CONCLAVE_STEP_KEEP_VALUE) |
+                 (now->has_new_ttl ? 0 : CONCLAVE_STEP_KEEP_LEASE) |
+                 (now->was_deleted && store_has_tokens(store) ? CONCLAVE_STEP_ANEW : 0) |
+                 (slot->is_internal ? CONCLAVE_STEP_INTERNAL : 0),
+        .tag = now->has_new_value && store->forms != NULL ? store->forms->tag_of(now->type) : 0,
+        .lease = now->lease,
+        .ttl_ms = now->ttl_ms};
+    plan_put_as(plan, name, now->has_new_value ? store_value(store, slot) : (struct bytes){0},
+                step);
+}
+
+static void plan_guards(const struct key_store *store, struct plan *plan) {
     const struct joining *joining = &store->joining;
     struct series series;
     for (guint at = 0; joining->neighbours != NULL && at < joining->neighbours->len;
@@ -166,12 +201,12 @@ static void plan_guards(const struct redis_store *store, struct plan *plan) {
         plan_guard_range(plan, range_between(series.first, series.last));
     }
     for (guint i = 0; joining->neighbours == NULL && i < store->slots->len; i++) {
-        const struct redis_slot *slot = store->slots->pdata[i];
-        if (slot->now.is_guarded) plan_guard(plan, *slot->name, slot->base);
+        const struct key_slot *slot = store->slots->pdata[i];
+        if (slot->now.is_guarded) plan_slot_guard(slot, plan);
     }
 }
 
-static void plan_deletions(const struct redis_store *store, struct plan *plan) {
+static void plan_deletions(const struct key_store *store, struct plan *plan) {
     const struct joining *joining = &store->joining;
     struct series series;
     for (guint at = 0; joining->neighbours != NULL && at < joining->neighbours->len;
@@ -180,41 +215,35 @@ static void plan_deletions(const struct redis_store *store, struct plan *plan) {
         if (series.deletions > 0) plan_delete(plan, range_between(series.first, series.last));
     }
     for (guint i = 0; i < store->slots->len; i++) {
-        const struct redis_slot *slot = store->slots->pdata[i];
-        if (is_deletion(slot) && (joining->neighbours == NULL || !slot->now.is_guarded))
-            plan_delete(plan, range_of_name(*slot->name));
+        struct key_slot *slot = store->slots->pdata[i];
+        if (is_deletion(slot) && slot->now.rank == 0 &&
+            (joining->neighbours == NULL || !slot->now.is_guarded))
+            plan_change(store, slot, plan);
     }
 }
 
-static void plan_write(const struct redis_store *store, struct redis_slot *slot,
-                       struct plan *plan) {
-    const struct content *now = &slot->now;
-    if (!now->exists || !content_is_changed(now)) return;
-    const struct conclave_step step = {
-        .flags = (now->has_new_value ? 0 : CONCLAVE_STEP_KEEP_VALUE) |
-                 (now->has_new_ttl ? 0 : CONCLAVE_STEP_KEEP_LEASE) |
-                 (now->was_deleted && store_has_tokens(store) ? CONCLAVE_STEP_ANEW : 0),
-        .tag = now->has_new_value && now->type != TYPE_STRING ? NAMES_TAG_COLLECTION : 0,
-        .ttl_ms = now->ttl_ms};
-    plan_put_as(plan, *slot->name, now->has_new_value ? store_value(slot) : (struct bytes){0},
-                step);
+static void plan_writes(const struct key_store *store, struct plan *plan) {
+    g_autofree struct key_slot **ranked = g_new0(struct key_slot *, store->ranks);
+    for (guint i = 0; i < store->slots->len; i++) {
+        struct key_slot *slot = store->slots->pdata[i];
+        if (slot->now.rank != 0)
+            ranked[slot->now.rank - 1] = slot;
+        else if (slot->now.exists && content_is_changed(&slot->now))
+            plan_change(store, slot, plan);
+    }
+    for (uint32_t i = 0; i < store->ranks; i++)
+        if (ranked[i] != NULL && content_is_changed(&ranked[i]->now))
+            plan_change(store, ranked[i], plan);
 }
 
 // Deletions come first, so that the writes can use their room in a full cluster or quota.
-void store_plan(struct redis_store *store, struct plan *plan) {
+void store_plan(struct key_store *store, struct plan *plan) {
     if (store->totals.actions == 0) return;
-    metrics[COUNT_REDIS_JOINED] += store->joining.neighbours != NULL;
     plan_guards(store, plan);
     plan_deletions(store, plan);
-    for (guint i = 0; i < store->slots->len; i++) plan_write(store, store->slots->pdata[i], plan);
+    plan_writes(store, plan);
     for (guint i = 0; i < store->ranges->len; i++) {
         const struct store_range *range = store->ranges->pdata[i];
         (range->is_deleted ? plan_delete : plan_guard_range)(plan, range->range);
-    }
-    for (guint i = 0, parts = 0; i < store->messages->len; i++) {
-        if (store->upstream->secure && message_is_shared(plan->mirror, store->messages->pdata[i]))
-            warn_about_shared_channel(store->upstream);
-        message_plan(plan, store->messages->pdata[i], parts);
-        parts += message_parts(store->messages->pdata[i]);
     }
 }

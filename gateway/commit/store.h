@@ -1,0 +1,176 @@
+// A store is what the requests of one commit see: the mirror, and their own changes on top of it.
+// It remembers what they have read and written, and makes a plan of that (store_plan.c). The mirror
+// must not change while requests use it.
+//
+// Its functions cannot fail. If something is not possible, they set `failure`, and the caller of
+// the request undoes all that it has done.
+#ifndef CONCLAVE_GATEWAY_KEY_STORE_H
+#define CONCLAVE_GATEWAY_KEY_STORE_H
+
+#include "mirror/names.h"
+#include "plan.h"
+#include "upstream.h"
+
+#define STORE_NAME_BYTES   (64 * KIB)
+#define STORE_CHANGE_BYTES (8 * MIB) // of the values and messages of one commit
+
+enum store_failure {
+    STORE_GOOD,
+    STORE_DENIED,
+    STORE_NAME_TOO_LONG,
+    STORE_VALUE_TOO_LARGE,
+    STORE_TOO_MANY_CHANGES,
+    // Only protocols set these.
+    STORE_LOCK_DELAY,
+    STORE_NEEDS_COMMIT, // a script has asked for the revision of a key that does not exist yet
+    STORE_OUT_OF_TIME,
+    STORE_OUT_OF_MEMORY,
+    STORE_REPLY_TOO_LONG,
+    STORE_BUFFERS_FULL,
+};
+
+// The names of a store are those of the mirror, also for internal keys, and have a zero byte after
+// them. This joins the parts to such a name. Free it with g_free().
+struct bytes *store_make_name(struct bytes head, struct bytes middle, struct bytes tail);
+static inline struct bytes *store_copy_name(const struct bytes *name) {
+    return store_make_name(*name, (struct bytes){0}, (struct bytes){0});
+}
+
+static inline struct range range_of_name(struct bytes name) {
+    return (struct range){name, {name.data, name.length + 1}};
+}
+
+struct content {  // of a key
+    uint8_t type; // see struct store_forms. 0 unless it exists
+    bool exists;
+    bool is_guarded, was_deleted;
+    bool has_new_value, has_new_ttl; // a deletion sets both
+    uint32_t flips;                  // how often the key was created or deleted
+    uint32_t writes, value_writes;   // how often it was changed, and how often its value was
+    uint32_t rank;                   // see store_rank()
+    struct bytes value;              // after store_put_decoded(), only the length is known
+    uint64_t ttl_ms, lease;          // the new ones. 0: none
+    void *memory;                    // of a new value: a counted box of GLib
+    void *decoded;                   // the value in the protocol's form, or NULL
+};
+
+static inline bool content_is_changed(const struct content *content) {
+    return content->has_new_value || content->has_new_ttl;
+}
+
+struct key_slot {
+    struct bytes *name;
+    const struct version *base; // in the mirror. NULL: the key is not there
+    struct content now;
+    struct content before; // the current request, if that has touched it
+    bool is_touched, is_internal;
+    struct { // what the current request has shown of it to its client, who may cache that
+        bool was;
+        uint8_t database;
+        uint32_t first, last; // now.writes at those times
+    } shown;
+};
+
+struct store_forms { // for a protocol with several types of values, which it keeps decoded
+    uint8_t (*type_of)(const struct version *version);
+    uint8_t (*tag_of)(uint8_t type);
+    void (*acquire)(void *decoded);
+    void (*release)(void *decoded);
+    void (*keep)(void *decoded); // these two end a request
+    void (*undo)(void *decoded);
+    void (*encode)(void *decoded, uint8_t *room);
+};
+
+struct store_totals {
+    uint32_t guards, actions; // of the plan, at most
+    size_t bytes;
+};
+
+struct joining {        // see store_plan.c
+    GArray *neighbours; // NULL: the steps fit without it
+    unsigned closeness; // from which neighbours are joined
+};
+
+struct store_range {
+    struct range range;
+    bool is_deleted; // or else it was read
+};
+
+// A protocol may set `wants_barrier`, and add the steps that it plans by itself to `totals`.
+struct key_store {
+    bool wants_barrier; // a reply depends on something that no guard covers
+    enum store_failure failure;
+    struct upstream *upstream;
+    const struct store_forms *forms; // NULL: all values are plain
+    struct denial denial;            // of STORE_DENIED
+    struct store_totals totals, totals_before;
+    GHashTable *by_name[2]; // keys, and internal keys. The second is NULL until there is one
+    GPtrArray *slots;
+    GPtrArray *touched; // the slots of the current request
+    GPtrArray *ranges;  // struct store_range
+    guint ranges_before;
+    bool has_deleted_range; // at some time
+    uint32_t ranks;
+    GPtrArray *garbage; // replaced values
+    struct joining joining;
+};
+
+void store_init(struct key_store *store, struct upstream *upstream,
+                const struct store_forms *forms);
+void store_clear(struct key_store *store);                            // also one that is all zeros
+void store_fail(struct key_store *store, enum store_failure failure); // the first one counts
+
+// ---------------------------------------------------------------- for the caller of a request
+
+// Each request ends with store_keep() or store_undo(). Before that, store_check() may fail it.
+void store_check(struct key_store *store);
+// False: the request needs a commit of its own. A key that is deleted and created again must get a
+// new fencing token, and others must be able to watch a key that exists only briefly.
+bool store_can_share(const struct key_store *store);
+bool store_was_unused(const struct key_store *store); // before the current request
+void store_keep(struct key_store *store);
+void store_undo(struct key_store *store);
+// Undoes the changes of the current request, which goes on. Its guards stay. It must have used no
+// range and no decoded value.
+void store_undo_changes(struct key_store *store);
+
+// ---------------------------------------------------------------- for requests
+
+// These take the name. Look at the slot's content only after store_read(), or if another guard
+// covers it.
+struct key_slot *store_find(struct key_store *store, struct bytes *name);
+struct key_slot *store_find_internal(struct key_store *store, struct bytes *name);
+void store_read(struct key_store *store, struct key_slot *slot);
+struct bytes store_value(const struct key_store *store, struct key_slot *slot); // it may encode
+bool store_may(const struct upstream *upstream, uint8_t permission, struct bytes name);
+void store_require(struct key_store *store, uint8_t permission, struct bytes name);
+void store_require_range(struct key_store *store, uint8_t permission, struct range range);
+// False: the cluster is too old. A key that one commit deletes and creates again would keep its
+// token.
+bool store_has_tokens(const struct key_store *store);
+
+// This copies the value, and keeps the TTL or the lease. The former value stays valid until
+// store_sweep().
+void store_put(struct key_store *store, struct key_slot *slot, struct bytes value, uint8_t type);
+// The same for a value that will have this length. False: the request has failed.
+bool store_put_decoded(struct key_store *store, struct key_slot *slot, void *decoded, size_t length,
+                       uint8_t type);
+void store_set_ttl(struct key_store *store, struct key_slot *slot, uint64_t ttl_ms); // 0: none
+void store_set_lease(struct key_store *store, struct key_slot *slot, uint64_t lease);
+void store_delete(struct key_store *store, struct key_slot *slot);
+// The slot's change comes after all that the store has so far, and so does its event. Without
+// this, deletions come first.
+void store_rank(struct key_store *store, struct key_slot *slot);
+void store_sweep(struct key_store *store);
+
+void store_read_range(struct key_store *store, struct range range); // only guards it
+void store_delete_range(struct key_store *store, struct range range);
+bool store_range_is_deleted(const struct key_store *store, struct bytes name);
+
+// ---------------------------------------------------------------- the commit (store_plan.c)
+
+uint32_t store_steps_max(const struct key_store *store); // that the cluster accepts at present
+bool store_join(struct key_store *store); // for store_check(). False: the steps are still too many
+void store_plan(struct key_store *store, struct plan *plan); // it points into the store
+
+#endif

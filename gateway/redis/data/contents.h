@@ -1,0 +1,64 @@
+// What Redis adds to a store (commit/store.h): types, decoded collections, tokens, messages and
+// listings. All functions here need the `keys` of a struct redis_store.
+#ifndef CONCLAVE_GATEWAY_REDIS_CONTENTS_H
+#define CONCLAVE_GATEWAY_REDIS_CONTENTS_H
+
+#include "commit/store.h"
+#include "items.h"
+
+struct redis_store {
+    struct key_store keys;
+    struct bytes *unknown; // the first unknown command that the current one has called, or NULL
+    GPtrArray *messages;   // packed, as in message.h
+    guint messages_before;
+};
+
+static inline struct redis_store *redis_store_of(struct key_store *store) {
+    return (struct redis_store *)store;
+}
+
+// These take the place of the functions of commit/store.h with similar names.
+void redis_store_init(struct redis_store *store, struct upstream *upstream);
+void redis_store_clear(struct redis_store *store);
+void redis_store_check(struct redis_store *store);
+void redis_store_keep(struct redis_store *store);
+void redis_store_undo(struct redis_store *store);
+void redis_store_plan(struct redis_store *store, struct plan *plan);
+
+// ---------------------------------------------------------------- for commands
+
+// For long loops. False: the command has failed, or fails now because its script has no time left.
+bool store_may_go_on(struct key_store *store);
+
+bool store_is_collection(const struct version *version);
+void store_show(struct key_slot *slot, uint8_t database);
+// After store_read(), for a collection. It is decoded only once. NULL: it is malformed, or the
+// command has failed.
+struct items *store_items(struct key_store *store, struct key_slot *slot);
+// After store_read(). -1: the key has no TTL, or does not exist.
+int64_t store_ttl_ms(const struct key_store *store, const struct key_slot *slot);
+// After store_read(), for a key that exists: its fencing token. 0: that will be the revision of
+// this commit.
+uint64_t store_token(const struct key_slot *slot);
+
+// Call this after each change of store_items(), or with new ones. They are encoded for the plan.
+void store_put_items(struct key_store *store, struct key_slot *slot, struct items *items);
+void store_publish(struct key_store *store, struct bytes channel, struct bytes text);
+
+// ---------------------------------------------------------------- ranges (listing.c)
+
+#define STORE_SLICE_KEYS 8192 // which take about a millisecond
+
+struct store_walk {
+    bool (*visit)(void *context, struct bytes name, enum value_type type); // false: stop before it
+    void *context;
+    uint64_t revision; // of the mirror
+    int64_t work;      // that is left. Each key takes 1, even a deleted one
+    size_t name_work;  // and this much for each 256 bytes of its name
+    struct bytes next; // the name before which it has stopped
+};
+// Visits the keys in the order of their names, apart from those that may not be read. False: it
+// has stopped.
+bool store_visit(struct key_store *store, struct range range, struct store_walk *walk);
+
+#endif
