@@ -44,7 +44,7 @@ gateway_core_dep = declare_dependency(include_directories: gateway_core_includes
     'mirror/catalog.c', 'mirror/history.c', 'mirror/image.c', 'mirror/mirror.c', 'mirror/names.c', 'mirror/waits.c',
     'mirror/watchers.c', 'mirror/work.c',
     'commit/backlog.c', 'commit/job.c', 'commit/upstream.c', 'commit/plan.c', 'commit/range_set.c', 'commit/rights.c',
-    'commit/bids.c', 'commit/denials.c', 'commit/leases.c', 'commit/store.c', 'commit/store_plan.c',
+    'commit/bids.c', 'commit/denials.c', 'commit/batch.c', 'commit/lanes.c', 'commit/leases.c', 'commit/store.c', 'commit/store_plan.c',
     'commit/renewals.c', 'commit/turns.c',
     'follow/feeder.c', 'follow/large.c', 'follow/scan.c', 'follow/stream.c',
     include_directories: gateway_core_includes, dependencies: [glib, logging_dep]))

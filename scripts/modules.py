@@ -168,7 +168,8 @@ MODULES: dict[str, tuple[str, str]] = {
                                                               "gateway/shares monitor/prometheus"),
     "gateway/mirror": ("image.h mirror.h names.h watchers.h work.h",
                        "protocol/wire client/engine gateway/common gateway/shares"),
-    "gateway/commit": ("backlog.h denials.h job.h leases.h plan.h range_set.h renewals.h store.h turns.h upstream.h",
+    "gateway/commit": ("backlog.h batch.h denials.h job.h leases.h plan.h range_set.h renewals.h store.h turns.h "
+                       "upstream.h",
                        f"{PUBLIC} protocol/wire client/engine gateway/common gateway/shares gateway/mirror"),
     "gateway/follow": ("feeder.h scan.h", "gateway/common gateway/mirror gateway/commit"),
     "gateway/register": ("register.h", "protocol/register gateway/common gateway/mirror gateway/commit"),

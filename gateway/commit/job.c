@@ -174,7 +174,10 @@ static void take_success(struct job *job, const struct conclave_result *result) 
         return;
     }
     job->wait = (struct upstream_wait){.done = finish_with_view, .context = job};
-    upstream_await(job->upstream, &job->wait, result->revision, result->revision);
+    if (job->views_internal && job->changed_keys == 0) // such a commit reports an older revision
+        upstream_sync(job->upstream, &job->wait);
+    else
+        upstream_await(job->upstream, &job->wait, result->revision, result->revision);
 }
 
 static void take_conflict(struct job *job, const struct conclave_result *result) {

@@ -29,10 +29,11 @@ struct job { // the caller's memory until `done`. Start with zeros
     // true. The revisions `before` and `oldest` stay pinned meanwhile.
     bool (*continue_plan)(struct job *job, struct slice *slice);
 
-    bool serializable; // a read needs no barrier, and only waits for this gateway's own commits
-    bool is_own;       // it serves no client, so the metrics and the log of commits leave it out
-    bool wants_view;   // after a commit, `done` reads the mirror
-    uint64_t oldest;   // ... at this old revision too. 0: none
+    bool serializable;   // a read needs no barrier, and only waits for this gateway's own commits
+    bool is_own;         // it serves no client, so the metrics and the log of commits leave it out
+    bool wants_view;     // after a commit, `done` reads the mirror
+    uint64_t oldest;     // ... at this old revision too. 0: none
+    bool views_internal; // ... and must see a commit that has changed only internal keys
     struct plan plan;
 
     // The results. Both revisions are the same unless the job has changed keys.

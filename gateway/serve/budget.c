@@ -242,6 +242,15 @@ bool budget_has_room(struct connection *connection, enum direction direction, si
            make_room(connection, direction, own);
 }
 
+// Some clients read nothing before they have sent their whole pipeline, so this limit is high.
+bool budget_must_stall(struct connection *connection) {
+    bool stalls = buffer_length(&connection->output) > 0 &&
+                  (connection->held.output > budget_share(connection) / 2 ||
+                   !budget_has_room(connection, OUTPUT, 0));
+    metrics[COUNT_CONGESTIONS] += stalls;
+    return stalls;
+}
+
 bool budget_is_overrun(const struct connection *connection) {
     const struct server *server = connection->server;
     return connection->held.output > budget_share(connection) &&

@@ -101,5 +101,6 @@ void budget_note_flush(struct connection *connection);
 size_t budget_share(const struct connection *connection); // the most that it may hold
 // May it hold what it holds now? `own`: the bytes of the message that needs room. Slow readers are disconnected first.
 bool budget_has_room(struct connection *connection, enum direction direction, size_t own);
+bool budget_must_stall(struct connection *connection); // until its client has read all output
 
 #endif

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "clocks.h"
 #include "common/metrics.h"
 #include "logging.h"
 
@@ -229,6 +230,10 @@ void share_cancel(struct share_wait *wait) {
     g_queue_unlink(wait->queue, &wait->link);
     wait->queue = NULL;
     metrics[GAUGE_REQUESTS_PACED]--;
+}
+
+uint64_t share_work_clock_ns(const struct share *share) {
+    return share_is_paced(share) ? clock_read_ns(CLOCK_THREAD_CPUTIME_ID) : 0;
 }
 
 void share_charge(struct share *share, uint64_t work_ns) {

@@ -82,7 +82,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         mirror_with(bytes_head(rest, end != NULL ? (size_t)(end - data) : size)), .now_ns = now_ns,
         .barrier.flags = WIRE_BARRIER_ANEW};
     struct upstream upstream = {&keyspace};
-    struct redis_session session = {&redis, .upstream = &upstream};
+    struct redis_session session = {{.upstream = &upstream}, &redis};
     struct reader reader = {0};
     struct redis_store store;
     struct plan plan = {keyspace.mirror};

@@ -23,12 +23,12 @@ static bool waits_behind(const struct redis_session *other, const struct redis_s
 // A waiter that was once woken in vain has newer watchers, but keeps its place. Identities can
 // wait for the same list, so all use one line.
 static void wake(struct redis_session *session) {
-    GQueue *ready = fair_line(&session->redis->ready, NULL);
+    GQueue *ready = fair_line(&session->redis->batcher.ready, NULL);
     session_wait_in(session, ready);
-    g_queue_unlink(ready, &session->in_queue);
+    g_queue_unlink(ready, &session->pipeline.in_queue);
     GList *before = ready->tail;
     while (before != NULL && waits_behind(before->data, session)) before = before->prev;
-    g_queue_insert_after_link(ready, before, &session->in_queue);
+    g_queue_insert_after_link(ready, before, &session->pipeline.in_queue);
 }
 
 static bool deliver(struct watcher *watcher, const struct version *const *events, size_t count) {
@@ -75,7 +75,7 @@ void blocking_begin(struct redis_session *session, uint32_t keys, uint64_t revis
     if (request->ticket == 0) request->ticket = ++session->redis->last_ticket;
     request->blocked_revision = revision;
     request->blocked_generation = mirror_state(session->redis->keyspace->mirror)->generation;
-    if (session->is_over || session->connection == NULL || session->connection->is_deaf) {
+    if (session->pipeline.is_over || session->connection == NULL || session->connection->is_deaf) {
         session_end(session);
         return;
     }

@@ -285,7 +285,8 @@ static bool knows_all_subscribers(struct run *run) {
 
 static void add_if_visible(GArray *texts, const struct redis_session *session, struct bytes pattern,
                            struct bytes name, struct bytes text) {
-    if (pattern_matches(pattern, text) && store_may(session->upstream, WIRE_MAY_READ, name))
+    if (pattern_matches(pattern, text) &&
+        store_may(session->pipeline.upstream, WIRE_MAY_READ, name))
         g_array_append_val(texts, text);
 }
 
@@ -339,8 +340,9 @@ void channels_count_subscribers(struct run *run) {
         uint64_t count = (topic != NULL ? topic->subscriptions.length : 0) +
                          remote_subscribers(session->redis, *name);
         reply_string(run->reply, run->args[i]);
-        reply_integer(run->reply,
-                      store_may(session->upstream, WIRE_MAY_READ, *name) ? (int64_t)count : 0);
+        reply_integer(run->reply, store_may(session->pipeline.upstream, WIRE_MAY_READ, *name)
+                                      ? (int64_t)count
+                                      : 0);
     }
 }
 

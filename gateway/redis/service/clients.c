@@ -15,7 +15,8 @@ static const char *text_or(const char *text, const char *otherwise) {
 }
 
 static const char *user_of(const struct redis_session *session) {
-    return text_or(session->upstream != NULL ? session->upstream->identity : NULL, "default");
+    return text_or(session->pipeline.upstream != NULL ? session->pipeline.upstream->identity : NULL,
+                   "default");
 }
 
 static const char *address_of(struct redis_session *session, enum address which) {
@@ -89,8 +90,8 @@ static bool read_type(struct run *run, uint32_t at, enum client_type *type) {
 
 static bool is_visible(const struct redis_session *session, const struct redis_session *asker,
                        enum client_type type) {
-    return session->connection != NULL && !session->is_over && session->upstream != NULL &&
-           strcmp(user_of(session), user_of(asker)) == 0 &&
+    return session->connection != NULL && !session->pipeline.is_over &&
+           session->pipeline.upstream != NULL && strcmp(user_of(session), user_of(asker)) == 0 &&
            session->place.instance == asker->place.instance &&
            (type == CLIENT_ANY ||
             type == (channels_count(session) > 0 ? CLIENT_SUBSCRIBER : CLIENT_NORMAL));

@@ -26,7 +26,7 @@ void delivery_clear(struct subscriber *subscriber) {
 }
 
 bool delivery_is_listening(const struct redis_session *session) {
-    return !session->is_over && session->connection != NULL &&
+    return !session->pipeline.is_over && session->connection != NULL &&
            session->connection->stage == CONNECTION_OPEN;
 }
 
@@ -62,10 +62,10 @@ static void write_message(struct redis_session *session, const struct topic *top
     g_autofree struct bytes *name = store_copy_name(&message.channel);
     (void)layout_key(topic->place, *name, &message.channel);
     if (sentinel_owns_channel(message.channel)) return;
-    if (store_may(session->upstream, WIRE_MAY_READ, *name))
+    if (store_may(session->pipeline.upstream, WIRE_MAY_READ, *name))
         delivery_write(session, topic, kind, message);
     else if (kind == TOPIC_CHANNEL &&
-             !denials_check(session->upstream, WIRE_MAY_READ, range_of_name(*name)))
+             !denials_check(session->pipeline.upstream, WIRE_MAY_READ, range_of_name(*name)))
         delivery_drop(session); // its roles have changed
 }
 
@@ -78,8 +78,8 @@ static void take_rights(void *context, uint16_t status) {
     struct subscriber *subscriber = &session->subscriber;
     subscriber->awaits_rights = false;
     if (subscriber->inbox.length > 0 && status == WIRE_OK &&
-        subscriber->wait.upstream != session->upstream &&
-        !upstream_rights_are_current(session->upstream)) {
+        subscriber->wait.upstream != session->pipeline.upstream &&
+        !upstream_rights_are_current(session->pipeline.upstream)) {
         await_rights(session); // another user has logged in meanwhile
         return;
     }
@@ -102,7 +102,7 @@ static void await_rights(struct redis_session *session) {
     if (subscriber->awaits_rights) return;
     subscriber->awaits_rights = true;
     subscriber->wait = (struct upstream_wait){take_rights, session};
-    upstream_await_rights(session->upstream, &subscriber->wait);
+    upstream_await_rights(session->pipeline.upstream, &subscriber->wait);
 }
 
 // ---------------------------------------------------------------- what the mirror tells
@@ -115,7 +115,8 @@ static void offer(void *context, struct redis_session *session, const struct top
     if (session->connection->held.output > UNREAD_BYTES_MAX ||
         !budget_has_room(session->connection, OUTPUT, g_bytes_get_size(packed))) {
         delivery_drop(session);
-    } else if (subscriber->inbox.length == 0 && upstream_rights_are_current(session->upstream)) {
+    } else if (subscriber->inbox.length == 0 &&
+               upstream_rights_are_current(session->pipeline.upstream)) {
         write_message(session, topic, kind, packed);
     } else {
         const struct letter letter = {g_bytes_ref(packed), kind, bytes_copy(*topic->name)};

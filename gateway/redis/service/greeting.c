@@ -139,7 +139,7 @@ void greeting_hello(struct run *run) {
             ? !log_in(run, run->args[hello.password_at - 1], hello.password_at)
             : login_needs_certificate(session) && !log_in(run, (struct bytes){0}, 0))
         return;
-    if (session->upstream == NULL) {
+    if (session->pipeline.upstream == NULL) {
         login_note_missing(session);
         reply_error(run->reply,
                     "NOAUTH HELLO must be called with the client already authenticated, otherwise "

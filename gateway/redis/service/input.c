@@ -35,8 +35,8 @@ void input_account(struct redis_session *session) {
 
 static void add(struct redis_session *session, struct request given) {
     struct request *request = g_memdup2(&given, sizeof given);
-    request->link.data = request;
-    g_queue_push_tail_link(&session->requests, &request->link);
+    request->queued.link.data = request;
+    g_queue_push_tail_link(&session->pipeline.requests, &request->queued.link);
     session->request_bytes += request_bytes(request);
     session->has_read_all |= request->is_last;
 }
@@ -85,7 +85,8 @@ static void take(struct redis_session *session, const struct resp_reading *readi
 // Before a login it reads one request at a time, because that may raise the limits for the next.
 static bool wants_requests(const struct redis_session *session) {
     return !session->has_read_all && session->request_bytes < AHEAD_BYTES &&
-           session->requests.length < (session->upstream != NULL ? AHEAD_REQUESTS : 1);
+           session->pipeline.requests.length <
+               (session->pipeline.upstream != NULL ? AHEAD_REQUESTS : 1);
 }
 
 static void check_budget(struct redis_session *session) {
@@ -103,8 +104,8 @@ static void check_budget(struct redis_session *session) {
 static size_t receive(struct connection *connection, struct bytes bytes) {
     struct redis_session *session = connection->session;
     struct bytes rest = bytes;
-    guint before = session->requests.length;
-    session->reader.is_wary = session->upstream == NULL && !login_has_certificate(session);
+    guint before = session->pipeline.requests.length;
+    session->reader.is_wary = session->pipeline.upstream == NULL && !login_has_certificate(session);
     while (rest.length > 0 && wants_requests(session)) {
         struct resp_reading reading = reader_read(&session->reader, &rest);
         if (reading.kind == READ_INCOMPLETE) break;
@@ -112,10 +113,10 @@ static size_t receive(struct connection *connection, struct bytes bytes) {
     }
     check_budget(session);
     // The time for a handshake also limits a login, and each request that has begun to arrive.
-    if (session->upstream != NULL && session->requests.length > before)
+    if (session->pipeline.upstream != NULL && session->pipeline.requests.length > before)
         connection_set_waiting(connection, false);
     if (session->reader.strings > 0) connection_set_waiting(connection, true);
-    if (session->requests.length > before) session_poke(session);
+    if (session->pipeline.requests.length > before) session_poke(session);
     return session->has_read_all ? bytes.length : bytes.length - rest.length;
 }
 
@@ -130,7 +131,7 @@ void input_resume(struct redis_session *session) {
 static void open_session(struct connection *connection) {
     struct redis_session *session = connection->session =
         session_create(connection->context, connection);
-    if (session->upstream != NULL && connection->tls == NULL)
+    if (session->pipeline.upstream != NULL && connection->tls == NULL)
         connection_set_waiting(connection, false);
 }
 

@@ -4,15 +4,15 @@
 #define WRONG_PASSWORD "WRONGPASS invalid username-password pair or user is disabled."
 
 void login_end(struct redis_session *session) {
-    if (session->upstream != NULL)
-        users_release(session->redis->users, g_steal_pointer(&session->upstream));
+    if (session->pipeline.upstream != NULL)
+        users_release(session->redis->users, g_steal_pointer(&session->pipeline.upstream));
     g_clear_pointer(&session->login.error, g_free);
 }
 
 void login_reset(struct redis_session *session) {
     login_end(session);
     if (!users_must_log_in(session->redis->users))
-        session->upstream = session->redis->keyspace->own;
+        session->pipeline.upstream = session->redis->keyspace->own;
 }
 
 static uint64_t network_of(const struct redis_session *session) {
@@ -29,7 +29,7 @@ bool login_has_certificate(const struct redis_session *session) {
 
 bool login_needs_certificate(const struct redis_session *session) {
     return session->login.has_answer ||
-           (session->upstream == NULL && login_has_certificate(session));
+           (session->pipeline.upstream == NULL && login_has_certificate(session));
 }
 
 // ---------------------------------------------------------------- asking the cluster
@@ -44,7 +44,7 @@ static void take_answer(struct redis_session *session, struct upstream *upstream
         session_head(session)->is_last = true;
     } else if (upstream != NULL) {
         login_end(session);
-        session->upstream = upstream;
+        session->pipeline.upstream = upstream;
         channels_change_user(session);
         if (session->connection != NULL && session->connection->stage == CONNECTION_OPEN)
             connection_set_waiting(session->connection, false);
@@ -83,7 +83,7 @@ static bool collect_answer(struct redis_session *session, char **error) {
     bool has_answer = session->login.has_answer;
     *error = g_steal_pointer(&session->login.error);
     session->login.has_answer = false;
-    session->is_busy = !has_answer;
+    session->pipeline.is_busy = !has_answer;
     return has_answer;
 }
 

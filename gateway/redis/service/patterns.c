@@ -125,8 +125,8 @@ static void visit_interest(void *context, void *data) {
 static bool is_shut_out(const struct audience *audience, struct bytes name) {
     const struct interest *interest = audience->in_order.head->data;
     const struct redis_session *session = interest->sessions.head->data;
-    return !store_may(session->upstream, WIRE_MAY_READ, name) &&
-           upstream_rights_are_current(session->upstream);
+    return !store_may(session->pipeline.upstream, WIRE_MAY_READ, name) &&
+           upstream_rights_are_current(session->pipeline.upstream);
 }
 
 uint64_t patterns_visit(struct redis *redis, struct bytes name, subscription_visitor *visit,

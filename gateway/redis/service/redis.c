@@ -1,11 +1,7 @@
 // See redis.h.
 #include "clocks.h"
 #include "cluster/handles.h"
-#include "common/tables.h"
 #include "service.h"
-
-#define SLICE_NS       (2 * MS_NS) // of redis_flush(), before the loop looks at the sockets again
-#define QUICK_SESSIONS 8u          // between two looks at the clock
 
 struct redis *redis_create(struct event_base *loop, const struct redis_options *options) {
     struct scripts *scripts = scripts_create();
@@ -14,12 +10,13 @@ struct redis *redis_create(struct event_base *loop, const struct redis_options *
     *redis = (struct redis){
         options, loop,
         .shared = {cursors_create(), scripts, options->script_bytes, options->allows_flush},
-        .started_ns = node_clock_ns(), .reservations = table_of_bytes(NULL)};
+        .started_ns = node_clock_ns()};
     // Behind a balancer, CLIENT KILL with an id from another gateway must not end a stranger.
     redis->first_id = redis->last_id = (uint64_t)g_random_int_range(1, 1 << 20) << 32;
     for (uint8_t i = 0; i < LAYOUT_INSTANCES; i++)
         redis->instances[i] = (struct instance){redis, i};
-    lanes_open(redis);
+    batcher_open(&redis->batcher, &redis_batch_hooks);
+    slow_open(redis);
     channels_open(redis);
     return redis;
 }
@@ -30,7 +27,7 @@ struct listener_kind redis_listener_kind(struct redis *redis, uint32_t instance,
 
 void redis_attach(struct redis *redis, struct cluster *cluster, struct users *users,
                   struct registrar *registrar) {
-    redis->keyspace = cluster_keyspace(cluster);
+    redis->keyspace = redis->batcher.keyspace = cluster_keyspace(cluster);
     redis->users = users;
     redis->registrar = registrar;
     mirror_listen(redis->keyspace->mirror, &redis->channels.listener);
@@ -38,21 +35,12 @@ void redis_attach(struct redis *redis, struct cluster *cluster, struct users *us
 }
 
 bool redis_has_work(const struct redis *redis) {
-    return !fair_is_empty(&redis->ready) || lanes_have_work(&redis->lanes);
+    return batcher_has_work(&redis->batcher) || slow_has_work(redis);
 }
 
-// All sessions join their lanes first, so that batches are large. Each half makes progress, however slow the other is.
 static void run_sessions(struct redis *redis) {
-    uint64_t now_ns = node_clock_ns(), end_ns = now_ns + shares_slice(SLICE_NS);
-    GQueue *line;
-    for (guint left = fair_length(&redis->ready);
-         left > 0 && now_ns <= end_ns && (line = fair_next(&redis->ready)) != NULL; left--)
-        if (session_advance(line->head->data, now_ns) || left % QUICK_SESSIONS == 0)
-            now_ns = node_clock_ns();
-    while (lanes_have_work(&redis->lanes)) {
-        lanes_begin_batch(redis);
-        if (lanes_have_work(&redis->lanes) && node_clock_ns() > end_ns) break;
-    }
+    batcher_work(&redis->batcher);
+    slow_work(redis);
 }
 
 void redis_flush(struct redis *redis) {
@@ -77,10 +65,9 @@ void redis_free(struct redis *redis) {
     g_clear_pointer(&redis->roster, g_ptr_array_unref);
     review_close(redis);
     channels_close(redis);
-    lanes_close(redis);
-    fair_clear(&redis->ready);
+    slow_close(redis);
+    batcher_close(&redis->batcher);
     fair_clear(&redis->tracked);
-    g_hash_table_unref(redis->reservations);
     scripts_free(redis->shared.scripts);
     cursors_free(redis->shared.cursors);
     g_free(redis);

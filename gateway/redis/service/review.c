@@ -8,7 +8,7 @@
 // A request that waits gets its error first. False: the session must be looked at again.
 static bool dismiss(struct redis_session *session) {
     struct request *request = session_head(session);
-    if (request != NULL && !session->is_stalled && !session->is_over) {
+    if (request != NULL && !session->is_stalled && !session->pipeline.is_over) {
         request->is_last = true;
         if (session->blocking != NULL) session_resume(session);
         session_poke(session); // it may wait for its quota
@@ -29,7 +29,7 @@ static bool may_stay_subscribed(struct redis_session *session) {
     for (gpointer value; g_hash_table_iter_next(&each, NULL, &value);) {
         const struct topic *topic = ((const struct subscription *)value)->topic;
         if (!sentinel_owns_channel(topic->text) &&
-            !denials_check(session->upstream, WIRE_MAY_READ, range_of_name(*topic->name)))
+            !denials_check(session->pipeline.upstream, WIRE_MAY_READ, range_of_name(*topic->name)))
             return false;
     }
     return true;
@@ -38,11 +38,12 @@ static bool may_stay_subscribed(struct redis_session *session) {
 static void apply_roles(struct redis_session *session) {
     if (!may_stay_subscribed(session)) delivery_drop(session);
     tracking_drop_unreadable(session);
-    if (session->blocking != NULL && session->queue == NULL) session_resume(session);
+    if (session->blocking != NULL && session->pipeline.queue == NULL) session_resume(session);
 }
 
 bool review_refuses(const struct redis_session *session) {
-    return session->upstream->is_refused && session->upstream != session->redis->keyspace->own;
+    return session->pipeline.upstream->is_refused &&
+           session->pipeline.upstream != session->redis->keyspace->own;
 }
 
 static void review(int fd, short what, void *context) {
@@ -53,10 +54,10 @@ static void review(int fd, short what, void *context) {
     state->is_unfinished = false;
     for (GList *node = redis->sessions.head; node != NULL; node = node->next) {
         struct redis_session *session = node->data;
-        if (session->upstream == NULL) continue;
+        if (session->pipeline.upstream == NULL) continue;
         if (review_refuses(session))
             state->is_unfinished |= !dismiss(session);
-        else if (session->upstream->rights_change > state->changes)
+        else if (session->pipeline.upstream->rights_change > state->changes)
             apply_roles(session);
     }
     state->changes = changes;

@@ -1,12 +1,13 @@
 // What the files of the service share. A session is a client's connection. Its requests run in their order.
 //
 //   input.c -> session.c -> a command without keys runs at once
-//                        -> lanes.c -> batch.c: the commands of many sessions share one barrier or one commit
+//                        -> batch.c: the commands of many sessions share a barrier or a commit
 //
 // Callbacks only put a session into the queue `ready`. It goes on, and is freed, in redis_flush().
 #ifndef CONCLAVE_GATEWAY_REDIS_SERVICE_H
 #define CONCLAVE_GATEWAY_REDIS_SERVICE_H
 
+#include "commit/batch.h"
 #include "pattern_index.h"
 #include "redis/data/message.h"
 #include "redis/data/run.h"
@@ -20,11 +21,9 @@ struct instance {
     uint8_t number;
 };
 
-struct lanes {
-    GHashTable *by_upstream[2]; // for writing, and for reading
-    struct fair_queue due;      // lanes that can begin a batch
-    struct fair_queue slow;     // sessions whose script needs more than a trial
-    GHashTable *slow_owners;    // of the places in which such a script runs
+struct slow_scripts {
+    struct fair_queue sessions; // whose script needs more than a trial
+    GHashTable *owners;         // of the places in which such a script runs
     uint64_t pause_end_ns;      // 0: there is no pause
     struct event *pause;
 };
@@ -60,10 +59,9 @@ struct redis {
     struct shared shared;
     struct instance instances[LAYOUT_INSTANCES];
     GQueue sessions;
-    struct fair_queue ready;
     uint64_t first_id, last_id, last_ticket, started_ns;
-    struct lanes lanes;
-    GHashTable *reservations; // see batch.c
+    struct batcher batcher;
+    struct slow_scripts slow;
     struct channels channels;
     struct census *census;
     struct remote remote;
@@ -72,17 +70,14 @@ struct redis {
 };
 
 struct request {
-    GList link;
+    struct queued_request queued;
     struct arguments *arguments;   // NULL: it could not be read
     const struct command *command; // NULL: it gets `error`
     char *error;                   // without the code ERR
     bool is_last;                  // the connection ends after it
-    bool is_paid;                  // it has counted against the quota `requests`
     bool is_synced;                // its barrier has returned
-    bool is_alone;                 // it does not share its commit
     bool is_slow;                  // its scripts have used up their trial
     uint8_t slow_turns;            // that have ended in conflicts
-    uint8_t deferrals;             // times that it has waited for another batch
     uint64_t deadline_ns;          // of a command that has blocked. 0: it has not
     uint64_t patience_ns;          // until then it waits for the census. 0: it has not
     uint64_t ticket;               // its place among all commands that have blocked
@@ -133,26 +128,22 @@ struct slices { // of a session's first request
 };
 
 struct redis_session {
+    struct request_pipeline pipeline;
     struct redis *redis;
     struct connection *connection; // NULL: it is closed. What has arrived completely still runs
     uint64_t id;
     struct place place;
     uint8_t version;
-    struct upstream *upstream;  // NULL: it has not logged in
     char *labels[LABELS];       // NULL: it has none
     char *addresses[ADDRESSES]; // NULL until clients.c needs them
     uint64_t opened_ns, active_ns;
 
     struct reader reader;
-    GQueue requests;
     size_t request_bytes;
     bool has_read_all;
 
-    GQueue *queue; // in which it waits, or NULL
-    GList in_queue, in_all;
-    bool is_busy;    // a batch, a barrier or a login will call back
+    GList in_all;
     bool is_stalled; // until the client has read more
-    bool is_over;    // it runs no further requests
     struct upstream_wait wait;
     struct share_wait pace;
     struct blocking *blocking; // NULL: it is not blocked
@@ -183,19 +174,21 @@ struct redis_session *session_create(const struct instance *instance,
 // Only for redis_flush(). It may free the session. False: it has taken little time.
 bool session_advance(struct redis_session *session, uint64_t now_ns);
 
-void session_wait_in(struct redis_session *session, GQueue *queue); // NULL: in none
-void session_poke(struct redis_session *session);   // it goes on, unless it waits for something
-void session_resume(struct redis_session *session); // what it has waited for is over
-void session_end(struct redis_session *session);    // after the requests that have begun
+static inline void session_wait_in(struct redis_session *session, GQueue *queue) {
+    pipeline_wait_in(&session->pipeline, queue);
+}
+static inline void session_resume(struct redis_session *session) {
+    pipeline_resume(&session->pipeline);
+}
+void session_poke(struct redis_session *session); // it goes on, unless it waits for something
+void session_end(struct redis_session *session);  // after the requests that have begun
 
 static inline struct request *session_head(const struct redis_session *session) {
-    return session->requests.head != NULL ? session->requests.head->data : NULL;
+    return session->pipeline.requests.head != NULL ? session->pipeline.requests.head->data : NULL;
 }
 static inline struct share *session_share(const struct redis_session *session) {
-    return session->upstream != NULL ? session->upstream->share : NULL;
+    return pipeline_share(&session->pipeline);
 }
-// For share_charge(). It stands still while the machine runs other programs. 0 without a quota.
-uint64_t work_clock_ns(const struct share *share);
 struct run session_run(struct redis_session *session, const struct request *request,
                        struct reply *reply);
 void session_send(struct redis_session *session, struct reply *reply,
@@ -211,28 +204,17 @@ void session_refuse(struct reply *reply, uint16_t status);
 // Does the quota `watches` allow so many more? False: it has replied with an error.
 bool session_may_watch(struct redis_session *session, uint32_t more, struct reply *reply);
 
-// ---------------------------------------------------------------- lanes.c and batch.c
+// ---------------------------------------------------------------- batch.c and slow.c
 
-struct lane { // the sessions of one user that wait to read, or to write
-    struct redis *redis;
-    struct upstream *upstream;
-    bool is_reading, is_due;
-    uint32_t batches; // that have not ended
-    GQueue sessions;
-    GList in_due;
-};
+extern const struct batch_hooks redis_batch_hooks;
 
-void lanes_open(struct redis *redis);
-void lanes_close(struct redis *redis);
-void lanes_add(struct redis_session *session); // its first request has keys
-bool lanes_have_work(const struct lanes *lanes);
-void lanes_begin_batch(struct redis *redis);
-void lanes_end_batch(struct lane *lane);
+void slow_open(struct redis *redis);
+void slow_close(struct redis *redis);
+void slow_add(struct redis_session *session); // its first request is a slow script
+bool slow_has_work(const struct redis *redis);
+void slow_work(struct redis *redis);
 // `owner` is the script's share if that was paced at its beginning, and otherwise NULL.
-void lanes_end_slow(struct redis *redis, const struct share *owner, uint64_t busy_ns);
-
-// Takes the first of these sessions. `lane` is NULL for a slow script.
-void batch_begin(struct redis *redis, struct lane *lane, GQueue *sessions);
+void slow_end(struct redis *redis, const struct share *owner, uint64_t busy_ns);
 
 // ---------------------------------------------------------------- blocking.c
 

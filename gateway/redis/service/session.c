@@ -14,12 +14,12 @@ struct redis_session *session_create(const struct instance *instance,
                                      struct connection *connection) {
     struct redis *redis = instance->redis;
     struct redis_session *session = g_new(struct redis_session, 1);
-    *session = (struct redis_session){redis,
+    *session = (struct redis_session){{&redis->batcher, .in_queue = {session}},
+                                      redis,
                                       connection,
                                       ++redis->last_id,
                                       {redis->options->prefix, instance->number},
                                       .version = 2,
-                                      .in_queue = {session},
                                       .in_all = {session},
                                       .pace = {take_payment, session}};
     session->opened_ns = session->active_ns = node_clock_ns();
@@ -40,25 +40,14 @@ static void free_session(struct redis_session *session) {
 
 // ---------------------------------------------------------------- waiting
 
-void session_wait_in(struct redis_session *session, GQueue *queue) {
-    if (session->queue != NULL) g_queue_unlink(session->queue, &session->in_queue);
-    session->queue = queue;
-    if (queue != NULL) g_queue_push_tail_link(queue, &session->in_queue);
-}
-
 void session_poke(struct redis_session *session) {
-    if (!session->is_busy && session->queue == NULL && session->blocking == NULL)
+    if (!session->pipeline.is_busy && session->pipeline.queue == NULL && session->blocking == NULL)
         session_resume(session);
 }
 
-void session_resume(struct redis_session *session) {
-    session->is_busy = false;
-    session_wait_in(session, fair_line(&session->redis->ready, session_share(session)));
-}
-
 void session_end(struct redis_session *session) {
-    session->is_over = session->has_read_all = true;
-    if (!session->is_busy) session_resume(session);
+    session->pipeline.is_over = session->has_read_all = true;
+    if (!session->pipeline.is_busy) session_resume(session);
 }
 
 // ---------------------------------------------------------------- replies
@@ -84,7 +73,7 @@ enum store_failure session_check_reply(struct redis_session *session, const stru
 }
 
 static struct request *take_head(struct redis_session *session) {
-    struct request *request = g_queue_pop_head_link(&session->requests)->data;
+    struct request *request = g_queue_pop_head_link(&session->pipeline.requests)->data;
     session->request_bytes -= request_bytes(request);
     share_charge(session_share(session), request_bytes(request) * SHARE_BYTE_NS);
     metrics[COUNT_REDIS_COMMANDS]++;
@@ -152,10 +141,6 @@ bool session_may_watch(struct redis_session *session, uint32_t more, struct repl
 
 // ---------------------------------------------------------------- one request
 
-uint64_t work_clock_ns(const struct share *share) {
-    return share_is_paced(share) ? clock_read_ns(CLOCK_THREAD_CPUTIME_ID) : 0;
-}
-
 struct run session_run(struct redis_session *session, const struct request *request,
                        struct reply *reply) {
     return (struct run){request->command,
@@ -165,19 +150,20 @@ struct run session_run(struct redis_session *session, const struct request *requ
                         &session->place,
                         &session->redis->shared,
                         session,
-                        .upstream = session->upstream};
+                        .upstream = session->pipeline.upstream};
 }
 
 bool session_may_read(struct run *run, struct place place, size_t name_bytes_max) {
     for (uint32_t i = 1; i < run->count; i++) {
         g_autofree struct bytes *name = layout_name(place, run->args[i]);
         bool is_too_long = name->length > name_bytes_max;
-        if (!is_too_long && store_may(run->session->upstream, WIRE_MAY_READ, *name)) continue;
+        if (!is_too_long && store_may(run->session->pipeline.upstream, WIRE_MAY_READ, *name))
+            continue;
         if (is_too_long)
             run_refuse_failure(run, STORE_NAME_TOO_LONG);
         else
-            run_refuse_access(
-                run, upstream_denial(run->session->upstream, WIRE_MAY_READ, range_of_name(*name)));
+            run_refuse_access(run, upstream_denial(run->session->pipeline.upstream, WIRE_MAY_READ,
+                                                   range_of_name(*name)));
         return false;
     }
     return true;
@@ -204,20 +190,24 @@ static bool needs_keys(const struct redis_session *session, const struct command
 static bool run_command(struct redis_session *session, struct request *request,
                         struct reply *reply) {
     if (needs_keys(session, request->command)) {
-        lanes_add(session);
+        if (request->is_slow)
+            slow_add(session);
+        else
+            pipeline_join_lane(&session->pipeline, request->command->flags & COMMAND_READS);
         return false;
     }
     if ((request->command->flags & COMMAND_SYNCED) && !request->is_synced) {
-        session->is_busy = true;
+        session->pipeline.is_busy = true;
         session->wait = (struct upstream_wait){take_barrier, session};
-        upstream_sync(session->upstream, &session->wait);
+        upstream_sync(session->pipeline.upstream, &session->wait);
         return false;
     }
     struct run run = session_run(session, request, reply);
     struct share *share = session_share(session);
-    uint64_t began_ns = work_clock_ns(share);
+    uint64_t began_ns = share_work_clock_ns(share);
     request->command->run(&run);
-    share_charge(share, work_clock_ns(share) - began_ns + reply_length(reply) * SHARE_BYTE_NS);
+    share_charge(share,
+                 share_work_clock_ns(share) - began_ns + reply_length(reply) * SHARE_BYTE_NS);
     // Subscriptions have changed by now, and their requests have counted against the buffers.
     bool has_effect = request->command->flags & COMMAND_NO_MULTI;
     enum store_failure failure = has_effect && !reply_is_too_long(reply)
@@ -234,7 +224,7 @@ static bool run_command(struct redis_session *session, struct request *request,
 static char *find_obstacle(const struct redis_session *session, const struct request *request) {
     const struct command *command = request->command;
     if (command == NULL) return g_strconcat("ERR ", request->error, NULL);
-    if (session->upstream == NULL && !(command->flags & COMMAND_NO_LOGIN)) {
+    if (session->pipeline.upstream == NULL && !(command->flags & COMMAND_NO_LOGIN)) {
         login_note_missing(session);
         return g_strdup("NOAUTH Authentication required.");
     }
@@ -273,15 +263,16 @@ static bool needs_certificate(const struct redis_session *session, const struct 
 // False: it waits. The buffers no longer count what a closed connection has left, so that ends.
 // Revoked credentials must not use up the quota of their successors.
 static bool pay(struct redis_session *session, struct request *request) {
-    if (session->upstream != NULL && review_refuses(session)) {
+    if (session->pipeline.upstream != NULL && review_refuses(session)) {
         share_cancel(&session->pace);
-        request->is_paid = true;
+        request->queued.is_paid = true;
     }
-    if (!request->is_paid)
-        request->is_paid = share_admit(session_share(session), PACE_ORDINARY, &session->pace);
+    if (!request->queued.is_paid)
+        request->queued.is_paid =
+            share_admit(session_share(session), PACE_ORDINARY, &session->pace);
     session->pace.is_paid = false;
-    if (!request->is_paid && session->connection == NULL) session_end(session);
-    return request->is_paid;
+    if (!request->queued.is_paid && session->connection == NULL) session_end(session);
+    return request->queued.is_paid;
 }
 
 // False: the request waits.
@@ -305,23 +296,18 @@ static bool serve(struct redis_session *session, struct request *request, struct
 
 // ---------------------------------------------------------------- all requests
 
-// Some clients read nothing before they have sent their whole pipeline, so this limit is high.
 // A command that has pinned a revision goes on, or else the mirror could forget nothing meanwhile.
 static bool must_stall(struct redis_session *session) {
-    struct connection *connection = session->connection;
     if (session->slices.progress.revision != 0) return false;
-    session->is_stalled = connection != NULL && buffer_length(&connection->output) > 0 &&
-                          (connection->held.output > budget_share(connection) / 2 ||
-                           !budget_has_room(connection, OUTPUT, 0));
-    metrics[COUNT_CONGESTIONS] += session->is_stalled;
+    session->is_stalled = session->connection != NULL && budget_must_stall(session->connection);
     return session->is_stalled;
 }
 
 static void wind_up(struct redis_session *session) {
-    for (GList *link; (link = g_queue_pop_head_link(&session->requests)) != NULL;)
+    for (GList *link; (link = g_queue_pop_head_link(&session->pipeline.requests)) != NULL;)
         request_free(link->data);
     session->request_bytes = 0;
-    session->is_over = session->has_read_all = true;
+    session->pipeline.is_over = session->has_read_all = true;
     share_cancel(&session->pace);
     blocking_release(session);
     transaction_clear(&session->transaction);
@@ -346,7 +332,7 @@ bool session_advance(struct redis_session *session, uint64_t now_ns) {
     tracking_flush(session);
     input_resume(session);
     session_wait_in(session, NULL);
-    for (; !session->is_over && session->requests.length > 0; has_worked = true) {
+    for (; !session->pipeline.is_over && session->pipeline.requests.length > 0; has_worked = true) {
         struct reply reply = {session->version};
         bool only_queues = session_head(session)->command != NULL &&
                            (session_head(session)->command->flags & COMMAND_KEYS);
@@ -354,14 +340,14 @@ bool session_advance(struct redis_session *session, uint64_t now_ns) {
             !serve(session, session_head(session), &reply))
             return has_worked || !only_queues;
         session_send(session, &reply, 0);
-        if (session->requests.length == 0) input_resume(session);
+        if (session->pipeline.requests.length == 0) input_resume(session);
         session_wait_in(session, NULL);
-        if (session->requests.length > 0 && node_clock_ns() > end_ns) {
+        if (session->pipeline.requests.length > 0 && node_clock_ns() > end_ns) {
             session_resume(session);
             return true;
         }
     }
-    if (!session->is_over && session->connection != NULL && !session->connection->is_deaf)
+    if (!session->pipeline.is_over && session->connection != NULL && !session->connection->is_deaf)
         return has_worked;
     wind_up(session);
     return true;

@@ -79,7 +79,7 @@ static bool deliver(struct watcher *watcher, const struct version *const *events
     struct tracked *key = (struct tracked *)watcher;
     for (size_t i = 0; i < count; i++)
         if (events[i]->modified != key->known) note_change(key, events[i]->modified);
-    if (key->changed != 0 && !key->session->is_busy) invalidate(key);
+    if (key->changed != 0 && !key->session->pipeline.is_busy) invalidate(key);
     return true;
 }
 
@@ -188,9 +188,9 @@ void tracking_drop_unreadable(struct redis_session *session) {
     g_autoptr(GList) keys = g_hash_table_get_values(session->tracking.keys);
     for (GList *link = keys; link != NULL; link = link->next) {
         struct tracked *key = link->data;
-        if (store_may(session->upstream, WIRE_MAY_READ, *key->name)) continue;
+        if (store_may(session->pipeline.upstream, WIRE_MAY_READ, *key->name)) continue;
         note_change(key, UINT64_MAX);
-        if (!session->is_busy) invalidate(key);
+        if (!session->pipeline.is_busy) invalidate(key);
     }
 }
 

@@ -62,7 +62,7 @@ void transaction_add(struct redis_session *session, struct request *request, str
         return;
     }
     transaction->queued_bytes += request_bytes(request);
-    g_queue_push_tail_link(&transaction->requests, &request->link);
+    g_queue_push_tail_link(&transaction->requests, &request->queued.link);
     reply_status(reply, "QUEUED");
 }
 

@@ -1,0 +1,296 @@
+// See batch.h.
+//
+// A request that does not fit leaves the batch with those behind it, and its pipeline goes back to
+// its lane. Requests join later only after a wait for a turn. The job's barrier is older than they
+// are, so it no longer counts.
+//
+// A batch *reserves* the keys that it writes, until the mirror has its commit. A request that reads
+// such a key waits for that, since its guard would fail. So the requests for a busy key gather, and
+// share the next commit. Reservations are only for speed: the guards make it correct.
+#include "batch.h"
+
+#define MEMBERS_MAX 128u
+// No further request runs after one of these three. The first request does not count, so that the
+// commands for a large collection share its decoding and its commit.
+#define STEPS_MAX      512u
+#define BYTES_MAX      MIB // of changes, or of replies
+#define PLAN_NS        MS_NS
+#define DEFERRALS_MAX  8u // then a request ignores reservations. One with several keys could starve
+#define PLANS_UNHALVED 3u // after more conflicts, the requests that have none should get through
+
+static const struct batch_hooks *hooks_of(const struct batch *batch) {
+    return batch->batcher->hooks;
+}
+
+static struct batch_member *member_at(const struct batch *batch, guint index) {
+    return batch_member_at(batch, index);
+}
+
+static struct queued_request *head_of(const struct request_pipeline *pipeline) {
+    return pipeline->requests.head->data;
+}
+
+// ---------------------------------------------------------------- members
+
+static bool pay_now(const struct batch *batch, struct queued_request *request) {
+    if (!request->is_paid) request->is_paid = share_admit_now(batch->share);
+    return request->is_paid;
+}
+
+static bool may_follow(const struct batch *batch, const struct queued_request *before,
+                       struct queued_request *request) {
+    return !before->is_alone && !request->is_alone &&
+           hooks_of(batch)->can_follow(batch, before, request) && pay_now(batch, request);
+}
+
+static void add_member(struct batch *batch, struct request_pipeline *pipeline) {
+    g_array_set_size(batch->members, batch->members->len + 1);
+    struct batch_member *member = member_at(batch, batch->members->len - 1);
+    *member = (struct batch_member){pipeline, 1};
+    for (GList *link = pipeline->requests.head;
+         link->next != NULL && batch->requests + member->count < BATCH_REQUESTS_MAX &&
+         may_follow(batch, link->data, link->next->data);
+         link = link->next)
+        member->count++;
+    batch->requests += member->count;
+    pipeline_wait_in(pipeline, NULL);
+    pipeline->is_busy = true;
+}
+
+static bool has_room_for_member(const struct batch *batch) {
+    return batch->members->len < MEMBERS_MAX && batch->requests < BATCH_REQUESTS_MAX &&
+           !head_of(member_at(batch, 0)->pipeline)->is_alone;
+}
+
+void batch_dismiss(struct batch *batch, struct batch_member *member, GQueue *queue) {
+    hooks_of(batch)->clear(member);
+    pipeline_resume(member->pipeline);
+    if (queue != NULL && !member->pipeline->is_over) pipeline_wait_in(member->pipeline, queue);
+}
+
+// A gateway gets only some of the turns on a busy key, so each must serve all who wait.
+static void take_in_waiting(struct batch *batch) {
+    batch->plans = MIN(batch->plans, 1);
+    for (GList *link = batch->waiting.head, *next; link != NULL && has_room_for_member(batch);
+         link = next) {
+        struct request_pipeline *pipeline = link->data;
+        next = link->next;
+        if (pipeline->upstream != batch->job.upstream || head_of(pipeline)->is_alone) continue;
+        add_member(batch, pipeline);
+        batch->job.synced = false;
+    }
+}
+
+// ---------------------------------------------------------------- reservations
+
+static void reserve_keys(struct batch *batch) {
+    for (guint i = 0; i < batch->store->slots->len; i++) {
+        struct key_slot *slot = batch->store->slots->pdata[i];
+        if (content_is_changed(&slot->now))
+            g_hash_table_replace(batch->batcher->reservations, slot->name, batch);
+    }
+}
+
+static void release_keys(struct batch *batch) {
+    GHashTable *reservations = batch->batcher->reservations;
+    if (batch->store == NULL) return;
+    for (guint i = 0; i < batch->store->slots->len; i++) {
+        const struct key_slot *slot = batch->store->slots->pdata[i];
+        if (content_is_changed(&slot->now) &&
+            g_hash_table_lookup(reservations, slot->name) == batch)
+            g_hash_table_remove(reservations, slot->name);
+    }
+    hooks_of(batch)->close_store(batch);
+}
+
+// The batch that has reserved a key which the current request has read, or NULL. Nobody waits for
+// the quota of another identity.
+static struct batch *find_rival(const struct batch *batch, const struct queued_request *request) {
+    if (batch->only_reads || batch->lane == NULL || request->deferrals >= DEFERRALS_MAX)
+        return NULL;
+    for (guint i = 0; i < batch->store->touched->len; i++) {
+        const struct key_slot *slot = batch->store->touched->pdata[i];
+        struct batch *rival = slot->now.is_guarded
+                                  ? g_hash_table_lookup(batch->batcher->reservations, slot->name)
+                                  : NULL;
+        if (rival != NULL && (rival->share == batch->share || !rival->is_paced)) return rival;
+    }
+    return NULL;
+}
+
+// ---------------------------------------------------------------- planning
+
+struct planning {
+    uint64_t began_ns;
+    uint64_t end_ns;           // 0: the first request has not ended
+    struct store_totals first; // after that
+    uint32_t most;             // requests
+    bool is_full;
+    GQueue *queue; // in which the pipeline of a request that has left waits. NULL: it is ready
+};
+
+// Decides about a request that has run. False: it leaves the batch.
+static bool may_stay(struct batch *batch, struct planning *planning,
+                     struct queued_request *request) {
+    const struct key_store *store = batch->store;
+    struct batch *rival = find_rival(batch, request);
+    if (rival != NULL) {
+        metrics[hooks_of(batch)->deferrals]++;
+        request->deferrals++;
+        planning->queue = &rival->waiting;
+        return false;
+    }
+    return store_was_unused(store) || (store->failure == STORE_GOOD && store_can_share(store));
+}
+
+static bool run_request(struct batch *batch, struct planning *planning, struct batch_member *member,
+                        struct queued_request *request) {
+    bool stays = hooks_of(batch)->run(batch, member, request) && may_stay(batch, planning, request);
+    enum store_failure failure = batch->store->failure;
+    if (stays && failure == STORE_GOOD) {
+        hooks_of(batch)->keep(batch, member);
+    } else {
+        // A refusal has no guards, so it needs a barrier. A write behind it would prevent that.
+        hooks_of(batch)->undo(batch, member, stays && batch->job.synced ? failure : STORE_GOOD);
+        planning->is_full = stays && !batch->job.synced;
+    }
+    return stays;
+}
+
+static bool is_full(const struct batch *batch, struct planning *planning) {
+    const struct store_totals *totals = &batch->store->totals, *first = &planning->first;
+    uint64_t now_ns = upstream_now_ns(batch->job.upstream);
+    if (planning->end_ns == 0) {
+        planning->end_ns = now_ns + max_u64(PLAN_NS, now_ns - planning->began_ns);
+        planning->first = *totals;
+    }
+    return batch->requests >= planning->most ||
+           totals->guards + totals->actions >= first->guards + first->actions + STEPS_MAX ||
+           totals->bytes >= first->bytes + BYTES_MAX || batch->reply_bytes >= BYTES_MAX ||
+           now_ns > planning->end_ns;
+}
+
+static void run_member(struct batch *batch, struct planning *planning,
+                       struct batch_member *member) {
+    uint32_t most = member->count;
+    GList *link = member->pipeline->requests.head;
+    *member = (struct batch_member){member->pipeline};
+    hooks_of(batch)->clear(member);
+    planning->queue = NULL;
+    for (bool stays = true;
+         stays && member->count < most && !member->has_stopped && !planning->is_full;
+         link = link->next) {
+        stays = run_request(batch, planning, member, link->data);
+        member->count += stays;
+        batch->requests += stays;
+        planning->is_full |= is_full(batch, planning);
+    }
+}
+
+static void plan_members(struct batch *batch) {
+    const struct batch_hooks *hooks = hooks_of(batch);
+    struct job *job = &batch->job;
+    if (job->has_waited) take_in_waiting(batch);
+    if (batch->only_reads && !job->synced) return; // it would run again behind the barrier
+    if (hooks->may_plan != NULL && !hooks->may_plan(batch)) return;
+    struct planning planning = {upstream_now_ns(job->upstream), .most = batch->requests};
+    if (++batch->plans > PLANS_UNHALVED) planning.most = (planning.most + 1) / 2;
+    release_keys(batch);
+    batch->store = hooks->open_store(batch);
+    batch->requests = 0;
+    batch->reply_bytes = 0;
+    guint kept = 0;
+    for (guint i = 0; i < batch->members->len; i++) {
+        struct batch_member *member = member_at(batch, i);
+        run_member(batch, &planning, member);
+        if (member->count > 0)
+            memmove(member_at(batch, kept++), member, hooks->member_bytes);
+        else
+            batch_dismiss(batch, member, planning.queue);
+    }
+    g_array_set_size(batch->members, kept);
+    job->serializable = kept == 0; // it needs no barrier for nobody
+    if (job->synced || !batch->store->wants_barrier) {
+        hooks->plan(batch);
+        reserve_keys(batch);
+    }
+    if (batch->lane == NULL) batch->busy_ns += upstream_now_ns(job->upstream) - planning.began_ns;
+}
+
+static void make_plan(struct job *job) {
+    struct batch *batch = (struct batch *)job;
+    uint64_t began_ns = share_work_clock_ns(batch->share);
+    plan_members(batch);
+    share_charge(batch->share, share_work_clock_ns(batch->share) - began_ns);
+}
+
+// ---------------------------------------------------------------- the end
+
+// One request may be to blame for these, and must not fail the others.
+static bool depends_on_content(uint16_t status) {
+    return status == WIRE_FULL || status == WIRE_DENIED || status == WIRE_TOO_LARGE;
+}
+
+static void fail(struct batch *batch, struct batch_member *member, uint16_t status) {
+    enum batch_fate fate = BATCH_REFUSED;
+    if (status == WIRE_UNKNOWN || status == ENGINE_CLOSED || batch->job.committed)
+        fate = BATCH_UNKNOWN;
+    else if (batch->requests > 1 && depends_on_content(status))
+        fate = BATCH_REPEATED;
+    GList *link = member->pipeline->requests.head;
+    for (uint32_t i = 0; fate == BATCH_REPEATED && i < member->count; i++, link = link->next)
+        ((struct queued_request *)link->data)->is_alone = true;
+    hooks_of(batch)->clear(member);
+    hooks_of(batch)->fail(batch, member, fate, status);
+}
+
+static void free_batch(void *context, uint16_t status) {
+    struct batch *batch = context;
+    release_keys(batch);
+    while (batch->waiting.length > 0) pipeline_resume(batch->waiting.head->data);
+    g_array_unref(batch->members);
+    g_free(batch);
+}
+
+static void finish(struct job *job, uint16_t status) {
+    struct batch *batch = (struct batch *)job;
+    const struct keyspace *keyspace = batch->batcher->keyspace;
+    for (guint i = 0; i < batch->members->len; i++)
+        if (status == WIRE_OK)
+            hooks_of(batch)->answer(batch, member_at(batch, i));
+        else
+            fail(batch, member_at(batch, i), status);
+    if (batch->lane != NULL)
+        lane_end_batch(batch->lane);
+    else
+        hooks_of(batch)->end_without_lane(batch);
+    uint64_t position = job->changed_keys > 0 ? job->after : 0;
+    bool waits = position > mirror_state(keyspace->mirror)->complete;
+    batch->catch_up = (struct mirror_wait){
+        .position = position,
+        .deadline_ns = waits ? upstream_now_ns(keyspace->own) + keyspace->timeout_ns : 0,
+        .done = free_batch,
+        .context = batch};
+    mirror_await(keyspace->mirror, &batch->catch_up);
+}
+
+// ---------------------------------------------------------------- the beginning
+
+void batch_begin(struct batcher *batcher, struct lane *lane, GQueue *pipelines) {
+    const struct batch_hooks *hooks = batcher->hooks;
+    struct request_pipeline *first = pipelines->head->data;
+    struct batch *batch = g_malloc0(hooks->batch_bytes);
+    *batch = (struct batch){{first->upstream, make_plan, finish, .wants_view = hooks->wants_view,
+                             .views_internal = hooks->wants_view},
+                            batcher,
+                            lane,
+                            lane != NULL && lane->only_reads,
+                            pipeline_share(first),
+                            share_is_paced(pipeline_share(first)),
+                            .members = g_array_new(false, true, (guint)hooks->member_bytes)};
+    add_member(batch, first);
+    while (pipelines->length > 0 && has_room_for_member(batch) &&
+           !head_of(pipelines->head->data)->is_alone)
+        add_member(batch, pipelines->head->data);
+    job_run(&batch->job);
+}
