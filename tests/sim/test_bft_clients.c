@@ -185,6 +185,9 @@ static void observe(void) {
     for (uint32_t node = 0; node < NODES; node++)
         if (sim->machines[node].node != NULL) watch_node(node);
     if (sim->now_ns < BEGIN_NS) {
+        // A handshake stalls a node. Among a few requests, that alone would make a slow window.
+        if (sim->now_ns > BEGIN_NS / 4) witness_asks();
+        life.slow_ns = life.answered = 0;
         if (!is_time(10 * SIM_MS)) return;
         send_to(life.guest, ALL, WIRE_OP_STATUS, ++life.sequence);
         send_to(life.witness, ALL, WIRE_OP_STATUS, ++life.sequence);
@@ -305,7 +308,7 @@ static void a_forbidden_read_stays_out_of_the_log(void **state) {
 static void fill_share_at_primary(void) {
     if (life.phase > 1) guest_reads(1u << PRIMARY, 0, 0); // for any room that is left
     if (!is_time(SIM_ELECTION_NS)) return;
-    if (life.phase == 0) guest_reads(1u << PRIMARY, BACKUPS, SIM_ELECTION_NS / 4);
+    if (life.phase == 0) guest_reads(1u << PRIMARY, BACKUPS, SIM_ELECTION_NS / 2);
     for (uint32_t i = 0; life.phase == 1 && i < 300; i++) guest_reads(1u << PRIMARY, 0, 0);
     if (life.phase == 2) {
         life.served = 0;

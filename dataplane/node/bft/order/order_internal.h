@@ -113,6 +113,7 @@ struct order_speed {
     uint64_t excused_ns;             // all lacks that have ended, and were not the primary's fault
     uint64_t paid_ns;                // see order_charge(), for those of this view
     struct order_lack lack;
+    uint64_t unmeasured_ns; // until then, after an excused lack
 };
 
 struct order {

@@ -46,13 +46,15 @@ static void begin_lack(struct order *order) {
     speed->lack.excuses = speed->paid_ns <= order->core->now_ns + 2 * order_credit_ns(order);
 }
 
-// Short lacks in one batch add up.
+// Short lacks in one batch add up. A long one sets this node's clock back (T1), so the next batch
+// seems to come from the future, and waits for as long again (T2).
 static void end_lack(struct order *order, bool batch_waits) {
     struct order_speed *speed = &order->speed;
     uint64_t lacked_ns = order->core->now_ns - speed->lack.since_ns;
     if (lacked_ns >= order_noise_ns(order)) {
         spread_complain(order, &speed->lack);
         speed->paid_ns = order_charge(order, speed->paid_ns, lacked_ns);
+        if (speed->lack.excuses) speed->unmeasured_ns = order->core->now_ns + 2 * lacked_ns;
     } else if (batch_waits) {
         return;
     }
@@ -96,6 +98,7 @@ void speed_note(struct order *order, struct slot *slot, uint64_t time_ns) {
     uint64_t now_ns = order->core->now_ns;
     if (slot->delay_ns != 0 || slot->measured) return;
     slot->measured = true;
+    if (now_ns < order->speed.unmeasured_ns) return;
     uint64_t allowed_ns = bft_time(order->bft, now_ns) + MACHINE_GRACE_NS,
              ahead_ns = min_u64(time_ns - min_u64(time_ns, allowed_ns), bft_timeout_ns(order->bft));
     uint64_t waited_ns = now_ns - max_u64(slot->arrived_ns, order->view_ns);
