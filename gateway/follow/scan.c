@@ -204,8 +204,12 @@ void scan_begin(struct upstream *upstream, struct scan **handle,
                 void (*done)(void *context, uint16_t status), void *context) {
     struct scan *scan = create(upstream, handle, done, context);
     uint8_t end[NAMES_PREFIX_MAX];
-    begin_scanner(scan, WIRE_SCAN_INTERNAL, (struct range){0});
-    begin_scanner(scan, 0, range_of_prefix(mirror_prefix(upstream->keyspace->mirror), end));
+    const uint8_t shared[] = {WIRE_INTERNAL_SHARED, WIRE_INTERNAL_SHARED + 1};
+    struct range own = range_of_prefix(mirror_prefix(upstream->keyspace->mirror), end);
+    if (own.from.length > 0)
+        begin_scanner(scan, WIRE_SCAN_INTERNAL, (struct range){{shared, 1}, {shared + 1, 1}});
+    begin_scanner(scan, WIRE_SCAN_INTERNAL, own);
+    begin_scanner(scan, 0, own);
     leave(scan);
 }
 

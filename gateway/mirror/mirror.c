@@ -262,7 +262,9 @@ static void store_maybe_long(struct mirror *mirror, struct bytes stored, struct 
 
 static void store_record(struct mirror *mirror, const struct record *stored, bool is_event) {
     if (stored->internal) {
-        mirror_store(mirror, stored, is_event);
+        bool is_shared = stored->name.length > 0 && stored->name.data[0] == WIRE_INTERNAL_SHARED;
+        if (is_shared || bytes_begin_with(stored->name, mirror->prefix))
+            mirror_store(mirror, stored, is_event);
         return;
     }
     if (!bytes_begin_with(stored->name, mirror->prefix)) return;
@@ -308,7 +310,10 @@ void mirror_unlisten(struct mirror *mirror, const struct mirror_listener *listen
 static void tell_listeners(const struct mirror *mirror, const struct version *event) {
     for (const GSList *each = mirror->listeners; each != NULL; each = each->next) {
         const struct mirror_listener *listener = each->data;
-        listener->hear(listener->context, event);
+        if (event->key->internal)
+            listener->hear(listener->context, event);
+        else if (listener->hear_key != NULL)
+            listener->hear_key(listener->context, event);
     }
 }
 
@@ -322,10 +327,8 @@ void mirror_advance(struct mirror *mirror, uint64_t complete, uint64_t changed, 
     for (; history->visible < history_end(history); history->visible++) {
         const struct version *event = history_at(history, history->visible);
         if (event->modified > state->complete) break;
-        if (!event->key->internal)
-            state->revision = max_u64(state->revision, event->modified);
-        else if (state->open)
-            tell_listeners(mirror, event);
+        if (!event->key->internal) state->revision = max_u64(state->revision, event->modified);
+        if (state->open) tell_listeners(mirror, event);
     }
     metrics[GAUGE_MIRROR_REVISION] = state->revision;
     if (!state->open) return;
@@ -372,6 +375,11 @@ const struct version *mirror_get_internal_at(const struct mirror *mirror, struct
 
 const struct version *mirror_get_internal(const struct mirror *mirror, struct bytes name) {
     return mirror_get_internal_at(mirror, name, UINT64_MAX);
+}
+
+const struct bytes *mirror_whole_name(const struct mirror *mirror, struct bytes stored) {
+    const struct mirror_key *key = g_hash_table_lookup(mirror->long_names, &stored);
+    return key != NULL ? &key->name : NULL;
 }
 
 uint64_t mirror_last_change(const struct mirror *mirror, struct bytes name) {

@@ -104,6 +104,8 @@ const struct version *mirror_get(const struct mirror *mirror, struct bytes name,
 const struct version *mirror_get_internal(const struct mirror *mirror, struct bytes name);
 const struct version *mirror_get_internal_at(const struct mirror *mirror, struct bytes name,
                                              uint64_t revision);
+// The name of the key that is stored under this one, if that is long. Otherwise NULL.
+const struct bytes *mirror_whole_name(const struct mirror *mirror, struct bytes stored);
 const struct version *key_version(const struct mirror_key *key, uint64_t revision);
 // The revision of the last change of a key before this revision. 0: the history does not have it.
 uint64_t mirror_change_before(const struct mirror *mirror, uint64_t revision);
@@ -150,6 +152,7 @@ struct mirror_listener { // the caller's memory. Its functions must not change k
                  const struct version *event); // of an internal key, while the mirror is open
     void (*missed)(void *context);             // the mirror is reset, so it may miss some
     void *context;
+    void (*hear_key)(void *context, const struct version *event); // of any other key. May be NULL
 };
 void mirror_listen(struct mirror *mirror, const struct mirror_listener *listener);
 void mirror_unlisten(struct mirror *mirror, const struct mirror_listener *listener);
