@@ -43,18 +43,21 @@ static const char *host_text(const union socket_address *address, char text[INET
                                     : inet_ntop(AF_INET6, v6, text, INET6_ADDRSTRLEN);
 }
 
-static void report_tls_failure(struct connection *connection) {
+char *connection_peer_host(const struct connection *connection) {
     union socket_address peer = {0};
     (void)getpeername(socket_of(connection), &peer.any, &(socklen_t){sizeof peer});
+    return g_strdup(host_text(&peer, (char[INET6_ADDRSTRLEN]){0}));
+}
+
+static void report_tls_failure(struct connection *connection) {
+    g_autofree char *host = connection_peer_host(connection);
     long verdict = SSL_get_verify_result(connection->tls);
     const char *reason = tls_take_error();
     metrics[COUNT_TLS_FAILURES]++;
     server_warn(connection->server,
-                "TLS with a client at %s failed: %s. Check that it uses https:// or rediss://, and "
-                "check the "
-                "certificates of both sides",
-                host_text(&peer, (char[INET6_ADDRSTRLEN]){0}),
-                verdict != X509_V_OK ? X509_verify_cert_error_string(verdict) : reason);
+                "TLS with a client at %s failed: %s. Check that it uses TLS, as with https:// or "
+                "rediss://, and check the certificates of both sides",
+                host, verdict != X509_V_OK ? X509_verify_cert_error_string(verdict) : reason);
 }
 
 static void finish_input(struct connection *connection) {
@@ -314,6 +317,10 @@ struct bytes connection_certificates(struct connection *connection) {
     if (connection->certificates == NULL)
         connection->certificates = tls_peer_chain(connection->tls);
     return (struct bytes){connection->certificates->data, connection->certificates->len};
+}
+
+char *connection_peer_subject(const struct connection *connection) {
+    return connection->tls != NULL ? tls_peer_subject(connection->tls) : NULL;
 }
 
 void connection_stop(struct connection *connection, const char *why) {

@@ -82,7 +82,10 @@ void connection_flush(struct connection *connection);
 // Starts or stops the time that the client has for a handshake or for the head of a request.
 void connection_set_waiting(struct connection *connection, bool waiting);
 const char *connection_own_url(struct connection *connection);
-struct bytes connection_certificates(struct connection *connection);  // as rpc_certificates()
+struct bytes connection_certificates(struct connection *connection); // as rpc_certificates()
+// Free these with g_free(). The subject of a verified certificate is as in RFC 2253, or NULL.
+char *connection_peer_host(const struct connection *connection);
+char *connection_peer_subject(const struct connection *connection);
 void connection_stop(struct connection *connection, const char *why); // for its streams
 void connection_break(struct connection *connection);
 void connection_free_if_unused(struct connection *connection);

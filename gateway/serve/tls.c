@@ -211,6 +211,20 @@ GByteArray *tls_peer_chain(const SSL *ssl) {
     return bytes;
 }
 
+char *tls_peer_subject(const SSL *ssl) {
+    const X509 *peer =
+        SSL_get_verify_result(ssl) == X509_V_OK ? SSL_get0_peer_certificate(ssl) : NULL;
+    BIO *text = peer != NULL ? BIO_new(BIO_s_mem()) : NULL;
+    char *subject = NULL, *bytes;
+    if (text != NULL && X509_NAME_print_ex(text, X509_get_subject_name(peer), 0,
+                                           XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB) > 0) {
+        long length = BIO_get_mem_data(text, &bytes);
+        subject = g_strndup(bytes, (gsize)length);
+    }
+    BIO_free(text);
+    return subject;
+}
+
 void tls_free(struct server_tls *tls) {
     SSL_CTX_free(tls->context);
     g_free(tls);

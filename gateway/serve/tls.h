@@ -27,6 +27,7 @@ void tls_free(struct server_tls *tls);
 bool tls_is_peer(const SSL *ssl);
 // The verified certificates of a connection's client, as rpc_certificates() returns them.
 GByteArray *tls_peer_chain(const SSL *ssl);
-const char *tls_take_error(void); // the reason of OpenSSL's last failure
+char *tls_peer_subject(const SSL *ssl); // as connection_peer_subject()
+const char *tls_take_error(void);       // the reason of OpenSSL's last failure
 
 #endif
