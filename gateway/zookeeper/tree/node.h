@@ -1,0 +1,44 @@
+// Reads nodes, from the mirror or from a store. Nothing here checks a permission or makes a guard.
+#ifndef CONCLAVE_GATEWAY_ZOOKEEPER_NODE_H
+#define CONCLAVE_GATEWAY_ZOOKEEPER_NODE_H
+
+#include "acl.h"
+#include "index.h"
+
+struct zk_view {
+    const struct zk_tree *tree;
+    struct key_store *store; // NULL: it sees the mirror ...
+    uint64_t revision;       // ... at this revision
+};
+
+static inline struct zk_view zk_view_of_present(const struct zk_tree *tree) {
+    return (struct zk_view){tree, NULL, mirror_state(tree->mirror)->complete};
+}
+
+struct zk_node { // it points into the mirror or the store
+    struct bytes path;
+    struct zk_record record;
+    struct key_slot *slot; // of the record, in a store
+    // After zk_node_read_data():
+    struct bytes data;
+    uint64_t key_version; // 0: it has no key
+    struct key_slot *key_slot;
+};
+
+// For a valid path. False: it does not exist, and only `path` and `slot` are set.
+bool zk_node_read(const struct zk_view *view, struct bytes path, struct zk_node *node);
+// Brings the record's count of children up to the present.
+void zk_node_count_children(const struct zk_view *view, struct zk_node *node);
+// A change of the key by another client counts as a change of the data. So this may change the
+// record's version, which must then be written only together with the key.
+void zk_node_read_data(const struct zk_view *view, struct zk_node *node);
+struct zk_stat zk_node_stat(const struct zk_node *node); // after both of these
+
+void zk_node_write_acl(const struct zk_view *view, const struct zk_node *node, GByteArray *out);
+// Does its ACL give any of these permissions?
+bool zk_node_allows(const struct zk_view *view, const struct zk_node *node,
+                    const struct zk_caller *caller, uint32_t permissions);
+// Has a client of another protocol made this event of the node's key?
+bool zk_node_is_changed_by(const struct zk_node *node, const struct version *event);
+
+#endif
