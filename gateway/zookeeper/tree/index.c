@@ -1,0 +1,179 @@
+// See index.h.
+#include "index.h"
+
+#include "common/tables.h"
+
+static struct stored_name name_of(const struct zk_tree *tree, struct bytes path) {
+    g_autofree struct bytes *name = zk_name_of_record(&tree->layout, path);
+    return names_store(tree->layout.mirror_prefix, *name);
+}
+
+struct zk_entry *zk_index_find(const struct zk_tree *tree, struct bytes path) {
+    struct stored_name stored = name_of(tree, path);
+    struct bytes name = stored_bytes(&stored);
+    return g_hash_table_lookup(tree->entries, &name);
+}
+
+// Only the key knows the whole of a long name. False: it is no name of a record.
+static bool find_path(const struct zk_tree *tree, struct bytes stored, struct bytes *path) {
+    if (!bytes_begin_with(stored, tree->layout.mirror_prefix)) return false;
+    struct bytes name = bytes_after(stored, tree->layout.mirror_prefix.length);
+    const struct bytes *whole =
+        stored.length == WIRE_NAME_MAX ? mirror_whole_name(tree->mirror, stored) : NULL;
+    if (whole != NULL) return zk_path_of_key(&tree->layout, *whole, path);
+    if (name.length > 0 && name.data[name.length - 1] == '/')
+        return zk_path_of_key(&tree->layout, bytes_head(name, name.length - 1), path);
+    return stored.length == WIRE_NAME_MAX && zk_path_of_key(&tree->layout, name, path);
+}
+
+// ---------------------------------------------------------------- entries
+
+static struct zk_entry *add_entry(struct zk_tree *tree, struct bytes path) {
+    struct stored_name stored = name_of(tree, path);
+    size_t path_at = tree->layout.mirror_prefix.length + tree->layout.prefix.length - 1;
+    bool is_in_name = path_at + path.length <= WIRE_NAME_MAX;
+    struct zk_entry *entry =
+        g_malloc(sizeof *entry + stored.length + (is_in_name ? 0 : path.length));
+    uint8_t *bytes = memcpy(entry + 1, stored.data, stored.length);
+    path.data =
+        is_in_name ? bytes + path_at : memcpy(bytes + stored.length, path.data, path.length);
+    *entry = (struct zk_entry){{bytes, stored.length}, path, .in_parent.data = entry};
+    g_hash_table_add(tree->entries, entry);
+    return entry;
+}
+
+// With the entries of all its ancestors.
+static struct zk_entry *obtain(struct zk_tree *tree, struct bytes path) {
+    struct zk_entry *entry = zk_index_find(tree, path);
+    if (entry != NULL) return entry;
+    entry = add_entry(tree, path);
+    for (struct zk_entry *child = entry; child != NULL && child->path.length > 1;) {
+        struct zk_entry *known = zk_index_find(tree, zk_path_parent(child->path));
+        child->parent = known != NULL ? known : add_entry(tree, zk_path_parent(child->path));
+        child->parent->entries++;
+        child = known != NULL ? NULL : child->parent;
+    }
+    return entry;
+}
+
+static void prune(struct zk_tree *tree, struct zk_entry *entry) {
+    while (!entry->exists && entry->entries == 0) { // the root always exists
+        struct zk_entry *parent = entry->parent;
+        g_hash_table_remove(tree->entries, entry);
+        parent->entries--;
+        entry = parent;
+    }
+}
+
+static void review_container(struct zk_tree *tree, struct zk_entry *entry) {
+    if (entry->is_used_container && entry->children.length == 0)
+        g_hash_table_add(tree->empty_containers, entry);
+    else
+        g_hash_table_remove(tree->empty_containers, entry);
+}
+
+static void set_existence(struct zk_tree *tree, struct zk_entry *entry, bool exists) {
+    if (entry->exists == exists) return;
+    entry->exists = exists;
+    if (entry->parent == NULL) return;
+    (exists ? g_queue_push_tail_link : g_queue_unlink)(&entry->parent->children, &entry->in_parent);
+    for (struct zk_entry *above = entry->parent; above != NULL; above = above->parent)
+        above->descendants += exists ? 1 : UINT32_MAX;
+    if (entry->parent->is_used_container) review_container(tree, entry->parent);
+}
+
+// `record` is NULL if there is none.
+static void take_record(struct zk_tree *tree, struct zk_entry *entry,
+                        const struct zk_record *record) {
+    bool was_used_container = entry->is_used_container;
+    set_existence(tree, entry, record != NULL || zk_path_is_built_in(entry->path));
+    entry->is_used_container =
+        record != NULL && record->flags & ZK_RECORD_CONTAINER && record->births > 0;
+    if (was_used_container || entry->is_used_container) review_container(tree, entry);
+    if (record == NULL) return;
+    tree->most_births = MAX(tree->most_births, record->births);
+    tree->ephemerals += record->owner != 0;
+}
+
+// NULL: there is no such version, or it is no record.
+static const struct zk_record *read_record(const struct version *version, struct zk_record *room) {
+    bool is_record = version != NULL && version->number != 0 &&
+                     zk_record_read(version_value(version), version->modified, room);
+    return is_record ? room : NULL;
+}
+
+// ---------------------------------------------------------------- building
+
+static void note_loss(struct zk_entry *parent, uint64_t revision) {
+    if (parent != NULL) parent->bereaved = MAX(parent->bereaved, zxid_of(revision));
+}
+
+// The mirror still has each record that was deleted after its horizon.
+static void find_losses(struct zk_tree *tree, struct cursor cursor) {
+    const struct mirror_state *state = mirror_state(tree->mirror);
+    struct zk_record record;
+    struct bytes path;
+    for (const struct mirror_key *key; (key = cursor_next_key(&cursor)) != NULL;) {
+        const struct version *version = key->newest;
+        while (version != NULL && version->modified > state->complete) version = version->older;
+        if (version != NULL && version->number == 0 && find_path(tree, key->name, &path))
+            note_loss(zk_index_find(tree, zk_path_parent(path)), version->modified);
+        if (read_record(version, &record) == NULL || record.children == 0) continue;
+        struct zk_entry *entry = g_hash_table_lookup(tree->entries, &key->name);
+        if (entry != NULL && entry->children.length < record.children)
+            note_loss(entry, state->horizon);
+    }
+}
+
+void zk_index_build(struct zk_tree *tree) {
+    uint8_t both[NAMES_PREFIX_MAX + ZK_PREFIX_MAX], end[sizeof both];
+    struct bytes prefix =
+        names_join(tree->layout.mirror_prefix, tree->layout.prefix, both, sizeof both);
+    const struct cursor first = mirror_cursor(tree->mirror, range_of_prefix(prefix, end), true);
+    struct cursor cursor = first;
+    struct zk_record record;
+    struct bytes path;
+    tree->entries = table_of_bytes(g_free);
+    tree->empty_containers = g_hash_table_new(NULL, NULL);
+    for (size_t i = 0; i < G_N_ELEMENTS(zk_built_in_paths); i++)
+        take_record(tree, obtain(tree, bytes_of_text(zk_built_in_paths[i])), NULL);
+    for (const struct version *version;
+         (version = cursor_next(&cursor, mirror_state(tree->mirror)->complete)) != NULL;)
+        if (read_record(version, &record) != NULL && find_path(tree, version->key->name, &path))
+            take_record(tree, obtain(tree, path), &record);
+    find_losses(tree, first);
+}
+
+void zk_index_clear(struct zk_tree *tree) {
+    g_clear_pointer(&tree->entries, g_hash_table_unref);
+    g_clear_pointer(&tree->empty_containers, g_hash_table_unref);
+    *tree = (struct zk_tree){tree->mirror, tree->layout};
+}
+
+// ---------------------------------------------------------------- events
+
+void zk_index_hear(struct zk_tree *tree, const struct version *event,
+                   void (*tell)(void *context, const struct zk_change *change), void *context) {
+    struct zk_record rooms[2];
+    struct zk_entry *entry = g_hash_table_lookup(tree->entries, &event->key->name);
+    const struct zk_record *after = read_record(event, &rooms[0]);
+    struct zk_change change = {.revision = event->modified};
+    if (entry == NULL) {
+        if (after == NULL || !find_path(tree, event->key->name, &change.path)) return;
+        entry = obtain(tree, change.path);
+    }
+    const struct zk_record *before = read_record(event->older, &rooms[1]);
+    bool existed = entry->exists, is_built_in = zk_path_is_built_in(entry->path);
+    tree->changed = event->modified;
+    tree->ephemerals -= existed && before != NULL && before->owner != 0;
+    take_record(tree, entry, after);
+    bool is_reborn =
+        before != NULL && after != NULL && before->created != after->created && !is_built_in;
+    change.path = entry->path;
+    change.was_deleted = existed && (!entry->exists || is_reborn);
+    change.was_created = entry->exists && (!existed || is_reborn);
+    change.sets = after != NULL ? MIN(after->sets, CONCLAVE_LONG_STEPS_MAX) : 0;
+    if (change.was_deleted) note_loss(entry->parent, event->modified);
+    if (change.was_deleted || change.was_created || change.sets > 0) tell(context, &change);
+    prune(tree, entry);
+}

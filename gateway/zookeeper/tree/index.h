@@ -1,0 +1,49 @@
+// The shape of the tree, beside the mirror: the children of each node, and how many descendants it
+// has. It follows the events of records, so it is always at the mirror's `complete`.
+//
+// Ephemeral nodes end without a write to their parent. So the index also knows when each node last
+// lost a child.
+#ifndef CONCLAVE_GATEWAY_ZOOKEEPER_INDEX_H
+#define CONCLAVE_GATEWAY_ZOOKEEPER_INDEX_H
+
+#include "record.h"
+
+// Of a node, or of a path that only has such nodes below it. Others than gateways can cause that.
+struct zk_entry {
+    struct bytes name; // as its record is stored
+    struct bytes path;
+    struct zk_entry *parent; // NULL: it is the root
+    GQueue children;         // that exist, in no order
+    GList in_parent;
+    uint32_t entries;     // that have it as their parent
+    uint32_t descendants; // that exist
+    uint64_t bereaved;    // the zxid at which it last lost a child, or a later one
+    bool exists;
+    bool is_used_container; // it has had a child
+};
+
+struct zk_tree {
+    const struct mirror *mirror;
+    struct zk_layout layout;
+    GHashTable *entries;          // by name. NULL: the index is not built
+    GHashTable *empty_containers; // entries of those that have had a child
+    uint64_t changed;             // the revision of the last event of a record
+    uint64_t ephemerals;          // how many nodes are
+    uint64_t most_births;         // of any node, since the index was built
+};
+
+void zk_index_build(struct zk_tree *tree); // while the mirror is open
+void zk_index_clear(struct zk_tree *tree); // it need not be built
+struct zk_entry *zk_index_find(const struct zk_tree *tree, struct bytes path); // or NULL
+
+struct zk_change { // what one revision has done to a node, in this order
+    bool was_deleted, was_created;
+    uint64_t sets; // of its data
+    uint64_t revision;
+    struct bytes path;
+};
+// Takes an event of an internal key. If that has changed a node, it calls `tell` afterwards.
+void zk_index_hear(struct zk_tree *tree, const struct version *event,
+                   void (*tell)(void *context, const struct zk_change *change), void *context);
+
+#endif
