@@ -1,0 +1,167 @@
+// Runs the requests of a client in their order. See service.h.
+#include "service.h"
+
+#define TURN_NS    MS_NS // then the other clients go first
+#define HELD_BYTES MIB   // of output that waits for a renewal. Then the requests wait too
+
+static void take_payment(void *client) {
+    zk_poke(client);
+}
+
+struct zk_client *zk_client_create(struct zookeeper *zookeeper, struct connection *connection) {
+    struct zk_client *client = g_new(struct zk_client, 1);
+    *client = (struct zk_client){{&zookeeper->batcher, .in_queue = {client}},
+                                 zookeeper,
+                                 connection,
+                                 .in_all = {client},
+                                 .pace = {take_payment, client},
+                                 .output = g_byte_array_new()};
+    g_queue_push_tail_link(&zookeeper->clients, &client->in_all);
+    metrics[GAUGE_ZOOKEEPER_CONNECTIONS] = zookeeper->clients.length;
+    return client;
+}
+
+static void free_client(struct zk_client *client) {
+    struct zookeeper *zookeeper = client->zookeeper;
+    pipeline_wait_in(&client->pipeline, NULL);
+    g_queue_unlink(&zookeeper->clients, &client->in_all);
+    metrics[GAUGE_ZOOKEEPER_CONNECTIONS] = zookeeper->clients.length;
+    if (client->pipeline.upstream != NULL)
+        users_release(zookeeper->users, client->pipeline.upstream);
+    zk_caller_clear(&client->caller);
+    g_byte_array_unref(client->output);
+    g_free(client);
+}
+
+// ---------------------------------------------------------------- waiting and ending
+
+void zk_poke(struct zk_client *client) {
+    if (!client->pipeline.is_busy && client->pipeline.queue == NULL)
+        pipeline_resume(&client->pipeline);
+}
+
+void zk_end(struct zk_client *client) {
+    GHashTable *sessions = client->zookeeper->sessions;
+    if (client->pipeline.is_over) return;
+    client->pipeline.is_over = client->has_read_all = true;
+    if (g_hash_table_lookup(sessions, &client->session.id) == client)
+        g_hash_table_remove(sessions, &client->session.id);
+    if (client->connection != NULL) {
+        client->connection->is_ending = true;
+        connection_touch(client->connection);
+    }
+    if (!client->pipeline.is_busy) pipeline_resume(&client->pipeline);
+}
+
+void zk_end_for(struct zk_client *client, enum metric reason) {
+    metrics[reason] += !client->pipeline.is_over;
+    zk_end(client);
+}
+
+static void wind_up(struct zk_client *client) {
+    zk_end(client);
+    while (zk_head(client) != NULL) zk_finish_head(client);
+    share_cancel(&client->pace);
+    zk_watch_remove_all(client);
+    g_clear_pointer(&client->inbox, g_byte_array_unref);
+    zk_send(client);
+    pipeline_wait_in(&client->pipeline, NULL);
+    if (client->connection == NULL && client->session.renewal_ns == 0) free_client(client);
+}
+
+// ZooKeeper's clients have no other way to learn that a server cannot serve them.
+static void take_rights(void *context, uint16_t status) {
+    struct zk_client *client = context;
+    bool is_refused = status == WIRE_DENIED || status == WIRE_UNAUTHENTICATED;
+    if (status != WIRE_OK)
+        zk_end_for(client, is_refused ? COUNT_ZOOKEEPER_REVOKED : COUNT_ZOOKEEPER_UNAVAILABLE);
+    pipeline_resume(&client->pipeline);
+}
+
+static void take_barrier(void *client, uint16_t status) {
+    zk_head(client)->has_waited = true;
+    take_rights(client, status);
+}
+
+static void await(struct zk_client *client, void (*done)(void *context, uint16_t status),
+                  void (*begin)(struct upstream *upstream, struct upstream_wait *wait)) {
+    client->pipeline.is_busy = true;
+    client->wait = (struct upstream_wait){done, client};
+    begin(client->pipeline.upstream, &client->wait);
+}
+
+// ---------------------------------------------------------------- one request
+
+// False: it waits. What keeps or ends a session is free. The buffers no longer count what a closed
+// connection has left, so that ends.
+static bool pay(struct zk_client *client, struct zk_request *request) {
+    struct queued_request *queued = &request->queued;
+    queued->is_paid = queued->is_paid || request->operation.type == ZK_PING ||
+                      request->operation.type == ZK_CLOSE_SESSION ||
+                      share_admit(pipeline_share(&client->pipeline), PACE_ORDINARY, &client->pace);
+    client->pace.is_paid = false;
+    if (!queued->is_paid && client->connection == NULL) zk_end(client);
+    return queued->is_paid;
+}
+
+static bool must_stall(struct zk_client *client) {
+    client->is_stalled = client->connection != NULL && (client->output->len >= HELD_BYTES ||
+                                                        budget_must_stall(client->connection));
+    return client->is_stalled;
+}
+
+// False: the request waits.
+static bool serve(struct zk_client *client, struct zk_request *request) {
+    int32_t type = request->form == ZK_WELL_FORMED ? request->operation.type : 0;
+    if (client->is_stalled || must_stall(client) || !pay(client, request)) return false;
+    if (zk_needs_commit(request)) {
+        pipeline_join_lane(&client->pipeline, false);
+    } else if (type == ZK_SYNC && !request->has_waited) {
+        await(client, take_barrier, upstream_sync);
+    } else if (type == ZK_CLOSE_SESSION) {
+        zk_session_close(client);
+    } else {
+        zk_answer(client, request);
+        zk_finish_head(client);
+        return true;
+    }
+    return false;
+}
+
+// ---------------------------------------------------------------- all requests
+
+// False: the client waits.
+static bool serve_all(struct zk_client *client, uint64_t end_ns) {
+    if (!zk_events_flush(client)) {
+        await(client, take_rights, upstream_await_rights);
+        return false;
+    }
+    for (struct zk_request *head; !client->pipeline.is_over && (head = zk_head(client)) != NULL;) {
+        if (!serve(client, head)) return false;
+        if (zk_head(client) == NULL) zk_read_on(client);
+        pipeline_wait_in(&client->pipeline, NULL);
+        if (zk_head(client) != NULL && zk_now_ns(client->zookeeper) > end_ns) {
+            zk_session_touch(client); // its pings may wait behind these requests
+            pipeline_resume(&client->pipeline);
+            return false;
+        }
+    }
+    return true;
+}
+
+bool zk_client_advance(struct request_pipeline *pipeline, uint64_t now_ns) {
+    struct zk_client *client = (struct zk_client *)pipeline;
+    zk_read_on(client);
+    pipeline_wait_in(pipeline, NULL);
+    bool goes_on = !pipeline->is_over && !client->must_leave;
+    bool only_queues = zk_head(client) != NULL && zk_needs_commit(zk_head(client));
+    if (goes_on && !client->is_served && zk_head(client) != NULL) {
+        zk_greet(client);
+        return true;
+    }
+    if (goes_on && client->is_served && !serve_all(client, now_ns + shares_slice(TURN_NS)))
+        return !only_queues;
+    if (pipeline->is_over || !goes_on || client->connection == NULL || client->connection->is_deaf)
+        wind_up(client);
+    return true;
+}

@@ -1,0 +1,171 @@
+// The side of a client that faces its connection: it reads requests ahead, and keeps within
+// [limits] buffers.
+#include "service.h"
+
+// It reads no further requests while this many wait.
+#define AHEAD_REQUESTS 1024u
+#define AHEAD_BYTES    MIB
+#define HELLO_BYTES    KIB // several times what it needs
+
+static size_t bytes_of_request(const struct zk_request *request) {
+    return sizeof *request + request->length;
+}
+
+struct zk_request *zk_add_request(struct zk_client *client, struct bytes packet) {
+    struct zk_request *request = g_malloc(sizeof *request + packet.length);
+    *request = (struct zk_request){.queued.link.data = request, .length = packet.length};
+    if (packet.length > 0) memcpy(request->packet, packet.data, packet.length);
+    g_queue_push_tail_link(&client->pipeline.requests, &request->queued.link);
+    client->request_bytes += bytes_of_request(request);
+    return request;
+}
+
+void zk_finish_head(struct zk_client *client) {
+    struct zk_request *request = g_queue_pop_head_link(&client->pipeline.requests)->data;
+    client->request_bytes -= bytes_of_request(request);
+    share_charge(pipeline_share(&client->pipeline), request->length * SHARE_BYTE_NS);
+    if (!client->is_served || request->operation.type == ZK_AUTH) // it may have a password
+        explicit_bzero(request->packet, request->length);
+    g_free(request);
+}
+
+void zk_account(struct zk_client *client) {
+    if (client->connection == NULL) return;
+    budget_hold(client->connection,
+                (struct held){client->request_bytes + client->partial.room + client->watch_bytes,
+                              buffer_length(&client->connection->output) + client->output->len +
+                                  (client->inbox != NULL ? client->inbox->len : 0)});
+}
+
+// ---------------------------------------------------------------- reading
+
+// The earlier requests still get their answers.
+static void refuse_rest(struct zk_client *client, enum metric reason) {
+    metrics[reason]++;
+    zk_add_request(client, (struct bytes){0})->form = ZK_BAD_HEADER;
+    client->has_read_all = true;
+    buffer_clear(&client->partial);
+}
+
+// A session must not end because its user's quota holds other requests up. Clients don't care
+// about the place of this reply.
+static bool answer_ping_early(struct zk_client *client, struct bytes packet) {
+    struct zk_request ping = {0};
+    if (client->pace.queue == NULL ||
+        zk_read_request(packet, &ping.xid, &ping.operation) != ZK_WELL_FORMED ||
+        ping.operation.type != ZK_PING)
+        return false;
+    zk_end_reply(client->output, zk_begin_reply(client->output, ping.xid), 0, ZK_OK);
+    zk_send(client);
+    return true;
+}
+
+static void take_packet(struct zk_client *client, struct bytes packet) {
+    if (answer_ping_early(client, packet)) return;
+    struct zk_request *request = zk_add_request(client, packet);
+    if (!client->is_served) return;
+    request->form = zk_read_request((struct bytes){request->packet, request->length}, &request->xid,
+                                    &request->operation);
+    metrics[COUNT_ZOOKEEPER_REQUESTS]++;
+    metrics[COUNT_ZOOKEEPER_MALFORMED] += request->form != ZK_WELL_FORMED;
+}
+
+static void take_length(struct zk_client *client, struct bytes bytes) {
+    uint32_t most = client->is_served ? client->zookeeper->options->packet_bytes - 1 : HELLO_BYTES;
+    client->missing = (uint32_t)jute_read_int(&(struct jute_reader){bytes});
+    if (client->missing > 0 && client->missing <= most) return;
+    if (!client->is_served && zk_answer_word(client, bytes)) return;
+    if (client->is_served && client->missing > most)
+        server_warn(client->connection->server,
+                    "closed the connection of a ZooKeeper client that has announced a request of "
+                    "%zu bytes. [zookeeper] packet allows %u",
+                    client->missing, most);
+    refuse_rest(client, client->is_served && client->missing > most ? COUNT_ZOOKEEPER_OVERSIZED
+                                                                    : COUNT_ZOOKEEPER_MALFORMED);
+}
+
+// Returns how many bytes it has taken.
+static size_t take_some(struct zk_client *client, struct bytes bytes) {
+    if (client->missing == 0) {
+        if (bytes.length < JUTE_LENGTH_BYTES) return 0;
+        take_length(client, bytes_head(bytes, JUTE_LENGTH_BYTES));
+        return JUTE_LENGTH_BYTES;
+    }
+    bytes = bytes_head(bytes, client->missing);
+    client->missing -= bytes.length;
+    if (client->missing == 0 && buffer_length(&client->partial) == 0) {
+        take_packet(client, bytes);
+        return bytes.length;
+    }
+    buffer_add(&client->partial, bytes);
+    if (client->missing > 0) return bytes.length;
+    take_packet(client, buffer_bytes(&client->partial));
+    buffer_clear(&client->partial);
+    return bytes.length;
+}
+
+static bool wants_requests(const struct zk_client *client) {
+    return !client->has_read_all && client->request_bytes < AHEAD_BYTES &&
+           client->pipeline.requests.length < (client->is_served ? AHEAD_REQUESTS : 1);
+}
+
+static size_t receive(struct connection *connection, struct bytes bytes) {
+    struct zk_client *client = connection->session;
+    struct bytes rest = bytes;
+    for (size_t taken = 1; taken > 0 && rest.length > 0 && wants_requests(client);)
+        rest = bytes_after(rest, taken = take_some(client, rest));
+    zk_account(client);
+    if (!client->has_read_all && !budget_has_room(connection, INPUT, client->partial.room))
+        refuse_rest(client, COUNT_REQUESTS_SHED);
+    if (rest.length < bytes.length) zk_session_touch(client);
+    if (zk_head(client) != NULL) zk_poke(client);
+    return client->has_read_all ? bytes.length : bytes.length - rest.length;
+}
+
+void zk_read_on(struct zk_client *client) {
+    struct connection *connection = client->connection;
+    if (connection != NULL && connection->stage == CONNECTION_OPEN && wants_requests(client))
+        connection_parse(connection);
+}
+
+// ---------------------------------------------------------------- the connection's other events
+
+static void open_client(struct connection *connection) {
+    connection->session = zk_client_create(connection->context, connection);
+}
+
+static void written(struct connection *connection) {
+    struct zk_client *client = connection->session;
+    zk_account(client);
+    if (client->is_stalled && buffer_length(&connection->output) + client->output->len == 0) {
+        client->is_stalled = false;
+        zk_poke(client);
+    }
+}
+
+static void finish_input(struct connection *connection) {
+    zk_poke(connection->session);
+}
+
+static void stop(struct connection *connection) {
+    struct zk_client *client = connection->session;
+    client->must_leave = client->has_read_all = true;
+    if (!client->pipeline.is_busy) pipeline_resume(&client->pipeline);
+}
+
+static void close_client(struct connection *connection) {
+    struct zk_client *client = connection->session;
+    buffer_clear(&client->partial);
+    budget_hold(connection, (struct held){0});
+    client->connection = NULL;
+    client->is_stalled = false;
+    zk_poke(client);
+}
+
+const struct connection_protocol zk_protocol = {.open = open_client,
+                                                .receive = receive,
+                                                .produce = zk_check_output,
+                                                .stop = stop,
+                                                .close = close_client,
+                                                .written = written,
+                                                .finish_input = finish_input};

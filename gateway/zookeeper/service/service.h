@@ -1,0 +1,188 @@
+// What the files of the service share. A *client* is one connection. Its session outlasts it.
+//
+//   input.c -> client.c -> greeting.c: the first packet opens or resumes a session
+//                       -> reads.c:    answered from the mirror at once
+//                       -> writes.c:   many clients share one commit (commit/batch.h)
+//   the mirror -> events.c -> watches.c
+//
+// Events are sent when the mirror gets them, and a write is answered when the mirror has it. So a
+// client always gets an event before a reply that shows its change.
+//
+// Callbacks only put a client into the batcher's queue. It goes on, and is freed, in
+// zookeeper_flush().
+#ifndef CONCLAVE_GATEWAY_ZOOKEEPER_SERVICE_H
+#define CONCLAVE_GATEWAY_ZOOKEEPER_SERVICE_H
+
+#include "commit/batch.h"
+#include "serve/connection.h"
+#include "zookeeper/tree/changes.h"
+#include "zookeeper/zookeeper.h"
+
+struct zk_watches {
+    GHashTable *by_path; // struct zk_watched
+    uint64_t recursive;  // how many watches are
+    uint64_t visits;
+};
+
+struct zk_sweeper {
+    uint64_t due_ns;
+    GQueue paths; // struct bytes, of the containers that were empty at that time
+};
+
+struct zookeeper {
+    const struct zookeeper_options *options;
+    struct event_base *loop;
+    struct keyspace *keyspace; // NULL until it is attached
+    struct users *users;
+    struct registrar *registrar;
+    struct batcher batcher;
+    struct zk_tree tree;
+    struct mirror_listener listener;
+    struct event *tick;
+    GQueue clients;
+    GHashTable *sessions; // the clients that have a lease, by the id of their session
+    struct zk_watches watches;
+    struct zk_sweeper sweeper;
+    uint64_t started_ns;
+};
+
+struct zk_request {
+    struct queued_request queued;
+    int32_t xid;
+    enum zk_form form;
+    struct zk_operation operation; // points into the packet
+    bool is_sweep;                 // of the container at the operation's path. It has no reply
+    bool has_waited;               // for the cluster, with success
+    size_t length;
+    uint8_t packet[];
+};
+
+struct zk_session {
+    int64_t id;
+    uint64_t lease; // 0: its user may only read, so the cluster does not know the session
+    struct zk_session_record record;
+    uint64_t heard_ns;   // when the client was last active
+    uint64_t renewed_ns; // when the last renewal began that has succeeded
+    uint64_t renewal_ns; // when the open one began. 0: there is none
+    bool is_closing;
+};
+
+struct zk_client {
+    struct request_pipeline pipeline;
+    struct zookeeper *zookeeper;
+    struct connection *connection; // NULL: it is closed. What has arrived completely still runs
+    GList in_all;
+    bool is_served; // it has a session
+    struct zk_session session;
+    struct zk_caller caller;
+
+    struct buffer partial; // the beginning of a packet ...
+    size_t missing;        // ... that lacks so many bytes
+    size_t request_bytes;
+    bool has_read_all;
+    bool must_leave; // after the requests that have begun
+    bool is_stalled; // until the client has read more
+    struct share_wait pace;
+    struct upstream_wait wait;
+
+    GByteArray *output; // that it has not been allowed to send yet
+
+    GHashTable *watches; // NULL, or struct zk_watch by its struct zk_watched
+    size_t watch_bytes;
+    uint64_t visit;    // in which it has last got an event
+    GByteArray *inbox; // NULL, or events that wait for its user's rights
+};
+
+static inline uint64_t zk_now_ns(const struct zookeeper *zookeeper) {
+    return upstream_now_ns(zookeeper->keyspace->own);
+}
+static inline struct zk_request *zk_head(const struct zk_client *client) {
+    return client->pipeline.requests.head != NULL ? client->pipeline.requests.head->data : NULL;
+}
+
+// ---------------------------------------------------------------- zookeeper.c
+
+bool zk_can_serve(const struct zookeeper *zookeeper);
+int64_t zk_last_zxid(const struct zookeeper *zookeeper); // no change that it shows is later
+
+// ---------------------------------------------------------------- input.c and output.c
+
+extern const struct connection_protocol zk_protocol;
+
+struct zk_request *zk_add_request(struct zk_client *client, struct bytes packet);
+void zk_finish_head(struct zk_client *client);
+void zk_read_on(struct zk_client *client); // requests have left its queue
+void zk_account(struct zk_client *client); // tells the server's budget what it holds
+
+// Call this after adding to client->output. It holds that back while the session is not certain.
+void zk_send(struct zk_client *client);
+void zk_send_at_once(struct zk_client *client); // for the last reply of a session that has ended
+// Nothing that it has sent may leave the gateway any more.
+void zk_drop_connection(struct zk_client *client);
+void zk_check_output(struct connection *connection); // before each write
+
+// ---------------------------------------------------------------- client.c
+
+struct zk_client *zk_client_create(struct zookeeper *zookeeper, struct connection *connection);
+bool zk_client_advance(struct request_pipeline *pipeline, uint64_t now_ns);
+void zk_poke(struct zk_client *client); // it goes on, unless it waits for something
+// Ends its connection, but not its session. It gets nothing further.
+void zk_end(struct zk_client *client);
+void zk_end_for(struct zk_client *client, enum metric reason); // and counts that
+
+// ---------------------------------------------------------------- greeting.c and session.c
+
+void zk_greet(struct zk_client *client); // its first request is the hello. It is busy until done
+
+bool zk_session_is_own(const struct zk_client *client); // by the mirror's newest word
+// Will it last for as long as the client believes that, after getting a byte now?
+bool zk_session_is_certain(const struct zk_client *client);
+void zk_session_touch(struct zk_client *client);                   // the client is active
+void zk_session_review(struct zk_client *client, uint64_t now_ns); // ten times a second
+void zk_session_close(struct zk_client *client); // for its first request. It is busy until done
+void zk_sessions_hear(struct zookeeper *zookeeper, const struct version *event);
+
+// ---------------------------------------------------------------- reads.c and writes.c
+
+// Adds the reply for a request that changes no node and need not wait.
+void zk_answer(struct zk_client *client, const struct zk_request *request);
+// May its user see that this node exists, its stat and its children?
+bool zk_may_see(const struct zk_client *client, struct bytes path);
+
+extern const struct batch_hooks zk_batch_hooks;
+bool zk_needs_commit(const struct zk_request *request);
+
+// ---------------------------------------------------------------- watches.c and events.c
+
+enum zk_watch_mode {   // bits
+    ZK_WATCH_DATA = 1, // these two end with their event
+    ZK_WATCH_CHILDREN = 2,
+    ZK_WATCH_PERSISTENT = 4,
+    ZK_WATCH_RECURSIVE = 8,
+};
+
+void zk_watches_open(struct zk_watches *watches);
+void zk_watches_close(struct zk_watches *watches);
+// False: that would exceed its quota or its memory.
+bool zk_watch_add(struct zk_client *client, struct bytes path, enum zk_watch_mode mode);
+// False: it has none with any of these modes.
+bool zk_watch_find(struct zk_client *client, struct bytes path, unsigned modes, bool removes);
+void zk_watch_remove_all(struct zk_client *client);
+// Calls `visit` once for each client that watches for this event, and ends the watches that do not
+// persist. `visit` must not change watches.
+void zk_watches_fire(struct zk_watches *watches, enum zk_event event, struct bytes path,
+                     void (*visit)(void *context, struct zk_client *client), void *context);
+
+void zk_events_hear(void *zookeeper, const struct version *event);     // of an internal key
+void zk_events_hear_key(void *zookeeper, const struct version *event); // of any other
+// Sends those that have waited. False: the rights of its user are not current.
+bool zk_events_flush(struct zk_client *client);
+// The request setWatches, without its reply. False: the watches have no room.
+bool zk_events_catch_up(struct zk_client *client, const struct zk_operation *operation);
+
+// ---------------------------------------------------------------- words.c and sweeper.c
+
+bool zk_answer_word(struct zk_client *client, struct bytes word); // false: it is no such command
+void zk_sweep(struct zookeeper *zookeeper, uint64_t now_ns);      // ten times a second
+
+#endif
