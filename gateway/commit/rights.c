@@ -71,6 +71,13 @@ bool rights_cover(const struct rights *rights, uint8_t permission, struct range 
     return rights_skip_covered(rights, permission, &range, room);
 }
 
+bool rights_have_any(const struct rights *rights, uint8_t permission) {
+    for (uint32_t i = 0; i < rights_count(rights); i++)
+        if (((const struct wire_rule *)rights->rules->pdata[i])->permissions & permission)
+            return true;
+    return false;
+}
+
 static bool may_read_prefix(const struct rights *rights, struct bytes prefix) {
     for (uint32_t i = 0; i < rights_count(rights); i++) {
         const struct wire_rule *rule = rights->rules->pdata[i];

@@ -1,0 +1,276 @@
+// The beginning of a connection: a login with its certificate, a barrier, and then a new session or
+// the client's old one. Whatever fails on the way closes the connection, so the client tries
+// another gateway. Only a barrier can show that a session has expired.
+#include <sys/random.h>
+
+#include "commit/renewals.h"
+#include "service.h"
+
+#define READING_SESSION 1 // a bit of the id
+
+struct zk_greeting {
+    struct job job;
+    struct zk_client *client;
+    struct zk_hello hello;
+    uint8_t password[ZK_PASSWORD_BYTES]; // of a new session
+    uint64_t began_ns;                   // of the grant or the renewal
+};
+
+static struct zookeeper *zookeeper_of(const struct zk_greeting *greeting) {
+    return greeting->client->zookeeper;
+}
+
+static struct upstream *upstream_of(const struct zk_greeting *greeting) {
+    return greeting->client->pipeline.upstream;
+}
+
+static struct lease_name name_of(const struct zk_greeting *greeting) {
+    return zk_name_of_session(&zookeeper_of(greeting)->tree.layout, greeting->client->session.id);
+}
+
+static struct bytes record_of(const struct zk_greeting *greeting) {
+    const struct zk_session_record *record = &greeting->client->session.record;
+    return (struct bytes){(const uint8_t *)record, sizeof *record};
+}
+
+static void hash_password(struct bytes password, uint8_t hash[ZK_HASH_BYTES]) {
+    g_autoptr(GChecksum) sum = g_checksum_new(G_CHECKSUM_SHA256);
+    g_checksum_update(sum, password.data, (gssize)password.length);
+    g_checksum_get_digest(sum, hash, &(gsize){ZK_HASH_BYTES});
+}
+
+// ---------------------------------------------------------------- the three ends
+
+static void finish(struct zk_greeting *greeting) {
+    pipeline_resume(&greeting->client->pipeline);
+    explicit_bzero(greeting->password, sizeof greeting->password);
+    g_free(greeting);
+}
+
+// `why` is for the log. NULL: the gateway's health says it.
+static void refuse(struct zk_greeting *greeting, const char *why) {
+    struct zk_client *client = greeting->client;
+    if (why != NULL && client->connection != NULL)
+        server_warn(client->connection->server, "refused a ZooKeeper client: %s", why);
+    zk_end_for(client, why != NULL ? COUNT_ZOOKEEPER_REFUSED : COUNT_ZOOKEEPER_UNAVAILABLE);
+    finish(greeting);
+}
+
+static void tell_expired(struct zk_greeting *greeting) {
+    static const uint8_t zeros[ZK_PASSWORD_BYTES];
+    struct zk_client *client = greeting->client;
+    zk_write_welcome(client->output, &(struct zk_hello){.password = {zeros, sizeof zeros},
+                                                        greeting->hello.knows_read_only});
+    zk_send_at_once(client);
+    zk_end_for(client, COUNT_ZOOKEEPER_EXPIRED);
+    finish(greeting);
+}
+
+static void welcome(struct zk_greeting *greeting) {
+    struct zk_client *client = greeting->client;
+    struct zk_session *session = &client->session;
+    struct zk_hello *hello = &greeting->hello;
+    if (client->pipeline.is_over || !zk_session_is_own(client)) {
+        refuse(greeting, NULL);
+        return;
+    }
+    metrics[hello->session == 0 ? COUNT_ZOOKEEPER_OPENED : COUNT_ZOOKEEPER_RESUMED]++;
+    if (hello->session == 0)
+        hello->password = (struct bytes){greeting->password, ZK_PASSWORD_BYTES};
+    hello->session = session->id;
+    hello->timeout_ms = (int32_t)session->record.timeout_ms;
+    zk_write_welcome(client->output, hello);
+    zk_finish_head(client);
+    client->is_served = true;
+    session->renewed_ns = greeting->began_ns;
+    if (session->lease != 0)
+        g_hash_table_replace(client->zookeeper->sessions, &session->id, client);
+    if (client->connection != NULL) connection_set_waiting(client->connection, false);
+    zk_session_touch(client);
+    zk_send(client);
+    finish(greeting);
+}
+
+// ---------------------------------------------------------------- a new session
+
+static void take_view(void *context, uint16_t status) {
+    struct zk_greeting *greeting = context;
+    struct zk_session *session = &greeting->client->session;
+    session->lease = lease_find_usable(zookeeper_of(greeting)->tree.mirror, name_of(greeting));
+    if (status == WIRE_OK && session->lease != 0)
+        welcome(greeting);
+    else
+        refuse(greeting, NULL);
+}
+
+static void take_grant(void *context, uint16_t status, int64_t id, uint64_t ttl_ms) {
+    struct zk_greeting *greeting = context;
+    greeting->client->wait = (struct upstream_wait){take_view, greeting};
+    if (status == WIRE_OK)
+        upstream_sync(upstream_of(greeting), &greeting->client->wait);
+    else if (status == WIRE_FULL)
+        refuse(greeting, "a session needs a lease and a key, but the cluster is full or its user "
+                         "has reached a quota");
+    else
+        refuse(greeting, NULL);
+}
+
+// Renewals begin after a quarter of the timeout, so the lease has that much more.
+static void open_session(struct zk_greeting *greeting) {
+    struct zk_session *session = &greeting->client->session;
+    g_autofree char *note = g_strdup_printf("ZooKeeper session 0x%" PRIx64, session->id);
+    hash_password((struct bytes){greeting->password, ZK_PASSWORD_BYTES}, session->record.hash);
+    const struct lease_order order = {name_of(greeting), (session->record.timeout_ms * 5 + 3) / 4,
+                                      record_of(greeting), note};
+    lease_grant_named(upstream_of(greeting), &order, take_grant, greeting);
+}
+
+// ---------------------------------------------------------------- an old session
+
+static void take_renewal(void *context, uint16_t status, int64_t id, uint64_t ttl_ms) {
+    if (status == WIRE_OK)
+        welcome(context);
+    else if (lease_is_gone(status))
+        tell_expired(context);
+    else
+        refuse(context, NULL);
+}
+
+// The new record takes the session from its last connection, whose writes all guard the old one.
+static void plan_move(struct job *job) {
+    struct zk_greeting *greeting = (struct zk_greeting *)job;
+    struct zk_session *session = &greeting->client->session;
+    const struct stored_name name =
+        names_of_lease(mirror_prefix(job->plan.mirror), name_of(greeting));
+    const struct version *key = plan_read_internal(&job->plan, stored_bytes(&name));
+    struct zk_session_record old;
+    session->lease = lease_find_usable(job->plan.mirror, name_of(greeting));
+    if (session->lease == 0 || !zk_session_record_read(lease_record(key), &old) ||
+        memcmp(old.hash, session->record.hash, sizeof old.hash) != 0)
+        return;
+    session->record.timeout_ms = old.timeout_ms; // the lease has it too
+    lease_plan_record(&job->plan, name_of(greeting), session->lease, record_of(greeting));
+}
+
+// The cluster denies the session of another identity.
+static void finish_move(struct job *job, uint16_t status) {
+    struct zk_greeting *greeting = (struct zk_greeting *)job;
+    greeting->began_ns = zk_now_ns(zookeeper_of(greeting));
+    if (status == WIRE_OK && job->committed)
+        renewals_start(job->upstream->keyspace->renewals, job->upstream, name_of(greeting),
+                       take_renewal, greeting);
+    else if (status == WIRE_OK || lease_is_gone(status) ||
+             (status == WIRE_DENIED && !job->committed))
+        tell_expired(greeting);
+    else
+        refuse(greeting, NULL);
+}
+
+static void resume_session(struct zk_greeting *greeting) {
+    hash_password(greeting->hello.password, greeting->client->session.record.hash);
+    greeting->job =
+        (struct job){upstream_of(greeting),  plan_move,     finish_move, .wants_view = true,
+                     .views_internal = true, .synced = true};
+    job_run(&greeting->job);
+}
+
+// ---------------------------------------------------------------- the beginning
+
+// The cluster gives a user who may only read no lease for this. Such a session can own nothing.
+static void choose_session(struct zk_greeting *greeting) {
+    const struct zookeeper_options *options = zookeeper_of(greeting)->options;
+    const struct upstream *upstream = upstream_of(greeting);
+    const struct zk_hello *hello = &greeting->hello;
+    struct zk_session *session = &greeting->client->session;
+    bool only_reads = upstream->secure && !rights_have_any(&upstream->rights, WIRE_MAY_WRITE);
+    int64_t new_id = (lease_draw_id() & ~(int64_t)READING_SESSION) | 2 | only_reads;
+    session->id = hello->session != 0 ? hello->session : new_id;
+    session->record.connection = (uint64_t)lease_draw_id();
+    session->record.timeout_ms = CLAMP((uint32_t)MAX(hello->timeout_ms, 0), options->min_timeout_ms,
+                                       options->max_timeout_ms);
+    greeting->began_ns = zk_now_ns(zookeeper_of(greeting));
+    if (getrandom(greeting->password, ZK_PASSWORD_BYTES, 0) != ZK_PASSWORD_BYTES)
+        refuse(greeting, "the system gives no random numbers");
+    else if (only_reads != (session->id & READING_SESSION))
+        tell_expired(greeting);
+    else if (only_reads)
+        welcome(greeting);
+    else if (hello->session == 0)
+        open_session(greeting);
+    else
+        resume_session(greeting);
+}
+
+static void take_barrier(void *context, uint16_t status) {
+    struct zk_greeting *greeting = context;
+    int64_t seen = greeting->hello.last_zxid >> ZXID_PLACE_BITS;
+    if (status != WIRE_OK || greeting->client->connection == NULL)
+        refuse(greeting, NULL);
+    else if (seen > (int64_t)zookeeper_of(greeting)->keyspace->barrier_index)
+        refuse(greeting, "it has seen a higher zxid than this cluster has. Restart the client");
+    else
+        choose_session(greeting);
+}
+
+static void take_login(void *context, enum login_result result, struct upstream *upstream,
+                       const char *reason) {
+    struct zk_greeting *greeting = context;
+    struct zk_client *client = greeting->client;
+    client->pipeline.upstream = upstream;
+    client->wait = (struct upstream_wait){take_barrier, greeting};
+    if (result != LOGIN_ACCEPTED)
+        refuse(greeting, result != LOGIN_UNAVAILABLE ? reason : NULL);
+    else if (client->connection == NULL || !seats_identify(client->connection, upstream->share))
+        refuse(greeting, NULL);
+    else
+        upstream_sync(upstream, &client->wait);
+}
+
+static void identify(struct zk_client *client) {
+    const char *super_user = client->zookeeper->options->super_user;
+    g_autofree char *host = connection_peer_host(client->connection);
+    g_autofree char *subject = connection_peer_subject(client->connection);
+    (void)zk_caller_add(&client->caller, "ip", host, super_user);
+    if (subject != NULL) (void)zk_caller_add(&client->caller, "x509", subject, super_user);
+}
+
+// A session opens before its client can send a password.
+static void log_in(struct zk_greeting *greeting) {
+    struct zookeeper *zookeeper = zookeeper_of(greeting);
+    struct connection *connection = greeting->client->connection;
+    const struct user_login login = {false,
+                                     connection_certificates(connection),
+                                     connection->network,
+                                     take_login,
+                                     greeting,
+                                     .is_impatient = true};
+    identify(greeting->client);
+    if (!users_must_log_in(zookeeper->users)) {
+        take_login(greeting, LOGIN_ACCEPTED, zookeeper->keyspace->own, NULL);
+    } else if (login.credentials.length > 0) {
+        users_log_in(zookeeper->users, &login);
+    } else {
+        users_note_stranger(zookeeper->users, connection->network);
+        refuse(greeting, "it has no certificate, which a secure cluster needs. Give it one, or set "
+                         "[users] identity = gateway");
+    }
+}
+
+void zk_greet(struct zk_client *client) {
+    const struct zk_request *request = zk_head(client);
+    const struct keyspace *keyspace = client->zookeeper->keyspace;
+    struct zk_greeting *greeting = g_new0(struct zk_greeting, 1);
+    greeting->client = client;
+    client->pipeline.is_busy = true;
+    if (!zk_read_hello((struct bytes){request->packet, request->length}, &greeting->hello)) {
+        metrics[COUNT_ZOOKEEPER_MALFORMED] += request->form == ZK_WELL_FORMED;
+        zk_end(client);
+        finish(greeting);
+    } else if (keyspace_has_leader(keyspace) && keyspace->barrier.level < FEATURE_SHARED_KEYS) {
+        refuse(greeting, "the cluster's feature level is too low. Upgrade its nodes");
+    } else if (client->connection == NULL || !zk_can_serve(client->zookeeper)) {
+        refuse(greeting, NULL);
+    } else {
+        log_in(greeting);
+    }
+}

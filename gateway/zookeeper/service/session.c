@@ -1,0 +1,137 @@
+// Keeps the session of a connected client alive, and ends the connection when the session is gone,
+// has moved, or is in doubt. greeting.c opens it.
+//
+// With the timeout T, the lease lasts for 5/4 T after a renewal began. Any activity renews it once
+// the last renewal is older than T/4. So a session lasts for T after the last packet.
+#include "commit/renewals.h"
+#include "service.h"
+
+static uint64_t timeout_of(const struct zk_session *session) {
+    return session->record.timeout_ms * MS_NS;
+}
+
+static struct lease_name name_of(const struct zk_client *client) {
+    return zk_name_of_session(&client->zookeeper->tree.layout, client->session.id);
+}
+
+// `key` may be NULL, or a deletion.
+static bool names_client(const struct version *key, const struct zk_session *session) {
+    struct zk_session_record record;
+    return key != NULL && key->lease == session->lease &&
+           zk_session_record_read(lease_record(key), &record) &&
+           record.connection == session->record.connection;
+}
+
+bool zk_session_is_own(const struct zk_client *client) {
+    return client->session.lease == 0 ||
+           names_client(lease_find_key(client->zookeeper->tree.mirror, name_of(client)),
+                        &client->session);
+}
+
+static bool is_certain_at(const struct zk_client *client, uint64_t now_ns) {
+    const struct zk_session *session = &client->session;
+    if (session->lease == 0 || !client->is_served) return true;
+    return now_ns + timeout_of(session) * 2 / 3 < session->renewed_ns + timeout_of(session) * 5 / 4;
+}
+
+bool zk_session_is_certain(const struct zk_client *client) {
+    return is_certain_at(client, zk_now_ns(client->zookeeper));
+}
+
+void zk_sessions_hear(struct zookeeper *zookeeper, const struct version *event) {
+    const struct zk_layout *layout = &zookeeper->tree.layout;
+    struct lease_name name = zk_name_of_session(layout, 0);
+    if (!names_read_any_lease(layout->mirror_prefix, event->key->name, &name)) return;
+    struct zk_client *client = g_hash_table_lookup(zookeeper->sessions, &name.id);
+    if (client == NULL || client->session.is_closing || names_client(event, &client->session))
+        return;
+    metrics[COUNT_ZOOKEEPER_LOST]++;
+    zk_drop_connection(client);
+}
+
+// ---------------------------------------------------------------- renewals
+
+static void take_renewal(void *context, uint16_t status, int64_t id, uint64_t ttl_ms) {
+    struct zk_client *client = context;
+    struct zk_session *session = &client->session;
+    if (status == WIRE_OK) session->renewed_ns = session->renewal_ns;
+    session->renewal_ns = 0;
+    if (status != WIRE_OK && !session->is_closing)
+        zk_end_for(client,
+                   lease_is_gone(status) ? COUNT_ZOOKEEPER_LOST : COUNT_ZOOKEEPER_UNAVAILABLE);
+    if (client->output->len > 0) zk_send(client);
+    if (client->pipeline.is_over) zk_poke(client);
+}
+
+static void renew_if_due(struct zk_client *client) {
+    struct zk_session *session = &client->session;
+    if (session->lease == 0 || session->renewal_ns != 0 || session->is_closing ||
+        client->pipeline.is_over ||
+        session->heard_ns < session->renewed_ns + timeout_of(session) / 4)
+        return;
+    session->renewal_ns = zk_now_ns(client->zookeeper);
+    renewals_start(client->zookeeper->keyspace->renewals, client->pipeline.upstream,
+                   name_of(client), take_renewal, client);
+}
+
+void zk_session_touch(struct zk_client *client) {
+    if (!client->is_served || client->connection == NULL) return;
+    client->session.heard_ns = zk_now_ns(client->zookeeper);
+    renew_if_due(client);
+}
+
+// A client that is sent away has the rest of its lease to reach another gateway.
+void zk_session_review(struct zk_client *client, uint64_t now_ns) {
+    const struct zk_session *session = &client->session;
+    const struct upstream *upstream = client->pipeline.upstream;
+    if (!client->is_served || client->pipeline.is_over) return;
+    bool hangs = session->renewal_ns != 0 && now_ns > session->renewal_ns + timeout_of(session) / 4;
+    if (upstream->is_refused && upstream != upstream->keyspace->own) {
+        metrics[COUNT_ZOOKEEPER_REVOKED]++;
+        zk_drop_connection(client);
+    } else if (hangs && !is_certain_at(client, now_ns)) {
+        metrics[COUNT_ZOOKEEPER_UNCERTAIN]++;
+        zk_drop_connection(client);
+    } else if (session->lease == 0 && now_ns > session->heard_ns + timeout_of(session)) {
+        zk_end_for(client, COUNT_ZOOKEEPER_LOST);
+    } else {
+        renew_if_due(client);
+    }
+}
+
+// ---------------------------------------------------------------- closing
+
+static void take_closed(void *context, uint16_t status) {
+    struct zk_client *client = context;
+    if (status == WIRE_OK && zk_events_flush(client)) {
+        zk_end_reply(client->output, zk_begin_reply(client->output, zk_head(client)->xid),
+                     zk_last_zxid(client->zookeeper), ZK_OK);
+        zk_send_at_once(client);
+        metrics[COUNT_ZOOKEEPER_CLOSED]++;
+        zk_end(client);
+    } else {
+        zk_end_for(client, COUNT_ZOOKEEPER_UNAVAILABLE);
+    }
+    pipeline_resume(&client->pipeline);
+}
+
+// After the reply, no client of this gateway may see its ephemeral nodes.
+static void take_revocation(void *context, const struct engine_result *result) {
+    struct zk_client *client = context;
+    client->wait = (struct upstream_wait){take_closed, client};
+    if (result->status == WIRE_OK || lease_is_gone(result->status))
+        upstream_sync(client->pipeline.upstream, &client->wait);
+    else
+        take_closed(client, result->status);
+}
+
+void zk_session_close(struct zk_client *client) {
+    const struct engine_call revoke = {.op = WIRE_OP_LEASE_REVOKE, .lease = client->session.lease};
+    client->pipeline.is_busy = client->session.is_closing = true;
+    if (revoke.lease == 0) {
+        take_closed(client, WIRE_OK);
+        return;
+    }
+    uint16_t status = upstream_call(client->pipeline.upstream, &revoke, take_revocation, client);
+    if (status != WIRE_OK) take_closed(client, status);
+}
