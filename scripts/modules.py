@@ -187,11 +187,17 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/redis/script": ("", "gateway/common gateway/redis/resp gateway/redis/data"),
     "gateway/redis/service": ("", "gateway/common gateway/serve gateway/mirror gateway/commit gateway/cluster "
                                   "gateway/redis gateway/redis/resp gateway/redis/data"),
+    "gateway/zookeeper": ("zookeeper.h", "gateway/serve gateway/register gateway/cluster gateway/users"),
+    "gateway/zookeeper/jute": ("jute.h messages.h", "gateway/common"),
+    "gateway/zookeeper/tree": ("changes.h record.h", "gateway/common gateway/commit gateway/zookeeper/jute"),
+    "gateway/zookeeper/service": ("", "gateway/common gateway/serve gateway/commit gateway/cluster "
+                                      "gateway/zookeeper gateway/zookeeper/tree"),
     "gateway/import": ("", f"{PUBLIC} protocol/wire protocol/remote cli/base cli/import "
                            "gateway/common gateway/mirror"),
     "gateway/program": ("", f"{PUBLIC} protocol/names base/settings gateway/common "
                             "gateway/serve gateway/register gateway/cluster gateway/loan gateway/etcd "
-                            "gateway/mirror gateway/redis gateway/redis/data"),
+                            "gateway/mirror gateway/redis gateway/redis/data gateway/zookeeper "
+                            "gateway/zookeeper/tree"),
     "bindings": ("", PUBLIC),
 }
 

@@ -57,6 +57,15 @@ static const struct config_key keys[] = {
     // The least holds the arguments of the largest request.
     RANGE(redis, "script_memory", SIZE, script_bytes, "64MiB", 16 * MIB, GIB),
 
+    TEXT(zookeeper, listen, "off"),
+    TEXT(zookeeper, prefix, "zookeeper/"),
+    RANGE(zookeeper, "min_timeout", DURATION, min_timeout_ns, "4s", 400 * MS_NS, HOUR_NS),
+    RANGE(zookeeper, "max_timeout", DURATION, max_timeout_ns, "40s", 400 * MS_NS, HOUR_NS),
+    // The default is ZooKeeper's jute.maxbuffer. The most leaves room for a long name in the value.
+    RANGE(zookeeper, "packet", SIZE, packet_bytes, "1MiB", 4 * KIB, 1500 * KIB),
+    RANGE(zookeeper, "container_check", DURATION, sweep_ns, "60s", 100 * MS_NS, 24 * HOUR_NS),
+    TEXT(zookeeper, super_user, ""),
+
     RANGE(service, "ttl", DURATION, ttl_ns, "5s", 2 * SECOND_NS, 600 * SECOND_NS),
     RANGE(service, "history_timeout", DURATION, history_ns, "60s", 0, HOUR_NS),
 
@@ -156,6 +165,7 @@ bool configuration_read(struct configuration *configuration,
 
 static bool applies(const struct configuration *configuration, const struct config_key *key) {
     if (strcmp(key->section, "redis") == 0) return configuration->redis.listeners.count > 0;
+    if (strcmp(key->section, "zookeeper") == 0) return configuration->zookeeper.listeners.count > 0;
     if (strcmp(key->section, "status") == 0) return configuration->status.listeners.count > 0;
     if (key->fallback == NULL) return config_number(configuration, key) != 0;
     return key->offset != offsetof(struct configuration, tls.requires_certificate) ||

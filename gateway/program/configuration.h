@@ -11,7 +11,7 @@
 #define CONFIGURATION_LISTENERS_MAX 16u
 #define CONFIGURATION_KEYS_MAX      64u
 #define CONFIGURATION_INSTANCES_MAX 9u
-#define CONFIGURATION_PREFIX_MAX    64u  // of [redis]
+#define CONFIGURATION_PREFIX_MAX    64u  // of [redis] and [zookeeper]
 #define CONFIGURATION_MIRROR_MAX    128u // of [mirror] prefix
 
 struct listen_address {
@@ -54,6 +54,12 @@ struct configuration {
         struct listen_list listeners; // of the first instance
         struct listen_address advertised;
     } redis;
+    struct {
+        char listen[CONFIGURATION_LIST_BYTES], prefix[CONFIGURATION_PREFIX_MAX + 1];
+        char super_user[CONFIGURATION_NAME_BYTES];
+        uint64_t min_timeout_ns, max_timeout_ns, packet_bytes, sweep_ns;
+        struct listen_list listeners;
+    } zookeeper;
     struct {
         uint64_t ttl_ns, history_ns;
     } service;

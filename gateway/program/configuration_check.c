@@ -26,7 +26,8 @@ struct schemes {
     const char *plain, *with_tls;
 };
 static const struct schemes etcd_schemes = {"http://", "https://"},
-                            redis_schemes = {"redis://", "rediss://"};
+                            redis_schemes = {"redis://", "rediss://"},
+                            zookeeper_schemes = {"zk://", "zks://"};
 
 // Returns what follows one of the schemes, or all of it.
 static const char *after_scheme(const char *text, struct schemes schemes, bool *with_tls) {
@@ -92,8 +93,23 @@ static bool ports_overlap(const struct listen_list *list, uint32_t each,
     return false;
 }
 
+// The section of another service that has one of its ports, or NULL.
+static const char *find_rival(struct configuration *all, const struct service_settings *service,
+                              const struct host_port *address) {
+    const struct service_settings others[] = {
+        {"etcd", .listeners = &all->etcd.listeners, 1},
+        {"redis", .listeners = &all->redis.listeners, all->redis.instances},
+        {"zookeeper", .listeners = &all->zookeeper.listeners, 1}};
+    for (const struct service_settings *other = others; other < others + G_N_ELEMENTS(others);
+         other++)
+        if (other->listeners != service->listeners &&
+            ports_overlap(other->listeners, other->ports, address, service->ports))
+            return other->section;
+    return NULL;
+}
+
 // Returns what is wrong, or NULL. The caller frees it.
-static char *add_listener(const struct configuration *configuration,
+static char *add_listener(struct configuration *configuration,
                           const struct service_settings *service, const char *item) {
     struct listen_address listener = {.with_tls = configuration->tls.certificate[0] != 0 &&
                                                   !service->has_no_keys};
@@ -107,13 +123,10 @@ static char *add_listener(const struct configuration *configuration,
             service->schemes.plain, service->schemes.with_tls);
     if (listener.address.port + service->ports - 1 > UINT16_MAX)
         return g_strdup("leaves too few ports for [redis] instances; use a lower one");
-    const struct listen_list *etcd = &configuration->etcd.listeners;
-    if (service->listeners != etcd && ports_overlap(etcd, 1, &listener.address, service->ports))
-        return g_strdup("needs a port of [etcd] listen; change one of them");
-    if (service->has_no_keys && ports_overlap(&configuration->redis.listeners,
-                                              configuration->redis.instances, &listener.address, 1))
-        return g_strdup("needs a port of [redis] listen; change one of them");
-    if (service->listeners != etcd &&
+    const char *rival = find_rival(configuration, service, &listener.address);
+    if (rival != NULL)
+        return g_strdup_printf("needs a port of [%s] listen; change one of them", rival);
+    if (service->listeners != &configuration->etcd.listeners &&
         ports_overlap(service->listeners, service->ports, &listener.address, service->ports))
         return g_strdup(
             "overlaps the ports of an earlier address; name only the port of the first instance");
@@ -148,12 +161,16 @@ static void check_listeners(struct config_reader *reader) {
     bool has_redis = check_service(
         reader, (struct service_settings){"redis", redis_schemes, all->redis.listen,
                                           &all->redis.listeners, all->redis.instances});
+    bool has_zookeeper = check_service(
+        reader, (struct service_settings){"zookeeper", zookeeper_schemes, all->zookeeper.listen,
+                                          &all->zookeeper.listeners, 1});
     check_service(reader,
                   (struct service_settings){"status", etcd_schemes, all->status.listen,
                                             &all->status.listeners, 1, .has_no_keys = true});
-    if (!has_etcd && !has_redis)
+    if (!has_etcd && !has_redis && !has_zookeeper)
         REFUSE(reader, "etcd", "listen",
-               "is off, so the gateway would serve nobody; set it, or [redis] listen");
+               "is off, so the gateway would serve nobody; set it, or [redis] listen, or "
+               "[zookeeper] listen");
 }
 
 bool listen_list_has(const struct listen_list *list, bool with_tls) {
@@ -241,6 +258,20 @@ static void check_tls(struct config_reader *reader) {
         REFUSE(reader, "tls", "client_certificates", "needs [tls] client_authority");
 }
 
+static void check_zookeeper(struct config_reader *reader) {
+    const struct configuration *configuration = reader->config;
+    const char *super_user = configuration->zookeeper.super_user;
+    if (!g_str_has_suffix(configuration->zookeeper.prefix, "/"))
+        REFUSE(reader, "zookeeper", "prefix", "must end with a slash");
+    if (configuration->zookeeper.min_timeout_ns > configuration->zookeeper.max_timeout_ns)
+        REFUSE(reader, "zookeeper", "min_timeout", "is more than [zookeeper] max_timeout");
+    if (super_user[0] != 0 &&
+        !g_regex_match_simple("^(digest:[^:]*:[A-Za-z0-9+/]{27}=|x509:.*=.*)$", super_user, 0, 0))
+        REFUSE(reader, "zookeeper", "super_user",
+               "is no id; allowed: digest:NAME:HASH, with the SHA-1 of NAME:PASSWORD in base64, or "
+               "x509:SUBJECT");
+}
+
 void configuration_check(struct config_reader *reader) {
     const struct configuration *configuration = reader->config;
     check_endpoints(reader);
@@ -249,6 +280,7 @@ void configuration_check(struct config_reader *reader) {
     check_redis_advertise(reader);
     check_origins(reader);
     check_tls(reader);
+    check_zookeeper(reader);
     if (!g_utf8_validate(configuration->etcd.name, -1, NULL))
         REFUSE(reader, "etcd", "name", "is not valid UTF-8, which etcd's clients need");
     const char *master = configuration->redis.master_name;

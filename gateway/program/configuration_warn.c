@@ -47,4 +47,6 @@ void configuration_warn(const struct configuration *configuration) {
         warn_of_listener(configuration, "etcd", &configuration->etcd.listeners.items[i]);
     for (uint32_t i = 0; i < configuration->redis.listeners.count; i++)
         warn_of_listener(configuration, "redis", &configuration->redis.listeners.items[i]);
+    for (uint32_t i = 0; i < configuration->zookeeper.listeners.count; i++)
+        warn_of_listener(configuration, "zookeeper", &configuration->zookeeper.listeners.items[i]);
 }

@@ -23,6 +23,8 @@
 #include "redis/data/layout.h"
 #include "redis/redis.h"
 #include "serve/server.h"
+#include "zookeeper/tree/record.h"
+#include "zookeeper/zookeeper.h"
 
 #define ROUNDS_MAX  4     // of flushing, before the loop looks at the sockets again
 #define ROUNDS_NS   MS_NS // after this time, no further round begins
@@ -30,8 +32,16 @@
 
 static_assert(CONFIGURATION_INSTANCES_MAX == LAYOUT_INSTANCES &&
                   CONFIGURATION_PREFIX_MAX == LAYOUT_PREFIX_MAX &&
+                  CONFIGURATION_PREFIX_MAX == ZK_PREFIX_MAX &&
                   CONFIGURATION_MIRROR_MAX == NAMES_PREFIX_MAX,
               "the same limits");
+
+static const struct {
+    const char *schemes[2]; // without TLS, and with it
+    const char *clients;    // `conclave dev` reads the line with these words
+} protocols[] = {[REGISTER_ETCD] = {{"http", "https"}, "etcd's clients"},
+                 [REGISTER_REDIS] = {{"redis", "rediss"}, "Redis clients"},
+                 [REGISTER_ZOOKEEPER] = {{"zk", "zks"}, "ZooKeeper clients"}};
 
 static const int signal_numbers[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGUSR2};
 
@@ -46,6 +56,7 @@ struct gateway {
     struct borrower_options borrower_options;
     struct etcd_options etcd_options;
     struct redis_options redis_options;
+    struct zookeeper_options zookeeper_options;
     struct server *server;
     struct cluster *cluster;
     struct registrar *registrar;
@@ -53,8 +64,9 @@ struct gateway {
     struct borrower *borrower;
     struct users *users;
     struct etcd *etcd;
-    struct redis *redis; // NULL: it has no listener
-    GString *etcd_urls, *redis_urls, *status_urls;
+    struct redis *redis;         // NULL: it has no listener
+    struct zookeeper *zookeeper; // likewise
+    GString *urls[G_N_ELEMENTS(protocols)], *status_urls;
     char *default_name; // several gateways on a host are different members
     bool is_reading_file;
     uint64_t loaded_ns, stopped_ns, next_look_ns;
@@ -157,22 +169,17 @@ static uint32_t raise_file_limit(uint32_t wanted, uint32_t spare) {
     return (uint32_t)possible;
 }
 
-static const char *scheme_of(struct listener_kind kind) {
-    static const char *const schemes[2][2] = {{"http", "https"}, {"redis", "rediss"}};
-    return schemes[kind.protocol != NULL][kind.with_tls];
-}
-
 // Adds its URL to the list, with the port that it has got.
 static bool open_listener(struct gateway *gateway, struct host_port address,
-                          struct listener_kind kind, uint32_t instance, GString *urls,
-                          char error[SERVER_ERROR_BYTES]) {
+                          struct listener_kind kind, enum register_protocol protocol,
+                          uint32_t instance, char error[SERVER_ERROR_BYTES]) {
+    GString *urls = kind.is_for_status ? gateway->status_urls : gateway->urls[protocol];
     if (!server_listen(gateway->server, &address, kind, error)) return false;
-    g_autofree char *url = g_uri_join(G_URI_FLAGS_NONE, scheme_of(kind), NULL, address.host,
-                                      address.port, "", NULL, NULL);
+    g_autofree char *url = g_uri_join(G_URI_FLAGS_NONE, protocols[protocol].schemes[kind.with_tls],
+                                      NULL, address.host, address.port, "", NULL, NULL);
     g_string_append_printf(urls, "%s%s", urls->len > 0 ? ", " : "", url);
     if (kind.is_for_status) return true;
-    own_entry_add(&gateway->register_options,
-                  kind.protocol != NULL ? REGISTER_REDIS : REGISTER_ETCD, (uint8_t)instance,
+    own_entry_add(&gateway->register_options, protocol, (uint8_t)instance,
                   &(struct listen_address){address, kind.with_tls},
                   server_reach(gateway->server, &address));
     if (gateway->default_name == NULL)
@@ -182,11 +189,12 @@ static bool open_listener(struct gateway *gateway, struct host_port address,
     return true;
 }
 
-static bool open_http(struct gateway *gateway, const struct listen_list *listeners,
-                      struct listener_kind kind, GString *urls, char error[SERVER_ERROR_BYTES]) {
+static bool open_listeners(struct gateway *gateway, const struct listen_list *listeners,
+                           struct listener_kind kind, enum register_protocol protocol,
+                           char error[SERVER_ERROR_BYTES]) {
     for (uint32_t i = 0; i < listeners->count; i++) {
         kind.with_tls = listeners->items[i].with_tls;
-        if (!open_listener(gateway, listeners->items[i].address, kind, 0, urls, error))
+        if (!open_listener(gateway, listeners->items[i].address, kind, protocol, 0, error))
             return false;
     }
     return true;
@@ -217,10 +225,26 @@ static bool open_redis(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) 
         if (listener.address.port != 0) listener.address.port += (uint16_t)instance;
         if (!open_listener(gateway, listener.address,
                            redis_listener_kind(gateway->redis, instance, listener.with_tls),
-                           instance, gateway->redis_urls, error))
+                           REGISTER_REDIS, instance, error))
             return false;
     }
     return true;
+}
+
+static bool open_zookeeper(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
+    const struct configuration *configuration = gateway->configuration;
+    if (configuration->zookeeper.listeners.count == 0) return true;
+    gateway->zookeeper_options =
+        (struct zookeeper_options){bytes_of_text(configuration->zookeeper.prefix),
+                                   (uint32_t)(configuration->zookeeper.min_timeout_ns / MS_NS),
+                                   (uint32_t)(configuration->zookeeper.max_timeout_ns / MS_NS),
+                                   (uint32_t)configuration->zookeeper.packet_bytes,
+                                   configuration->zookeeper.sweep_ns,
+                                   configuration->zookeeper.super_user};
+    gateway->zookeeper = zookeeper_create(gateway->loop, &gateway->zookeeper_options);
+    return open_listeners(gateway, &configuration->zookeeper.listeners,
+                          zookeeper_listener_kind(gateway->zookeeper, false), REGISTER_ZOOKEEPER,
+                          error);
 }
 
 static bool open_server(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
@@ -235,10 +259,9 @@ static bool open_server(struct gateway *gateway, char error[SERVER_ERROR_BYTES])
     // Without a status port, probes have only etcd's.
     const struct listener_kind etcd = {.opens_early = configuration->status.listeners.count == 0};
     const struct listener_kind status = {.is_for_status = true, .opens_early = true};
-    return open_http(gateway, &configuration->etcd.listeners, etcd, gateway->etcd_urls, error) &&
-           open_redis(gateway, error) &&
-           open_http(gateway, &configuration->status.listeners, status, gateway->status_urls,
-                     error);
+    return open_listeners(gateway, &configuration->etcd.listeners, etcd, REGISTER_ETCD, error) &&
+           open_redis(gateway, error) && open_zookeeper(gateway, error) &&
+           open_listeners(gateway, &configuration->status.listeners, status, REGISTER_ETCD, error);
 }
 
 static const char *text_or(const char *text, const char *otherwise) {
@@ -293,7 +316,7 @@ static void open_etcd(struct gateway *gateway) {
     const struct configuration *configuration = gateway->configuration;
     gateway->etcd_options =
         (struct etcd_options){.name = gateway->register_options.entry.name,
-                              .urls = gateway->etcd_urls->str,
+                              .urls = gateway->urls[REGISTER_ETCD]->str,
                               .registrar = gateway->registrar,
                               .advertise = text_or(configuration->etcd.advertise, NULL),
                               .progress_ms = (uint32_t)(configuration->etcd.progress_ns / MS_NS),
@@ -319,6 +342,8 @@ static bool open_parts(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) 
     open_etcd(gateway);
     if (gateway->redis != NULL)
         redis_attach(gateway->redis, gateway->cluster, gateway->users, gateway->registrar);
+    if (gateway->zookeeper != NULL)
+        zookeeper_attach(gateway->zookeeper, gateway->cluster, gateway->users, gateway->registrar);
     if (!server_open(gateway->server, etcd_service(gateway->etcd), error)) return false;
     if (gateway->status_urls->len > 0)
         log_line(LEVEL_INFO, "health and metrics are at %s", gateway->status_urls->str);
@@ -335,9 +360,8 @@ static bool has_joined(struct gateway *gateway) {
            node_clock_ns() > gateway->loaded_ns + 2 * gateway->configuration->service.ttl_ns;
 }
 
-// `conclave dev` reads these lines.
 static void begin_serving(struct gateway *gateway) {
-    const char *etcd = gateway->etcd_urls->str, *redis = gateway->redis_urls->str;
+    g_autoptr(GString) all = g_string_new("");
     char error[SERVER_ERROR_BYTES];
     g_assert(gateway->stage == LOADED);
     if (!server_start(gateway->server, error)) {
@@ -345,10 +369,13 @@ static void begin_serving(struct gateway *gateway) {
         return;
     }
     gateway->stage = SERVING;
-    if (etcd[0] != 0) log_line(LEVEL_INFO, "ready for etcd's clients at %s", etcd);
-    if (redis[0] != 0) log_line(LEVEL_INFO, "ready for Redis clients at %s", redis);
-    sd_notifyf(0, "READY=1\nSTATUS=serving %s%s%s", etcd, etcd[0] != 0 && redis[0] != 0 ? ", " : "",
-               redis);
+    for (size_t i = 0; i < G_N_ELEMENTS(protocols); i++) {
+        const char *urls = gateway->urls[i]->str;
+        if (urls[0] == 0) continue;
+        log_line(LEVEL_INFO, "ready for %s at %s", protocols[i].clients, urls);
+        g_string_append_printf(all, "%s%s", all->len > 0 ? ", " : "", urls);
+    }
+    sd_notifyf(0, "READY=1\nSTATUS=serving %s", all->str);
 }
 
 // ---------------------------------------------------------------- running
@@ -358,10 +385,12 @@ static bool flush(struct gateway *gateway) {
     uint64_t end_ns = node_clock_ns() + ROUNDS_NS;
     for (unsigned round = 0; round < ROUNDS_MAX; round++) {
         if (gateway->redis != NULL) redis_flush(gateway->redis);
+        if (gateway->zookeeper != NULL) zookeeper_flush(gateway->zookeeper);
         register_work(gateway->registrar);
         cluster_flush(gateway->cluster);
         bool is_busy = server_flush(gateway->server);
         if (gateway->redis != NULL && redis_has_work(gateway->redis)) return true;
+        if (gateway->zookeeper != NULL && zookeeper_has_work(gateway->zookeeper)) return true;
         if (!is_busy) return false;
         if (node_clock_ns() > end_ns) break;
     }
@@ -431,6 +460,7 @@ static void close_parts(struct gateway *gateway) {
         while (server_flush(gateway->server)) continue;
         users_end_logins(gateway->users);
         g_clear_pointer(&gateway->redis, redis_free);
+        g_clear_pointer(&gateway->zookeeper, zookeeper_free);
         etcd_free(gateway->etcd);
         users_free(gateway->users);
         lender_free(gateway->lender);
@@ -439,6 +469,7 @@ static void close_parts(struct gateway *gateway) {
         cluster_free(gateway->cluster);
     }
     g_clear_pointer(&gateway->redis, redis_free);
+    g_clear_pointer(&gateway->zookeeper, zookeeper_free);
     if (gateway->server != NULL) server_free(gateway->server);
     for (size_t i = 0; i < G_N_ELEMENTS(signal_numbers); i++) event_free(gateway->signals[i]);
     event_free(gateway->grace);
@@ -454,16 +485,14 @@ enum gateway_exit gateway_run(const struct configuration *configuration) {
         on_failed(&gateway, "no event loop. Check the limit of open files");
         return gateway.status;
     }
-    gateway.etcd_urls = g_string_new("");
-    gateway.redis_urls = g_string_new("");
+    for (size_t i = 0; i < G_N_ELEMENTS(protocols); i++) gateway.urls[i] = g_string_new("");
     gateway.status_urls = g_string_new("");
     if (open_parts(&gateway, error))
         run_loop(&gateway);
     else
         on_failed(&gateway, error);
     close_parts(&gateway);
-    g_string_free(gateway.etcd_urls, true);
-    g_string_free(gateway.redis_urls, true);
+    for (size_t i = 0; i < G_N_ELEMENTS(protocols); i++) g_string_free(gateway.urls[i], true);
     g_string_free(gateway.status_urls, true);
     g_free(gateway.default_name);
     event_base_free(gateway.loop);

@@ -7,7 +7,7 @@
 #include "standard_files.h"
 
 static const char help[] =
-    "conclave-gateway: serves the clients of etcd and Redis from a Conclave cluster\n"
+    "conclave-gateway: serves the clients of etcd, Redis and ZooKeeper from a Conclave cluster\n"
     "\n"
     "  conclave-gateway --config FILE          run the gateway\n"
     "  conclave-gateway --config FILE --check  check FILE, print all settings, and exit\n"
@@ -21,6 +21,8 @@ static const char help[] =
     "  --redis-listen HOST:PORT   for Redis' clients (default off)\n"
     "  --redis-instances N        for Redlock: N instances, at PORT, PORT + 1 and so on\n"
     "  --redis-flush on|off       allow FLUSHDB and FLUSHALL (default off)\n"
+    "  --zookeeper-listen HOST:PORT\n"
+    "                             for ZooKeeper's clients (default off)\n"
     "  --status-listen HOST:PORT  only for health, probes and metrics (default off)\n"
     "  --prefix PREFIX            store the clients' keys under this prefix\n"
     "  --credentials FILE         of the gateway, for a secure cluster\n"
@@ -63,6 +65,7 @@ enum {
     REDIS_LISTEN,
     REDIS_INSTANCES,
     REDIS_FLUSH,
+    ZOOKEEPER_LISTEN,
     STATUS_LISTEN,
     PREFIX,
     CREDENTIALS,
@@ -77,6 +80,7 @@ static const struct option options[] = {
     {"redis-listen", required_argument, NULL, REDIS_LISTEN},
     {"redis-instances", required_argument, NULL, REDIS_INSTANCES},
     {"redis-flush", required_argument, NULL, REDIS_FLUSH},
+    {"zookeeper-listen", required_argument, NULL, ZOOKEEPER_LISTEN},
     {"status-listen", required_argument, NULL, STATUS_LISTEN},
     {"prefix", required_argument, NULL, PREFIX},
     {"credentials", required_argument, NULL, CREDENTIALS},
@@ -113,7 +117,8 @@ int main(int argc, char **argv) {
         [REDIS_LISTEN] = {"redis", "listen"},        [REDIS_INSTANCES] = {"redis", "instances"},
         [REDIS_FLUSH] = {"redis", "flush"},          [PREFIX] = {"mirror", "prefix"},
         [CREDENTIALS] = {"security", "credentials"}, [DATA_DIR] = {"mirror", "data_dir"},
-        [IDENTITY] = {"users", "identity"},          [STATUS_LISTEN] = {"status", "listen"}};
+        [IDENTITY] = {"users", "identity"},          [STATUS_LISTEN] = {"status", "listen"},
+        [ZOOKEEPER_LISTEN] = {"zookeeper", "listen"}};
     struct configuration_source source = {.flags = flags, .flag_count = FLAGS};
     bool only_check = false;
     standard_files_reserve();

@@ -65,8 +65,10 @@ void own_entry_begin(struct register_options *options, const struct configuratio
                                : REGISTER_ASKS_CERTIFICATE;
     *options = (struct register_options){
         .entry = {.release = CONCLAVE_VERSION_TEXT,
-                  .protocols = (etcd->count > 0 ? 1u << REGISTER_ETCD : 0) |
-                               (redis->count > 0 ? 1u << REGISTER_REDIS : 0),
+                  .protocols =
+                      (etcd->count > 0 ? 1u << REGISTER_ETCD : 0) |
+                      (redis->count > 0 ? 1u << REGISTER_REDIS : 0) |
+                      (configuration->zookeeper.listeners.count > 0 ? 1u << REGISTER_ZOOKEEPER : 0),
                   .machine = identify_machine(),
                   .redis_prefix = XXH3_64bits(prefix, strlen(prefix))},
         .security = {login, login | REGISTER_TLS | certificates},

@@ -66,7 +66,7 @@ bool register_is_marker(const uint8_t *name, size_t length, uint64_t lease);
 
 // ---------------------------------------------------------------- entries
 
-enum register_protocol { REGISTER_ETCD = 0, REGISTER_REDIS = 1 };
+enum register_protocol { REGISTER_ETCD = 0, REGISTER_REDIS = 1, REGISTER_ZOOKEEPER = 2 };
 
 enum register_flag { // of an address
     REGISTER_TLS = 1,
