@@ -24,6 +24,7 @@ if gateway
   subdir('gateway')
   subdir('redis')
   subdir('redis_compare')
+  subdir('zookeeper')
 endif
 subdir('monitor')
 subdir('wire')
