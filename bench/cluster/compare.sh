@@ -15,7 +15,7 @@ COMPARE_SHARES="0.05 0.2 0.4 0.6 0.75 0.9"
 # The faster of the two DPDK drivers that poll a veth.
 COMPARE_VDEV=net_af_xdp
 export LIBXDP_SKIP_DISPATCHER=1
-COMPARE_SYSTEMS="conclave aeron gateway-etcd etcd zookeeper gateway-redis redis"
+COMPARE_SYSTEMS="conclave aeron gateway-etcd etcd gateway-zookeeper zookeeper gateway-redis redis"
 
 # Prints why a setting cannot be measured here, or nothing.
 compare_obstacle() { # SYSTEM PORT
@@ -149,7 +149,7 @@ compare_cluster() { # PORT DURABILITY
 # Puts a gateway between the load generator and the cluster. cluster_remove ends it.
 compare_gateway() {
     local listen=(--listen)
-    [ "$SYSTEM" != gateway-redis ] || listen=(--listen off --redis-listen)
+    [ "$SYSTEM" = gateway-etcd ] || listen=(--listen off "--${SYSTEM#gateway-}-listen")
     AT=${ENDPOINTS%%,*} # the node has this port for UDP only
     "$BIN/gateway/program/conclave-gateway" --endpoints "$ENDPOINTS" "${listen[@]}" "$AT" > "$CLUSTER_DIR/gateway.log" 2>&1 &
     CLUSTER_PID[0]=$!
