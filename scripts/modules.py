@@ -65,7 +65,8 @@ MODULES: dict[str, tuple[str, str]] = {
                       "operations.def node_report.h wire.h commit.h feed.h byzantine.h", ""),
     "protocol/names": ("names.h trains.h", "protocol/wire"),
     "protocol/remote": ("grpc.h login.h", "protocol/names"),
-    "protocol/register": ("register_format.h register_warnings.h register_warnings.def", "protocol/wire"),
+    "protocol/register": ("register_format.h register_protocols.h register_protocols.def register_warnings.h "
+                          "register_warnings.def", "protocol/wire"),
     "protocol/backup": ("backup_format.h", ""),
     "security": ("acceptor.h authority.h cleanup.h dialer.h gateway_identity.h handshake.h handshake_queue.h "
                  "handshaker.h key_file.h key_text.h notary.h renewal.h summary.h tls.h voters.h", "protocol/wire"),
@@ -73,7 +74,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "monitor/health": ("health.h", "protocol/wire protocol/register"),
     "monitor/http": ("http.h", "protocol/names"),
     "monitor/prometheus": ("prometheus.h", ""),
-    "monitor/view": ("view.h", "protocol/wire monitor/health"),
+    "monitor/view": ("view.h", "protocol/wire protocol/register monitor/health"),
     "consensus/containers": ("carve.h index.h pack.h pool.h tree.h wheel.h", "protocol/wire"),
     "consensus/raft": ("raft.h", "protocol/wire"),
     "consensus/bft": ("bft.h", "protocol/wire consensus/containers consensus/raft"),
@@ -152,14 +153,14 @@ MODULES: dict[str, tuple[str, str]] = {
     "cli/base": ("cli.h", PUBLIC),
     "cli/guard": ("hold.h", f"{PUBLIC} client/announce cli/base"),
     "cli/verbs": ("verbs.h", f"{PUBLIC} protocol/wire protocol/names monitor/counters monitor/health monitor/view "
-                             "client/announce cli/base cli/guard"),
+                             "protocol/register client/announce cli/base cli/guard"),
     "cli/shell": ("shell.h", "cli/base cli/verbs"),
     "cli/tune": ("tune.h", "cli/base protocol/wire dataplane/port dataplane/daemon"),
     "cli/qualify": ("qualify.h", "cli/base protocol/wire security storage dataplane/port dataplane/daemon "
                                  "client/library"),
-    "cli/dev": ("dev.h", "security dataplane/daemon"),
+    "cli/dev": ("dev.h", "protocol/register security dataplane/daemon"),
     "cli/offline": ("offline.h", f"{PUBLIC} cli/base protocol/wire protocol/names security storage dataplane/daemon "
-                                 "dataplane/salvage dataplane/capture cli/dev cli/tune cli/qualify"),
+                                 "protocol/register dataplane/salvage dataplane/capture cli/dev cli/tune cli/qualify"),
     "cli/import": ("import.h", "cli/base"),
     "cli": ("", "cli/base cli/verbs cli/shell cli/tune cli/qualify cli/offline cli/import"),
     "gateway/common": ("arrival.h bytes.h metrics.h metrics.def own_warnings.h tables.h", "protocol/register"),
@@ -192,9 +193,12 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/zookeeper/tree": ("changes.h record.h", "gateway/common gateway/commit gateway/zookeeper/jute"),
     "gateway/zookeeper/service": ("", "gateway/common gateway/serve gateway/commit gateway/cluster "
                                       "gateway/zookeeper gateway/zookeeper/tree"),
-    "gateway/import": ("", f"{PUBLIC} protocol/wire protocol/remote cli/base cli/import "
-                           "gateway/common gateway/mirror"),
-    "gateway/program": ("", f"{PUBLIC} protocol/names base/settings gateway/common "
+    "gateway/import/shared": ("console.h differences.h key_walk.h report.h room.h scratch.h target.h writer.h",
+                              f"{PUBLIC} protocol/wire cli/base gateway/common gateway/mirror"),
+    "gateway/import/etcd": ("from_etcd.h", f"{PUBLIC} protocol/wire protocol/remote cli/import gateway/common "
+                                           "gateway/import/shared"),
+    "gateway/import": ("", "cli/import gateway/import/etcd"),
+    "gateway/program": ("", f"{PUBLIC} protocol/names protocol/register base/settings gateway/common "
                             "gateway/serve gateway/register gateway/cluster gateway/loan gateway/etcd "
                             "gateway/mirror gateway/redis gateway/redis/data gateway/zookeeper "
                             "gateway/zookeeper/tree"),

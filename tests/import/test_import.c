@@ -7,9 +7,9 @@
 #include <cmocka.h>
 #include <glib.h>
 
-#include "events.h"
+#include "etcd/events.h"
+#include "etcd/order.h"
 #include "machine/keys/keys.h"
-#include "order.h"
 #include "room.h"
 
 static void events_come_sorted_from_many_runs(void **state) {

@@ -45,6 +45,14 @@ void copy_free(struct copy *copy) {
     leases_free(&copy->leases);
 }
 
+struct stored_key copy_read_stored(struct copy *copy, const struct target *target, uint64_t place) {
+    struct etcd_key *from = spool_read(&copy->spool, place);
+    struct stored_key key = stored_key_make(target, from->name, from->value);
+    key.source = from;
+    if (from->lease != 0) key.lease = leases_find(&copy->leases, from->lease)->native;
+    return key;
+}
+
 // ---------------------------------------------------------------- changes
 
 struct merge {

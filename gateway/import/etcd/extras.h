@@ -3,6 +3,7 @@
 #ifndef CONCLAVE_IMPORT_EXTRAS_H
 #define CONCLAVE_IMPORT_EXTRAS_H
 
+#include "copy.h"
 #include "target.h"
 
 // Replaces the differences of the kind EXTRA. A survey has counted them.

@@ -3,16 +3,16 @@
 //   1. copy.h     reads etcd at one revision into a temporary file
 //   2. survey.h   compares the cluster with that copy. Conflicts or a lack of room end the import
 //   3. grants.h   grants the leases, and renewer.h renews them
-//   4. writer.h   writes the keys that are not in place yet, in the order of etcd's revisions
+//   4. replay.h   writes the keys that are not in place yet, in the order of etcd's revisions
 //   5. survey.h   compares again, and copy.h finds out whether etcd has changed meanwhile
 #include "accounts.h"
 #include "extras.h"
 #include "grants.h"
 #include "renewer.h"
-#include "report.h"
+#include "replay.h"
+#include "revisions.h"
+#include "summary.h"
 #include "survey.h"
-
-#define TIMEOUT_MS 30000u
 
 struct import {
     const struct import_options *options;
@@ -37,7 +37,7 @@ static int conclude(struct import *import, const char *result, enum exit_status 
                     const char *kind, const char *error) {
     extras_name(&import->target, &import->copy, import->survey.extras, &import->report.differences);
     import->report.result = result;
-    report_print(&import->report);
+    summary_print(&import->report);
     if (error != NULL) output_error(kind, "%s", error);
     return (int)status;
 }
@@ -45,12 +45,9 @@ static int conclude(struct import *import, const char *result, enum exit_status 
 // ---------------------------------------------------------------- before anything is written
 
 static char *find_shortage(struct import *import) {
-    struct wire_fill fills[WIRE_ALL_FILLS];
-    target_count_retirement(&import->target, &import->need);
+    revisions_count_room(&import->target, &import->need);
     if (import->options->delete_others) import->need.keys -= (int64_t)import->survey.extras;
-    if (target_read_fills(&import->target, fills)) return room_shortage(&import->need, fills);
-    import_warn("No node has told its limits, so the cluster may fill up during the import.");
-    return NULL;
+    return target_find_shortage(&import->target, &import->need);
 }
 
 // Returns EXIT_DONE if nothing is in the way.
@@ -70,11 +67,7 @@ static int check(struct import *import) {
                         "written. To replace them, add --overwrite.");
     g_autofree char *shortage = find_shortage(import);
     if (shortage == NULL) return EXIT_DONE;
-    g_autofree char *error =
-        g_strdup_printf("The cluster is too small. Nothing was written. %sChange the files of all "
-                        "nodes, and restart one after the other.",
-                        shortage);
-    return conclude(import, "refused", EXIT_REFUSED, "full", error);
+    return conclude(import, "refused", EXIT_REFUSED, "full", shortage);
 }
 
 // ---------------------------------------------------------------- the three modes
@@ -101,7 +94,7 @@ static void write_all(struct import *import) {
     grants_make(target, &import->copy.leases);
     report->overwritten = count_of(import, DIFFERENCE_CONTENT);
     if (import->survey.write_from != 0)
-        report->written = writer_run(target, &import->copy, import->survey.write_from);
+        report->written = replay_run(target, &import->copy, import->survey.write_from);
 }
 
 static int move_in(struct import *import) {
@@ -110,7 +103,7 @@ static int move_in(struct import *import) {
     write_all(import);
     look(import, "comparing");
     copy_find_changes(&import->copy, &import->report.differences);
-    target_retire_revisions(&import->target, import->copy.newest);
+    revisions_retire(&import->target, import->copy.newest);
     if (import->survey.write_from != 0)
         return conclude(import, "different", EXIT_DIVERGED, "different",
                         "The cluster's keys have changed during the import. Stop its other "
@@ -142,11 +135,10 @@ static void keep_leases(uint64_t for_ms) {
 
 int import_run(struct cli *cli, const struct import_options *options, char *const *words) {
     struct import import = {options, .report.copy = &import.copy};
-    const struct bytes prefix = {(const uint8_t *)options->prefix.bytes, options->prefix.length};
+    const struct bytes prefix = bytes_of_name(&options->prefix);
     bool writes = !options->compare && !options->dry_run;
-    cli->timeout_ms = cli_timeout_ms(cli, TIMEOUT_MS);
-    struct import_source *source = source_open(options, (uint32_t)cli->timeout_ms);
-    target_open(&import.target, cli, options);
+    struct import_source *source = source_open(options, target_timeout_ms(cli));
+    target_open(&import.target, cli, &options->mirror_prefix, prefix, "--prefix");
     copy_take(&import.copy, source, prefix);
     if (import.copy.spool.keys == 0)
         import_warn("etcd has no keys to import. If it should, check the URLs and --prefix.");
@@ -161,8 +153,7 @@ int import_run(struct cli *cli, const struct import_options *options, char *cons
                                     : only_check(&import);
     if (renewer != NULL && status == EXIT_DONE) keep_leases(options->keep_leases_ms);
     if (renewer != NULL) renewer_stop(renewer);
-    for (size_t kind = 0; kind < DIFFERENCE_KINDS; kind++)
-        differences_forget(&import.report.differences, (enum difference)kind);
+    differences_clear(&import.report.differences);
     json_decref(import.report.accounts);
     copy_free(&import.copy);
     source_close(source);

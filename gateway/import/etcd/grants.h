@@ -3,6 +3,7 @@
 #ifndef CONCLAVE_IMPORT_GRANTS_H
 #define CONCLAVE_IMPORT_GRANTS_H
 
+#include "leases.h"
 #include "room.h"
 #include "target.h"
 

@@ -3,6 +3,7 @@
 #ifndef CONCLAVE_IMPORT_RENEWER_H
 #define CONCLAVE_IMPORT_RENEWER_H
 
+#include "leases.h"
 #include "target.h"
 
 struct renewer;

@@ -1,6 +1,7 @@
 // See survey.h. It gets the key of each event by its name, many at once.
 #include "survey.h"
 
+#include "key_walk.h"
 #include "order.h"
 
 #define BATCH_BYTES (4u << 20)
@@ -27,8 +28,9 @@ static bool is_last_event(const struct key_look *look) {
 }
 
 static bool is_equal(const struct stored_key *key, const struct conclave_entry *entry) {
+    const struct etcd_key *from = key->source;
     return entry->value != NULL && entry->tag == key->tag && entry->deadline_ms == 0 &&
-           entry->lease == key->lease && (key->lease != 0) == (key->from->lease != 0) &&
+           entry->lease == key->lease && (key->lease != 0) == (from->lease != 0) &&
            bytes_equal((struct bytes){entry->value, entry->value_length}, key->value);
 }
 
@@ -59,7 +61,7 @@ static void judge(struct surveyor *surveyor, const struct key_look *look) {
                     "The URLs lead to a gateway of this cluster, so both sides are the same keys. "
                     "Name the etcd, and check ETCDCTL_ENDPOINTS.");
     if (order_take(&surveyor->order, &look->event) && exists && (equal || !is_last_event(look)))
-        differences_add(surveyor->differences, DIFFERENCE_ORDER, key->from->name);
+        differences_add(surveyor->differences, DIFFERENCE_ORDER, key->origin);
     if (!is_last_event(look)) return;
     surveyor->found += exists;
     if (equal) return;
@@ -67,21 +69,9 @@ static void judge(struct surveyor *surveyor, const struct key_look *look) {
                     key->value.length > CONCLAVE_LARGE_MAX ? DIFFERENCE_TOO_LARGE
                     : exists                               ? DIFFERENCE_CONTENT
                                                            : DIFFERENCE_MISSING,
-                    key->from->name);
+                    key->origin);
     room_count_key(surveyor->need, key->name.length, key->value.length, 1);
     if (exists) room_count_key(surveyor->need, key->name.length, look->length, -1);
-}
-
-static uint64_t count_keys(struct target *target) {
-    const struct conclave_list_options options = {.name = target->prefix.data,
-                                                  .name_length = target->prefix.length,
-                                                  .max = 1,
-                                                  .flags = CONCLAVE_READ_NO_VALUES};
-    const struct conclave_result *page;
-    target_require(WHAT, conclave_keys_list(target->handle, &options, &page));
-    uint64_t count = page->count;
-    conclave_free(page);
-    return count;
 }
 
 static uint32_t fill(struct key_look *looks, struct target *target, struct copy *copy) {
@@ -89,9 +79,10 @@ static uint32_t fill(struct key_look *looks, struct target *target, struct copy 
     struct event event;
     for (size_t bytes = 0; count < TARGET_OPERATIONS && bytes < BATCH_BYTES &&
                            events_next(copy->spool.events, &event);) {
-        struct stored_key key = stored_key_read(target, copy, event.place);
+        struct stored_key key = copy_read_stored(copy, target, event.place);
+        const struct etcd_key *from = key.source;
         looks[count++] =
-            (struct key_look){target, key, {event.revision, key.from->created, key.from->modified}};
+            (struct key_look){target, key, {event.revision, from->created, from->modified}};
         bytes += key.value.length;
     }
     return count;
@@ -105,7 +96,7 @@ struct import_survey survey_run(struct target *target, struct copy *copy, const 
     struct surveyor surveyor = {target, differences, need};
     surveyor.source_is_ours = source_cluster(copy->source) == conclave_cluster(target->handle);
     g_autofree struct key_look *looks = g_new(struct key_look, TARGET_OPERATIONS);
-    uint64_t keys = count_keys(target), done = 0;
+    uint64_t keys = key_walk_count(target, 0), done = 0;
     progress_begin(phase);
     events_rewind(copy->spool.events);
     for (uint32_t count; (count = fill(looks, target, copy)) > 0;) {

@@ -3,6 +3,7 @@
 #ifndef CONCLAVE_IMPORT_SURVEY_H
 #define CONCLAVE_IMPORT_SURVEY_H
 
+#include "copy.h"
 #include "room.h"
 #include "target.h"
 

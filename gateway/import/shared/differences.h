@@ -8,11 +8,12 @@
 
 enum difference {
     DIFFERENCE_MISSING, // in the cluster
-    DIFFERENCE_CONTENT, // the value or the lease
+    DIFFERENCE_CONTENT, // such as the value
     DIFFERENCE_ORDER,   // only the first such key is counted
+    DIFFERENCE_COUNTS,  // of a znode's children
     DIFFERENCE_EXTRA,   // only the cluster has it
     DIFFERENCE_TOO_LARGE,
-    DIFFERENCE_CHANGED, // in etcd, after it was read
+    DIFFERENCE_CHANGED, // at the source, after it was read
     DIFFERENCE_KINDS
 };
 
@@ -30,6 +31,11 @@ static inline void differences_add(struct differences *all, enum difference kind
 static inline void differences_forget(struct differences *all, enum difference kind) {
     all->counts[kind] = 0;
     for (size_t i = 0; i < DIFFERENCES_NAMED; i++) g_clear_pointer(&all->names[kind][i], g_free);
+}
+
+static inline void differences_clear(struct differences *all) {
+    for (size_t kind = 0; kind < DIFFERENCE_KINDS; kind++)
+        differences_forget(all, (enum difference)kind);
 }
 
 #endif

@@ -2,18 +2,16 @@
 #ifndef CONCLAVE_IMPORT_REPORT_H
 #define CONCLAVE_IMPORT_REPORT_H
 
-#include "copy.h"
-#include "writer.h"
+#include "differences.h"
 
-struct import_report {
-    const char *result;
-    const struct copy *copy;
-    struct written written;
-    uint64_t overwritten, deleted;
-    struct differences differences;
-    json_t *accounts;
+struct report_form {
+    const struct column *columns; // the result, and then numbers
+    const char *const *kinds;     // a name for each enum difference. NULL: it does not occur
+    const char *items;            // what the differences count
 };
 
-void report_print(const struct import_report *report);
+// `more` has further fields for JSON, or is NULL.
+void report_print(const struct report_form *form, const char *result, const uint64_t *numbers,
+                  const struct differences *differences, json_t *more);
 
 #endif

@@ -13,7 +13,7 @@ static const char *directory(void) {
 
 static _Noreturn void fail(void) {
     import_fail(EXIT_SYSTEM, "system",
-                "Cannot keep a copy of etcd's data in %s: %s. Set TMPDIR to a directory with room "
+                "Cannot keep a copy of the data in %s: %s. Set TMPDIR to a directory with room "
                 "for it.",
                 directory(), strerror(errno));
 }

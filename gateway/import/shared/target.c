@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#define TIMEOUT_MS        30000u
 #define LEVEL_PATIENCE_MS 5000u
 #define AGAIN             " After that, run the command again: it continues where it has stopped."
 
@@ -24,12 +25,7 @@ void target_require(const char *what, enum conclave_status status) {
 
 // ---------------------------------------------------------------- opening
 
-static struct bytes bytes_of_name(const struct key_name *name) {
-    return (struct bytes){(const uint8_t *)name->bytes, name->length};
-}
-
-// *revision is that of the read. The other two are 0 if the key is missing.
-static enum conclave_status read_internal(struct target *target, struct stored_name name,
+enum conclave_status target_read_internal(struct target *target, struct stored_name name,
                                           uint64_t *revision, uint64_t *modified,
                                           uint64_t *number) {
     const struct conclave_step get = {CONCLAVE_DO_GET, CONCLAVE_STEP_INTERNAL, .name = name.data,
@@ -48,11 +44,11 @@ static enum conclave_status read_internal(struct target *target, struct stored_n
 
 // Every identity may read this shared key. Clusters below feature level 13 refuse this get, and
 // a new one reaches that level a moment after it has a leader.
-static uint64_t read_revision(struct target *target) {
+uint64_t target_read_revision(struct target *target) {
     const struct stored_name name = {{WIRE_INTERNAL_SHARED}, 1};
     uint64_t revision = 0, unused, until_ms = loop_now_ms() + LEVEL_PATIENCE_MS;
     enum conclave_status status;
-    while ((status = read_internal(target, name, &revision, &unused, &unused)) ==
+    while ((status = target_read_internal(target, name, &revision, &unused, &unused)) ==
            CONCLAVE_BAD_REQUEST) {
         if (loop_now_ms() >= until_ms) _exit(cli_admin_failed(target->cli, "An import", status));
         conclave_pump(target->handle, 100);
@@ -61,20 +57,24 @@ static uint64_t read_revision(struct target *target) {
     return revision;
 }
 
-void target_open(struct target *target, struct cli *cli, const struct import_options *options) {
-    const struct key_name *mirror = &options->mirror_prefix;
-    if (mirror->length > NAMES_PREFIX_MAX ||
-        mirror->length + options->prefix.length > NAMES_LONG_HEAD)
+uint32_t target_timeout_ms(const struct cli *cli) {
+    return cli_timeout_ms(cli, TIMEOUT_MS);
+}
+
+void target_open(struct target *target, struct cli *cli, const struct key_name *mirror,
+                 struct bytes prefix, const char *prefix_words) {
+    if (mirror->length > NAMES_PREFIX_MAX || mirror->length + prefix.length > NAMES_LONG_HEAD)
         import_fail(EXIT_USAGE, "usage",
-                    "--mirror-prefix can have %u bytes, and %u together with --prefix.",
-                    NAMES_PREFIX_MAX, NAMES_LONG_HEAD);
+                    "--mirror-prefix can have %u bytes, and %u together with %s.", NAMES_PREFIX_MAX,
+                    NAMES_LONG_HEAD, prefix_words);
     const struct conclave_options wanted = {.name = mirror->length > 0 ? mirror->bytes : NULL,
                                             .operations = TARGET_OPERATIONS};
+    cli->timeout_ms = target_timeout_ms(cli);
     enum exit_status opened = cli_open_with(cli, wanted);
     if (opened != EXIT_DONE) _exit((int)opened);
     *target = (struct target){cli, cli->handle, bytes_of_name(mirror)};
-    target->prefix = names_store(target->mirror_prefix, bytes_of_name(&options->prefix));
-    target->start = read_revision(target);
+    target->prefix = names_store(target->mirror_prefix, prefix);
+    target->start = target_read_revision(target);
     if (conclave_groups(cli->handle) > 1 &&
         key_require_group(cli, mirror->bytes, mirror->length) != EXIT_DONE)
         import_fail(EXIT_REFUSED, "other_group",
@@ -121,8 +121,8 @@ static void take_report(void *context, const struct conclave_result *result) {
         asking->is_known = wire_report_read(&asking->report, result->value, result->value_length);
 }
 
-// The first node that answers will do, because all have the same tables.
-bool target_read_fills(struct target *target, struct wire_fill fills[WIRE_ALL_FILLS]) {
+// The first node that answers will do, because all have the same tables. False: none has.
+static bool read_fills(struct target *target, struct wire_fill fills[WIRE_ALL_FILLS]) {
     struct asking asking = {0};
     struct conclave_request request = {.operation = CONCLAVE_OP_NODE_REPORT};
     for (; request.endpoint < conclave_endpoint_count(target->handle); request.endpoint++)
@@ -134,64 +134,33 @@ bool target_read_fills(struct target *target, struct wire_fill fills[WIRE_ALL_FI
     return asking.is_known;
 }
 
-// ---------------------------------------------------------------- revisions
-
-void target_count_retirement(struct target *target, struct room_need *need) {
-    const struct stored_name name = names_of_compaction(target->mirror_prefix);
-    uint64_t unused, modified = 0;
-    if (read_internal(target, name, &unused, &modified, &unused) == CONCLAVE_OK && modified == 0)
-        room_count_key(need, name.length, sizeof(uint64_t), 1);
-}
-
-// If a client compacts at the same time, its revision is the higher one anyway.
-static enum conclave_status raise_compaction(struct target *target, uint64_t revision) {
-    const struct stored_name name = names_of_compaction(target->mirror_prefix);
-    uint64_t unused, modified = 0, before = 0;
-    enum conclave_status status = read_internal(target, name, &unused, &modified, &before);
-    if (status != CONCLAVE_OK || before >= revision) return status;
-    const struct conclave_step steps[] = {
-        {CONCLAVE_IF_MODIFIED, CONCLAVE_STEP_INTERNAL, .name = name.data,
-         .name_length = name.length, .revision = modified},
-        {CONCLAVE_DO_PUT, CONCLAVE_STEP_INTERNAL, .name = name.data, .name_length = name.length,
-         .value = &revision, .value_length = sizeof revision}};
-    const struct conclave_result *result;
-    status = conclave_transact(target->handle, steps, G_N_ELEMENTS(steps), &result);
-    conclave_free(result);
-    return status;
-}
-
-void target_retire_revisions(struct target *target, int64_t newest) {
-    uint64_t first_kept = (uint64_t)newest + 2; // a watch continues at the revision + 1
-    if (first_kept > target->start) {
-        import_warn("The cluster's revisions are lower than etcd's, as they are with conclave dev. "
-                    "Restart all programs that remember a revision; with Kubernetes, that includes "
-                    "the controllers and kubelets.");
-        return;
+char *target_find_shortage(struct target *target, const struct room_need *need) {
+    struct wire_fill fills[WIRE_ALL_FILLS];
+    if (!read_fills(target, fills)) {
+        import_warn("No node has told its limits, so the cluster may fill up during the import.");
+        return NULL;
     }
-    enum conclave_status status = raise_compaction(target, first_kept);
-    if (status != CONCLAVE_DENIED)
-        target_require("Compacting etcd's revisions", status);
-    else
-        import_warn("This identity may not compact. Before clients return with revisions of etcd, "
-                    "run this at a gateway as one who may: etcdctl compaction %" PRIu64,
-                    first_kept);
+    g_autofree char *shortage = room_shortage(need, fills);
+    if (shortage == NULL) return NULL;
+    return g_strdup_printf("The cluster is too small. Nothing was written. %sChange the files of "
+                           "all nodes, and restart one after the other.",
+                           shortage);
 }
 
 // ---------------------------------------------------------------- keys
 
-struct stored_key stored_key_read(const struct target *target, struct copy *copy, uint64_t place) {
-    struct etcd_key *from = spool_read(&copy->spool, place);
-    struct stored_key key = {from, names_store(target->mirror_prefix, from->name), from->value};
-    if (from->lease != 0) key.lease = leases_find(&copy->leases, from->lease)->native;
-    if (names_is_long(target->mirror_prefix, from->name)) {
+struct stored_key stored_key_make(const struct target *target, struct bytes name,
+                                  struct bytes value) {
+    struct stored_key key = {name, names_store(target->mirror_prefix, name), value};
+    if (names_is_long(target->mirror_prefix, name)) {
         key.tag = NAMES_TAG_LONG;
         key.value.data = key.memory =
-            names_add_header(target->mirror_prefix, from->name, from->value, &key.value.length);
+            names_add_header(target->mirror_prefix, name, value, &key.value.length);
     }
     return key;
 }
 
 void stored_key_clear(struct stored_key *key) {
-    g_clear_pointer(&key->from, g_free);
+    g_clear_pointer(&key->source, g_free);
     g_clear_pointer(&key->memory, g_free);
 }

@@ -2,7 +2,7 @@
 #ifndef CONCLAVE_IMPORT_TARGET_H
 #define CONCLAVE_IMPORT_TARGET_H
 
-#include "copy.h"
+#include "console.h"
 #include "mirror/names.h"
 #include "room.h"
 
@@ -12,14 +12,26 @@ struct target {
     struct cli *cli;
     conclave_t *handle;
     struct bytes mirror_prefix;
-    struct stored_name prefix;    // of all imported keys: that of the mirror, and then --prefix
+    struct stored_name prefix;    // of all imported keys: that of the mirror, and then their own
     uint64_t start;               // a revision from before the import has read or written any key
     uint32_t open;                // operations
     enum conclave_status failure; // the first one since the last wait
     char *reason;                 // for it
 };
 
-void target_open(struct target *target, struct cli *cli, const struct import_options *options);
+static inline struct bytes bytes_of_name(const struct key_name *name) {
+    return (struct bytes){(const uint8_t *)name->bytes, name->length};
+}
+
+uint32_t target_timeout_ms(const struct cli *cli); // of each request, also to the other side
+// `prefix_words` tell in a message where `prefix` comes from.
+void target_open(struct target *target, struct cli *cli, const struct key_name *mirror,
+                 struct bytes prefix, const char *prefix_words);
+uint64_t target_read_revision(struct target *target); // the present one
+// *revision is that of the read. The other two are 0 if the key is missing. The number is the
+// beginning of its value.
+enum conclave_status target_read_internal(struct target *target, struct stored_name name,
+                                          uint64_t *revision, uint64_t *modified, uint64_t *number);
 // Ends the program unless the status is CONCLAVE_OK. For blocking calls.
 void target_require(const char *what, enum conclave_status status);
 
@@ -30,23 +42,21 @@ void target_ended(struct target *target, const struct conclave_result *result);
 // Waits for all open operations, and ends the program if one has failed.
 void target_wait(struct target *target, const char *what);
 
-bool target_read_fills(struct target *target,
-                       struct wire_fill fills[WIRE_ALL_FILLS]); // false: unknown
+// NULL: there is room, or no node tells. Otherwise the whole error. Free it with g_free().
+char *target_find_shortage(struct target *target, const struct room_need *need);
 
-// Lets gateways answer "compacted" for all revisions that clients can know from etcd. They would
-// otherwise take them for a time at which the cluster was empty. Warns if that is not possible.
-void target_retire_revisions(struct target *target, int64_t newest);
-void target_count_retirement(struct target *target, struct room_need *need); // it takes a key
-
-struct stored_key { // a key of the copy as the cluster has it
-    struct etcd_key *from;
+struct stored_key {      // a key as the cluster has it
+    struct bytes origin; // its name for messages
     struct stored_name name;
     struct bytes value;
     uint8_t tag;
-    uint64_t lease; // 0 also if the cluster does not have its lease yet
-    uint8_t *memory;
+    bool is_internal;
+    uint64_t lease;
+    void *source, *memory; // it owns them, and `origin` and `value` may point there
 };
-struct stored_key stored_key_read(const struct target *target, struct copy *copy, uint64_t place);
+// For a key that is not internal, with its name in the mirror. It points to the name and the value.
+struct stored_key stored_key_make(const struct target *target, struct bytes name,
+                                  struct bytes value);
 void stored_key_clear(struct stored_key *key);
 
 #endif

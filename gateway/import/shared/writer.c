@@ -3,25 +3,13 @@
 
 #include "commit.h"
 
-#define COMMIT_KEYS_MAX 256u       // etcd's transactions have 128 by default
-#define BYTES_MAX       (1u << 20) // of a commit, and of a batch. Their last key can exceed it
-#define BATCH_MIN       8u         // commits
-#define WHAT            "Writing keys"
+#define BYTES_MAX (1u << 20) // of a batch. Its last commit can exceed it
+#define BATCH_MIN 8u         // commits
+#define WHAT      "Writing keys"
 
 // A commit of several packets can be overtaken if the library has no room for all of them at once.
 #define BATCH_PACKETS_MAX  (TARGET_OPERATIONS / 4)
 #define COMMIT_PACKETS_MAX 48u // a commit with more ends its batch
-
-enum put_kind {
-    PUT_CREATES,
-    PUT_TOUCHES, // a change of a key that this run has created, with the right value
-    PUT_CHANGES, // of a key that an earlier run has created
-};
-
-struct import_put {
-    struct stored_key key;
-    enum put_kind kind;
-};
 
 struct import_commit {
     struct target *target;
@@ -34,52 +22,42 @@ struct import_commit {
 
 struct import_writer {
     struct target *target;
-    struct copy *copy;
-    int64_t from;
-    struct event next;
-    bool has_next;
+    const struct commit_feed *feed;
+    bool has_read_all;
     GQueue commits; // read, and not done yet
     GArray *steps;
     uint32_t batch_max;
-    uint64_t events; // that are done
+    uint64_t done; // as in the feed
     struct written written;
 };
 
 // ---------------------------------------------------------------- commits
 
-static void advance(struct import_writer *writer) {
-    writer->has_next = events_next(writer->copy->spool.events, &writer->next);
-}
-
-static struct import_commit *read_commit(struct import_writer *writer) {
-    struct import_commit *commit = g_new(struct import_commit, 1);
-    *commit = (struct import_commit){writer->target,
-                                     g_array_new(FALSE, FALSE, sizeof(struct import_put))};
-    int64_t revision = writer->next.revision;
-    for (; writer->has_next && writer->next.revision == revision &&
-           commit->puts->len < COMMIT_KEYS_MAX && commit->bytes < BYTES_MAX;
-         advance(writer)) {
-        struct import_put put = {stored_key_read(writer->target, writer->copy, writer->next.place)};
-        int64_t created = put.key.from->created;
-        put.kind = created == revision       ? PUT_CREATES
-                   : created >= writer->from ? PUT_TOUCHES
-                                             : PUT_CHANGES;
-        commit->bytes += put.key.name.length + put.key.value.length;
-        g_array_append_val(commit->puts, put);
-    }
-    return commit;
-}
-
 static struct import_put *put_at(const struct import_commit *commit, guint index) {
     return &g_array_index(commit->puts, struct import_put, index);
 }
 
+// False: there are no more.
+static bool read_commit(struct import_writer *writer) {
+    g_autoptr(GArray) puts = g_array_new(FALSE, FALSE, sizeof(struct import_put));
+    writer->feed->read(writer->feed->context, puts);
+    writer->has_read_all = puts->len == 0;
+    if (writer->has_read_all) return false;
+    struct import_commit *commit = g_new(struct import_commit, 1);
+    *commit = (struct import_commit){writer->target, g_steal_pointer(&puts)};
+    for (guint i = 0; i < commit->puts->len; i++)
+        commit->bytes += put_at(commit, i)->key.name.length + put_at(commit, i)->key.value.length;
+    g_queue_push_tail(&writer->commits, commit);
+    return true;
+}
+
 static void finish_commit(struct import_writer *writer, struct import_commit *commit) {
     for (guint i = 0; i < commit->puts->len; i++) {
-        writer->written.keys += put_at(commit, i)->kind != PUT_TOUCHES;
-        stored_key_clear(&put_at(commit, i)->key);
+        struct import_put *put = put_at(commit, i);
+        writer->written.keys += !put->key.is_internal && put->kind != PUT_TOUCHES;
+        writer->done += !put->key.is_internal;
+        stored_key_clear(&put->key);
     }
-    writer->events += commit->puts->len;
     g_array_unref(commit->puts);
     g_free(commit);
 }
@@ -87,6 +65,7 @@ static void finish_commit(struct import_writer *writer, struct import_commit *co
 // ---------------------------------------------------------------- steps
 
 static void add_step(GArray *steps, const struct import_put *put, struct conclave_step step) {
+    if (put->key.is_internal) step.flags |= CONCLAVE_STEP_INTERNAL;
     step.name = put->key.name.data;
     step.name_length = put->key.name.length;
     g_array_append_val(steps, step);
@@ -94,8 +73,10 @@ static void add_step(GArray *steps, const struct import_put *put, struct conclav
 
 static void guard_done(GArray *steps, const struct import_put *put, uint64_t start) {
     add_step(steps, put,
-             (struct conclave_step){CONCLAVE_IF_MODIFIED, .relation = CONCLAVE_GREATER,
-                                    .revision = start});
+             put->kind == PUT_DELETES
+                 ? (struct conclave_step){CONCLAVE_IF_VERSION, .version = 0}
+                 : (struct conclave_step){CONCLAVE_IF_MODIFIED, .relation = CONCLAVE_GREATER,
+                                          .revision = start});
     if (put->kind == PUT_TOUCHES)
         add_step(steps, put, (struct conclave_step){CONCLAVE_IF_VERSION, .version = 2});
 }
@@ -110,14 +91,18 @@ static void guard_untouched(GArray *steps, const struct import_put *put, uint64_
 
 static void add_action(GArray *steps, const struct import_put *put) {
     const struct stored_key *key = &put->key;
-    add_step(steps, put,
-             put->kind == PUT_TOUCHES
-                 ? (struct conclave_step){CONCLAVE_DO_PUT,
-                                          CONCLAVE_STEP_KEEP_VALUE | CONCLAVE_STEP_KEEP_LEASE}
-                 : (struct conclave_step){CONCLAVE_DO_PUT,
-                                          put->kind == PUT_CREATES ? CONCLAVE_STEP_ANEW : 0,
-                                          key->tag, .value = key->value.data,
-                                          .value_length = key->value.length, .lease = key->lease});
+    struct conclave_step step = {CONCLAVE_DO_DELETE};
+    if (put->kind == PUT_TOUCHES)
+        step = (struct conclave_step){CONCLAVE_DO_PUT,
+                                      CONCLAVE_STEP_KEEP_VALUE | CONCLAVE_STEP_KEEP_LEASE};
+    else if (put->kind != PUT_DELETES)
+        step = (struct conclave_step){CONCLAVE_DO_PUT,
+                                      put->kind == PUT_CREATES ? CONCLAVE_STEP_ANEW : 0,
+                                      key->tag,
+                                      .value = key->value.data,
+                                      .value_length = key->value.length,
+                                      .lease = key->lease};
+    add_step(steps, put, step);
 }
 
 // About how many it takes; 0 if it fits into one.
@@ -162,9 +147,7 @@ static uint32_t send_batch(struct import_writer *writer) {
     for (GList *last = NULL; count < writer->batch_max && bytes < BYTES_MAX &&
                              packets < BATCH_PACKETS_MAX && last_packets <= COMMIT_PACKETS_MAX;
          count++) {
-        if (count == writer->commits.length && !writer->has_next) break;
-        if (count == writer->commits.length)
-            g_queue_push_tail(&writer->commits, read_commit(writer));
+        if (count == writer->commits.length && !read_commit(writer)) break;
         GList *link = last != NULL ? last->next : writer->commits.head;
         last_packets = send_commit(writer, link->data, last != NULL ? last->data : NULL);
         // Otherwise its packets would be made only after those of the following commits.
@@ -176,12 +159,12 @@ static uint32_t send_batch(struct import_writer *writer) {
     return count;
 }
 
-static _Noreturn void fail_conflict(const struct import_commit *commit) {
+static _Noreturn void fail_conflict(const struct import_commit *commit, const char *noun) {
     guint index = MIN(commit->failed_step - commit->order_guards, commit->puts->len - 1);
     import_fail(EXIT_CONFLICT, "conflict",
-                "The key '%s' has changed in the cluster during the import, and was not "
+                "The %s '%s' has changed in the cluster during the import, and was not "
                 "overwritten. Stop the cluster's other clients, and run the command again.",
-                shown_name(put_at(commit, index)->key.from->name));
+                noun, shown_name(put_at(commit, index)->key.origin));
 }
 
 static void run_batch(struct import_writer *writer) {
@@ -190,7 +173,7 @@ static void run_batch(struct import_writer *writer) {
     for (; done < sent; done++) {
         const struct import_commit *commit = g_queue_peek_head(&writer->commits);
         if (!commit->succeeded && commit->failed_step >= commit->order_guards)
-            fail_conflict(commit);
+            fail_conflict(commit, writer->feed->noun);
         if (!commit->succeeded) break;
         finish_commit(writer, g_queue_pop_head(&writer->commits));
     }
@@ -200,16 +183,14 @@ static void run_batch(struct import_writer *writer) {
                             : MIN(writer->batch_max + writer->batch_max / 8, TARGET_OPERATIONS);
 }
 
-struct written writer_run(struct target *target, struct copy *copy, int64_t from) {
+struct written writer_run(struct target *target, const struct commit_feed *feed) {
     g_autoptr(GArray) steps = g_array_new(FALSE, FALSE, sizeof(struct conclave_step));
-    struct import_writer writer = {target, copy, from, .steps = steps, .batch_max = 4 * BATCH_MIN};
-    events_rewind(copy->spool.events);
-    for (advance(&writer); writer.has_next && writer.next.revision < from; advance(&writer))
-        writer.events++;
-    progress_begin("writing");
-    while (writer.has_next || writer.commits.length > 0) {
+    struct import_writer writer = {target, feed, .steps = steps, .batch_max = 4 * BATCH_MIN,
+                                   .done = feed->done};
+    progress_begin(feed->phase);
+    while (!writer.has_read_all || writer.commits.length > 0) {
         run_batch(&writer);
-        progress_tell(writer.events, events_count(copy->spool.events));
+        progress_tell(writer.done, feed->total);
     }
     progress_end();
     return writer.written;

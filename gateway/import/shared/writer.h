@@ -1,10 +1,9 @@
-// Replays the events of etcd (events.h) in the cluster, with one commit for each revision of etcd.
-// A creation puts the key with its final value, and a change puts it again.
+// Writes a sequence of commits to the cluster, in their order.
 //
 // Many commits are on their way at once, and the network can lose or reorder them. So each has a
 // guard that holds only after the commit before it. One that has overtaken another fails with all
-// that follow it, and they are sent again. Wherever the import stops, the cluster has the events
-// up to some point, in their order.
+// that follow it, and they are sent again. Wherever the import stops, the cluster has the commits
+// up to some point.
 //
 // A second guard for each key fails if another client has written it since the import began.
 #ifndef CONCLAVE_IMPORT_WRITER_H
@@ -12,12 +11,32 @@
 
 #include "target.h"
 
+enum put_kind {
+    PUT_CREATES, // the key begins anew, even if it exists
+    PUT_TOUCHES, // a change of a key that this run has created, with the right value
+    PUT_CHANGES, // of any other key
+    PUT_DELETES,
+};
+
+struct import_put {
+    struct stored_key key;
+    enum put_kind kind;
+};
+
+struct commit_feed {
+    const char *phase;
+    const char *noun;     // for the origin of a key
+    uint64_t done, total; // puts before the first commit, and all. Internal keys don't count
+    // Adds each struct import_put of the next commit, and none at the end. The writer clears them.
+    void (*read)(void *context, GArray *puts);
+    void *context;
+};
+
 struct written {
-    uint64_t keys;
+    uint64_t keys;     // without internal ones
     uint64_t repeated; // commits that had overtaken another
 };
 
-// Writes the events from this revision of etcd on. The cluster must have all leases.
-struct written writer_run(struct target *target, struct copy *copy, int64_t from);
+struct written writer_run(struct target *target, const struct commit_feed *feed);
 
 #endif

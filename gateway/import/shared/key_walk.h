@@ -1,0 +1,18 @@
+// Finds the keys with the target's prefix that an import does not know. It keeps only a hash of 8
+// bytes for each known name. If another name has the same hash, that key is overlooked.
+//
+// `flags` are those of conclave_keys_list(), so they choose between keys and internal keys.
+#ifndef CONCLAVE_IMPORT_KEY_WALK_H
+#define CONCLAVE_IMPORT_KEY_WALK_H
+
+#include "target.h"
+
+uint64_t key_walk_count(struct target *target, uint32_t flags); // all keys, known or not
+
+GArray *key_walk_new_known(uint64_t names); // it has room for so many
+void key_walk_add_known(GArray *known, struct stored_name name);
+// Calls `take` for each unknown key, until it returns false. That function may use the target.
+void key_walk_run(struct target *target, uint32_t flags, GArray *known,
+                  bool (*take)(void *context, const struct conclave_entry *key), void *context);
+
+#endif
