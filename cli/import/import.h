@@ -1,4 +1,4 @@
-// The verb `import etcd`. Its work needs the libraries of the gateway, so it is done by a program
+// The verbs of `import`. Their work needs the libraries of the gateway, so it is done by a program
 // of its own, conclave-import. Both programs read the same command line with import_verb.c, and
 // each has its own import_run().
 #ifndef CONCLAVE_CLI_IMPORT_H
@@ -6,15 +6,19 @@
 
 #include "cli.h"
 
-struct import_options {    // a text is NULL if it was not given
-    const char *endpoints; // of etcd; never NULL
+enum import_system { IMPORT_ETCD, IMPORT_ZOOKEEPER };
+
+struct import_options { // a text is NULL if it was not given
+    enum import_system system;
+    const char *endpoints; // of that system; never NULL
     const char *user, *password_file, *cacert, *cert, *key;
-    struct key_name prefix, mirror_prefix;
+    struct key_name prefix; // of etcd's keys, or the gateways' [zookeeper] prefix
+    struct key_name mirror_prefix;
     bool overwrite, delete_others, dry_run, compare;
     uint64_t keep_leases_ms;
 };
 
-extern const struct verb verb_import_etcd;
+extern const struct verb verb_import_etcd, verb_import_zookeeper;
 
 // `words` is the whole command line without the program's name, and ends with NULL. Returns the
 // exit status.

@@ -1,4 +1,4 @@
-// The command line of conclave import etcd. See import.h.
+// The command lines of conclave import. See import.h.
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,7 +10,7 @@ struct given {
 };
 
 #define AT(field) offsetof(struct given, field)
-static const struct option_spec specs[] = {
+static const struct option_spec etcd_specs[] = {
     {0, "prefix", "PREFIX", OPTION_TEXT, AT(prefix), 0, 0,
      "import only the keys that begin with this, and their leases"},
     {0, "mirror-prefix", "PREFIX", OPTION_TEXT, AT(mirror_prefix), 0, 0,
@@ -36,10 +36,37 @@ static const struct option_spec specs[] = {
     {0},
 };
 
+static const struct option_spec zookeeper_specs[] = {
+    {0, "zookeeper-prefix", "PREFIX", OPTION_TEXT, AT(prefix), 0, 0,
+     "the [zookeeper] prefix of the gateways that will serve the znodes (default: zookeeper/)"},
+    {0, "mirror-prefix", "PREFIX", OPTION_TEXT, AT(mirror_prefix), 0, 0,
+     "their [mirror] prefix (default: none)"},
+    {0, "overwrite", NULL, OPTION_FLAG, AT(options.overwrite), 0, 0,
+     "replace znodes that have other data, another ACL or another stat in the cluster"},
+    {0, "delete", NULL, OPTION_FLAG, AT(options.delete_others), 0, 0,
+     "delete the cluster's znodes in the imported tree that ZooKeeper lacks"},
+    {0, "dry-run", NULL, OPTION_FLAG, AT(options.dry_run), 0, 0,
+     "make all checks, but change nothing"},
+    {0, "compare", NULL, OPTION_FLAG, AT(options.compare), 0, 0, "only compare both trees"},
+    {0, "zookeeper-cacert", "FILE", OPTION_TEXT, AT(options.cacert), 0, 0,
+     "the authorities of ZooKeeper's certificate, in PEM (default: the system's)"},
+    {0, "zookeeper-cert", "FILE", OPTION_TEXT, AT(options.cert), 0, 0,
+     "your certificate for ZooKeeper, in PEM"},
+    {0, "zookeeper-key", "FILE", OPTION_TEXT, AT(options.key), 0, 0, "its key"},
+    {0, "zookeeper-user", "NAME", OPTION_TEXT, AT(options.user), 0, 0,
+     "your user for the scheme digest (default: ZOOKEEPER_USER)"},
+    {0, "zookeeper-password-file", "FILE", OPTION_TEXT, AT(options.password_file), 0, 0,
+     "a file with that user's password (default: the password in ZOOKEEPER_PASSWORD)"},
+    {0},
+};
+
 static const char *usage_problem(const struct cli *cli, const struct import_options *options) {
     if (options->endpoints == NULL || options->endpoints[0] == 0)
-        return "Name the etcd, or set ETCDCTL_ENDPOINTS. Example: conclave import etcd "
-               "https://10.0.0.5:2379.";
+        return options->system == IMPORT_ZOOKEEPER
+                   ? "Name the servers of ZooKeeper. Example: conclave import zookeeper "
+                     "10.0.0.5:2181."
+                   : "Name the etcd, or set ETCDCTL_ENDPOINTS. Example: conclave import etcd "
+                     "https://10.0.0.5:2379.";
     if (options->compare && (options->dry_run || options->overwrite || options->delete_others))
         return "--compare changes nothing: leave out --dry-run, --overwrite and --delete.";
     if (cli->network.options.eal != NULL) return "An import uses a socket: leave out --eal.";
@@ -47,12 +74,16 @@ static const char *usage_problem(const struct cli *cli, const struct import_opti
 }
 
 static int read_and_run(struct cli *cli, struct args *args, char *const *line) {
-    struct given given = {.prefix = "", .mirror_prefix = ""};
+    bool is_etcd = cli->verb == &verb_import_etcd;
+    struct given given = {
+        {is_etcd ? IMPORT_ETCD : IMPORT_ZOOKEEPER}, is_etcd ? "" : "zookeeper/", ""};
     struct import_options *options = &given.options;
     struct words words;
     int ends = cli_read(cli, args, &given, &words);
     if (ends >= 0) return ends;
-    options->endpoints = words.count > 0 ? words.word[0] : getenv("ETCDCTL_ENDPOINTS");
+    options->endpoints = words.count > 0 ? words.word[0]
+                         : is_etcd       ? getenv("ETCDCTL_ENDPOINTS")
+                                         : NULL;
     if (!key_name_read(given.prefix, true, &options->prefix) ||
         !key_name_read(given.mirror_prefix, true, &options->mirror_prefix))
         return EXIT_USAGE;
@@ -75,7 +106,7 @@ const struct verb verb_import_etcd = {
     .name = "import etcd",
     .words = "[URLS]",
     .summary = "copy the keys and leases of a running etcd",
-    .options = specs,
+    .options = etcd_specs,
     .help =
         "URLS are members of etcd, separated by commas (default: ETCDCTL_ENDPOINTS). Stop "
         "etcd's clients first. The command only reads etcd, at one revision, and keeps the ids "
@@ -88,5 +119,29 @@ const struct verb verb_import_etcd = {
     .example = "  $ conclave import etcd http://10.0.0.5:2379\n"
                "  imported keys=5210 bytes=8112640 leases=3 etcd_revision=88113 ...\n",
     .exits = 1u << EXIT_DIVERGED | 1u << EXIT_CONFLICT | 1u << EXIT_COMPACTED,
+    .run = run_import,
+};
+
+const struct verb verb_import_zookeeper = {
+    .name = "import zookeeper",
+    .words = "SERVERS",
+    .summary = "copy the znodes of a running ZooKeeper",
+    .options = zookeeper_specs,
+    .help =
+        "SERVERS are as in a client's connect string: HOST:PORT,HOST:PORT. Write zks:// before "
+        "them for TLS. A path at the end selects that subtree, which keeps its place. Stop "
+        "ZooKeeper's clients first. The command only reads ZooKeeper, and keeps data, ACLs, "
+        "versions, times, zxids and the next sequence numbers. Then it compares both trees.\n\n"
+        "It leaves out ephemeral znodes and quotas. Containers and znodes with a TTL become "
+        "persistent. It needs the permission to read each znode, and ADMIN for those with a digest "
+        "in their ACL.\n\n"
+        "It writes nothing if the cluster is too small, or has another znode at the same path. "
+        "After an interruption, run it again. Meanwhile a copy of the data is in a nameless file "
+        "in TMPDIR, or else in /var/tmp. --timeout applies to both sides, and is 30s by "
+        "default.\n\n"
+        "It needs the program conclave-import, which comes with conclave-gateway.",
+    .example = "  $ conclave import zookeeper 10.0.0.5:2181,10.0.0.6:2181/kafka\n"
+               "  imported znodes=5210 bytes=811264 newest_zxid=4295055409 ...\n",
+    .exits = 1u << EXIT_DIVERGED | 1u << EXIT_CONFLICT,
     .run = run_import,
 };
