@@ -2,6 +2,9 @@
 #include "index.h"
 
 #include "common/tables.h"
+#include "logging.h"
+
+#define BIRTHS_ALERT 1500000000u // as in the alert for sequence numbers
 
 static struct stored_name name_of(const struct zk_tree *tree, struct bytes path) {
     g_autofree struct bytes *name = zk_name_of_record(&tree->layout, path);
@@ -82,6 +85,30 @@ static void set_existence(struct zk_tree *tree, struct zk_entry *entry, bool exi
     if (entry->parent->is_used_container) review_container(tree, entry->parent);
 }
 
+static void warn_about_births(const struct zk_entry *entry) {
+    g_autofree char *path = g_strndup((const char *)entry->path.data, entry->path.length);
+    g_autofree char *shown = g_strescape(path, NULL);
+    log_line(LEVEL_WARNING,
+             "ZooKeeper's node \"%.500s\" has used %u of its 2147483647 sequence numbers. Delete "
+             "it and create it again before they end",
+             shown, entry->births);
+}
+
+// A search for the new maximum needs more births than there are entries, so it is rare.
+static void set_births(struct zk_tree *tree, struct zk_entry *entry, uint64_t births) {
+    uint32_t old = entry->births;
+    GHashTableIter each;
+    entry->births = (uint32_t)MIN(births, UINT32_MAX);
+    if (old <= BIRTHS_ALERT && entry->births > BIRTHS_ALERT) warn_about_births(entry);
+    tree->most_births = MAX(tree->most_births, entry->births);
+    if (entry->births >= old || old < tree->most_births || old <= g_hash_table_size(tree->entries))
+        return;
+    tree->most_births = 0;
+    g_hash_table_iter_init(&each, tree->entries);
+    for (gpointer other; g_hash_table_iter_next(&each, &other, NULL);)
+        tree->most_births = MAX(tree->most_births, ((struct zk_entry *)other)->births);
+}
+
 // `record` is NULL if there is none.
 static void take_record(struct zk_tree *tree, struct zk_entry *entry,
                         const struct zk_record *record) {
@@ -90,9 +117,8 @@ static void take_record(struct zk_tree *tree, struct zk_entry *entry,
     entry->is_used_container =
         record != NULL && record->flags & ZK_RECORD_CONTAINER && record->births > 0;
     if (was_used_container || entry->is_used_container) review_container(tree, entry);
-    if (record == NULL) return;
-    tree->most_births = MAX(tree->most_births, record->births);
-    tree->ephemerals += record->owner != 0;
+    set_births(tree, entry, record != NULL ? record->births : 0);
+    tree->ephemerals += record != NULL && record->owner != 0;
 }
 
 // NULL: there is no such version, or it is no record.
@@ -116,12 +142,14 @@ static void find_losses(struct zk_tree *tree, struct cursor cursor) {
     for (const struct mirror_key *key; (key = cursor_next_key(&cursor)) != NULL;) {
         const struct version *version = key->newest;
         while (version != NULL && version->modified > state->complete) version = version->older;
+        if (version != NULL) tree->changed = MAX(tree->changed, version->modified);
         if (version != NULL && version->number == 0 && find_path(tree, key->name, &path))
             note_loss(zk_index_find(tree, zk_path_parent(path)), version->modified);
         if (read_record(version, &record) == NULL || record.children == 0) continue;
         struct zk_entry *entry = g_hash_table_lookup(tree->entries, &key->name);
-        if (entry != NULL && entry->children.length < record.children)
-            note_loss(entry, state->horizon);
+        if (entry == NULL || entry->children.length >= record.children) continue;
+        note_loss(entry, state->horizon);
+        tree->changed = MAX(tree->changed, state->horizon);
     }
 }
 

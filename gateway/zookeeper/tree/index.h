@@ -17,6 +17,7 @@ struct zk_entry {
     GList in_parent;
     uint32_t entries;     // that have it as their parent
     uint32_t descendants; // that exist
+    uint32_t births;      // as in its record, but at most UINT32_MAX
     uint64_t bereaved;    // the zxid at which it last lost a child, or a later one
     bool exists;
     bool is_used_container; // it has had a child
@@ -27,9 +28,9 @@ struct zk_tree {
     struct zk_layout layout;
     GHashTable *entries;          // by name. NULL: the index is not built
     GHashTable *empty_containers; // entries of those that have had a child
-    uint64_t changed;             // the revision of the last event of a record
+    uint64_t changed;             // no zxid of a node has a later revision
     uint64_t ephemerals;          // how many nodes are
-    uint64_t most_births;         // of any node, since the index was built
+    uint64_t most_births;         // of any node. A small number may be that of a deleted one
 };
 
 void zk_index_build(struct zk_tree *tree); // while the mirror is open
