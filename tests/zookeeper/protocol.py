@@ -4,7 +4,10 @@ It sends only what it is told, so it neither pings nor connects again. A request
 name and its fields, and a reply is its only field, a tuple of them, None, or an Error.
 """
 
+import base64
+import contextlib
 import enum
+import hashlib
 import io
 import socket
 import struct
@@ -132,6 +135,12 @@ def decode_field(field, file):
     return [decode({"a": "iss", "v": "s", "w": "ss"}[field], file) for _ in range(count)]
 
 
+def digest(credentials):
+    """The id that USER:PASSWORD has in an ACL."""
+    proof = base64.b64encode(hashlib.sha1(credentials.encode()).digest()).decode()
+    return credentials.split(":")[0] + ":" + proof
+
+
 def hello(timeout_ms, session=None, zxid=0, with_flag=True):
     session = session or Session(0, bytes(16))
     return encode("b", encode("iqiqb", 0, zxid, timeout_ms, *session) + bytes(with_flag))
@@ -203,9 +212,11 @@ class Client(Connection):
         place = [each[0] for each in self.open].index(xid) if xid == -2 else 0
         expected, kind = self.open.pop(place)
         assert xid == expected, f"the reply {xid} has come instead of {expected}"
-        self.zxid = max(self.zxid, zxid)
+        self.zxid, self.reply_zxid = max(self.zxid, zxid), zxid
         reply = Error(error) if error else decode(REPLY_FIELDS[kind], file)
-        assert file.read() == b"", "the reply is too long"
+        assert (
+            reply == Error.MALFORMED or file.read() == b""
+        ), f"this reply to the type {kind} is too long: {file.getvalue()[:200]}"
         return (reply,)
 
     def take_events(self):
@@ -223,7 +234,6 @@ class Client(Connection):
 def ask(port, word, **how):
     """The answer to a command of four letters."""
     connection = Connection(port, **how)
-    connection.socket.sendall(word.encode())
-    answer = connection.file.read().decode()
-    connection.close()
-    return answer
+    with contextlib.closing(connection):
+        connection.socket.sendall(word.encode())
+        return connection.file.read().decode()

@@ -1,15 +1,7 @@
 """ACLs. tests/users/promises has the roles of a secure cluster."""
 
-import base64
-import hashlib
-
 from base import PATIENT, ZooKeeperTest
-from protocol import ADMIN, ALL, CREATE, EPHEMERAL, OPEN, READ, Error
-
-
-def digest(credentials):
-    proof = base64.b64encode(hashlib.sha1(credentials.encode()).digest()).decode()
-    return credentials.split(":")[0] + ":" + proof
+from protocol import ADMIN, ALL, CREATE, EPHEMERAL, OPEN, READ, Error, digest
 
 
 class Access(ZooKeeperTest):
@@ -34,6 +26,21 @@ class Access(ZooKeeperTest):
     def test_a_stranger_gets_no_event(self):
         self.peer("add_watch", self.top, 1)
         self.client.pipeline(("set", self.node, b""), ("set", self.top, b""), ("delete", self.node))
+        self.assertEqual(self.peer.take_events(), [("changed", self.top)])
+
+    def test_a_stranger_gets_no_event_on_a_new_connection(self):
+        self.peer("set_watches", 0, [self.node, self.top], [self.node], [self.node])
+        self.assertEqual(self.peer.take_events(), [("changed", self.top)])
+
+    def test_a_deletion_is_hidden_by_the_acl_that_came_just_before(self):
+        node = self.client("create", self.top + "/a")
+        self.peer.pipeline(("sync",), ("add_watch", node, 0))
+        self.client.pipeline(("set_acl", node, [(ALL, "auth", "")]), ("delete", node))
+        self.assertEqual(self.peer.take_events(), [])
+
+    def test_a_change_is_shown_by_the_acl_that_it_had(self):
+        self.peer("add_watch", self.top, 0)
+        self.client.pipeline(("set", self.top, b""), ("set_acl", self.top, [(ALL, "auth", "")]))
         self.assertEqual(self.peer.take_events(), [("changed", self.top)])
 
     def test_only_an_administrator_sees_digests(self):

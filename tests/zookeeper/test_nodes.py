@@ -4,7 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from base import PATIENT, ZooKeeperTest
 from processes import eventually
-from protocol import EPHEMERAL, OPEN, SEQUENTIAL, Error
+from protocol import EPHEMERAL, OPEN, SEQUENTIAL, Error, encode
 
 
 class Nodes(ZooKeeperTest):
@@ -125,8 +125,49 @@ class Nodes(ZooKeeperTest):
         self.assertEqual(self.client(*ttl), Error.UNIMPLEMENTED)
         self.assertEqual(self.client("create", "/zookeeper/quota/a"), Error.UNIMPLEMENTED)
         self.assertEqual(self.client("reconfig"), Error.RECONFIG_DISABLED)
+        self.client.socket.sendall(encode("b", encode("ii", 7, 16)))  # a reconfig without its fields
+        self.assertEqual(self.client.read_packet()[12:], encode("i", Error.MALFORMED.value))
         self.assertEqual(self.client("sasl", b""), Error.AUTH_FAILED)
         self.assert_closed(self.client)
+
+
+class Lag(ZooKeeperTest):
+    """The other gateway gets a request before it has heard of a change."""
+
+    def late(self, request, change):
+        self.peer("sync")
+        with self.other.paused():
+            self.peer.send(request)
+            self.native("put", "elsewhere", "")  # only this is on its way to the paused gateway
+            change()
+        return self.peer.read()
+
+    def test_a_node_with_a_new_child_stays(self):
+        reply = self.late(("delete", self.top), lambda: self.client("create", self.top + "/a"))
+        self.assertEqual(reply, Error.NOT_EMPTY)
+
+    def test_a_deleted_node_gets_no_child(self):
+        self.assertEqual(self.late(("create", self.top + "/a"), lambda: self.client("delete", self.top)), Error.NO_NODE)
+
+    def test_a_check_notices_a_native_put(self):
+        multi = ("multi", [("check", self.top, 0), ("create", self.top + "/a")])
+        reply = self.late(multi, lambda: self.native("put", "zookeeper" + self.top, "native"))
+        self.assertEqual(reply, [Error.BAD_VERSION, Error.NOT_TRIED])
+
+    def test_a_stat_counts_no_child_whose_session_has_ended(self):
+        for request in [("set", self.top, b""), ("set_acl", self.top, OPEN)]:
+            owner = self.connect(self.gateway)
+            owner("create", self.top + "/a", b"", OPEN, EPHEMERAL)
+            self.assertEqual(self.late(request, lambda: owner("close")).children, 0)
+
+    def test_a_node_whose_last_child_has_ended_is_empty_also_in_a_batch(self):
+        self.client("create", self.top + "/a", b"", OPEN, EPHEMERAL)
+        self.peer("sync")
+        with self.other.paused():
+            self.peer.send(("delete", self.top), ("set", "/zookeeper/quota", b""))
+            self.native("put", "elsewhere", "")
+            self.client("close")
+        self.assertIsNone(self.peer.read())
 
 
 class Multi(ZooKeeperTest):
@@ -144,6 +185,24 @@ class Multi(ZooKeeperTest):
         self.assertEqual((stat.version, stat.mzxid), (1, stat.czxid))
         self.assertEqual(self.client("get", child), (b"x", stat))
         self.assertEqual(self.client("set", child, b"y", 1).version, 2)
+
+    def test_a_node_that_is_created_and_deleted_has_had_a_zxid_of_its_own(self):
+        zxids = [self.client("set", self.top, b"").mzxid]
+        for _ in range(2):
+            (_, stat), _ = self.client("multi", [("create2", self.top + "/a"), ("delete", self.top + "/a")])
+            self.assertGreater(stat.czxid, zxids[-1])
+            self.assertEqual(stat.czxid, self.client("exists", self.top).pzxid)
+            zxids.append(stat.czxid)
+        fresh = self.another_gateway().connect()
+        self.assertLessEqual(fresh("exists", self.top).pzxid, fresh.zxid)
+
+    def test_the_mode_decides_what_it_creates(self):
+        fields = self.top + "/a", b"", OPEN
+        self.assertEqual(self.client("multi", [("create", *fields, 5)]), Error.MALFORMED)
+        self.assertEqual(self.client("multi", [("create", *fields[:2], None, 0)]), Error.MALFORMED)
+        self.assertEqual(self.client("multi", [("create_ttl", *fields, 5, 1000)]), [Error.UNIMPLEMENTED])
+        self.assertEqual(self.client("multi", [("create_ttl", *fields, 7, 1000)]), [Error.BAD_ARGUMENTS])
+        self.assertEqual(self.client("multi", [("create_ttl", *fields, 0, 1000)]), [fields[0]])
 
     def test_a_node_that_is_replaced_is_a_new_one(self):
         old = self.client("set", self.top, b"x")

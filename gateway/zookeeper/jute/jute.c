@@ -30,7 +30,8 @@ int64_t jute_read_long(struct jute_reader *reader) {
 
 struct bytes jute_read_bytes(struct jute_reader *reader) {
     int32_t length = jute_read_int(reader);
-    return length == -1 ? (struct bytes){0} : take(reader, (uint32_t)length);
+    if (length == -1) return (struct bytes){0};
+    return take(reader, (uint32_t)length);
 }
 
 uint32_t jute_read_count(struct jute_reader *reader) {

@@ -122,9 +122,10 @@ static const char *fields_of(int32_t type) {
         return "m";
     case ZK_AUTH:
         return "ipd";
+    case ZK_RECONFIG:
+        return "dddl";
     case ZK_CLOSE_SESSION:
     case ZK_PING:
-    case ZK_RECONFIG:
     case ZK_SASL:
     case ZK_WHO_AM_I:
         return "";
@@ -174,8 +175,9 @@ static bool belongs_in(int32_t multi, const struct zk_operation *operation) {
     case ZK_CREATE:
     case ZK_CREATE_2:
     case ZK_CREATE_CONTAINER:
+        return multi == ZK_MULTI && (uint32_t)operation->number <= ZK_MODE_CONTAINER &&
+               jute_read_int(&(struct jute_reader){operation->list}) != -1; // a null ACL
     case ZK_CREATE_TTL:
-        return multi == ZK_MULTI && operation->number >= 0 && operation->number <= ZK_MODE_LAST;
     case ZK_DELETE:
     case ZK_SET_DATA:
     case ZK_CHECK:

@@ -112,37 +112,44 @@ void zk_events_hear_key(void *context, const struct version *event) {
 
 enum zk_vector { OF_DATA, OF_EXISTENCE, OF_CHILDREN, OF_PERSISTENT, OF_RECURSIVE, VECTORS };
 
-// What the client has missed since this zxid, or 0. A persistent watch misses it for good.
-static enum zk_event find_missed(const struct zookeeper *zookeeper, enum zk_vector vector,
-                                 struct bytes path, int64_t zxid) {
-    const struct zk_view view = zk_view_of_present(&zookeeper->tree);
-    struct zk_node node;
-    if (vector >= OF_PERSISTENT) return 0;
-    bool exists = zk_node_read(&view, path, &node);
-    if (vector == OF_EXISTENCE) return exists ? ZK_CREATED : 0;
-    if (!exists) return ZK_DELETED;
+// What the client has missed since this zxid, or 0. `node` is NULL if it does not exist.
+static enum zk_event find_missed(const struct zk_view *view, enum zk_vector vector,
+                                 struct zk_node *node, int64_t zxid) {
+    if (vector >= OF_PERSISTENT) return 0; // such a watch misses it for good
+    if (vector == OF_EXISTENCE) return node != NULL ? ZK_CREATED : 0;
+    if (node == NULL) return ZK_DELETED;
     if (vector == OF_CHILDREN) {
-        zk_node_count_children(&view, &node);
-        return (int64_t)node.record.children_changed > zxid ? ZK_CHILDREN_CHANGED : 0;
+        zk_node_count_children(view, node);
+        return (int64_t)node->record.children_changed > zxid ? ZK_CHILDREN_CHANGED : 0;
     }
-    zk_node_read_data(&view, &node);
-    return (int64_t)node.record.modified > zxid ? ZK_DATA_CHANGED : 0;
+    zk_node_read_data(view, node);
+    return (int64_t)node->record.modified > zxid ? ZK_DATA_CHANGED : 0;
+}
+
+// False: the watch has no room.
+static bool renew_watch(struct zk_client *client, enum zk_vector vector, struct bytes path,
+                        int64_t zxid) {
+    static const enum zk_watch_mode modes[VECTORS] = {
+        ZK_WATCH_DATA, ZK_WATCH_DATA, ZK_WATCH_CHILDREN, ZK_WATCH_PERSISTENT, ZK_WATCH_RECURSIVE};
+    const struct zk_view view = zk_view_of_present(&client->zookeeper->tree);
+    struct zk_node node;
+    bool exists = zk_node_read(&view, path, &node);
+    enum zk_event missed = find_missed(&view, vector, exists ? &node : NULL, zxid);
+    if (missed == 0) return zk_watch_add(client, path, modes[vector]);
+    if (exists && !zk_node_allows(&view, &node, &client->caller, ZK_MAY_READ)) return true;
+    metrics[COUNT_ZOOKEEPER_EVENTS]++;
+    zk_write_event(client->output, missed, path);
+    return true;
 }
 
 bool zk_events_catch_up(struct zk_client *client, const struct zk_operation *operation) {
-    static const enum zk_watch_mode modes[VECTORS] = {
-        ZK_WATCH_DATA, ZK_WATCH_DATA, ZK_WATCH_CHILDREN, ZK_WATCH_PERSISTENT, ZK_WATCH_RECURSIVE};
     struct jute_reader list = {operation->list};
     enum zk_vector end = operation->type == ZK_SET_WATCHES ? OF_PERSISTENT : VECTORS;
     for (enum zk_vector vector = 0; vector < end; vector++) {
         for (uint32_t left = jute_read_count(&list); left > 0; left--) {
             struct bytes path = jute_read_bytes(&list);
-            if (!zk_path_is_valid(path) || !zk_may_see(client, path)) continue;
-            enum zk_event missed = find_missed(client->zookeeper, vector, path, operation->zxid);
-            metrics[COUNT_ZOOKEEPER_EVENTS] += missed != 0;
-            if (missed != 0)
-                zk_write_event(client->output, missed, path);
-            else if (!zk_watch_add(client, path, modes[vector]))
+            if (zk_path_is_valid(path) && zk_may_see(client, path) &&
+                !renew_watch(client, vector, path, operation->zxid))
                 return false;
         }
     }

@@ -14,6 +14,7 @@ struct zk_batch {
     struct batch common;
     struct key_store store;
     uint64_t now_ms;
+    uint64_t planned_at; // the mirror's `complete`
     // The current request
     const struct zk_request *request;
     struct zk_writer writer;
@@ -81,6 +82,7 @@ static struct key_store *open_store(struct batch *common) {
     struct zk_batch *batch = (struct zk_batch *)common;
     struct zookeeper *zookeeper = OBJECT_OF(common->batcher, zookeeper, batcher);
     batch->now_ms = (uint64_t)register_day_ns(zookeeper->registrar) / MS_NS;
+    batch->planned_at = mirror_state(zookeeper->tree.mirror)->complete;
     store_init(&batch->store, common->job.upstream, NULL);
     return &batch->store;
 }
@@ -181,10 +183,32 @@ static void send_replies(struct zk_client *client, GByteArray *replies) {
     zk_send(client);
 }
 
+// The cluster reports an older revision for a commit that has changed no key. But that commit is
+// the first after the plan to have written a record which it has guarded.
+static uint64_t find_revision(const struct zk_batch *batch) {
+    const struct job *job = &batch->common.job;
+    const struct mirror *mirror = job->upstream->keyspace->mirror;
+    for (guint i = 0; job->committed && job->changed_keys == 0 && i < batch->store.slots->len;
+         i++) {
+        const struct key_slot *slot = batch->store.slots->pdata[i];
+        if (!slot->is_internal || !slot->now.is_guarded || !slot->now.has_new_value ||
+            !slot->now.exists)
+            continue;
+        const struct stored_name name = names_store(mirror_prefix(mirror), *slot->name);
+        struct cursor cursor = mirror_cursor(mirror, (struct range){stored_bytes(&name)}, true);
+        const struct mirror_key *key = cursor_next_key(&cursor);
+        const struct version *version = key != NULL ? key->newest : NULL;
+        for (; version != NULL; version = version->older)
+            if (version->older == NULL || version->older->modified <= batch->planned_at)
+                return version->modified;
+    }
+    return job->after;
+}
+
 static void answer(struct batch *batch, struct batch_member *of) {
     struct zk_member *member = (struct zk_member *)of;
     struct zk_client *client = client_of(of);
-    zk_resolve_stats(member->replies, member->stats, batch->job.after);
+    zk_resolve_stats(member->replies, member->stats, find_revision((struct zk_batch *)batch));
     for (uint32_t i = 0; i < of->count; i++) zk_finish_head(client);
     send_replies(client, member->replies);
     clear(of);

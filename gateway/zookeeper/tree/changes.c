@@ -103,6 +103,9 @@ static void count_child(struct zk_writer *writer, struct zk_node *parent, bool i
 
 static void write_stat(struct zk_writer *writer, const struct zk_node *node) {
     size_t at = writer->reply->len;
+    // No guard notices the end of an ephemeral child.
+    writer->view.store->wants_barrier |=
+        node->record.children > 0 && writer->view.tree->ephemerals > 0;
     const struct zk_stat stat = zk_node_stat(node);
     zk_write_stat(writer->reply, &stat);
     g_array_append_val(writer->stats, at);
@@ -209,6 +212,8 @@ static enum zk_error create(struct zk_writer *writer, const struct zk_operation 
 // ---------------------------------------------------------------- the others
 
 static void remove_node(struct zk_writer *writer, struct zk_node *parent, struct zk_node *node) {
+    // Its event is checked with the ACL from before the commit.
+    writer->must_wait |= node->slot->before.has_new_value;
     replace_acl(writer, node, (struct bytes){0});
     store_delete(writer->view.store, node->key_slot);
     store_delete(writer->view.store, node->slot);
@@ -311,10 +316,11 @@ bool zk_is_change(int32_t type) {
            type == ZK_MULTI;
 }
 
-// In a multi, the mode decides whether a node is a container.
+// In a multi, the mode decides whether a node is a container, and whether it has a TTL.
 static enum zk_error run_operations(struct zk_writer *writer, struct bytes operations) {
     struct jute_reader list = {operations};
     for (struct zk_operation next; zk_next_operation(&list, &next); writer->operation++) {
+        if (next.type == ZK_CREATE_TTL) next.type = ZK_CREATE;
         if (is_creation(next.type) && next.number == ZK_MODE_CONTAINER)
             next.type = ZK_CREATE_CONTAINER;
         zk_write_result(writer->reply, next.type == ZK_CREATE_CONTAINER ? ZK_CREATE_2 : next.type);

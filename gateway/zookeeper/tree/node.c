@@ -112,7 +112,7 @@ void zk_node_write_acl(const struct zk_view *view, const struct zk_node *node, G
             out, find_internal(view, zk_name_of_part(&view->tree->layout, node->path, (uint8_t)i))
                      .value);
     // Whoever may write these names can also damage them. Then nobody has any permission.
-    struct jute_reader reader = {{out->data + at, out->len - at}};
+    struct jute_reader reader = {bytes_after((struct bytes){out->data, out->len}, at)};
     (void)zk_read_acl(&reader);
     if (!reader.has_failed && reader.rest.length == 0) return;
     g_byte_array_set_size(out, (guint)at);
