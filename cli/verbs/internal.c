@@ -2,6 +2,7 @@
 //
 // Gateways keep their state in such keys, but every writer can create them, and fill the cluster.
 // A gateway cannot do without its keys that have a lease, so no option deletes a key with a lease.
+// The records of ZooKeeper's nodes are the data of users, so they have an option of their own.
 #include "keys.h"
 #include "verbs.h"
 
@@ -186,9 +187,9 @@ const struct verb verb_internal_list = {
 
 // A batch fits into one request. A longer one would need room, which a full cluster does not have.
 struct cleanup {
-    bool force;
+    bool force, znodes;
     struct cli *cli;
-    uint64_t deleted, leased, spared;
+    uint64_t deleted, leased, spared, spared_znodes;
     uint32_t count, bytes; // of the batch, as the cluster gets it
     struct conclave_step steps[BATCH_MAX];
     char names[WIRE_VALUE_MAX];
@@ -209,10 +210,19 @@ static enum conclave_status delete_batch(struct cleanup *cleanup) {
     return status;
 }
 
+// Returns the count of the keys that stay for the same reason, or NULL if it is to be deleted.
+static uint64_t *find_reason_to_keep(struct cleanup *cleanup, const struct conclave_entry *key) {
+    enum internal_kind kind = internal_kind_of(key);
+    if (key->lease != 0) return &cleanup->leased;
+    if (kind == INTERNAL_ZNODE) return cleanup->znodes ? NULL : &cleanup->spared_znodes;
+    return kind == INTERNAL_OTHER || cleanup->force ? NULL : &cleanup->spared;
+}
+
 static enum conclave_status delete_key(void *context, const struct conclave_entry *key) {
     struct cleanup *cleanup = context;
-    if (key->lease != 0 || (!cleanup->force && internal_kind_of(key) != INTERNAL_OTHER)) {
-        ++*(key->lease != 0 ? &cleanup->leased : &cleanup->spared);
+    uint64_t *kept = find_reason_to_keep(cleanup, key);
+    if (kept) {
+        ++*kept;
         return CONCLAVE_OK;
     }
     uint32_t bytes = PADDED((uint32_t)sizeof(struct wire_step) + key->name_length);
@@ -232,7 +242,7 @@ static void print_cleanup(const struct cleanup *cleanup) {
     records_begin(&records, columns);
     struct cell *cells = records_add(&records);
     cell_number(&cells[0], cleanup->deleted);
-    cell_number(&cells[1], cleanup->leased + cleanup->spared);
+    cell_number(&cells[1], cleanup->leased + cleanup->spared + cleanup->spared_znodes);
     cli_print(&records, NULL, NULL);
     (void)fflush(stdout);
     if (cleanup->leased > 0)
@@ -245,6 +255,11 @@ static void print_cleanup(const struct cleanup *cleanup) {
                      "Keys that a gateway may have written were kept: %" PRIu64
                      ". To delete them too, add --force.",
                      cleanup->spared);
+    if (cleanup->spared_znodes > 0)
+        output_error("warning",
+                     "Keys of ZooKeeper's nodes were kept: %" PRIu64
+                     ". To delete these nodes for good, add --znodes.",
+                     cleanup->spared_znodes);
 }
 
 static int run_del(struct cli *cli, struct args *args) {
@@ -264,7 +279,10 @@ static int run_del(struct cli *cli, struct args *args) {
 
 static const struct option_spec del_options[] = {
     {0, "force", NULL, OPTION_FLAG, offsetof(struct cleanup, force), 0, 0,
-     "also delete the kinds that gateways write, unless they have a lease"},
+     "also delete the kinds that gateways write, except znode"},
+    {0, "znodes", NULL, OPTION_FLAG, offsetof(struct cleanup, znodes), 0, 0,
+     "also delete the kind znode, and so ZooKeeper's nodes with this prefix, whatever their ACLs "
+     "say. Then delete their data with del --prefix"},
     {0},
 };
 const struct verb verb_internal_del = {
@@ -293,13 +311,16 @@ bool internal_tell_leftovers(struct cli *cli, const char *prefix, size_t length)
         .end_length = conclave_prefix_end(prefix, length, end),
         .flags = CONCLAVE_READ_NO_VALUES | CONCLAVE_READ_INTERNAL};
     const struct conclave_result *page;
-    bool found = false;
+    bool found[INTERNAL_KINDS] = {0};
     if (conclave_keys_list(cli->handle, &options, &page) == CONCLAVE_OK)
         for (uint32_t i = 0; i < page->listed; i++)
-            found |= internal_kind_of(&page->entries[i]) == INTERNAL_OTHER;
+            found[internal_kind_of(&page->entries[i])] = true;
     conclave_free(page);
-    if (found)
+    if (found[INTERNAL_OTHER])
         output_error("warning", "Internal keys with this prefix remain. See 'conclave internal "
                                 "list' and 'conclave internal del'.");
-    return found;
+    if (found[INTERNAL_ZNODE])
+        output_error("warning", "ZooKeeper's nodes with this prefix remain, without their data. To "
+                                "delete them, run 'conclave internal del PREFIX --znodes'.");
+    return found[INTERNAL_OTHER] || found[INTERNAL_ZNODE];
 }

@@ -12,12 +12,17 @@ struct text {
     size_t length;
 };
 
+// The keys of leases that a protocol's clients know by an id differ in their second byte.
+static enum internal_kind kind_of_lease(char letter) {
+    return letter == 'l' ? INTERNAL_LEASE : letter == 'z' ? INTERNAL_SESSION : INTERNAL_OTHER;
+}
+
 // False: the key is not shared, or is for no prefix. `rest` follows the scope.
 static bool split_shared(const struct conclave_entry *key, struct text *scope, struct text *rest) {
     const uint8_t *name = (const uint8_t *)key->name;
     size_t length = key->name_length;
     if (length < 3 || name[0] != WIRE_INTERNAL_SHARED) return false;
-    if (name[1] == 'l' && length >= 2 + ID_BYTES)
+    if (kind_of_lease(key->name[1]) != INTERNAL_OTHER && length >= 2 + ID_BYTES)
         *scope = (struct text){key->name + 2, length - 2 - ID_BYTES};
     else if ((name[1] == WIRE_SHARED_OWN || name[1] == WIRE_SHARED_COMMON) && name[2] <= length - 3)
         *scope = (struct text){key->name + 3, name[2]};
@@ -39,7 +44,8 @@ static enum internal_kind kind_of_shared(const struct conclave_entry *key) {
     struct text scope, rest;
     if (!split_shared(key, &scope, &rest) || rest.length == 0) return INTERNAL_OTHER;
     bool has_id = rest.length == 1 + ID_BYTES, is_bound = key->lease != 0;
-    if (key->name[1] == 'l') return is_bound ? INTERNAL_LEASE : INTERNAL_OTHER;
+    enum internal_kind lease = kind_of_lease(key->name[1]);
+    if (lease != INTERNAL_OTHER) return is_bound ? lease : INTERNAL_OTHER;
     if (key->name[1] == WIRE_SHARED_OWN)
         return rest.bytes[0] == 'g' && has_id && is_bound ? INTERNAL_GATEWAY : INTERNAL_OTHER;
     if (rest.bytes[0] == 't' && rest.length == 1) return INTERNAL_CLOCK;
@@ -48,12 +54,19 @@ static enum internal_kind kind_of_shared(const struct conclave_entry *key) {
     return rest.bytes[0] == 'r' ? INTERNAL_LOAN : INTERNAL_OTHER;
 }
 
+// A name that was too long ends with a hash instead of its mark.
+static bool is_of_znode(const struct conclave_entry *key) {
+    return key->name[0] != WIRE_INTERNAL_SHARED &&
+           (has_mark(key, "/", 0) || has_mark(key, "/\377a", 1) ||
+            key->name_length == WIRE_NAME_MAX);
+}
+
 enum internal_kind internal_kind_of(const struct conclave_entry *key) {
     enum internal_kind shared = kind_of_shared(key);
     if (shared != INTERNAL_OTHER) return shared;
     if (has_mark(key, "\377compacted", 0)) return INTERNAL_COMPACTION;
     if (key->lease != 0 && has_mark(key, WIRE_INTERNAL_OWN, 0)) return INTERNAL_SUBSCRIBERS;
-    if (key->deadline_ms == 0) return INTERNAL_OTHER;
+    if (key->deadline_ms == 0) return is_of_znode(key) ? INTERNAL_ZNODE : INTERNAL_OTHER;
     if (has_mark(key, "\377t", 2 * ID_BYTES) || has_mark(key, "\377T", 2 * ID_BYTES))
         return INTERNAL_BID;
     return has_mark(key, "\377m", 2) ? INTERNAL_MESSAGE : INTERNAL_OTHER;
@@ -61,8 +74,8 @@ enum internal_kind internal_kind_of(const struct conclave_entry *key) {
 
 const char *internal_kind_name(enum internal_kind kind) {
     static const char *const names[INTERNAL_KINDS] = {
-        "lease", "gateway", "marker", "subscribers", "compaction",
-        "clock", "loan",    "bid",    "message",     "other"};
+        "lease", "gateway", "marker",  "subscribers", "compaction", "clock",
+        "loan",  "bid",     "message", "session",     "znode",      "other"};
     return names[kind];
 }
 

@@ -17,7 +17,9 @@ enum internal_kind {
     INTERNAL_LOAN,
     INTERNAL_BID,
     INTERNAL_MESSAGE,
-    INTERNAL_OTHER, // no gateway writes such a key
+    INTERNAL_SESSION, // of ZooKeeper
+    INTERNAL_ZNODE,   // the record of a node of ZooKeeper, or a part of its ACL
+    INTERNAL_OTHER,   // no gateway writes such a key
     INTERNAL_KINDS
 };
 

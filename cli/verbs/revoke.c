@@ -284,7 +284,7 @@ const struct verb verb_identity_remove = {
     .summary = "deny everything to an identity, at once",
     .options = remove_options,
     .help = "Its leases expire after their TTL. Its other keys stay, and so do its revocations. "
-            "To remove its keys, run del --prefix, forget --prefix and internal del.",
+            "To remove its keys, run del --prefix, forget --prefix and internal del --znodes.",
     .example = "  $ conclave identity remove billing\n",
     .exits = ACCESS_EXITS | 1u << EXIT_ABSENT,
     .run = run_remove,

@@ -45,10 +45,10 @@ $(hex 'shop/1\xfft0123456789abcdef') 0 600000
 $(hex 'shop/1\xffm\0\0') 0 600000
 $(hex '\0\x02\x05shop/r12345678') 0 600000
 $(hex 'shop/1\xffm\0\x01') 0 0
-$(hex "shop/$(printf %0250d 0)") 0 0
+$(hex "shop/$(printf %0249d 0)") 0 0
 END
 echo "$(hex 'shop/far') 0 0" | hide $((1 - group))
-printf "$(hex shop/)%04x 0 0\n" {1..128} | hide "$group"
+printf "$(hex shop/)%04x00 0 0\n" {1..128} | hide "$group"
 conclave identity remove shop
 says 'space exceeded' post web kv/put '{"key": <b>}'
 
