@@ -67,8 +67,9 @@ static const struct column columns[] = {
     {"gateway", "GATEWAY", COLUMN_TEXT},
     {"state", "STATE", COLUMN_TEXT},
     {"version", "VERSION", COLUMN_TEXT},
-    {"etcd", "ETCD", COLUMN_TEXT, .optional = true},
-    {"redis", "REDIS", COLUMN_TEXT, .optional = true},
+#define REGISTER_PROTOCOL(symbol, name, ...) {name, #symbol, COLUMN_TEXT, .optional = true},
+#include "register_protocols.def"
+#undef REGISTER_PROTOCOL
     {"prefix", "PREFIX", COLUMN_TEXT, .optional = true},
     {"warnings", "WARNINGS", COLUMN_TEXT, .optional = true},
     {"certificate_end_s", NULL, COLUMN_NUMBER},
@@ -202,7 +203,8 @@ const struct verb verb_gateway_list = {
     .summary = "list the gateways that run, and those that are gone",
     .help = "  gateway      its [etcd] name, or its host's name and first port\n"
             "  state        running, or gone: it has not stopped in good order\n"
-            "  etcd, redis  its first URL for these clients\n"
+            "  etcd, redis, zookeeper\n"
+            "               its first URL for these clients\n"
             "  warnings     unsafe settings and unusable files\n"
             "\n"
             "status --check explains the warnings. A gateway that cannot register is not listed.",

@@ -93,7 +93,7 @@ static void warn_without_address(const struct register_entry *own,
     if (!(own->protocols >> protocol & 1)) return;
     for (uint32_t i = 0; i < own->address_count; i++)
         if (own->addresses[i].protocol == protocol) return;
-    const char *section = protocol == REGISTER_ETCD ? "etcd" : "redis";
+    const char *section = register_protocols[protocol].name;
     log_line(LEVEL_WARNING,
              "the other gateways cannot name this one to their clients: [%s] listen has only "
              "wildcards, or hosts that [tls] certificate lacks. Set [%s] advertise to the URL at "

@@ -19,14 +19,16 @@ const uint8_t *health_gateway_prefix(const struct health_gateway *gateway, size_
     return gateway->key + 3;
 }
 
-static bool is_listed(const struct health_gateways *gateways, const struct health_gateway *marker) {
+static bool is_same_service(const struct health_gateway *one, const struct health_gateway *other) {
     size_t length, other_length;
-    const uint8_t *prefix = health_gateway_prefix(marker, &length);
+    const uint8_t *prefix = health_gateway_prefix(one, &length),
+                  *other_prefix = health_gateway_prefix(other, &other_length);
+    return other_length == length && memcmp(other_prefix, prefix, length) == 0;
+}
+
+static bool is_listed(const struct health_gateways *gateways, const struct health_gateway *marker) {
     EACH_GATEWAY(gateways, other) {
-        const uint8_t *other_prefix = health_gateway_prefix(other, &other_length);
-        if (strcmp(other->name, marker->name) == 0 && other_length == length &&
-            memcmp(other_prefix, prefix, length) == 0)
-            return true;
+        if (strcmp(other->name, marker->name) == 0 && is_same_service(other, marker)) return true;
     }
     return false;
 }
@@ -37,9 +39,9 @@ static void write_url(const struct register_entry *entry, enum register_protocol
         const struct register_address *address = &entry->addresses[i];
         bool brackets = strchr(address->host, ':') != NULL;
         if (address->protocol != protocol) continue;
-        (void)snprintf(url, room, "%s%s://%s%s%s:%u", protocol == REGISTER_ETCD ? "http" : "redis",
-                       address->flags & REGISTER_TLS ? "s" : "", brackets ? "[" : "", address->host,
-                       brackets ? "]" : "", address->port);
+        (void)snprintf(url, room, "%s://%s%s%s:%u",
+                       register_protocols[protocol].schemes[(address->flags & REGISTER_TLS) != 0],
+                       brackets ? "[" : "", address->host, brackets ? "]" : "", address->port);
         return;
     }
 }
@@ -63,11 +65,14 @@ void health_add_gateway(struct health_gateways *gateways, uint32_t group,
     memcpy(gateway.name, entry.name, sizeof entry.name);
     memcpy(gateway.release, entry.release, sizeof entry.release);
     if (is_marker && is_listed(gateways, &gateway)) return;
-    write_url(&entry, REGISTER_ETCD, gateway.etcd, sizeof gateway.etcd);
-    write_url(&entry, REGISTER_REDIS, gateway.redis, sizeof gateway.redis);
+    EACH_PROTOCOL(protocol) {
+        write_url(&entry, protocol, gateway.urls[protocol], sizeof gateway.urls[protocol]);
+    }
     if (!is_marker) {
         gateway.warnings = entry.warnings;
         gateway.skew_ms = entry.skew_ms;
+        gateway.zookeeper_prefix = entry.zookeeper_prefix;
+        gateway.zookeeper_limits = entry.zookeeper_limits;
         gateway.certificate =
             (struct wire_certificate){entry.certificate_begin_s, entry.certificate_end_s};
         gateway.credentials =
@@ -126,6 +131,37 @@ static void judge_expiry(struct judge *judge, const struct health_gateway *gatew
                end == END_PAST ? "has expired" : "expires", date);
 }
 
+// Settings that all gateways of a service need alike, because clients move between them.
+static const struct common_setting {
+    size_t offset; // of its hash in a struct health_gateway. That is 0 if the setting has no effect
+    const char *cause, *name, *advice;
+} common_settings[] = {
+    {offsetof(struct health_gateway, zookeeper_prefix), "zookeeper_prefix", "[zookeeper] prefix",
+     "Their clients see different trees, so two can hold one lock. Use the same, or for separate "
+     "trees another [mirror] prefix."},
+    {offsetof(struct health_gateway, zookeeper_limits), "zookeeper_limits",
+     "[zookeeper] min_timeout, max_timeout or packet",
+     "A client's limits depend on the gateway that it reaches. Use the same at all."},
+};
+
+static uint64_t hash_of(const struct health_gateway *gateway,
+                        const struct common_setting *setting) {
+    uint64_t hash;
+    memcpy(&hash, (const uint8_t *)gateway + setting->offset, sizeof hash);
+    return hash;
+}
+
+// Compares it with the first gateway of its service that has this setting.
+static void judge_setting(struct judge *judge, const struct health_gateway *gateway,
+                          const struct common_setting *setting) {
+    if (hash_of(gateway, setting) == 0) return;
+    const struct health_gateway *first = judge->cluster->gateways->list;
+    while (hash_of(first, setting) == 0 || !is_same_service(first, gateway)) first++;
+    if (hash_of(first, setting) == hash_of(gateway, setting)) return;
+    judge_find(judge, HEALTH_GATEWAY_SETTINGS, 0, "Gateways %s and %s differ in %s. %s",
+               first->name, about(judge, gateway, setting->cause), setting->name, setting->advice);
+}
+
 void judge_gateways(struct judge *judge) {
     const struct health_gateways *gateways = judge->cluster->gateways;
     char skew[JUDGE_SKEW_BYTES];
@@ -152,6 +188,8 @@ void judge_gateways(struct judge *judge) {
         judge_expiry(judge, gateway, true);
         judge_expiry(judge, gateway, false);
         judge_warnings(judge, gateway);
+        for (size_t i = 0; i < sizeof common_settings / sizeof *common_settings; i++)
+            judge_setting(judge, gateway, &common_settings[i]);
         if (llabs(gateway->skew_ms) > SKEW_MS)
             judge_find(judge, HEALTH_GATEWAY_CLOCK, 0,
                        "The clock of gateway %s is %s the gateways' time of day: correct it. If it "

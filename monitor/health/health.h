@@ -7,6 +7,7 @@
 #define CONCLAVE_HEALTH_H
 
 #include "node_report.h"
+#include "register_protocols.h"
 
 // ---------------------------------------------------------------- what is judged
 
@@ -47,14 +48,15 @@ struct health_group {
 
 struct health_gateway { // as the register has it. Its texts can have any bytes above 127
     char name[224], release[32];
-    char etcd[272], redis[272]; // the first URL of each kind. "": it has none
-    uint8_t key[144];           // the name of its entry, or of its marker if it is gone
+    char urls[REGISTER_PROTOCOLS][272]; // the first of each protocol. "": it has none
+    uint8_t key[144];                   // the name of its entry, or of its marker if it is gone
     uint8_t key_length;
     bool is_gone; // without a stop in good order. The fields after `group` are then 0
     uint32_t group;
     uint64_t warnings;
     int64_t skew_ms;
     struct wire_certificate certificate, credentials;
+    uint64_t zookeeper_prefix, zookeeper_limits; // as in its entry
 };
 struct health_gateways { // begins with the first two fields at 0
     uint32_t count;

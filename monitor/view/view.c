@@ -193,19 +193,24 @@ static json_t *gateway_json(const struct health_gateway *gateway, bool names) {
     for (unsigned bit = 0; bit < 64; bit++)
         if (gateway->warnings >> bit & 1)
             warnings = append(warnings, json_string(health_warning_name(bit)));
+    json_t *object =
+        json_pack("{so ss so}", "gateway", string_text(gateway->name), "state",
+                  gateway->is_gone ? "gone" : "running", "version", string_text(gateway->release));
+    int failed = 0;
+    EACH_PROTOCOL(protocol) {
+        failed |= json_object_set_new(object, register_protocols[protocol].name,
+                                      unless_empty(gateway->urls[protocol]));
+    }
     // clang-format off
-    return json_pack("{so ss so so so so so so so sI}",
-        "gateway", string_text(gateway->name),
-        "state", gateway->is_gone ? "gone" : "running",
-        "version", string_text(gateway->release),
-        "etcd", unless_empty(gateway->etcd),
-        "redis", unless_empty(gateway->redis),
+    failed |= json_object_update_new(object, json_pack("{so so so so sI}",
         "prefix", names ? view_text(prefix, length) : json_null(),
         "certificate_end_s", unless_zero(gateway->certificate.end_s),
         "credentials_end_s", unless_zero(gateway->credentials.end_s),
         "warnings", warnings,
-        "group", (json_int_t)gateway->group);
+        "group", (json_int_t)gateway->group));
     // clang-format on
+    if (failed) json_decref(object);
+    return failed ? NULL : object;
 }
 
 static int compare_names(const void *a, const void *b) {

@@ -16,6 +16,13 @@ static_assert(sizeof(struct wire_step) + REGISTER_NAME_BYTES + REGISTER_VALUE_BY
               "an internal key is never large");
 static_assert(ADDRESS_HEAD + REGISTER_HOST_MAX <= UINT8_MAX, "an address is one field");
 
+const struct protocol_words register_protocols[REGISTER_PROTOCOLS] = {
+#define REGISTER_PROTOCOL(symbol, name, title, clients, scheme, port)                              \
+    {name, title, clients, {scheme, scheme "s"}, port},
+#include "register_protocols.def"
+#undef REGISTER_PROTOCOL
+};
+
 enum { FIELD_NAME = 1, FIELD_RELEASE, FIELD_ADDRESS };
 
 struct number_fields { // fields with consecutive types
@@ -24,13 +31,21 @@ struct number_fields { // fields with consecutive types
 };
 
 #define IN_ENTRY(member) offsetof(struct register_entry, member)
-static const size_t entry_offsets[] = {IN_ENTRY(protocols),          IN_ENTRY(machine),
-                                       IN_ENTRY(listener),           IN_ENTRY(etcd_id),
-                                       IN_ENTRY(redis_prefix),       IN_ENTRY(horizon),
-                                       IN_ENTRY(certificate_end_s),  IN_ENTRY(credentials_end_s),
-                                       IN_ENTRY(has_time),           IN_ENTRY(skew_ms),
-                                       IN_ENTRY(warnings),           IN_ENTRY(certificate_begin_s),
-                                       IN_ENTRY(credentials_begin_s)};
+static const size_t entry_offsets[] = {IN_ENTRY(protocols),
+                                       IN_ENTRY(machine),
+                                       IN_ENTRY(listener),
+                                       IN_ENTRY(etcd_id),
+                                       IN_ENTRY(redis_prefix),
+                                       IN_ENTRY(horizon),
+                                       IN_ENTRY(certificate_end_s),
+                                       IN_ENTRY(credentials_end_s),
+                                       IN_ENTRY(has_time),
+                                       IN_ENTRY(skew_ms),
+                                       IN_ENTRY(warnings),
+                                       IN_ENTRY(certificate_begin_s),
+                                       IN_ENTRY(credentials_begin_s),
+                                       IN_ENTRY(zookeeper_prefix),
+                                       IN_ENTRY(zookeeper_limits)};
 static const struct number_fields entry_numbers = {FIELD_ADDRESS + 1, COUNT(entry_offsets),
                                                    entry_offsets};
 

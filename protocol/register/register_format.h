@@ -25,6 +25,7 @@
 //            6 listener    7 etcd_id     8 redis_prefix   9 horizon   10 certificate_end_s
 //           11 credentials_end_s        12 has_time      13 skew_ms
 //           14 warnings   15 certificate_begin_s         16 credentials_begin_s
+//           17 zookeeper_prefix         18 zookeeper_limits
 //   address  protocol, flags, instance, instances, port in 2 bytes, the host's length, the host
 //   clock    1 birth   2 term   3 epoch   4 cluster_ns   5 day_ns   6 slew_ns
 //
@@ -35,6 +36,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "register_protocols.h"
 
 #define REGISTER_PREFIX_MAX    128u
 #define REGISTER_NAME_BYTES    (REGISTER_PREFIX_MAX + 12u)
@@ -66,8 +69,6 @@ bool register_is_marker(const uint8_t *name, size_t length, uint64_t lease);
 
 // ---------------------------------------------------------------- entries
 
-enum register_protocol { REGISTER_ETCD = 0, REGISTER_REDIS = 1, REGISTER_ZOOKEEPER = 2 };
-
 enum register_flag { // of an address
     REGISTER_TLS = 1,
     REGISTER_ASKS_CERTIFICATE = 2,
@@ -98,6 +99,8 @@ struct register_entry {
     int64_t skew_ms;   // then: by how much its machine's time of day is ahead of that
     uint64_t warnings; // bits of enum register_warning (register_warnings.h)
     uint64_t certificate_begin_s, credentials_begin_s;
+    // Hashes of [zookeeper] prefix, and of its timeouts and `packet`. 0: it does not serve that
+    uint64_t zookeeper_prefix, zookeeper_limits;
     uint32_t address_count;
     struct register_address addresses[REGISTER_ADDRESSES_MAX]; // the preferred one first
 };

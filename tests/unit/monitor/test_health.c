@@ -277,6 +277,19 @@ static void nothing_about_a_gateway_is_more_than_a_warning(void **state) {
                     true);
 }
 
+static void only_running_gateways_of_one_service_must_agree(void **state) {
+    add_entry(1, 1, &(struct register_entry){"without"});
+    add_entry(2, 2, &(struct register_entry){"one", .zookeeper_prefix = 1, .zookeeper_limits = 1});
+    add_entry(3, 3, &(struct register_entry){"two", .zookeeper_prefix = 1, .zookeeper_limits = 1});
+    add_key(register_name_of_entry((const uint8_t *)"a/", 2, 4),
+            (struct wire_key){.version = 2, .lease = 4},
+            &(struct register_entry){"apart", .zookeeper_prefix = 2, .zookeeper_limits = 2});
+    expect_findings("", true);
+    add_entry(5, 5, &(struct register_entry){"odd", .zookeeper_prefix = 2, .zookeeper_limits = 1});
+    add_marker("", &(struct register_entry){"gone", .zookeeper_prefix = 3, .zookeeper_limits = 3});
+    expect_findings("warning gateway_gone 0;warning gateway_settings_differ 0;", true);
+}
+
 static void a_missing_comma_is_a_note(void **state) {
     for (uint16_t id = 1; id <= 3; id++)
         strcpy(member(id)->settings,
@@ -387,6 +400,7 @@ SUITE(monitor_health) {
         cmocka_unit_test_setup(a_marker_without_an_entry_is_a_gateway_that_is_gone, set_up),
         cmocka_unit_test_setup(gateways_beyond_the_limit_are_not_taken_for_gone, set_up),
         cmocka_unit_test_setup(nothing_about_a_gateway_is_more_than_a_warning, set_up),
+        cmocka_unit_test_setup(only_running_gateways_of_one_service_must_agree, set_up),
         cmocka_unit_test_setup(a_missing_comma_is_a_note, set_up),
         cmocka_unit_test_setup(one_accuser_counts_once, set_up),
         cmocka_unit_test_setup(one_liar_stops_no_node_and_no_client, set_up),
