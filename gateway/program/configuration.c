@@ -9,12 +9,17 @@
     .offset = offsetof(struct configuration, member),                                              \
     .width = sizeof(((struct configuration *)0)->member)
 
-#define TEXT(section, name, default)                                                               \
+#define TEXT_AT(section, name, member, default)                                                    \
     {                                                                                              \
-        G_STRINGIFY(section), #name, CONFIG_KIND_TEXT, FIELD(section.name),                        \
+        section, name, CONFIG_KIND_TEXT, FIELD(member),                                            \
             .fallback = (default), .min = sizeof(default) > 1,                                     \
-            .max = sizeof(((struct configuration *)0)->section.name) - 1                           \
+            .max = sizeof(((struct configuration *)0)->member) - 1                                 \
     }
+#define TEXT(section, name, default) TEXT_AT(#section, #name, section.name, default)
+
+#define PORTS(section, protocol, default)                                                          \
+    TEXT_AT(#section, "listen", ports[protocol].listen, default),                                  \
+        TEXT_AT(#section, "advertise", ports[protocol].advertise, "")
 
 #define RANGE(section, name, kind, member, default, least, most)                                   \
     {                                                                                              \
@@ -38,18 +43,17 @@ static const struct config_key keys[] = {
     TEXT(mirror, data_dir, ""),
     RANGE(mirror, "history", SIZE, history_bytes, "256MiB", MIB, 1024 * GIB),
 
-    TEXT(etcd, listen, "127.0.0.1:2379"),
-    TEXT(etcd, advertise, ""),
+    PORTS(etcd, REGISTER_ETCD, "127.0.0.1:2379"),
     TEXT(etcd, name, ""),
     TEXT(etcd, origins, ""),
     RANGE(etcd, "progress", DURATION, progress_ns, "600s", 100 * MS_NS, HOUR_NS),
     // A commit has at most 1024 guards and actions.
     RANGE(etcd, "txn_operations", NUMBER, txn_operations, "128", 1, 1024),
 
-    TEXT(redis, listen, "off"),
-    TEXT(redis, advertise, ""),
+    PORTS(redis, REGISTER_REDIS, "off"),
     TEXT(redis, master_name, "mymaster"),
-    RANGE(redis, "instances", NUMBER, instances, "1", 1, CONFIGURATION_INSTANCES_MAX),
+    {"redis", "instances", CONFIG_KIND_NUMBER, FIELD(ports[REGISTER_REDIS].instances),
+     .fallback = "1", .min = 1, .max = CONFIGURATION_INSTANCES_MAX},
     TEXT(redis, prefix, ""),
     {"redis", "flush", CONFIG_KIND_CHOICE, FIELD(redis.allows_flush), .fallback = "off",
      .choices = {"off", "on"}},
@@ -57,7 +61,7 @@ static const struct config_key keys[] = {
     // The least holds the arguments of the largest request.
     RANGE(redis, "script_memory", SIZE, script_bytes, "64MiB", 16 * MIB, GIB),
 
-    TEXT(zookeeper, listen, "off"),
+    PORTS(zookeeper, REGISTER_ZOOKEEPER, "off"),
     TEXT(zookeeper, prefix, "zookeeper/"),
     RANGE(zookeeper, "min_timeout", DURATION, min_timeout_ns, "4s", 400 * MS_NS, HOUR_NS),
     RANGE(zookeeper, "max_timeout", DURATION, max_timeout_ns, "40s", 400 * MS_NS, HOUR_NS),
@@ -120,6 +124,10 @@ const struct config_table configuration_table = {keys, G_N_ELEMENTS(keys), take_
 static void set_defaults(struct configuration *configuration) {
     char why[CONFIG_WHY_BYTES];
     memset(configuration, 0, sizeof *configuration);
+    EACH_PROTOCOL(protocol) {
+        configuration->ports[protocol].instances = 1;
+    }
+    configuration->status.instances = 1;
     for (const struct config_key *key = keys; key < keys + G_N_ELEMENTS(keys); key++)
         if (key->fallback != NULL &&
             !config_set_plain(configuration, key, key->fallback, why, sizeof why))
@@ -163,9 +171,12 @@ bool configuration_read(struct configuration *configuration,
     return errors->count == 0;
 }
 
+// [etcd] is on by default, so it is always shown.
 static bool applies(const struct configuration *configuration, const struct config_key *key) {
-    if (strcmp(key->section, "redis") == 0) return configuration->redis.listeners.count > 0;
-    if (strcmp(key->section, "zookeeper") == 0) return configuration->zookeeper.listeners.count > 0;
+    EACH_PROTOCOL(protocol) {
+        if (strcmp(key->section, register_protocols[protocol].name) == 0)
+            return protocol == REGISTER_ETCD || configuration_serves(configuration, protocol);
+    }
     if (strcmp(key->section, "status") == 0) return configuration->status.listeners.count > 0;
     if (key->fallback == NULL) return config_number(configuration, key) != 0;
     return key->offset != offsetof(struct configuration, tls.requires_certificate) ||

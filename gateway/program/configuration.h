@@ -4,6 +4,7 @@
 #define CONCLAVE_GATEWAY_CONFIGURATION_H
 
 #include "names.h"
+#include "register_protocols.h"
 #include "settings.h"
 
 #define CONFIGURATION_LIST_BYTES    2048u
@@ -24,7 +25,15 @@ struct listen_list {
     uint32_t count;
 };
 
+struct port_settings { // what the sections of all protocols have
+    char listen[CONFIGURATION_LIST_BYTES], advertise[CONFIGURATION_LIST_BYTES];
+    uint32_t instances;               // the ports of each address. Only Redis can have several
+    struct listen_list listeners;     // from `listen`, with the ports of the first instance
+    struct listen_address advertised; // the first of `advertise`. Port 0: there is none
+};
+
 struct configuration {
+    struct port_settings ports[REGISTER_PROTOCOLS], status;
     struct {
         char endpoints[CONFIGURATION_LIST_BYTES];
         uint64_t id, timeout_ns;
@@ -38,35 +47,22 @@ struct configuration {
         uint64_t history_bytes;
     } mirror;
     struct {
-        char listen[CONFIGURATION_LIST_BYTES], advertise[CONFIGURATION_LIST_BYTES];
         char name[CONFIGURATION_NAME_BYTES], origins[CONFIGURATION_LIST_BYTES];
         uint64_t progress_ns;
         uint32_t txn_operations;
-        struct listen_list listeners;     // from `listen`
-        struct listen_address advertised; // the first of `advertise`. Port 0: there is none
     } etcd;
     struct {
-        char listen[CONFIGURATION_LIST_BYTES], prefix[CONFIGURATION_PREFIX_MAX + 1];
-        char advertise[CONFIGURATION_LIST_BYTES], master_name[CONFIGURATION_NAME_BYTES];
-        uint32_t instances;
+        char prefix[CONFIGURATION_PREFIX_MAX + 1], master_name[CONFIGURATION_NAME_BYTES];
         bool allows_flush;
         uint64_t script_ns, script_bytes;
-        struct listen_list listeners; // of the first instance
-        struct listen_address advertised;
     } redis;
     struct {
-        char listen[CONFIGURATION_LIST_BYTES], prefix[CONFIGURATION_PREFIX_MAX + 1];
-        char super_user[CONFIGURATION_NAME_BYTES];
+        char prefix[CONFIGURATION_PREFIX_MAX + 1], super_user[CONFIGURATION_NAME_BYTES];
         uint64_t min_timeout_ns, max_timeout_ns, packet_bytes, sweep_ns;
-        struct listen_list listeners;
     } zookeeper;
     struct {
         uint64_t ttl_ns, history_ns;
     } service;
-    struct {
-        char listen[CONFIGURATION_LIST_BYTES];
-        struct listen_list listeners;
-    } status;
     struct {
         char certificate[CONFIG_PATH_BYTES], key[CONFIG_PATH_BYTES];
         char client_authority[CONFIG_PATH_BYTES];
@@ -83,6 +79,11 @@ struct configuration {
     } users;
     uint32_t lines[CONFIGURATION_KEYS_MAX];
 };
+
+static inline bool configuration_serves(const struct configuration *configuration,
+                                        enum register_protocol protocol) {
+    return configuration->ports[protocol].listeners.count > 0;
+}
 
 struct flag {
     const char *section, *key;

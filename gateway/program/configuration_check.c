@@ -22,22 +22,16 @@ static char **split_list(char list[CONFIGURATION_LIST_BYTES]) {
     return items;
 }
 
-struct schemes {
-    const char *plain, *with_tls;
-};
-static const struct schemes etcd_schemes = {"http://", "https://"},
-                            redis_schemes = {"redis://", "rediss://"},
-                            zookeeper_schemes = {"zk://", "zks://"};
-
-// Returns what follows one of the schemes, or all of it.
-static const char *after_scheme(const char *text, struct schemes schemes, bool *with_tls) {
-    if (g_str_has_prefix(text, schemes.plain))
-        *with_tls = false;
-    else if (g_str_has_prefix(text, schemes.with_tls))
-        *with_tls = true;
-    else
-        return text;
-    return strchr(text, '/') + 2;
+// Returns what follows one of the protocol's schemes, or all of it.
+static const char *after_scheme(const char *text, enum register_protocol protocol, bool *with_tls) {
+    for (int tls = 0; tls <= 1; tls++) {
+        g_autofree char *start =
+            g_strconcat(register_protocols[protocol].schemes[tls], "://", NULL);
+        if (!g_str_has_prefix(text, start)) continue;
+        *with_tls = tls;
+        return text + strlen(start);
+    }
+    return text;
 }
 
 static void check_endpoints(struct config_reader *reader) {
@@ -57,9 +51,9 @@ static void check_endpoints(struct config_reader *reader) {
 }
 
 // Only a listener can have port 0.
-static bool parse_listener(const char *item, struct schemes schemes,
+static bool parse_listener(const char *item, enum register_protocol protocol,
                            struct listen_address *listener) {
-    g_autofree char *text = g_strdup(after_scheme(item, schemes, &listener->with_tls));
+    g_autofree char *text = g_strdup(after_scheme(item, protocol, &listener->with_tls));
     bool any_port = g_str_has_suffix(text, ":0");
     if (any_port) text[strlen(text) - 1] = '1';
     if (host_port_parse(text, &listener->address) != HOST_PORT_GOOD) return false;
@@ -74,62 +68,59 @@ bool listen_address_is_loopback(const struct listen_address *listener) {
 
 struct service_settings {
     const char *section;
-    struct schemes schemes;
-    char *listen;
-    struct listen_list *listeners;
-    uint32_t ports;   // of each address
+    enum register_protocol protocol; // whose schemes it has
+    struct port_settings *ports;
     bool has_no_keys; // so it needs no TLS
 };
 
-// Each address of the list has `each` ports, and the other one has `ports`.
-static bool ports_overlap(const struct listen_list *list, uint32_t each,
-                          const struct host_port *address, uint32_t ports) {
-    for (uint32_t i = 0; i < list->count; i++) {
-        const struct host_port *other = &list->items[i].address;
+// The address has so many ports.
+static bool ports_overlap(const struct port_settings *settings, const struct host_port *address,
+                          uint32_t ports) {
+    for (uint32_t i = 0; i < settings->listeners.count; i++) {
+        const struct host_port *other = &settings->listeners.items[i].address;
         if (address->port != 0 && strcmp(address->host, other->host) == 0 &&
-            address->port < other->port + each && other->port < address->port + ports)
+            address->port < other->port + settings->instances &&
+            other->port < address->port + ports)
             return true;
     }
     return false;
 }
 
-// The section of another service that has one of its ports, or NULL.
-static const char *find_rival(struct configuration *all, const struct service_settings *service,
+// The section of another protocol that has one of its ports, or NULL.
+static const char *find_rival(const struct configuration *all, const struct port_settings *own,
                               const struct host_port *address) {
-    const struct service_settings others[] = {
-        {"etcd", .listeners = &all->etcd.listeners, 1},
-        {"redis", .listeners = &all->redis.listeners, all->redis.instances},
-        {"zookeeper", .listeners = &all->zookeeper.listeners, 1}};
-    for (const struct service_settings *other = others; other < others + G_N_ELEMENTS(others);
-         other++)
-        if (other->listeners != service->listeners &&
-            ports_overlap(other->listeners, other->ports, address, service->ports))
-            return other->section;
+    EACH_PROTOCOL(other) {
+        if (&all->ports[other] != own && ports_overlap(&all->ports[other], address, own->instances))
+            return register_protocols[other].name;
+    }
     return NULL;
 }
 
 // Returns what is wrong, or NULL. The caller frees it.
 static char *add_listener(struct configuration *configuration,
                           const struct service_settings *service, const char *item) {
+    struct port_settings *ports = service->ports;
+    const char *const *schemes = register_protocols[service->protocol].schemes;
     struct listen_address listener = {.with_tls = configuration->tls.certificate[0] != 0 &&
                                                   !service->has_no_keys};
-    if (service->listeners->count == CONFIGURATION_LISTENERS_MAX)
+    if (ports->listeners.count == CONFIGURATION_LISTENERS_MAX)
         return g_strdup(
             "is one address too many; use 0.0.0.0 or [::] for all addresses of this machine");
-    if (!parse_listener(item, service->schemes, &listener))
+    if (!parse_listener(item, service->protocol, &listener))
         return g_strdup_printf(
             "is not an address with a port; allowed: HOST:PORT or [IPV6]:PORT, also after "
-            "%s or %s, separated by commas; or off",
-            service->schemes.plain, service->schemes.with_tls);
-    if (listener.address.port + service->ports - 1 > UINT16_MAX)
+            "%s:// or %s://, separated by commas; or off",
+            schemes[false], schemes[true]);
+    if (listener.address.port + ports->instances - 1 > UINT16_MAX)
         return g_strdup("leaves too few ports for [redis] instances; use a lower one");
-    const char *rival = find_rival(configuration, service, &listener.address);
+    const char *rival = find_rival(configuration, ports, &listener.address);
     if (rival != NULL)
         return g_strdup_printf("needs a port of [%s] listen; change one of them", rival);
-    if (service->listeners != &configuration->etcd.listeners &&
-        ports_overlap(service->listeners, service->ports, &listener.address, service->ports))
-        return g_strdup(
-            "overlaps the ports of an earlier address; name only the port of the first instance");
+    if (ports != &configuration->ports[REGISTER_ETCD] &&
+        ports_overlap(ports, &listener.address, ports->instances))
+        return g_strdup_printf("overlaps the ports of an earlier address; %s",
+                               ports->instances > 1 ? "name only the port of the first instance"
+                                                    : "leave it out");
     if (listener.with_tls && configuration->tls.certificate[0] == 0)
         return g_strdup("needs [tls] certificate and key");
     if (!listener.with_tls && !service->has_no_keys &&
@@ -137,14 +128,14 @@ static char *add_listener(struct configuration *configuration,
         !listen_address_is_loopback(&listener))
         return g_strdup("would open a secure cluster to the network without encryption; set [tls] "
                         "certificate and key, or allow it with [security] without_tls = on");
-    service->listeners->items[service->listeners->count++] = listener;
+    ports->listeners.items[ports->listeners.count++] = listener;
     return NULL;
 }
 
 // False: the service is off.
 static bool check_service(struct config_reader *reader, struct service_settings service) {
-    if (g_ascii_strcasecmp(service.listen, "off") == 0) return false;
-    g_auto(GStrv) items = split_list(service.listen);
+    if (g_ascii_strcasecmp(service.ports->listen, "off") == 0) return false;
+    g_auto(GStrv) items = split_list(service.ports->listen);
     for (char **item = items; *item != NULL; item++) {
         g_autofree char *problem = add_listener(reader->config, &service, *item);
         if (problem != NULL)
@@ -155,22 +146,19 @@ static bool check_service(struct config_reader *reader, struct service_settings 
 
 static void check_listeners(struct config_reader *reader) {
     struct configuration *all = reader->config;
-    bool has_etcd =
-        check_service(reader, (struct service_settings){"etcd", etcd_schemes, all->etcd.listen,
-                                                        &all->etcd.listeners, 1});
-    bool has_redis = check_service(
-        reader, (struct service_settings){"redis", redis_schemes, all->redis.listen,
-                                          &all->redis.listeners, all->redis.instances});
-    bool has_zookeeper = check_service(
-        reader, (struct service_settings){"zookeeper", zookeeper_schemes, all->zookeeper.listen,
-                                          &all->zookeeper.listeners, 1});
-    check_service(reader,
-                  (struct service_settings){"status", etcd_schemes, all->status.listen,
-                                            &all->status.listeners, 1, .has_no_keys = true});
-    if (!has_etcd && !has_redis && !has_zookeeper)
-        REFUSE(reader, "etcd", "listen",
-               "is off, so the gateway would serve nobody; set it, or [redis] listen, or "
-               "[zookeeper] listen");
+    g_autoptr(GString) others = g_string_new("");
+    bool serves = false;
+    EACH_PROTOCOL(protocol) {
+        const char *section = register_protocols[protocol].name;
+        serves |= check_service(
+            reader, (struct service_settings){section, protocol, &all->ports[protocol]});
+        if (protocol != REGISTER_ETCD) g_string_append_printf(others, ", or [%s] listen", section);
+    }
+    check_service(reader, (struct service_settings){"status", REGISTER_ETCD, &all->status,
+                                                    .has_no_keys = true});
+    if (!serves)
+        REFUSE(reader, "etcd", "listen", "is off, so the gateway would serve nobody; set it%s",
+               others->str);
 }
 
 bool listen_list_has(const struct listen_list *list, bool with_tls) {
@@ -179,18 +167,18 @@ bool listen_list_has(const struct listen_list *list, bool with_tls) {
     return false;
 }
 
-static bool parse_url(const char *text, struct schemes schemes, struct listen_address *url) {
-    const char *rest = after_scheme(text, schemes, &url->with_tls);
+static bool parse_url(const char *text, enum register_protocol protocol,
+                      struct listen_address *url) {
+    const char *rest = after_scheme(text, protocol, &url->with_tls);
     return rest != text && host_port_parse(rest, &url->address) == HOST_PORT_GOOD;
 }
 
 static void check_etcd_advertise(struct config_reader *reader) {
-    struct configuration *configuration = reader->config;
-    g_auto(GStrv) items = split_list(configuration->etcd.advertise);
+    struct port_settings *ports = &((struct configuration *)reader->config)->ports[REGISTER_ETCD];
+    g_auto(GStrv) items = split_list(ports->advertise);
     for (char **item = items; *item != NULL; item++) {
         struct listen_address other;
-        if (!parse_url(*item, etcd_schemes,
-                       item == items ? &configuration->etcd.advertised : &other))
+        if (!parse_url(*item, REGISTER_ETCD, item == items ? &ports->advertised : &other))
             REFUSE(reader, "etcd", "advertise",
                    "\"%.60s\" is not a URL; allowed: http://HOST:PORT or https://HOST:PORT, "
                    "separated by commas",
@@ -198,26 +186,27 @@ static void check_etcd_advertise(struct config_reader *reader) {
     }
 }
 
-static void check_redis_advertise(struct config_reader *reader) {
-    struct configuration *configuration = reader->config;
-    const struct listen_list *listeners = &configuration->redis.listeners;
-    struct listen_address *url = &configuration->redis.advertised;
-    const char *text = configuration->redis.advertise;
-    if (text[0] == 0 || listeners->count == 0) return;
-    if (strchr(text, ',') != NULL || !parse_url(text, redis_schemes, url))
-        REFUSE(reader, "redis", "advertise",
-               "\"%.60s\" is not one URL; allowed: redis://HOST:PORT or rediss://HOST:PORT, of "
+// All protocols but etcd's have one URL.
+static void check_advertise(struct config_reader *reader, enum register_protocol protocol) {
+    struct port_settings *ports = &((struct configuration *)reader->config)->ports[protocol];
+    struct listen_address *url = &ports->advertised;
+    const char *text = ports->advertise, *section = register_protocols[protocol].name,
+               *const *schemes = register_protocols[protocol].schemes;
+    if (text[0] == 0 || ports->listeners.count == 0) return;
+    if (strchr(text, ',') != NULL || !parse_url(text, protocol, url))
+        REFUSE(reader, section, "advertise",
+               "\"%.60s\" is not one URL; allowed: %s://HOST:PORT or %s://HOST:PORT, of "
                "this gateway only",
-               text);
+               text, schemes[false], schemes[true]);
     else if (host_port_literal(&url->address) != 0 &&
              !endpoint_is_unicast(host_port_literal(&url->address)))
-        REFUSE(reader, "redis", "advertise",
+        REFUSE(reader, section, "advertise",
                "is a wildcard or the like; name the address at which clients reach this gateway");
-    else if (!listen_list_has(listeners, url->with_tls))
-        REFUSE(reader, "redis", "advertise", "needs the scheme of [redis] listen, which is %s",
-               url->with_tls ? redis_schemes.plain : redis_schemes.with_tls);
-    else if (url->address.port + configuration->redis.instances - 1 > UINT16_MAX)
-        REFUSE(reader, "redis", "advertise",
+    else if (!listen_list_has(&ports->listeners, url->with_tls))
+        REFUSE(reader, section, "advertise", "needs the scheme of [%s] listen, which is %s://",
+               section, schemes[!url->with_tls]);
+    else if (url->address.port + ports->instances - 1 > UINT16_MAX)
+        REFUSE(reader, section, "advertise",
                "leaves too few ports for [redis] instances; use a lower one");
 }
 
@@ -262,9 +251,10 @@ static void check_zookeeper(struct config_reader *reader) {
     const struct configuration *configuration = reader->config;
     const char *super_user = configuration->zookeeper.super_user;
     if (!g_str_has_suffix(configuration->zookeeper.prefix, "/"))
-        REFUSE(reader, "zookeeper", "prefix", "must end with a slash");
+        REFUSE(reader, "zookeeper", "prefix", "must end with a slash, as in zookeeper/");
     if (configuration->zookeeper.min_timeout_ns > configuration->zookeeper.max_timeout_ns)
-        REFUSE(reader, "zookeeper", "min_timeout", "is more than [zookeeper] max_timeout");
+        REFUSE(reader, "zookeeper", "min_timeout",
+               "is more than [zookeeper] max_timeout; lower it, or raise that");
     if (super_user[0] != 0 &&
         !g_regex_match_simple("^(digest:[^:]*:[A-Za-z0-9+/]{27}=|x509:.*=.*)$", super_user, 0, 0))
         REFUSE(reader, "zookeeper", "super_user",
@@ -277,7 +267,9 @@ void configuration_check(struct config_reader *reader) {
     check_endpoints(reader);
     check_listeners(reader);
     check_etcd_advertise(reader);
-    check_redis_advertise(reader);
+    EACH_PROTOCOL(protocol) {
+        if (protocol != REGISTER_ETCD) check_advertise(reader, protocol);
+    }
     check_origins(reader);
     check_tls(reader);
     check_zookeeper(reader);

@@ -38,15 +38,44 @@ static void warn_of_listener(const struct configuration *configuration, const ch
     }
 }
 
+// ZooKeeper's protocol has no login before its session begins.
+static void warn_of_missing_login(const struct configuration *configuration) {
+    const struct listen_list *listeners = &configuration->ports[REGISTER_ZOOKEEPER].listeners;
+    if (configuration->security.credentials[0] == 0 || configuration->users.as_gateway) return;
+    for (uint32_t i = 0; i < listeners->count; i++) {
+        const struct listen_address *listener = &listeners->items[i];
+        if (listener->with_tls && configuration->tls.client_authority[0] != 0) continue;
+        log_line(LEVEL_WARNING,
+                 "[zookeeper] listen: port %u of %s refuses all clients, because they can log in "
+                 "only with a certificate. Use TLS with [tls] client_authority, or set [users] "
+                 "identity = gateway",
+                 listener->address.port, listener->address.host);
+    }
+}
+
+// Without a prefix, Redis' clients see all keys anyway. One that is set should separate them.
+static void warn_of_common_keys(const struct configuration *configuration) {
+    const char *redis = configuration->redis.prefix, *zookeeper = configuration->zookeeper.prefix;
+    if (configuration_serves(configuration, REGISTER_REDIS) &&
+        configuration_serves(configuration, REGISTER_ZOOKEEPER) && redis[0] != 0 &&
+        (g_str_has_prefix(redis, zookeeper) || g_str_has_prefix(zookeeper, redis)))
+        log_line(
+            LEVEL_WARNING,
+            "[redis] prefix overlaps [zookeeper] prefix, so Redis' clients can read and change "
+            "the data of nodes, whatever their ACLs say. Change one of them");
+}
+
 void configuration_warn(const struct configuration *configuration) {
     warn_if_empty(configuration, "mirror", "prefix", "clients are not kept from other keys");
     warn_if_empty(configuration, "mirror", "data_dir", "a restart loses the history of keys");
-    if (configuration->redis.listeners.count > 0)
+    if (configuration_serves(configuration, REGISTER_REDIS))
         warn_if_empty(configuration, "redis", "prefix", "Redis' clients see the keys of others");
-    for (uint32_t i = 0; i < configuration->etcd.listeners.count; i++)
-        warn_of_listener(configuration, "etcd", &configuration->etcd.listeners.items[i]);
-    for (uint32_t i = 0; i < configuration->redis.listeners.count; i++)
-        warn_of_listener(configuration, "redis", &configuration->redis.listeners.items[i]);
-    for (uint32_t i = 0; i < configuration->zookeeper.listeners.count; i++)
-        warn_of_listener(configuration, "zookeeper", &configuration->zookeeper.listeners.items[i]);
+    EACH_PROTOCOL(protocol) {
+        const struct listen_list *listeners = &configuration->ports[protocol].listeners;
+        for (uint32_t i = 0; i < listeners->count; i++)
+            warn_of_listener(configuration, register_protocols[protocol].name,
+                             &listeners->items[i]);
+    }
+    warn_of_missing_login(configuration);
+    warn_of_common_keys(configuration);
 }

@@ -36,13 +36,6 @@ static_assert(CONFIGURATION_INSTANCES_MAX == LAYOUT_INSTANCES &&
                   CONFIGURATION_MIRROR_MAX == NAMES_PREFIX_MAX,
               "the same limits");
 
-static const struct {
-    const char *schemes[2]; // without TLS, and with it
-    const char *clients;    // `conclave dev` reads the line with these words
-} protocols[] = {[REGISTER_ETCD] = {{"http", "https"}, "etcd's clients"},
-                 [REGISTER_REDIS] = {{"redis", "rediss"}, "Redis clients"},
-                 [REGISTER_ZOOKEEPER] = {{"zk", "zks"}, "ZooKeeper clients"}};
-
 static const int signal_numbers[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGUSR2};
 
 struct gateway {
@@ -66,7 +59,7 @@ struct gateway {
     struct etcd *etcd;
     struct redis *redis;         // NULL: it has no listener
     struct zookeeper *zookeeper; // likewise
-    GString *urls[G_N_ELEMENTS(protocols)], *status_urls;
+    GString *urls[REGISTER_PROTOCOLS], *status_urls;
     char *default_name; // several gateways on a host are different members
     bool is_reading_file;
     uint64_t loaded_ns, stopped_ns, next_look_ns;
@@ -120,6 +113,13 @@ static void on_signal(int number, short what, void *context) {
 
 // ---------------------------------------------------------------- health
 
+// Other protocols work at a lower level, and must stay ready while the nodes are upgraded.
+static bool lacks_level(const struct gateway *gateway) {
+    const struct keyspace *keyspace = cluster_keyspace(gateway->cluster);
+    return gateway->register_options.entry.protocols == 1u << REGISTER_ZOOKEEPER &&
+           keyspace_has_leader(keyspace) && keyspace->barrier.level < FEATURE_SHARED_KEYS;
+}
+
 static const struct etcd_fault *find_fault(void *context) {
     static const struct etcd_fault certificate = {
         "CERTIFICATE EXPIRED", "conclave: [tls] certificate has expired. Replace its file"};
@@ -132,12 +132,16 @@ static const struct etcd_fault *find_fault(void *context) {
                                               "conclave: the gateway is reading its file. Wait"};
     static const struct etcd_fault joining = {
         "LOADING", "conclave: the gateway is joining the other gateways. Wait"};
+    static const struct etcd_fault level = {
+        "FEATURE LEVEL",
+        "conclave: the cluster is too old for ZooKeeper's clients. Upgrade its nodes"};
     struct gateway *gateway = context;
     if (gateway->is_reading_file) return &reading;
     if (gateway->stage == LOADED) return &joining;
     enum cluster_credentials credentials = cluster_credentials(gateway->cluster);
     if (credentials == CREDENTIALS_EXPIRED) return &expired;
     if (credentials == CREDENTIALS_REFUSED) return &refused;
+    if (lacks_level(gateway)) return &level;
     return server_certificate_has_expired(gateway->server) ? &certificate : NULL;
 }
 
@@ -175,8 +179,9 @@ static bool open_listener(struct gateway *gateway, struct host_port address,
                           uint32_t instance, char error[SERVER_ERROR_BYTES]) {
     GString *urls = kind.is_for_status ? gateway->status_urls : gateway->urls[protocol];
     if (!server_listen(gateway->server, &address, kind, error)) return false;
-    g_autofree char *url = g_uri_join(G_URI_FLAGS_NONE, protocols[protocol].schemes[kind.with_tls],
-                                      NULL, address.host, address.port, "", NULL, NULL);
+    g_autofree char *url =
+        g_uri_join(G_URI_FLAGS_NONE, register_protocols[protocol].schemes[kind.with_tls], NULL,
+                   address.host, address.port, "", NULL, NULL);
     g_string_append_printf(urls, "%s%s", urls->len > 0 ? ", " : "", url);
     if (kind.is_for_status) return true;
     own_entry_add(&gateway->register_options, protocol, (uint8_t)instance,
@@ -202,7 +207,8 @@ static bool open_listeners(struct gateway *gateway, const struct listen_list *li
 
 static bool open_redis(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
     const struct configuration *configuration = gateway->configuration;
-    const struct listen_list *listeners = &configuration->redis.listeners;
+    const struct port_settings *ports = &configuration->ports[REGISTER_REDIS];
+    const struct listen_list *listeners = &ports->listeners;
     if (listeners->count == 0) return true;
     gateway->redis_options =
         (struct redis_options){bytes_of_text(configuration->redis.prefix),
@@ -210,8 +216,8 @@ static bool open_redis(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) 
                                (uint32_t)(configuration->redis.script_ns / MS_NS),
                                configuration->redis.script_bytes,
                                configuration->redis.master_name,
-                               configuration->redis.advertised.address,
-                               configuration->redis.advertised.with_tls};
+                               ports->advertised.address,
+                               ports->advertised.with_tls};
     gateway->redis = redis_create(gateway->loop, &gateway->redis_options);
     if (gateway->redis == NULL) {
         g_snprintf(error, SERVER_ERROR_BYTES,
@@ -219,9 +225,9 @@ static bool open_redis(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) 
                    g_strerror(errno));
         return false;
     }
-    for (uint32_t i = 0; i < listeners->count * configuration->redis.instances; i++) {
-        struct listen_address listener = listeners->items[i / configuration->redis.instances];
-        uint32_t instance = i % configuration->redis.instances;
+    for (uint32_t i = 0; i < listeners->count * ports->instances; i++) {
+        struct listen_address listener = listeners->items[i / ports->instances];
+        uint32_t instance = i % ports->instances;
         if (listener.address.port != 0) listener.address.port += (uint16_t)instance;
         if (!open_listener(gateway, listener.address,
                            redis_listener_kind(gateway->redis, instance, listener.with_tls),
@@ -233,7 +239,7 @@ static bool open_redis(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) 
 
 static bool open_zookeeper(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
     const struct configuration *configuration = gateway->configuration;
-    if (configuration->zookeeper.listeners.count == 0) return true;
+    if (!configuration_serves(configuration, REGISTER_ZOOKEEPER)) return true;
     gateway->zookeeper_options =
         (struct zookeeper_options){bytes_of_text(configuration->zookeeper.prefix),
                                    (uint32_t)(configuration->zookeeper.min_timeout_ns / MS_NS),
@@ -242,7 +248,7 @@ static bool open_zookeeper(struct gateway *gateway, char error[SERVER_ERROR_BYTE
                                    configuration->zookeeper.sweep_ns,
                                    configuration->zookeeper.super_user};
     gateway->zookeeper = zookeeper_create(gateway->loop, &gateway->zookeeper_options);
-    return open_listeners(gateway, &configuration->zookeeper.listeners,
+    return open_listeners(gateway, &configuration->ports[REGISTER_ZOOKEEPER].listeners,
                           zookeeper_listener_kind(gateway->zookeeper, false), REGISTER_ZOOKEEPER,
                           error);
 }
@@ -259,7 +265,8 @@ static bool open_server(struct gateway *gateway, char error[SERVER_ERROR_BYTES])
     // Without a status port, probes have only etcd's.
     const struct listener_kind etcd = {.opens_early = configuration->status.listeners.count == 0};
     const struct listener_kind status = {.is_for_status = true, .opens_early = true};
-    return open_listeners(gateway, &configuration->etcd.listeners, etcd, REGISTER_ETCD, error) &&
+    return open_listeners(gateway, &configuration->ports[REGISTER_ETCD].listeners, etcd,
+                          REGISTER_ETCD, error) &&
            open_redis(gateway, error) && open_zookeeper(gateway, error) &&
            open_listeners(gateway, &configuration->status.listeners, status, REGISTER_ETCD, error);
 }
@@ -314,16 +321,16 @@ static void open_users(struct gateway *gateway) {
 
 static void open_etcd(struct gateway *gateway) {
     const struct configuration *configuration = gateway->configuration;
-    gateway->etcd_options =
-        (struct etcd_options){.name = gateway->register_options.entry.name,
-                              .urls = gateway->urls[REGISTER_ETCD]->str,
-                              .registrar = gateway->registrar,
-                              .advertise = text_or(configuration->etcd.advertise, NULL),
-                              .progress_ms = (uint32_t)(configuration->etcd.progress_ns / MS_NS),
-                              .txn_ops = configuration->etcd.txn_operations,
-                              .directory = gateway->cluster_options.directory,
-                              .find_fault = find_fault,
-                              .context = gateway};
+    gateway->etcd_options = (struct etcd_options){
+        .name = gateway->register_options.entry.name,
+        .urls = gateway->urls[REGISTER_ETCD]->str,
+        .registrar = gateway->registrar,
+        .advertise = text_or(configuration->ports[REGISTER_ETCD].advertise, NULL),
+        .progress_ms = (uint32_t)(configuration->etcd.progress_ns / MS_NS),
+        .txn_ops = configuration->etcd.txn_operations,
+        .directory = gateway->cluster_options.directory,
+        .find_fault = find_fault,
+        .context = gateway};
     gateway->etcd =
         etcd_create(gateway->loop, gateway->cluster, gateway->users, &gateway->etcd_options);
     gateway->register_options.entry.etcd_id = members_own_id(&gateway->etcd_options);
@@ -369,10 +376,10 @@ static void begin_serving(struct gateway *gateway) {
         return;
     }
     gateway->stage = SERVING;
-    for (size_t i = 0; i < G_N_ELEMENTS(protocols); i++) {
+    for (size_t i = 0; i < REGISTER_PROTOCOLS; i++) {
         const char *urls = gateway->urls[i]->str;
         if (urls[0] == 0) continue;
-        log_line(LEVEL_INFO, "ready for %s at %s", protocols[i].clients, urls);
+        log_line(LEVEL_INFO, "ready for %s at %s", register_protocols[i].clients, urls);
         g_string_append_printf(all, "%s%s", all->len > 0 ? ", " : "", urls);
     }
     sd_notifyf(0, "READY=1\nSTATUS=serving %s", all->str);
@@ -406,7 +413,7 @@ static void check_contact(struct gateway *gateway) {
     if (before_ns != 0)
         server_send_away(gateway->server, before_ns,
                          register_has_others(gateway->registrar, REGISTER_ETCD) ||
-                             strchr(configuration->etcd.advertise, ',') != NULL);
+                             strchr(configuration->ports[REGISTER_ETCD].advertise, ',') != NULL);
 }
 
 // Without new connections, nothing else would notice that the files of [tls] have changed.
@@ -433,7 +440,8 @@ static void serve_pages(void *context) {
 // Only etcd's clients can ask for old revisions.
 static struct feeder_source source_of_history(const struct gateway *gateway) {
     const struct configuration *configuration = gateway->configuration;
-    bool borrows = configuration->etcd.listeners.count > 0 && configuration->service.history_ns > 0;
+    bool borrows =
+        configuration_serves(configuration, REGISTER_ETCD) && configuration->service.history_ns > 0;
     return borrows ? borrower_source(gateway->borrower) : (struct feeder_source){0};
 }
 
@@ -485,14 +493,14 @@ enum gateway_exit gateway_run(const struct configuration *configuration) {
         on_failed(&gateway, "no event loop. Check the limit of open files");
         return gateway.status;
     }
-    for (size_t i = 0; i < G_N_ELEMENTS(protocols); i++) gateway.urls[i] = g_string_new("");
+    for (size_t i = 0; i < REGISTER_PROTOCOLS; i++) gateway.urls[i] = g_string_new("");
     gateway.status_urls = g_string_new("");
     if (open_parts(&gateway, error))
         run_loop(&gateway);
     else
         on_failed(&gateway, error);
     close_parts(&gateway);
-    for (size_t i = 0; i < G_N_ELEMENTS(protocols); i++) g_string_free(gateway.urls[i], true);
+    for (size_t i = 0; i < REGISTER_PROTOCOLS; i++) g_string_free(gateway.urls[i], true);
     g_string_free(gateway.status_urls, true);
     g_free(gateway.default_name);
     event_base_free(gateway.loop);

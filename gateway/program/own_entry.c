@@ -42,19 +42,32 @@ static bool is_wildcard(const struct host_port *address) {
 }
 
 // A proxy that ends TLS has clients whose kind of security the other gateways cannot see.
-static void advertise(struct register_options *options, struct register_address address,
-                      const struct listen_address *url, const struct listen_list *listeners) {
+static void advertise(struct register_options *options, enum register_protocol protocol,
+                      const struct port_settings *ports) {
+    const struct listen_address *url = &ports->advertised;
     if (url->address.port == 0 || is_wildcard(&url->address) ||
-        !listen_list_has(listeners, url->with_tls))
+        !listen_list_has(&ports->listeners, url->with_tls))
         return;
-    address.flags = options->security[url->with_tls] | REGISTER_ADVERTISED |
+    uint8_t flags = options->security[url->with_tls] | REGISTER_ADVERTISED |
                     (listen_address_is_loopback(url) ? REGISTER_LOOPBACK : 0);
-    add_address(&options->entry, address, &url->address);
+    add_address(&options->entry,
+                (struct register_address){(uint8_t)protocol, flags, 0, (uint8_t)ports->instances},
+                &url->address);
+}
+
+// Every identity can read the entry, so it has no hash of super_user, which has one of a password.
+static void describe_zookeeper(struct register_entry *entry,
+                               const struct configuration *configuration) {
+    const char *prefix = configuration->zookeeper.prefix;
+    const uint64_t limits[] = {configuration->zookeeper.min_timeout_ns,
+                               configuration->zookeeper.max_timeout_ns,
+                               configuration->zookeeper.packet_bytes};
+    if (!configuration_serves(configuration, REGISTER_ZOOKEEPER)) return;
+    entry->zookeeper_prefix = XXH3_64bits(prefix, strlen(prefix));
+    entry->zookeeper_limits = XXH3_64bits(limits, sizeof limits);
 }
 
 void own_entry_begin(struct register_options *options, const struct configuration *configuration) {
-    const struct listen_list *etcd = &configuration->etcd.listeners,
-                             *redis = &configuration->redis.listeners;
     const char *prefix = configuration->redis.prefix;
     uint8_t login = configuration->security.credentials[0] != 0 && !configuration->users.as_gateway
                         ? REGISTER_NEEDS_LOGIN
@@ -63,23 +76,19 @@ void own_entry_begin(struct register_options *options, const struct configuratio
                            : configuration->tls.requires_certificate
                                ? REGISTER_ASKS_CERTIFICATE | REGISTER_NEEDS_CERTIFICATE
                                : REGISTER_ASKS_CERTIFICATE;
-    *options = (struct register_options){
-        .entry = {.release = CONCLAVE_VERSION_TEXT,
-                  .protocols =
-                      (etcd->count > 0 ? 1u << REGISTER_ETCD : 0) |
-                      (redis->count > 0 ? 1u << REGISTER_REDIS : 0) |
-                      (configuration->zookeeper.listeners.count > 0 ? 1u << REGISTER_ZOOKEEPER : 0),
-                  .machine = identify_machine(),
-                  .redis_prefix = XXH3_64bits(prefix, strlen(prefix))},
-        .security = {login, login | REGISTER_TLS | certificates},
-        .ttl_ns = configuration->service.ttl_ns,
-        .wall_ns = wall_ns};
-    advertise(options, (struct register_address){REGISTER_ETCD, .instances = 1},
-              &configuration->etcd.advertised, etcd);
-    advertise(options,
-              (struct register_address){REGISTER_REDIS,
-                                        .instances = (uint8_t)configuration->redis.instances},
-              &configuration->redis.advertised, redis);
+    *options =
+        (struct register_options){.entry = {.release = CONCLAVE_VERSION_TEXT,
+                                            .machine = identify_machine(),
+                                            .redis_prefix = XXH3_64bits(prefix, strlen(prefix))},
+                                  .security = {login, login | REGISTER_TLS | certificates},
+                                  .ttl_ns = configuration->service.ttl_ns,
+                                  .wall_ns = wall_ns};
+    describe_zookeeper(&options->entry, configuration);
+    EACH_PROTOCOL(protocol) {
+        options->entry.protocols |= (uint64_t)configuration_serves(configuration, protocol)
+                                    << protocol;
+        advertise(options, protocol, &configuration->ports[protocol]);
+    }
 }
 
 void own_entry_add(struct register_options *options, enum register_protocol protocol,
@@ -99,7 +108,9 @@ void own_entry_add(struct register_options *options, enum register_protocol prot
 
 // A proxy can make up for a wrong scheme or certificate, and release 0.6.0 accepts a wildcard.
 static void warn_of_url(const struct server *server, const char *section,
-                        const struct listen_address *url, const struct listen_list *listeners) {
+                        const struct port_settings *ports) {
+    const struct listen_address *url = &ports->advertised;
+    const struct listen_list *listeners = &ports->listeners;
     const char *host = url->address.host;
     if (url->address.port == 0 || listeners->count == 0) return;
     if (is_wildcard(&url->address))
@@ -122,6 +133,7 @@ static void warn_of_url(const struct server *server, const char *section,
 }
 
 void own_entry_warn(const struct configuration *configuration, const struct server *server) {
-    warn_of_url(server, "etcd", &configuration->etcd.advertised, &configuration->etcd.listeners);
-    warn_of_url(server, "redis", &configuration->redis.advertised, &configuration->redis.listeners);
+    EACH_PROTOCOL(protocol) {
+        warn_of_url(server, register_protocols[protocol].name, &configuration->ports[protocol]);
+    }
 }

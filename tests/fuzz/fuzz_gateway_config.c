@@ -29,12 +29,23 @@ static void check_listeners(const struct configuration *configuration,
              configuration->security.credentials[0] == 0 || configuration->security.without_tls);
 }
 
+// The service relies on these.
+static void check_zookeeper(const struct configuration *configuration) {
+    const char *prefix = configuration->zookeeper.prefix;
+    MUST(prefix[0] != 0 && prefix[strlen(prefix) - 1] == '/');
+    MUST(configuration->zookeeper.min_timeout_ns <= configuration->zookeeper.max_timeout_ns);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static struct configuration first, second;
     if (size == 0 || !parse(&first, (const char *)data, size)) return 0;
-    MUST(first.etcd.listeners.count + first.redis.listeners.count > 0);
-    check_listeners(&first, &first.etcd.listeners);
-    check_listeners(&first, &first.redis.listeners);
+    bool serves = false;
+    EACH_PROTOCOL(protocol) {
+        serves |= configuration_serves(&first, protocol);
+        check_listeners(&first, &first.ports[protocol].listeners);
+    }
+    MUST(serves);
+    check_zookeeper(&first);
     char *text = print(&first);
     MUST(parse(&second, text, strlen(text)));
     char *again = print(&second);

@@ -83,6 +83,58 @@ class Program(unittest.TestCase):
             [self.run_gateway(word)[0] for word in ("--what", "file", "--help", "--version")], [2, 2, 0, 0]
         )
 
+    def test_mistakes_about_zookeeper_are_explained(self):
+        for text, message in [
+            ("listen = 2181", 'g.ini:2: [zookeeper] listen: "2181" is not an address with a port'),
+            ("listen = redis://a:1", "also after zk:// or zks://"),
+            ("listen = zks://a:1", "needs [tls] certificate and key"),
+            ("listen = 127.0.0.1:2379", "needs a port of [etcd] listen"),
+            ("listen = a:9\n[redis]\nlisten = a:7\ninstances = 3", "needs a port of [redis] listen"),
+            ("listen = a:9\n[status]\nlisten = a:9", "needs a port of [zookeeper] listen"),
+            ("listen = a:9, a:9", "overlaps the ports of an earlier address; leave it out"),
+            ("listen = a:1\nadvertise = a:1", "allowed: zk://HOST:PORT or zks://HOST:PORT"),
+            ("listen = a:1\nadvertise = zks://a:1", "the scheme of [zookeeper] listen, which is zk://"),
+            ("prefix = kafka", "g.ini:2: [zookeeper] prefix: must end with a slash"),
+            ("prefix = " + "a" * 64 + "/", "is too long"),
+            ("min_timeout = 41s", "g.ini:2: [zookeeper] min_timeout: is more than"),
+            ("max_timeout = 3s", "is more than [zookeeper] max_timeout"),
+            ("max_timeout = 40000", "g.ini:2: [zookeeper] max_timeout"),
+            ("packet = 2MiB", "g.ini:2: [zookeeper] packet"),
+            ("container_check = 0s", "g.ini:2: [zookeeper] container_check"),
+            ("super_user = digest:super:secret", "g.ini:2: [zookeeper] super_user: is no id"),
+        ]:
+            status, said = self.check("[zookeeper]\n" + text)
+            self.assertEqual(status, 2, text)
+            self.assertIn(message, said)
+
+    def test_zookeeper_is_shown_only_if_it_is_served(self):
+        self.assertNotIn("zookeeper", self.check("")[1])
+        user = "digest:super:D/InIHSb7yEEbrWz8b9l71RjZJU="
+        status, text = self.check(f"[etcd]\r\nlisten = off\r\n[ZooKeeper]\r\nlisten = a:1\r\nsuper_user = {user}\r\n")
+        for line in "prefix = zookeeper/", "min_timeout = 4s", f"super_user = {user}":
+            self.assertIn(line + "\n", text)
+        self.assertEqual(self.check(text), (0, text))
+
+    def test_prefixes_that_overlap_get_a_warning(self):
+        for prefix, warns in ("zoo", True), ("zookeeper/app/", True), ("zookeeper-redis/", False):
+            text = f"[redis]\nlisten = a:1\nprefix = {prefix}\n"
+            self.assertEqual("overlaps" in self.check(text, "--zookeeper-listen", "a:2")[1], warns, prefix)
+            self.assertNotIn("overlaps", self.check(text)[1])
+
+    def test_zookeeper_without_a_way_to_log_in_gets_a_warning(self):
+        secure, tls = self.secure_settings()
+        required = secure + tls + "client_authority = own.pem\n"
+        for text, listen, warning in [
+            (secure + tls, "0.0.0.0:1", "port 1 of 0.0.0.0 refuses all clients"),
+            (required, "0.0.0.0:1, zk://127.0.0.1:2", "port 2 of 127.0.0.1 refuses all clients"),
+            (required, "0.0.0.0:1", None),
+            (secure + "[users]\nidentity = gateway\n", "127.0.0.1:1", None),
+            (secure + "[users]\nidentity = gateway\n" + tls, "0.0.0.0:1", "acts with the gateway's credentials"),
+        ]:
+            status, said = self.check(text, "--zookeeper-listen", listen)
+            self.assertEqual((status, said.count("[zookeeper] listen: ")), (0, bool(warning)), said)
+            self.assertIn(warning or "", said)
+
     def test_an_empty_value_turns_no_protection_off(self):
         tls = "[tls]\ncertificate = c\nkey = c\n"
         for start in "[tls]\ncertificate", "[tls]\nkey", tls + "client_authority", "[security]\ncredentials":
@@ -93,7 +145,7 @@ class Program(unittest.TestCase):
         self.assertIn(("[tls]", "key"), KEYS)
         for key in KEYS:
             status, said = self.check("%s\n%s =\n" % key, "--redis-listen", "127.0.0.1:1")
-            is_harmless = key[1] in ("advertise", "name", "origins") or key == ("[redis]", "listen")
+            is_harmless = key[1] in ("advertise", "name", "origins", "super_user") or key == ("[redis]", "listen")
             self.assertTrue(status == 2 or "%s %s is empty" % key in said or is_harmless, key)
 
     def test_exposed_keys_get_a_warning(self):
@@ -156,8 +208,9 @@ class Program(unittest.TestCase):
             (secure + tls, "0.0.0.0:2379", 0),
         ]:
             self.assertEqual(self.check(text, "--listen", listen)[0], status, (text, listen))
-            for_redis = listen.replace("http", "redis").replace(":23", ":63")
-            self.assertEqual(self.check(text, "--redis-listen", for_redis)[0], status, (text, for_redis))
+            for option, scheme in ("--redis-listen", "redis"), ("--zookeeper-listen", "zk"):
+                other = listen.replace("http", scheme).replace(":23", ":63")
+                self.assertEqual(self.check(text, option, other)[0], status, (text, other))
         self.assertEqual(self.check(secure, "--status-listen", "0.0.0.0:2381")[0], 0)
 
     def test_a_port_in_use_is_reported_without_a_cluster(self):
