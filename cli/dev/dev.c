@@ -352,21 +352,24 @@ static int run_cluster(struct dev *dev) {
 }
 
 int dev_run(const struct dev_options *options) {
-    // --etcd-port 0 alone means that there is no gateway at all.
-    bool wants_redis = options->etcd_port != 0 || options->redis_port != DEV_ANY_PORT ||
-                       options->redis_instances > 1;
     struct dev dev = {
         .nodes = (uint32_t)options->nodes,
         .groups = (uint32_t)options->groups,
         .base_port = (uint32_t)options->base_port,
         .status_port = options->status_port,
-        .gateway = {.etcd.wanted = options->etcd_port,
-                    .redis.wanted = wants_redis ? options->redis_port : 0,
-                    .instances = (uint32_t)options->redis_instances},
+        .gateway.instances = (uint32_t)options->redis_instances,
         .memory = options->durability == DEV_MEMORY,
         .bft = options->protocol == DEV_BFT,
         .idle = (enum topology_idle)options->idle,
     };
+    struct dev_port *ports = dev.gateway.ports;
+    EACH_PROTOCOL(protocol) {
+        ports[protocol].wanted = options->gateway_ports[protocol];
+    }
+    // After --etcd-port 0, the gateway serves only what another option asks for.
+    if (ports[REGISTER_ETCD].wanted == 0 && ports[REGISTER_REDIS].wanted == DEV_ANY_PORT &&
+        options->redis_instances == 1)
+        ports[REGISTER_REDIS].wanted = 0;
     if (strlen(options->data) >= sizeof dev.data) {
         fprintf(stderr,
                 "conclave dev: the name of the data directory is too long: at most %zu bytes\n",

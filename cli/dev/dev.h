@@ -4,6 +4,8 @@
 
 #include <stdint.h>
 
+#include "register_protocols.h"
+
 #define DEV_IDLES         "spin|yield|sleep" // as enum topology_idle
 #define DEV_SLEEP         2
 #define DEV_DURABILITIES  "disk|memory"
@@ -15,7 +17,7 @@
 
 struct dev_options {
     uint64_t nodes, groups, base_port;
-    uint64_t status_port, etcd_port, redis_port; // 0: none
+    uint64_t status_port, gateway_ports[REGISTER_PROTOCOLS]; // 0: none
     uint64_t redis_instances;
     unsigned durability, idle, protocol; // indices in the lists above
     const char *data;                    // directory; "": a temporary one

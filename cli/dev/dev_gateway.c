@@ -17,11 +17,35 @@
 #include "program_path.h"
 
 #define PROGRAM    "conclave-gateway"
-#define ETCD_LINE  " ready for etcd's clients at "
-#define REDIS_LINE " ready for Redis clients at "
-#define ETCD_PORT  2379
-#define REDIS_PORT 6379
 #define NOT_FOUND  127 // as in a shell
+#define LIST_BYTES 128
+
+static const struct {
+    const char *option;         // of the gateway
+    const char *clients;        // in the hint
+    const char *before, *after; // the port, in a command to try
+} protocols[REGISTER_PROTOCOLS] = {
+    [REGISTER_ETCD] = {"--listen", "etcd's clients",
+                       "etcdctl --endpoints 127.0.0.1:", "put greeting hello"},
+    [REGISTER_REDIS] = {"--redis-listen", "Redis' clients", "redis-cli -p ",
+                        "SET job me NX PX 30000"},
+    [REGISTER_ZOOKEEPER] = {"--zookeeper-listen", "ZooKeeper's clients",
+                            "zkCli.sh -server 127.0.0.1:", "create /greeting hello"},
+};
+
+// Returns the first protocol from this one on that is to be served, or REGISTER_PROTOCOLS.
+static enum register_protocol find_wanted(const struct dev_gateway *gateway, unsigned from) {
+    while (from < REGISTER_PROTOCOLS && gateway->ports[from].wanted == 0) from++;
+    return from;
+}
+
+static bool is_last_wanted(const struct dev_gateway *gateway, enum register_protocol protocol) {
+    return find_wanted(gateway, protocol + 1) == REGISTER_PROTOCOLS;
+}
+
+#define EACH_WANTED(gateway, protocol)                                                             \
+    for (enum register_protocol protocol = find_wanted(gateway, 0); protocol < REGISTER_PROTOCOLS; \
+         protocol = find_wanted(gateway, protocol + 1))
 
 // In the child. Its own process group keeps Ctrl-C away, so that it stops in order.
 static _Noreturn void become_gateway(const char *const words[], int log, pid_t parent) {
@@ -44,8 +68,10 @@ static bool is_free(uint16_t port) {
 }
 
 // Another program can still take a usual port first. Then the gateway gets a second try, on any ports.
-static void choose_port(struct dev_gateway *gateway, struct dev_port *port, uint16_t usual,
-                        uint32_t count) {
+static void choose_port(struct dev_gateway *gateway, enum register_protocol protocol) {
+    struct dev_port *port = &gateway->ports[protocol];
+    uint16_t usual = register_protocols[protocol].port;
+    uint32_t count = protocol == REGISTER_REDIS ? gateway->instances : 1;
     bool takes_usual = port->wanted == DEV_ANY_PORT && gateway->stage == GATEWAY_NONE;
     for (uint32_t i = 0; takes_usual && i < count; i++)
         takes_usual = is_free((uint16_t)(usual + i));
@@ -53,41 +79,49 @@ static void choose_port(struct dev_gateway *gateway, struct dev_port *port, uint
     gateway->is_last_try &= !takes_usual;
 }
 
-static const char *address_of(const struct dev_port *port, char text[32]) {
-    snprintf(text, 32, "127.0.0.1:%u", port->number);
-    return port->wanted != 0 ? text : "off";
+struct gateway_command {
+    char path[PATH_MAX], addresses[REGISTER_PROTOCOLS][32], instances[16];
+    const char *words[16 + 2 * REGISTER_PROTOCOLS];
+    size_t count;
+};
+
+static void add_option(struct gateway_command *command, const char *option, const char *value) {
+    command->words[command->count++] = option;
+    command->words[command->count++] = value;
+}
+
+// The gateway has a package of its own, and an older one lacks the options of newer protocols.
+static void write_command(const struct dev_gateway *gateway, struct gateway_command *command) {
+    *command = (struct gateway_command){.words = {command->path}, .count = 1};
+    program_path(PROGRAM, "../gateway/program", command->path);
+    snprintf(command->instances, sizeof command->instances, "%u", gateway->instances);
+    add_option(command, "--endpoints", gateway->endpoints);
+    if (gateway->ports[REGISTER_ETCD].wanted == 0) add_option(command, "--listen", "off");
+    EACH_WANTED(gateway, protocol) {
+        char *address = command->addresses[protocol];
+        snprintf(address, sizeof *command->addresses, "127.0.0.1:%u",
+                 gateway->ports[protocol].number);
+        add_option(command, protocols[protocol].option, address);
+    }
+    add_option(command, "--redis-instances", command->instances);
+    add_option(command, "--redis-flush", "on");
+    add_option(command, "--prefix", gateway->prefix);
+    add_option(command, "--data-dir", gateway->directory);
+    if (gateway->credentials[0] == 0) return;
+    add_option(command, "--credentials", gateway->credentials);
+    add_option(command, "--identity", "gateway");
 }
 
 static void spawn(struct dev_gateway *gateway) {
-    char path[PATH_MAX], etcd[32], redis[32], instances[16];
-    program_path(PROGRAM, "../gateway/program", path);
+    struct gateway_command command;
     gateway->is_last_try = true;
-    choose_port(gateway, &gateway->etcd, ETCD_PORT, 1);
-    choose_port(gateway, &gateway->redis, REDIS_PORT, gateway->instances);
-    snprintf(instances, sizeof instances, "%u", gateway->instances);
-    const char *const words[] = {path,
-                                 "--endpoints",
-                                 gateway->endpoints,
-                                 "--listen",
-                                 address_of(&gateway->etcd, etcd),
-                                 "--redis-listen",
-                                 address_of(&gateway->redis, redis),
-                                 "--redis-instances",
-                                 instances,
-                                 "--redis-flush",
-                                 "on",
-                                 "--prefix",
-                                 gateway->prefix,
-                                 "--data-dir",
-                                 gateway->directory,
-                                 gateway->credentials[0] != 0 ? "--credentials" : NULL,
-                                 gateway->credentials,
-                                 "--identity",
-                                 "gateway",
-                                 NULL};
+    EACH_WANTED(gateway, protocol) {
+        choose_port(gateway, protocol);
+    }
+    write_command(gateway, &command);
     int ends[2] = {-1, -1};
     pid_t parent = getpid(), child = pipe2(ends, O_CLOEXEC | O_NONBLOCK) == 0 ? fork() : -1;
-    if (child == 0) become_gateway(words, ends[1], parent);
+    if (child == 0) become_gateway(command.words, ends[1], parent);
     if (child < 0) fprintf(stderr, "conclave dev: cannot start the gateway: %s\n", strerror(errno));
     close(ends[1]);
     if (child < 0) close(ends[0]);
@@ -98,30 +132,35 @@ static void spawn(struct dev_gateway *gateway) {
 
 void dev_gateway_start(struct dev_gateway *gateway) {
     signal(SIGCHLD, SIG_DFL); // if it was ignored, waitpid() would fail
-    if (gateway->etcd.wanted != 0 || gateway->redis.wanted != 0) spawn(gateway);
+    if (find_wanted(gateway, 0) < REGISTER_PROTOCOLS) spawn(gateway);
 }
 
 static bool has_second_try(const struct dev_gateway *gateway) {
     return gateway->stage == GATEWAY_STARTING && !gateway->is_last_try;
 }
 
-// Returns the URLs, or NULL if it is another line.
-static const char *read_port(struct dev_port *port, const char *line, const char *introduction) {
+// False: it is another line.
+static bool read_port(struct dev_port *port, const char *line, enum register_protocol protocol) {
+    char introduction[64];
+    snprintf(introduction, sizeof introduction, " ready for %s at ",
+             register_protocols[protocol].clients);
     const char *found = strstr(line, introduction),
                *host = found != NULL ? strstr(found, "127.0.0.1:") : NULL;
-    if (host == NULL) return NULL;
+    if (host == NULL) return false;
     port->number = (uint16_t)strtoul(strchr(host, ':') + 1, NULL, 10);
-    return found + strlen(introduction);
+    snprintf(port->urls, sizeof port->urls, "%s", found + strlen(introduction));
+    return true;
 }
 
-// The line about Redis is the last.
+// The gateway logs the protocols in their order.
 static void read_line(struct dev_gateway *gateway, const char *line) {
-    const char *urls = read_port(&gateway->redis, line, REDIS_LINE), *level = strchr(line, ' ');
-    if (urls != NULL) snprintf(gateway->redis_urls, sizeof gateway->redis_urls, "%s", urls);
-    if (urls != NULL ||
-        (read_port(&gateway->etcd, line, ETCD_LINE) != NULL && gateway->redis.wanted == 0))
-        gateway->stage = GATEWAY_READY;
-    else if (level != NULL && strncmp(level, " info ", 6) != 0 && !has_second_try(gateway))
+    const char *level = strchr(line, ' ');
+    EACH_WANTED(gateway, protocol) {
+        if (read_port(&gateway->ports[protocol], line, protocol) &&
+            is_last_wanted(gateway, protocol))
+            gateway->stage = GATEWAY_READY;
+    }
+    if (level != NULL && strncmp(level, " info ", 6) != 0 && !has_second_try(gateway))
         fprintf(stderr, "conclave dev: gateway: %s\n", line[0] == '2' ? level + 1 : line);
 }
 
@@ -152,6 +191,22 @@ static int await_end(struct dev_gateway *gateway) {
     return status;
 }
 
+static void print_failure(const struct dev_gateway *gateway, bool is_missing) {
+    char titles[LIST_BYTES] = "", options[LIST_BYTES] = "", why[2 * LIST_BYTES];
+    EACH_WANTED(gateway, protocol) {
+        const char *comma = titles[0] != 0 ? ", " : "";
+        snprintf(titles + strlen(titles), sizeof titles - strlen(titles), "%s%s",
+                 comma[0] != 0 && is_last_wanted(gateway, protocol) ? " and " : comma,
+                 register_protocols[protocol].title);
+        snprintf(options + strlen(options), sizeof options - strlen(options), "%s--%s-port PORT",
+                 comma, register_protocols[protocol].name);
+    }
+    snprintf(why, sizeof why, "the gateway could not start (%s)", options);
+    if (is_missing) strcpy(why, PROGRAM " is not installed (--etcd-port 0 turns this message off)");
+    if (gateway->stage == GATEWAY_READY) strcpy(why, "the gateway has ended. The nodes go on");
+    fprintf(stderr, "conclave dev: the clients of %s are not served: %s\n", titles, why);
+}
+
 void dev_gateway_tend(struct dev_gateway *gateway) {
     if (!is_running(gateway) || read_log(gateway)) return;
     int status = await_end(gateway);
@@ -160,10 +215,7 @@ void dev_gateway_tend(struct dev_gateway *gateway) {
         spawn(gateway);
         return;
     }
-    const char *why = "the gateway could not start (--etcd-port PORT, --redis-port PORT)";
-    if (is_missing) why = PROGRAM " is not installed (--etcd-port 0 turns this message off)";
-    if (gateway->stage == GATEWAY_READY) why = "the gateway has ended. The nodes go on";
-    fprintf(stderr, "conclave dev: the clients of etcd and Redis are not served: %s\n", why);
+    print_failure(gateway, is_missing);
     gateway->stage = GATEWAY_FAILED;
 }
 
@@ -182,28 +234,30 @@ static bool is_chosen(const struct dev_port *port) {
 }
 
 bool dev_gateway_is_chosen(const struct dev_gateway *gateway) {
-    return is_chosen(&gateway->etcd) || is_chosen(&gateway->redis);
+    bool found = false;
+    EACH_PROTOCOL(protocol) {
+        found |= is_chosen(&gateway->ports[protocol]);
+    }
+    return found;
 }
 
 // Scripts read the standard output, so it has these lines only if an option has asked for them.
-static FILE *introduce(const struct dev_gateway *gateway, const struct dev_port *port,
-                       const char *clients, uint16_t usual) {
+static void print_hint(const struct dev_gateway *gateway, enum register_protocol protocol) {
+    const struct dev_port *port = &gateway->ports[protocol];
+    uint16_t usual = register_protocols[protocol].port;
     FILE *out = is_chosen(port) ? stdout : stderr;
     fflush(stdout);
-    fprintf(out, "With %s%s", clients,
+    fprintf(out, "With %s%s", protocols[protocol].clients,
             gateway->prefix[0] != 0 ? ", whose keys are stored under " DEV_GATEWAY_PREFIX : "");
     if (!is_chosen(port) && port->number != usual) fprintf(out, " (port %u is in use)", usual);
-    fputs(":\n\n", out);
-    return out;
+    fprintf(out, ":\n\n  %s%u %s\n\n", protocols[protocol].before, port->number,
+            protocols[protocol].after);
+    if (protocol == REGISTER_REDIS && gateway->instances > 1)
+        fprintf(out, "The instances for Redlock: %s\n\n", port->urls);
 }
 
 void dev_gateway_print(const struct dev_gateway *gateway) {
-    if (gateway->etcd.wanted != 0)
-        fprintf(introduce(gateway, &gateway->etcd, "etcd's clients", ETCD_PORT),
-                "  etcdctl --endpoints 127.0.0.1:%u put greeting hello\n\n", gateway->etcd.number);
-    if (gateway->redis.wanted == 0) return;
-    FILE *out = introduce(gateway, &gateway->redis, "Redis' clients", REDIS_PORT);
-    fprintf(out, "  redis-cli -p %u SET job me NX PX 30000\n\n", gateway->redis.number);
-    if (gateway->instances > 1)
-        fprintf(out, "The instances for Redlock: %s\n\n", gateway->redis_urls);
+    EACH_WANTED(gateway, protocol) {
+        print_hint(gateway, protocol);
+    }
 }

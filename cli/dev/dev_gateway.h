@@ -9,24 +9,25 @@
 #include <sys/types.h>
 
 #include "logging.h"
+#include "register_protocols.h"
 
 #define DEV_GATEWAY_PREFIX "{etcd}/" // with several groups
 
 struct dev_port {
     uint64_t wanted; // as in struct dev_options
     uint16_t number; // 0: the kernel is choosing one
+    char urls[256];  // as the gateway has logged them
 };
 
 struct dev_gateway {
     char credentials[PATH_MAX]; // "": the cluster is open // zero at first
     // Set these before dev_gateway_start().
-    struct dev_port etcd, redis; // only `wanted`
-    uint32_t instances;          // of Redis
+    struct dev_port ports[REGISTER_PROTOCOLS]; // only `wanted`
+    uint32_t instances;                        // of Redis
     char endpoints[256], prefix[16], directory[512];
 
     enum { GATEWAY_NONE, GATEWAY_STARTING, GATEWAY_READY, GATEWAY_FAILED } stage;
     bool is_last_try;
-    char redis_urls[256];
     pid_t process;
     int log; // a pipe
     char line[LOG_TEXT_BYTES + 64];

@@ -21,14 +21,17 @@ static const struct option_spec options[] = {
     {0, "status-port", "PORT", OPTION_NUMBER, AT(status_port), 0, UINT16_MAX,
      "serve the status page and metrics of node 1 on this TCP port of 127.0.0.1; 0: do not "
      "(default: the base port, or a free one)"},
-    {0, "etcd-port", "PORT", OPTION_NUMBER, AT(etcd_port), 0, UINT16_MAX,
+    {0, "etcd-port", "PORT", OPTION_NUMBER, AT(gateway_ports[REGISTER_ETCD]), 0, UINT16_MAX,
      "serve etcd's clients on this TCP port of 127.0.0.1; 0: do not (default: 2379, or a free "
      "one)"},
-    {0, "redis-port", "PORT", OPTION_NUMBER, AT(redis_port), 0, UINT16_MAX,
+    {0, "redis-port", "PORT", OPTION_NUMBER, AT(gateway_ports[REGISTER_REDIS]), 0, UINT16_MAX,
      "serve Redis' clients on this TCP port of 127.0.0.1; 0: do not (default: 6379, or a free one; "
      "none after --etcd-port 0)"},
     {0, "redis-instances", "N", OPTION_NUMBER, AT(redis_instances), 1, DEV_INSTANCES_MAX,
      "for Redlock: serve N independent instances, at that port and the next ones (default 1)"},
+    {0, "zookeeper-port", "PORT", OPTION_NUMBER, AT(gateway_ports[REGISTER_ZOOKEEPER]), 0,
+     UINT16_MAX,
+     "serve ZooKeeper's clients on this TCP port of 127.0.0.1, usually 2181 (default 0: do not)"},
     {0, "durability", DEV_DURABILITIES, OPTION_CHOICE, AT(durability), 0, 0,
      "disk (default): acknowledged changes survive a restart, as in production; memory: faster, "
      "but nothing survives a restart"},
@@ -38,14 +41,14 @@ static const struct option_spec options[] = {
 };
 
 static int run_dev(struct cli *cli, struct args *args) {
-    struct dev_options dev = {.groups = 1,
-                              .base_port = 7100,
-                              .status_port = DEV_ANY_PORT,
-                              .etcd_port = DEV_ANY_PORT,
-                              .redis_port = DEV_ANY_PORT,
-                              .redis_instances = 1,
-                              .idle = DEV_SLEEP,
-                              .data = ""};
+    struct dev_options dev = {
+        .groups = 1,
+        .base_port = 7100,
+        .status_port = DEV_ANY_PORT,
+        .gateway_ports = {[REGISTER_ETCD] = DEV_ANY_PORT, [REGISTER_REDIS] = DEV_ANY_PORT},
+        .redis_instances = 1,
+        .idle = DEV_SLEEP,
+        .data = ""};
     struct words words;
     int ends = cli_read(cli, args, &dev, &words);
     if (ends >= 0) return ends;
@@ -60,7 +63,7 @@ const struct verb verb_dev = {
     .summary = "run a test cluster on this machine",
     .options = options,
     .help = "Runs the same nodes as in production, but in one process and on loopback, and a "
-            "gateway for the clients of etcd and Redis. Ctrl-C stops them.",
+            "gateway for the clients of etcd, Redis and ZooKeeper. Ctrl-C stops them.",
     .example = "  $ conclave dev --durability memory\n",
     .run = run_dev,
 };
