@@ -206,8 +206,8 @@ static bool check_gateways(struct credentials_order *order) {
     gateways->valid_ms = order->valid_ms;
     gateways->groups = order->groups;
     gateways->pre_shared = order->pre_shared;
-    if (gateways->list || (!gateways->names && gateways->protocols == GATEWAY_BOTH))
-        return gateway_files_check(gateways);
+    if (gateways->list || (!gateways->names && !gateways->serve))
+        return gateway_files_check(gateways) && gateway_files_check_logins(gateways);
     output_error("usage", "--names and --serve are for gateways: add --gateways ID@HOST,...");
     return false;
 }

@@ -11,9 +11,8 @@
 #include "gateway_identity.h"
 #include "names.h"
 #include "offline.h"
+#include "register_protocols.h"
 
-#define ETCD_PORT   "2379"
-#define REDIS_PORT  "6379"
 #define STATUS_PORT "2381"
 
 // ---------------------------------------------------------------- the order
@@ -75,9 +74,45 @@ static bool take_place(struct gateway_order *order, const char *item, size_t len
     return true;
 }
 
+// 0: there is no such word.
+static uint32_t protocols_named(const char *word) {
+    EACH_PROTOCOL(protocol) {
+        if (strcmp(word, register_protocols[protocol].name) == 0) return 1u << protocol;
+    }
+    return strcmp(word, "both") == 0 ? 1u << REGISTER_ETCD | 1u << REGISTER_REDIS : 0;
+}
+
+static bool take_protocols(struct gateway_order *order) {
+    const char *rest = order->serve ? order->serve : "both", *item;
+    size_t length;
+    while (next_item(&rest, &item, &length)) {
+        uint32_t named = protocols_named(PATH("%.*s", (int)length, item));
+        order->protocols |= named;
+        if (named) continue;
+        output_error("usage",
+                     "--serve takes one or more of " GATEWAY_SERVE_WORDS ", separated by commas.");
+        return false;
+    }
+    return true;
+}
+
+static bool serves(const struct gateway_order *order, enum register_protocol protocol) {
+    return order->protocols >> protocol & 1;
+}
+
+bool gateway_files_check_logins(const struct gateway_order *order) {
+    if (!order->pre_shared || !serves(order, REGISTER_ZOOKEEPER)) return true;
+    output_error("usage", "ZooKeeper's clients log in with certificates, but this cluster has "
+                          "pre-shared keys. Leave zookeeper out of --serve. To serve them with the "
+                          "gateway's identity, "
+                          "add [zookeeper] listen and [users] identity = gateway to its file.");
+    return false;
+}
+
 bool gateway_files_check(struct gateway_order *order) {
     const char *rest = order->list, *item;
     size_t length;
+    if (!take_protocols(order)) return false;
     if (!order->identity) order->identity = GATEWAY_IDENTITY;
     while (next_item(&rest, &item, &length))
         if (!take_place(order, item, length)) return false;
@@ -114,16 +149,13 @@ static char *config_text(const struct gateway_order *order, const struct authori
     (void)fprintf(out, "\n[security]\ncredentials = gateway.pem\n\n[mirror]\ndata_dir = \"%s\"\n%s",
                   local ? PATH("%s/data", directory) : "/var/lib/conclave-gateway",
                   order->groups > 1 ? "prefix = {etcd}/\n" : "");
-    if (order->protocols == GATEWAY_REDIS)
-        (void)fputs("\n[etcd]\nlisten = off\n", out);
-    else
-        (void)fprintf(out,
-                      "\n[etcd]\nlisten = %s:" ETCD_PORT "\nadvertise = https://%s:" ETCD_PORT "\n",
-                      listen, host);
-    if (order->protocols != GATEWAY_ETCD)
-        (void)fprintf(
-            out, "\n[redis]\nlisten = %s:" REDIS_PORT "\nadvertise = rediss://%s:" REDIS_PORT "\n",
-            listen, host);
+    if (!serves(order, REGISTER_ETCD)) (void)fputs("\n[etcd]\nlisten = off\n", out);
+    EACH_PROTOCOL(protocol) {
+        const struct protocol_words *words = &register_protocols[protocol];
+        if (serves(order, protocol))
+            (void)fprintf(out, "\n[%s]\nlisten = %s:%u\nadvertise = %s://%s:%u\n", words->name,
+                          listen, words->port, words->schemes[true], host, words->port);
+    }
     (void)fprintf(out, "\n[status]\nlisten = %s:" STATUS_PORT "\n", local ? host : "127.0.0.1");
     (void)fprintf(out, "\n[tls]\ncertificate = listener.pem\nkey = listener.pem\n%s",
                   order->pre_shared ? "" : "client_authority = clients.crt\n");
@@ -255,7 +287,8 @@ static int add_gateways(const struct gateway_addition *addition, const struct co
     const struct gateway_order *order = &addition->gateways;
     char root[PATH_MAX], error[256];
     sigset_t all, before;
-    if (!files_take_root(addition->directory, root) || !check_identity(order, model))
+    if (!files_take_root(addition->directory, root) || !check_identity(order, model) ||
+        !gateway_files_check_logins(order))
         return EXIT_USAGE;
     for (const struct gateway_place *at = order->places; at < order->places + order->count; at++) {
         if (!files_exist(PATH("%s/gateway-%u", root, at->id))) continue;

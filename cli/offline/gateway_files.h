@@ -5,14 +5,14 @@
 
 #include "cluster_files.h"
 
-#define GATEWAYS_MAX 64u // of one command
+#define GATEWAYS_MAX        64u // of one command
+#define GATEWAY_SERVE_WORDS "both|etcd|redis|zookeeper"
 
-enum gateway_protocols { GATEWAY_BOTH, GATEWAY_ETCD, GATEWAY_REDIS };
 struct gateway_order {
     const char *list;     // "ID@HOST,..."
     const char *names;    // "HOST,...", for the listeners of all. NULL: none
     const char *identity; // NULL: GATEWAY_IDENTITY
-    unsigned protocols;
+    const char *serve;    // "PROTOCOL,...". NULL: both
     uint64_t valid_ms;
     // Of the cluster.
     const char *endpoints;
@@ -20,7 +20,8 @@ struct gateway_order {
     uint64_t groups;
     bool pre_shared;
 
-    uint32_t count; // gateway_files_check() sets these
+    uint32_t count;     // gateway_files_check() sets these
+    uint32_t protocols; // one bit for each enum register_protocol
     struct gateway_place {
         uint16_t id;
         char host[AUTHORITY_HOST_BYTES];
@@ -35,13 +36,16 @@ struct gateway_order {
     }
 #define GATEWAY_SERVE_OPTION(offset)                                                               \
     {                                                                                              \
-        0, "serve", "both|etcd|redis", OPTION_CHOICE,                                              \
-            (offset) + offsetof(struct gateway_order, protocols), 0, 0,                            \
-            "whose clients a gateway serves (default: both)"                                       \
+        0, "serve", GATEWAY_SERVE_WORDS, OPTION_TEXT,                                              \
+            (offset) + offsetof(struct gateway_order, serve), 0, 0,                                \
+            "whose clients a gateway serves, separated by commas (default: both, which is "        \
+            "etcd,redis)"                                                                          \
     }
 
-// Reads `list` and `names`. False: an error was printed.
+// Reads `list`, `names` and `serve`. False: an error was printed.
 bool gateway_files_check(struct gateway_order *order);
+// Then, when `pre_shared` is known: could all clients log in? False: an error was printed.
+bool gateway_files_check_logins(const struct gateway_order *order);
 // Makes ROOT/gateway-ID for each, after files_complete(). False: see `error`, and none is left.
 bool gateway_files_make(const struct gateway_order *order, const char *root, char error[256]);
 // Prints what to do next, as two steps that begin with this number.
