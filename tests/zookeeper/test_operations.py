@@ -1,0 +1,158 @@
+"""What an operator sees of ZooKeeper's nodes and gateways, and does to them with `conclave`."""
+
+import http.client
+import json
+import os
+import re
+import subprocess
+import unittest
+from contextlib import closing
+
+from base import PATIENT, ZooKeeperTest
+from processes import ENDPOINTS, PATIENCE_S, eventually, has_own_network, start
+from protocol import ALL, EPHEMERAL, OPEN, Client, Error, ask
+
+LONG_ACL = OPEN + [(ALL, "ip", f"10.0.0.{number}") for number in range(60)]
+ALONE = "--listen off --zookeeper-listen 127.0.0.1:2181 --status-listen 127.0.0.1:2381"
+
+
+def conclave(*words):
+    """Returns all that it has printed."""
+    command = [os.environ["CONCLAVE"], *words, "--endpoints", ENDPOINTS]
+    return subprocess.run(command, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
+
+
+def fetch(port, page):
+    with closing(http.client.HTTPConnection("127.0.0.1", port, PATIENCE_S)) as connection:
+        connection.request("GET", "/" + page)
+        answer = connection.getresponse()
+        return answer.status, answer.read().decode()
+
+
+class InternalKeys(ZooKeeperTest):
+    def plant(self):
+        """Returns the paths. They have names of all lengths at which the stored form changes."""
+        self.prefix = f"zookeeper{self.top}/"
+        paths = [f"{self.top}/{'n' * (length - len(self.prefix))}" for length in (100, 251, 252, 254, 255, 256, 900)]
+        for path in paths:
+            self.assertEqual(self.client("create", path, b"data", LONG_ACL), path)
+        return paths
+
+    def kinds(self, prefix):
+        listed = json.loads(self.native("internal", "list", prefix, "--count", "-w", "json"))
+        return {each["kind"]: each["keys"] for each in listed["kinds"] if each["keys"]}
+
+    def test_a_cleanup_leaves_the_nodes(self):
+        paths = self.plant()
+        self.assertEqual(self.kinds(self.prefix), {"znode": 1 + 4 * len(paths)})
+        self.assertGreaterEqual(self.kinds("zookeeper/")["session"], 2)
+        self.assertNotIn("other", self.kinds(""))
+        self.assertRegex(conclave("internal", "del", "zookeeper/", "--force"), "^deleted=0 (.|\n)*add --znodes")
+        self.peer("sync")
+        for path in paths:
+            self.assertEqual((self.peer("get", path)[0], self.peer("get_acl", path)[0]), (b"data", LONG_ACL))
+
+    def test_deleting_the_keys_only_empties_the_nodes(self):
+        paths = self.plant()
+        self.assertIn("ZooKeeper's nodes with this prefix remain", conclave("del", self.prefix, "--prefix"))
+        self.peer("sync")
+        self.assertEqual([self.peer("get", path)[0] for path in paths], [b""] * len(paths))
+        self.assertEqual(len(self.peer("children", self.top)), len(paths))
+
+    def test_a_subtree_can_be_removed(self):
+        paths, beside, held = self.plant(), self.top + "-beside", self.top + "/held"
+        self.client("create", beside)
+        self.client("create", held, b"", OPEN, EPHEMERAL)
+        self.peer("sync")
+        self.peer("exists", paths[-1], True)
+        self.assertIn(f"deleted={1 + 4 * len(paths)} kept=1", conclave("internal", "del", self.prefix, "--znodes"))
+        self.assertEqual(self.peer.await_event(), ("deleted", paths[-1]))
+        self.client("close")
+        self.assertEqual(conclave("del", self.prefix, "--prefix"), f"deleted={len(paths)}\n")
+        self.peer("sync")
+        self.assertEqual({self.peer("exists", path) for path in (*paths, held, self.top)}, {Error.NO_NODE})
+        self.assertIn(beside[1:], self.peer("children", "/"))
+        self.assertEqual((self.peer("create", self.top), self.peer("children", self.top)), (self.top, []))
+
+
+class Gateways(ZooKeeperTest):
+    def differences(self):
+        return set(re.findall(r"differ in \[zookeeper] (\w+)", conclave("status", "--check")))
+
+    def test_they_are_listed_and_compared(self):
+        alike = PATIENT + "min_timeout = 1s\n"
+        self.another_gateway(alike + "advertise = zk://third.example:2181")
+        self.another_gateway("[mirror]\nprefix = apart/")  # with other timeouts
+        for url in f"zk://127.0.0.1:{self.gateway.ports[0]}", "zk://third.example:2181":
+            eventually(lambda: f" zookeeper={url}" in self.native("gateway", "list"))
+        self.assertEqual(self.differences(), set())
+        for settings, name in (alike + "prefix = other/", "prefix"), (PATIENT, "min_timeout"):
+            odd = self.another_gateway(settings)
+            eventually(lambda: self.differences() == {name})
+            odd.stop()
+
+
+@unittest.skipUnless(has_own_network(), "the usual ports may belong to others")
+class ProgramsTest(unittest.TestCase):
+    def run_until(self, words, *command):
+        """Returns what it has printed up to these words."""
+        process, text = start(*command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT), ""
+        self.addCleanup(process.communicate)
+        self.addCleanup(process.terminate)
+        while words not in text:
+            text += (line := process.stdout.readline())
+            self.assertTrue(line, text)
+        return text
+
+    def start_dev(self, options):
+        return self.run_until("Ctrl-C", os.environ["CONCLAVE"], "dev", "--durability", "memory", *options.split())
+
+    def start_gateway(self, options):
+        self.run_until("ready for Zoo", os.environ["GATEWAY"], "--endpoints", ENDPOINTS, *options.split())
+
+
+class Starting(ProgramsTest):
+    def assert_serves(self, port):
+        client = Client(port, patience_s=PATIENCE_S)
+        self.addCleanup(client.close)
+        self.assertEqual(client("create", "/greeting", b"hello"), "/greeting")
+
+    def listening_ports(self):
+        with open("/proc/net/tcp") as file:
+            return {int(row[1][-4:], 16) for row in map(str.split, file) if row[3] == "0A"}
+
+    def test_dev_opens_no_port_for_it_by_default(self):
+        self.assertNotIn("ZooKeeper", self.start_dev("--nodes 1 --redis-port 6379"))
+        self.assertEqual(self.listening_ports(), {2379, 6379, 7100})
+
+    def test_dev_serves_it_beside_the_others(self):
+        text = self.start_dev("--nodes 1 --groups 2 --zookeeper-port 2200")
+        self.assertIn("zkCli.sh -server 127.0.0.1:2200 create /greeting hello", text)
+        self.assertEqual(self.listening_ports(), {2200, 2379, 6379, 7100})
+        self.assert_serves(2200)
+        self.assertIn("hello", conclave("get", "{etcd}/zookeeper/greeting"))
+
+    def test_dev_serves_it_alone_in_the_byzantine_mode(self):
+        self.start_dev("--protocol bft --etcd-port 0 --zookeeper-port 2181")
+        self.assertEqual(self.listening_ports(), {2181, 7100})
+        self.assert_serves(2181)
+
+    def test_a_gateway_for_it_alone_has_health_and_metrics(self):
+        self.start_dev("--nodes 1 --etcd-port 0")
+        self.start_gateway(ALONE)
+        self.assert_serves(2181)
+        self.assertEqual(ask(2181, "ruok"), "imok")
+        for page, text in ("readyz", "ok"), ("health", '"true"'), ("metrics", "_zookeeper_opened_total 1\n"):
+            status, body = fetch(2381, page)
+            self.assertEqual((status, text in body), (200, True), page)
+
+
+@unittest.skipUnless("OLD_CONCLAVE" in os.environ, "old_node.sh runs it")
+class OldNode(ProgramsTest):
+    def test_a_gateway_is_ready_only_if_it_serves_others(self):
+        self.run_until("Ctrl-C", os.environ["OLD_CONCLAVE"], *"dev --nodes 1 --durability memory --etcd-port 0".split())
+        self.start_gateway(ALONE)
+        self.start_gateway("--zookeeper-listen 127.0.0.1:2182")
+        eventually(lambda: fetch(2379, "readyz")[0] == 200 and "FEATURE LEVEL" in fetch(2381, "health")[1])
+        self.assertEqual(fetch(2381, "readyz")[0], 503)
+        self.assertRaises(EOFError, Client, 2182)
