@@ -397,6 +397,15 @@ groups:
           description: >-
             Correct the clock. If it is the right one, send SIGUSR2 to that gateway.
             (docs/reference/several-gateways.md)
+      - alert: ConclaveGatewaySettingsDiffer
+        expr: conclave:troubles{kind="gateway_settings_differ"}
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Gateway {{ $labels.gateway }} has other settings than another of its service ({{ $labels.cause }})"
+          description: >-
+            'conclave status --check' names both. Correct the file, and restart the gateway. With different prefixes,
+            two clients can hold one lock. (docs/reference/several-gateways.md)
       - alert: ConclaveGatewaysUnchecked
         expr: conclave:troubles{kind="unchecked",cause="register_too_large"}
         for: 10m
@@ -497,3 +506,20 @@ groups:
           summary: "Gateway {{ $labels.instance }} serves clients, but nodes and other gateways do not know it"
           description: >-
             Its log names the cause, unless the feature level is still too low. (docs/reference/several-gateways.md)
+      - alert: ConclaveZooKeeperSequenceEndsSoon
+        expr: max by (job, namespace) (conclave_gateway_zookeeper_sequence) > 1.5e9
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A ZooKeeper node at {{ $labels.job }} has used {{ $value | humanize }} of its 2^31 sequence numbers"
+          description: >-
+            The gateways' logs name the node. Stop its clients and delete it, or move them to another path.
+            (docs/reference/alerts.md)
+      - alert: ConclaveZooKeeperSequenceEnded
+        expr: sum by (job, namespace) (increase(conclave_gateway_zookeeper_sequences_ended_total[15m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A ZooKeeper node at {{ $labels.job }} has no sequence numbers left, so its lock or queue fails"
+          description: >-
+            The gateways' logs name the node. Stop its clients and delete it, or move them to another path.
+            (docs/reference/alerts.md)

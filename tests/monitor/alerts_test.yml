@@ -571,3 +571,37 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: [{labels: '{alertname="ConclaveRequestsRefused"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_findings{instance="a",kind="gateway_settings_differ",level="warning",member="0",gateway="g",cause="zookeeper_prefix"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveGatewaySettingsDiffer"}', value: 1}]
+  - interval: 1m # all gateways see the same node
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_zookeeper_sequence{job="other-conclave",instance="g"}', values: 1500000001x30}
+      - {series: 'conclave_gateway_zookeeper_sequence{job="other-conclave",instance="h"}', values: 1500000001x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveZooKeeperSequenceEndsSoon"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_zookeeper_sequence{job="other-conclave",instance="g"}', values: 1400000000x30}
+      - {series: 'conclave_gateway_zookeeper_sequences_ended_total{job="other-conclave",instance="g"}', values: 3x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_zookeeper_sequences_ended_total{job="other-conclave",instance="g"}', values: 0+1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveZooKeeperSequenceEnded"}', value: 1}]
