@@ -47,11 +47,22 @@ checks conclaved node.ini 10000
 [ "$(grep -cxE 'lease_reads = on|keys = 4000000|history = 4MiB|id = 10000' said)" = 4 ] || die "the settings differ: $(cat said)"
 checks conclave-gateway gateway.ini gateway
 
+headline "ZooKeeper's port is open only on request"
+ports() { object Service 'select(.metadata.name == "conclave").spec.ports[].port' | xargs; }
+accepts conclave
+[ "$(ports)" = "2379 6379" ] || die "the default ports are $(ports)"
+accepts conclave --set security.mode=open,gateways.etcd=false,gateways.redis=false,gateways.zookeeper=true \
+    --set gateways.settings.zookeeper.max_timeout=60s
+[ "$(ports)" = 2181 ] || die "the ports are $(ports)"
+checks conclave-gateway gateway.ini gateway
+[ "$(grep -cxE 'listen = 0.0.0.0:2181|advertise = zk://conclave-gateway-1\..*:2181|max_timeout = (60s|1m)' said)" = 3 ] ||
+    die "the settings differ: $(cat said)"
+
 headline "mistakes"
 refuses replica --set nodes.replica=5
 refuses replicas --set nodes.replicas=10
 refuses clusterId --set clusterId=0x0
-refuses 'both false' --set gateways.etcd=false,gateways.redis=false
+refuses 'serve nobody' --set gateways.etcd=false,gateways.redis=false
 refuses trustConfigMap --set security.mode=files,security.trustConfigMap=trust
 refuses data_dir --set-json 'nodes.settings.node.data_dir="a\n[security]"'
 

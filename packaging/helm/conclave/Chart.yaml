@@ -1,6 +1,6 @@
 apiVersion: v2
 name: conclave
-description: Locks, leaders and shared values, also for the clients of etcd and Redis
+description: Locks, leaders and shared values, also for the clients of etcd, Redis and ZooKeeper
 type: application
 # Of the chart alone. The image decides the release of Conclave.
 version: 1.0.0

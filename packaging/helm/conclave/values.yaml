@@ -56,6 +56,7 @@ gateways:
   replicas: 2
   etcd: true
   redis: true
+  zookeeper: false
   # Sections and keys of gateway.ini, as for the nodes.
   settings: {}
   # Further DNS names for the certificate of the listeners.

@@ -57,3 +57,16 @@ labels:
 {{- define "conclave.wildcard" -}}
 {{ ternary "[::]" "0.0.0.0" .Values.ipv6 }}
 {{- end }}
+
+{{/* The protocols that the gateways serve, as a list in YAML. Each name is a value and a section. */}}
+{{- define "conclave.protocols" -}}
+{{- $s := ternary "" "s" (eq .Values.security.mode "open") -}}
+{{- range list
+  (dict "name" "etcd" "clients" "etcd's" "scheme" (print "http" $s) "port" 2379)
+  (dict "name" "redis" "clients" "Redis'" "scheme" (print "redis" $s) "port" 6379)
+  (dict "name" "zookeeper" "clients" "ZooKeeper's" "scheme" (print "zk" $s) "port" 2181) }}
+{{- if get $.Values.gateways .name }}
+- {{ toJson . }}
+{{- end }}
+{{- end }}
+{{- end }}

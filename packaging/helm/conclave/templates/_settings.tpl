@@ -49,7 +49,6 @@ security:
 
 {{- define "conclave.gatewayDefaults" -}}
 {{- $mode := .Values.security.mode -}}
-{{- $s := ternary "" "s" (eq $mode "open") -}}
 {{- $any := include "conclave.wildcard" . -}}
 {{- $host := printf "${POD_NAME}.%s-gateways.%s" (include "conclave.name" .) (include "conclave.domain" .) -}}
 cluster:
@@ -61,13 +60,11 @@ mirror:
   prefix: "{etcd}/"
   {{- end }}
 status: {listen: "{{ $any }}:2381"}
-{{- if .Values.gateways.etcd }}
-etcd: {listen: "{{ $any }}:2379", advertise: "http{{ $s }}://{{ $host }}:2379"}
-{{- else }}
+{{- if not .Values.gateways.etcd }}
 etcd: {listen: "off"}
 {{- end }}
-{{- if .Values.gateways.redis }}
-redis: {listen: "{{ $any }}:6379", advertise: "redis{{ $s }}://{{ $host }}:6379"}
+{{- range include "conclave.protocols" . | fromYamlArray }}
+{{ .name }}: {listen: "{{ $any }}:{{ .port }}", advertise: "{{ .scheme }}://{{ $host }}:{{ .port }}"}
 {{- end }}
 {{- if eq $mode "files" }}
 security: {credentials: /etc/conclave/keys/gateway/gateway.pem}
@@ -85,8 +82,8 @@ tls:
 {{- end }}
 
 {{- define "conclave.gatewayIni" -}}
-{{- if not (or .Values.gateways.etcd .Values.gateways.redis) -}}
-{{- fail "gateways.etcd and gateways.redis are both false. To do without gateways, set gateways.replicas to 0" -}}
+{{- if not (include "conclave.protocols" .) -}}
+{{- fail "The gateways serve nobody: turn gateways.etcd or another protocol on. To do without gateways, set gateways.replicas to 0" -}}
 {{- end -}}
 {{- include "conclave.ini" (list (include "conclave.gatewayDefaults" . | fromYaml) .Values.gateways.settings) | trim -}}
 {{- end }}

@@ -1,10 +1,7 @@
 {{- define "conclave.gatewayPorts" -}}
-{{- if .Values.gateways.etcd }}
-- {name: etcd, port: 2379}
-{{- end }}
-{{- if .Values.gateways.redis }}
-{{- range dig "redis" "instances" 1 .Values.gateways.settings | int | until }}
-- {name: redis{{ if . }}-{{ . }}{{ end }}, port: {{ add 6379 . }}}
+{{- range $protocol := include "conclave.protocols" . | fromYamlArray }}
+{{- range dig .name "instances" 1 $.Values.gateways.settings | int | until }}
+- {name: {{ $protocol.name }}{{ if . }}-{{ . }}{{ end }}, port: {{ add $protocol.port . }}}
 {{- end }}
 {{- end }}
 {{- end }}
