@@ -55,6 +55,7 @@ static const struct verb_entry verbs[] = {
     {NULL, &verb_tune},
     {NULL, &verb_qualify},
     {NULL, &verb_import_etcd},
+    {NULL, &verb_import_zookeeper},
     {"Members", &verb_member_list},
     {NULL, &verb_member_add},
     {NULL, &verb_member_remove},
