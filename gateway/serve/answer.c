@@ -10,7 +10,7 @@ const struct rpc_method *rpc_method(const struct rpc_call *call) {
 }
 
 void *rpc_context(const struct rpc_call *call) {
-    return call->connection->server->service->context;
+    return call_service(call)->context;
 }
 
 void *rpc_user(const struct rpc_call *call) {
@@ -107,7 +107,7 @@ void call_fail_decoding(struct rpc_call *call, const struct arena *arena, enum r
 void rpc_admit(struct rpc_call *call, void *user) {
     static const char no_seat[] = "conclave: the gateway has as many connections as [limits] "
                                   "connections allows. Use another one";
-    const struct rpc_service *service = call->connection->server->service;
+    const struct rpc_service *service = call_service(call);
     g_assert(call->stage == CALL_ADMITTING);
     call->stage = CALL_ADMITTED;
     call->is_admitted = true;

@@ -5,10 +5,6 @@
 
 #define MESSAGES_AT_ONCE 256u // then other calls have their turn
 
-static const struct rpc_service *service_of(const struct rpc_call *call) {
-    return call->connection->server->service;
-}
-
 void call_wake(struct rpc_call *call) {
     struct server *server = call->connection->server;
     if (call->queue != NULL) return;
@@ -109,6 +105,7 @@ void call_free(struct rpc_call *call) {
     arena_clear(&call->arena);
     g_queue_unlink(&connection->calls, &call->link);
     g_free(call->text);
+    g_strfreev(call->headers);
     g_free(call);
     metrics[GAUGE_CALLS]--;
     connection_free_if_unused(connection);
@@ -199,7 +196,7 @@ static void introduce(struct rpc_call *call) {
         return;
     }
     call->stage = CALL_ADMITTING;
-    service_of(call)->admit(service_of(call)->context, call);
+    call_service(call)->admit(call_service(call)->context, call);
 }
 
 static void repeat(struct rpc_call *call) {
@@ -229,8 +226,8 @@ static void release(struct rpc_call *call) {
     call->share = NULL;
     share_cancel(&call->pace);
     postponed_remove(call);
-    if (call->is_admitted && service_of(call)->release != NULL)
-        service_of(call)->release(service_of(call)->context, call->user);
+    if (call->is_admitted && call_service(call)->release != NULL)
+        call_service(call)->release(call_service(call)->context, call->user);
     buffer_clear(&call->input);
     arena_clear(&call->arena);
     budget_update(call);

@@ -32,6 +32,8 @@ enum http_verb { VERB_OTHER, VERB_POST, VERB_GET, VERB_HEAD };
 struct request_head { // the texts are in the call's arena, or NULL
     enum http_verb verb;
     char *path, *token, *authorization, *encoding, *origin;
+    char *verb_name, *host;   // only in plain HTTP
+    uint64_t announced_bytes; // of the body
     uint64_t timeout_ns;
     bool is_grpc, has_timeout, has_bad_timeout, requires_leader, is_too_large;
     bool has_short_body; // by its content-length. The client can send it without waiting
@@ -82,6 +84,7 @@ struct rpc_call {
     bool is_full;            // it has had too much output, and not all of that has left
     int http_status;
     const char *content_type;
+    char **headers; // further ones, as in struct plain_response. Or NULL
     enum rpc_code code;
     char *text;
 
@@ -105,7 +108,12 @@ struct form {
     void (*end)(struct rpc_call *call); // the call has its code and text. May be NULL
     void (*introduce)(size_t packed_bytes, struct buffer *out); // a unary response. May be NULL
 };
-extern const struct form form_grpc, form_json;
+extern const struct form form_grpc, form_json, form_plain;
+
+static inline const struct rpc_service *call_service(const struct rpc_call *call) {
+    const struct server *server = call->connection->server;
+    return call->connection->is_plain ? server->plain : server->service;
+}
 
 static inline bool call_streams(const struct rpc_call *call) {
     return call->route != NULL && call->route->method->kind != RPC_UNARY;
@@ -139,6 +147,7 @@ void call_stop(struct rpc_call *call, const char *why); // the gateway is stoppi
 void call_free(struct rpc_call *call);
 void call_announce(struct rpc_call *call); // it has more output, or its answer
 void call_drop_output(struct rpc_call *call);
+bool call_find_room(struct rpc_call *call, size_t bytes); // false: the response is not wanted now
 
 void postponed_add(struct rpc_call *call);
 void postponed_remove(struct rpc_call *call); // it need not be postponed
@@ -155,6 +164,7 @@ void call_fail_decoding(struct rpc_call *call, const struct arena *arena, enum r
                         const char *prefix, const char *error);
 void call_set_timer(struct rpc_call *call, bool for_input);
 void request_answer_page(struct rpc_call *call);
+int http_status_of(enum rpc_code code);
 const char *http_reason(int status); // of one that the gateway uses
 
 // ---------------------------------------------------------------- budget.c

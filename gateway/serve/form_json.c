@@ -79,7 +79,7 @@ static void encode(struct rpc_call *call, const ProtobufCMessage *message, size_
     if (call_streams(call)) buffer_add_text(&call->output, "}\n");
 }
 
-static int http_status_of(enum rpc_code code) {
+int http_status_of(enum rpc_code code) {
     static const int statuses[RPC_CODES] = {[RPC_CANCELLED] = 499,
                                             [RPC_INVALID_ARGUMENT] = 400,
                                             [RPC_DEADLINE_EXCEEDED] = 504,

@@ -25,12 +25,14 @@ const char *http_reason(int status) {
         int status;
         const char *reason;
     } reasons[] = {{200, "OK"},
+                   {301, "Moved Permanently"},
                    {400, "Bad Request"},
                    {401, "Unauthorized"},
                    {403, "Forbidden"},
                    {404, "Not Found"},
                    {405, "Method Not Allowed"},
                    {409, "Conflict"},
+                   {413, "Request Entity Too Large"},
                    {415, "Unsupported Media Type"},
                    {429, "Too Many Requests"},
                    {431, "Request Header Fields Too Large"},
@@ -188,6 +190,8 @@ static void write_head(struct http1_session *session, struct buffer *out) {
                  session->is_last ? "Connection: close\r\n" : "",
                  session->is_chunked ? "Transfer-Encoding: chunked\r\n" : "");
     if (!call_streams(call)) buffer_print(out, "Content-Length: %zu\r\n", call_output_bytes(call));
+    for (char **header = call->headers; header != NULL && *header != NULL; header += 2)
+        buffer_print(out, "%s: %s\r\n", header[0], header[1]);
     buffer_add_text(out, "\r\n");
     if (call->head.verb == VERB_HEAD) buffer_clear(&call->output);
     call->has_sent_head = true;

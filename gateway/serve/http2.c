@@ -6,6 +6,7 @@
 #include <nghttp2/nghttp2.h>
 
 #include "serve/call.h"
+#include "serve/plain.h"
 
 #define CONNECTION_WINDOW_BYTES (16 * MIB)
 #define FRAME_HEADER_BYTES      9u
@@ -130,7 +131,7 @@ static void invite(struct rpc_call *call) {
 // ---------------------------------------------------------------- responses
 
 struct headers {
-    nghttp2_nv list[6];
+    nghttp2_nv list[6 + PLAIN_HEADERS_MAX];
     size_t count;
     char status[4], code[3], text[3 * STATUS_TEXT_BYTES + 1];
 };
@@ -201,6 +202,10 @@ static int send_head(struct rpc_call *call) {
         g_snprintf(headers.status, sizeof headers.status, "%d", call->http_status);
     add_header(&headers, ":status", call->http_status == 200 ? "200" : headers.status);
     add_header(&headers, "content-type", call->content_type);
+    for (char **header = call->headers; header != NULL && *header != NULL; header += 2) {
+        add_header(&headers, header[0], header[1]);
+        headers.list[headers.count - 1].flags = 0; // so it is copied, in lower case
+    }
     if (is_empty && call->form == &form_grpc) add_grpc_status(&headers, call);
     nghttp2_data_provider body = {.source.ptr = call, .read_callback = measure_data};
     call->has_sent_head = true;

@@ -21,6 +21,8 @@ ProtobufCMessage *message_from_json(const ProtobufCMessageDescriptor *type, stru
 // These write no line breaks.
 void message_to_json(const ProtobufCMessage *message, struct buffer *out);
 void text_to_json(const char *text, struct buffer *out);
+void name_to_json(struct bytes name, struct buffer *out);   // as a text, which it makes valid
+void bytes_to_json(struct bytes bytes, struct buffer *out); // in base64
 void field_to_json(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field,
                    struct buffer *out); // its name and its value
 

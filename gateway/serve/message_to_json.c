@@ -6,8 +6,8 @@
 
 #include "serve/message.h"
 
-void text_to_json(const char *text, struct buffer *out) {
-    g_autofree char *valid = g_utf8_make_valid(text, -1);
+void name_to_json(struct bytes name, struct buffer *out) {
+    g_autofree char *valid = g_utf8_make_valid((const char *)name.data, (gssize)name.length);
     buffer_add_text(out, "\"");
     for (const char *at = valid; *at != 0; at++) {
         if (*at == '"' || *at == '\\') buffer_add_text(out, "\\");
@@ -19,11 +19,19 @@ void text_to_json(const char *text, struct buffer *out) {
     buffer_add_text(out, "\"");
 }
 
-static void write_base64(const ProtobufCBinaryData *value, struct buffer *out) {
-    size_t digits = (value->len + 2) / 3 * 4;
+void text_to_json(const char *text, struct buffer *out) {
+    name_to_json(bytes_of_text(text), out);
+}
+
+void bytes_to_json(struct bytes bytes, struct buffer *out) {
+    size_t digits = (bytes.length + 2) / 3 * 4;
     uint8_t *text = buffer_extend(out, digits + 2);
-    EVP_EncodeBlock(text + 1, value->data, (int)value->len); // ends with a zero byte
+    EVP_EncodeBlock(text + 1, bytes.data, (int)bytes.length); // ends with a zero byte
     text[0] = text[digits + 1] = '"';
+}
+
+static void write_base64(const ProtobufCBinaryData *value, struct buffer *out) {
+    bytes_to_json((struct bytes){value->data, value->len}, out);
 }
 
 static void write_enum(const ProtobufCEnumDescriptor *type, int value, struct buffer *out) {

@@ -15,9 +15,21 @@ static bool is_local(const char *origin) {
     return strcmp(host, "localhost") == 0 || strcmp(host, "::1") == 0;
 }
 
-bool origin_is_allowed(const char *origin, const char *list) {
+static bool is_listed(const char *text, const char *list) {
     g_auto(GStrv) items = g_strsplit(list != NULL ? list : "", ",", -1);
     for (char **item = items; *item != NULL; item++)
-        if (strcmp(*item, "*") == 0 || g_ascii_strcasecmp(*item, origin) == 0) return true;
-    return is_local(origin);
+        if (strcmp(g_strstrip(*item), "*") == 0 || g_ascii_strcasecmp(*item, text) == 0)
+            return true;
+    return false;
+}
+
+bool origin_is_allowed(const char *origin, const char *list) {
+    return is_listed(origin, list) || is_local(origin);
+}
+
+bool host_is_allowed(const char *host, const char *list) {
+    g_autofree char *name = g_strndup(host, strcspn(host, ":"));
+    return host[0] == '[' || inet_pton(AF_INET, name, &(struct in_addr){0}) == 1 ||
+           g_ascii_strcasecmp(name, "localhost") == 0 ||
+           g_ascii_strcasecmp(name, g_get_host_name()) == 0 || is_listed(name, list);
 }

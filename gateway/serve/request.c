@@ -2,9 +2,9 @@
 #include "prometheus.h"
 #include "serve/call.h"
 #include "serve/origin.h"
+#include "serve/plain.h"
 
 #define GRPC_TYPE      "application/grpc"
-#define TEXT_TYPE      "text/plain; charset=utf-8"
 #define TIMEOUT_NS_MAX (10 * 365 * 86400 * SECOND_NS)
 
 // ---------------------------------------------------------------- headers
@@ -56,7 +56,25 @@ static const char *path_of(const char *target) {
     return host + strcspn(host, "/?#");
 }
 
-void request_add_header(struct rpc_call *call, const char *name, const char *value) {
+static void read_length(struct request_head *head, const char *value) {
+    head->announced_bytes = g_ascii_strtoull(value, NULL, 10);
+    head->has_short_body = head->announced_bytes <= CALL_WINDOW_BYTES;
+}
+
+static void add_plain_header(struct rpc_call *call, const char *name, const char *value) {
+    struct request_head *head = &call->head;
+    if (is(name, ":path")) keep(call, &head->path, path_of(value));
+    if (is(name, ":method")) keep(call, &head->verb_name, value);
+    if (is(name, ":method")) head->verb = verb_of(value);
+    if (is(name, "host") || is(name, ":authority")) keep(call, &head->host, value);
+    if (is(name, "origin")) keep(call, &head->origin, value);
+    if (is(name, "authorization")) keep(call, &head->authorization, value);
+    if (is(name, call_service(call)->token_header) && value[0] != 0)
+        keep(call, &head->token, value);
+    if (is(name, "content-length")) read_length(head, value);
+}
+
+static void add_rpc_header(struct rpc_call *call, const char *name, const char *value) {
     static const char metadata[] = "grpc-metadata-"; // how JSON requests carry it
     struct request_head *head = &call->head;
     bool is_metadata = strncmp(name, metadata, strlen(metadata)) == 0;
@@ -80,7 +98,11 @@ void request_add_header(struct rpc_call *call, const char *name, const char *val
     else if (is(name, "origin") && !is_metadata)
         keep(call, &head->origin, value);
     else if (is(name, "content-length"))
-        head->has_short_body = g_ascii_strtoull(value, NULL, 10) <= CALL_WINDOW_BYTES;
+        read_length(head, value);
+}
+
+void request_add_header(struct rpc_call *call, const char *name, const char *value) {
+    (call->connection->is_plain ? add_plain_header : add_rpc_header)(call, name, value);
 }
 
 // ---------------------------------------------------------------- pages
@@ -94,7 +116,7 @@ static void answer_with(struct rpc_call *call, int status, const char *type, con
 
 static void refuse(struct rpc_call *call, enum metric counter, int status, const char *body) {
     metrics[counter]++;
-    answer_with(call, status, TEXT_TYPE, body);
+    answer_with(call, status, PLAIN_TEXT_TYPE, body);
 }
 
 // Ends the path before its query, and returns that.
@@ -121,7 +143,7 @@ void request_answer_page(struct rpc_call *call) {
     else if (!budget_has_room(call->connection, OUTPUT, body != NULL ? strlen(body) : 0))
         refuse(call, COUNT_RESPONSES_SHED, 503, "too many responses wait for this client\n");
     else
-        answer_with(call, page.status, page.content_type ? page.content_type : TEXT_TYPE,
+        answer_with(call, page.status, page.content_type ? page.content_type : PLAIN_TEXT_TYPE,
                     body != NULL ? body : "");
 }
 
@@ -205,10 +227,18 @@ static char *json_name(char *path) {
     return NULL;
 }
 
+static void route_plain(struct rpc_call *call) {
+    const struct server *server = call->connection->server;
+    call->form = &form_plain;
+    call->route = &server->plain_routes[server->plain->choose_method(call->head.path)];
+}
+
 // Without a route, the call asks for a page.
 static void find_route(struct rpc_call *call) {
     const struct request_head *head = &call->head;
-    if (head->is_grpc && call->connection->protocol == &http2)
+    if (call->connection->is_plain)
+        route_plain(call);
+    else if (head->is_grpc && call->connection->protocol == &http2)
         route_grpc(call);
     else if (json_name(head->path) != NULL)
         route_json(call, json_name(head->path));

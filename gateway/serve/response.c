@@ -51,8 +51,13 @@ static void keep_or_disconnect(struct rpc_call *call) {
     call_answer(call, RPC_CANCELLED, NULL);
 }
 
-// False: the response is not wanted now.
-static bool find_room(struct rpc_call *call, size_t bytes) {
+static bool only_reads(const struct rpc_call *call) {
+    const struct rpc_method *method = call->route->method;
+    if (call->form == &form_plain) return call->head.verb == VERB_GET && call->request != NULL;
+    return method->only_reads != NULL && method->only_reads(call->request);
+}
+
+bool call_find_room(struct rpc_call *call, size_t bytes) {
     const struct rpc_method *method = call->route->method;
     if (method->kind != RPC_STREAM) share_charge(call->share, bytes * SHARE_BYTE_NS);
     if (bytes > INT32_MAX)
@@ -63,7 +68,7 @@ static bool find_room(struct rpc_call *call, size_t bytes) {
     else if (call_streams(call))
         call_fail(call, COUNT_RESPONSES_SHED, RPC_UNAVAILABLE,
                   "too many responses wait for this client, so this stream was ended");
-    else if (method->only_reads != NULL && method->only_reads(call->request))
+    else if (only_reads(call))
         call->wanted_bytes = MAX(bytes, 1);
     else
         keep_or_disconnect(call);
@@ -76,7 +81,7 @@ void rpc_send(struct rpc_call *call, const ProtobufCMessage *response) {
     g_assert(call->stage < CALL_FINISHED && call->encoder == NULL);
     if (call->is_answered) return;
     size_t bytes = protobuf_c_message_get_packed_size(response);
-    if (find_room(call, bytes)) call->form->encode(call, response, bytes);
+    if (call_find_room(call, bytes)) call->form->encode(call, response, bytes);
     if (call_streams(call)) call_announce(call);
 }
 
@@ -88,7 +93,7 @@ static bool encode_slice(struct rpc_call *call) {
     if (call->is_measured) {
         is_complete = encoder_write(call->encoder, &block);
     } else if (encoder_measure(call->encoder, &bytes)) {
-        if (!find_room(call, bytes)) return true;
+        if (!call_find_room(call, bytes)) return true;
         call->is_measured = true;
         if (call->form->introduce != NULL) call->form->introduce(bytes, &block);
     }

@@ -77,6 +77,10 @@ struct rpc_service {
     // For /version, /health and others. The path has no query. False: there is no such page.
     bool (*get)(void *context, const char *path, const char *query, struct rpc_page *page);
     struct share *(*share_of)(void *user); // which pays for the user's calls. May be NULL
+
+    // Only for a service in plain HTTP (plain.h).
+    size_t (*choose_method)(const char *target); // its place in `methods`
+    const char *token_header;                    // in lower case, for rpc_token()
 };
 
 // ---------------------------------------------------------------- what a call has

@@ -53,14 +53,24 @@ static void on_patience_over(int fd, short what, void *server) {
     wake_early_clients(server);
 }
 
+static struct rpc_route *make_routes(const struct rpc_service *service) {
+    struct rpc_route *routes = g_new0(struct rpc_route, service->method_count);
+    for (size_t i = 0; i < service->method_count; i++) routes[i].method = &service->methods[i];
+    return routes;
+}
+
+void server_serve_plain(struct server *server, const struct rpc_service *service) {
+    server->plain = service;
+    server->plain_routes = make_routes(service);
+}
+
 bool server_open(struct server *server, const struct rpc_service *service,
                  char error[SERVER_ERROR_BYTES]) {
     g_assert(server->service == NULL);
     server->service = service;
-    server->routes = g_new0(struct rpc_route, service->method_count);
+    server->routes = make_routes(service);
     for (size_t i = 0; i < service->method_count; i++) {
         const struct rpc_method *method = &service->methods[i];
-        server->routes[i].method = method;
         add_path(server->grpc_paths, method->path, &server->routes[i]);
         for (size_t j = 0; j < G_N_ELEMENTS(method->json_paths); j++)
             add_path(server->json_paths, method->json_paths[j], &server->routes[i]);
@@ -195,5 +205,6 @@ void server_free(struct server *server) {
     g_hash_table_unref(server->grpc_paths);
     g_hash_table_unref(server->json_paths);
     g_free(server->routes);
+    g_free(server->plain_routes);
     g_free(server);
 }

@@ -1,0 +1,64 @@
+// See plain.h.
+#include "serve/call.h"
+#include "serve/plain.h"
+
+struct plain_message {
+    ProtobufCMessage base;
+    uint8_t body[];
+};
+
+// A message cannot be empty, so each gets one more byte.
+static size_t measure(struct rpc_call *call) {
+    if (buffer_length(&call->input) > CALL_MESSAGE_BYTES) {
+        call->http_status = 413;
+        call_fail(call, COUNT_REQUESTS_OVERSIZED, RPC_RESOURCE_EXHAUSTED, "Request body too large");
+        return 0;
+    }
+    if (!call->input_has_ended) return 0;
+    *buffer_extend(&call->input, 1) = 0;
+    return buffer_length(&call->input);
+}
+
+static ProtobufCMessage *decode(struct rpc_call *call, struct bytes bytes, struct arena *arena) {
+    struct plain_message *message = arena_take(arena, sizeof *message + bytes.length);
+    message->base = (ProtobufCMessage){0};
+    memcpy(message->body, bytes.data, bytes.length);
+    call->request_bytes = bytes.length - 1;
+    return &message->base;
+}
+
+// For the answers that the server gives by itself.
+static void end(struct rpc_call *call) {
+    if (call->code == RPC_OK) return;
+    if (call->http_status == 200) call->http_status = http_status_of(call->code);
+    call->content_type = PLAIN_TEXT_TYPE;
+    buffer_add_text(&call->output, call->text != NULL ? call->text : "");
+}
+
+const struct form form_plain = {measure, decode, .end = end};
+
+struct plain_request plain_request(const struct rpc_call *call) {
+    const struct request_head *head = &call->head;
+    const struct plain_message *message = (const void *)call->request;
+    return (struct plain_request){head->verb_name != NULL ? head->verb_name : "",
+                                  head->path,
+                                  head->host,
+                                  head->origin,
+                                  head->announced_bytes,
+                                  call->begin_ns,
+                                  {message != NULL ? message->body : NULL, call->request_bytes}};
+}
+
+void plain_respond(struct rpc_call *call, struct plain_response *response) {
+    if (call->is_answered || call->wanted_bytes > 0 ||
+        !call_find_room(call, buffer_length(&response->body))) {
+        buffer_clear(&response->body);
+        return;
+    }
+    call->http_status = response->status;
+    call->content_type = response->content_type;
+    call->headers = g_strdupv((char **)(uintptr_t)response->headers);
+    call->output = response->body;
+    response->body = (struct buffer){0};
+    call_answer(call, RPC_OK, NULL);
+}
