@@ -1,0 +1,33 @@
+// The target of a request, and the values in it, as Go's library reads them for Consul.
+#ifndef CONCLAVE_GATEWAY_CONSUL_TARGET_H
+#define CONCLAVE_GATEWAY_CONSUL_TARGET_H
+
+#include <glib.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+struct consul_target {
+    char *path;            // decoded
+    const char *query;     // still encoded, with its question mark. It may be empty
+    GPtrArray *parameters; // names and values in turn. NULL: there are none
+};
+
+// It points into the text. False: the path has a bad escape or a control character, or is not
+// UTF-8. Clear it in both cases.
+bool consul_target_read(const char *text, struct consul_target *target);
+void consul_target_clear(struct consul_target *target);
+const char *consul_parameter(const struct consul_target *target, const char *name); // or NULL
+
+// Free the results of these with g_free().
+// Where a client must go instead, because the path has "//", "." or "..". Or NULL.
+char *consul_target_redirect(const struct consul_target *target);
+char *consul_target_with_path(const struct consul_target *target, const char *path); // encoded
+char *consul_target_sorted_query(const struct consul_target *target);
+
+// These return NULL, or Go's message, which the caller frees.
+char *consul_read_number(const char *text, uint64_t *number);
+char *consul_read_duration(const char *text, int64_t *ns); // such as "1m30s" or "-0.5h"
+
+char *consul_quote(const char *text); // as in Go's messages
+
+#endif
