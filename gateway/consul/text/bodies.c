@@ -1,0 +1,153 @@
+// See bodies.h.
+#include "base.h"
+#include "fields.h"
+#include "target.h"
+
+#define LOCK_DELAY_NS (15 * (int64_t)SECOND_NS)
+#define ONLY_CHECK    "serfHealth"
+
+// ---------------------------------------------------------------- sessions
+
+// Consul takes a value below 1,000 ns as seconds.
+static int64_t read_lock_delay(struct consul_decoder *decoder, const json_t *value) {
+    int64_t ns = LOCK_DELAY_NS;
+    g_autofree char *error =
+        json_is_string(value) ? consul_read_duration(json_string_value(value), &ns) : NULL;
+    if (error != NULL) decoder_refuse(decoder, 400, "%s", error);
+    if (json_is_number(value)) ns = (int64_t)CLAMP(json_number_value(value), -0x1p62, 0x1p62);
+    return ns < 1000 ? (int64_t)((uint64_t)ns * SECOND_NS) : ns;
+}
+
+static void refuse_check(struct consul_decoder *decoder, const char *name) {
+    decoder_refuse(decoder, 500,
+                   "Missing check '%.200s' registration. Conclave has only the check " ONLY_CHECK
+                   ", so use a TTL instead",
+                   name);
+}
+
+// False: the field takes the default check away.
+static bool read_checks(struct consul_decoder *decoder, json_t *root, const char *name) {
+    const json_t *checks = decoder_find(root, name);
+    if (!decoder_expect(decoder, checks, JSON_ARRAY, name)) return checks == NULL;
+    for (size_t i = 0; i < json_array_size(checks); i++) {
+        const json_t *check = json_array_get(checks, i);
+        if (decoder_expect(decoder, check, JSON_STRING, name) &&
+            strcmp(json_string_value(check), ONLY_CHECK) != 0)
+            refuse_check(decoder, json_string_value(check));
+    }
+    return json_array_size(checks) > 0;
+}
+
+static void read_wish(struct consul_decoder *decoder, json_t *root,
+                      struct consul_session_wish *wish) {
+    (void)decoder_expect(decoder, root, JSON_OBJECT, "a session");
+    wish->name = g_strdup(decoder_text(decoder, root, "Name", ""));
+    wish->node = g_strdup(decoder_text(decoder, root, "Node", NULL));
+    wish->ttl = g_strdup(decoder_text(decoder, root, "TTL", ""));
+    wish->lock_delay_ns = read_lock_delay(decoder, decoder_find(root, "LockDelay"));
+    const char *behavior = decoder_text(decoder, root, "Behavior", "");
+    wish->deletes = strcmp(behavior, "delete") == 0;
+    if (g_strcmp0(wish->node, "") == 0) decoder_refuse(decoder, 500, "Must provide Node");
+    if (!wish->deletes && behavior[0] != 0 && strcmp(behavior, "release") != 0)
+        decoder_refuse(decoder, 500, "Invalid Behavior setting '%s'", behavior);
+    g_autofree char *error =
+        wish->ttl[0] != 0 ? consul_read_duration(wish->ttl, &wish->ttl_ns) : NULL;
+    if (error != NULL)
+        decoder_refuse(decoder, 500, "Session TTL '%s' invalid: %s", wish->ttl, error);
+    wish->has_check = read_checks(decoder, root, "Checks");
+    wish->has_check &= read_checks(decoder, root, "NodeChecks");
+    json_t *of_service = json_array_get(decoder_find(root, "ServiceChecks"), 0);
+    if (of_service != NULL) refuse_check(decoder, decoder_text(decoder, of_service, "ID", ""));
+}
+
+struct consul_refusal consul_read_session_wish(struct bytes body,
+                                               struct consul_session_wish *wish) {
+    struct consul_decoder decoder = {"Request decode failed: "};
+    json_auto_t *root = body.length > 0 ? decoder_load(&decoder, body) : NULL;
+    *wish = (struct consul_session_wish){0};
+    read_wish(&decoder, root, wish);
+    return decoder.refusal;
+}
+
+void consul_session_wish_clear(struct consul_session_wish *wish) {
+    g_free(wish->name);
+    g_free(wish->ttl);
+    g_free(wish->node);
+}
+
+// ---------------------------------------------------------------- transactions
+
+static enum consul_verb verb_of(const char *name) {
+    static const char *const names[CONSUL_UNKNOWN_VERB] = {"set",
+                                                           "cas",
+                                                           "lock",
+                                                           "unlock",
+                                                           "delete",
+                                                           "delete-cas",
+                                                           "delete-tree",
+                                                           "get",
+                                                           "get-or-empty",
+                                                           "get-tree",
+                                                           "check-session",
+                                                           "check-index",
+                                                           "check-not-exists"};
+    enum consul_verb verb = 0;
+    while (verb < CONSUL_UNKNOWN_VERB && strcmp(names[verb], name) != 0) verb++;
+    return verb;
+}
+
+static void *adopt(struct consul_txn *txn, void *memory) {
+    g_ptr_array_add(txn->memory, memory);
+    return memory;
+}
+
+static void read_operation(struct consul_decoder *decoder, json_t *fields, struct consul_txn *txn) {
+    static const char *const names[] = {"Verb",    "Key",       "Value",     "Flags", "Index",
+                                        "Session", "Namespace", "Partition", NULL};
+    struct consul_operation operation = {0};
+    decoder_allow_only(decoder, fields, names);
+    operation.verb_name = adopt(txn, g_strdup(decoder_text(decoder, fields, "Verb", "")));
+    operation.verb = verb_of(operation.verb_name);
+    operation.key = adopt(txn, g_strdup(decoder_text(decoder, fields, "Key", "")));
+    operation.session = adopt(txn, g_strdup(decoder_text(decoder, fields, "Session", "")));
+    operation.value.data =
+        adopt(txn, decoder_bytes(decoder, fields, "Value", &operation.value.length));
+    operation.flags = decoder_number(decoder, fields, "Flags");
+    operation.index = decoder_number(decoder, fields, "Index");
+    g_array_append_val(txn->operations, operation);
+}
+
+static void read_item(struct consul_decoder *decoder, json_t *item, struct consul_txn *txn) {
+    static const char *const kinds[] = {"KV", "Node", "Service", "Check", NULL};
+    (void)decoder_expect(decoder, item, JSON_OBJECT, "an operation");
+    decoder_allow_only(decoder, item, kinds);
+    for (const char *const *kind = kinds; *kind != NULL; kind++) {
+        json_t *fields = decoder_find(item, *kind);
+        if (!decoder_expect(decoder, fields, JSON_OBJECT, *kind)) continue;
+        if (kind == kinds)
+            read_operation(decoder, fields, txn);
+        else
+            decoder_refuse(decoder, 501,
+                           "Conclave has no catalog, so a transaction can have only KV operations");
+    }
+}
+
+struct consul_refusal consul_read_txn(struct bytes body, struct consul_txn *txn) {
+    struct consul_decoder decoder = {"Failed to parse body: "};
+    json_auto_t *root = decoder_load(&decoder, body);
+    size_t count = json_array_size(root);
+    *txn = (struct consul_txn){g_array_new(false, false, sizeof(struct consul_operation)),
+                               g_ptr_array_new_with_free_func(g_free)};
+    (void)decoder_expect(&decoder, root, JSON_ARRAY, "a list of operations");
+    if (count > CONSUL_OPERATIONS_MAX)
+        decoder_refuse(&decoder, 413, "Transaction contains too many operations (%zu > %u)", count,
+                       CONSUL_OPERATIONS_MAX);
+    for (size_t i = 0; i < count && decoder.refusal.status == 0; i++)
+        read_item(&decoder, json_array_get(root, i), txn);
+    return decoder.refusal;
+}
+
+void consul_txn_clear(struct consul_txn *txn) {
+    g_clear_pointer(&txn->operations, g_array_unref);
+    g_clear_pointer(&txn->memory, g_ptr_array_unref);
+}

@@ -1,0 +1,65 @@
+// The bodies of requests. As in Go, the names of fields may have any case, null means the default,
+// and what follows the first value is ignored.
+#ifndef CONCLAVE_GATEWAY_CONSUL_BODIES_H
+#define CONCLAVE_GATEWAY_CONSUL_BODIES_H
+
+#include <glib.h>
+
+#include "common/bytes.h"
+
+#define CONSUL_OPERATIONS_MAX 128u // of a transaction
+
+struct consul_refusal {
+    int status; // of HTTP. 0: none
+    char *text; // the caller frees it
+};
+
+// ---------------------------------------------------------------- sessions
+
+struct consul_session_wish {
+    char *name, *ttl; // never NULL
+    char *node;       // NULL: the gateway's
+    int64_t ttl_ns;   // 0: none
+    int64_t lock_delay_ns;
+    bool deletes;   // its entries at its end
+    bool has_check; // serfHealth
+};
+// An empty body asks for the defaults. Clear the wish also after a refusal.
+struct consul_refusal consul_read_session_wish(struct bytes body, struct consul_session_wish *wish);
+void consul_session_wish_clear(struct consul_session_wish *wish);
+
+// ---------------------------------------------------------------- transactions
+
+enum consul_verb {
+    CONSUL_SET,
+    CONSUL_CAS,
+    CONSUL_LOCK,
+    CONSUL_UNLOCK,
+    CONSUL_DELETE,
+    CONSUL_DELETE_CAS,
+    CONSUL_DELETE_TREE,
+    CONSUL_GET, // this and the following ones change nothing
+    CONSUL_GET_OR_EMPTY,
+    CONSUL_GET_TREE,
+    CONSUL_CHECK_SESSION,
+    CONSUL_CHECK_INDEX,
+    CONSUL_CHECK_NOT_EXISTS,
+    CONSUL_UNKNOWN_VERB,
+};
+
+struct consul_operation {
+    enum consul_verb verb;
+    const char *key, *session, *verb_name; // never NULL
+    struct bytes value;
+    uint64_t flags, index;
+};
+
+struct consul_txn {
+    GArray *operations; // struct consul_operation
+    GPtrArray *memory;  // that these point to
+};
+// Clear it also after a refusal.
+struct consul_refusal consul_read_txn(struct bytes body, struct consul_txn *txn);
+void consul_txn_clear(struct consul_txn *txn); // also one that is all zeros
+
+#endif
