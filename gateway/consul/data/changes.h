@@ -1,0 +1,41 @@
+// Consul's operations on entries, on a store. Their errors, and the order of those, are Consul's.
+// Roles and limits fail the store instead.
+#ifndef CONCLAVE_GATEWAY_CONSUL_CHANGES_H
+#define CONCLAVE_GATEWAY_CONSUL_CHANGES_H
+
+#include "consul/text/bodies.h"
+#include "entries.h"
+
+struct consul_writer { // for the requests of one commit. Start the rest with zeros
+    const struct consul_layout *layout;
+    struct key_store store;
+    GArray *sessions;       // the numbers of those that the commit must guard
+    bool has_shown_pending; // a reply has the index of a change of this commit
+    // The current request needs a later commit. Otherwise two values of an entry would have the
+    // index that a client has seen, and its CAS would overwrite the second one.
+    bool must_wait;
+};
+
+void consul_writer_open(struct consul_writer *writer, const struct consul_layout *layout,
+                        struct upstream *upstream);
+void consul_writer_plan(struct consul_writer *writer, struct plan *plan);
+void consul_writer_close(struct consul_writer *writer); // also one that is all zeros
+
+// If the entry's session has ended, this releases or deletes it, and starts its lock-delay. It also
+// deletes a void record. Until then, the entry counts as locked.
+void consul_settle(struct consul_writer *writer, struct bytes name);
+
+// A request for /v1/kv. These return the status of HTTP, and add the body. A request with a verb
+// for a tree must have the store for itself.
+int consul_run_single(struct consul_writer *writer, const struct consul_operation *operation,
+                      struct buffer *out);
+int consul_run_txn(struct consul_writer *writer, const GArray *operations, struct buffer *out);
+// For a transaction that has failed the store with STORE_DENIED.
+int consul_deny_txn(const struct consul_writer *writer, const GArray *operations,
+                    struct buffer *out);
+
+bool consul_only_reads(const GArray *operations);
+// Deletes as much of the tree as one commit can. False: a part is left.
+bool consul_delete_part(struct consul_writer *writer, const char *key);
+
+#endif
