@@ -1,0 +1,120 @@
+// Decides from the headers of a call whether it may come in, and as which user.
+#include "serve/origin.h"
+#include "serve/state.h"
+#include "service.h"
+
+enum { METHOD_ORDINARY, METHOD_VITAL };
+
+static void refuse(struct rpc_call *rpc, int status, const char *text) {
+    consul_respond_text(rpc, status, text);
+    rpc_finish(rpc, RPC_OK, NULL);
+}
+
+// ---------------------------------------------------------------- web pages
+
+// A site can point its name at loopback, and its pages then send no Origin with a GET. With TLS,
+// the certificate would not have that name.
+static const char *find_foreign_site(const struct consul *consul, struct rpc_call *rpc,
+                                     const struct plain_request *request) {
+    const struct arrival arrival = rpc_arrival(rpc);
+    if (request->origin != NULL && !origin_is_allowed(request->origin, NULL))
+        return request->origin;
+    bool checks_host = arrival.is_loopback && !arrival.with_tls && request->host != NULL;
+    return checks_host && !host_is_allowed(request->host, consul->options->hosts) ? request->host
+                                                                                  : NULL;
+}
+
+static void refuse_site(struct consul *consul, struct rpc_call *rpc, const char *site) {
+    g_autofree char *shown = g_strescape(site, NULL);
+    metrics[COUNT_REQUESTS_FOREIGN]++;
+    server_warn(consul->server,
+                "audit: refused a request for Consul that may come from a web page of \"%.200s\". "
+                "If that is a name of this gateway, add it to [consul] hosts",
+                shown);
+    refuse(rpc, 403,
+           "Permission denied: web pages may not use the gateway. If you reach it on loopback "
+           "under another name, add that to [consul] hosts");
+}
+
+// ---------------------------------------------------------------- logins
+
+static void take_login(void *rpc, enum login_result result, struct upstream *upstream,
+                       const char *reason) {
+    if (result == LOGIN_ACCEPTED)
+        rpc_admit(rpc, upstream);
+    else if (result == LOGIN_UNAVAILABLE)
+        refuse(rpc, 500, "No cluster leader");
+    else if (result == LOGIN_FULL)
+        refuse(rpc, 429,
+               "The gateway serves as many users as [users] limit allows. Use another one");
+    else
+        refuse(rpc, 403, "ACL not found");
+}
+
+static void log_in(struct consul *consul, struct rpc_call *rpc,
+                   const struct plain_request *request) {
+    struct user_login login = {false, rpc_certificates(rpc), rpc_network(rpc), take_login, rpc};
+    struct consul_target target;
+    (void)consul_target_read(request->target, &target);
+    const char *token = consul_parameter(&target, "token");
+    if (token == NULL || token[0] == 0) token = rpc_token(rpc);
+    if (token != NULL && token[0] != 0) {
+        if (g_str_has_prefix(token, "Bearer ")) token += strlen("Bearer ");
+        if (!users_log_in_with(consul->users, NULL, token, login))
+            refuse(rpc, 403, "ACL not found");
+    } else if (login.credentials.length > 0) {
+        users_log_in(consul->users, &login);
+    } else {
+        users_note_stranger(consul->users, login.network);
+        refuse(rpc, 403, "Permission denied");
+    }
+    consul_target_clear(&target);
+}
+
+// ---------------------------------------------------------------- the service
+
+static void admit(void *context, struct rpc_call *rpc) {
+    struct consul *consul = context;
+    const struct plain_request request = plain_request(rpc);
+    const char *site = find_foreign_site(consul, rpc, &request);
+    metrics[COUNT_CONSUL_REQUESTS]++;
+    if (site != NULL)
+        refuse_site(consul, rpc, site);
+    else if (request.announced_bytes > consul->options->body_bytes)
+        consul_refuse_size(consul, rpc, request.announced_bytes);
+    else if (g_str_has_prefix(request.target, "/v1/status/"))
+        rpc_admit(rpc, NULL);
+    else if (users_must_log_in(consul->users))
+        log_in(consul, rpc, &request);
+    else
+        rpc_admit(rpc, consul->keyspace->own);
+}
+
+static void release(void *consul, void *upstream) {
+    if (upstream != NULL) users_release(((struct consul *)consul)->users, upstream);
+}
+
+static struct share *share_of(void *upstream) {
+    return upstream != NULL ? ((struct upstream *)upstream)->share : NULL;
+}
+
+static size_t choose_method(const char *target) {
+    return g_str_has_prefix(target, "/v1/session/renew/") ||
+                   g_str_has_prefix(target, "/v1/session/destroy/")
+               ? METHOD_VITAL
+               : METHOD_ORDINARY;
+}
+
+struct rpc_service consul_service(struct consul *consul) {
+    static const struct rpc_method methods[] = {
+        [METHOD_ORDINARY] = {.handle = consul_route},
+        [METHOD_VITAL] = {.handle = consul_route, .is_urgent = true, .is_vital = true}};
+    return (struct rpc_service){methods,
+                                G_N_ELEMENTS(methods),
+                                consul,
+                                admit,
+                                release,
+                                .share_of = share_of,
+                                .choose_method = choose_method,
+                                .token_header = "x-consul-token"};
+}

@@ -1,0 +1,137 @@
+// What the files of the service share.
+//
+//   door.c: who may call -> routes.c -> queries.c:  reads, and blocking queries (readings.c)
+//                                    -> writes.c:   many calls share one commit (commit/batch.h)
+//                                    -> sessions.c: create, renew and destroy (keeper.c)
+//                                    -> agent.c:    what the gateway says about itself
+//   the mirror -> sweeper.c: releases the locks of ended sessions
+//
+// Each call is a pipeline with one request. So calls that can go on wait in the batcher's queue,
+// where identities take turns.
+#ifndef CONCLAVE_GATEWAY_CONSUL_SERVICE_H
+#define CONCLAVE_GATEWAY_CONSUL_SERVICE_H
+
+#include <event2/event.h>
+#include <inttypes.h>
+
+#include "commit/batch.h"
+#include "consul/consul.h"
+#include "consul/data/changes.h"
+#include "consul/text/target.h"
+#include "serve/plain.h"
+
+#define CONSUL_JSON_TYPE "application/json"
+
+struct consul {
+    const struct consul_options *options;
+    struct event_base *loop;
+    struct server *server;
+    struct keyspace *keyspace;
+    struct users *users;
+    struct rpc_service service;
+    struct consul_layout layout;
+    struct batcher batcher;
+    struct mirror_listener listener;
+    struct event *tick;
+    bool is_stopping;
+
+    uint64_t fresh_ns; // the mirror has all that was committed before this time. 0: not yet
+    uint64_t probe_ns; // when the open barrier for that began. 0: there is none
+    struct upstream_wait probe;
+
+    GQueue queries;            // that have no answer yet
+    GHashTable *waiting;       // GQueue of calls by the number of a session. 0 stands for any
+    uint64_t sessions_changed; // the revision at which one last began or ended
+    GHashTable *kept;          // of keeper.c
+    struct consul_sweeper *sweeper;
+};
+
+struct consul_call { // the first field of a larger struct, whose other fields start as zeros
+    struct request_pipeline pipeline; // without an upstream if the call needs no login
+    struct queued_request queued;
+    struct consul *consul;
+    struct rpc_call *rpc;
+    struct plain_request request;
+    struct consul_target target;
+    const char *subject;                     // the rest of the path, such as a key
+    void (*step)(struct consul_call *call);  // the next one
+    void (*clear)(struct consul_call *call); // frees the other fields. May be NULL
+    struct upstream_wait wait;
+    GList in_waiting;        // its data is NULL unless it is in `waiting` ...
+    int64_t awaited_session; // ... for this number
+};
+
+struct consul_handler {
+    size_t bytes; // of its struct
+    void (*begin)(struct consul_call *call);
+};
+
+static inline uint64_t consul_now_ns(const struct consul *consul) {
+    return upstream_now_ns(consul->keyspace->own);
+}
+static inline bool consul_has(const struct consul_call *call, const char *parameter) {
+    return consul_parameter(&call->target, parameter) != NULL;
+}
+// A holder learns only from a failed query that it may have lost its lock.
+bool consul_has_lost_cluster(const struct consul *consul);
+
+// ---------------------------------------------------------------- door.c and routes.c
+
+struct rpc_service consul_service(struct consul *consul);
+void consul_route(struct rpc_call *rpc, const ProtobufCMessage *message);
+
+// ---------------------------------------------------------------- call.c
+
+// These two go on later.
+void consul_later(struct consul_call *call, void (*step)(struct consul_call *call));
+void consul_sync(struct consul_call *call, void (*step)(struct consul_call *call)); // or fails it
+void consul_await_rights(struct consul_call *call, void (*step)(struct consul_call *call));
+bool consul_advance(struct request_pipeline *pipeline, uint64_t now_ns);
+
+// Its `step` follows when this session begins or ends, or is swept, or with consul_wake().
+void consul_await_session(struct consul_call *call, int64_t number);
+void consul_wake_for_session(struct consul *consul, int64_t number);
+void consul_wake(struct consul_call *call); // it need not wait for a session
+
+void consul_respond_text(struct rpc_call *rpc, int status, const char *text); // and no more
+// All these free the call.
+void consul_finish(struct consul_call *call);
+void consul_reply(struct consul_call *call, struct plain_response *response);
+void consul_reply_json(struct consul_call *call, const char *text);
+G_GNUC_PRINTF(3, 4)
+void consul_refuse(struct consul_call *call, int status, const char *format, ...);
+void consul_fail(struct consul_call *call, uint16_t status); // of the cluster or the engine
+void consul_refuse_size(struct consul *consul, struct rpc_call *rpc,
+                        uint64_t bytes); // it ends the rpc
+
+// ---------------------------------------------------------------- the handlers
+
+extern const struct consul_handler consul_get_keys, consul_get_session, consul_get_sessions;
+void consul_queries_review(struct consul *consul); // several times a second
+
+extern const struct consul_handler consul_put_key, consul_delete_keys, consul_put_txn;
+extern const struct batch_hooks consul_batch_hooks;
+
+extern const struct consul_handler consul_create_session, consul_renew_session,
+    consul_destroy_session;
+
+extern const struct consul_handler consul_get_self, consul_get_leader, consul_get_peers;
+
+// ---------------------------------------------------------------- keeper.c and sweeper.c
+
+#define CONSUL_KEPT_MS 30000u // the lease of a session that this gateway renews
+void consul_keep(struct consul *consul, struct upstream *upstream, int64_t number);
+void consul_keeper_review(struct consul *consul, uint64_t now_ns); // several times a second
+void consul_keeper_clear(struct consul *consul);
+
+// There is a sweeper while the mirror is open. A new one looks at all records.
+void consul_sweeper_begin(struct consul *consul);
+void consul_sweeper_end(struct consul *consul); // there need not be one
+void consul_sweeper_hear_record(struct consul_sweeper *sweeper, const struct version *event);
+void consul_sweeper_hear_key(struct consul_sweeper *sweeper, const struct version *event);
+void consul_sweeper_hear_end(struct consul_sweeper *sweeper, int64_t session);
+bool consul_sweeper_has_work(const struct consul_sweeper *sweeper);
+void consul_sweeper_work(struct consul_sweeper *sweeper);
+bool consul_sweeper_knows_locks(const struct consul_sweeper *sweeper, int64_t session);
+
+#endif
