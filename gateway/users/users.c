@@ -202,6 +202,11 @@ static void remove_call(struct user *user) {
     tend_soon(user->users, false);
 }
 
+void users_keep(struct users *users, struct upstream *upstream) {
+    if (upstream != users->keyspace->own)
+        add_call(g_hash_table_lookup(users->by_upstream, upstream));
+}
+
 void users_release(struct users *users, struct upstream *upstream) {
     if (upstream != users->keyspace->own)
         remove_call(g_hash_table_lookup(users->by_upstream, upstream));

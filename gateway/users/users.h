@@ -52,6 +52,7 @@ void users_log_in(struct users *users, const struct user_login *login);
 bool users_log_in_with(struct users *users, const char *name, const char *text,
                        struct user_login login);
 void users_note_stranger(struct users *users, uint64_t network); // it has no credentials at all
+void users_keep(struct users *users, struct upstream *upstream); // for one more users_release()
 void users_release(struct users *users,
                    struct upstream *upstream); // does nothing for the gateway's own upstream
 
