@@ -1,0 +1,232 @@
+// Settles the entries whose session has ended, and deletes void records (data/changes.h). It uses
+// the gateway's own identity. All gateways do that, and the guards let one of them win.
+#include "common/tables.h"
+#include "serve/state.h"
+#include "service.h"
+
+#define NAMES_MAX 1024u // of one commit. Each takes up to five steps
+#define BYTES_MAX MIB
+#define PAUSE_NS  (200 * MS_NS) // after a commit for a single entry has failed
+
+struct consul_holder { // a session that has had a lock
+    int64_t number;
+    GHashTable *names; // of the records that name it, as they are stored
+    bool has_ended;
+};
+
+struct consul_sweep {
+    struct job job;
+    struct consul *consul;
+    struct consul_sweeper *sweeper; // NULL: that has ended meanwhile
+    struct consul_writer writer;
+    GPtrArray *names;
+    guint planned; // of these
+};
+
+struct consul_sweeper {
+    struct consul *consul;
+    GHashTable *holders;        // by number
+    GQueue due;                 // the stored names of records
+    struct consul_sweep *sweep; // that is open, or NULL
+    guint most;                 // names for the next one
+    uint64_t pause_ns;          // until then it begins none
+};
+
+static const struct mirror *mirror_of(const struct consul_sweeper *sweeper) {
+    return sweeper->consul->layout.mirror;
+}
+
+// Only the key knows the whole of a long name. Without the key, the stored name is as good.
+static struct bytes whole_name(const struct mirror *mirror, struct bytes stored) {
+    const struct bytes *whole =
+        stored.length == WIRE_NAME_MAX ? mirror_whole_name(mirror, stored) : NULL;
+    return whole != NULL ? *whole : bytes_after(stored, mirror_prefix(mirror).length);
+}
+
+// ---------------------------------------------------------------- who holds what
+
+static void free_holder(void *holder) {
+    g_hash_table_unref(((struct consul_holder *)holder)->names);
+    g_free(holder);
+}
+
+static void add_due(struct consul_sweeper *sweeper, struct bytes stored) {
+    g_queue_push_tail(&sweeper->due, bytes_copy(stored));
+    metrics[GAUGE_CONSUL_UNSWEPT]++;
+}
+
+static void forget_if_done(struct consul_sweeper *sweeper, const struct consul_holder *holder) {
+    int64_t number = holder->number;
+    if (!holder->has_ended || g_hash_table_size(holder->names) > 0) return;
+    g_hash_table_remove(sweeper->holders, &number);
+    consul_wake_for_session(sweeper->consul, number);
+}
+
+static void add_lock(struct consul_sweeper *sweeper, struct bytes stored, struct consul_id id) {
+    struct consul_holder *holder = g_hash_table_lookup(sweeper->holders, &id.number);
+    if (holder == NULL) {
+        holder = g_new(struct consul_holder, 1);
+        *holder = (struct consul_holder){id.number, table_of_bytes(g_free)};
+        holder->has_ended =
+            !consul_session_find(&sweeper->consul->layout, id, &(struct consul_session){0});
+        g_hash_table_insert(sweeper->holders, &holder->number, holder);
+    }
+    g_hash_table_add(holder->names, bytes_copy(stored));
+    if (holder->has_ended) add_due(sweeper, stored);
+}
+
+static void remove_lock(struct consul_sweeper *sweeper, struct bytes stored, int64_t number) {
+    struct consul_holder *holder = g_hash_table_lookup(sweeper->holders, &number);
+    if (holder != NULL && g_hash_table_remove(holder->names, &stored))
+        forget_if_done(sweeper, holder);
+}
+
+bool consul_sweeper_knows_locks(const struct consul_sweeper *sweeper, int64_t session) {
+    return g_hash_table_contains(sweeper->holders, &session);
+}
+
+// ---------------------------------------------------------------- the mirror
+
+// All zeros if the version is NULL, or is no record of this service.
+static struct consul_record record_in(const struct consul_sweeper *sweeper,
+                                      const struct version *version) {
+    struct bytes outer = mirror_prefix(mirror_of(sweeper));
+    bool is_own = version != NULL && bytes_begin_with(version->key->name, outer) &&
+                  bytes_begin_with(bytes_after(version->key->name, outer.length),
+                                   sweeper->consul->layout.prefix);
+    return consul_record_read(is_own ? version_value(version) : (struct bytes){0});
+}
+
+static void add_if_void(struct consul_sweeper *sweeper, const struct version *record) {
+    const struct mirror *mirror = mirror_of(sweeper);
+    const struct consul_record content = record_in(sweeper, record);
+    if (consul_record_is_empty(&content)) return;
+    const struct version *key =
+        mirror_get(mirror, whole_name(mirror, record->key->name), mirror_state(mirror)->complete);
+    if (key == NULL || record->modified < key->created) add_due(sweeper, record->key->name);
+}
+
+static void take_record(struct consul_sweeper *sweeper, const struct version *record) {
+    const struct consul_id holder = record_in(sweeper, record).session;
+    if (holder.number != 0) add_lock(sweeper, record->key->name, holder);
+    add_if_void(sweeper, record);
+}
+
+void consul_sweeper_hear_record(struct consul_sweeper *sweeper, const struct version *event) {
+    int64_t before = record_in(sweeper, event->older).session.number;
+    if (before != record_in(sweeper, event).session.number)
+        remove_lock(sweeper, event->key->name, before);
+    take_record(sweeper, event);
+}
+
+void consul_sweeper_hear_key(struct consul_sweeper *sweeper, const struct version *event) {
+    const struct mirror *mirror = mirror_of(sweeper);
+    if (event->number > 1 || !bytes_begin_with(event->key->name, sweeper->consul->layout.prefix))
+        return;
+    const struct stored_name stored = names_store(mirror_prefix(mirror), event->key->name);
+    add_if_void(sweeper, mirror_get_internal_at(mirror, stored_bytes(&stored),
+                                                mirror_state(mirror)->complete));
+}
+
+void consul_sweeper_hear_end(struct consul_sweeper *sweeper, int64_t session) {
+    struct consul_holder *holder = g_hash_table_lookup(sweeper->holders, &session);
+    GHashTableIter each;
+    if (holder == NULL) return;
+    holder->has_ended = true;
+    g_hash_table_iter_init(&each, holder->names);
+    for (gpointer name; g_hash_table_iter_next(&each, &name, NULL);)
+        add_due(sweeper, *(struct bytes *)name);
+    forget_if_done(sweeper, holder);
+}
+
+// ---------------------------------------------------------------- commits
+
+static void plan_sweep(struct job *job) {
+    struct consul_sweep *sweep = (struct consul_sweep *)job;
+    struct key_store *store = &sweep->writer.store;
+    consul_writer_close(&sweep->writer);
+    consul_writer_open(&sweep->writer, &sweep->consul->layout, job->upstream);
+    for (sweep->planned = 0; sweep->planned < sweep->names->len && store->totals.bytes < BYTES_MAX;
+         sweep->planned++)
+        consul_settle(
+            &sweep->writer,
+            whole_name(job->plan.mirror, *(struct bytes *)sweep->names->pdata[sweep->planned]));
+    store_check(store);
+    if (store->failure == STORE_GOOD) consul_writer_plan(&sweep->writer, &job->plan);
+}
+
+// One entry may be to blame, so the next commits have fewer.
+static void take_failure(struct consul_sweeper *sweeper, guint names, uint16_t status) {
+    metrics[COUNT_CONSUL_SWEEPS_FAILED]++;
+    sweeper->most = MAX(names / 2, 1);
+    if (names > 1) return;
+    sweeper->pause_ns = consul_now_ns(sweeper->consul) + PAUSE_NS;
+    if (status == WIRE_DENIED || status == WIRE_FULL)
+        server_warn(sweeper->consul->server,
+                    "cannot release the lock of an ended Consul session: %s",
+                    status == WIRE_FULL
+                        ? "the cluster is full, or a quota is reached. Delete some keys"
+                        : "the gateway's identity needs read and write for [consul] prefix");
+}
+
+static void finish_sweep(struct job *job, uint16_t status) {
+    g_autofree struct consul_sweep *sweep = (struct consul_sweep *)job;
+    g_autoptr(GPtrArray) names = sweep->names;
+    struct consul_sweeper *sweeper = sweep->sweeper;
+    enum store_failure failure = sweep->writer.store.failure;
+    if (status == WIRE_OK && failure != STORE_GOOD)
+        status = failure == STORE_DENIED ? WIRE_DENIED : WIRE_TOO_LARGE;
+    consul_writer_close(&sweep->writer);
+    if (sweeper == NULL) return;
+    sweeper->sweep = NULL;
+    sweeper->most = NAMES_MAX;
+    metrics[COUNT_CONSUL_SWEEPS] += job->committed;
+    metrics[GAUGE_CONSUL_UNSWEPT] -= names->len;
+    if (status != WIRE_OK) take_failure(sweeper, names->len, status);
+    for (guint i = status == WIRE_OK ? sweep->planned : 0; i < names->len; i++)
+        add_due(sweeper, *(struct bytes *)names->pdata[i]);
+}
+
+bool consul_sweeper_has_work(const struct consul_sweeper *sweeper) {
+    return sweeper->due.length > 0 && sweeper->sweep == NULL &&
+           consul_now_ns(sweeper->consul) >= sweeper->pause_ns;
+}
+
+// It needs no barrier, because the mirror reports each later change.
+void consul_sweeper_work(struct consul_sweeper *sweeper) {
+    if (!consul_sweeper_has_work(sweeper)) return;
+    struct consul_sweep *sweep = sweeper->sweep = g_new(struct consul_sweep, 1);
+    *sweep = (struct consul_sweep){{sweeper->consul->keyspace->own, plan_sweep, finish_sweep,
+                                    .serializable = true, .is_own = true},
+                                   sweeper->consul,
+                                   sweeper,
+                                   .names = g_ptr_array_new_with_free_func(g_free)};
+    while (sweeper->due.length > 0 && sweep->names->len < sweeper->most)
+        g_ptr_array_add(sweep->names, g_queue_pop_head(&sweeper->due));
+    job_run(&sweep->job);
+}
+
+// ---------------------------------------------------------------- its life
+
+void consul_sweeper_begin(struct consul *consul) {
+    const struct mirror *mirror = consul->layout.mirror;
+    uint8_t both[NAMES_PREFIX_MAX + CONSUL_PREFIX_MAX], end[sizeof both];
+    struct bytes prefix =
+        names_join(mirror_prefix(mirror), consul->layout.prefix, both, sizeof both);
+    struct cursor cursor = mirror_cursor(mirror, range_of_prefix(prefix, end), true);
+    consul->sweeper = g_new(struct consul_sweeper, 1);
+    *consul->sweeper =
+        (struct consul_sweeper){consul, table_of_numbers(free_holder), .most = NAMES_MAX};
+    for (const struct version *record;
+         (record = cursor_next(&cursor, mirror_state(mirror)->complete));)
+        take_record(consul->sweeper, record);
+}
+
+void consul_sweeper_end(struct consul *consul) {
+    g_autofree struct consul_sweeper *sweeper = g_steal_pointer(&consul->sweeper);
+    if (sweeper == NULL) return;
+    if (sweeper->sweep != NULL) sweeper->sweep->sweeper = NULL;
+    g_hash_table_unref(sweeper->holders);
+    g_queue_clear_full(&sweeper->due, g_free);
+    metrics[GAUGE_CONSUL_UNSWEPT] = 0;
+}
