@@ -165,8 +165,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "cli": ("", "cli/base cli/verbs cli/shell cli/tune cli/qualify cli/offline cli/import"),
     "gateway/common": ("arrival.h bytes.h metrics.h metrics.def own_warnings.h tables.h", "protocol/register"),
     "gateway/shares": ("fair_queue.h share.h", "gateway/common"),
-    "gateway/serve": ("buffer.h connection.h rpc.h server.h", "protocol/names security gateway/common "
-                                                              "gateway/shares monitor/prometheus"),
+    "gateway/serve": ("buffer.h connection.h message.h origin.h plain.h rpc.h server.h state.h",
+                      "protocol/names security gateway/common gateway/shares monitor/prometheus"),
     "gateway/mirror": ("image.h mirror.h names.h watchers.h work.h",
                        "protocol/wire client/engine gateway/common gateway/shares"),
     "gateway/commit": ("backlog.h batch.h denials.h job.h leases.h plan.h range_set.h renewals.h store.h turns.h "
@@ -197,11 +197,16 @@ MODULES: dict[str, tuple[str, str]] = {
                               f"{PUBLIC} protocol/wire cli/base gateway/common gateway/mirror"),
     "gateway/import/etcd": ("from_etcd.h", f"{PUBLIC} protocol/wire protocol/remote cli/import gateway/common "
                                            "gateway/import/shared"),
+    "gateway/consul": ("consul.h", "gateway/serve gateway/cluster gateway/users"),
+    "gateway/consul/text": ("bodies.h target.h", "gateway/common"),
+    "gateway/consul/data": ("changes.h formats.h", "gateway/serve gateway/commit gateway/consul/text"),
+    "gateway/consul/service": ("", "gateway/common gateway/serve gateway/mirror gateway/commit gateway/cluster "
+                                   "gateway/consul gateway/consul/text gateway/consul/data"),
     "gateway/import": ("", "cli/import gateway/import/etcd"),
     "gateway/program": ("", f"{PUBLIC} protocol/names protocol/register base/settings gateway/common "
                             "gateway/serve gateway/register gateway/cluster gateway/loan gateway/etcd "
                             "gateway/mirror gateway/redis gateway/redis/data gateway/zookeeper "
-                            "gateway/zookeeper/tree"),
+                            "gateway/zookeeper/tree gateway/consul gateway/consul/data"),
     "bindings": ("", PUBLIC),
 }
 

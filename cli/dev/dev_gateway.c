@@ -31,6 +31,8 @@ static const struct {
                         "SET job me NX PX 30000"},
     [REGISTER_ZOOKEEPER] = {"--zookeeper-listen", "ZooKeeper's clients",
                             "zkCli.sh -server 127.0.0.1:", "create /greeting hello"},
+    [REGISTER_CONSUL] = {"--consul-listen", "Consul's clients",
+                         "consul kv put -http-addr=127.0.0.1:", "greeting hello"},
 };
 
 // Returns the first protocol from this one on that is to be served, or REGISTER_PROTOCOLS.

@@ -32,6 +32,8 @@ static const struct option_spec options[] = {
     {0, "zookeeper-port", "PORT", OPTION_NUMBER, AT(gateway_ports[REGISTER_ZOOKEEPER]), 0,
      UINT16_MAX,
      "serve ZooKeeper's clients on this TCP port of 127.0.0.1, usually 2181 (default 0: do not)"},
+    {0, "consul-port", "PORT", OPTION_NUMBER, AT(gateway_ports[REGISTER_CONSUL]), 0, UINT16_MAX,
+     "serve Consul's clients on this TCP port of 127.0.0.1, usually 8500 (default 0: do not)"},
     {0, "durability", DEV_DURABILITIES, OPTION_CHOICE, AT(durability), 0, 0,
      "disk (default): acknowledged changes survive a restart, as in production; memory: faster, "
      "but nothing survives a restart"},

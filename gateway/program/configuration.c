@@ -70,6 +70,15 @@ static const struct config_key keys[] = {
     RANGE(zookeeper, "container_check", DURATION, sweep_ns, "60s", 100 * MS_NS, 24 * HOUR_NS),
     TEXT(zookeeper, super_user, ""),
 
+    PORTS(consul, REGISTER_CONSUL, "off"),
+    TEXT(consul, prefix, "consul/"),
+    TEXT(consul, node, ""),
+    TEXT(consul, datacenter, "dc1"),
+    TEXT(consul, hosts, ""),
+    // The defaults are Consul's kv_max_value_size and session_ttl_min.
+    RANGE(consul, "body", SIZE, body_bytes, "512KiB", 4 * KIB, 1500 * KIB),
+    RANGE(consul, "min_ttl", DURATION, min_ttl_ns, "10s", SECOND_NS, 24 * HOUR_NS),
+
     RANGE(service, "ttl", DURATION, ttl_ns, "5s", 2 * SECOND_NS, 600 * SECOND_NS),
     RANGE(service, "history_timeout", DURATION, history_ns, "60s", 0, HOUR_NS),
 

@@ -10,9 +10,9 @@
 #define CONFIGURATION_LIST_BYTES    2048u
 #define CONFIGURATION_NAME_BYTES    224u
 #define CONFIGURATION_LISTENERS_MAX 16u
-#define CONFIGURATION_KEYS_MAX      64u
+#define CONFIGURATION_KEYS_MAX      96u
 #define CONFIGURATION_INSTANCES_MAX 9u
-#define CONFIGURATION_PREFIX_MAX    64u  // of [redis] and [zookeeper]
+#define CONFIGURATION_PREFIX_MAX    64u  // of a protocol
 #define CONFIGURATION_MIRROR_MAX    128u // of [mirror] prefix
 
 struct listen_address {
@@ -60,6 +60,11 @@ struct configuration {
         char prefix[CONFIGURATION_PREFIX_MAX + 1], super_user[CONFIGURATION_NAME_BYTES];
         uint64_t min_timeout_ns, max_timeout_ns, packet_bytes, sweep_ns;
     } zookeeper;
+    struct {
+        char prefix[CONFIGURATION_PREFIX_MAX + 1], hosts[CONFIGURATION_LIST_BYTES];
+        char node[CONFIGURATION_NAME_BYTES], datacenter[CONFIGURATION_NAME_BYTES];
+        uint64_t body_bytes, min_ttl_ns;
+    } consul;
     struct {
         uint64_t ttl_ns, history_ns;
     } service;

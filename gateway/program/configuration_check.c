@@ -262,6 +262,23 @@ static void check_zookeeper(struct config_reader *reader) {
                "x509:SUBJECT");
 }
 
+// Both protocols keep records beside their keys, and would delete each other's.
+static void check_consul(struct config_reader *reader) {
+    const struct configuration *configuration = reader->config;
+    const char *prefix = configuration->consul.prefix, *other = configuration->zookeeper.prefix;
+    if (!g_str_has_suffix(prefix, "/"))
+        REFUSE(reader, "consul", "prefix", "must end with a slash, as in consul/");
+    else if (configuration_serves(configuration, REGISTER_CONSUL) &&
+             (g_str_has_prefix(prefix, other) || g_str_has_prefix(other, prefix)))
+        REFUSE(reader, "consul", "prefix", "overlaps [zookeeper] prefix; change one of them");
+    g_auto(GStrv) hosts = split_list(((struct configuration *)reader->config)->consul.hosts);
+    for (char **host = hosts; *host != NULL; host++)
+        if (strpbrk(*host, ":/ ") != NULL)
+            REFUSE(reader, "consul", "hosts",
+                   "\"%.60s\" is no host name; allowed: names without a scheme and a port, or *",
+                   *host);
+}
+
 void configuration_check(struct config_reader *reader) {
     const struct configuration *configuration = reader->config;
     check_endpoints(reader);
@@ -273,6 +290,7 @@ void configuration_check(struct config_reader *reader) {
     check_origins(reader);
     check_tls(reader);
     check_zookeeper(reader);
+    check_consul(reader);
     if (!g_utf8_validate(configuration->etcd.name, -1, NULL))
         REFUSE(reader, "etcd", "name", "is not valid UTF-8, which etcd's clients need");
     const char *master = configuration->redis.master_name;

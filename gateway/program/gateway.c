@@ -13,6 +13,8 @@
 #include "clocks.h"
 #include "cluster/handles.h"
 #include "conclave.h"
+#include "consul/consul.h"
+#include "consul/data/formats.h"
 #include "etcd/etcd.h"
 #include "loan/borrower.h"
 #include "loan/lender.h"
@@ -33,6 +35,7 @@
 static_assert(CONFIGURATION_INSTANCES_MAX == LAYOUT_INSTANCES &&
                   CONFIGURATION_PREFIX_MAX == LAYOUT_PREFIX_MAX &&
                   CONFIGURATION_PREFIX_MAX == ZK_PREFIX_MAX &&
+                  CONFIGURATION_PREFIX_MAX == CONSUL_PREFIX_MAX &&
                   CONFIGURATION_MIRROR_MAX == NAMES_PREFIX_MAX,
               "the same limits");
 
@@ -50,6 +53,7 @@ struct gateway {
     struct etcd_options etcd_options;
     struct redis_options redis_options;
     struct zookeeper_options zookeeper_options;
+    struct consul_options consul_options;
     struct server *server;
     struct cluster *cluster;
     struct registrar *registrar;
@@ -59,6 +63,7 @@ struct gateway {
     struct etcd *etcd;
     struct redis *redis;         // NULL: it has no listener
     struct zookeeper *zookeeper; // likewise
+    struct consul *consul;       // likewise
     GString *urls[REGISTER_PROTOCOLS], *status_urls;
     char *default_name; // several gateways on a host are different members
     bool is_reading_file;
@@ -95,6 +100,7 @@ static void stop(struct gateway *gateway) {
     sd_notify(0, "STOPPING=1");
     server_stop(gateway->server);
     etcd_stop(gateway->etcd);
+    if (gateway->consul != NULL) consul_stop(gateway->consul);
     gateway->stopped_ns = node_clock_ns();
     event_add(gateway->grace, &(struct timeval){.tv_sec = grace_s});
 }
@@ -116,7 +122,8 @@ static void on_signal(int number, short what, void *context) {
 // Other protocols work at a lower level, and must stay ready while the nodes are upgraded.
 static bool lacks_level(const struct gateway *gateway) {
     const struct keyspace *keyspace = cluster_keyspace(gateway->cluster);
-    return gateway->register_options.entry.protocols == 1u << REGISTER_ZOOKEEPER &&
+    const uint64_t needy = 1u << REGISTER_ZOOKEEPER | 1u << REGISTER_CONSUL;
+    return (gateway->register_options.entry.protocols & ~needy) == 0 &&
            keyspace_has_leader(keyspace) && keyspace->barrier.level < FEATURE_SHARED_KEYS;
 }
 
@@ -134,7 +141,7 @@ static const struct etcd_fault *find_fault(void *context) {
         "LOADING", "conclave: the gateway is joining the other gateways. Wait"};
     static const struct etcd_fault level = {
         "FEATURE LEVEL",
-        "conclave: the cluster is too old for ZooKeeper's clients. Upgrade its nodes"};
+        "conclave: the cluster is too old for this gateway's protocols. Upgrade its nodes"};
     struct gateway *gateway = context;
     if (gateway->is_reading_file) return &reading;
     if (gateway->stage == LOADED) return &joining;
@@ -268,6 +275,8 @@ static bool open_server(struct gateway *gateway, char error[SERVER_ERROR_BYTES])
     return open_listeners(gateway, &configuration->ports[REGISTER_ETCD].listeners, etcd,
                           REGISTER_ETCD, error) &&
            open_redis(gateway, error) && open_zookeeper(gateway, error) &&
+           open_listeners(gateway, &configuration->ports[REGISTER_CONSUL].listeners,
+                          (struct listener_kind){.is_plain = true}, REGISTER_CONSUL, error) &&
            open_listeners(gateway, &configuration->status.listeners, status, REGISTER_ETCD, error);
 }
 
@@ -336,6 +345,20 @@ static void open_etcd(struct gateway *gateway) {
     gateway->register_options.entry.etcd_id = members_own_id(&gateway->etcd_options);
 }
 
+static void open_consul(struct gateway *gateway) {
+    const struct configuration *configuration = gateway->configuration;
+    if (!configuration_serves(configuration, REGISTER_CONSUL)) return;
+    gateway->consul_options =
+        (struct consul_options){bytes_of_text(configuration->consul.prefix),
+                                text_or(configuration->consul.node, g_get_host_name()),
+                                configuration->consul.datacenter,
+                                configuration->consul.hosts,
+                                configuration->consul.body_bytes,
+                                configuration->consul.min_ttl_ns};
+    gateway->consul = consul_create(gateway->loop, gateway->server, gateway->cluster,
+                                    gateway->users, &gateway->consul_options);
+}
+
 static bool open_parts(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
     for (size_t i = 0; i < G_N_ELEMENTS(signal_numbers); i++) {
         gateway->signals[i] = evsignal_new(gateway->loop, signal_numbers[i], on_signal, gateway);
@@ -347,6 +370,7 @@ static bool open_parts(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) 
     open_loans(gateway);
     open_users(gateway);
     open_etcd(gateway);
+    open_consul(gateway);
     if (gateway->redis != NULL)
         redis_attach(gateway->redis, gateway->cluster, gateway->users, gateway->registrar);
     if (gateway->zookeeper != NULL)
@@ -360,6 +384,7 @@ static bool open_parts(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) 
 // For the time of day, it may have to wait until the lease of a dead gateway has ended. Commands
 // that count subscribers wait for that by themselves.
 static bool has_joined(struct gateway *gateway) {
+    if (gateway->consul != NULL && !consul_is_ready(gateway->consul)) return false;
     if (gateway->redis != NULL && !redis_is_settled(gateway->redis) &&
         node_clock_ns() < gateway->loaded_ns + SECOND_NS)
         return false;
@@ -367,11 +392,21 @@ static bool has_joined(struct gateway *gateway) {
            node_clock_ns() > gateway->loaded_ns + 2 * gateway->configuration->service.ttl_ns;
 }
 
+static bool check_sweeping(const struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
+    const struct configuration *configuration = gateway->configuration;
+    if (gateway->consul == NULL || consul_may_sweep(gateway->consul)) return true;
+    g_snprintf(error, SERVER_ERROR_BYTES,
+               "for Consul's clients, the gateway must release the locks of ended sessions. Give "
+               "its identity a role with the rule read,write:%s%s",
+               configuration->mirror.prefix, configuration->consul.prefix);
+    return false;
+}
+
 static void begin_serving(struct gateway *gateway) {
     g_autoptr(GString) all = g_string_new("");
     char error[SERVER_ERROR_BYTES];
     g_assert(gateway->stage == LOADED);
-    if (!server_start(gateway->server, error)) {
+    if (!check_sweeping(gateway, error) || !server_start(gateway->server, error)) {
         on_failed(gateway, error);
         return;
     }
@@ -393,11 +428,13 @@ static bool flush(struct gateway *gateway) {
     for (unsigned round = 0; round < ROUNDS_MAX; round++) {
         if (gateway->redis != NULL) redis_flush(gateway->redis);
         if (gateway->zookeeper != NULL) zookeeper_flush(gateway->zookeeper);
+        if (gateway->consul != NULL) consul_flush(gateway->consul);
         register_work(gateway->registrar);
         cluster_flush(gateway->cluster);
         bool is_busy = server_flush(gateway->server);
         if (gateway->redis != NULL && redis_has_work(gateway->redis)) return true;
         if (gateway->zookeeper != NULL && zookeeper_has_work(gateway->zookeeper)) return true;
+        if (gateway->consul != NULL && consul_has_work(gateway->consul)) return true;
         if (!is_busy) return false;
         if (node_clock_ns() > end_ns) break;
     }
@@ -469,6 +506,7 @@ static void close_parts(struct gateway *gateway) {
         users_end_logins(gateway->users);
         g_clear_pointer(&gateway->redis, redis_free);
         g_clear_pointer(&gateway->zookeeper, zookeeper_free);
+        g_clear_pointer(&gateway->consul, consul_free);
         etcd_free(gateway->etcd);
         users_free(gateway->users);
         lender_free(gateway->lender);

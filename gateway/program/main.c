@@ -23,6 +23,7 @@ static const char help[] =
     "  --redis-flush on|off       allow FLUSHDB and FLUSHALL (default off)\n"
     "  --zookeeper-listen HOST:PORT\n"
     "                             for ZooKeeper's clients (default off)\n"
+    "  --consul-listen HOST:PORT  for Consul's clients (default off)\n"
     "  --status-listen HOST:PORT  only for health, probes and metrics (default off)\n"
     "  --prefix PREFIX            store the clients' keys under this prefix\n"
     "  --credentials FILE         of the gateway, for a secure cluster\n"
@@ -69,6 +70,7 @@ enum {
     REDIS_INSTANCES,
     REDIS_FLUSH,
     ZOOKEEPER_LISTEN,
+    CONSUL_LISTEN,
     STATUS_LISTEN,
     PREFIX,
     CREDENTIALS,
@@ -84,6 +86,7 @@ static const struct option options[] = {
     {"redis-instances", required_argument, NULL, REDIS_INSTANCES},
     {"redis-flush", required_argument, NULL, REDIS_FLUSH},
     {"zookeeper-listen", required_argument, NULL, ZOOKEEPER_LISTEN},
+    {"consul-listen", required_argument, NULL, CONSUL_LISTEN},
     {"status-listen", required_argument, NULL, STATUS_LISTEN},
     {"prefix", required_argument, NULL, PREFIX},
     {"credentials", required_argument, NULL, CREDENTIALS},
@@ -116,12 +119,12 @@ static enum gateway_exit run(const struct configuration_source *source, bool onl
 
 int main(int argc, char **argv) {
     struct flag flags[FLAGS] = {
-        [ENDPOINTS] = {"cluster", "endpoints"},      [LISTEN] = {"etcd", "listen"},
-        [REDIS_LISTEN] = {"redis", "listen"},        [REDIS_INSTANCES] = {"redis", "instances"},
-        [REDIS_FLUSH] = {"redis", "flush"},          [PREFIX] = {"mirror", "prefix"},
-        [CREDENTIALS] = {"security", "credentials"}, [DATA_DIR] = {"mirror", "data_dir"},
-        [IDENTITY] = {"users", "identity"},          [STATUS_LISTEN] = {"status", "listen"},
-        [ZOOKEEPER_LISTEN] = {"zookeeper", "listen"}};
+        [ENDPOINTS] = {"cluster", "endpoints"},       [LISTEN] = {"etcd", "listen"},
+        [REDIS_LISTEN] = {"redis", "listen"},         [REDIS_INSTANCES] = {"redis", "instances"},
+        [REDIS_FLUSH] = {"redis", "flush"},           [PREFIX] = {"mirror", "prefix"},
+        [CREDENTIALS] = {"security", "credentials"},  [DATA_DIR] = {"mirror", "data_dir"},
+        [IDENTITY] = {"users", "identity"},           [STATUS_LISTEN] = {"status", "listen"},
+        [ZOOKEEPER_LISTEN] = {"zookeeper", "listen"}, [CONSUL_LISTEN] = {"consul", "listen"}};
     struct configuration_source source = {.flags = flags, .flag_count = FLAGS};
     bool only_check = false;
     standard_files_reserve();

@@ -5,4 +5,4 @@ gateway_configuration_dep = declare_dependency(dependencies: configuration_uses,
 conclave_gateway = executable('conclave-gateway', 'main.c', 'contact.c', 'gateway.c', 'own_entry.c',
   c_args: '-DCONCLAVE_VERSION_TEXT="' + meson.project_version() + '"', install: true,
   dependencies: [gateway_configuration_dep, gateway_serve_dep, gateway_etcd_dep, gateway_redis_dep, log_dep,
-    gateway_zookeeper_dep, gateway_loan_dep, jemalloc_dep, dependency('libsystemd')])
+    gateway_zookeeper_dep, gateway_consul_dep, gateway_loan_dep, jemalloc_dep, dependency('libsystemd')])
