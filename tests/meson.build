@@ -25,6 +25,7 @@ if gateway
   subdir('redis')
   subdir('redis_compare')
   subdir('zookeeper')
+  subdir('consul')
 endif
 subdir('monitor')
 subdir('wire')

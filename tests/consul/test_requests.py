@@ -1,0 +1,104 @@
+"""What is the same for all requests: paths, verbs, sizes, and web pages."""
+
+import json
+import shutil
+import subprocess
+import unittest
+
+from api import operation
+from base import ConsulTest
+
+
+class Requests(ConsulTest):
+    def test_what_the_gateway_says_about_itself(self):
+        gateway = self.another_gateway("node = one\ndatacenter = west")
+        client = self.connect(gateway)
+        self.assertLessEqual(
+            {"NodeName": "one", "Datacenter": "west"}.items(), client("GET", "agent/self").json["Config"].items()
+        )
+        self.assertEqual(client("GET", "status/leader", dc="west").json, f"127.0.0.1:{gateway.ports[0]}")
+        self.assertEqual(client("GET", "status/peers").json, [f"127.0.0.1:{gateway.ports[0]}"])
+        self.assertEqual(client("GET", "kv/a", dc="dc1").refusal, (500, "No path to datacenter"))
+
+    def test_what_is_missing_says_so(self):
+        for path in ["catalog/services", "health/service/web", "agent/service/register", "acl/token/self"]:
+            status, text = self.client("PUT", path, b"{}").refusal
+            self.assertEqual(status, 501)
+            self.assertIn("but not /v1/" + path.split("/")[0], text)
+        self.assertEqual(self.client("PUT", "txn", [{"Node": {"Verb": "get"}}]).status, 501)
+        self.assertEqual(self.client("GET", "other").status, 404)
+
+    def test_bad_paths_verbs_and_parameters(self):
+        cases = [
+            ("POST", "kv/a", 405, "method POST not allowed"),
+            ("PUT", "kv/", 400, "Missing key name"),
+            ("DELETE", "kv/", 400, "Missing key name"),
+            ("PUT", "session/renew/", 400, "Missing session"),
+            ("PUT", "session/renew/a", 500, "failed session lookup: index error: UUID must be 36 characters"),
+            ("PUT", "kv/a?cas=1&acquire=a%20b", 400, "Conflicting flags: acquire=a+b&cas=1"),
+            ("PUT", "kv/a?flags=-1", 500, 'strconv.ParseUint: parsing "-1": invalid syntax'),
+            ("GET", "kv/a?index=x", 400, "Invalid index"),
+            ("GET", "kv/a?wait=5", 400, "Invalid wait time"),
+            *(
+                ("GET", "kv/" + name, 400, "The path must be UTF-8 without control characters")
+                for name in ["%zz", "%00", "%0a", "%ff"]
+            ),
+        ]
+        for verb, path, *refusal in cases:
+            self.assertEqual(self.client(verb, path).refusal, tuple(refusal))
+
+    def test_an_unclean_path_is_redirected(self):
+        for path, clean in [("kv", "kv/"), ("kv//a/?keys", "kv/a/?keys"), ("kv/a%20/./b/../c", "kv/a%20/c")]:
+            reply = self.client("GET", path)
+            self.assertEqual((reply.status, reply.headers["Location"]), (301, "/v1/" + clean))
+
+    def test_malformed_transactions(self):
+        bodies = [b"", b"[", b"{}", b"[1]", b"\xef\xbb\xbf[]", b"[" * 3000, [operation("set", "a", Other=1)]]
+        bodies += [[operation("set", "a", Flags=flags)] for flags in [-1, 2**64, 1.5, "1"]]
+        bodies += [[operation("set", "a", Value=value)] for value in ["!", "YQ", "YQ=", "YQ==YQ==", 7]]
+        for body in bodies:
+            status, text = self.client("PUT", "txn", body).refusal
+            self.assertEqual((status, text.split(":")[0]), (400, "Failed to parse body"), body)
+        self.assertEqual(self.client("PUT", "txn", b"[" + b"0," * 200_000).status, 413)
+
+    def test_the_limit_of_a_body(self):
+        self.assertTrue(self.client.put(self.key, bytes(512 * 1024)))
+        for body in [bytes(512 * 1024 + 1), iter([bytes(512 * 1024 + 1)])]:
+            status, text = self.client("PUT", "kv/" + self.key, body).refusal
+            self.assertEqual(
+                (status, text.split(".")[0]), (413, "Request body(524289 bytes) too large, max size: 524288 bytes")
+            )
+        self.assertEqual(self.client("PUT", "kv/" + self.key, iter([bytes(2**20)] * 5)).status, 413)
+        self.assertEqual(len(self.client("GET", "kv/" + self.key, raw=True).body), 512 * 1024)
+
+    def test_pretty_json(self):
+        self.client.put(self.key + '{"[,\\', b"x")
+        for path in [f"kv/{self.top}?recurse", "session/node/none?", "agent/self?"]:
+            pretty = json.dumps(self.client("GET", path).json, indent=4) + "\n"
+            self.assertEqual(self.client("GET", path + "&pretty").body.decode(), pretty)
+
+    def test_a_web_page_gets_nothing(self):
+        client = self.connect(self.another_gateway("hosts = consul.example.com"))
+        cases = [("Host", "pages.example.org:8500", 403), ("Origin", "https://pages.example.org", 403)]
+        cases += [("Host", host, 404) for host in ["localhost:8500", "[::1]:8500", "consul.example.com"]]
+        for header, value, status in cases:
+            client.headers = {header: value}
+            self.assertEqual(client("GET", "kv/missing").status, status)
+
+    def test_a_client_that_does_not_read_delays_nobody_and_loses_nothing(self):
+        gateway = self.another_gateway("[limits]\nbuffers = 64MiB")
+        client = self.connect(gateway)
+        for number in range(20):
+            client.put(f"{self.key}{number}", bytes(500_000))
+        slow = [self.connect(gateway) for _ in range(3)]
+        for each in slow:
+            each.send("GET", "kv/" + self.top, recurse=True)
+        self.assertTrue(client.put(self.top + "small"))
+        self.assertEqual({len(each.read().json) >= 20 for each in slow}, {True})
+
+    @unittest.skipUnless(shutil.which("curl"), "curl is not installed")
+    def test_http_2(self):
+        self.client.put(self.key, b"value")
+        url = f"http://127.0.0.1:{self.gateway.ports[0]}/v1/kv/{self.key}?raw"
+        reply = subprocess.check_output(["curl", "-si", "--noproxy", "*", "--http2-prior-knowledge", url], text=True)
+        self.assertRegex(reply, r"(?s)^HTTP/2 200.*\nx-consul-index: \d+\n.*\n\nvalue$")
