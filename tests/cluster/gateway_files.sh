@@ -7,24 +7,35 @@
 CLUSTER_NODES=1 CLUSTER_GROUPS=2
 . "$(dirname "$0")/lib_keys.sh"
 . tests/cluster/lib_gateways.sh
+ZOOKEEPER_TESTS=$PWD/tests/zookeeper
 needs_gateways "$1"
 keys_prepare "$1" udp
 rm keys/*.crt keys/authority/listeners.pem # as in a directory of release 0.6.0
 start_all
 ! grep -q gateways keys/node-1/node.ini || die "the node lists gateways"
 serial() { openssl s_client -connect 127.0.0.1:2379 < /dev/null 2> /dev/null | openssl x509 -noout -serial; }
+zookeeper_serves() {
+    PYTHONPATH=$ZOOKEEPER_TESTS python3 -B - << END
+import ssl, protocol
+tls = ssl.create_default_context(cafile="shop/ca.crt")
+tls.load_cert_chain("shop/tls.crt", "shop/tls.key")
+assert protocol.Client(2181, tls=tls)("create", "/shop") == "/shop"
+END
+}
 
 headline "the files work as they are"
-expect 0 conclave cluster gateway 1@127.0.0.1 --names localhost --dir keys
+expect 0 conclave cluster gateway 1@127.0.0.1 --names localhost --serve both,zookeeper --dir keys
 conclave role set mirror read: > /dev/null
 conclave identity set conclave://gateway mirror > /dev/null
-conclave role set team-a "read,write:$(with_groups '{etcd}/')team-a/" > /dev/null
+conclave role set team-a "read,write:$(with_groups '{etcd}/')"{team-a,zookeeper}/ > /dev/null
 conclave identity set shop team-a > /dev/null
 conclave credentials new shop --split --authority keys/authority > /dev/null
 gateway_be_patient keys/gateway-1/gateway.ini
 gateway_start keys/gateway-1/gateway.ini
 gateway_serves localhost shop || die "the gateway does not serve"
 [ "$(redis-cli --tls --cacert shop/ca.crt PING 2>&1)" != PONG ] || die "it serves a client without a certificate"
+zookeeper_serves || die "it does not serve ZooKeeper's clients"
+ends_with 0 'zookeeper=zks://127.0.0.1:2181' conclave gateway list || die "it is not listed: $(cat "$CLUSTER_DIR/said")"
 [ "$(curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:2381/livez)" = 200 ] || die "it has no status port"
 ! grep -E 'warning.*\.(pem|crt)' gateway0.log || die "the gateway objects to its files"
 
