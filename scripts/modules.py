@@ -197,7 +197,9 @@ MODULES: dict[str, tuple[str, str]] = {
                               f"{PUBLIC} protocol/wire cli/base gateway/common gateway/mirror"),
     "gateway/import/etcd": ("from_etcd.h", f"{PUBLIC} protocol/wire protocol/remote cli/import gateway/common "
                                            "gateway/import/shared"),
-    "gateway/import": ("", "cli/import gateway/import/etcd"),
+    "gateway/import/zookeeper": ("from_zookeeper.h", "protocol/remote cli/import gateway/common gateway/zookeeper/jute "
+                                                     "gateway/zookeeper/tree gateway/import/shared"),
+    "gateway/import": ("", "gateway/import/etcd gateway/import/zookeeper"),
     "gateway/program": ("", f"{PUBLIC} protocol/names protocol/register base/settings gateway/common "
                             "gateway/serve gateway/register gateway/cluster gateway/loan gateway/etcd "
                             "gateway/mirror gateway/redis gateway/redis/data gateway/zookeeper "
