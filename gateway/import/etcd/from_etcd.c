@@ -1,10 +1,12 @@
-// import_run() of conclave-import: the steps of an import, in their order.
+// See from_etcd.h. The steps of this import, in their order:
 //
 //   1. copy.h     reads etcd at one revision into a temporary file
 //   2. survey.h   compares the cluster with that copy. Conflicts or a lack of room end the import
 //   3. grants.h   grants the leases, and renewer.h renews them
 //   4. replay.h   writes the keys that are not in place yet, in the order of etcd's revisions
 //   5. survey.h   compares again, and copy.h finds out whether etcd has changed meanwhile
+#include "from_etcd.h"
+
 #include "accounts.h"
 #include "extras.h"
 #include "grants.h"
@@ -133,7 +135,7 @@ static void keep_leases(uint64_t for_ms) {
     progress_end();
 }
 
-int import_run(struct cli *cli, const struct import_options *options, char *const *words) {
+int from_etcd_run(struct cli *cli, const struct import_options *options) {
     struct import import = {options, .report.copy = &import.copy};
     const struct bytes prefix = bytes_of_name(&options->prefix);
     bool writes = !options->compare && !options->dry_run;

@@ -28,6 +28,12 @@ void room_count_key(struct room_need *need, size_t name_length, size_t value_len
     need->pieces += sign * pieces;
 }
 
+void room_count_upload(struct room_need *need, size_t bytes) {
+    int64_t parts = wire_large_parts((uint32_t)bytes);
+    need->pieces += parts * pieces_for(WIRE_VALUE_MAX);
+    need->records += parts;
+}
+
 static void check(GString *text, const char *setting, int64_t least, struct wire_fill fill,
                   int64_t most) {
     if (least <= fill.limit) return;

@@ -1,0 +1,9 @@
+// conclave import etcd.
+#ifndef CONCLAVE_IMPORT_FROM_ETCD_H
+#define CONCLAVE_IMPORT_FROM_ETCD_H
+
+#include "import.h"
+
+int from_etcd_run(struct cli *cli, const struct import_options *options); // the exit status
+
+#endif

@@ -1,0 +1,185 @@
+// See comparison.h. It gets each key of each znode by its name, many at once.
+#include "comparison.h"
+
+#include "common/tables.h"
+#include "key_walk.h"
+#include "surplus.h"
+#include "verdict.h"
+
+#define BATCH_BYTES (4 * MIB)
+#define WHAT        "Reading the cluster's znodes"
+
+// A commit of several packets takes room until it is complete. The writer sends 256 at once.
+#define UPLOAD_BYTES_MAX (512 * KIB)
+
+struct key_probe {
+    struct target *target;
+    const struct stored_key *key; // as it should be
+    uint64_t modified;            // 0: the cluster lacks it
+    uint32_t length;
+    bool is_equal;
+    struct bytes *value; // of an internal key, or NULL
+};
+
+struct tree_prober {
+    struct tree_comparison *comparison;
+    bool is_empty; // the cluster has no keys of the subtree
+    GArray *puts;  // of the present batch
+    struct key_probe probes[TARGET_OPERATIONS];
+    uint64_t found; // internal keys of the subtree
+    size_t upload_bytes;
+};
+
+// ---------------------------------------------------------------- reading
+
+static void take_entry(void *context, const struct conclave_result *result) {
+    struct key_probe *probe = context;
+    const struct stored_key *key = probe->key;
+    target_ended(probe->target, result->status == CONCLAVE_NOT_FOUND ? NULL : result);
+    if (result->status != CONCLAVE_OK || (key->is_internal && result->listed == 0)) return;
+    const struct conclave_entry *entry = &result->entries[0];
+    const struct bytes value = {entry->value, entry->value_length};
+    probe->modified = entry->modified;
+    probe->length = entry->value_length;
+    probe->is_equal = entry->value != NULL && bytes_equal(value, key->value);
+    if (key->is_internal) probe->value = bytes_copy(value);
+}
+
+// Only a list can read an internal key without a commit.
+static void start_probe(struct key_probe *probe) {
+    const struct stored_name *name = &probe->key->name;
+    conclave_t *handle = probe->target->handle;
+    char end[CONCLAVE_NAME_MAX];
+    const struct conclave_list_options options = {
+        .name = name->data,
+        .name_length = name->length,
+        .end = end,
+        .end_length = conclave_name_end(name->data, name->length, end),
+        .flags = CONCLAVE_READ_INTERNAL};
+    uint32_t flags = probe->key->value.length > CONCLAVE_VALUE_MAX ? 0 : CONCLAVE_READ_NO_LARGE;
+    target_started(
+        probe->target,
+        probe->key->is_internal
+            ? conclave_keys_list_start(handle, &options, take_entry, probe)
+            : conclave_key_get_start(handle, name->data, name->length, flags, take_entry, probe));
+}
+
+// The key of the subtree's top is not among those that were counted. Its get also shows whether
+// this identity may read: a list would not tell.
+static void probe_all(struct tree_prober *prober) {
+    struct target *target = prober->comparison->target;
+    conclave_batch_begin(target->handle);
+    for (guint i = 0; i < prober->puts->len; i++) {
+        const struct stored_key *key = &g_array_index(prober->puts, struct import_put, i).key;
+        prober->probes[i] = (struct key_probe){target, key};
+        if (!prober->is_empty || key->origin.length <= prober->comparison->top.length)
+            start_probe(&prober->probes[i]);
+    }
+    target_wait(target, WHAT);
+}
+
+// ---------------------------------------------------------------- judging
+
+static struct znode_found gather(const struct key_probe *probes, size_t count) {
+    const struct key_probe *record = &probes[STORED_RECORD], *data = &probes[STORED_DATA];
+    struct znode_found found = {
+        .has_equal_parts = true, .key_modified = data->modified, .has_equal_value = data->is_equal};
+    found.has_record =
+        record->value != NULL && zk_record_read(*record->value, record->modified, &found.record);
+    for (size_t i = STORED_FIRST_PART; i < count; i++) found.has_equal_parts &= probes[i].is_equal;
+    return found;
+}
+
+static void count_room(struct tree_prober *prober, const struct key_probe *probes, size_t count) {
+    struct room_need *need = &prober->comparison->need;
+    size_t commit_bytes = 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct stored_key *key = probes[i].key;
+        room_count_key(need, key->name.length, key->value.length, 1);
+        if (probes[i].modified != 0) room_count_key(need, key->name.length, probes[i].length, -1);
+        // Its guard and its put, and perhaps a guard of the next commit.
+        commit_bytes += 3 * PADDED(sizeof(struct wire_step) + key->name.length) +
+                        MIN(key->value.length, WIRE_VALUE_MAX);
+    }
+    if (commit_bytes > WIRE_VALUE_MAX) prober->upload_bytes += commit_bytes + 2 * WIRE_VALUE_MAX;
+}
+
+static void judge(struct tree_prober *prober, const struct key_probe *probes, size_t count) {
+    struct tree_comparison *comparison = prober->comparison;
+    const struct znode *znode = probes[STORED_RECORD].key->source;
+    const struct znode_found found = gather(probes, count);
+    struct znode_plan *plan = &comparison->plans[znode->number];
+    enum difference why;
+    verdict_reach(znode, &found, comparison->is_exact, plan, &why);
+    for (size_t i = 0; i < count && !znode->is_above; i++) prober->found += probes[i].value != NULL;
+    if (!plan->is_due) return;
+    comparison->due++;
+    differences_add(comparison->differences, why, znode->path);
+    count_room(prober, probes, count);
+}
+
+// Only the first key of a znode has a source.
+static void judge_all(struct tree_prober *prober) {
+    guint count = prober->puts->len;
+    for (guint first = 0, end = 1; first < count; first = end++) {
+        while (end < count && prober->probes[end].key->source == NULL) end++;
+        judge(prober, &prober->probes[first], end - first);
+    }
+    for (guint i = 0; i < count; i++) {
+        g_free(prober->probes[i].value);
+        stored_key_clear(&g_array_index(prober->puts, struct import_put, i).key);
+    }
+}
+
+// ---------------------------------------------------------------- running
+
+static void fill(struct tree_prober *prober, struct znode_cursor *cursor) {
+    const struct tree_comparison *comparison = prober->comparison;
+    g_array_set_size(prober->puts, 0);
+    struct znode *znode;
+    for (size_t bytes = 0; prober->puts->len + STORED_KEYS_MAX <= TARGET_OPERATIONS &&
+                           bytes < BATCH_BYTES && (znode = znodes_next(cursor)) != NULL;) {
+        const struct znode_plan plan = {znode->stat.children_changed, znode_births(&znode->stat)};
+        storing_add_puts(comparison->target, comparison->layout, znode, &plan, prober->puts);
+        bytes += znode->path.length + znode->data.length;
+    }
+}
+
+void comparison_clear(struct tree_comparison *comparison) {
+    static const enum difference kinds[] = {DIFFERENCE_MISSING, DIFFERENCE_CONTENT,
+                                            DIFFERENCE_COUNTS, DIFFERENCE_EXTRA};
+    for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)
+        differences_forget(comparison->differences, kinds[i]);
+    g_clear_pointer(&comparison->plans, g_free);
+    g_clear_pointer(&comparison->surplus, g_array_unref);
+    comparison->due = 0;
+    comparison->need = (struct room_need){0};
+}
+
+void comparison_run(struct tree_comparison *comparison, const char *phase) {
+    struct target *target = comparison->target;
+    struct znodes *znodes = comparison->znodes;
+    g_autoptr(GArray) puts = g_array_new(FALSE, FALSE, sizeof(struct import_put));
+    g_autofree struct tree_prober *prober = g_new0(struct tree_prober, 1);
+    uint64_t internal_keys = key_walk_count(target, CONCLAVE_READ_INTERNAL);
+    comparison_clear(comparison);
+    comparison->plans = g_new(struct znode_plan, znodes->count);
+    prober->comparison = comparison;
+    prober->is_empty = internal_keys == 0 && key_walk_count(target, 0) == 0;
+    prober->puts = puts;
+    progress_begin(phase);
+    for (struct znode_cursor cursor = {znodes}; cursor.number < znodes->count;) {
+        fill(prober, &cursor);
+        probe_all(prober);
+        judge_all(prober);
+        progress_tell(cursor.number, znodes->count);
+    }
+    progress_end();
+    room_count_upload(&comparison->need, MIN(prober->upload_bytes, UPLOAD_BYTES_MAX));
+    comparison->surplus = surplus_new();
+    if (internal_keys != prober->found)
+        surplus_find(target, comparison->layout, znodes, comparison->surplus);
+    for (guint i = 0; i < comparison->surplus->len; i++)
+        differences_add(comparison->differences, DIFFERENCE_EXTRA,
+                        *g_array_index(comparison->surplus, struct znode_surplus, i).path);
+}
