@@ -1,11 +1,13 @@
-# Functions for the tests of `conclave import etcd`; sourced by each of them.
+# Functions for the tests of `conclave import`; sourced by each of them.
 # shellcheck shell=bash
 . "$(dirname "${BASH_SOURCE[0]}")/../clients/lib.sh"
 
 SOURCE=127.0.0.1:4379
 TARGET=$(gateway_address 1)
 needs_root "ports that no other server has"
-needs_programs etcdctl curl jq python3
+SYSTEM=${IMPORTED_SYSTEM:-etcd}
+needs_programs curl jq python3
+[ "$SYSTEM" != etcd ] || needs_programs etcdctl
 
 at() { etcdctl --endpoints "$1" --dial-timeout "${CLUSTER_PATIENCE}s" --command-timeout "${CLUSTER_PATIENCE}s" "${@:2}"; }
 old() { at "$SOURCE" "$@"; }
@@ -24,15 +26,28 @@ use_etcd() { # VERSION: etcd_start will run this one
     needs_programs "$CACHE/etcd-$1/bin/etcd"
     PATH=$CACHE/etcd-$1/bin:$PATH
 }
+certificate() { # NAME [OPTION...]: in the folder $KEYS
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$1" -keyout "$KEYS/$1.key" \
+        -out "$KEYS/$1.crt" "${@:2}" 2> /dev/null
+}
+limit() { # KEYS PIECES: restarts a cluster of one node with these limits
+    cluster_kill 1
+    sed -i '/^\[limits\]/,$d' "$CLUSTER_DIR/node1.ini"
+    printf '[limits]\nkeys = %s\npieces = %s\n' "$1" "$2" >> "$CLUSTER_DIR/node1.ini"
+    cluster_start 1
+    cluster_wait_leader
+    eventually "the feature level" has_level
+}
 
 # imports STATUS [ARGUMENT...]: its report is then in the file "report", and its errors are in "said".
 imports() {
     local status=0
-    conclave import etcd -w json "${@:2}" > "$CLUSTER_DIR/report" 2> "$CLUSTER_DIR/said" || status=$?
+    conclave import "$SYSTEM" -w json "${@:2}" > "$CLUSTER_DIR/report" 2> "$CLUSTER_DIR/said" || status=$?
     [ $status = "$1" ] || die "exit status $status, not $1, of import ${*:2}: $(cat "$CLUSTER_DIR"/{report,said})"
 }
 reports() { jq --exit-status "$1" "$CLUSTER_DIR/report" > /dev/null || die "not $1: $(cat "$CLUSTER_DIR/report")"; }
 says() { grep -q -- "$1" "$CLUSTER_DIR/said" || die "it does not say '$1': $(cat "$CLUSTER_DIR/said")"; }
+least() { sed -n "s/.*\[limits\] $1 is [0-9]*, and must be at least \([0-9]*\).*/\1/p" "$CLUSTER_DIR/said"; } # SETTING
 
 # What a client sees, with the rank of each revision in place of its number.
 ranks() { "$@" --prefix -w json | python3 tests/import/ranks.py; } # COMMAND-THAT-GETS...

@@ -6,14 +6,6 @@
 CLUSTER_NODES=1 CLUSTER_GROUPS=2
 . "$(dirname "$0")/lib.sh"
 
-limit() { # KEYS PIECES
-    cluster_kill 1
-    sed -i '/^\[limits\]/,$d' "$CLUSTER_DIR/node1.ini"
-    printf '[limits]\nkeys = %s\npieces = %s\n' "$1" "$2" >> "$CLUSTER_DIR/node1.ini"
-    cluster_start 1
-    cluster_wait_leader
-    eventually "the feature level" has_level
-}
 move() { imports "$1" "$SOURCE" --mirror-prefix '{a}/' "${@:2}"; }
 scripted() { # STATUS ANSWER...: a dry run with scripted.py, whose first answers are for the status and the leases
     rm -f "$CLUSTER_DIR/scripted"
@@ -22,7 +14,6 @@ scripted() { # STATUS ANSWER...: a dry run with scripted.py, whose first answers
     imports "$1" 127.0.0.1:5379 --mirror-prefix '{a}/' --dry-run
     wait $! || true
 }
-least() { sed -n "s/.*\[limits\] $1 is [0-9]*, and must be at least \([0-9]*\).*/\1/p" "$CLUSTER_DIR/said"; }
 
 TEST_DURABILITY=disk
 cluster_test_prepare "$1" udp

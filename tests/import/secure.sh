@@ -6,10 +6,6 @@
 CLUSTER_NODES=1 CLUSTER_SEALED=1
 . "$(dirname "$0")/lib.sh"
 
-certificate() { # NAME [OPTION...]
-    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$1" -keyout "$KEYS/$1.key" \
-        -out "$KEYS/$1.crt" "${@:2}" 2> /dev/null
-}
 needs_programs openssl
 use_etcd "$2"
 cluster_begin "$1"
