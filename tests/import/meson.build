@@ -1,4 +1,4 @@
-# conclave import etcd. The tests with a real etcd run only with ./scripts/test --clients.
+# conclave import. The tests with a real etcd or ZooKeeper run only with ./scripts/test --clients.
 test('import_parts', executable('test_import', 'test_import.c',
   dependencies: [cmocka, gateway_import_dep, machine_dep]), suite: 'unit')
 import_programs = [conclaved, conclave_cli, conclave_gateway, conclave_import,
@@ -16,4 +16,13 @@ foreach name, how : import_tests
   test('import_' + name, find_program(how[1] + '.sh'), args: [meson.project_build_root(), how.get(2, [])],
     depends: import_programs, suite: ['clients', 'installed_clients'], timeout: name == 'million' ? 900 : cluster_timeout,
     priority: how[0], is_parallel: name != 'million')
+endforeach
+
+# For each test: its suites, its script, and the script's arguments.
+import_zookeeper_tests = {'tree': [['cluster', 'mutants'], 'tree'], 'accidents': [['cluster', 'mutants'], 'accidents'],
+  'real': [['clients', 'installed_clients'], 'tree', 'real'], 'half_million': [['cluster', 'full'], 'half_million']}
+foreach name, how : import_zookeeper_tests
+  test('import_zookeeper_' + name, find_program('zookeeper' / how[1] + '.sh'),
+    args: [meson.project_build_root(), how.get(2, [])], depends: import_programs, suite: how[0],
+    timeout: name == 'half_million' ? 900 : cluster_timeout, priority: 5, is_parallel: name != 'half_million')
 endforeach
