@@ -54,6 +54,11 @@ gateway_start() { # NUMBER [OPTION...]
     eventually "gateway $1 to start" is_healthy "$address"
 }
 
+run_pytest() { # ENVIRONMENT CLIENT ARGUMENT...: CLIENT is the name in expected_failures.txt
+    env --chdir "$CLUSTER_DIR" "$CACHE/$1/bin/pytest" -p expected_failures --client "$2" -c /dev/null --rootdir . \
+        -p no:cacheprovider --quiet --disable-warnings --tb short -r fEs "${@:3}"
+}
+
 kill_process() { # ID
     kill -KILL "$1"
     wait "$1" 2> /dev/null || true

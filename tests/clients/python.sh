@@ -26,8 +26,6 @@ tooz)
     ;;
 *) die "unknown client '$2'; use etcd3, etcd3gw or tooz" ;;
 esac
-# etcdctl refuses an address that is given twice.
-env --chdir "$CLUSTER_DIR" --unset ETCDCTL_ENDPOINTS "$CACHE/python/bin/pytest" \
-    -p expected_failures --client "$2" -c /dev/null --rootdir . -p no:cacheprovider --quiet --disable-warnings --tb short -r fE \
-    "${tests[@]}" "${@:3}"
+unset ETCDCTL_ENDPOINTS # etcdctl refuses an address that is given twice
+run_pytest python "$2" "${tests[@]}" "${@:3}"
 clients_end

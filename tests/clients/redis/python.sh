@@ -6,11 +6,9 @@
 
 VENV=$CACHE/redis-python
 
-run_pytest() { # ARGUMENT...
-    env --chdir "$CLUSTER_DIR" "$VENV/bin/pytest" -p expected_failures --client "$client" -c /dev/null --rootdir . \
-        --confcutdir . --basetemp "$CLUSTER_DIR/tmp" -p no:cacheprovider --timeout 120 \
-        --asyncio-mode auto -o asyncio_default_fixture_loop_scope=function \
-        --quiet --disable-warnings --tb short -r fEs "$@" "${options[@]}"
+run_suite() { # ARGUMENT...
+    run_pytest redis-python "$client" --confcutdir . --basetemp "$CLUSTER_DIR/tmp" --timeout 120 \
+        --asyncio-mode auto -o asyncio_default_fixture_loop_scope=function "$@" "${options[@]}"
 }
 
 needs_programs "$VENV/bin/pytest"
@@ -22,18 +20,18 @@ redis-py)
     cp -r "$VENV/redis/tests" "$CLUSTER_DIR"
     for protocol in 2 3; do
         say "RESP $protocol"
-        run_pytest --protocol $protocol --redis-mod-url redis://localhost:6379 tests/{,test_asyncio/}test_lock.py
+        run_suite --protocol $protocol --redis-mod-url redis://localhost:6379 tests/{,test_asyncio/}test_lock.py
     done
     ;;
 python-redis-lock)
     cp -r "$VENV/python-redis-lock/tests" "$CLUSTER_DIR"
     export DJANGO_SETTINGS_MODULE=test_project.settings PYTHONUNBUFFERED=yes
-    run_pytest tests
+    run_suite tests
     ;;
 pottery)
     cp -r "$VENV/pottery/tests" "$HERE/pottery_instances.py" "$CLUSTER_DIR"
     # Python 3.11 can fail with a SystemError if that plugin reports on a destructor while pytest reports on a test.
-    run_pytest -p no:unraisableexception -p pottery_fixtures tests pottery_instances.py
+    run_suite -p no:unraisableexception -p pottery_fixtures tests pottery_instances.py
     ;;
 *) die "unknown client '$client'; use redis-py, python-redis-lock or pottery" ;;
 esac
