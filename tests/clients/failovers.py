@@ -1,5 +1,5 @@
 """Kills the primary of a Patroni cluster again and again, and then pauses the gateway of one. All the time it
-tries to write to each server. Usage: failovers.py FOLDER KILLS GATEWAY-ADDRESS=PROCESS..."""
+tries to write to each server. Usage: failovers.py FOLDER STORE KILLS GATEWAY-ADDRESS=PROCESS..."""
 import atexit
 import json
 import signal
@@ -24,10 +24,15 @@ SHARED = {
     "maximum_lag_on_failover": 1 << 40,
     "postgresql": {"use_pg_rewind": True, "parameters": {"fsync": "off", "wal_log_hints": "on"}},
 }
+# Patroni's section for each kind of store, with the address of one gateway.
+STORES = {
+    "etcd3": lambda gateway: {"hosts": gateway, "use_proxies": True},
+    "zookeeper": lambda gateway: {"hosts": [gateway]},
+}
 
 
 class Server:
-    def __init__(self, folder, number, gateway):
+    def __init__(self, folder, store, number, gateway):
         gateway, _, gateway_pid = gateway.partition("=")
         self.name = f"server{number}"
         self.port = 5440 + number
@@ -40,7 +45,7 @@ class Server:
         configuration = {
             "scope": "test",
             "name": self.name,
-            "etcd3": {"hosts": gateway, "use_proxies": True},
+            store: STORES[store](gateway),
             "restapi": {"listen": self.rest_address, "connect_address": self.rest_address},
             "bootstrap": {"dcs": SHARED, "initdb": ["no-sync", {"auth": "trust"}, {"locale": "C"}]},
             "postgresql": {
@@ -137,8 +142,8 @@ class Cluster:
 
 
 def main():
-    folder, kills = Path(sys.argv[1]), int(sys.argv[2])
-    cluster = Cluster([Server(folder, number, gateway) for number, gateway in enumerate(sys.argv[3:], 1)])
+    folder, store, kills = Path(sys.argv[1]), sys.argv[2], int(sys.argv[3])
+    cluster = Cluster([Server(folder, store, number, gateway) for number, gateway in enumerate(sys.argv[4:], 1)])
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("stopped"))
     for server in cluster.servers:
         server.start()

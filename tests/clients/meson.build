@@ -1,4 +1,4 @@
-# The clients of etcd and Redis with the gateway. Those of the suite installed_clients run only with
+# The clients of etcd, Redis and ZooKeeper with the gateway. Those of the suite installed_clients run only with
 # ./scripts/test --clients, which installs them.
 if not gateway
   subdir_done()
@@ -7,8 +7,13 @@ clients_programs = [conclaved, conclave_cli, conclave_gateway]
 test('clients_dev', find_program('dev.sh'), args: meson.project_build_root(), depends: clients_programs,
   suite: 'clients', timeout: cluster_timeout, priority: 5)
 
+zookeeper_client = cc.find_library('zookeeper_st', has_headers: 'zookeeper/zookeeper.h', required: false)
+if zookeeper_client.found()
+  clients_programs += executable('zookeeper_c_client', 'zookeeper/c_client.c', dependencies: zookeeper_client)
+endif
+
 # For each test: about its seconds, its script, and the script's arguments.
-foreach name, how : {'patroni': [300, 'patroni'], 'differential': [150, 'differential'],
+foreach name, how : {'patroni': [300, 'patroni', 'etcd3'], 'differential': [150, 'differential'],
     'kubernetes': [60, 'kubernetes'], 'clientv3': [10, 'clientv3'],
     'python_etcd3': [150, 'python', 'etcd3'], 'etcd3gw': [25, 'python', 'etcd3gw'], 'tooz': [60, 'python', 'tooz'],
     'etcdctl_3.4': [10, 'etcdctl', '3.4'], 'etcdctl_3.5': [10, 'etcdctl', '3.5'],
@@ -16,9 +21,12 @@ foreach name, how : {'patroni': [300, 'patroni'], 'differential': [150, 'differe
     'redis_cli': [10, 'redis/redis_cli'], 'redis_py': [15, 'redis/python', 'redis-py'],
     'python_redis_lock': [360, 'redis/python', 'python-redis-lock'], 'pottery': [30, 'redis/python', 'pottery'],
     'redlock': [50, 'redis/node', 'redlock'], 'redis_semaphore': [30, 'redis/node', 'redis-semaphore'],
-    'redsync': [80, 'redis/redsync'], 'redisson': [60, 'redis/redisson']}
+    'redsync': [80, 'redis/redsync'], 'redisson': [60, 'redis/redisson'],
+    'patroni_zookeeper': [300, 'patroni', 'zookeeper'], 'kafka': [130, 'zookeeper/kafka'],
+    'kazoo': [120, 'zookeeper/python', 'kazoo'], 'tooz_zookeeper': [40, 'zookeeper/python', 'tooz'],
+    'zkcli': [30, 'zookeeper/zkcli'], 'zookeeper_c': [10, 'zookeeper/c_client'], 'curator': [40, 'zookeeper/curator']}
   test(name, find_program(how[1] + '.sh'), args: [meson.project_build_root(), how.get(2, [])],
-    is_parallel: name not in ['redsync', 'pottery'], # their suites allow a request only 0.2 to 0.4 s
+    is_parallel: name not in ['redsync', 'pottery', 'kazoo'], # their suites allow a request under a second
     depends: clients_programs, suite: ['clients', 'installed_clients'], timeout: cluster_timeout, priority: how[0])
 endforeach
 

@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
 # Three PostgreSQL servers under Patroni, each with a gateway of its own. failovers.py has the test.
 #
-#   patroni.sh BUILD [KILLS]
-. "$(dirname "$0")/lib.sh"
+#   patroni.sh BUILD etcd3|zookeeper [KILLS]
+case ${2:-} in
+etcd3) . "$(dirname "$0")/lib.sh" ;;
+zookeeper) . "$(dirname "$0")/zookeeper/lib.sh" ;;
+*) echo "unknown store '${2:-}'; use etcd3 or zookeeper" >&2 && exit 2 ;;
+esac
 
 needs_programs "$CACHE/python/bin/patroni" initdb
 unshare --user true 2> /dev/null || skip "needs the right to create user namespaces"
@@ -11,5 +15,5 @@ gateway_start 2
 gateway_start 3
 gateways=()
 for i in 1 2 3; do gateways+=("$(gateway_address $i)=${GATEWAY_PID[$i]}"); done
-PATH=$CACHE/python/bin:$PATH python tests/clients/failovers.py "$CLUSTER_DIR" "${2:-10}" "${gateways[@]}"
+PATH=$CACHE/python/bin:$PATH python tests/clients/failovers.py "$CLUSTER_DIR" "$2" "${3:-10}" "${gateways[@]}"
 clients_end
