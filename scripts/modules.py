@@ -202,7 +202,9 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/consul/data": ("changes.h formats.h", "gateway/serve gateway/commit gateway/consul/text"),
     "gateway/consul/service": ("", "gateway/common gateway/serve gateway/mirror gateway/commit gateway/cluster "
                                    "gateway/consul gateway/consul/text gateway/consul/data"),
-    "gateway/import": ("", "cli/import gateway/import/etcd"),
+    "gateway/import/zookeeper": ("from_zookeeper.h", "protocol/remote cli/import gateway/common gateway/zookeeper/jute "
+                                                     "gateway/zookeeper/tree gateway/import/shared"),
+    "gateway/import": ("", "gateway/import/etcd gateway/import/zookeeper"),
     "gateway/program": ("", f"{PUBLIC} protocol/names protocol/register base/settings gateway/common "
                             "gateway/serve gateway/register gateway/cluster gateway/loan gateway/etcd "
                             "gateway/mirror gateway/redis gateway/redis/data gateway/zookeeper "
