@@ -41,11 +41,11 @@ class GatewayProcess:
 
     section = title = scheme = ""
 
-    def __init__(self, folder, settings):
+    def __init__(self, folder, settings, endpoints=ENDPOINTS, timeout="60s", ttl="600s"):
         with open(f"{folder}/gateway.ini", "w") as file:
-            file.write(f"[cluster]\nendpoints = {ENDPOINTS}\ntimeout = 60s\n")
+            file.write(f"[cluster]\nendpoints = {endpoints}\ntimeout = {timeout}\n")
             file.write(f"[etcd]\nlisten = 127.0.0.1:0\n[{self.section}]\nlisten = 127.0.0.1:0\n")
-            file.write(f"{settings}\n[service]\nttl = 600s\n")
+            file.write(f"{settings}\n[service]\nttl = {ttl}\n")
         self.process = start(os.environ["GATEWAY"], "--config", file.name, stderr=subprocess.PIPE)
         log = ""
         while f"ready for {self.title}" not in log:
