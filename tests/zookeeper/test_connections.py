@@ -1,6 +1,7 @@
 """Sessions on a working cluster, bad packets, slow readers, and the commands of four letters."""
 
 import io
+import socket
 import time
 
 from base import PATIENT, ZooKeeperTest
@@ -44,6 +45,15 @@ class Sessions(ZooKeeperTest):
         self.assert_closed(self.client)
         new("sync")
         self.assertEqual(new("get", self.top)[0], b"")
+
+    def test_a_hello_that_its_client_has_given_up_moves_no_session(self):
+        gateway = self.another_gateway()
+        with gateway.paused():
+            abandoned = Connection(gateway.ports[0])
+            abandoned.socket.sendall(hello(4000, self.peer.session))
+            abandoned.socket.shutdown(socket.SHUT_WR)
+        self.assert_closed(abandoned)
+        self.assertEqual(self.peer("set", self.top, b"mine").length, 4)
 
     def test_an_ended_session_or_a_wrong_password_gets_no_new_session(self):
         self.peer("close")

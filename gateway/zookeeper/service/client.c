@@ -46,10 +46,7 @@ void zk_end(struct zk_client *client) {
     client->pipeline.is_over = client->has_read_all = true;
     if (g_hash_table_lookup(sessions, &client->session.id) == client)
         g_hash_table_remove(sessions, &client->session.id);
-    if (client->connection != NULL) {
-        client->connection->is_ending = true;
-        connection_touch(client->connection);
-    }
+    if (client->connection != NULL) connection_touch(client->connection);
     if (!client->pipeline.is_busy) pipeline_resume(&client->pipeline);
 }
 
@@ -92,12 +89,11 @@ static void await(struct zk_client *client, void (*done)(void *context, uint16_t
 
 // ---------------------------------------------------------------- one request
 
-// False: it waits. What keeps or ends a session is free. The buffers no longer count what a closed
+// False: it waits. The end of a session is free. The buffers no longer count what a closed
 // connection has left, so that ends.
 static bool pay(struct zk_client *client, struct zk_request *request) {
     struct queued_request *queued = &request->queued;
-    queued->is_paid = queued->is_paid || request->operation.type == ZK_PING ||
-                      request->operation.type == ZK_CLOSE_SESSION ||
+    queued->is_paid = queued->is_paid || request->operation.type == ZK_CLOSE_SESSION ||
                       share_admit(pipeline_share(&client->pipeline), PACE_ORDINARY, &client->pace);
     client->pace.is_paid = false;
     if (!queued->is_paid && client->connection == NULL) zk_end(client);

@@ -39,6 +39,11 @@ static void hash_password(struct bytes password, uint8_t hash[ZK_HASH_BYTES]) {
     g_checksum_get_digest(sum, hash, &(gsize){ZK_HASH_BYTES});
 }
 
+// Such a client may be at another gateway by now. Its old hello must not take its session away.
+static bool has_left(const struct zk_client *client) {
+    return client->connection == NULL || client->connection->is_deaf || client->pipeline.is_over;
+}
+
 // ---------------------------------------------------------------- the three ends
 
 static void finish(struct zk_greeting *greeting) {
@@ -61,7 +66,7 @@ static void tell_expired(struct zk_greeting *greeting) {
     struct zk_client *client = greeting->client;
     zk_write_welcome(client->output, &(struct zk_hello){.password = {zeros, sizeof zeros},
                                                         greeting->hello.knows_read_only});
-    zk_send_at_once(client);
+    zk_send(client);
     zk_end_for(client, COUNT_ZOOKEEPER_EXPIRED);
     finish(greeting);
 }
@@ -145,7 +150,8 @@ static void plan_move(struct job *job) {
     const struct version *key = plan_read_internal(&job->plan, stored_bytes(&name));
     struct zk_session_record old;
     session->lease = lease_find_usable(job->plan.mirror, name_of(greeting));
-    if (session->lease == 0 || !zk_session_record_read(lease_record(key), &old) ||
+    if (has_left(greeting->client) || session->lease == 0 ||
+        !zk_session_record_read(lease_record(key), &old) ||
         memcmp(old.hash, session->record.hash, sizeof old.hash) != 0)
         return;
     session->record.timeout_ms = old.timeout_ms; // the lease has it too
@@ -156,7 +162,9 @@ static void plan_move(struct job *job) {
 static void finish_move(struct job *job, uint16_t status) {
     struct zk_greeting *greeting = (struct zk_greeting *)job;
     greeting->began_ns = zk_now_ns(zookeeper_of(greeting));
-    if (status == WIRE_OK && job->committed)
+    if (has_left(greeting->client))
+        refuse(greeting, NULL);
+    else if (status == WIRE_OK && job->committed)
         renewals_start(job->upstream->keyspace->renewals, job->upstream, name_of(greeting),
                        take_renewal, greeting);
     else if (status == WIRE_OK || lease_is_gone(status) ||
@@ -176,7 +184,19 @@ static void resume_session(struct zk_greeting *greeting) {
 
 // ---------------------------------------------------------------- the beginning
 
-// The cluster gives a user who may only read no lease for this. Such a session can own nothing.
+// The cluster gives a user who may only read no lease for this. Such a session can own nothing, so
+// its password is no secret. It names the cluster, because the session must end with a restore.
+static void admit_reader(struct zk_greeting *greeting) {
+    const uint64_t birth[ZK_PASSWORD_BYTES / sizeof(uint64_t)] = {
+        zookeeper_of(greeting)->keyspace->birth};
+    memcpy(greeting->password, birth, sizeof birth);
+    if (greeting->hello.session == 0 ||
+        bytes_equal(greeting->hello.password, (struct bytes){greeting->password, sizeof birth}))
+        welcome(greeting);
+    else
+        tell_expired(greeting);
+}
+
 static void choose_session(struct zk_greeting *greeting) {
     const struct zookeeper_options *options = zookeeper_of(greeting)->options;
     const struct upstream *upstream = upstream_of(greeting);
@@ -194,7 +214,7 @@ static void choose_session(struct zk_greeting *greeting) {
     else if (only_reads != (session->id & READING_SESSION))
         tell_expired(greeting);
     else if (only_reads)
-        welcome(greeting);
+        admit_reader(greeting);
     else if (hello->session == 0)
         open_session(greeting);
     else
@@ -204,7 +224,7 @@ static void choose_session(struct zk_greeting *greeting) {
 static void take_barrier(void *context, uint16_t status) {
     struct zk_greeting *greeting = context;
     int64_t seen = greeting->hello.last_zxid >> ZXID_PLACE_BITS;
-    if (status != WIRE_OK || greeting->client->connection == NULL)
+    if (status != WIRE_OK || has_left(greeting->client))
         refuse(greeting, NULL);
     else if (seen > (int64_t)zookeeper_of(greeting)->keyspace->barrier_index)
         refuse(greeting, "it has seen a higher zxid than this cluster has. Restart the client");

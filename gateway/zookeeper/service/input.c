@@ -49,25 +49,26 @@ static void refuse_rest(struct zk_client *client, enum metric reason) {
 
 // A session must not end because its user's quota holds other requests up. Clients don't care
 // about the place of this reply.
-static bool answer_ping_early(struct zk_client *client, struct bytes packet) {
-    struct zk_request ping = {0};
-    if (client->pace.queue == NULL ||
-        zk_read_request(packet, &ping.xid, &ping.operation) != ZK_WELL_FORMED ||
-        ping.operation.type != ZK_PING)
-        return false;
-    zk_end_reply(client->output, zk_begin_reply(client->output, ping.xid), 0, ZK_OK);
+static void take_free_ping(struct zk_client *client, struct zk_request *ping) {
+    client->has_pinged = ping->queued.is_paid = true;
+    if (client->pace.queue == NULL) return;
+    zk_end_reply(client->output, zk_begin_reply(client->output, ping->xid), 0, ZK_OK);
+    g_queue_unlink(&client->pipeline.requests, &ping->queued.link);
+    client->request_bytes -= bytes_of_request(ping);
+    g_free(ping);
     zk_send(client);
-    return true;
 }
 
 static void take_packet(struct zk_client *client, struct bytes packet) {
-    if (answer_ping_early(client, packet)) return;
     struct zk_request *request = zk_add_request(client, packet);
     if (!client->is_served) return;
     request->form = zk_read_request((struct bytes){request->packet, request->length}, &request->xid,
                                     &request->operation);
     metrics[COUNT_ZOOKEEPER_REQUESTS]++;
     metrics[COUNT_ZOOKEEPER_MALFORMED] += request->form != ZK_WELL_FORMED;
+    if (request->form == ZK_WELL_FORMED && request->operation.type == ZK_PING &&
+        !client->has_pinged)
+        take_free_ping(client, request);
 }
 
 static void take_length(struct zk_client *client, struct bytes bytes) {
@@ -134,8 +135,10 @@ static void open_client(struct connection *connection) {
     connection->session = zk_client_create(connection->context, connection);
 }
 
+// A connection that is ending would send the rest of its output without zk_check_output().
 static void written(struct connection *connection) {
     struct zk_client *client = connection->session;
+    connection->is_ending = client->pipeline.is_over && buffer_length(&connection->output) == 0;
     zk_account(client);
     if (client->is_stalled && buffer_length(&connection->output) + client->output->len == 0) {
         client->is_stalled = false;

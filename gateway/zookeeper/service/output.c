@@ -12,7 +12,7 @@ static void forget_output(struct zk_client *client) {
         g_byte_array_set_size(client->output, 0);
 }
 
-void zk_send_at_once(struct zk_client *client) {
+static void send_at_once(struct zk_client *client) {
     struct connection *connection = client->connection;
     if (connection != NULL && !client->pipeline.is_over && client->output->len > 0) {
         buffer_add(&connection->output, (struct bytes){client->output->data, client->output->len});
@@ -24,7 +24,7 @@ void zk_send_at_once(struct zk_client *client) {
 
 void zk_send(struct zk_client *client) {
     if (client->connection == NULL || client->pipeline.is_over || zk_session_is_certain(client)) {
-        zk_send_at_once(client);
+        send_at_once(client);
         return;
     }
     metrics[COUNT_ZOOKEEPER_HELD]++;

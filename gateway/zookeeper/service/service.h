@@ -82,6 +82,7 @@ struct zk_client {
     bool has_read_all;
     bool must_leave; // after the requests that have begun
     bool is_stalled; // until the client has read more
+    bool has_pinged; // since the last review. A further ping counts against the quota
     struct share_wait pace;
     struct upstream_wait wait;
 
@@ -116,7 +117,6 @@ void zk_account(struct zk_client *client); // tells the server's budget what it 
 
 // Call this after adding to client->output. It holds that back while the session is not certain.
 void zk_send(struct zk_client *client);
-void zk_send_at_once(struct zk_client *client); // for the last reply of a session that has ended
 // Nothing that it has sent may leave the gateway any more.
 void zk_drop_connection(struct zk_client *client);
 void zk_check_output(struct connection *connection); // before each write

@@ -30,7 +30,7 @@ bool zk_session_is_own(const struct zk_client *client) {
 
 static bool is_certain_at(const struct zk_client *client, uint64_t now_ns) {
     const struct zk_session *session = &client->session;
-    if (session->lease == 0 || !client->is_served) return true;
+    if (session->lease == 0 || !client->is_served || session->is_closing) return true;
     return now_ns + timeout_of(session) * 2 / 3 < session->renewed_ns + timeout_of(session) * 5 / 4;
 }
 
@@ -84,15 +84,19 @@ void zk_session_touch(struct zk_client *client) {
 void zk_session_review(struct zk_client *client, uint64_t now_ns) {
     const struct zk_session *session = &client->session;
     const struct upstream *upstream = client->pipeline.upstream;
-    if (!client->is_served || client->pipeline.is_over) return;
+    client->has_pinged = false;
+    if (!client->is_served) return;
     bool hangs = session->renewal_ns != 0 && now_ns > session->renewal_ns + timeout_of(session) / 4;
-    if (upstream->is_refused && upstream != upstream->keyspace->own) {
+    bool is_silent = now_ns > session->heard_ns + timeout_of(session);
+    if (client->pipeline.is_over) {
+        if (is_silent) zk_drop_connection(client); // it does not read its last replies
+    } else if (upstream->is_refused && upstream != upstream->keyspace->own) {
         metrics[COUNT_ZOOKEEPER_REVOKED]++;
         zk_drop_connection(client);
     } else if (hangs && !is_certain_at(client, now_ns)) {
         metrics[COUNT_ZOOKEEPER_UNCERTAIN]++;
         zk_drop_connection(client);
-    } else if (session->lease == 0 && now_ns > session->heard_ns + timeout_of(session)) {
+    } else if (session->lease == 0 && is_silent) {
         zk_end_for(client, COUNT_ZOOKEEPER_LOST);
     } else {
         renew_if_due(client);
@@ -106,7 +110,7 @@ static void take_closed(void *context, uint16_t status) {
     if (status == WIRE_OK && zk_events_flush(client)) {
         zk_end_reply(client->output, zk_begin_reply(client->output, zk_head(client)->xid),
                      zk_last_zxid(client->zookeeper), ZK_OK);
-        zk_send_at_once(client);
+        zk_send(client);
         metrics[COUNT_ZOOKEEPER_CLOSED]++;
         zk_end(client);
     } else {
