@@ -12,7 +12,9 @@ import socket
 import ssl
 import subprocess
 import threading
+from contextlib import contextmanager
 
+import protocol as zk
 from support import Client, Error
 from world import NOT_FOUND, PATIENCE_S, REFUSED, start
 
@@ -27,6 +29,10 @@ class Denied(Exception):
 
 class Full(Exception):
     """Because of a quota."""
+
+
+class Closed(Denied, Full):
+    """The protocol can refuse a client only by closing its connection."""
 
 
 class Stream:
@@ -61,6 +67,8 @@ class Door:
 
     uses_password = False
     uses_gateway = True
+    root = ""  # the prefix of all its keys
+    least_keys = 1  # the quota that one value needs
     VERBS = {
         "get": "KEY: its value, or None",
         "get_stale": "KEY: the same, without asking the cluster",
@@ -90,6 +98,18 @@ class Door:
 
     def __getattr__(self, name):
         raise NotOffered(name) if name in self.VERBS else AttributeError(name)
+
+    @classmethod
+    def offers(cls, verb):
+        return hasattr(cls, verb)
+
+    @staticmethod
+    def prepare(case):
+        """Makes what its prefixes need before they can have keys."""
+
+    @staticmethod
+    def put_freely(case, key, value):
+        case.admin("put", key, value)
 
     def close(self):
         for closer in self.closers:
@@ -388,6 +408,130 @@ class Redis(Door):
         assert self.call("SET", name, "me", "NX", "PX", 3600000) == "OK"
 
 
+class ZooKeeperSocket(zk.Connection):
+    def __init__(self, door):
+        self.socket = door.connect("ZooKeeper")
+        self.file = self.socket.makefile("rb")
+
+
+class ZooKeeperConnection(zk.Client, ZooKeeperSocket):
+    def __init__(self, door, session=None):
+        with self.closing():
+            super().__init__(door, door.timeout_ms, session)
+        if self.timeout_ms == 0:
+            raise Denied("expired")
+
+    @contextmanager
+    def closing(self):
+        try:
+            yield
+        except (EOFError, ConnectionError, ssl.SSLError) as error:
+            raise Closed from error
+
+    def checked(self, *requests):
+        """The reply to the last one."""
+        with self.closing():
+            reply = self.pipeline(*requests)[-1]
+        results = reply if isinstance(reply, list) else [reply]
+        for error, kind in (zk.Error.NO_AUTH, Denied), (zk.Error.QUOTA_EXCEEDED, Full):
+            if error in results:
+                raise kind(error)
+        return reply
+
+
+class ZooKeeper(Door):
+    """A key is a node, and a lease is a session."""
+
+    name, connection, root, timeout_ms = "zookeeper", None, "zookeeper/", 600_000
+    least_keys = 4  # the session, the node's key and record, and the record of its parent
+
+    @classmethod
+    def prepare(cls, case):
+        cls.run_freely(case, *[("create", cls.path(prefix[:-1])) for prefix in (case.mine, case.theirs)])
+
+    @classmethod
+    def put_freely(cls, case, key, value):
+        cls.run_freely(case, ("create", cls.path(key), value))
+
+    @classmethod
+    def run_freely(cls, case, *requests):
+        door = cls(case, case.world.keeper)
+        replies = ZooKeeperConnection(door).pipeline(*requests, ("close",))
+        door.close()
+        assert not any(isinstance(reply, zk.Error) for reply in replies), replies
+
+    @classmethod
+    def path(cls, key):
+        return "/" + key.removeprefix(cls.root)
+
+    def calls(self, *requests):
+        self.connection = self.connection or ZooKeeperConnection(self)
+        return self.connection.checked(*requests)
+
+    def call(self, *request):
+        return self.calls(request)
+
+    def succeed(self, *request):
+        reply = self.call(*request)
+        assert not any(isinstance(each, zk.Error) for each in (reply if request[0] == "multi" else [reply])), reply
+        return reply
+
+    def get(self, key, first=(("sync",),)):
+        reply = self.calls(*first, ("get", self.path(key)))
+        return None if reply == zk.Error.NO_NODE else reply[0].decode()
+
+    def get_stale(self, key):
+        return self.get(key, first=())
+
+    def list(self, prefix):
+        return [prefix + name for name in self.succeed("children", self.path(prefix[:-1]))]
+
+    def put(self, key, value):
+        if self.call("create", self.path(key), value) != self.path(key):
+            self.succeed("set", self.path(key), value)
+
+    def delete(self, key):
+        self.succeed("delete", self.path(key))
+
+    def put_if(self, key, value, other):
+        probe = [("create", self.path(other)), ("delete", self.path(other))]
+        self.call("multi", [*probe, ("create", self.path(key), value)])
+
+    def put_both(self, one, other):
+        self.succeed("multi", [("create", self.path(key), "1") for key in (one, other)])
+
+    def watch(self, key):
+        """An event has no value, so the stream reads it."""
+
+        def read():
+            while True:
+                with connection.closing():
+                    _, path = connection.await_event()
+                    reply = connection("get", path)
+                assert reply != zk.Error.NO_AUTH, "an event has told of a node that it may not read"
+                yield reply[0].decode()
+
+        connection = ZooKeeperConnection(self)
+        connection.checked(("add_watch", self.path(key), 0))
+        return Stream(read())
+
+    def lock(self, name):
+        self.succeed("create", self.path(name), b"", zk.OPEN, zk.EPHEMERAL)
+
+    def grant(self):
+        return ZooKeeperConnection(self).session
+
+    def put_leased(self, key, lease):
+        request = "create", self.path(key), "1", zk.OPEN, zk.EPHEMERAL
+        assert ZooKeeperConnection(self, lease).checked(request) == self.path(key)
+
+    def renew(self, lease):
+        ZooKeeperConnection(self, lease)
+
+    def end_lease(self, lease):
+        ZooKeeperConnection(self, lease).checked(("close",))
+
+
 class EtcdWithPassword(Etcd):
     name, uses_password = "etcd+password", True
 
@@ -396,4 +540,4 @@ class RedisWithPassword(Redis):
     name, uses_password = "redis+password", True
 
 
-DOORS = [Library, Etcd, Redis, EtcdWithPassword, RedisWithPassword]
+DOORS = [Library, Etcd, Redis, ZooKeeper, EtcdWithPassword, RedisWithPassword]

@@ -15,9 +15,9 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parent.parent.parent / "redis"))
+sys.path += [str(Path(__file__).resolve().parent.parent.parent / folder) for folder in ("redis", "zookeeper")]
 
-from doors import Etcd, Redis, RedisConnection  # noqa: E402
+from doors import Etcd, Redis, RedisConnection, ZooKeeper  # noqa: E402
 from hog import fill_buffers, fill_connections, in_background, is_served, metric, subscribe  # noqa: E402
 from support import has_own_network  # noqa: E402
 from world import Case, World, eventually  # noqa: E402
@@ -25,6 +25,18 @@ from world import Case, World, eventually  # noqa: E402
 QUOTAS = "sessions=16,leases=16,claims=16,keys=6000,bytes=4000000,watches=1000"
 RATE = "requests=100"
 CONNECTIONS, FLOODERS, KEYS = 100, 4, 5000
+
+
+class RedisAmongNodes(Redis):
+    """With prefixes that ZooKeeper's clients can use too."""
+
+    root, prepare = ZooKeeper.root, ZooKeeper.prepare
+
+
+class BriefZooKeeper(ZooKeeper):
+    timeout_ms = 4000  # the sessions of a flood that was killed count against the quota
+
+
 FLOODS = {
     "reads": (Etcd, lambda door, key: door.get_stale(key)),
     "lists": (Etcd, lambda door, key: skim_range(door, key)),
@@ -35,6 +47,8 @@ FLOODS = {
     "keys": (Redis, lambda door, key: skim_keys(door.connection)),
     "messages": (Redis, lambda door, key: door.notify(key, "x")),
     "scripts": (Redis, lambda door, key: door.call("EVAL", "while true do end", 0)),
+    "nodes": (BriefZooKeeper, lambda door, key: door.calls(*[("children", door.path(key[:-1]))] * 200)),
+    "pings": (BriefZooKeeper, lambda door, key: door.calls(*[("ping",)] * 200)),
 }
 
 
@@ -88,14 +102,18 @@ def flood(case, hog, name, is_ready):
 
 class Neighbour:
     def __init__(self, case, user):
-        etcd, redis, key = Etcd(case, user), Redis(case, user), case.mine + "key"
-        case.cleanups += [etcd.close, redis.close]
+        etcd, redis, zookeeper = (kind(case, user) for kind in (Etcd, Redis, ZooKeeper))
+        case.cleanups += [etcd.close, redis.close, zookeeper.close]
+        key, node = case.mine + "key", case.mine + "node"
+        zookeeper.put(node, "x")
         self.requests = [
             lambda: etcd.put(key, "x" * 4000),
             lambda: etcd.get(key),
             lambda: redis.put(key, "x"),
             lambda: redis.get(key),
             lambda: redis.notify(key, "x"),
+            lambda: zookeeper.succeed("set", zookeeper.path(node), "x"),
+            lambda: zookeeper.get_stale(node),
         ]
         self.p99_ms(100)
 
@@ -161,7 +179,7 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
         world = World(options.build, options.build)
-        case = Case(world, Redis)
+        case = Case(world, RedisAmongNodes)
         worst = max(compare(case, options))
         case.close()
         world.stop()

@@ -2,8 +2,8 @@
 import re
 import time
 
-from doors import Etcd, Redis, RedisWithPassword
-from table import at_gateways, is_denied, row
+from doors import Etcd, Redis, RedisWithPassword, ZooKeeper
+from table import apart_from, at_gateways, is_denied, row
 from world import User, eventually
 
 
@@ -30,14 +30,14 @@ def lacks(name, permission):
     return f'\\w+ "{re.escape(name)}": it lacks the permission {permission}'
 
 
-@row(quick=True)
+@row(only=apart_from(ZooKeeper), quick=True)
 def a_denied_read_and_a_denied_write(case):
     door, key = case.door(), case.theirs + "key"
     logs_denial(case, door, lacks(key, "read"), door.get, key)
     logs_denial(case, door, lacks(key, "write"), door.put, key, "1")
 
 
-@row()
+@row(only=apart_from(ZooKeeper))
 def a_denied_deletion_watch_transaction_and_lock(case):
     door, key = case.door(f"read,write,lock:{case.mine}", f"read:{case.theirs}r"), case.theirs
     case.admin("put", key + "read", "kept")
@@ -48,7 +48,7 @@ def a_denied_deletion_watch_transaction_and_lock(case):
     assert case.value(key + "read") == "kept"
 
 
-@row(only=at_gateways)
+@row(only=apart_from(ZooKeeper, among=at_gateways))
 def a_denial_names_the_first_key_that_is_not_allowed(case):
     door = case.door()
     logs_denial(case, door, lacks(case.theirs + "txn", "write"), door.put_both, case.mine + "key", case.theirs + "txn")
@@ -57,7 +57,7 @@ def a_denial_names_the_first_key_that_is_not_allowed(case):
         logs_denial(case, door, lacks(end, "read"), lambda: door.call("kv/range", key=case.mine, range_end="\0"))
 
 
-@row(only=at_gateways)
+@row(only=apart_from(ZooKeeper, among=at_gateways))
 def a_denied_operation_on_all_keys(case):
     door, first = case.door(), "\\x00"
     if isinstance(door, Redis):
@@ -67,11 +67,29 @@ def a_denied_operation_on_all_keys(case):
         logs_denial(case, door, lacks(first, "read"), door.call, "maintenance/hashkv")
 
 
-@row(only=at_gateways)
+@row(only=apart_from(ZooKeeper, among=at_gateways))
 def a_denied_name_cannot_forge_a_line(case):
     door, key = case.door(), case.theirs + '"\naudit: \0'
     logs_denial(case, door, lacks(case.theirs + "\\x22\\x0aaudit:\\x20\\x00", "read"), door.get, key)
     logs_denial(case, door, lacks((case.theirs + "x" * 300)[:255], "write"), door.put, case.theirs + "x" * 300, "1")
+
+
+@row(only=ZooKeeper, quick=True)
+def a_denial_names_the_key_or_the_record_of_a_node(case):
+    """A record has the name of its key and a slash."""
+    door, key, readable = (
+        case.door(f"read,write:{case.mine}", f"read:{case.theirs}r"),
+        case.theirs + "key",
+        case.theirs + "r",
+    )
+    case.put(readable, "kept")
+    logs_denial(case, door, lacks(key, "read"), door.get, key)
+    logs_denial(case, door, lacks(key + "/", "read"), door.watch, key)
+    logs_denial(case, door, lacks(key + "2/", "read"), door.put_both, case.mine + "key", key + "2")
+    logs_denial(case, door, lacks(readable + "/lock", "write"), door.lock, readable + "/lock")
+    logs_denial(case, door, lacks(readable, "write"), door.put, readable, "changed")
+    logs_denial(case, door, lacks(case.theirs + "\\x22\\x20audit:", "read"), door.get, case.theirs + '" audit:')
+    assert case.value(readable) == "kept"
 
 
 # A gateway with any name can serve passwords. This one loads its keys again if any role changes, so it runs alone.
@@ -110,7 +128,9 @@ def denials_cannot_fill_a_log(case):
 @row()
 def a_denied_use_of_a_lease(case):
     lease, door = case.door().grant(), case.door()
-    logs_denial(case, door, ".*another identity's", door.end_lease, lease)
+    is_session = isinstance(door, ZooKeeper)  # it must first be resumed, which writes its key
+    pattern = 'commit ".x00zzookeeper/.*permission write' if is_session else ".*another identity's"
+    logs_denial(case, door, pattern, door.end_lease, lease)
 
 
 @row()

@@ -1,13 +1,13 @@
 """docs/reference/permissions.md: everything that no rule allows is denied."""
-from doors import Denied
-from table import is_denied, raises, row
+from doors import Denied, ZooKeeper
+from table import apart_from, is_denied, raises, row
 from world import User
 
 
 @row(quick=True)
 def a_team_uses_its_own_keys_and_no_others(case):
     door, mine, theirs = case.door(), case.mine + "key", case.theirs + "key"
-    case.admin("put", theirs, "hidden")
+    case.put(theirs, "hidden")
     door.put(mine, "1")
     assert door.get(mine) == "1"
     assert is_denied(door.get, theirs) and is_denied(door.get, case.theirs + "missing")
@@ -18,12 +18,12 @@ def a_team_uses_its_own_keys_and_no_others(case):
 @row()
 def a_reader_changes_nothing(case):
     door, key = case.door(f"read:{case.mine}"), case.mine + "key"
-    case.admin("put", key, "1")
+    case.put(key, "1")
     assert is_denied(door.put, key, "2") and is_denied(door.delete, key) and is_denied(door.notify, key, "2")
     assert door.get(key) == "1"
 
 
-@row()
+@row(only=apart_from(ZooKeeper))
 def a_writer_learns_no_value(case):
     door, key = case.door(f"write:{case.mine}"), case.mine + "key"
     door.put(key, "1")
@@ -35,7 +35,7 @@ def a_writer_learns_no_value(case):
 def a_list_shows_no_name_of_others(case):
     door = case.door()
     door.put(case.mine + "key", "1")
-    case.admin("put", case.theirs + "key", "1")
+    case.put(case.theirs + "key", "1")
     assert door.list(case.mine) == [case.mine + "key"]
     assert is_denied(door.list, "") or door.list("") == [case.mine + "key"]
 
@@ -83,11 +83,11 @@ def a_lease_belongs_to_its_identity(case):
     lease = owner.grant()
     assert is_denied(other.renew, lease) and is_denied(other.end_lease, lease)
     assert is_denied(other.put_leased, case.mine + "key", lease)
-    assert is_denied(other.leases) or lease not in other.leases()
+    assert not other.offers("leases") or is_denied(other.leases) or lease not in other.leases()
     owner.renew(lease)
 
 
-@row()
+@row(only=apart_from(ZooKeeper))
 def a_lease_needs_lock_or_write(case):
     assert is_denied(case.door(f"read:{case.mine}").grant)
 
@@ -111,7 +111,7 @@ def a_change_of_roles_needs_admin(case):
 
 @row()
 def a_stranger_gets_nothing(case):
-    case.admin("put", case.mine + "key", "hidden")
+    case.put(case.mine + "key", "hidden")
     for user in User("", None), case.credentials(case.world.unique("unknown")):
         with raises(Denied):
             case.open(user).get(case.mine + "key")

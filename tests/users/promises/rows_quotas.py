@@ -2,15 +2,15 @@
 import select
 import time
 
-from doors import Denied, Etcd, Full, Library, Redis, RedisConnection, encode
+from doors import Denied, Etcd, Full, Library, Redis, RedisConnection, ZooKeeper, ZooKeeperConnection, encode
 from hog import fill_buffers, fill_connections, in_background, is_served, metric, subscribe
-from table import at_gateways, raises, row
+from table import apart_from, at_gateways, raises, row
 from world import eventually
 
 
 @row(quick=True)
 def keys(case):
-    door = case.door(quota="keys=1")
+    door = case.door(quota=f"keys={case.kind.least_keys}")
     door.put(case.mine + "one", "1")
     with raises(Full):
         door.put(case.mine + "two", "2")
@@ -123,7 +123,7 @@ def each_command_of_a_pipeline_counts(case):
     assert time.monotonic() - began > 2
 
 
-@row(only=at_gateways)
+@row(only=apart_from(ZooKeeper, among=at_gateways))
 def waits_end_with_their_client_or_their_quota(case):
     case.use_gateway()
     door = case.door(quota="requests=1")
@@ -163,6 +163,34 @@ def renewals_pass_the_requests_that_wait(case):
     assert metric(case, "requests_paced") > 0
 
 
+@row(only=ZooKeeper)
+def a_ping_passes_the_requests_that_wait_and_they_end_with_their_quota(case):
+    case.use_gateway()
+    user = case.user()
+    leaver, stayer = (case.open(user) for _ in range(2))
+    connections = [ZooKeeperConnection(door) for door in (leaver, stayer)]
+    set_quota(case, user, "requests=1")
+    for connection in connections:
+        connection("sync")
+        connection.send(*[("exists", "/")] * 200)
+    eventually(lambda: metric(case, "requests_paced") == 2, "the requests")
+    assert f'"{user.name}" has reached its quota requests=1' in case.gateway.log()
+    connection.send(("ping",))
+    assert any(connection.read() is None for _ in range(100)), "the ping has waited"
+    leaver.close()
+    set_quota(case, user)
+    while connection.open:
+        connection.read()
+    eventually(lambda: metric(case, "requests_paced") == 0, "the last request")
+
+
+@row(only=ZooKeeper)
+def a_flood_of_pings_counts_as_requests(case):
+    connection, began = ZooKeeperConnection(case.door(quota="requests=50")), time.monotonic()
+    connection.pipeline(*[("ping",)] * 120)
+    assert time.monotonic() - began > 1.5
+
+
 @row(only=once)
 def the_time_of_a_script_counts_as_requests(case):
     case.use_gateway()
@@ -186,8 +214,10 @@ def a_large_reply_without_keys_counts_as_requests(case):
 def a_slow_upload_delays_nobody_else(case):
     case.use_gateway()
     hog, other = case.door(quota="requests=20"), case.door()
-    upload = in_background(hog.put, case.mine + "slow", "x" * 2**20)
-    eventually(lambda: metric(case, "commits_total") == 1, "the upload")
+    hog.get(case.mine)  # a session may need a commit
+    commits = metric(case, "commits_total")
+    upload = in_background(hog.put, case.mine + "slow", "x" * (2**20 - 1000))
+    eventually(lambda: metric(case, "commits_total") == commits + 1, "the upload")
     other.put(case.mine + "fast", "x" * 200000)
     assert not upload.done()
     set_quota(case, hog.user)

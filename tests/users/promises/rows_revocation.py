@@ -1,8 +1,8 @@
 """docs/operating/revoking.md: who was revoked, removed or has expired can read, change, watch or renew nothing."""
 import time
 
-from doors import Denied, Etcd, Redis, RedisConnection
-from table import at_gateways, is_denied, raises, row
+from doors import Closed, Denied, Etcd, Redis, RedisConnection, ZooKeeper
+from table import apart_from, at_gateways, is_denied, raises, row
 from world import eventually
 
 
@@ -76,17 +76,17 @@ def a_removal_ends_an_idle_watch(case):
     watch_ends_after(case, lambda user: case.admin("identity", "remove", user.name), is_idle=True)
 
 
-@row()
+@row(only=apart_from(ZooKeeper))
 def a_smaller_role_ends_a_watch(case):
     watch_ends_after(case, lambda user: case.admin("role", "set", user.name, f"read:{case.mine}other"))
 
 
-@row()
+@row(only=apart_from(ZooKeeper))
 def a_smaller_role_ends_an_idle_watch(case):
     watch_ends_after(case, lambda user: case.admin("role", "set", user.name, f"read:{case.mine}other"), is_idle=True)
 
 
-@row()
+@row(only=apart_from(ZooKeeper))
 def a_smaller_role_spares_what_it_still_allows(case):
     door, key = case.door(), case.mine + "key"
     stream, lost = door.watch(key), door.watch(case.mine + "other")
@@ -104,6 +104,8 @@ def a_revoked_user_leaves_its_place_to_another(case):
             return case.open(successor).get(case.mine + "key") == "1"
         except AssertionError as error:
             assert "[users] limit" in str(error)
+        except Closed:
+            assert "[users] limit" in case.gateway.log()
 
     case.use_gateway(users="limit = 1")
     door, successor = case.door(), case.user()
@@ -171,7 +173,7 @@ def a_revoked_gateway_serves_no_certificate(case):
     door = case.door()
     door.put(key, "1")
     stream = door.watch(key)
-    read = door.get_stale if isinstance(door, Etcd) else door.get
+    read = door.get_stale if door.offers("get_stale") else door.get
     assert read(key) == "1"
     revoke(case, own)
     began = time.monotonic()
@@ -208,7 +210,7 @@ def expired_credentials_get_no_new_data(case):
     door, stream = expiring(case, prepare)
     writer.put(key + "2", "after")
     writer.notify(key, "after")
-    assert is_denied(door.get_stale if isinstance(door, Etcd) else door.get, key + "2")
+    assert is_denied(door.get_stale if door.offers("get_stale") else door.get, key + "2")
     assert is_denied(stream.next) and is_denied(door.put, key, "late")
 
 

@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent.parent / "redis"))
+sys.path += [str(HERE.parent.parent / folder) for folder in ("redis", "zookeeper")]
 
 from doors import DOORS, NotOffered  # noqa: E402
 from support import has_own_network  # noqa: E402
@@ -26,8 +26,8 @@ def run_cell(world, row, kind):
     """Returns the cell, and the reason for a failure."""
     if not row.concerns(kind):
         return "-", None
-    case = Case(world, kind)
     try:
+        case = Case(world, kind)
         try:
             row(case)
         finally:
@@ -41,11 +41,11 @@ def run_cell(world, row, kind):
 
 def run_table(world, rows, doors):
     failures = []
-    print(" " * 66 + "".join(f"{kind.name:16}" for kind in doors))
+    print(" " * 84 + "".join(f"{kind.name:16}" for kind in doors))
     with ThreadPoolExecutor(len(doors)) as pool:
         for row in rows:
             cells = list(pool.map(lambda kind: run_cell(world, row, kind), doors))
-            print(f"{row.group + ': ' + row.__name__:66}" + "".join(f"{cell:16}" for cell, _ in cells), flush=True)
+            print(f"{row.group + ': ' + row.__name__:84}" + "".join(f"{cell:16}" for cell, _ in cells), flush=True)
             failures += [
                 f"FAIL: test_{row.__name__} at {kind.name}: {why}" for kind, (_, why) in zip(doors, cells) if why
             ]

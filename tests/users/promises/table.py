@@ -26,6 +26,11 @@ def at_gateways(kind):
     return kind.uses_gateway
 
 
+def apart_from(*kinds, among=lambda kind: True):
+    """For a promise that these doors keep in their own way. They have a row of their own for it."""
+    return lambda kind: among(kind) and not issubclass(kind, kinds)
+
+
 @contextmanager
 def raises(kind):
     try:

@@ -62,6 +62,7 @@ class Gateway(Server):
             "security": f"credentials = {credentials or files + '/gateway.pem'}",
             "etcd": "listen = 127.0.0.1:0",
             "redis": "listen = 127.0.0.1:0\nflush = on",
+            "zookeeper": "listen = 127.0.0.1:0\nmax_timeout = 600s",
             "service": "ttl = 600s\nhistory_timeout = 0s",
             "tls": f"certificate = {files}/listener.pem\nkey = {files}/listener.pem\n"
             f"client_authority = {files}/clients.crt\nclient_certificates = optional",
@@ -70,9 +71,10 @@ class Gateway(Server):
         with open(f"{name}.ini", "w") as file:
             file.writelines(f"[{section}]\n{lines}\n" for section, lines in sections.items())
         super().__init__(name, f"{world.build}/gateway/program/conclave-gateway", "--config", f"{name}.ini")
-        eventually(lambda: "ready for Redis" in self.log() or self.process.poll() is not None, name)
+        eventually(lambda: "ready for ZooKeeper" in self.log() or self.process.poll() is not None, name)
         assert self.process.poll() is None, self.log()
-        self.ports = {kind: int(port) for kind, port in re.findall(r"ready for (etcd|Redis).*:(\d+)", self.log())}
+        ports = re.findall(r"ready for (etcd|Redis|ZooKeeper).*:(\d+)", self.log())
+        self.ports = {kind: int(port) for kind, port in ports}
 
 
 class User:
@@ -109,6 +111,9 @@ class World:
         self.admin("role", "set", "mirror", "read:")
         self.admin("identity", "set", "conclave://gateway", "mirror")
         self.gateway = Gateway(self, None, {})
+        self.keeper = User("keeper", "keeper.pem")  # no gateway may act for the administrator
+        self.admin("shell", "--stop-on-error", input="role set keeper read,write:\nidentity set keeper keeper\n")
+        self.admin("credentials", "new", "keeper", "--out", self.keeper.file)
 
     def unique(self, word):
         return f"{word}{next(self.numbers)}"
@@ -144,8 +149,9 @@ class Case:
 
     def __init__(self, world, kind):
         self.world, self.kind, self.admin = world, kind, world.admin
-        self.mine, self.theirs = world.unique("team") + "/", world.unique("other") + "/"
+        self.mine, self.theirs = (f"{kind.root}{world.unique(word)}/" for word in ("team", "other"))
         self.gateway, self.cleanups = world.gateway, []
+        kind.prepare(self)
 
     def credentials(self, name, valid=None, with_password=None):
         file = self.world.unique("credentials") + ".pem"
@@ -180,6 +186,10 @@ class Case:
         """Doors that are opened from now on use a gateway of their own."""
         self.gateway = Gateway(self.world, credentials, settings)
         self.cleanups.append(self.gateway.stop)
+
+    def put(self, key, value):
+        """With all permissions, and so that the door can see it."""
+        self.kind.put_freely(self, key, value)
 
     def value(self, key):
         done = self.world.run("cluster/admin/admin.pem", "get", key)
