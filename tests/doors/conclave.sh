@@ -4,6 +4,7 @@
 # shellcheck disable=SC2034 # for servers.sh
 ETCD_ADDRESSES=("$(host_address 1):2379" "$(host_address 2):2379" "$(host_address 3):2379")
 REDIS_ADDRESSES=("${ETCD_ADDRESSES[@]/:2379/:6379}")
+ZOOKEEPER_ADDRESSES=("${ETCD_ADDRESSES[@]/:2379/:2181}")
 CLOCKS_AHEAD_S=(-10 0 10)
 
 gateway_program() { echo "${GATEWAY_BUILDS[$1 - 1]}/gateway/program/conclave-gateway"; } # NUMBER
@@ -12,6 +13,7 @@ gateway_program() { echo "${GATEWAY_BUILDS[$1 - 1]}/gateway/program/conclave-gat
 configure_gateway() { # NUMBER
     local file=keys/gateway-$1/gateway.ini
     sed -i "s|^data_dir = .*|data_dir = $CLUSTER_DIR/mirror$1|" "$file"
+    printf '[zookeeper]\nlisten = %s\n' "${ZOOKEEPER_ADDRESSES[$1 - 1]}" >> "$file"
     ! "$(gateway_program "$1")" --config "$file" --check &> /dev/null || return 0
     say "gateway $1 refuses the settings of this build, and gets those of release 0.6.0"
     awk '/^\[/ { section = $1 }

@@ -5,10 +5,9 @@ tests/clients/install."""
 from typing import NamedTuple
 
 PYTHON = "/usr/bin/python3 {clients}/"
-JAVA = (
-    "java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dorg.slf4j.simpleLogger.defaultLogLevel=warn"
-    " --class-path {cache}/doors/java:{cache}/redisson/* RedissonLocks"
-)
+JAVA = "java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dorg.slf4j.simpleLogger.defaultLogLevel=warn --class-path"
+REDISSON = JAVA + " {cache}/doors/java:{cache}/redisson/* RedissonLocks"
+CURATOR = JAVA + " {cache}/doors/java:{cache}/zookeeper/* CuratorLocks"
 LANGUAGES = "cpp", "rust", "java", "go"
 
 
@@ -34,10 +33,14 @@ DOORS = {
     "redis_time": Door(PYTHON + "redis_locks.py by_time"),
     "redis_subscribers": Door(PYTHON + "redis_locks.py by_subscribers"),
     "redis_health": Door(PYTHON + "health.py redis", goal="healthy", with_originals=False),  # one Redis needs nobody
+    "zookeeper_lock": Door(PYTHON + "zookeeper.py lock"),
+    "zookeeper_session": Door(PYTHON + "zookeeper.py session", goal="promised", renews=True),
     "clientv3_mutex": Door("{cache}/doors/clientv3 mutex", installed="{cache}/doors/clientv3"),
     "clientv3_election": Door("{cache}/doors/clientv3 election", installed="{cache}/doors/clientv3"),
-    "redisson_lock": Door(JAVA + " lock", installed="{cache}/doors/java/RedissonLocks.class"),
-    "redisson_read_write": Door(JAVA + " read_write", installed="{cache}/doors/java/RedissonLocks.class"),
+    "redisson_lock": Door(REDISSON + " lock", installed="{cache}/doors/java/RedissonLocks.class"),
+    "redisson_read_write": Door(REDISSON + " read_write", installed="{cache}/doors/java/RedissonLocks.class"),
+    "curator_lock": Door(CURATOR + " lock", installed="{cache}/doors/java/CuratorLocks.class"),
+    "curator_latch": Door(CURATOR + " latch", installed="{cache}/doors/java/CuratorLocks.class"),
     "symfony": Door("{cache}/php/bin/php {clients}/symfony.php {cache}/symfony", installed="{cache}/symfony/packages"),
     "portalocker": Door(
         "{cache}/portalocker/bin/python {clients}/portalocker_lock.py", installed="{cache}/portalocker/requirements.txt"

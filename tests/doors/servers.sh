@@ -12,7 +12,7 @@
 #   process_start NAME
 #   node_cut NUMBER, gateway_cut NUMBER
 #   node_role NUMBER                    prints leader or another role, or nothing if the node does not answer
-#   ETCD_ADDRESSES, REDIS_ADDRESSES     an array each, with one address for each gateway
+#   ETCD_ADDRESSES, REDIS_ADDRESSES, ZOOKEEPER_ADDRESSES: an array each, with one address for each gateway
 . "$(dirname "$0")/../cluster/lib_keys.sh"
 . tests/clients/cache.sh
 HERE=$PWD/tests/doors RECORDS=$3
@@ -125,7 +125,8 @@ own_first() { local all=("${@:2}" "${@:2}") IFS=,; echo "${all[*]:$1-1:3}"; } # 
 # clients/door.py describes the variables.
 client_start() { # DOOR HOST COMMAND...
     DOOR=$1 DOOR_ETCD=$(own_first "$2" "${ETCD_ADDRESSES[@]}") DOOR_REDIS=${REDIS_ADDRESSES[$2 - 1]} \
-        CONCLAVE_CREDENTIALS=$CLUSTER_DIR/app.pem PYTHONPATH=$CLUSTER_DIR:$HERE/../redis_compare:$HERE/../conformance \
+        DOOR_ZOOKEEPER=$(own_first "$2" "${ZOOKEEPER_ADDRESSES[@]}") CONCLAVE_CREDENTIALS=$CLUSTER_DIR/app.pem \
+        PYTHONPATH=$CLUSTER_DIR:$HERE/../redis_compare:$HERE/../conformance:$HERE/../zookeeper \
         host_start "$2" "$1.$2" "${@:3}" >> "$RECORDS/$1.$2.events"
 }
 client_end() { process_end KILL "$1.$2"; } # DOOR HOST

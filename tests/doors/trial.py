@@ -194,7 +194,7 @@ def parse_options():
     add("--gateways", type=with_gateway, nargs="+", metavar="BUILD", help="of the gateways, or one for each in turn")
     add("--nodes", type=build_with("dataplane/conclaved"), metavar="BUILD", help="of the nodes")
     add("--history", type=int, choices=(4, 16, 64), default=64, help="MiB at each node; loads grow with it")
-    add("--originals", action="store_true", help="etcd and Redis take the place of Conclave")
+    add("--originals", action="store_true", help="etcd, Redis and ZooKeeper take the place of Conclave")
     add("--liar", nargs="?", const=LIES, metavar="LIES", help="the Byzantine mode, where a fourth node lies")
     add("--timed", action="store_true", help="judge speed too; for a machine that does nothing else")
     add("--strict", action="store_true", help="expect no failures")
