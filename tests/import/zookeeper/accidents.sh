@@ -46,7 +46,7 @@ refuses "'/app/n1': ZooKeeper answers with the error -1" --error -1
 refuses 'SASL' --error -124
 has_no_keys refused
 scripted_start --error -127
-move refused 7 --timeout 1s && says 'overloaded'
+move refused 7 --timeout 4s && says 'overloaded'
 
 headline "unusual znodes"
 scripted_start --scheme sasl --bytes $((1500 * 1024)) --cversion -14

@@ -35,17 +35,18 @@ trees_are_equal() { # [TOP]
 pzxid() { "$1" "('exists', '$2')" | sed 's/.*pzxid=//; s/)//'; } # old|new PATH
 
 if [ $# = 2 ]; then
-    needs_programs java
+    needs_programs java nft
     [ -f "$CACHE/zookeeper/pom.xml" ] || skip "ZooKeeper is not installed; ./scripts/test --clients tries to install it"
 fi
 cluster_begin "$1"
 zookeeper_gateway_start 1 $NEW_PORT new/ zk/
 if [ $# = 2 ]; then real_start; else zookeeper_gateway_start 2 $OLD old/ zookeeper/; fi
 
+zookeeper_gateway_start 3 2183 other/ zk/
+znodes ask 2183 '("create", "/mine")' > /dev/null
+
 if [ $# = 1 ]; then
     headline "an empty ZooKeeper deletes nothing"
-    zookeeper_gateway_start 3 2183 other/ zk/
-    znodes ask 2183 '("create", "/mine")' > /dev/null
     imports 8 "$SOURCE" --mirror-prefix other/ --zookeeper-prefix zk/ --overwrite --delete && says 'would remove all'
 fi
 read -r -a holder < <(znodes fill $OLD $(($# == 2 ? 700 : 10)))
@@ -129,4 +130,14 @@ znodes sequences $NEW_PORT > "$CLUSTER_DIR/new"
 grep -qx /locks/s-0000000004 "$CLUSTER_DIR/new" || die "the ephemeral children have not counted"
 cmp "$CLUSTER_DIR"/{old,new} || die "the sequence numbers differ"
 znodes use $NEW_PORT
+
+if [ $# = 2 ]; then
+    headline "packets get lost"
+    nft 'add table ip loss; add chain ip loss in { type filter hook input priority 0; };
+        add rule ip loss in meta l4proto udp numgen inc mod 20 0 drop'
+    imports 0 "$SOURCE" --mirror-prefix lossy/ && reports '.written == .znodes and .commits_repeated > 0'
+    imports 0 127.0.0.1:2183 --mirror-prefix lossy/ --overwrite --delete && reports '.deleted > 1500'
+    nft flush ruleset
+    equal "$(conclave internal list lossy/ --count -w json | jq .count)" 3 "the records that are left"
+fi
 clients_end
