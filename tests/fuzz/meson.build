@@ -32,7 +32,9 @@ if gateway
   fuzz_targets += {'connection': probe_dep, 'gateway_config': gateway_configuration_dep, 'mirror': gateway_core_dep,
     'users': gateway_etcd_dep, 'resp': gateway_redis_dep, 'redis_commands': gateway_redis_dep,
     'redis_tally': gateway_redis_dep,
-    'redis_libraries': gateway_redis_dep}
+    'redis_libraries': gateway_redis_dep,
+    'zookeeper_messages': [gateway_znodes_dep, engine_dep], 'zookeeper_tree': [gateway_znodes_dep, engine_dep]}
+  fuzz_targets += {'import_replies': gateway_import_dep}
 endif
 foreach name, dependency : fuzz_targets
   corpus = meson.current_source_dir() / 'corpus' / name
