@@ -32,6 +32,13 @@ if hiredis.found()
   load_deps += hiredis
 endif
 
+# gateway/meson.build has looked for llhttp.
+if llhttp.found()
+  load_drivers += 'consul'
+  load_sources += files('load/driver_consul.c', 'load/consul_server.c')
+  load_deps += llhttp
+endif
+
 configure_file(output: 'load_drivers.h',
   configuration: {'LOAD_DRIVERS': 'X(driver_' + ') X(driver_'.join(load_drivers) + ')'})
 # The load generator without drivers and main(). The tests have a driver of their own.

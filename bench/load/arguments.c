@@ -17,13 +17,14 @@
 #define PATIENCE_NS (10 * SECOND_NS)
 #define UNSET       UINT64_MAX
 
-enum peer { ETCD, ZOOKEEPER, REDIS, PEERS };
+enum peer { ETCD, ZOOKEEPER, REDIS, CONSUL, PEERS };
 static const struct {
     const char *name, *title;
     const char *queues; // the driver for the mixes that wait
 } peers[PEERS] = {{"etcd", "etcd", "etcd-lock"},
                   {"zookeeper", "ZooKeeper", "zookeeper-lock"},
-                  {"redis", "Redis", NULL}};
+                  {"redis", "Redis", NULL},
+                  {"consul", "Consul", NULL}};
 
 static struct {
     const struct driver_kind *kind;
@@ -111,12 +112,13 @@ enum {
 #define FLAG(name, code)  {name, no_argument, NULL, code}
 #define PEER(name, peer)                                                \
     VALUE(name, OF_PEERS + FIELDS * (peer) + ENDPOINTS),                \
-    VALUE(name "-user", OF_PEERS + FIELDS * (peer) + USER),             \
-    VALUE(name "-password", PASSWORD),                                  \
-    VALUE(name "-password-file", OF_PEERS + FIELDS * (peer) + PASSWORD_FILE), \
     VALUE(name "-cacert", OF_PEERS + FIELDS * (peer) + CACERT),         \
     VALUE(name "-cert", OF_PEERS + FIELDS * (peer) + CERT),             \
     VALUE(name "-key", OF_PEERS + FIELDS * (peer) + KEY)
+#define LOGIN(name, peer)                                               \
+    VALUE(name "-user", OF_PEERS + FIELDS * (peer) + USER),             \
+    VALUE(name "-password", PASSWORD),                                  \
+    VALUE(name "-password-file", OF_PEERS + FIELDS * (peer) + PASSWORD_FILE)
 
 static const struct option options[] = {
     VALUE("driver", 'd'), VALUE("endpoints", 'e'), VALUE("mix", 'm'), VALUE("clients", 'c'),
@@ -128,7 +130,8 @@ static const struct option options[] = {
     FLAG("bare", BARE), VALUE("credentials", CREDENTIALS), VALUE("prefix", PREFIX),
     VALUE("rounds", ROUNDS), VALUE("plot", PLOT), VALUE("etcd-quota", QUOTA),
     VALUE("vlan", VLAN), VALUE("dscp", DSCP), FLAG("take-over", TAKE_OVER), FLAG("poll", POLL),
-    PEER("etcd", ETCD), PEER("zookeeper", ZOOKEEPER), PEER("redis", REDIS),
+    PEER("etcd", ETCD), PEER("zookeeper", ZOOKEEPER), PEER("redis", REDIS), PEER("consul", CONSUL),
+    LOGIN("etcd", ETCD), LOGIN("zookeeper", ZOOKEEPER), LOGIN("redis", REDIS),
     FLAG("drivers", DRIVERS), FLAG("mixes", MIXES), FLAG("version", VERSION), FLAG("help", 'h'),
     {0}};
 // clang-format on

@@ -6,7 +6,7 @@
 
 enum { EXIT_DONE, EXIT_UNFINISHED, EXIT_USAGE, EXIT_LACKS };
 
-#define SYSTEMS_MAX 4u // Conclave, etcd, ZooKeeper, Redis
+#define SYSTEMS_MAX 5u // Conclave, etcd, ZooKeeper, Redis, Consul
 #define ROUNDS_MAX  100u
 
 struct arguments {

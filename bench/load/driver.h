@@ -7,7 +7,7 @@
 // driver stores what it needs for the release (token, key) for this place.
 //
 // The systems may hold real data. So a driver writes only names that come from driver_base(),
-// and everything that it writes ends with a lease or a session.
+// and everything that it writes ends with a lease or a session, or in sweep().
 #ifndef CONCLAVE_LOAD_DRIVER_H
 #define CONCLAVE_LOAD_DRIVER_H
 
@@ -125,8 +125,8 @@ struct driver_kind {
     void (*poll)(struct driver *driver, uint64_t wait_ns);
     // Optional: forgets all open operations, and connects again, so that leases can be revoked.
     bool (*reconnect)(struct driver *driver);
-    // Optional, for a system without LOAD_REVOKE: removes all that the run has written, and
-    // returns whether that has worked. Only close() may follow.
+    // Optional: removes all that the run has written and no LOAD_REVOKE has removed, and returns
+    // whether that has worked. Only close() may follow.
     bool (*sweep)(struct driver *driver);
     // Only for Conclave: a number that rises when another node answers as the leader.
     uint64_t (*leader_changes)(struct driver *driver);

@@ -6,11 +6,12 @@
 #include "run.h"
 
 static const char *const paragraphs[] = {
-    "conclave-bench: measures a running cluster, and compares it with etcd, ZooKeeper or Redis\n",
+    "conclave-bench: measures a running cluster, and compares it with other systems\n",
 
     "Usage\n"
     "  conclave-bench [-e HOST:PORT,...] [OPTION...]\n"
-    "  conclave-bench [-e HOST:PORT,...] [--etcd LIST] [--zookeeper LIST] [--redis LIST]\n",
+    "  conclave-bench [-e HOST:PORT,...] [--etcd LIST] [--zookeeper LIST] [--redis LIST]\n"
+    "                 [--consul LIST]\n",
 
     "The first form measures one load. By default, that is one client which acquires\n"
     "and releases a free lock. The second form measures each system in alternating\n"
@@ -20,7 +21,7 @@ static const char *const paragraphs[] = {
 
     "It writes only below bench/RUN/, where RUN is a random number, and removes all of\n"
     "that at the end, also after Ctrl-C. After kill -9, it expires within a minute plus\n"
-    "twice the length of a measurement.\n",
+    "twice the length of a measurement. Only Consul keeps the keys of released locks.\n",
 
     "The cluster\n"
     "  -e, --endpoints LIST    its nodes (default: CONCLAVE_ENDPOINTS)\n"
@@ -37,6 +38,7 @@ static const char *const paragraphs[] = {
     "      --etcd LIST         [https://]HOST[:PORT],...\n"
     "      --zookeeper LIST    HOST[:PORT],...[/CHROOT]\n"
     "      --redis LIST        [rediss://]HOST[:PORT],...[/DATABASE]\n"
+    "      --consul LIST       [https://]HOST[:PORT],...\n"
     "      --rounds N          default 5\n"
     "      --plot FILE         also write the plot as FILE.svg, or all as FILE.html\n"
     "      --replicas N        Redis: wait for N replicas after each burst of writes\n"
@@ -48,8 +50,9 @@ static const char *const paragraphs[] = {
     "      --redis-password-file FILE\n"
     "      --etcd-cacert FILE, --etcd-cert FILE, --etcd-key FILE\n"
     "      --redis-cacert FILE, --redis-cert FILE, --redis-key FILE\n"
+    "      --consul-cacert FILE, --consul-cert FILE, --consul-key FILE\n"
     "  Defaults: ETCDCTL_USER, ETCDCTL_PASSWORD, ETCDCTL_CACERT, ETCDCTL_CERT,\n"
-    "  ETCDCTL_KEY and REDISCLI_AUTH.\n",
+    "  ETCDCTL_KEY and REDISCLI_AUTH. Consul's token is CONSUL_HTTP_TOKEN.\n",
 
     "The load\n"
     "  -m, --mix NAME          the operation (default lock); --mixes lists them\n"
@@ -65,7 +68,8 @@ static const char *const paragraphs[] = {
     "      --contenders N      clients that use the same name, in mixes with\n"
     "                          contention (default: all)\n"
     "      --leases N          for keepalive and renewals (default: one per client)\n"
-    "      --connections N     if the system has connections (default 4)\n",
+    "      --connections N     if the system has connections (default 4); Consul has\n"
+    "                          one for each client\n",
 
     "Only without a comparison\n"
     "  -d, --driver NAME       the system at -e (default conclave); see --drivers\n"

@@ -131,10 +131,9 @@ static bool has_open_grant(const struct run *run) {
     return false;
 }
 
-// Returns false if something may be left. It then ends with its TTL.
-static bool clean_up(struct run *run) {
+// Returns false if a lease may be left. It then ends with its TTL.
+static bool end_leases(struct run *run) {
     const struct driver_kind *kind = run->kind;
-    if (kind->sweep != NULL) return kind->sweep(run->driver);
     bool unknown = has_open_grant(run);
     // A place that is still busy has had its time, so its connection is of no use.
     bool stuck = run->driver->lost || run->free_count < run->options->places;
@@ -145,6 +144,13 @@ static bool clean_up(struct run *run) {
         revoke_all(run);
     }
     return run->granted_count == 0 && !unknown;
+}
+
+// Returns false if something may be left.
+static bool clean_up(struct run *run) {
+    const struct driver_kind *kind = run->kind;
+    bool ended = kind->lacks[LOAD_REVOKE] != NULL || end_leases(run);
+    return (kind->sweep == NULL || kind->sweep(run->driver)) && ended;
 }
 
 // ---------------------------------------------------------------- operations

@@ -17,7 +17,8 @@
 #define NOTE_WIDTH 150u
 
 // These stay distinct for readers who are colour-blind.
-static const char *const colours[SYSTEMS_MAX] = {"#0072b2", "#d55e00", "#009e73", "#cc79a7"};
+static const char *const colours[SYSTEMS_MAX] = {"#0072b2", "#d55e00", "#009e73", "#cc79a7",
+                                                 "#e69f00"};
 
 static const struct {
     const char *title;
