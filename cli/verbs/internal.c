@@ -2,7 +2,8 @@
 //
 // Gateways keep their state in such keys, but every writer can create them, and fill the cluster.
 // A gateway cannot do without its keys that have a lease, so no option deletes a key with a lease.
-// The records of ZooKeeper's nodes are the data of users, so they have an option of their own.
+// The records of ZooKeeper's nodes and of Consul's entries are the data and the locks of users, so
+// they have options of their own.
 #include "keys.h"
 #include "verbs.h"
 
@@ -21,7 +22,6 @@ typedef enum conclave_status visit_fn(void *context, const struct conclave_entry
 struct internal_walk {
     struct cli *cli;
     struct key_name prefix;
-    uint32_t flags; // for reading
     visit_fn *visit;
     void *context;
 };
@@ -35,7 +35,7 @@ static enum conclave_status walk_names(const struct internal_walk *walk, const c
                                             .end = end,
                                             .end_length = conclave_prefix_end(start, length, end),
                                             .after = after,
-                                            .flags = walk->flags | CONCLAVE_READ_INTERNAL};
+                                            .flags = CONCLAVE_READ_INTERNAL};
     enum conclave_status status = CONCLAVE_OK;
     for (bool more = true; more && status == CONCLAVE_OK;) {
         const struct conclave_result *page;
@@ -187,9 +187,9 @@ const struct verb verb_internal_list = {
 
 // A batch fits into one request. A longer one would need room, which a full cluster does not have.
 struct cleanup {
-    bool force, znodes;
+    bool force, znodes, consul;
     struct cli *cli;
-    uint64_t deleted, leased, spared, spared_znodes;
+    uint64_t deleted, leased, spared, spared_znodes, spared_consul;
     uint32_t count, bytes; // of the batch, as the cluster gets it
     struct conclave_step steps[BATCH_MAX];
     char names[WIRE_VALUE_MAX];
@@ -215,6 +215,8 @@ static uint64_t *find_reason_to_keep(struct cleanup *cleanup, const struct concl
     enum internal_kind kind = internal_kind_of(key);
     if (key->lease != 0) return &cleanup->leased;
     if (kind == INTERNAL_ZNODE) return cleanup->znodes ? NULL : &cleanup->spared_znodes;
+    if (kind == INTERNAL_CONSUL || kind == INTERNAL_DELAY)
+        return cleanup->consul ? NULL : &cleanup->spared_consul;
     return kind == INTERNAL_OTHER || cleanup->force ? NULL : &cleanup->spared;
 }
 
@@ -242,7 +244,8 @@ static void print_cleanup(const struct cleanup *cleanup) {
     records_begin(&records, columns);
     struct cell *cells = records_add(&records);
     cell_number(&cells[0], cleanup->deleted);
-    cell_number(&cells[1], cleanup->leased + cleanup->spared + cleanup->spared_znodes);
+    cell_number(&cells[1], cleanup->leased + cleanup->spared + cleanup->spared_znodes +
+                               cleanup->spared_consul);
     cli_print(&records, NULL, NULL);
     (void)fflush(stdout);
     if (cleanup->leased > 0)
@@ -260,11 +263,17 @@ static void print_cleanup(const struct cleanup *cleanup) {
                      "Keys of ZooKeeper's nodes were kept: %" PRIu64
                      ". To delete these nodes for good, add --znodes.",
                      cleanup->spared_znodes);
+    if (cleanup->spared_consul > 0)
+        output_error("warning",
+                     "Flags, locks and lock-delays of Consul's entries were kept: %" PRIu64
+                     ". Delete the entries with 'conclave del', and gateways remove the rest. If "
+                     "these keys stay after that, add --consul.",
+                     cleanup->spared_consul);
 }
 
 static int run_del(struct cli *cli, struct args *args) {
     struct cleanup cleanup = {.cli = cli};
-    struct internal_walk walk = {cli, .flags = CONCLAVE_READ_NO_VALUES, delete_key, &cleanup};
+    struct internal_walk walk = {cli, .visit = delete_key, .context = &cleanup};
     int ends = begin_walk(&walk, args, &cleanup);
     if (ends >= 0) return ends;
     enum conclave_status status;
@@ -279,10 +288,13 @@ static int run_del(struct cli *cli, struct args *args) {
 
 static const struct option_spec del_options[] = {
     {0, "force", NULL, OPTION_FLAG, offsetof(struct cleanup, force), 0, 0,
-     "also delete the kinds that gateways write, except znode"},
+     "also delete the kinds that gateways write, except znode, consul and delay"},
     {0, "znodes", NULL, OPTION_FLAG, offsetof(struct cleanup, znodes), 0, 0,
      "also delete the kind znode, and so ZooKeeper's nodes with this prefix, whatever their ACLs "
      "say. Then delete their data with del --prefix"},
+    {0, "consul", NULL, OPTION_FLAG, offsetof(struct cleanup, consul), 0, 0,
+     "also delete the kinds consul and delay: the flags, locks and lock-delays of Consul's "
+     "entries. Holders are not told, so first delete the entries with del --prefix"},
     {0},
 };
 const struct verb verb_internal_del = {
@@ -304,12 +316,12 @@ const struct verb verb_internal_del = {
 // One page is enough for a hint. An older cluster refuses the question, and has no such keys.
 bool internal_tell_leftovers(struct cli *cli, const char *prefix, size_t length) {
     char end[CONCLAVE_NAME_MAX];
-    const struct conclave_list_options options = {
-        .name = prefix,
-        .name_length = length,
-        .end = end,
-        .end_length = conclave_prefix_end(prefix, length, end),
-        .flags = CONCLAVE_READ_NO_VALUES | CONCLAVE_READ_INTERNAL};
+    const struct conclave_list_options options = {.name = prefix,
+                                                  .name_length = length,
+                                                  .end = end,
+                                                  .end_length =
+                                                      conclave_prefix_end(prefix, length, end),
+                                                  .flags = CONCLAVE_READ_INTERNAL};
     const struct conclave_result *page;
     bool found[INTERNAL_KINDS] = {0};
     if (conclave_keys_list(cli->handle, &options, &page) == CONCLAVE_OK)

@@ -5,7 +5,8 @@
 
 #include "commit.h"
 
-#define ID_BYTES 8u
+#define ID_BYTES            8u
+#define CONSUL_RECORD_BYTES 40u
 
 struct text {
     const char *bytes;
@@ -14,7 +15,8 @@ struct text {
 
 // The keys of leases that a protocol's clients know by an id differ in their second byte.
 static enum internal_kind kind_of_lease(char letter) {
-    return letter == 'l' ? INTERNAL_LEASE : letter == 'z' ? INTERNAL_SESSION : INTERNAL_OTHER;
+    if (letter == 'l') return INTERNAL_LEASE;
+    return letter == 'z' || letter == 'c' ? INTERNAL_SESSION : INTERNAL_OTHER;
 }
 
 // False: the key is not shared, or is for no prefix. `rest` follows the scope.
@@ -55,10 +57,28 @@ static enum internal_kind kind_of_shared(const struct conclave_entry *key) {
 }
 
 // A name that was too long ends with a hash instead of its mark.
-static bool is_of_znode(const struct conclave_entry *key) {
-    return key->name[0] != WIRE_INTERNAL_SHARED &&
-           (has_mark(key, "/", 0) || has_mark(key, "/\377a", 1) ||
-            key->name_length == WIRE_NAME_MAX);
+static bool may_have_mark(const struct conclave_entry *key, const char *mark) {
+    return key->name_length == WIRE_NAME_MAX || has_mark(key, mark, 0);
+}
+
+// Consul's records have no mark in their names, which can also end with a slash.
+static bool is_consul_record(const struct conclave_entry *key) {
+    return key->lease == 0 && key->value_length == CONSUL_RECORD_BYTES &&
+           *(const char *)key->value == 'C';
+}
+
+static enum internal_kind kind_without_ttl(const struct conclave_entry *key) {
+    if (key->name[0] == WIRE_INTERNAL_SHARED) return INTERNAL_OTHER;
+    if (has_mark(key, "/\377a", 1)) return INTERNAL_ZNODE;
+    if (is_consul_record(key)) return INTERNAL_CONSUL;
+    return may_have_mark(key, "/") ? INTERNAL_ZNODE : INTERNAL_OTHER;
+}
+
+static enum internal_kind kind_with_ttl(const struct conclave_entry *key) {
+    if (has_mark(key, "\377t", 2 * ID_BYTES) || has_mark(key, "\377T", 2 * ID_BYTES))
+        return INTERNAL_BID;
+    if (has_mark(key, "\377m", 2)) return INTERNAL_MESSAGE;
+    return key->value_length == 0 && may_have_mark(key, "\377d") ? INTERNAL_DELAY : INTERNAL_OTHER;
 }
 
 enum internal_kind internal_kind_of(const struct conclave_entry *key) {
@@ -66,16 +86,13 @@ enum internal_kind internal_kind_of(const struct conclave_entry *key) {
     if (shared != INTERNAL_OTHER) return shared;
     if (has_mark(key, "\377compacted", 0)) return INTERNAL_COMPACTION;
     if (key->lease != 0 && has_mark(key, WIRE_INTERNAL_OWN, 0)) return INTERNAL_SUBSCRIBERS;
-    if (key->deadline_ms == 0) return is_of_znode(key) ? INTERNAL_ZNODE : INTERNAL_OTHER;
-    if (has_mark(key, "\377t", 2 * ID_BYTES) || has_mark(key, "\377T", 2 * ID_BYTES))
-        return INTERNAL_BID;
-    return has_mark(key, "\377m", 2) ? INTERNAL_MESSAGE : INTERNAL_OTHER;
+    return key->deadline_ms == 0 ? kind_without_ttl(key) : kind_with_ttl(key);
 }
 
 const char *internal_kind_name(enum internal_kind kind) {
     static const char *const names[INTERNAL_KINDS] = {
-        "lease", "gateway", "marker",  "subscribers", "compaction", "clock",
-        "loan",  "bid",     "message", "session",     "znode",      "other"};
+        "lease", "gateway", "marker",  "subscribers", "compaction", "clock", "loan",
+        "bid",   "message", "session", "znode",       "consul",     "delay", "other"};
     return names[kind];
 }
 

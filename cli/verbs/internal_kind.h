@@ -1,7 +1,7 @@
 // Tells from an internal key what gateways use it for. docs/internals/gateway-design.md lists their
 // formats.
 //
-// Every writer can imitate these names. So a kind says only that a gateway may need the key.
+// Every writer can imitate these keys. So a kind says only that a gateway may need the key.
 #ifndef CONCLAVE_CLI_INTERNAL_KIND_H
 #define CONCLAVE_CLI_INTERNAL_KIND_H
 
@@ -17,13 +17,15 @@ enum internal_kind {
     INTERNAL_LOAN,
     INTERNAL_BID,
     INTERNAL_MESSAGE,
-    INTERNAL_SESSION, // of ZooKeeper
+    INTERNAL_SESSION, // of ZooKeeper or Consul
     INTERNAL_ZNODE,   // the record of a node of ZooKeeper, or a part of its ACL
+    INTERNAL_CONSUL,  // the record of an entry of Consul, with its flags and its lock
+    INTERNAL_DELAY,   // the lock-delay of such an entry
     INTERNAL_OTHER,   // no gateway writes such a key
     INTERNAL_KINDS
 };
 
-// It looks at the name, and at whether the key has a lease or a deadline.
+// It looks at the name, at the value, and at whether the key has a lease or a deadline.
 enum internal_kind internal_kind_of(const struct conclave_entry *key);
 const char *internal_kind_name(enum internal_kind kind);
 
