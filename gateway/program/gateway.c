@@ -1,7 +1,6 @@
 // See gateway.h.
 #include "program/gateway.h"
 
-#include <errno.h>
 #include <event2/event.h>
 #include <glib.h>
 #include <signal.h>
@@ -13,31 +12,18 @@
 #include "clocks.h"
 #include "cluster/handles.h"
 #include "conclave.h"
-#include "consul/consul.h"
-#include "consul/data/formats.h"
 #include "etcd/etcd.h"
 #include "loan/borrower.h"
 #include "loan/lender.h"
 #include "logging.h"
-#include "mirror/names.h"
 #include "program/contact.h"
 #include "program/own_entry.h"
-#include "redis/data/layout.h"
-#include "redis/redis.h"
+#include "program/services.h"
 #include "serve/server.h"
-#include "zookeeper/tree/record.h"
-#include "zookeeper/zookeeper.h"
 
 #define ROUNDS_MAX  4     // of flushing, before the loop looks at the sockets again
 #define ROUNDS_NS   MS_NS // after this time, no further round begins
 #define SPARE_FILES 256u  // for handles of the cluster, files, and the status port
-
-static_assert(CONFIGURATION_INSTANCES_MAX == LAYOUT_INSTANCES &&
-                  CONFIGURATION_PREFIX_MAX == LAYOUT_PREFIX_MAX &&
-                  CONFIGURATION_PREFIX_MAX == ZK_PREFIX_MAX &&
-                  CONFIGURATION_PREFIX_MAX == CONSUL_PREFIX_MAX &&
-                  CONFIGURATION_MIRROR_MAX == NAMES_PREFIX_MAX,
-              "the same limits");
 
 static const int signal_numbers[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGUSR2};
 
@@ -51,9 +37,6 @@ struct gateway {
     struct register_options register_options;
     struct borrower_options borrower_options;
     struct etcd_options etcd_options;
-    struct redis_options redis_options;
-    struct zookeeper_options zookeeper_options;
-    struct consul_options consul_options;
     struct server *server;
     struct cluster *cluster;
     struct registrar *registrar;
@@ -61,9 +44,7 @@ struct gateway {
     struct borrower *borrower;
     struct users *users;
     struct etcd *etcd;
-    struct redis *redis;         // NULL: it has no listener
-    struct zookeeper *zookeeper; // likewise
-    struct consul *consul;       // likewise
+    struct gateway_services services;
     GString *urls[REGISTER_PROTOCOLS], *status_urls;
     char *default_name; // several gateways on a host are different members
     bool is_reading_file;
@@ -100,7 +81,7 @@ static void stop(struct gateway *gateway) {
     sd_notify(0, "STOPPING=1");
     server_stop(gateway->server);
     etcd_stop(gateway->etcd);
-    if (gateway->consul != NULL) consul_stop(gateway->consul);
+    services_stop(&gateway->services);
     gateway->stopped_ns = node_clock_ns();
     event_add(gateway->grace, &(struct timeval){.tv_sec = grace_s});
 }
@@ -201,63 +182,33 @@ static bool open_listener(struct gateway *gateway, struct host_port address,
     return true;
 }
 
-static bool open_listeners(struct gateway *gateway, const struct listen_list *listeners,
-                           struct listener_kind kind, enum register_protocol protocol,
-                           char error[SERVER_ERROR_BYTES]) {
-    for (uint32_t i = 0; i < listeners->count; i++) {
-        kind.with_tls = listeners->items[i].with_tls;
-        if (!open_listener(gateway, listeners->items[i].address, kind, protocol, 0, error))
-            return false;
-    }
-    return true;
-}
-
-static bool open_redis(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
-    const struct configuration *configuration = gateway->configuration;
-    const struct port_settings *ports = &configuration->ports[REGISTER_REDIS];
-    const struct listen_list *listeners = &ports->listeners;
-    if (listeners->count == 0) return true;
-    gateway->redis_options =
-        (struct redis_options){bytes_of_text(configuration->redis.prefix),
-                               configuration->redis.allows_flush,
-                               (uint32_t)(configuration->redis.script_ns / MS_NS),
-                               configuration->redis.script_bytes,
-                               configuration->redis.master_name,
-                               ports->advertised.address,
-                               ports->advertised.with_tls};
-    gateway->redis = redis_create(gateway->loop, &gateway->redis_options);
-    if (gateway->redis == NULL) {
-        g_snprintf(error, SERVER_ERROR_BYTES,
-                   "no timer for scripts: %s. Check the limit of pending signals",
-                   g_strerror(errno));
-        return false;
-    }
-    for (uint32_t i = 0; i < listeners->count * ports->instances; i++) {
-        struct listen_address listener = listeners->items[i / ports->instances];
+static bool open_protocol(struct gateway *gateway, enum register_protocol protocol,
+                          char error[SERVER_ERROR_BYTES]) {
+    const struct port_settings *ports = &gateway->configuration->ports[protocol];
+    for (uint32_t i = 0; i < ports->listeners.count * ports->instances; i++) {
+        struct listen_address listener = ports->listeners.items[i / ports->instances];
         uint32_t instance = i % ports->instances;
+        struct listener_kind kind =
+            services_listener_kind(&gateway->services, protocol, instance, listener.with_tls);
         if (listener.address.port != 0) listener.address.port += (uint16_t)instance;
-        if (!open_listener(gateway, listener.address,
-                           redis_listener_kind(gateway->redis, instance, listener.with_tls),
-                           REGISTER_REDIS, instance, error))
+        if (!open_listener(gateway, listener.address, kind, protocol, instance, error))
             return false;
     }
     return true;
 }
 
-static bool open_zookeeper(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
-    const struct configuration *configuration = gateway->configuration;
-    if (!configuration_serves(configuration, REGISTER_ZOOKEEPER)) return true;
-    gateway->zookeeper_options =
-        (struct zookeeper_options){bytes_of_text(configuration->zookeeper.prefix),
-                                   (uint32_t)(configuration->zookeeper.min_timeout_ns / MS_NS),
-                                   (uint32_t)(configuration->zookeeper.max_timeout_ns / MS_NS),
-                                   (uint32_t)configuration->zookeeper.packet_bytes,
-                                   configuration->zookeeper.sweep_ns,
-                                   configuration->zookeeper.super_user};
-    gateway->zookeeper = zookeeper_create(gateway->loop, &gateway->zookeeper_options);
-    return open_listeners(gateway, &configuration->ports[REGISTER_ZOOKEEPER].listeners,
-                          zookeeper_listener_kind(gateway->zookeeper, false), REGISTER_ZOOKEEPER,
-                          error);
+static bool open_listeners(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
+    const struct listen_list *status = &gateway->configuration->status.listeners;
+    EACH_PROTOCOL(protocol) {
+        if (!open_protocol(gateway, protocol, error)) return false;
+    }
+    for (uint32_t i = 0; i < status->count; i++) {
+        const struct listener_kind kind = {status->items[i].with_tls, .is_for_status = true,
+                                           .opens_early = true};
+        if (!open_listener(gateway, status->items[i].address, kind, REGISTER_ETCD, 0, error))
+            return false;
+    }
+    return true;
 }
 
 static bool open_server(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
@@ -269,15 +220,8 @@ static bool open_server(struct gateway *gateway, char error[SERVER_ERROR_BYTES])
     if (gateway->server == NULL) return false;
     own_entry_warn(configuration, gateway->server);
     own_entry_begin(&gateway->register_options, configuration);
-    // Without a status port, probes have only etcd's.
-    const struct listener_kind etcd = {.opens_early = configuration->status.listeners.count == 0};
-    const struct listener_kind status = {.is_for_status = true, .opens_early = true};
-    return open_listeners(gateway, &configuration->ports[REGISTER_ETCD].listeners, etcd,
-                          REGISTER_ETCD, error) &&
-           open_redis(gateway, error) && open_zookeeper(gateway, error) &&
-           open_listeners(gateway, &configuration->ports[REGISTER_CONSUL].listeners,
-                          (struct listener_kind){.is_plain = true}, REGISTER_CONSUL, error) &&
-           open_listeners(gateway, &configuration->status.listeners, status, REGISTER_ETCD, error);
+    return services_create(&gateway->services, gateway->loop, configuration, error) &&
+           open_listeners(gateway, error);
 }
 
 static const char *text_or(const char *text, const char *otherwise) {
@@ -345,20 +289,6 @@ static void open_etcd(struct gateway *gateway) {
     gateway->register_options.entry.etcd_id = members_own_id(&gateway->etcd_options);
 }
 
-static void open_consul(struct gateway *gateway) {
-    const struct configuration *configuration = gateway->configuration;
-    if (!configuration_serves(configuration, REGISTER_CONSUL)) return;
-    gateway->consul_options =
-        (struct consul_options){bytes_of_text(configuration->consul.prefix),
-                                text_or(configuration->consul.node, g_get_host_name()),
-                                configuration->consul.datacenter,
-                                configuration->consul.hosts,
-                                configuration->consul.body_bytes,
-                                configuration->consul.min_ttl_ns};
-    gateway->consul = consul_create(gateway->loop, gateway->server, gateway->cluster,
-                                    gateway->users, &gateway->consul_options);
-}
-
 static bool open_parts(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
     for (size_t i = 0; i < G_N_ELEMENTS(signal_numbers); i++) {
         gateway->signals[i] = evsignal_new(gateway->loop, signal_numbers[i], on_signal, gateway);
@@ -370,43 +300,27 @@ static bool open_parts(struct gateway *gateway, char error[SERVER_ERROR_BYTES]) 
     open_loans(gateway);
     open_users(gateway);
     open_etcd(gateway);
-    open_consul(gateway);
-    if (gateway->redis != NULL)
-        redis_attach(gateway->redis, gateway->cluster, gateway->users, gateway->registrar);
-    if (gateway->zookeeper != NULL)
-        zookeeper_attach(gateway->zookeeper, gateway->cluster, gateway->users, gateway->registrar);
+    services_attach(&gateway->services, gateway->server, gateway->cluster, gateway->users,
+                    gateway->registrar);
     if (!server_open(gateway->server, etcd_service(gateway->etcd), error)) return false;
     if (gateway->status_urls->len > 0)
         log_line(LEVEL_INFO, "health and metrics are at %s", gateway->status_urls->str);
     return true;
 }
 
-// For the time of day, it may have to wait until the lease of a dead gateway has ended. Commands
-// that count subscribers wait for that by themselves.
+// For the time of day, it may have to wait until the lease of a dead gateway has ended.
 static bool has_joined(struct gateway *gateway) {
-    if (gateway->consul != NULL && !consul_is_ready(gateway->consul)) return false;
-    if (gateway->redis != NULL && !redis_is_settled(gateway->redis) &&
-        node_clock_ns() < gateway->loaded_ns + SECOND_NS)
-        return false;
+    if (!services_are_ready(&gateway->services, node_clock_ns() - gateway->loaded_ns)) return false;
     return register_is_settled(gateway->registrar) ||
            node_clock_ns() > gateway->loaded_ns + 2 * gateway->configuration->service.ttl_ns;
-}
-
-static bool check_sweeping(const struct gateway *gateway, char error[SERVER_ERROR_BYTES]) {
-    const struct configuration *configuration = gateway->configuration;
-    if (gateway->consul == NULL || consul_may_sweep(gateway->consul)) return true;
-    g_snprintf(error, SERVER_ERROR_BYTES,
-               "for Consul's clients, the gateway must release the locks of ended sessions. Give "
-               "its identity a role with the rule read,write:%s%s",
-               configuration->mirror.prefix, configuration->consul.prefix);
-    return false;
 }
 
 static void begin_serving(struct gateway *gateway) {
     g_autoptr(GString) all = g_string_new("");
     char error[SERVER_ERROR_BYTES];
     g_assert(gateway->stage == LOADED);
-    if (!check_sweeping(gateway, error) || !server_start(gateway->server, error)) {
+    if (!services_check_rights(&gateway->services, error) ||
+        !server_start(gateway->server, error)) {
         on_failed(gateway, error);
         return;
     }
@@ -426,15 +340,11 @@ static void begin_serving(struct gateway *gateway) {
 static bool flush(struct gateway *gateway) {
     uint64_t end_ns = node_clock_ns() + ROUNDS_NS;
     for (unsigned round = 0; round < ROUNDS_MAX; round++) {
-        if (gateway->redis != NULL) redis_flush(gateway->redis);
-        if (gateway->zookeeper != NULL) zookeeper_flush(gateway->zookeeper);
-        if (gateway->consul != NULL) consul_flush(gateway->consul);
+        services_flush(&gateway->services);
         register_work(gateway->registrar);
         cluster_flush(gateway->cluster);
         bool is_busy = server_flush(gateway->server);
-        if (gateway->redis != NULL && redis_has_work(gateway->redis)) return true;
-        if (gateway->zookeeper != NULL && zookeeper_has_work(gateway->zookeeper)) return true;
-        if (gateway->consul != NULL && consul_has_work(gateway->consul)) return true;
+        if (services_have_work(&gateway->services)) return true;
         if (!is_busy) return false;
         if (node_clock_ns() > end_ns) break;
     }
@@ -504,9 +414,7 @@ static void close_parts(struct gateway *gateway) {
         cluster_close(gateway->cluster);
         while (server_flush(gateway->server)) continue;
         users_end_logins(gateway->users);
-        g_clear_pointer(&gateway->redis, redis_free);
-        g_clear_pointer(&gateway->zookeeper, zookeeper_free);
-        g_clear_pointer(&gateway->consul, consul_free);
+        services_free(&gateway->services);
         etcd_free(gateway->etcd);
         users_free(gateway->users);
         lender_free(gateway->lender);
@@ -514,8 +422,7 @@ static void close_parts(struct gateway *gateway) {
         register_free(gateway->registrar);
         cluster_free(gateway->cluster);
     }
-    g_clear_pointer(&gateway->redis, redis_free);
-    g_clear_pointer(&gateway->zookeeper, zookeeper_free);
+    services_free(&gateway->services);
     if (gateway->server != NULL) server_free(gateway->server);
     for (size_t i = 0; i < G_N_ELEMENTS(signal_numbers); i++) event_free(gateway->signals[i]);
     event_free(gateway->grace);
