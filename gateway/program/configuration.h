@@ -110,6 +110,9 @@ bool configuration_read(struct configuration *configuration,
 void configuration_print(const struct configuration *configuration, FILE *out);
 // Logs what is allowed, but probably less protected than its author thinks.
 void configuration_warn(const struct configuration *configuration);
+// Does it serve both protocols, with prefixes that are set and of which one begins with the other?
+bool configuration_overlaps(const struct configuration *configuration, enum register_protocol one,
+                            enum register_protocol other);
 bool listen_address_is_loopback(const struct listen_address *listener);
 bool listen_list_has(const struct listen_list *list, bool with_tls);
 

@@ -262,15 +262,33 @@ static void check_zookeeper(struct config_reader *reader) {
                "x509:SUBJECT");
 }
 
-// Both protocols keep records beside their keys, and would delete each other's.
+bool configuration_overlaps(const struct configuration *configuration, enum register_protocol one,
+                            enum register_protocol other) {
+    const char *const prefixes[REGISTER_PROTOCOLS] = {
+        [REGISTER_ETCD] = "",
+        [REGISTER_REDIS] = configuration->redis.prefix,
+        [REGISTER_ZOOKEEPER] = configuration->zookeeper.prefix,
+        [REGISTER_CONSUL] = configuration->consul.prefix};
+    size_t common = MIN(strlen(prefixes[one]), strlen(prefixes[other]));
+    return configuration_serves(configuration, one) && configuration_serves(configuration, other) &&
+           common > 0 && memcmp(prefixes[one], prefixes[other], common) == 0;
+}
+
+static bool has_only(const char *text, const char *letters) {
+    return text[strspn(text, letters)] == 0;
+}
+
+// ZooKeeper's protocol also keeps records beside its keys, so each would delete the other's.
 static void check_consul(struct config_reader *reader) {
     const struct configuration *configuration = reader->config;
-    const char *prefix = configuration->consul.prefix, *other = configuration->zookeeper.prefix;
-    if (!g_str_has_suffix(prefix, "/"))
+    if (!g_str_has_suffix(configuration->consul.prefix, "/"))
         REFUSE(reader, "consul", "prefix", "must end with a slash, as in consul/");
-    else if (configuration_serves(configuration, REGISTER_CONSUL) &&
-             (g_str_has_prefix(prefix, other) || g_str_has_prefix(other, prefix)))
+    else if (configuration_overlaps(configuration, REGISTER_CONSUL, REGISTER_ZOOKEEPER))
         REFUSE(reader, "consul", "prefix", "overlaps [zookeeper] prefix; change one of them");
+    if (!has_only(configuration->consul.datacenter, G_CSET_a_2_z G_CSET_DIGITS "-_"))
+        REFUSE(reader, "consul", "datacenter", "may have only small letters, digits, '-' and '_'");
+    if (!g_utf8_validate(configuration->consul.node, -1, NULL))
+        REFUSE(reader, "consul", "node", "is not valid UTF-8, which Consul's clients need");
     g_auto(GStrv) hosts = split_list(((struct configuration *)reader->config)->consul.hosts);
     for (char **host = hosts; *host != NULL; host++)
         if (strpbrk(*host, ":/ ") != NULL)
@@ -293,7 +311,6 @@ void configuration_check(struct config_reader *reader) {
     check_consul(reader);
     if (!g_utf8_validate(configuration->etcd.name, -1, NULL))
         REFUSE(reader, "etcd", "name", "is not valid UTF-8, which etcd's clients need");
-    const char *master = configuration->redis.master_name;
-    if (master[strspn(master, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-._")] != 0)
+    if (!has_only(configuration->redis.master_name, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-._"))
         REFUSE(reader, "redis", "master_name", "may have only letters, digits, '-', '.' and '_'");
 }

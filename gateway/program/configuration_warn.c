@@ -55,14 +55,15 @@ static void warn_of_missing_login(const struct configuration *configuration) {
 
 // Without a prefix, Redis' clients see all keys anyway. One that is set should separate them.
 static void warn_of_common_keys(const struct configuration *configuration) {
-    const char *redis = configuration->redis.prefix, *zookeeper = configuration->zookeeper.prefix;
-    if (configuration_serves(configuration, REGISTER_REDIS) &&
-        configuration_serves(configuration, REGISTER_ZOOKEEPER) && redis[0] != 0 &&
-        (g_str_has_prefix(redis, zookeeper) || g_str_has_prefix(zookeeper, redis)))
+    if (configuration_overlaps(configuration, REGISTER_REDIS, REGISTER_ZOOKEEPER))
         log_line(
             LEVEL_WARNING,
             "[redis] prefix overlaps [zookeeper] prefix, so Redis' clients can read and change "
             "the data of nodes, whatever their ACLs say. Change one of them");
+    if (configuration_overlaps(configuration, REGISTER_REDIS, REGISTER_CONSUL))
+        log_line(LEVEL_WARNING,
+                 "[redis] prefix overlaps [consul] prefix, so Redis' clients can read and change "
+                 "Consul's entries, and end their locks. Change one of them");
 }
 
 void configuration_warn(const struct configuration *configuration) {

@@ -7,7 +7,7 @@
 #include "standard_files.h"
 
 static const char help[] =
-    "conclave-gateway: serves the clients of etcd, Redis and ZooKeeper from a Conclave cluster\n"
+    "conclave-gateway: serves the clients of etcd, Redis, ZooKeeper and Consul from Conclave\n"
     "\n"
     "  conclave-gateway --config FILE          run the gateway\n"
     "  conclave-gateway --config FILE --check  check FILE, print all settings, and exit\n"
@@ -46,6 +46,9 @@ static const char help[] =
     "\n"
     "  [zookeeper]\n"
     "  listen = 0.0.0.0:2181\n"
+    "\n"
+    "  [consul]\n"
+    "  listen = 0.0.0.0:8500\n"
     "\n"
     "  [status]\n"
     "  listen = 0.0.0.0:2381\n"

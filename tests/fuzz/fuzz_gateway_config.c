@@ -36,6 +36,15 @@ static void check_zookeeper(const struct configuration *configuration) {
     MUST(configuration->zookeeper.min_timeout_ns <= configuration->zookeeper.max_timeout_ns);
 }
 
+static void check_consul(const struct configuration *configuration) {
+    const char *prefix = configuration->consul.prefix, *other = configuration->zookeeper.prefix;
+    MUST(prefix[0] != 0 && prefix[strlen(prefix) - 1] == '/');
+    MUST(configuration->consul.datacenter[0] != 0);
+    MUST(!configuration_serves(configuration, REGISTER_CONSUL) ||
+         !configuration_serves(configuration, REGISTER_ZOOKEEPER) ||
+         (strstr(prefix, other) != prefix && strstr(other, prefix) != other));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static struct configuration first, second;
     if (size == 0 || !parse(&first, (const char *)data, size)) return 0;
@@ -46,6 +55,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     }
     MUST(serves);
     check_zookeeper(&first);
+    check_consul(&first);
     char *text = print(&first);
     MUST(parse(&second, text, strlen(text)));
     char *again = print(&second);

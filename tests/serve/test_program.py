@@ -116,10 +116,11 @@ class Program(unittest.TestCase):
         self.assertEqual(self.check(text), (0, text))
 
     def test_prefixes_that_overlap_get_a_warning(self):
-        for prefix, warns in ("zoo", True), ("zookeeper/app/", True), ("zookeeper-redis/", False):
-            text = f"[redis]\nlisten = a:1\nprefix = {prefix}\n"
-            self.assertEqual("overlaps" in self.check(text, "--zookeeper-listen", "a:2")[1], warns, prefix)
-            self.assertNotIn("overlaps", self.check(text)[1])
+        for name in "zookeeper", "consul":
+            for prefix, warns in (name[:3], True), (name + "/app/", True), (name + "-redis/", False), ("''", False):
+                text = f"[redis]\nlisten = a:1\nprefix = {prefix}\n"
+                self.assertEqual(f"overlaps [{name}]" in self.check(text, f"--{name}-listen", "a:2")[1], warns, prefix)
+                self.assertNotIn("overlaps", self.check(text)[1])
 
     def test_zookeeper_without_a_way_to_log_in_gets_a_warning(self):
         secure, tls = self.secure_settings()
@@ -135,6 +136,37 @@ class Program(unittest.TestCase):
             self.assertEqual((status, said.count("[zookeeper] listen: ")), (0, bool(warning)), said)
             self.assertIn(warning or "", said)
 
+    def test_mistakes_about_consul_are_explained(self):
+        for text, message in [
+            ("listen = 8500", 'g.ini:2: [consul] listen: "8500" is not an address with a port'),
+            ("listen = zk://a:1", "also after http:// or https://"),
+            ("listen = https://a:1", "needs [tls] certificate and key"),
+            ("listen = 127.0.0.1:2379", "needs a port of [etcd] listen"),
+            ("listen = a:9\n[zookeeper]\nlisten = a:9", "needs a port of [zookeeper] listen"),
+            ("listen = a:9\n[status]\nlisten = a:9", "needs a port of [consul] listen"),
+            ("listen = a:1\n[security]\ncredentials = c", "would open a secure cluster to the network"),
+            ("listen = a:1\nadvertise = https://a:1", "the scheme of [consul] listen, which is http://"),
+            ("prefix = vault", "g.ini:2: [consul] prefix: must end with a slash"),
+            ("prefix = " + "a" * 64 + "/", "is too long"),
+            ("listen = a:1\nprefix = zookeeper/kv/\n[zookeeper]\nlisten = a:2", "overlaps [zookeeper] prefix"),
+            ("listen = a:1\n[zookeeper]\nlisten = a:2\nprefix = consul/zk/", "overlaps [zookeeper] prefix"),
+            ("datacenter = East", "g.ini:2: [consul] datacenter: may have only small letters"),
+            ("hosts = a, b:8500", 'g.ini:2: [consul] hosts: "b:8500" is no host name'),
+            ("body = 2MiB", "g.ini:2: [consul] body"),
+            ("min_ttl = 500ms", "g.ini:2: [consul] min_ttl"),
+        ]:
+            status, said = self.check("[consul]\n" + text)
+            self.assertEqual(status, 2, text)
+            self.assertIn(message, said)
+
+    def test_consul_is_shown_only_if_it_is_served(self):
+        self.assertNotIn("consul", self.check("")[1])
+        # Without its listener, the prefix of [zookeeper] means nothing.
+        status, text = self.check("[etcd]\r\nlisten = off\r\n[Consul]\r\nlisten = a:1\r\nprefix = zookeeper/\r\n")
+        for line in "prefix = zookeeper/", "datacenter = dc1", "body = 512KiB", "min_ttl = 10s":
+            self.assertIn(line + "\n", text)
+        self.assertEqual(self.check(text), (0, text))
+
     def test_an_empty_value_turns_no_protection_off(self):
         tls = "[tls]\ncertificate = c\nkey = c\n"
         for start in "[tls]\ncertificate", "[tls]\nkey", tls + "client_authority", "[security]\ncredentials":
@@ -145,7 +177,8 @@ class Program(unittest.TestCase):
         self.assertIn(("[tls]", "key"), KEYS)
         for key in KEYS:
             status, said = self.check("%s\n%s =\n" % key, "--redis-listen", "127.0.0.1:1")
-            is_harmless = key[1] in ("advertise", "name", "origins", "super_user") or key == ("[redis]", "listen")
+            is_harmless = key[1] in ("advertise", "name", "node", "hosts", "origins", "super_user")
+            is_harmless |= key == ("[redis]", "listen")
             self.assertTrue(status == 2 or "%s %s is empty" % key in said or is_harmless, key)
 
     def test_exposed_keys_get_a_warning(self):
