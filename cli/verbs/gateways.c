@@ -203,7 +203,7 @@ const struct verb verb_gateway_list = {
     .summary = "list the gateways that run, and those that are gone",
     .help = "  gateway      its [etcd] name, or its host's name and first port\n"
             "  state        running, or gone: it has not stopped in good order\n"
-            "  etcd, redis, zookeeper\n"
+            "  etcd, redis, zookeeper, consul\n"
             "               its first URL for these clients\n"
             "  warnings     unsafe settings and unusable files\n"
             "\n"

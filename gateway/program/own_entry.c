@@ -67,6 +67,17 @@ static void describe_zookeeper(struct register_entry *entry,
     entry->zookeeper_limits = XXH3_64bits(limits, sizeof limits);
 }
 
+static void describe_consul(struct register_entry *entry,
+                            const struct configuration *configuration) {
+    const char *prefix = configuration->consul.prefix,
+               *datacenter = configuration->consul.datacenter;
+    const uint64_t limits[] = {XXH3_64bits(datacenter, strlen(datacenter)),
+                               configuration->consul.body_bytes, configuration->consul.min_ttl_ns};
+    if (!configuration_serves(configuration, REGISTER_CONSUL)) return;
+    entry->consul_prefix = XXH3_64bits(prefix, strlen(prefix));
+    entry->consul_limits = XXH3_64bits(limits, sizeof limits);
+}
+
 void own_entry_begin(struct register_options *options, const struct configuration *configuration) {
     const char *prefix = configuration->redis.prefix;
     uint8_t login = configuration->security.credentials[0] != 0 && !configuration->users.as_gateway
@@ -84,6 +95,7 @@ void own_entry_begin(struct register_options *options, const struct configuratio
                                   .ttl_ns = configuration->service.ttl_ns,
                                   .wall_ns = wall_ns};
     describe_zookeeper(&options->entry, configuration);
+    describe_consul(&options->entry, configuration);
     EACH_PROTOCOL(protocol) {
         options->entry.protocols |= (uint64_t)configuration_serves(configuration, protocol)
                                     << protocol;

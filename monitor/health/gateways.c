@@ -73,6 +73,8 @@ void health_add_gateway(struct health_gateways *gateways, uint32_t group,
         gateway.skew_ms = entry.skew_ms;
         gateway.zookeeper_prefix = entry.zookeeper_prefix;
         gateway.zookeeper_limits = entry.zookeeper_limits;
+        gateway.consul_prefix = entry.consul_prefix;
+        gateway.consul_limits = entry.consul_limits;
         gateway.certificate =
             (struct wire_certificate){entry.certificate_begin_s, entry.certificate_end_s};
         gateway.credentials =
@@ -142,6 +144,12 @@ static const struct common_setting {
     {offsetof(struct health_gateway, zookeeper_limits), "zookeeper_limits",
      "[zookeeper] min_timeout, max_timeout or packet",
      "A client's limits depend on the gateway that it reaches. Use the same at all."},
+    {offsetof(struct health_gateway, consul_prefix), "consul_prefix", "[consul] prefix",
+     "Their clients see different keys, so two can hold one lock. Use the same, or for separate "
+     "keys another [mirror] prefix."},
+    {offsetof(struct health_gateway, consul_limits), "consul_limits",
+     "[consul] datacenter, body or min_ttl",
+     "One refuses requests that the other accepts. Use the same at all."},
 };
 
 static uint64_t hash_of(const struct health_gateway *gateway,

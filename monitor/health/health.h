@@ -56,7 +56,7 @@ struct health_gateway { // as the register has it. Its texts can have any bytes 
     uint64_t warnings;
     int64_t skew_ms;
     struct wire_certificate certificate, credentials;
-    uint64_t zookeeper_prefix, zookeeper_limits; // as in its entry
+    uint64_t zookeeper_prefix, zookeeper_limits, consul_prefix, consul_limits; // as in its entry
 };
 struct health_gateways { // begins with the first two fields at 0
     uint32_t count;

@@ -45,7 +45,9 @@ static const size_t entry_offsets[] = {IN_ENTRY(protocols),
                                        IN_ENTRY(certificate_begin_s),
                                        IN_ENTRY(credentials_begin_s),
                                        IN_ENTRY(zookeeper_prefix),
-                                       IN_ENTRY(zookeeper_limits)};
+                                       IN_ENTRY(zookeeper_limits),
+                                       IN_ENTRY(consul_prefix),
+                                       IN_ENTRY(consul_limits)};
 static const struct number_fields entry_numbers = {FIELD_ADDRESS + 1, COUNT(entry_offsets),
                                                    entry_offsets};
 

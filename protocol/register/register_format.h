@@ -25,7 +25,7 @@
 //            6 listener    7 etcd_id     8 redis_prefix   9 horizon   10 certificate_end_s
 //           11 credentials_end_s        12 has_time      13 skew_ms
 //           14 warnings   15 certificate_begin_s         16 credentials_begin_s
-//           17 zookeeper_prefix         18 zookeeper_limits
+//           17 zookeeper_prefix         18 zookeeper_limits   19 consul_prefix   20 consul_limits
 //   address  protocol, flags, instance, instances, port in 2 bytes, the host's length, the host
 //   clock    1 birth   2 term   3 epoch   4 cluster_ns   5 day_ns   6 slew_ns
 //
@@ -101,6 +101,8 @@ struct register_entry {
     uint64_t certificate_begin_s, credentials_begin_s;
     // Hashes of [zookeeper] prefix, and of its timeouts and `packet`. 0: it does not serve that
     uint64_t zookeeper_prefix, zookeeper_limits;
+    // The same of [consul] prefix, and of its `datacenter`, `body` and `min_ttl`
+    uint64_t consul_prefix, consul_limits;
     uint32_t address_count;
     struct register_address addresses[REGISTER_ADDRESSES_MAX]; // the preferred one first
 };

@@ -290,6 +290,14 @@ static void only_running_gateways_of_one_service_must_agree(void **state) {
     expect_findings("warning gateway_gone 0;warning gateway_settings_differ 0;", true);
 }
 
+static void gateways_must_agree_about_consul(void **state) {
+    add_entry(1, 1, &(struct register_entry){"without", .zookeeper_prefix = 2});
+    add_entry(2, 2, &(struct register_entry){"one", .consul_prefix = 1, .consul_limits = 1});
+    expect_findings("", true);
+    add_entry(3, 3, &(struct register_entry){"odd", .consul_prefix = 2, .consul_limits = 2});
+    expect_findings("warning gateway_settings_differ 0;warning gateway_settings_differ 0;", true);
+}
+
 static void a_missing_comma_is_a_note(void **state) {
     for (uint16_t id = 1; id <= 3; id++)
         strcpy(member(id)->settings,
@@ -401,6 +409,7 @@ SUITE(monitor_health) {
         cmocka_unit_test_setup(gateways_beyond_the_limit_are_not_taken_for_gone, set_up),
         cmocka_unit_test_setup(nothing_about_a_gateway_is_more_than_a_warning, set_up),
         cmocka_unit_test_setup(only_running_gateways_of_one_service_must_agree, set_up),
+        cmocka_unit_test_setup(gateways_must_agree_about_consul, set_up),
         cmocka_unit_test_setup(a_missing_comma_is_a_note, set_up),
         cmocka_unit_test_setup(one_accuser_counts_once, set_up),
         cmocka_unit_test_setup(one_liar_stops_no_node_and_no_client, set_up),
