@@ -65,7 +65,7 @@ const struct verb verb_dev = {
     .summary = "run a test cluster on this machine",
     .options = options,
     .help = "Runs the same nodes as in production, but in one process and on loopback, and a "
-            "gateway for the clients of etcd, Redis and ZooKeeper. Ctrl-C stops them.",
+            "gateway for the clients of etcd, Redis, ZooKeeper and Consul. Ctrl-C stops them.",
     .example = "  $ conclave dev --durability memory\n",
     .run = run_dev,
 };

@@ -2,6 +2,7 @@
 #include "gateway_files.h"
 
 #include <ctype.h>
+#include <dirent.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
@@ -13,7 +14,8 @@
 #include "offline.h"
 #include "register_protocols.h"
 
-#define STATUS_PORT "2381"
+#define STATUS_PORT   "2381"
+#define MIRROR_PREFIX "{etcd}/" // with several groups
 
 // ---------------------------------------------------------------- the order
 
@@ -148,7 +150,7 @@ static char *config_text(const struct gateway_order *order, const struct authori
     if (order->cluster) (void)fprintf(out, "id = 0x%" PRIx64 "\n", order->cluster);
     (void)fprintf(out, "\n[security]\ncredentials = gateway.pem\n\n[mirror]\ndata_dir = \"%s\"\n%s",
                   local ? PATH("%s/data", directory) : "/var/lib/conclave-gateway",
-                  order->groups > 1 ? "prefix = {etcd}/\n" : "");
+                  order->groups > 1 ? "prefix = " MIRROR_PREFIX "\n" : "");
     if (!serves(order, REGISTER_ETCD)) (void)fputs("\n[etcd]\nlisten = off\n", out);
     EACH_PROTOCOL(protocol) {
         const struct protocol_words *words = &register_protocols[protocol];
@@ -207,11 +209,39 @@ bool gateway_files_make(const struct gateway_order *order, const char *root, cha
     return made;
 }
 
+static bool has_line(const char *path, const char *wanted) {
+    char line[64];
+    bool found = false;
+    FILE *file = fopen(path, "re");
+    if (!file) return false;
+    while (!found && fgets(line, sizeof line, file))
+        found = strncasecmp(line, wanted, strlen(wanted)) == 0;
+    (void)fclose(file);
+    return found;
+}
+
+// Earlier gateways count too: they share the role, and must not lose a rule to later ones.
+static bool has_gateway_for_consul(const char *directory) {
+    bool found = false;
+    DIR *list = opendir(directory);
+    if (!list) return false;
+    for (const struct dirent *each; !found && (each = readdir(list));)
+        found = has_line(PATH("%s/%s/gateway.ini", directory, each->d_name), "[consul]");
+    (void)closedir(list);
+    return found;
+}
+
+static void print_role(const struct gateway_order *order, const char *directory, int step) {
+    bool releases = has_gateway_for_consul(directory);
+    (void)printf("%d. Let the gateways read the keys%s:\n     conclave role set mirror read:", step,
+                 releases ? ", and release the locks of Consul's ended sessions" : "");
+    if (releases) (void)printf(" read,write:%sconsul/", order->groups > 1 ? MIRROR_PREFIX : "");
+    (void)printf("\n     conclave identity set '%s' mirror\n", order->identity);
+}
+
 void gateway_files_print(const struct gateway_order *order, const char *directory, int step) {
-    (void)printf("%d. Let the gateways read the keys:\n"
-                 "     conclave role set mirror read:\n     conclave identity set '%s' mirror\n"
-                 "%d. %s:\n",
-                 step, order->identity, step + 1,
+    print_role(order, directory, step);
+    (void)printf("%d. %s:\n", step + 1,
                  is_loopback(order->places[0].host)
                      ? "Start each gateway"
                      : "Copy each gateway's directory to its host, and start it there");

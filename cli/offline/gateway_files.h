@@ -6,7 +6,7 @@
 #include "cluster_files.h"
 
 #define GATEWAYS_MAX        64u // of one command
-#define GATEWAY_SERVE_WORDS "both|etcd|redis|zookeeper"
+#define GATEWAY_SERVE_WORDS "both|etcd|redis|zookeeper|consul"
 
 struct gateway_order {
     const char *list;     // "ID@HOST,..."

@@ -7,7 +7,7 @@
 CLUSTER_NODES=1 CLUSTER_GROUPS=2
 . "$(dirname "$0")/lib_keys.sh"
 . tests/cluster/lib_gateways.sh
-ZOOKEEPER_TESTS=$PWD/tests/zookeeper
+TESTS=$PWD/tests
 needs_gateways "$1"
 keys_prepare "$1" udp
 rm keys/*.crt keys/authority/listeners.pem # as in a directory of release 0.6.0
@@ -15,27 +15,40 @@ start_all
 ! grep -q gateways keys/node-1/node.ini || die "the node lists gateways"
 serial() { openssl s_client -connect 127.0.0.1:2379 < /dev/null 2> /dev/null | openssl x509 -noout -serial; }
 zookeeper_serves() {
-    PYTHONPATH=$ZOOKEEPER_TESTS python3 -B - << END
+    PYTHONPATH=$TESTS/zookeeper python3 -B - << END
 import ssl, protocol
 tls = ssl.create_default_context(cafile="shop/ca.crt")
 tls.load_cert_chain("shop/tls.crt", "shop/tls.key")
 assert protocol.Client(2181, tls=tls)("create", "/shop") == "/shop"
 END
 }
+consul_put() { curl -sS -X PUT --cacert shop/ca.crt --cert shop/tls.crt --key shop/tls.key "https://localhost:8500/v1/$1"; }
+consul_serves() { # the gateway's own identity releases the lock
+    local session
+    session=$(consul_put session/create | jq -r .ID) && [ "$(consul_put "kv/shop?acquire=$session")" = true ] &&
+        [ "$(consul_put "session/destroy/$session")" = true ] && conclave internal list | grep -q kind=delay
+}
 
-headline "the files work as they are"
-expect 0 conclave cluster gateway 1@127.0.0.1 --names localhost --serve both,zookeeper --dir keys
+headline "a gateway that could not release Consul's locks names the missing command"
+grant=$(conclave cluster gateway 1@127.0.0.1 --names localhost --serve both,zookeeper,consul --dir keys | grep -o 'conclave role set.*')
+gateway_be_patient keys/gateway-1/gateway.ini
 conclave role set mirror read: > /dev/null
 conclave identity set conclave://gateway mirror > /dev/null
-conclave role set team-a "read,write:$(with_groups '{etcd}/')"{team-a,zookeeper}/ > /dev/null
+ends_with 1 "run: $grant" timeout "$CLUSTER_PATIENCE" "$BIN/gateway/program/conclave-gateway" --config keys/gateway-1/gateway.ini ||
+    die "it does not say '$grant': $(cat "$CLUSTER_DIR/said")"
+
+headline "the files work as they are"
+$grant > /dev/null
+conclave role set team-a "read,write:$(with_groups '{etcd}/')"{team-a,zookeeper,consul}/ > /dev/null
 conclave identity set shop team-a > /dev/null
 conclave credentials new shop --split --authority keys/authority > /dev/null
-gateway_be_patient keys/gateway-1/gateway.ini
 gateway_start keys/gateway-1/gateway.ini
 gateway_serves localhost shop || die "the gateway does not serve"
 [ "$(redis-cli --tls --cacert shop/ca.crt PING 2>&1)" != PONG ] || die "it serves a client without a certificate"
 zookeeper_serves || die "it does not serve ZooKeeper's clients"
-ends_with 0 'zookeeper=zks://127.0.0.1:2181' conclave gateway list || die "it is not listed: $(cat "$CLUSTER_DIR/said")"
+consul_serves || die "it does not serve Consul's clients"
+ends_with 0 'zookeeper=zks://127.0.0.1:2181 consul=https://127.0.0.1:8500' conclave gateway list ||
+    die "it is not listed: $(cat "$CLUSTER_DIR/said")"
 [ "$(curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:2381/livez)" = 200 ] || die "it has no status port"
 ! grep -E 'warning.*\.(pem|crt)' gateway0.log || die "the gateway objects to its files"
 
