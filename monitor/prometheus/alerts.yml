@@ -523,3 +523,25 @@ groups:
           description: >-
             The gateways' logs name the node. Stop its clients and delete it, or move them to another path.
             (docs/reference/alerts.md)
+      - alert: ConclaveConsulLocksStuck
+        expr: >-
+          max by (job, namespace) (conclave_gateway_consul_unswept > 0 and conclave_gateway_has_leader == 1 and
+          increase(conclave_gateway_consul_sweeps_failed_total[5m]) > 0)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The gateways of {{ $labels.job }} cannot release the locks of Consul's ended sessions"
+          description: >-
+            Their logs say why. Give their identity read and write for [consul] prefix, or make room in the cluster or
+            in its quota. (docs/reference/alerts.md)
+      - alert: ConclaveConsulRequestsFail
+        expr: >-
+          rate(conclave_gateway_consul_failed_total[5m]) > rate(conclave_gateway_consul_requests_total[5m]) / 10 and
+          conclave_gateway_has_leader == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Gateway {{ $labels.instance }} answers over a tenth of Consul's requests with the status 500"
+          description: >-
+            The clients' logs have the cause: a full cluster or quota, a session that has ended, another datacenter, or
+            a health check. (docs/reference/alerts.md)

@@ -605,3 +605,55 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: [{labels: '{alertname="ConclaveZooKeeperSequenceEnded"}', value: 1}]
+  - interval: 1m # all gateways see the same lock
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_has_leader{job="other-conclave",instance="g"}', values: 1x30}
+      - {series: 'conclave_gateway_consul_unswept{job="other-conclave",instance="g"}', values: 1x30}
+      - {series: 'conclave_gateway_consul_sweeps_failed_total{job="other-conclave",instance="g"}', values: 0+300x30}
+      - {series: 'conclave_gateway_has_leader{job="other-conclave",instance="h"}', values: 1x30}
+      - {series: 'conclave_gateway_consul_unswept{job="other-conclave",instance="h"}', values: 1x30}
+      - {series: 'conclave_gateway_consul_sweeps_failed_total{job="other-conclave",instance="h"}', values: 0+300x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",alertname=~".*Consul.*"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveConsulLocksStuck"}', value: 1}]
+  - interval: 1m # they are only busy
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_has_leader{job="other-conclave",instance="g"}', values: 1x30}
+      - {series: 'conclave_gateway_consul_unswept{job="other-conclave",instance="g"}', values: 5x30}
+      - {series: 'conclave_gateway_consul_sweeps_failed_total{job="other-conclave",instance="g"}', values: 2x30}
+      - {series: 'conclave_gateway_has_leader{job="other-conclave",instance="h"}', values: 1x30}
+      - {series: 'conclave_gateway_consul_unswept{job="other-conclave",instance="h"}', values: 0x30}
+      - {series: 'conclave_gateway_consul_sweeps_failed_total{job="other-conclave",instance="h"}', values: 0+1x30}
+      - {series: 'conclave_gateway_has_leader{job="other-conclave",instance="i"}', values: 1x30}
+      - {series: 'conclave_gateway_consul_requests_total{job="other-conclave",instance="i"}', values: 0+100x30}
+      - {series: 'conclave_gateway_consul_failed_total{job="other-conclave",instance="i"}', values: 0+9x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",alertname=~".*Consul.*"})
+        eval_time: 20m
+        exp_samples: []
+  - interval: 1m # ConclaveGatewayCutOff says more
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_has_leader{job="other-conclave",instance="g"}', values: 0x30}
+      - {series: 'conclave_gateway_consul_unswept{job="other-conclave",instance="g"}', values: 1x30}
+      - {series: 'conclave_gateway_consul_sweeps_failed_total{job="other-conclave",instance="g"}', values: 0+1x30}
+      - {series: 'conclave_gateway_has_leader{job="other-conclave",instance="h"}', values: 0x30}
+      - {series: 'conclave_gateway_consul_requests_total{job="other-conclave",instance="h"}', values: 0+100x30}
+      - {series: 'conclave_gateway_consul_failed_total{job="other-conclave",instance="h"}', values: 0+100x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",alertname=~".*Consul.*"})
+        eval_time: 20m
+        exp_samples: []
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_gateway_has_leader{job="other-conclave",instance="g"}', values: 1x30}
+      - {series: 'conclave_gateway_consul_requests_total{job="other-conclave",instance="g"}', values: 0+100x30}
+      - {series: 'conclave_gateway_consul_failed_total{job="other-conclave",instance="g"}', values: 0+11x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",alertname=~".*Consul.*"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveConsulRequestsFail"}', value: 1}]
