@@ -58,6 +58,21 @@ checks conclave-gateway gateway.ini gateway
 [ "$(grep -cxE 'listen = 0.0.0.0:2181|advertise = zk://conclave-gateway-1\..*:2181|max_timeout = (60s|1m)' said)" = 3 ] ||
     die "the settings differ: $(cat said)"
 
+headline "so is Consul's, and the gateways may then release its locks"
+rules() { object Job '(.. | .command? // empty | join(" "))' | sed -n 's/.* role set mirror //p'; }
+accepts conclave --set security.mode=open,gateways.consul=true,gateways.settings.consul.datacenter=east
+[ "$(ports)" = "2379 6379 8500" ] || die "the ports are $(ports)"
+checks conclave-gateway gateway.ini gateway
+[ "$(grep -cxE 'listen = 0.0.0.0:8500|advertise = http://conclave-gateway-1\..*:8500|datacenter = east' said)" = 3 ] ||
+    die "the settings differ: $(cat said)"
+has_rules() { # RULES OPTION...
+    accepts conclave "${@:2}"
+    [ "$(rules)" = "$1" ] || die "the gateways' rules are $(rules)"
+}
+has_rules 'read:'
+has_rules 'read: read,write:consul/' --set gateways.consul=true
+has_rules 'read: read,write:{etcd}/kv/' --set gateways.consul=true,nodes.settings.cluster.groups=2,gateways.settings.Consul.Prefix=kv/
+
 headline "mistakes"
 refuses replica --set nodes.replica=5
 refuses replicas --set nodes.replicas=10

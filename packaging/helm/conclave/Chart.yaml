@@ -1,6 +1,6 @@
 apiVersion: v2
 name: conclave
-description: Locks, leaders and shared values, also for the clients of etcd, Redis and ZooKeeper
+description: Locks, leaders and shared values, also for the clients of etcd, Redis, ZooKeeper and Consul
 type: application
 # Of the chart alone. The image decides the release of Conclave.
 version: 1.0.0

@@ -57,6 +57,7 @@ gateways:
   etcd: true
   redis: true
   zookeeper: false
+  consul: false
   # Sections and keys of gateway.ini, as for the nodes.
   settings: {}
   # Further DNS names for the certificate of the listeners.
@@ -85,7 +86,8 @@ admin:
   pod: true
   # `helm upgrade` stops at once unless `conclave status --check` passes.
   checkBeforeUpgrade: true
-  # A job lets the gateways read all keys. Turn it off if you set their identity yourself.
+  # A job lets the gateways read all keys, and write Consul's if they serve it.
+  # Turn it off if you set their identity yourself.
   grantGateways: true
   # Further commands for that job, such as "role set team-a read,write:team-a/". Blanks separate the words.
   commands: []

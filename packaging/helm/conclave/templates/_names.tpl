@@ -64,7 +64,8 @@ labels:
 {{- range list
   (dict "name" "etcd" "clients" "etcd's" "scheme" (print "http" $s) "port" 2379)
   (dict "name" "redis" "clients" "Redis'" "scheme" (print "redis" $s) "port" 6379)
-  (dict "name" "zookeeper" "clients" "ZooKeeper's" "scheme" (print "zk" $s) "port" 2181) }}
+  (dict "name" "zookeeper" "clients" "ZooKeeper's" "scheme" (print "zk" $s) "port" 2181)
+  (dict "name" "consul" "clients" "Consul's" "scheme" (print "http" $s) "port" 8500) }}
 {{- if get $.Values.gateways .name }}
 - {{ toJson . }}
 {{- end }}

@@ -1,17 +1,22 @@
 {{/* The configuration files. Both are the same for all pods: POD_NAME makes the difference. */}}
 
-{{/*
-(list DEFAULTS SETTINGS), each a map of sections. YAML reads "on" as a boolean and 1048576 as a
-float, so these are turned back.
-*/}}
-{{- define "conclave.ini" -}}
+{{/* (list DEFAULTS SETTINGS), each a map of sections. It changes the first, and prints nothing. */}}
+{{- define "conclave.merge" -}}
 {{- $all := first . -}}
 {{- range $section, $keys := last . -}}
   {{- $merged := get $all (lower $section) | default dict -}}
   {{- range $key, $value := $keys }}{{ $_ := set $merged (lower $key) $value }}{{ end -}}
   {{- $_ := set $all (lower $section) $merged -}}
 {{- end -}}
-{{- range $section, $keys := $all }}
+{{- end }}
+
+{{/*
+(list DEFAULTS SETTINGS). YAML reads "on" as a boolean and 1048576 as a float, so these are turned
+back.
+*/}}
+{{- define "conclave.ini" -}}
+{{- include "conclave.merge" . -}}
+{{- range $section, $keys := first . }}
 [{{ $section }}]
   {{- range $key, $value := $keys }}
     {{- if kindIs "bool" $value }}{{ $value = ternary "on" "off" $value }}{{ end }}
@@ -78,6 +83,16 @@ tls:
   certificate: /etc/conclave/keys/listener/tls.crt
   key: /etc/conclave/keys/listener/tls.key
   client_authority: /etc/conclave/keys/gateway/ca.crt
+{{- end }}
+{{- end }}
+
+{{/* Of their role. For Consul's clients, they release the locks of ended sessions. */}}
+{{- define "conclave.gatewayRules" -}}
+{{- $all := include "conclave.gatewayDefaults" . | fromYaml -}}
+{{- include "conclave.merge" (list $all .Values.gateways.settings) -}}
+read:
+{{- if .Values.gateways.consul }} read,write:
+  {{- dig "mirror" "prefix" "" $all | default "" }}{{ dig "consul" "prefix" "" $all | default "consul/" }}
 {{- end }}
 {{- end }}
 

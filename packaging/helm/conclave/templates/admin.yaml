@@ -16,7 +16,7 @@ spec:
 {{- $commands := list }}
 {{- $grant := list }}
 {{- if and .Values.admin.grantGateways .Values.gateways.replicas (ne .Values.security.mode "open") }}
-{{- $grant = list "role set mirror read:" "identity set conclave://gateway mirror" }}
+{{- $grant = list (include "conclave.gatewayRules" . | print "role set mirror ") "identity set conclave://gateway mirror" }}
 {{- end }}
 {{- range concat $grant .Values.admin.commands }}
 {{- $commands = append $commands (print "conclave --timeout 10m " .) }}
