@@ -1,8 +1,13 @@
 # Consul's API, with a client that shows replies as they are. tests/clients has real ones.
 consul_environment = redis_environment + {
   'PYTHONPATH': meson.current_source_dir() + ':' + meson.current_source_dir() / '../gateway'}
-foreach name : ['keys', 'sessions', 'queries', 'requests']
+foreach name : ['keys', 'sessions', 'queries', 'requests', 'operations']
   test('consul_' + name, find_program('../own_network.sh'),
     args: [serve_python.full_path(), '-m', 'unittest', 'test_' + name], env: consul_environment,
     depends: redis_programs, suite: ['cluster', 'mutants'], timeout: 300, priority: 5)
 endforeach
+test('consul_crowd', find_program('../own_network.sh'),
+  args: [serve_python.full_path(), '-m', 'unittest', 'test_crowd'], env: consul_environment,
+  depends: redis_programs, suite: ['cluster', 'full'], timeout: 600, priority: 20)
+test('consul_old_node', find_program('../gateway/old_node.sh'), args: meson.project_build_root(),
+  env: consul_environment, depends: redis_programs, suite: ['cluster', 'full'], timeout: 1800, priority: 5)
