@@ -1,14 +1,16 @@
-"""Pretends to be Redis or ZooKeeper, for the requests that the load generator sends:
+"""Pretends to be Redis, ZooKeeper or Consul, for the requests that the load generator sends:
 
   fake_peer.py redis|zookeeper
 
 Prints its port, and stops when its standard input ends. A lock is held while its key or node exists. An unknown
 request ends its connection with a traceback. program.py imports the handlers, and looks at what they hold."""
+import json
 import os
 import socketserver
 import struct
 import sys
 import threading
+import uuid
 from contextlib import suppress
 
 
@@ -107,6 +109,50 @@ class ZooKeeper(socketserver.StreamRequestHandler):
             xid, kind = struct.unpack(">ii", data[:8])
             error, body = self.answer(kind, data[8:])
             self.send(struct.pack(">iqi", xid, 1, error) + body)
+
+
+class Consul(socketserver.StreamRequestHandler):
+    """Only for program.py. Its replies have two chunks."""
+
+    keys: dict[str, str] = {}  # each with its session, or "" after a release
+    sessions: set[str] = set()
+    leads = "true"
+
+    def answer(self, verb, path, option, session, headers):
+        if path.startswith("status/"):
+            return 200, "10.0.0.1:8300" if path == "status/leader" else ["a", "b", "c"]
+        if path == "agent/self":
+            return 200, {"Config": {"Version": "1.7.0"}, "Stats": {"consul": {"server": "true", "leader": self.leads}}}
+        if path == "session/create":
+            self.sessions.add(session := str(uuid.uuid4()))
+            return 200, {"ID": session}
+        if path.startswith("session/destroy/"):
+            self.sessions.discard(path.split("/")[2])
+            return 200, True
+        if (verb, option) == ("DELETE", "recurse"):
+            for key in [key for key in self.keys if key.startswith(path)]:
+                del self.keys[key]
+            return 200, True
+        assert verb == "PUT" and option in ("acquire", "release"), path
+        if may := session in self.sessions and self.keys.get(path, "") in ("", session):
+            self.keys[path] = session if option == "acquire" else ""
+        return 200, may
+
+    def handle(self):
+        with suppress(ConnectionError):
+            self.converse()
+
+    def converse(self):
+        while line := self.rfile.readline().decode():
+            headers = dict(header.decode().strip().split(": ") for header in iter(self.rfile.readline, b"\r\n"))
+            self.rfile.read(int(headers["Content-Length"]))
+            verb, target, _ = line.split()
+            path, _, query = target.removeprefix("/v1/").partition("?")
+            if not (reply := self.answer(verb, path, *query.partition("=")[::2], headers)):
+                return
+            body = json.dumps(reply[1]).encode()
+            chunks = b"".join(b"%x\r\n%s\r\n" % (len(part), part) for part in (body[:2], body[2:], b""))
+            self.wfile.write(b"HTTP/1.1 %d X\r\nTransfer-Encoding: chunked\r\n\r\n%s" % (reply[0], chunks))
 
 
 def main():

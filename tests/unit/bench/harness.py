@@ -16,7 +16,7 @@ SHORT = ("-t", 0.05, "--warm", 0, "-c", 4)
 BRIEF = (*SHORT, "--rounds", 1, "--even")
 PORTS = iter(range(20000 + os.getpid() % 40 * 300, 32700, 10))
 
-for variable in [name for name in os.environ if re.match("CONCLAVE_(END|CRED)|ETCDCTL_|REDISCLI_", name)]:
+for variable in [name for name in os.environ if re.match("CONCLAVE_(END|CRED)|ETCDCTL_|REDISCLI_|CONSUL_", name)]:
     del os.environ[variable]
 
 

@@ -1,6 +1,7 @@
 """peers.py BUILD: tests conclave-bench with real servers on loopback. A system that is not installed is skipped.
 
-etcd comes from tests/clients/install and from PATH. ./scripts/setup --group peers installs the others."""
+etcd and Consul come from tests/clients/install and from PATH. ./scripts/setup --group peers installs the others."""
+import http.client
 import json
 import os
 import re
@@ -8,7 +9,7 @@ import shutil
 import signal
 import socket
 import unittest
-from contextlib import suppress
+from contextlib import closing, suppress
 from pathlib import Path
 
 from harness import BRIEF, PORTS, SHORT, Servers, listens, needs, run, wait_until
@@ -16,6 +17,7 @@ from harness import BRIEF, PORTS, SHORT, Servers, listens, needs, run, wait_unti
 CACHES = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"))
 CACHE = Path(os.environ.get("CONCLAVE_CLIENTS_CACHE", CACHES / "conclave/clients"))
 JAR = Path("/usr/share/java/zookeeper.jar")
+CONSUL = shutil.which("consul") or shutil.which(CACHE / "consul/bin/consul")
 
 
 class Peers(Servers):
@@ -225,6 +227,34 @@ class ZooKeeper(Peers):
         self.assertEqual(self.compare("--zookeeper", f"{at}/ann", *login)["zookeeper"]["copies"], 1)
         self.compare("--zookeeper", at, "--prefix", "/ann/", *login)
         self.refused(1, "does not answer like etcd", *BRIEF, "--etcd", at)
+
+
+@needs("consul")
+@unittest.skipUnless(CONSUL, "run tests/clients/install consul")
+class Consul(Peers):
+    def test_keys_sessions_and_tls(self):
+        port, (cert, key) = next(PORTS), self.certificate("consul")
+        ports = {"http": port, "https": port + 1, "server": port + 2, "serf_lan": port + 3}
+        settings = {"ports": ports | dict.fromkeys(("serf_wan", "dns", "grpc"), -1), "disable_update_check": True}
+        (self.folder / "consul.json").write_text(json.dumps(settings | {"cert_file": str(cert), "key_file": str(key)}))
+        self.start("consul", CONSUL, "agent", "-dev", "-log-level", "warn", "-config-file", "consul.json")
+        at = f"127.0.0.1:{port}"
+
+        def ask(verb, path):
+            with closing(http.client.HTTPConnection(at, timeout=60)) as connection:
+                connection.request(verb, "/v1/" + path)
+                return connection.getresponse().read()
+
+        def content():
+            return ask("GET", "kv/?keys"), json.loads(ask("GET", "session/list"))
+
+        wait_until(lambda: listens(port) and b"serfHealth" in ask("GET", "health/state/passing"), "Consul")
+        ask("PUT", "kv/bench/theirs")
+        self.expect_no_trace("consul", at, content, ("lock", "try", "put", "holder", "keepalive"))
+        self.refused(1, "http_max_conns_per_client", "-d", "consul", "-e", at, "-c", 300)
+        self.refused(1, "https://", *BRIEF, "--consul", f"localhost:{port + 1}")
+        consul = self.compare("--consul", f"https://localhost:{port + 1}", "--consul-cacert", cert)["consul"]
+        self.assertEqual((consul["encrypted"], consul["durability"], consul["copies"]), (True, "memory", 1))
 
 
 class SecureCluster(Servers):

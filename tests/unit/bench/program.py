@@ -11,7 +11,7 @@ import threading
 import unittest
 from xml.etree import ElementTree
 
-from fake_peer import Redis, ZooKeeper
+from fake_peer import Consul, Redis, ZooKeeper
 from harness import BENCH, BRIEF, BUILD, PORTS, SHORT, Servers, needs, run, wait_until
 
 
@@ -24,6 +24,7 @@ class Stranger(socketserver.StreamRequestHandler):
 class WithFakes(Servers):
     def setUp(self):
         Redis.keys, ZooKeeper.nodes = {b"bench/theirs": b"1"}, {b"/bench"}
+        Consul.keys, Consul.sessions = {"kv/bench/theirs": ""}, set()
 
     def serve(self, handler):
         server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), handler)
@@ -35,6 +36,7 @@ class WithFakes(Servers):
 
     def expect_only_their_data(self):
         self.assertEqual((list(Redis.keys), ZooKeeper.nodes), ([b"bench/theirs"], {b"/bench"}))
+        self.assertEqual((list(Consul.keys), Consul.sessions), (["kv/bench/theirs"], set()))
 
     def test_mistakes_are_refused(self):
         for text, *words in [
@@ -214,6 +216,55 @@ class WithFakes(Servers):
         self.refused(1, "no queue", *BRIEF, "--redis", self.serve(Redis), "-m", "contended")
         self.expect_only_their_data()
 
+    @needs("consul")
+    def test_consuls_leader_is_measured(self):
+        class Follower(Consul):
+            leads, keys = "false", None  # a write would fail
+
+        down, follower, leader = f"127.0.0.1:{next(PORTS)}", self.serve(Follower), self.serve(Consul)
+        result = self.compare("--consul", f"{down},{follower},{leader},{follower}")
+        self.assertEqual((result["consul"]["version"], result["consul"]["copies"]), ("1.7.0", 2))
+        self.assertNotIn("leader", result["notes"])
+        Follower.keys = Consul.keys
+        self.refused(0, "leader is not among", *SHORT, "-d", "consul", "-e", f"{follower},{down}")
+        self.refused(1, "does not answer like Consul", *SHORT, "-d", "consul", "-e", self.serve(Stranger))
+        self.expect_only_their_data()
+
+    @needs("consul")
+    def test_consul_is_clean_after_each_end(self):
+        class Dropping(Consul):
+            def answer(self, verb, path, option, *rest):
+                return None if option == "release" else super().answer(verb, path, option, *rest)
+
+        process = self.begin("-d", "consul", "-e", self.serve(Consul), "-m", "fresh", "-c", 4)
+        wait_until(lambda: len(Consul.keys) > 10, "its names")
+        self.stop(process, signal.SIGINT)
+        self.expect_only_their_data()
+        self.refused(1, "the connection was lost", "-d", "consul", "-e", self.serve(Dropping))
+        self.expect_only_their_data()
+
+    @needs("consul")
+    def test_consuls_refusals_are_explained(self):
+        class Guarded(Consul):
+            def answer(self, verb, path, option, session, headers):
+                if path.startswith("kv/") and headers.get("X-Consul-Token") != "secret":
+                    return 403, "Permission denied"
+                return super().answer(verb, path, option, session, headers)
+
+        class Crowded(Consul):
+            connections = itertools.count()
+
+            def handle(self):
+                if next(self.connections) < 4:  # the first one only looks for the leader
+                    super().handle()
+
+        words = *SHORT, "-d", "consul", "-e", self.serve(Guarded)
+        self.assertNotIn("cleanup", self.refused(1, "Set CONSUL_HTTP_TOKEN", *words).stderr)
+        self.refused(1, "no CR or LF", *words, CONSUL_HTTP_TOKEN="secret\r")
+        self.bench(*words, CONSUL_HTTP_TOKEN="secret")
+        self.refused(1, "only 3 connections", *words[:-1], self.serve(Crowded))
+        self.expect_only_their_data()
+
 
 class Byzantine(Servers):
     dev_options = ("--protocol", "bft", "--nodes", 5, "--etcd-port", 0)
@@ -226,14 +277,21 @@ class Byzantine(Servers):
 
 @unittest.skipUnless((BUILD / "gateway/program/conclave-gateway").exists(), "the gateway is not built")
 class WithGateway(Servers):
-    etcd, redis = next(PORTS), next(PORTS)
-    dev_options = ("--durability", "memory", "--etcd-port", etcd, "--redis-port", redis)
+    etcd, redis, consul = next(PORTS), next(PORTS), next(PORTS)
+    dev_options = ("--durability", "memory", "--etcd-port", etcd, "--redis-port", redis, "--consul-port", consul)
 
     @needs("etcd")
     @needs("redis")
     def test_the_gateway_can_be_measured(self):
         result = self.compare("--etcd", f"http://localhost:{self.etcd}", "--redis", f"127.0.0.1:{self.redis}")
         self.assertEqual([result[name]["many_clients"]["errors"] for name in ("etcd", "redis")], [0, 0])
+
+    @needs("consul")
+    def test_each_mix_works_with_consuls_api(self):
+        keys = self.conclave("get", "--prefix", "consul/")
+        for mix in "lock", "try", "keepalive", "holder", "put":
+            self.bench(*SHORT, "-d", "consul", "-e", f"127.0.0.1:{self.consul}", "-m", mix)
+        self.assertEqual(self.conclave("get", "--prefix", "consul/"), keys)
 
 
 class WithGroups(Servers):
