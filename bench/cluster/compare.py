@@ -126,7 +126,7 @@ def main_table(settings, other, durability):
                      ratio(most, etcd.rate()) if etcd else "-",
                      middle(setting.by_round("most", lambda line: line["operation"]["p99_us"] / 1000), 1),
                      middle(cpu, 1), ratio(etcd.processor(), cpu) if etcd else "-"])
-    return rows
+    return [[cell for cell, title in zip(row, rows[0]) if etcd or "etcd" not in title] for row in rows]
 
 
 def mix_table(settings, durability):
@@ -154,6 +154,22 @@ def aeron_table(settings: list[Setting]) -> list[list[str]]:
             rows.append([durability, ratio(theirs.latency(), ours.latency(), 2), ratio(ours.rate(), theirs.rate(), 2),
                          spread(packed.values(), 0) if packed else "-", ratio(ours.rate(), packed, 2)])
     return rows
+
+
+def gateway_table(settings: list[Setting]) -> list[list[str]]:
+    rows = [["gateway against the original", "original's p50 / gateway's", "gateway's op/s / original's",
+             "original's CPU / gateway's"]]
+    by_key = {setting.key: setting for setting in settings}
+    for theirs in settings:
+        if ours := by_key.get("gateway-" + theirs.key):
+            rows.append([f"{theirs.system}, {theirs.durability}", ratio(theirs.latency(), ours.latency(), 2),
+                         ratio(ours.rate(), theirs.rate(), 2), ratio(theirs.processor(), ours.processor(), 2)])
+    return rows
+
+
+def pair_tables(settings: list[Setting]) -> list[list[list[str]]]:
+    """Those for which both sides were measured."""
+    return [rows for rows in (aeron_table(settings), gateway_table(settings)) if len(rows) > 1]
 
 
 def trouble(settings):
@@ -196,7 +212,7 @@ def section(settings, other, troubles):
                 markdown(main_table(settings, other, durability))]
         if len(mixes := mix_table(settings, durability)) > 1:
             out += ["", markdown(mixes)]
-    if len(against := aeron_table(settings)) > 1:
+    for against in pair_tables(settings):
         out += ["", markdown(against)]
     # The description of another system begins with its version.
     versions = {f"{s.system} {s.words.split(',')[0]}" for s in settings if not s.system.startswith(("conclave", "gateway"))}
@@ -228,7 +244,7 @@ def main():
             if len(mix_table(settings, durability)) > 1:
                 print()
                 table(mix_table(settings, durability), left=1)
-    if len(against := aeron_table(settings)) > 1:
+    for against in pair_tables(settings):
         print()
         table(against, left=1)
     machine = machine_words(other["machine"])

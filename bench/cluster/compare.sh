@@ -15,7 +15,7 @@ COMPARE_SHARES="0.05 0.2 0.4 0.6 0.75 0.9"
 # The faster of the two DPDK drivers that poll a veth.
 COMPARE_VDEV=net_af_xdp
 export LIBXDP_SKIP_DISPATCHER=1
-COMPARE_SYSTEMS="conclave aeron gateway-etcd etcd gateway-zookeeper zookeeper gateway-redis redis"
+COMPARE_SYSTEMS="conclave aeron gateway-etcd etcd gateway-zookeeper zookeeper gateway-redis redis gateway-consul consul"
 
 # Prints why a setting cannot be measured here, or nothing.
 compare_obstacle() { # SYSTEM PORT
@@ -48,8 +48,8 @@ compare_trouble() { record point=trouble setting="$1" words="$2"; } # SETTING WO
 
 compare_drivers() { "$BIN/bench/load" --drivers | cut -d' ' -f1; }
 
-# Installs the other systems and their client libraries. Systems that are not available are left out.
-compare_prepare() {
+# Installs the packages of the other systems and their client libraries, and makes the optimized build.
+compare_install() {
     ./scripts/setup --group peers || say "systems that need these packages are left out"
     release_build
     if [ "$(compare_drivers | grep -cE '^(etcd|zookeeper|redis)$')" != 3 ]; then
@@ -57,7 +57,15 @@ compare_prepare() {
         meson setup --wipe build-release > build-release.log 2>&1
         release_build
     fi
-    peers_build_etcd
+}
+
+# Sets BIN, and builds those of these systems that need it. Systems that are not available are left out.
+compare_prepare() { # SYSTEM,...
+    local system
+    if [ -n "${OPTION[--build]:-}" ]; then release_build; else compare_install; fi
+    for system in ${1//,/ }; do
+        case $system in aeron | etcd) "peers_build_$system" ;; esac
+    done
 }
 
 compare_load() { # LOAD-ARGUMENT...
@@ -230,14 +238,15 @@ compare_pingpong() ( # PORT: its p50 in microseconds
     in_net "$BIN/bench/pingpong" measure "${own[@]}" --peer "${at[1]}" -w json 2>> "$FIGURES.log" | jq .p50_us
 )
 
-compare_floors() {
+compare_floors() { # SETTINGS
     local disk udp dpdk=null memif=null load
     load=$(cut -d' ' -f1 /proc/loadavg)
-    disk=$(build-release/bench/floor_disk build-release -n 1000 -w json | jq .three_writers.p50_us)
+    disk=$("$BIN/bench/floor_disk" "$BIN" -n 1000 -w json | jq .three_writers.p50_us)
     udp=$(compare_pingpong udp)
-    if [ "$(id -u)" = 0 ]; then dpdk=$(compare_pingpong dpdk) memif=$(compare_pingpong memif) || true; fi
+    [[ $1 != *:dpdk* ]] || dpdk=$(compare_pingpong dpdk) || true
+    [[ $1 != *:memif* ]] || memif=$(compare_pingpong memif) || true
     record point=floor round:="$ROUND" disk:="$disk" udp:="$udp" dpdk:="${dpdk:-null}" memif:="${memif:-null}" load:="$load"
-    say "floors in us: synced write with three writers $disk; four processes over UDP $udp, DPDK on veth $dpdk, memif $memif; load $load"
+    say "floors in us: synced write with three writers $disk; four processes over UDP $udp, DPDK on veth ${dpdk/null/-}, memif ${memif/null/-}; load $load"
 }
 
 compare_machine() {
@@ -275,13 +284,12 @@ compare_extent() { # quick|compare
 }
 
 compare() { # quick|compare ARGUMENT...
-    take_options "--rounds= --only= --seconds= --systems= --brief --memif --no-page" "${@:2}"
+    take_options "--rounds= --only= --seconds= --systems= --build= --brief --memif --no-page" "${@:2}"
     check_names --systems "$COMPARE_SYSTEMS"
     compare_extent "$1"
     local rounds=$COMPARE_ROUNDS settings started=$SECONDS order page=docs/reference/performance.md
-    [ "$1" = compare ] && [ -z "${OPTION[--no-page]:-}${OPTION[--systems]:-}" ] || page=''
-    compare_prepare
-    peers_build_aeron
+    [ "$1" = compare ] && [ -z "${OPTION[--no-page]:-}${OPTION[--systems]:-}${OPTION[--build]:-}" ] || page=''
+    compare_prepare "${OPTION[--systems]:-$COMPARE_SYSTEMS}"
     FIGURES=$PWD/build/bench/compare.jsonl
     mkdir -p build/bench
     rm -f "$FIGURES"*
@@ -290,7 +298,7 @@ compare() { # quick|compare ARGUMENT...
     compare_describe "$settings"
     for ROUND in $(seq "$rounds"); do
         headline "Round $ROUND of $rounds$([ "$ROUND" = 1 ] || echo ", about $(((SECONDS - started) * (rounds - ROUND + 1) / (ROUND - 1) / 60 + 1)) minutes left")"
-        compare_floors
+        compare_floors "$settings"
         order="cat"
         [ $((ROUND % 2)) = 1 ] || order=tac
         for setting in $(echo "$settings" | $order); do compare_setting "$setting"; done

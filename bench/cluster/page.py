@@ -17,7 +17,7 @@ MISSING = "Not measured in this run."
 # Only ports that are fit for production.
 README_ROWS = {"conclave:udp": "Conclave, kernel UDP", "conclave:dpdk": "Conclave, DPDK with af_xdp",
                "aeron:udp": "Aeron Cluster, tuned, with a minimal lock table", "etcd:tcp": "etcd",
-               "zookeeper:tcp": "ZooKeeper", "redis:tcp": "Redis"}
+               "zookeeper:tcp": "ZooKeeper", "redis:tcp": "Redis", "consul:tcp": "Consul"}
 FAILOVER_ROWS = {"udp": "kernel UDP", "dpdk": "DPDK (`net_af_packet`), with beacons",
                  "timeouts": "by timeouts alone, as after the loss of a host"}
 FAILOVER_COLUMNS = {"9": "kill -9", "command": "New command", "15": "SIGTERM"}

@@ -1,5 +1,5 @@
-# Starts and stops the systems that Conclave is compared with: Aeron Cluster, etcd, ZooKeeper and Redis;
-# sourced by scripts/bench.
+# Starts and stops the systems that Conclave is compared with: Aeron Cluster, etcd, ZooKeeper, Redis and
+# Consul; sourced by scripts/bench.
 # shellcheck shell=bash
 # shellcheck disable=SC2034 # bench/cluster/compare.sh uses the variables that peer_start sets
 #
@@ -10,15 +10,20 @@
 
 PEERS_BUILD=${PEERS_BUILD:-$PWD/build/peers}
 ETCD_MODULE=go.etcd.io/etcd/server/v3
+CONSUL_CONNECTIONS=4096 # from one address. The default is 200, and each operation in flight needs one
 . bench/peers/aeron/aeron.sh
 
-# The systems that are installed. `scripts/setup --group peers` installs their packages.
+# The systems that are installed. `scripts/setup --group peers` installs their packages, and
+# `tests/clients/install consul` installs Consul.
 peers_available() {
     [ ! -f "$AERON_BUILD/Client.class" ] || echo aeron
     [ ! -x "$PEERS_BUILD/etcd" ] || echo etcd
     if command -v java > /dev/null && [ -f /usr/share/java/zookeeper.jar ]; then echo zookeeper; fi
     if command -v redis-check-rdb > /dev/null; then echo redis; fi
+    if consul_program > /dev/null; then echo consul; fi
 }
+
+consul_program() (command -v consul || { . tests/clients/cache.sh && command -v consul; })
 
 # Builds etcd from its Go module, in the version that bench/peers/etcd/go.mod names.
 peers_build_etcd() {
@@ -54,6 +59,7 @@ peer_settings() { # NAME DURABILITY
     etcd) words="$("$PEERS_BUILD/etcd" --version | sed -n 's/^etcd Version: //p'), 3 nodes, defaults" ;;
     zookeeper) words="$(dpkg-query -W -f '${Version}' zookeeper), 3 nodes, defaults, heap 1000 MB as in its own start script" ;;
     redis) words="$(redis-cli --version | cut -d' ' -f2), " ;;
+    consul) words="$("$(consul_program)" version | sed -n 's/^Consul v//p'), 3 servers, defaults, $CONSUL_CONNECTIONS connections for each client" ;;
     esac
     case $1-$2 in
     conclave-memory | gateway-*-memory) words="$words, durability memory" ;;
@@ -61,6 +67,7 @@ peer_settings() { # NAME DURABILITY
     aeron-memory) words="$words, data on tmpfs, sync level 0" ;;
     etcd-memory) words="$words, data on tmpfs, --unsafe-no-fsync" ;;
     zookeeper-memory) words="$words, data on tmpfs, forceSync=no" ;;
+    consul-memory) words="$words, data on tmpfs" ;;
     redis-disk) words="${words}one node, appendonly yes, appendfsync always" ;;
     redis-memory) words="${words}a primary and 2 replicas, no AOF, WAIT 1 after each burst of writes" ;;
     esac
@@ -182,4 +189,28 @@ start_redis() {
 redis_has_replicas() {
     redis-cli -p $((PEER_PORT + 1)) info replication | tr -d '\r' |
         awk -F: -v wanted="$1" '/state=online/ {online++} /^role:master/ {role = 1} END {exit !(role && online >= wanted)}'
+}
+
+# Consul has no setting that turns its syncs off. On tmpfs, they do nothing. Each server has an address of its own for
+# the ports that only later versions know.
+start_consul() {
+    local i port
+    ulimit -Sn "$(ulimit -Hn)"
+    for i in 1 2 3; do
+        port=$((PEER_PORT + i))
+        peer_launch $i env CHECKPOINT_DISABLE=1 "$(consul_program)" agent -server -bootstrap-expect 3 -node n$i \
+            -data-dir "$PEER_DIR/$i" -log-level warn -bind 127.0.0.1 -client 127.0.0.$i -hcl 'addresses { http = "127.0.0.1" }' \
+            -http-port $port -server-port $((port + 10)) -serf-lan-port $((port + 20)) -serf-wan-port -1 -dns-port -1 \
+            -retry-join 127.0.0.1:$((PEER_PORT + 21)) -retry-interval 200ms -hcl 'disable_update_check = true' \
+            -hcl "limits { http_max_conns_per_client = $CONSUL_CONNECTIONS }"
+    done
+    peer_wait "leader of Consul" peer_find_leader consul_leads
+}
+
+consul_get() { curl -sf -m 1 --noproxy '*' "http://127.0.0.1:$1/v1/$2"; } # PORT PATH
+
+# A session needs the health check of its node, which the new leader registers.
+consul_leads() {
+    [ "$(consul_get "$1" agent/self | jq -r .Stats.consul.leader)" = true ] &&
+        [ "$(consul_get "$1" health/state/passing | jq length)" = 3 ]
 }

@@ -39,7 +39,7 @@ watch_etcd() ( # DURABILITY
 watch() {
     take_options "--rounds= --only= --build=" "$@"
     local rounds=${OPTION[--rounds]:-3} round durability etcd=''
-    if [ -n "${OPTION[--build]:-}" ]; then release_build; else compare_prepare; fi
+    if [ -n "${OPTION[--build]:-}" ]; then release_build; else compare_prepare etcd; fi
     if [ -x "$BIN/bench/watch_etcd" ] && [ -x "$PEERS_BUILD/etcd" ]; then etcd=$(peer_settings etcd disk); fi
     say "etcd ${etcd:-is left out: it or its client is not built}"
     new_figures watch

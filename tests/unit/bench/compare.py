@@ -17,13 +17,13 @@ def load(rate, latency_us, cpu_us, **more):
             "steal_percent": 0.5, **more}
 
 
-def lines():
+def lines(factors=FACTORS):
     yield {"point": "machine", "commit": "abc", "date": "2000-01-01", "cpu": "a CPU", "cores": "2", "kernel": "6", "file_system": "ext4"}
-    for setting in FACTORS:
+    for setting in factors:
         yield {"point": "settings", "setting": setting, "words": "defaults"}
     for number, speed in ((1, 1000), (2, 500)):
         yield {"point": "floor", "round": number, "disk": 1e5 / speed, "udp": 10, "dpdk": None, "load": 0.1}
-        for setting, factor in FACTORS.items():
+        for setting, factor in factors.items():
             head = {"setting": setting, "round": number}
             rate, latency = speed * factor, 4e5 / speed / factor
             yield {**head, "point": "one", **load(rate / 8, latency, 9)}
@@ -32,6 +32,18 @@ def lines():
             yield {**head, "point": "mix put", **load(rate, latency, 1, failed=7 if factor == 1 else 0)}
             for share in (0.1, 0.9):
                 yield {**head, "point": f"rate {share}", **load(rate * share, latency, 1, offered=1000 * factor * share)}
+
+
+def check_gateways():
+    """Without etcd, and with a gateway whose original is missing."""
+    factors = {"gateway-consul:disk:tcp": 8, "consul:disk:tcp": 2, "gateway-consul:memory:tcp": 5}
+    with tempfile.TemporaryDirectory() as work:
+        data = os.path.join(work, "compare.jsonl")
+        with open(data, "w", encoding="utf-8") as out:
+            out.writelines(json.dumps(line) + "\n" for line in lines(factors))
+        shown = subprocess.check_output([sys.executable, os.path.join(sys.argv[1], "compare.py"), data], text=True)
+    rows = [line.split() for line in shown.splitlines() if line.strip().startswith("consul,")]
+    assert rows == ["consul, disk 4.00 4.00 4.00".split()] and "etcd" not in shown, shown
 
 
 def main():
@@ -61,3 +73,4 @@ def main():
 
 if __name__ == "__main__":
     main()
+    check_gateways()
