@@ -1,7 +1,6 @@
 """Sessions while gateways, nodes and the network fail."""
 
 import itertools
-import shutil
 import statistics
 import threading
 import time
@@ -183,11 +182,7 @@ class Losses(FaultTest):
         saved = old.pipeline(("get", "/kept"), ("children", "/kept"), ("get_acl", "/kept"))
         self.native("snapshot", "save", f"{self.folder}/backup")
         old.pipeline(("set", "/kept", b"lost"), ("create", "/lost"))
-        self.kill_nodes()
-        shutil.rmtree(f"{self.folder}/data1")
-        config = f"{self.folder}/node1.ini"
-        self.native("snapshot", "restore", f"{self.folder}/backup", "--config", config, "--lock-delay", "600s")
-        self.start_nodes()
+        self.restore(f"{self.folder}/backup", "600s")
         self.assert_closed(old)
         for each in gateway, self.gateway():
             self.assertEqual(self.connect(each, session=old.session, zxid=old.zxid).timeout_ms, 0)
