@@ -7,6 +7,7 @@
 #define SMALL_BYTES      (2 * KIB)  // of a commit that never waits for others
 #define OWN_BYTES        (64 * KIB) // of an identity's commits that don't wait for others either
 #define UPLOAD_BYTES_MAX MIB        // or one commit. The nodes' default history has room for that
+#define LEAP             (UINT64_C(1) << 30) // revisions. A restore skips more: SALVAGE_SKIP
 
 static void attempt(struct job *job);
 static void attempt_later(struct job *job, uint64_t position);
@@ -151,13 +152,20 @@ static void sync_and_attempt(struct job *job) {
     upstream_sync(job->upstream, &job->wait);
 }
 
+// A restore keeps the revisions of keys, so a plan for the former cluster can pass its guards, and
+// give away a lock during the lock-delay. Only the leap of the revisions hints at that. The mirror
+// then decides: after a restore, it is reset before it gets there.
+static bool may_follow_restore(const struct job *job) {
+    return job->after > job->plan.revision + LEAP;
+}
+
 static void finish_with_view(void *context, uint16_t status) {
     struct job *job = context;
     if (status == WIRE_OK && mirror_state(mirror_of(job))->generation != job->generation)
         status = WIRE_COMPACTED;
     if (status == WIRE_OK && job->changed_keys > 0)
         job->before = max_u64(job->before, mirror_change_before(mirror_of(job), job->after));
-    finish(job, job->wants_view ? status : WIRE_OK);
+    finish(job, job->wants_view || may_follow_restore(job) ? status : WIRE_OK);
 }
 
 static void take_success(struct job *job, const struct conclave_result *result) {
@@ -169,7 +177,8 @@ static void take_success(struct job *job, const struct conclave_result *result) 
     if (mirror_state(keyspace->mirror)->generation == job->generation)
         keyspace->acknowledged = max_u64(keyspace->acknowledged, job->after);
     // The next in turn must see this change.
-    if (!job->wants_view && !turns_are_held(&job->contender) && job->upload_bytes == 0) {
+    if (!job->wants_view && !turns_are_held(&job->contender) && job->upload_bytes == 0 &&
+        !may_follow_restore(job)) {
         finish(job, WIRE_OK);
         return;
     }

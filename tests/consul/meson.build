@@ -11,3 +11,9 @@ test('consul_crowd', find_program('../own_network.sh'),
   depends: redis_programs, suite: ['cluster', 'full'], timeout: 600, priority: 20)
 test('consul_old_node', find_program('../gateway/old_node.sh'), args: meson.project_build_root(),
   env: consul_environment, depends: redis_programs, suite: ['cluster', 'full'], timeout: 1800, priority: 5)
+foreach class : ['Survival', 'Kept', 'Belief', 'Losses', 'Full']
+  test('consul_' + class.to_lower(), find_program('../own_network.sh'),
+    args: [serve_python.full_path(), '-m', 'unittest', 'test_faults.' + class],
+    env: consul_environment + {'CONCLAVED': conclaved.full_path()}, depends: redis_programs,
+    suite: ['cluster', 'mutants', 'full'], timeout: 300, priority: 30)
+endforeach

@@ -34,6 +34,7 @@ static void tick(int fd, short what, void *context) {
     struct consul *consul = context;
     uint64_t now_ns = consul_now_ns(consul);
     probe(consul, now_ns);
+    consul_logins_review(consul);
     consul_queries_review(consul);
     consul_keeper_review(consul, now_ns);
 }
@@ -108,6 +109,7 @@ struct consul *consul_create(struct event_base *loop, struct server *server,
                               {keyspace->mirror, options->prefix},
                               .listener = {hear, lose_mirror, consul, hear_key},
                               .tick = event_new(loop, -1, EV_PERSIST, tick, consul),
+                              .logins = g_hash_table_new(NULL, NULL),
                               .waiting = table_of_numbers(g_free),
                               .kept = table_of_numbers(g_free)};
     batcher_open(&consul->batcher, &consul_batch_hooks);
@@ -155,6 +157,7 @@ void consul_free(struct consul *consul) {
     mirror_unlisten(consul->keyspace->mirror, &consul->listener);
     renewals_let_go(consul->keyspace);
     batcher_close(&consul->batcher);
+    g_hash_table_unref(consul->logins);
     g_hash_table_unref(consul->waiting);
     g_hash_table_unref(consul->kept);
     event_free(consul->tick);

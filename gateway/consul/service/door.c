@@ -40,6 +40,7 @@ static void refuse_site(struct consul *consul, struct rpc_call *rpc, const char 
 
 static void take_login(void *rpc, enum login_result result, struct upstream *upstream,
                        const char *reason) {
+    g_hash_table_remove(((struct consul *)rpc_context(rpc))->logins, rpc);
     if (result == LOGIN_ACCEPTED)
         rpc_admit(rpc, upstream);
     else if (result == LOGIN_UNAVAILABLE)
@@ -54,6 +55,8 @@ static void take_login(void *rpc, enum login_result result, struct upstream *ups
 static void log_in(struct consul *consul, struct rpc_call *rpc,
                    const struct plain_request *request) {
     struct user_login login = {false, rpc_certificates(rpc), rpc_network(rpc), take_login, rpc};
+    login.is_impatient = consul_has_lost_cluster(consul);
+    g_hash_table_add(consul->logins, rpc);
     struct consul_target target;
     (void)consul_target_read(request->target, &target);
     const char *token = consul_parameter(&target, "token");
@@ -61,14 +64,24 @@ static void log_in(struct consul *consul, struct rpc_call *rpc,
     if (token != NULL && token[0] != 0) {
         if (g_str_has_prefix(token, "Bearer ")) token += strlen("Bearer ");
         if (!users_log_in_with(consul->users, NULL, token, login))
-            refuse(rpc, 403, "ACL not found");
+            take_login(rpc, LOGIN_REFUSED, NULL, NULL);
     } else if (login.credentials.length > 0) {
         users_log_in(consul->users, &login);
     } else {
+        g_hash_table_remove(consul->logins, rpc);
         users_note_stranger(consul->users, login.network);
         refuse(rpc, 403, "Permission denied");
     }
     consul_target_clear(&target);
+}
+
+// A holder's query may be among them, and a login can wait for longer than a session lasts.
+void consul_logins_review(struct consul *consul) {
+    GHashTableIter each;
+    if (!consul_has_lost_cluster(consul)) return;
+    g_hash_table_iter_init(&each, consul->logins);
+    for (gpointer rpc; g_hash_table_iter_next(&each, &rpc, NULL); g_hash_table_iter_remove(&each))
+        consul_respond_text(rpc, 500, "No cluster leader");
 }
 
 // ---------------------------------------------------------------- the service

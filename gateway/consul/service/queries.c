@@ -91,7 +91,7 @@ void consul_queries_review(struct consul *consul) {
     for (GList *link = consul->queries.head; link != NULL; link = link->next) {
         struct consul_query *query = link->data;
         const struct upstream *upstream = upstream_of(query);
-        bool fails = has_lost_cluster && (query->is_blocked || !query->is_stale);
+        bool fails = has_lost_cluster && query->needs_cluster;
         if (fails) consul_respond_text(query->call.rpc, 500, "No cluster leader");
         if (fails || consul->is_stopping || upstream->is_refused ||
             upstream->rights_change != query->rights_change)
@@ -107,7 +107,7 @@ void consul_query_look(struct consul_call *call) {
     if (rpc_is_abandoned(call->rpc))
         consul_finish(call);
     else if (call->consul->sweeper == NULL ||
-             (!query->is_stale && consul_has_lost_cluster(call->consul)))
+             (query->needs_cluster && consul_has_lost_cluster(call->consul)))
         consul_fail(call, ENGINE_TIMEOUT);
     else if (!upstream_rights_are_current(upstream_of(query)))
         consul_await_rights(call, consul_query_look);
@@ -175,6 +175,7 @@ void consul_query_begin(struct consul_query *query, void (*read)(struct consul_q
     struct consul_call *call = &query->call;
     const char *error = read_options(query);
     query->read = read;
+    query->needs_cluster = !query->is_stale || query->index != 0;
     query->in_queries.data = query;
     g_queue_push_tail_link(&call->consul->queries, &query->in_queries);
     call->clear = clear;

@@ -18,6 +18,7 @@ struct consul_query {
     uint64_t index;       // the client has seen this one. 0: it must not block, or not any more
     uint64_t deadline_ns; // by node_clock_ns()
     bool is_stale;
+    bool needs_cluster; // it fails without that. A holder may watch its lock with `stale` too
     GList in_queries;
 
     // What it concerns: these names, or else this session. 0 stands for all sessions.

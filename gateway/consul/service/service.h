@@ -39,6 +39,7 @@ struct consul {
     uint64_t probe_ns; // when the open barrier for that began. 0: there is none
     struct upstream_wait probe;
 
+    GHashTable *logins;        // the calls that wait for theirs, as struct rpc_call
     GQueue queries;            // that have no answer yet
     GHashTable *waiting;       // GQueue of calls by the number of a session. 0 stands for any
     uint64_t sessions_changed; // the revision at which one last began or ended
@@ -78,6 +79,7 @@ bool consul_has_lost_cluster(const struct consul *consul);
 // ---------------------------------------------------------------- door.c and routes.c
 
 struct rpc_service consul_service(struct consul *consul);
+void consul_logins_review(struct consul *consul); // several times a second
 void consul_route(struct rpc_call *rpc, const ProtobufCMessage *message);
 
 // ---------------------------------------------------------------- call.c
