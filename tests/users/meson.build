@@ -20,7 +20,7 @@ endforeach
 promises = [find_program('python3', native: true).full_path(), '-B', files('promises/run.py'), meson.project_build_root()]
 foreach name, options : {'quick': ['--quick', '--doors', '^[a-z]*$'], 'permissions': ['--rows', '^permissions:'],
     'quotas': ['--rows', '^quotas:'], 'revocation': ['--rows', '^revocation:'], 'audit': ['--rows', '^audit:'],
-    'sharing': ['--rows', '^sharing:'], 'subtrees': ['--rows', '^subtrees:'],
+    'sharing': ['--rows', '^sharing:'], 'subtrees': ['--rows', '^subtrees:'], 'entries': ['--rows', '^entries:'],
     'byzantine': ['--bft', '--doors', '^(etcd|redis)$', '--rows', 'expir|idle_watch|revoked_gateway|denied_read|reporting']}
   test('promises_' + name, find_program('../own_network.sh'), args: promises + options,
     depends: [conclaved, conclave_cli, conclave_gateway], timeout: 600, priority: 10,

@@ -12,8 +12,10 @@ import socket
 import ssl
 import subprocess
 import threading
+import urllib.parse
 from contextlib import contextmanager
 
+import api as consul
 import protocol as zk
 from support import Client, Error
 from world import NOT_FOUND, PATIENCE_S, REFUSED, start
@@ -532,6 +534,101 @@ class ZooKeeper(Door):
         ZooKeeperConnection(self, lease).checked(("close",))
 
 
+class ConsulConnection(consul.Client):
+    def __init__(self, door):
+        token = door.user.password() if door.user.file and door.uses_password else None
+        super().__init__(door.case.gateway.ports["Consul"], token=token)
+        self.connection.sock, self.connection.auto_open = door.connect("Consul"), False
+
+    def checked(self):
+        """The next reply."""
+        reply = self.read()
+        if reply.status in (200, 404):
+            return reply
+        is_denial = reply.status == 403 or b"Permission denied" in reply.body
+        raise (Denied if is_denial else Full if b"quota" in reply.body else AssertionError)(reply.refusal)
+
+
+class Consul(Door):
+    """A lease is a session, and a watch is a series of blocking queries."""
+
+    name, connection, root = "consul", None, "consul/"
+
+    @classmethod
+    def entry(cls, key):
+        return key.removeprefix(cls.root)
+
+    @classmethod
+    def path(cls, key):
+        return "kv/" + urllib.parse.quote(cls.entry(key))
+
+    def call(self, *request, **parameters):
+        self.connection = self.connection or ConsulConnection(self)
+        self.connection.send(*request, **parameters)
+        return self.connection.checked()
+
+    def txn(self, *steps):
+        """Each step is a verb, a key, and perhaps a value."""
+        operations = [consul.operation(verb, self.entry(key), *map(str.encode, value)) for verb, key, *value in steps]
+        return [result["KV"] for result in self.call("PUT", "txn", operations).json["Results"]]
+
+    def get(self, key, **more):
+        reply = self.call("GET", self.path(key), raw=True, **more)
+        return reply.body.decode() if reply.status == 200 else None
+
+    def get_stale(self, key):
+        return self.get(key, stale=True)
+
+    def list(self, prefix):
+        return [self.root + name for name in self.call("GET", self.path(prefix), keys=True).json]
+
+    def put(self, key, value, **more):
+        assert self.call("PUT", self.path(key), value.encode(), **more).json
+
+    def delete(self, key):
+        self.call("DELETE", self.path(key))
+
+    def exchange(self, key, value):
+        return decode(self.txn(("get", key), ("set", key, value))[0]["Value"])
+
+    def put_if(self, key, value, other):
+        self.txn(("check-not-exists", other), ("set", key, value))
+
+    def put_both(self, one, other):
+        self.txn(("set", one, "1"), ("set", other, "1"))
+
+    def block(self, key, index, **more):
+        connection = ConsulConnection(self)
+        connection.send("GET", self.path(key), index=index, **more)
+        return connection
+
+    def watch(self, key):
+        def read():
+            while True:
+                reply = connection.checked()
+                connection.send("GET", self.path(key), raw=True, index=reply.index)
+                if reply.status == 200:
+                    yield reply.body.decode()
+
+        connection = self.block(key, self.call("GET", self.path(key)).index, raw=True)
+        return Stream(read())
+
+    def lock(self, name):
+        self.put(name, "me", acquire=self.grant())
+
+    def grant(self, **fields):
+        return self.call("PUT", "session/create", {"TTL": "1h", **fields}).json["ID"]
+
+    def renew(self, lease):
+        assert self.call("PUT", "session/renew/" + lease).status == 200
+
+    def end_lease(self, lease):
+        self.call("PUT", "session/destroy/" + lease)
+
+    def leases(self):
+        return [session["ID"] for session in self.call("GET", "session/list").json]
+
+
 class EtcdWithPassword(Etcd):
     name, uses_password = "etcd+password", True
 
@@ -540,4 +637,8 @@ class RedisWithPassword(Redis):
     name, uses_password = "redis+password", True
 
 
-DOORS = [Library, Etcd, Redis, ZooKeeper, EtcdWithPassword, RedisWithPassword]
+class ConsulWithToken(Consul):
+    name, uses_password = "consul+token", True
+
+
+DOORS = [Library, Etcd, Redis, ZooKeeper, Consul, EtcdWithPassword, RedisWithPassword, ConsulWithToken]

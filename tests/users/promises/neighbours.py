@@ -15,16 +15,16 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path += [str(Path(__file__).resolve().parent.parent.parent / folder) for folder in ("redis", "zookeeper")]
+sys.path += [str(Path(__file__).resolve().parent.parent.parent / folder) for folder in ("redis", "zookeeper", "consul")]
 
-from doors import Etcd, Redis, RedisConnection, ZooKeeper  # noqa: E402
+from doors import Consul, Etcd, Redis, RedisConnection, ZooKeeper  # noqa: E402
 from hog import fill_buffers, fill_connections, in_background, is_served, metric, subscribe  # noqa: E402
 from support import has_own_network  # noqa: E402
 from world import Case, World, eventually  # noqa: E402
 
 QUOTAS = "sessions=16,leases=16,claims=16,keys=6000,bytes=4000000,watches=1000"
 RATE = "requests=100"
-CONNECTIONS, FLOODERS, KEYS = 100, 4, 5000
+CONNECTIONS, FLOODERS, KEYS, ENTRIES = 100, 4, 5000, 500
 
 
 class RedisAmongNodes(Redis):
@@ -49,6 +49,7 @@ FLOODS = {
     "scripts": (Redis, lambda door, key: door.call("EVAL", "while true do end", 0)),
     "nodes": (BriefZooKeeper, lambda door, key: door.calls(*[("children", door.path(key[:-1]))] * 200)),
     "pings": (BriefZooKeeper, lambda door, key: door.calls(*[("ping",)] * 200)),
+    "entries": (Consul, lambda door, key: door.call("GET", door.path(key), recurse=True)),
 }
 
 
@@ -75,6 +76,8 @@ def use_up_limits(case, hog):
     case.cleanups.append(door.close)
     for first in range(0, KEYS, 500):
         door.call("MSET", *(word for n in range(first, first + 500) for word in (f"{case.theirs}{n}", "x" * 100)))
+    for first in range(0, ENTRIES, 100):
+        door.call("MSET", *(word for n in range(first, first + 100) for word in (f"consul/{case.theirs}{n}", "x")))
     patterns = [f"*{'?' * 128}*{n}" for n in range(128)]
     subscribe(RedisConnection(door), "PSUBSCRIBE", patterns + [f"*{n}" for n in range(1000 - len(patterns))])
     assert not is_served(door.watch, case.theirs)
@@ -102,8 +105,8 @@ def flood(case, hog, name, is_ready):
 
 class Neighbour:
     def __init__(self, case, user):
-        etcd, redis, zookeeper = (kind(case, user) for kind in (Etcd, Redis, ZooKeeper))
-        case.cleanups += [etcd.close, redis.close, zookeeper.close]
+        etcd, redis, zookeeper, consul = (kind(case, user) for kind in (Etcd, Redis, ZooKeeper, Consul))
+        case.cleanups += [etcd.close, redis.close, zookeeper.close, consul.close]
         key, node = case.mine + "key", case.mine + "node"
         zookeeper.put(node, "x")
         self.requests = [
@@ -114,6 +117,8 @@ class Neighbour:
             lambda: redis.notify(key, "x"),
             lambda: zookeeper.succeed("set", zookeeper.path(node), "x"),
             lambda: zookeeper.get_stale(node),
+            lambda: consul.put(key, str(time.monotonic())),
+            lambda: consul.get(key),
         ]
         self.p99_ms(100)
 
@@ -149,7 +154,8 @@ def measure_beside(case, hog, name, neighbour, count):
 
 
 def compare(case, options):
-    user, hog = case.user(), case.user(f"read,write:{case.theirs}", quota=QUOTAS)
+    user = case.user(f"read,write:{case.mine}", f"read,write:consul/{case.mine}")
+    hog = case.user(f"read,write:{case.theirs}", f"read,write:consul/{case.theirs}", quota=QUOTAS)
     alone = Neighbour(case, user)
     case.use_gateway(limits=f"buffers = 64MiB\nconnections = {CONNECTIONS}")
     beside = Neighbour(case, user)

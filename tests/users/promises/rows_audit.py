@@ -2,7 +2,7 @@
 import re
 import time
 
-from doors import Etcd, Redis, RedisWithPassword, ZooKeeper
+from doors import Consul, Etcd, Redis, RedisWithPassword, ZooKeeper
 from table import apart_from, at_gateways, is_denied, row
 from world import User, eventually
 
@@ -37,7 +37,7 @@ def a_denied_read_and_a_denied_write(case):
     logs_denial(case, door, lacks(key, "write"), door.put, key, "1")
 
 
-@row(only=apart_from(ZooKeeper))
+@row(only=apart_from(ZooKeeper, Consul))
 def a_denied_deletion_watch_transaction_and_lock(case):
     door, key = case.door(f"read,write,lock:{case.mine}", f"read:{case.theirs}r"), case.theirs
     case.admin("put", key + "read", "kept")
@@ -48,7 +48,7 @@ def a_denied_deletion_watch_transaction_and_lock(case):
     assert case.value(key + "read") == "kept"
 
 
-@row(only=apart_from(ZooKeeper, among=at_gateways))
+@row(only=apart_from(ZooKeeper, Consul, among=at_gateways))
 def a_denial_names_the_first_key_that_is_not_allowed(case):
     door = case.door()
     logs_denial(case, door, lacks(case.theirs + "txn", "write"), door.put_both, case.mine + "key", case.theirs + "txn")
@@ -57,7 +57,7 @@ def a_denial_names_the_first_key_that_is_not_allowed(case):
         logs_denial(case, door, lacks(end, "read"), lambda: door.call("kv/range", key=case.mine, range_end="\0"))
 
 
-@row(only=apart_from(ZooKeeper, among=at_gateways))
+@row(only=apart_from(ZooKeeper, Consul, among=at_gateways))
 def a_denied_operation_on_all_keys(case):
     door, first = case.door(), "\\x00"
     if isinstance(door, Redis):
@@ -67,7 +67,7 @@ def a_denied_operation_on_all_keys(case):
         logs_denial(case, door, lacks(first, "read"), door.call, "maintenance/hashkv")
 
 
-@row(only=apart_from(ZooKeeper, among=at_gateways))
+@row(only=apart_from(ZooKeeper, Consul, among=at_gateways))
 def a_denied_name_cannot_forge_a_line(case):
     door, key = case.door(), case.theirs + '"\naudit: \0'
     logs_denial(case, door, lacks(case.theirs + "\\x22\\x0aaudit:\\x20\\x00", "read"), door.get, key)
@@ -90,6 +90,19 @@ def a_denial_names_the_key_or_the_record_of_a_node(case):
     logs_denial(case, door, lacks(readable, "write"), door.put, readable, "changed")
     logs_denial(case, door, lacks(case.theirs + "\\x22\\x20audit:", "read"), door.get, case.theirs + '" audit:')
     assert case.value(readable) == "kept"
+
+
+@row(only=Consul)
+def a_denial_names_the_key_of_an_entry(case):
+    door, key = case.door(f"read,write:{case.mine}", f"read:{case.theirs}r"), case.theirs
+    case.put(key + "read", "kept")
+    logs_denial(case, door, lacks(key + "read", "write"), door.delete, key + "read")
+    logs_denial(case, door, lacks(key + "watch", "read"), door.watch, key + "watch")
+    logs_denial(case, door, lacks(key + "r2", "write"), door.put_both, case.mine + "key", key + "r2")
+    logs_denial(case, door, lacks(key + "lock", "write"), door.lock, key + "lock")
+    logs_denial(case, door, lacks("consul/", "write"), lambda: door.call("DELETE", "kv/", recurse=True))
+    logs_denial(case, door, lacks(key + "\\x22\\x0aaudit:", "read"), door.txn, ("get", key + '"\naudit:'))
+    assert case.value(key + "read") == "kept"
 
 
 # A gateway with any name can serve passwords. This one loads its keys again if any role changes, so it runs alone.

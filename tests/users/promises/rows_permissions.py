@@ -1,5 +1,5 @@
 """docs/reference/permissions.md: everything that no rule allows is denied."""
-from doors import Denied, ZooKeeper
+from doors import Consul, Denied, ZooKeeper
 from table import apart_from, is_denied, raises, row
 from world import User
 
@@ -23,7 +23,7 @@ def a_reader_changes_nothing(case):
     assert door.get(key) == "1"
 
 
-@row(only=apart_from(ZooKeeper))
+@row(only=apart_from(ZooKeeper, Consul))
 def a_writer_learns_no_value(case):
     door, key = case.door(f"write:{case.mine}"), case.mine + "key"
     door.put(key, "1")
@@ -82,7 +82,7 @@ def a_lease_belongs_to_its_identity(case):
     owner, other = case.door(), case.door()
     lease = owner.grant()
     assert is_denied(other.renew, lease) and is_denied(other.end_lease, lease)
-    assert is_denied(other.put_leased, case.mine + "key", lease)
+    assert not other.offers("put_leased") or is_denied(other.put_leased, case.mine + "key", lease)
     assert not other.offers("leases") or is_denied(other.leases) or lease not in other.leases()
     owner.renew(lease)
 

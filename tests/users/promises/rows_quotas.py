@@ -2,7 +2,7 @@
 import select
 import time
 
-from doors import Denied, Etcd, Full, Library, Redis, RedisConnection, ZooKeeper, ZooKeeperConnection, encode
+from doors import Consul, Denied, Etcd, Full, Library, Redis, RedisConnection, ZooKeeper, ZooKeeperConnection, encode
 from hog import fill_buffers, fill_connections, in_background, is_served, metric, subscribe
 from table import apart_from, at_gateways, raises, row
 from world import eventually
@@ -55,7 +55,7 @@ def sessions(case):
         case.open(case.credentials(first.user.name)).put(case.mine + "key", "2")
 
 
-@row()
+@row(only=apart_from(Consul))
 def watches(case):
     door = case.door(quota="watches=2")
     with raises(Full):
@@ -149,7 +149,7 @@ def a_revocation_does_not_wait_for_the_quota(case):
     assert sum(isinstance(read.exception(), Denied) for read in reads) >= 40
 
 
-@row(only=Etcd)
+@row(only=(Etcd, Consul))
 def renewals_pass_the_requests_that_wait(case):
     case.use_gateway()
     door = case.door()

@@ -3,7 +3,7 @@ import os
 import re
 import shutil
 
-from doors import Etcd, Redis, RedisWithPassword, ZooKeeper
+from doors import Consul, ConsulConnection, Etcd, Redis, RedisWithPassword, ZooKeeper
 from table import raises, row
 from world import eventually
 
@@ -86,6 +86,10 @@ def a_web_page_cannot_use_a_gateway(case):
     if isinstance(door, Etcd):
         headers = {"Origin": "http://site.example", "Content-Type": "text/plain"}
         assert door.post(door.new_connection(), "kv/put", {"key": key}, headers).status == 403
+    elif isinstance(door, Consul):
+        connection = ConsulConnection(door)
+        connection.headers["Origin"] = "http://site.example"
+        assert connection("PUT", door.path(key), b"1").status == 403
     elif isinstance(door, ZooKeeper):
         connection = door.connect("ZooKeeper")
         connection.sendall(b"POST / HTTP/1.1\r\nHost: site.example\r\n\r\n")

@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path += [str(HERE.parent.parent / folder) for folder in ("redis", "zookeeper")]
+sys.path += [str(HERE.parent.parent / folder) for folder in ("redis", "zookeeper", "consul")]
 
 from doors import DOORS, NotOffered  # noqa: E402
 from support import has_own_network  # noqa: E402

@@ -7,14 +7,14 @@ ROWS = []
 
 
 def row(only=Door, quick=False):
-    """`only`: the class of doors that the promise concerns, or a function that chooses them.
+    """`only`: the class of doors that the promise concerns, a tuple of such, or a function that chooses them.
 
     A quick row neither waits for a clock nor depends on speed, and runs in the default suite.
     """
 
     def add(function):
         function.group = function.__module__.removeprefix("rows_")
-        function.concerns = (lambda kind: issubclass(kind, only)) if isinstance(only, type) else only
+        function.concerns = (lambda kind: issubclass(kind, only)) if isinstance(only, (type, tuple)) else only
         function.is_quick = quick
         ROWS.append(function)
         return function

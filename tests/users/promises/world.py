@@ -63,17 +63,21 @@ class Gateway(Server):
             "etcd": "listen = 127.0.0.1:0",
             "redis": "listen = 127.0.0.1:0\nflush = on",
             "zookeeper": "listen = 127.0.0.1:0\nmax_timeout = 600s",
+            "consul": "listen = 127.0.0.1:0\nbody = 1MiB\nmin_ttl = 1s",
             "service": "ttl = 600s\nhistory_timeout = 0s",
             "tls": f"certificate = {files}/listener.pem\nkey = {files}/listener.pem\n"
             f"client_authority = {files}/clients.crt\nclient_certificates = optional",
             **settings,
         }
+        if credentials and not credentials.startswith("cluster/"):
+            del sections["consul"]  # it needs the role of a real gateway
         with open(f"{name}.ini", "w") as file:
             file.writelines(f"[{section}]\n{lines}\n" for section, lines in sections.items())
         super().__init__(name, f"{world.build}/gateway/program/conclave-gateway", "--config", f"{name}.ini")
-        eventually(lambda: "ready for ZooKeeper" in self.log() or self.process.poll() is not None, name)
+        last = "ready for Consul" if "consul" in sections else "ready for ZooKeeper"
+        eventually(lambda: last in self.log() or self.process.poll() is not None, name)
         assert self.process.poll() is None, self.log()
-        ports = re.findall(r"ready for (etcd|Redis|ZooKeeper).*:(\d+)", self.log())
+        ports = re.findall(r"ready for (etcd|Redis|ZooKeeper|Consul).*:(\d+)", self.log())
         self.ports = {kind: int(port) for kind, port in ports}
 
 
@@ -108,7 +112,7 @@ class World:
             program = "env", "LSAN_OPTIONS=detect_leaks=0", f"{node_build}/dataplane/conclaved"
             self.nodes.append(Server(f"node{id}", *program, "--config", file.name))
         self.node = self.nodes[0]
-        self.admin("role", "set", "mirror", "read:")
+        self.admin("role", "set", "mirror", "read:", "write:consul/")
         self.admin("identity", "set", "conclave://gateway", "mirror")
         self.gateway = Gateway(self, None, {})
         self.keeper = User("keeper", "keeper.pem")  # no gateway may act for the administrator

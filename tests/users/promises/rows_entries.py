@@ -1,0 +1,156 @@
+"""docs/reference/consul.md: a role for one prefix can read, watch and change nothing else."""
+import signal
+
+from api import operation
+from doors import Consul, ConsulConnection, ConsulWithToken, Full
+from hog import metric
+from table import is_denied, raises, row
+from world import eventually
+
+SINGLE_VERBS = "get get-or-empty check-index check-session check-not-exists set cas lock unlock delete delete-cas"
+
+
+def neighbour(case):
+    return case.door(f"read,write:{case.theirs}")
+
+
+def await_blocked(case, count):
+    eventually(lambda: metric(case, "consul_blocked") == count, "the queries")
+
+
+@row(only=Consul, quick=True)
+def no_request_reaches_another_prefix(case):
+    door, other, held = case.door(), neighbour(case), case.theirs + "held"
+    theirs = other.grant()
+    other.put(held, "hidden", acquire=theirs)
+    before = other.call("GET", other.path(case.theirs), recurse=True).json
+    client, session, own = ConsulConnection(door), door.grant(), operation("set", door.entry(case.mine + "key"))
+    for key in held, case.theirs + "missing", case.mine[:-1]:
+        requests = [("GET", how) for how in ({}, {"raw": True}, {"stale": True}, {"index": 2**62})]
+        requests += [("PUT", how) for how in ({}, {"cas": 0}, {"acquire": session}, {"release": theirs})]
+        requests += [("DELETE", how) for how in ({}, {"cas": 1}, {"recurse": True})]
+        for verb, how in requests:
+            assert client(verb, door.path(key), **how).refusal == (403, "Permission denied"), (verb, how)
+        for verb in *SINGLE_VERBS.split(), "delete-tree", "get-tree":
+            errors = client.txn(own, operation(verb, door.entry(key), Session=theirs))["Errors"]
+            assert errors == [{"OpIndex": 1, "What": "Permission denied"}], verb
+    assert client("DELETE", "kv/", recurse=True).status == 403
+    assert door.get(case.mine + "key") is None
+    assert other.call("GET", other.path(case.theirs), recurse=True).json == before
+
+
+@row(only=Consul, quick=True)
+def a_list_from_above_shows_neither_names_nor_indexes_of_others(case):
+    door, key = case.door(), case.mine + "key"
+    door.put(key, "1")
+    neighbour(case).put(case.theirs + "key", "1")
+    client, name = door.connection, door.entry(key)
+    entry = client.get(name)
+    assert client.get("", recurse=True) == [entry] and client.get("", keys=True) == [name]
+    assert client.get("", keys=True, separator="/") == [door.entry(case.mine)]
+    assert client.txn(operation("get-tree", "t"))["Results"] == [{"KV": entry}]
+    assert client.txn(operation("get-tree", "o"))["Results"] == []
+    assert client.get(door.entry(case.theirs), recurse=True) is None
+    for how in {"recurse": True}, {"keys": True, "separator": "/"}:
+        assert client("GET", "kv/", **how).index == entry["ModifyIndex"]
+
+
+@row(only=Consul)
+def a_change_of_others_wakes_no_query(case):
+    case.use_gateway()
+    door, other, key = case.door(), neighbour(case), case.mine + "key"
+    door.put(key, "1")
+    index = door.call("GET", door.path(key)).index
+    above, inside = (door.block(prefix, index, keys=True) for prefix in ("", case.theirs))
+    await_blocked(case, 2)
+    other.lock(case.theirs + "key")
+    other.delete(case.theirs + "key")
+    door.put(key + "2", "1")
+    assert above.checked().json == [door.entry(key), door.entry(key + "2")]
+    assert metric(case, "consul_woken_total") == 1
+    await_blocked(case, 1)
+    inside.close()
+
+
+@row(only=Consul)
+def a_writer_needs_read_too(case):
+    door, key = case.door(f"write:{case.mine}"), case.mine + "key"
+    case.put(key, "1")
+    assert is_denied(door.get, key) and is_denied(door.put, key, "2") and is_denied(door.exchange, key, "2")
+    door.call("DELETE", door.path(case.mine), recurse=True)
+    assert case.value(key) is None
+
+
+@row(only=Consul, quick=True)
+def two_identities_share_a_lock_but_not_their_sessions(case):
+    owner, rival, key = case.door(), case.door(), case.mine + "lock"
+    session, waiting = owner.grant(LockDelay=0), rival.grant()
+    owner.put(key, "1", acquire=session)
+    assert is_denied(rival.renew, session) and is_denied(rival.end_lease, session)
+    assert rival.leases() == [waiting] and session in case.door("read:consul/").leases()
+    rival.put(key, "2")  # its commit guards the owner's session
+    assert not rival.call("PUT", rival.path(key), acquire=waiting).json
+    owner.end_lease(session)
+    rival.put(key, "3", acquire=waiting)
+
+
+@row(only=Consul)
+def blocking_queries_count_as_watches(case):
+    case.use_gateway()
+    door, key = case.door(quota="watches=2"), case.mine + "key"
+    index = door.call("GET", door.path(key)).index
+    queries = [door.block(key, index) for _ in range(2)]
+    await_blocked(case, 2)
+    with raises(Full):
+        door.block(key, index).checked()
+    door.put(key, "1")
+    index = max(query.checked().index for query in queries)
+    assert door.block(key, index, wait="1s").checked().index == index
+
+
+@row(only=Consul)
+def the_locks_of_an_identity_at_its_quota_are_released(case):
+    """The gateway writes them, and so they count for its own identity afterwards."""
+    door, keys = case.door(quota="keys=5"), [case.mine + name for name in "ab"]
+    session = door.grant()
+    for key in keys:
+        door.put(key, "1", acquire=session)
+    with raises(Full):
+        door.put(case.mine + "c", "1")
+    door.end_lease(session)
+    assert not any("Session" in entry for entry in door.call("GET", door.path(case.mine), recurse=True).json)
+
+
+@row(only=Consul)
+def a_kept_session_keeps_its_user_until_that_is_revoked(case):
+    case.use_gateway(users="limit = 1")
+    door, successor = case.door(), case.user()
+    door.grant(TTL="")
+    door.close()
+    eventually(lambda: metric(case, "renewals_total") > 0, "a renewal")
+    assert ConsulConnection(case.open(successor))("GET", "session/list").status == 429
+    case.admin("identity", "revoke", door.user.name, "--file", door.user.file)
+    eventually(lambda: metric(case, "consul_kept") == 0, "the end of the renewals")
+    case.open(successor).grant(TTL="")  # the gateway must stop cleanly while it keeps this one
+
+
+@row(only=ConsulWithToken)
+def a_token_has_three_places(case):
+    door, key = case.door(), case.mine + "key"
+    door.put(key, "1")
+    client, token = ConsulConnection(door), door.user.password()
+    client.headers = {}
+    assert client("GET", door.path(key)).status == 403 and client("GET", "status/leader").status == 200
+    assert client("GET", door.path(key), token=token).status == 200
+    client.headers = {"Authorization": "Bearer " + token}
+    assert client("GET", door.path(key)).status == 200
+
+
+@row(only=ConsulWithToken)  # it pauses the node, so it runs alone
+def a_query_that_waits_for_its_login_hears_that_the_cluster_is_lost(case):
+    case.use_gateway()
+    door, node = case.door(), case.world.node.process
+    node.send_signal(signal.SIGSTOP)
+    case.cleanups.append(lambda: node.send_signal(signal.SIGCONT))
+    assert door.block(case.mine + "key", 1).read().refusal == (500, "No cluster leader")
+    assert metric(case, "logins_unavailable_total") == 0
