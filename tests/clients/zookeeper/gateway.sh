@@ -6,7 +6,7 @@ set -euo pipefail
 port=$((2180 + $1)) tls_port=$((2280 + $1))
 exec >> "$CLUSTER_DIR/gateway$1.log" 2>&1
 
-[ "${CLIENTS_SERVER:-}" != zookeeper ] || exec python3 "$(dirname "$0")/relay.py" $port:4181 $tls_port:4281
+[ "${CLIENTS_SERVER:-}" != zookeeper ] || exec python3 "$(dirname "$0")/../relay.py" $port:4181 $tls_port:4281
 
 # kazoo's tests expect this super user. The password is "test".
 cat > "$CLUSTER_DIR/gateway$1.ini" << END

@@ -15,8 +15,9 @@ async def copy(reader, writer):
 
 
 async def relay(port, from_client, to_client):
-    from_server, to_server = await asyncio.open_connection("127.0.0.1", port)
-    await asyncio.gather(copy(from_client, to_server), copy(from_server, to_client))
+    with closing(to_client), suppress(ConnectionError):
+        from_server, to_server = await asyncio.open_connection("127.0.0.1", port)
+        await asyncio.gather(copy(from_client, to_server), copy(from_server, to_client))
 
 
 async def main():
