@@ -28,6 +28,7 @@ SHARED = {
 STORES = {
     "etcd3": lambda gateway: {"hosts": gateway, "use_proxies": True},
     "zookeeper": lambda gateway: {"hosts": [gateway]},
+    "consul": lambda gateway: {"host": gateway},
 }
 
 

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # Three PostgreSQL servers under Patroni, each with a gateway of its own. failovers.py has the test.
 #
-#   patroni.sh BUILD etcd3|zookeeper [KILLS]
+#   patroni.sh BUILD etcd3|zookeeper|consul [KILLS]
 case ${2:-} in
 etcd3) . "$(dirname "$0")/lib.sh" ;;
 zookeeper) . "$(dirname "$0")/zookeeper/lib.sh" ;;
-*) echo "unknown store '${2:-}'; use etcd3 or zookeeper" >&2 && exit 2 ;;
+consul) . "$(dirname "$0")/consul/lib.sh" ;;
+*) echo "unknown store '${2:-}'; use etcd3, zookeeper or consul" >&2 && exit 2 ;;
 esac
 
 needs_programs "$CACHE/python/bin/patroni" initdb
