@@ -1,4 +1,4 @@
-# The clients of etcd, Redis and ZooKeeper with the gateway. Those of the suite installed_clients run only with
+# The clients of etcd, Redis, ZooKeeper and Consul with the gateway. Those of the suite installed_clients run only with
 # ./scripts/test --clients, which installs them.
 if not gateway
   subdir_done()
@@ -24,7 +24,11 @@ foreach name, how : {'patroni': [300, 'patroni', 'etcd3'], 'differential': [150,
     'redsync': [80, 'redis/redsync'], 'redisson': [60, 'redis/redisson'],
     'patroni_zookeeper': [300, 'patroni', 'zookeeper'], 'kafka': [130, 'zookeeper/kafka'],
     'kazoo': [120, 'zookeeper/python', 'kazoo'], 'tooz_zookeeper': [40, 'zookeeper/python', 'tooz'],
-    'zkcli': [30, 'zookeeper/zkcli'], 'zookeeper_c': [10, 'zookeeper/c_client'], 'curator': [40, 'zookeeper/curator']}
+    'zkcli': [30, 'zookeeper/zkcli'], 'zookeeper_c': [10, 'zookeeper/c_client'], 'curator': [40, 'zookeeper/curator'],
+    'patroni_consul': [300, 'patroni', 'consul'], 'vault': [100, 'consul/vault'], 'consul_lock': [40, 'consul/lock'],
+    'consul_kv': [10, 'consul/kv'], 'consul_kv_secure': [10, 'consul/kv', 'secure'], 'consul_go': [30, 'consul/go'],
+    'py_consul': [10, 'consul/python', 'py-consul'], 'python_consul': [5, 'consul/python', 'python-consul'],
+    'tooz_consul': [80, 'consul/python', 'tooz-consul']}
   test(name, find_program(how[1] + '.sh'), args: [meson.project_build_root(), how.get(2, [])],
     is_parallel: name not in ['redsync', 'pottery', 'kazoo'], # their suites allow a request under a second
     depends: clients_programs, suite: ['clients', 'installed_clients'], timeout: cluster_timeout, priority: how[0])
