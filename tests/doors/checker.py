@@ -22,7 +22,7 @@ the request was sent, and `t` is one after its answer. So a slow client or serve
     compacting revision            a load is about to compact
   Of the trial
     started    door client goal    the event that is progress for this client. With `renews`, it renews a lease of etcd
-                                   or a session of ZooKeeper without a pause, at any gateway that answers
+                                   or a session without a pause, at any gateway that answers
     paused, cut   gateway since    the gateway stood still, or could not reach a node, at least from `since` to `t`
     outage     since               no node led, at least from `since` to `t`
     calm       patience            there is no fault for at least so many seconds, or until all have made progress
@@ -196,7 +196,7 @@ def exclusion(history, claims):
 
 
 def end_with_outages(promise, outages):
-    """In etcd and ZooKeeper, a lease that is alive when an outage begins loses no time by it."""
+    """In etcd, ZooKeeper and Consul, a lease that is alive when an outage begins loses no time by it."""
     end = end_of(promise)
     for outage in outages:
         begin = max(outage["since"] + OUTAGE_BEGIN_S, promise["asked"])

@@ -5,6 +5,7 @@
 ETCD_ADDRESSES=("$(host_address 1):2379" "$(host_address 2):2379" "$(host_address 3):2379")
 REDIS_ADDRESSES=("${ETCD_ADDRESSES[@]/:2379/:6379}")
 ZOOKEEPER_ADDRESSES=("${ETCD_ADDRESSES[@]/:2379/:2181}")
+CONSUL_ADDRESSES=("${ETCD_ADDRESSES[@]/:2379/:8501}")
 CLOCKS_AHEAD_S=(-10 0 10)
 
 gateway_program() { echo "${GATEWAY_BUILDS[$1 - 1]}/gateway/program/conclave-gateway"; } # NUMBER
@@ -14,6 +15,7 @@ configure_gateway() { # NUMBER
     local file=keys/gateway-$1/gateway.ini
     sed -i "s|^data_dir = .*|data_dir = $CLUSTER_DIR/mirror$1|" "$file"
     printf '[zookeeper]\nlisten = %s\n' "${ZOOKEEPER_ADDRESSES[$1 - 1]}" >> "$file"
+    printf '[consul]\nlisten = %s\nmin_ttl = 1s\n' "${CONSUL_ADDRESSES[$1 - 1]}" >> "$file"
     ! "$(gateway_program "$1")" --config "$file" --check &> /dev/null || return 0
     say "gateway $1 refuses the settings of this build, and gets those of release 0.6.0"
     awk '/^\[/ { section = $1 }
@@ -43,7 +45,7 @@ servers_set_up() {
     cluster_start 1 2 3
     ! in_bft || CLUSTER_PROGRAM=$2/tests/liar/lying_conclaved cluster_start 4
     {
-        conclave role set mirror read:
+        conclave role set mirror read: write:consul/
         conclave identity set conclave://gateway mirror
         conclave role set app read,write,lock:
         conclave identity set app app

@@ -35,6 +35,8 @@ DOORS = {
     "redis_health": Door(PYTHON + "health.py redis", goal="healthy", with_originals=False),  # one Redis needs nobody
     "zookeeper_lock": Door(PYTHON + "zookeeper.py lock"),
     "zookeeper_session": Door(PYTHON + "zookeeper.py session", goal="promised", renews=True),
+    "consul_session": Door(PYTHON + "consul_session.py", goal="promised", renews=True, with_originals=False),
+    "consul_lock": Door("{cache}/doors/consul_lock", installed="{cache}/doors/consul_lock", with_originals=False),
     "clientv3_mutex": Door("{cache}/doors/clientv3 mutex", installed="{cache}/doors/clientv3"),
     "clientv3_election": Door("{cache}/doors/clientv3 election", installed="{cache}/doors/clientv3"),
     "redisson_lock": Door(REDISSON + " lock", installed="{cache}/doors/java/RedissonLocks.class"),

@@ -8,6 +8,7 @@
 ETCD_ADDRESSES=("$(host_address 1):2379" "$(host_address 2):2379" "$(host_address 3):2379")
 REDIS_ADDRESSES=("$(host_address 1):6379" "$(host_address 1):6379" "$(host_address 1):6379")
 ZOOKEEPER_ADDRESSES=("${ETCD_ADDRESSES[@]/:2379/:2181}")
+CONSUL_ADDRESSES=('' '' '') # its doors stay closed
 PEER_PORTS='{ 2380, 2888, 3888 }'
 
 peer_url() { echo "http://$(host_address "$1"):2380"; }

@@ -12,7 +12,7 @@
 #   process_start NAME
 #   node_cut NUMBER, gateway_cut NUMBER
 #   node_role NUMBER                    prints leader or another role, or nothing if the node does not answer
-#   ETCD_ADDRESSES, REDIS_ADDRESSES, ZOOKEEPER_ADDRESSES: an array each, with one address for each gateway
+#   ETCD_ADDRESSES, REDIS_ADDRESSES, ZOOKEEPER_ADDRESSES, CONSUL_ADDRESSES: an array each, with one address for each gateway
 . "$(dirname "$0")/../cluster/lib_keys.sh"
 . tests/clients/cache.sh
 HERE=$PWD/tests/doors RECORDS=$3
@@ -126,7 +126,8 @@ own_first() { local all=("${@:2}" "${@:2}") IFS=,; echo "${all[*]:$1-1:3}"; } # 
 client_start() { # DOOR HOST COMMAND...
     DOOR=$1 DOOR_ETCD=$(own_first "$2" "${ETCD_ADDRESSES[@]}") DOOR_REDIS=${REDIS_ADDRESSES[$2 - 1]} \
         DOOR_ZOOKEEPER=$(own_first "$2" "${ZOOKEEPER_ADDRESSES[@]}") CONCLAVE_CREDENTIALS=$CLUSTER_DIR/app.pem \
-        PYTHONPATH=$CLUSTER_DIR:$HERE/../redis_compare:$HERE/../conformance:$HERE/../zookeeper \
+        DOOR_CONSUL=$(own_first "$2" "${CONSUL_ADDRESSES[@]}") \
+        PYTHONPATH=$CLUSTER_DIR:$HERE/../redis_compare:$HERE/../conformance:$HERE/../zookeeper:$HERE/../consul \
         host_start "$2" "$1.$2" "${@:3}" >> "$RECORDS/$1.$2.events"
 }
 client_end() { process_end KILL "$1.$2"; } # DOOR HOST

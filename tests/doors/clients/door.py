@@ -6,7 +6,7 @@ it is killed. In any language, it gets:
   $DOOR          the door's name, which is also that of its lock
   $DOOR_ETCD     HOST:PORT of all gateways, with commas between them. The first is on its own host
   $DOOR_REDIS    HOST:PORT of that one, for Redis
-  $DOOR_ZOOKEEPER  like $DOOR_ETCD, for ZooKeeper
+  $DOOR_ZOOKEEPER and $DOOR_CONSUL  like $DOOR_ETCD, for these protocols
   $CONCLAVE_ENDPOINTS and $CONCLAVE_CREDENTIALS
   app/           in its working directory: the files of `conclave credentials new app --split`, and the same key
                  as key.p12, with the password "door"
