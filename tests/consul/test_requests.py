@@ -17,6 +17,8 @@ class Requests(ConsulTest):
             {"NodeName": "one", "Datacenter": "west"}.items(), client("GET", "agent/self").json["Config"].items()
         )
         self.assertEqual(client("GET", "status/leader", dc="west").json, f"127.0.0.1:{gateway.ports[0]}")
+        stats = client("GET", "agent/self").json["Stats"]
+        self.assertEqual(stats["consul"]["leader_addr"], client("GET", "status/leader").json)
         self.assertEqual(client("GET", "status/peers").json, [f"127.0.0.1:{gateway.ports[0]}"])
         self.assertEqual(client("GET", "kv/a", dc="dc1").refusal, (500, "No path to datacenter"))
 
@@ -28,6 +30,13 @@ class Requests(ConsulTest):
         self.assertEqual(self.client("PUT", "txn", [{"Node": {"Verb": "get"}}]).status, 501)
         self.assertEqual(self.client("GET", "other").status, 404)
 
+    def test_only_a_node_can_be_registered(self):
+        node = {"node": "n", "address": "127.0.0.1", "Service": None, "Checks": []}
+        self.assertIs(self.client("PUT", "catalog/register", node).json, True)
+        for more in [{"Service": {"Service": "web"}}, {"check": {"Name": "a"}}, {"Checks": [{"Name": "a"}]}]:
+            self.assertEqual(self.client("PUT", "catalog/register", node | more).status, 501)
+        self.assertEqual(self.client("PUT", "catalog/register", {}).refusal, (500, "Must provide node"))
+
     def test_bad_paths_verbs_and_parameters(self):
         cases = [
             ("POST", "kv/a", 405, "method POST not allowed"),
@@ -37,29 +46,39 @@ class Requests(ConsulTest):
             ("PUT", "session/renew/a", 500, "failed session lookup: index error: UUID must be 36 characters"),
             ("PUT", "kv/a?cas=1&acquire=a%20b", 400, "Conflicting flags: acquire=a+b&cas=1"),
             ("PUT", "kv/a?flags=-1", 500, 'strconv.ParseUint: parsing "-1": invalid syntax'),
+            ("PUT", "session/renew/" + "-" * 36, 500, "failed session lookup: index error: Invalid UUID"),
+            ("PUT", "kv/a?cas=%0a%ff%c2%a0", 500, r'strconv.ParseUint: parsing "\n\xff\u00a0": invalid syntax'),
             ("GET", "kv/a?index=x", 400, "Invalid index"),
             ("GET", "kv/a?wait=5", 400, "Invalid wait time"),
             *(
-                ("GET", "kv/" + name, 400, "The path must be UTF-8 without control characters")
-                for name in ["%zz", "%00", "%0a", "%ff"]
+                ("PUT", "kv/" + name, 400, "The URL has a bad escape, or its path is not printable UTF-8")
+                for name in ["%zz", "%00", "%0a", "%ff", "%e2%80%ae", "a?acquire=%00", "a?cas=%zz"]
             ),
         ]
         for verb, path, *refusal in cases:
             self.assertEqual(self.client(verb, path).refusal, tuple(refusal))
 
     def test_an_unclean_path_is_redirected(self):
-        for path, clean in [("kv", "kv/"), ("kv//a/?keys", "kv/a/?keys"), ("kv/a%20/./b/../c", "kv/a%20/c")]:
+        cases = {"kv": "kv/", "kv/a/..": "kv/", "kv//a/?keys": "kv/a/?keys", "kv/a%20/./b/../c": "kv/a%20/c"}
+        for path, clean in cases.items():
             reply = self.client("GET", path)
             self.assertEqual((reply.status, reply.headers["Location"]), (301, "/v1/" + clean))
 
     def test_malformed_transactions(self):
         bodies = [b"", b"[", b"{}", b"[1]", b"\xef\xbb\xbf[]", b"[" * 3000, [operation("set", "a", Other=1)]]
-        bodies += [[operation("set", "a", Flags=flags)] for flags in [-1, 2**64, 1.5, "1"]]
-        bodies += [[operation("set", "a", Value=value)] for value in ["!", "YQ", "YQ=", "YQ==YQ==", 7]]
+        bodies += [[operation("set", "a", Flags=flags)] for flags in [-1, 2**64, 1.5, "1", [str(2**63)]]]
+        bodies += [[operation("set", "a", Value=value)] for value in ["!", "YQ", "YQ=", "YQ==YQ==", 7, [256]]]
         for body in bodies:
             status, text = self.client("PUT", "txn", body).refusal
             self.assertEqual((status, text.split(":")[0]), (400, "Failed to parse body"), body)
         self.assertEqual(self.client("PUT", "txn", b"[" + b"0," * 200_000).status, 413)
+
+    def test_unusual_fields_of_sessions(self):
+        for fields in [{"ServiceChecks": "a"}, {"ServiceChecks": [1]}, {"Checks": 2**63}, {"ID": 1}]:
+            self.assertEqual(self.client("PUT", "session/create", fields).status, 400)
+        for delay, ns in [(None, 15 * 10**9), (True, 0), (2**63, 0), (2.5, 2 * 10**9), (2**62, 2**62)]:
+            session = self.client.session(LockDelay=delay)
+            self.assertEqual(self.client("GET", "session/info/" + session).json[0]["LockDelay"], ns)
 
     def test_the_limit_of_a_body(self):
         self.assertTrue(self.client.put(self.key, bytes(512 * 1024)))

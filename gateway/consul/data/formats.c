@@ -32,6 +32,7 @@ void consul_id_write(struct consul_id id, char text[CONSUL_ID_BYTES]) {
 }
 
 const char *consul_id_read(const char *text, struct consul_id *id) {
+    static const char invalid[] = "failed session lookup: index error: Invalid UUID";
     uint64_t halves[2] = {0};
     size_t digits = 0;
     *id = (struct consul_id){0};
@@ -39,13 +40,13 @@ const char *consul_id_read(const char *text, struct consul_id *id) {
         return "failed session lookup: index error: UUID must be 36 characters";
     for (const char *at = text; *at != 0; at++) {
         if (*at == '-') continue;
-        if (!g_ascii_isxdigit(*at)) return "failed session lookup: index error: Invalid UUID";
+        if (!g_ascii_isxdigit(*at)) return invalid;
         if (digits < 32)
             halves[digits / 16] = halves[digits / 16] << 4 | (unsigned)g_ascii_xdigit_value(*at);
         digits++;
     }
     if (digits == 32) *id = (struct consul_id){(int64_t)halves[0], halves[1]};
-    return NULL;
+    return digits < 32 || digits % 2 != 0 ? invalid : NULL;
 }
 
 // ---------------------------------------------------------------- records

@@ -40,7 +40,9 @@ static void get_self(struct consul_call *call) {
     text_to_json(options->node, out);
     buffer_add_text(out, ",\"Addr\":");
     text_to_json(host != NULL ? host : "", out);
-    buffer_add_text(out, ",\"Tags\":{},\"Status\":1},\"Stats\":{},\"Meta\":{}}");
+    buffer_add_text(out, ",\"Tags\":{},\"Status\":1},\"Stats\":{\"consul\":{\"leader_addr\":");
+    write_leader(call, out);
+    buffer_add_text(out, "}},\"Meta\":{}}");
     consul_reply(call, &response);
 }
 

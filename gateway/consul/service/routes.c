@@ -10,6 +10,18 @@ struct consul_route {
     const struct consul_handler *handlers[FOR_VERBS];
 };
 
+// Some clients register their node before they create a session. Sessions accept any node here.
+static void register_node(struct consul_call *call) {
+    const struct consul_refusal refusal = consul_check_registration(call->request.body);
+    if (refusal.status != 0)
+        consul_refuse(call, refusal.status, "%s", refusal.text);
+    else
+        consul_reply_json(call, "true");
+    g_free(refusal.text);
+}
+
+static const struct consul_handler put_node = {sizeof(struct consul_call), register_node};
+
 static const struct consul_route routes[] = {
     {"/v1/kv/", NULL, {&consul_get_keys, &consul_put_key, &consul_delete_keys}},
     {"/v1/txn", NULL, {[FOR_PUT] = &consul_put_txn}},
@@ -19,6 +31,7 @@ static const struct consul_route routes[] = {
     {"/v1/session/info/", "Missing session", {&consul_get_session}},
     {"/v1/session/node/", "Missing node name", {&consul_get_sessions}},
     {"/v1/session/list", NULL, {&consul_get_sessions}},
+    {"/v1/catalog/register", NULL, {[FOR_PUT] = &put_node}},
     {"/v1/agent/self", NULL, {&consul_get_self}},
     {"/v1/status/leader", NULL, {&consul_get_leader}},
     {"/v1/status/peers", NULL, {&consul_get_peers}},
@@ -26,7 +39,8 @@ static const struct consul_route routes[] = {
 
 // ---------------------------------------------------------------- calls without a handler
 
-static void redirect(struct consul_call *call, const char *location) {
+static void redirect(struct consul_call *call, const char *path) {
+    g_autofree char *location = consul_target_with_path(&call->target, path);
     consul_reply(call, &(struct plain_response){301, .headers = {"Location", location}});
 }
 
@@ -101,14 +115,13 @@ static const struct consul_route *find_route(const char *path) {
 }
 
 static void dispatch(struct consul_call *call) {
-    const struct consul_route *route = find_route(call->target.path);
-    g_autofree char *location = consul_target_redirect(&call->target);
+    g_autofree char *clean = consul_clean_path(call->target.path);
+    const struct consul_route *route = find_route(clean);
+    const char *path = route != NULL && strlen(clean) < strlen(route->path) ? route->path : clean;
     size_t verb = 0;
     while (verb < FOR_VERBS && strcmp(verbs[verb], call->request.verb) != 0) verb++;
-    if (location == NULL && route != NULL && strlen(call->target.path) < strlen(route->path))
-        location = consul_target_with_path(&call->target, route->path);
-    if (location != NULL)
-        redirect(call, location);
+    if (strcmp(path, call->target.path) != 0)
+        redirect(call, path);
     else if (route == NULL)
         refuse_path(call);
     else if (verb == FOR_VERBS || route->handlers[verb] == NULL)
@@ -130,5 +143,5 @@ void consul_route(struct rpc_call *rpc, const ProtobufCMessage *message) {
     if (consul_target_read(request.target, &call->target))
         dispatch(call);
     else
-        consul_refuse(call, 400, "The path must be UTF-8 without control characters");
+        consul_refuse(call, 400, "The URL has a bad escape, or its path is not printable UTF-8");
 }

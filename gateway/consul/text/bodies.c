@@ -8,13 +8,15 @@
 
 // ---------------------------------------------------------------- sessions
 
-// Consul takes a value below 1,000 ns as seconds.
+// Consul takes a value below 1,000 ns as seconds, and one that makes no sense as 0.
 static int64_t read_lock_delay(struct consul_decoder *decoder, const json_t *value) {
-    int64_t ns = LOCK_DELAY_NS;
+    if (value == NULL || json_is_null(value)) return LOCK_DELAY_NS;
+    double real = json_real_value(value);
+    int64_t ns = ABS(real) < 0x1p63 ? (int64_t)real : 0;
+    if (json_is_integer(value)) ns = MAX(json_integer_value(value), 0);
     g_autofree char *error =
         json_is_string(value) ? consul_read_duration(json_string_value(value), &ns) : NULL;
     if (error != NULL) decoder_refuse(decoder, 400, "%s", error);
-    if (json_is_number(value)) ns = (int64_t)CLAMP(json_number_value(value), -0x1p62, 0x1p62);
     return ns < 1000 ? (int64_t)((uint64_t)ns * SECOND_NS) : ns;
 }
 
@@ -38,9 +40,17 @@ static bool read_checks(struct consul_decoder *decoder, json_t *root, const char
     return json_array_size(checks) > 0;
 }
 
+static void refuse_service_checks(struct consul_decoder *decoder, const json_t *checks) {
+    json_t *first = json_array_get(checks, 0);
+    (void)decoder_expect(decoder, checks, JSON_ARRAY, "ServiceChecks");
+    (void)decoder_expect(decoder, first, JSON_OBJECT, "a check");
+    if (first != NULL) refuse_check(decoder, decoder_text(decoder, first, "ID", ""));
+}
+
 static void read_wish(struct consul_decoder *decoder, json_t *root,
                       struct consul_session_wish *wish) {
     (void)decoder_expect(decoder, root, JSON_OBJECT, "a session");
+    (void)decoder_text(decoder, root, "ID", "");
     wish->name = g_strdup(decoder_text(decoder, root, "Name", ""));
     wish->node = g_strdup(decoder_text(decoder, root, "Node", NULL));
     wish->ttl = g_strdup(decoder_text(decoder, root, "TTL", ""));
@@ -56,8 +66,7 @@ static void read_wish(struct consul_decoder *decoder, json_t *root,
         decoder_refuse(decoder, 500, "Session TTL '%s' invalid: %s", wish->ttl, error);
     wish->has_check = read_checks(decoder, root, "Checks");
     wish->has_check &= read_checks(decoder, root, "NodeChecks");
-    json_t *of_service = json_array_get(decoder_find(root, "ServiceChecks"), 0);
-    if (of_service != NULL) refuse_check(decoder, decoder_text(decoder, of_service, "ID", ""));
+    refuse_service_checks(decoder, decoder_find(root, "ServiceChecks"));
 }
 
 struct consul_refusal consul_read_session_wish(struct bytes body,
@@ -73,6 +82,22 @@ void consul_session_wish_clear(struct consul_session_wish *wish) {
     g_free(wish->name);
     g_free(wish->ttl);
     g_free(wish->node);
+}
+
+// ---------------------------------------------------------------- nodes
+
+struct consul_refusal consul_check_registration(struct bytes body) {
+    struct consul_decoder decoder = {"Request decode failed: "};
+    json_auto_t *root = decoder_load(&decoder, body);
+    (void)decoder_expect(&decoder, root, JSON_OBJECT, "a registration");
+    if (json_is_object(decoder_find(root, "Service")) ||
+        json_is_object(decoder_find(root, "Check")) ||
+        json_array_size(decoder_find(root, "Checks")) > 0)
+        decoder_refuse(&decoder, 501,
+                       "Conclave has no catalog. Turn off the registration of services and checks");
+    if (decoder_text(&decoder, root, "Node", "")[0] == 0)
+        decoder_refuse(&decoder, 500, "Must provide node");
+    return decoder.refusal;
 }
 
 // ---------------------------------------------------------------- transactions

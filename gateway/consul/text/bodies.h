@@ -28,6 +28,11 @@ struct consul_session_wish {
 struct consul_refusal consul_read_session_wish(struct bytes body, struct consul_session_wish *wish);
 void consul_session_wish_clear(struct consul_session_wish *wish);
 
+// ---------------------------------------------------------------- nodes
+
+// For /v1/catalog/register. It may name a node, but no service and no check.
+struct consul_refusal consul_check_registration(struct bytes body);
+
 // ---------------------------------------------------------------- transactions
 
 enum consul_verb {

@@ -1,8 +1,9 @@
 // See fields.h.
 #include "fields.h"
 
-#define VALUES_MAX  16384u // of a body. jansson takes up to 250 bytes for each
-#define SAFE_DIGITS 18u    // that always fit into jansson's integers
+#include <inttypes.h>
+
+#define VALUES_MAX 16384u // of a body. jansson takes up to 250 bytes for each
 
 void decoder_refuse(struct consul_decoder *decoder, int status, const char *format, ...) {
     if (decoder->refusal.status != 0) return;
@@ -31,23 +32,34 @@ static size_t measure_token(struct bytes text) {
     return length;
 }
 
-static bool is_long_integer(struct bytes token) {
-    for (size_t i = 0; i < token.length; i++)
+static bool is_integer(struct bytes token) {
+    size_t first = token.data[0] == '-';
+    for (size_t i = first; i < token.length; i++)
         if (!g_ascii_isdigit(token.data[i])) return false;
-    return token.length > SAFE_DIGITS;
+    return token.length > first && (token.data[first] != '0' || token.length == first + 1);
 }
 
-// Flags have 64 bits without a sign, which jansson refuses. So each long integer becomes an array
-// with its digits as a string. False: there are too many values.
-static bool wrap_long_integers(struct bytes text, GString *out) {
+// Flags have 64 bits without a sign, which jansson refuses. So it gets the integer with a sign that
+// has the same bits. Integers that do not fit become reals.
+static void add_integer(struct bytes token, GString *out) {
+    g_autofree char *text = g_strndup((const char *)token.data, token.length);
+    guint64 number;
+    if (g_ascii_string_to_unsigned(text, 10, 0, UINT64_MAX, &number, NULL))
+        g_string_append_printf(out, "%" PRId64, (int64_t)number);
+    else
+        g_string_append_printf(out, "%s.0", text);
+}
+
+// False: there are too many values.
+static bool convert_integers(struct bytes text, GString *out) {
     for (size_t values = 0; text.length > 0;) {
         struct bytes token = bytes_head(text, measure_token(text));
-        bool wraps = is_long_integer(token);
         values += token.data[0] == ',' || token.data[0] == '[' || token.data[0] == '{';
         if (values > VALUES_MAX) return false;
-        if (wraps) g_string_append(out, "[\"");
-        g_string_append_len(out, (const char *)token.data, (gssize)token.length);
-        if (wraps) g_string_append(out, "\"]");
+        if (token.length > 1 && is_integer(token))
+            add_integer(token, out);
+        else
+            g_string_append_len(out, (const char *)token.data, (gssize)token.length);
         text = bytes_after(text, token.length);
     }
     return true;
@@ -56,7 +68,7 @@ static bool wrap_long_integers(struct bytes text, GString *out) {
 json_t *decoder_load(struct consul_decoder *decoder, struct bytes body) {
     g_autoptr(GString) text = g_string_sized_new(body.length);
     json_error_t error;
-    if (!wrap_long_integers(body, text)) {
+    if (!convert_integers(body, text)) {
         decoder_refuse(decoder, 413, "Request body has more than %u values", VALUES_MAX);
         return NULL;
     }
@@ -121,13 +133,7 @@ const char *decoder_text(struct consul_decoder *decoder, json_t *object, const c
 
 uint64_t decoder_number(struct consul_decoder *decoder, json_t *object, const char *name) {
     const json_t *value = decoder_find(object, name);
-    const char *digits = json_string_value(json_array_get(value, 0));
-    guint64 number = 0;
-    if (digits != NULL && strlen(digits) > SAFE_DIGITS &&
-        g_ascii_string_to_unsigned(digits, 10, 0, UINT64_MAX, &number, NULL))
-        return number;
-    if (decoder_expect(decoder, value, JSON_INTEGER, name) && json_integer_value(value) < 0)
-        refuse_type(decoder, value, name);
+    (void)decoder_expect(decoder, value, JSON_INTEGER, name);
     return (uint64_t)json_integer_value(value);
 }
 
@@ -144,8 +150,22 @@ static ptrdiff_t find_bad_base64(const char *text) {
     return (digits + padding) % 4 == 0 ? -1 : (ptrdiff_t)(digits - digits % 4);
 }
 
+static uint8_t *read_byte_list(struct consul_decoder *decoder, const json_t *list, size_t *length) {
+    uint8_t *bytes = g_malloc(*length = json_array_size(list));
+    for (size_t i = 0; i < *length; i++) {
+        const json_t *item = json_array_get(list, i);
+        bytes[i] = (uint8_t)json_integer_value(item);
+        if (decoder_expect(decoder, item, JSON_INTEGER, "a byte") &&
+            bytes[i] != json_integer_value(item))
+            refuse_type(decoder, item, "a byte");
+    }
+    return bytes;
+}
+
 uint8_t *decoder_bytes(struct consul_decoder *decoder, json_t *object, const char *name,
                        size_t *length) {
+    const json_t *value = decoder_find(object, name);
+    if (json_is_array(value)) return read_byte_list(decoder, value, length);
     const char *text = decoder_text(decoder, object, name, "");
     ptrdiff_t fault = find_bad_base64(text);
     *length = 0;

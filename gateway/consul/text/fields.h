@@ -14,7 +14,8 @@ struct consul_decoder { // after a refusal, its functions return defaults
 // The first refusal counts. The status 400 gets the prefix.
 G_GNUC_PRINTF(3, 4)
 void decoder_refuse(struct consul_decoder *decoder, int status, const char *format, ...);
-json_t *decoder_load(struct consul_decoder *decoder, struct bytes body); // NULL: it is refused
+// NULL: it is refused. Its integers have no sign, so cast them. Negative ones have become reals.
+json_t *decoder_load(struct consul_decoder *decoder, struct bytes body);
 
 // True if the value has this type. Otherwise it is refused, unless it is null or NULL.
 bool decoder_expect(struct consul_decoder *decoder, const json_t *value, json_type type,
@@ -26,7 +27,7 @@ json_t *decoder_find(json_t *object, const char *name); // NULL: it has no such 
 const char *decoder_text(struct consul_decoder *decoder, json_t *object, const char *name,
                          const char *otherwise);
 uint64_t decoder_number(struct consul_decoder *decoder, json_t *object, const char *name);
-// Decodes base64. The caller frees the result, which may be NULL.
+// Decodes base64, or a list of numbers. The caller frees the result, which may be NULL.
 uint8_t *decoder_bytes(struct consul_decoder *decoder, json_t *object, const char *name,
                        size_t *length);
 

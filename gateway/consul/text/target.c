@@ -5,31 +5,40 @@
 
 // ---------------------------------------------------------------- targets
 
-// A parameter with a bad escape is left out.
-static void add_parameter(struct consul_target *target, char *text) {
+// Letters, marks, numbers, punctuation, symbols, and the space of ASCII.
+static bool is_printable(gunichar character) {
+    GUnicodeType type = g_unichar_type(character);
+    return character == ' ' ||
+           (type >= G_UNICODE_LOWERCASE_LETTER && type <= G_UNICODE_OTHER_SYMBOL);
+}
+
+static bool is_good_path(const char *path) {
+    if (path == NULL || path[0] != '/' || !g_utf8_validate(path, -1, NULL)) return false;
+    while (*path != 0 && is_printable(g_utf8_get_char(path))) path = g_utf8_next_char(path);
+    return *path == 0;
+}
+
+// False: it has a bad escape. Without the parameter, a request could lose its condition.
+static bool add_parameter(struct consul_target *target, char *text) {
     const char *equals = strchr(g_strdelimit(text, "+", ' '), '=');
     g_autofree char *name = g_uri_unescape_segment(text, equals, NULL);
     g_autofree char *value = g_uri_unescape_string(equals != NULL ? equals + 1 : "", NULL);
-    if (text[0] == 0 || name == NULL || value == NULL) return;
+    if (name == NULL || value == NULL) return false;
+    if (text[0] == 0) return true;
     g_ptr_array_add(target->parameters, g_steal_pointer(&name));
     g_ptr_array_add(target->parameters, g_steal_pointer(&value));
-}
-
-static bool is_printable(const char *path) {
-    for (const char *at = path; *at != 0; at++)
-        if (g_ascii_iscntrl(*at)) return false;
-    return g_utf8_validate(path, -1, NULL);
+    return true;
 }
 
 bool consul_target_read(const char *text, struct consul_target *target) {
     const char *query = strchrnul(text, '?');
     *target = (struct consul_target){g_uri_unescape_segment(text, query, NULL), query};
-    if (query[0] != 0) {
-        g_autofree char *copy = g_strdup(query + 1);
-        target->parameters = g_ptr_array_new_full(4, g_free);
-        for (char *rest = copy; rest != NULL;) add_parameter(target, strsep(&rest, "&"));
-    }
-    return target->path != NULL && target->path[0] == '/' && is_printable(target->path);
+    bool is_good = is_good_path(target->path);
+    if (query[0] == 0) return is_good;
+    g_autofree char *copy = g_strdup(query + 1);
+    target->parameters = g_ptr_array_new_full(4, g_free);
+    for (char *rest = copy; rest != NULL;) is_good &= add_parameter(target, strsep(&rest, "&"));
+    return is_good;
 }
 
 void consul_target_clear(struct consul_target *target) {
@@ -52,13 +61,11 @@ char *consul_target_with_path(const struct consul_target *target, const char *pa
     return g_strconcat(escaped, query, NULL);
 }
 
-char *consul_target_redirect(const struct consul_target *target) {
-    const char *path = target->path;
-    if (strstr(path, "//") == NULL && strstr(path, "/.") == NULL) return NULL;
+char *consul_clean_path(const char *path) {
+    if (strstr(path, "//") == NULL && strstr(path, "/.") == NULL) return g_strdup(path);
     g_autofree char *stem = g_canonicalize_filename(path + strspn(path, "/"), "/");
     bool keeps_slash = g_str_has_suffix(path, "/") && stem[1] != 0;
-    g_autofree char *clean = g_strconcat(stem, keeps_slash ? "/" : "", NULL);
-    return strcmp(clean, path) != 0 ? consul_target_with_path(target, clean) : NULL;
+    return g_strconcat(stem, keeps_slash ? "/" : "", NULL);
 }
 
 static gint compare_texts(gconstpointer a, gconstpointer b) {
@@ -79,15 +86,26 @@ char *consul_target_sorted_query(const struct consul_target *target) {
 
 // ---------------------------------------------------------------- values
 
+// Returns what follows the character.
+static const char *quote_character(const char *at, GString *out) {
+    static const char special[] = "\"\\\a\b\f\n\r\t\v", letters[] = "\"\\abfnrtv";
+    const char *found = strchr(special, *at);
+    gunichar character = g_utf8_get_char_validated(at, -1);
+    bool is_valid = g_unichar_validate(character);
+    if (found != NULL)
+        g_string_append_printf(out, "\\%c", letters[found - special]);
+    else if (!is_valid || character < ' ')
+        g_string_append_printf(out, "\\x%02x", (uint8_t)*at);
+    else if (is_printable(character))
+        g_string_append_unichar(out, character);
+    else
+        g_string_append_printf(out, character > 0xffff ? "\\U%08x" : "\\u%04x", character);
+    return is_valid ? g_utf8_next_char(at) : at + 1;
+}
+
 char *consul_quote(const char *text) {
     GString *quoted = g_string_new("\"");
-    for (const char *at = text; *at != 0; at++) {
-        if (*at == '"' || *at == '\\') g_string_append_c(quoted, '\\');
-        if (g_ascii_iscntrl(*at))
-            g_string_append_printf(quoted, "\\x%02x", (unsigned)*at);
-        else
-            g_string_append_c(quoted, *at);
-    }
+    while (*text != 0) text = quote_character(text, quoted);
     return g_string_free(g_string_append_c(quoted, '"'), false);
 }
 

@@ -12,15 +12,14 @@ struct consul_target {
     GPtrArray *parameters; // names and values in turn. NULL: there are none
 };
 
-// It points into the text. False: the path has a bad escape or a control character, or is not
+// It points into the text. False: it has a bad escape or a zero byte, or the path is not printable
 // UTF-8. Clear it in both cases.
 bool consul_target_read(const char *text, struct consul_target *target);
 void consul_target_clear(struct consul_target *target);
 const char *consul_parameter(const struct consul_target *target, const char *name); // or NULL
 
 // Free the results of these with g_free().
-// Where a client must go instead, because the path has "//", "." or "..". Or NULL.
-char *consul_target_redirect(const struct consul_target *target);
+char *consul_clean_path(const char *path); // without "//", "." and ".."
 char *consul_target_with_path(const struct consul_target *target, const char *path); // encoded
 char *consul_target_sorted_query(const struct consul_target *target);
 
