@@ -130,6 +130,20 @@ class Transactions(ConsulTest):
         self.assertEqual([(entry["Key"][-1], entry["Flags"]) for entry in entries], [("b", 0), ("d", 0)])
         self.assertEqual(entries[0]["CreateIndex"], entries[0]["ModifyIndex"])
 
+    def test_a_tree_with_a_long_name_is_replaced_too(self):
+        for length in range(222, 226):  # with the prefix. The cluster compares at most 223 bytes of a name
+            tree = self.top.ljust(length - len("consul/"), "abcd"[length % 4])
+            self.client.txn(*[operation("set", tree + name, b"old", Flags=5) for name in "ab"])
+            self.client.txn(operation("delete-tree", tree), operation("set", tree + "b"))
+            entries = self.peer.get(tree, recurse=True)
+            self.assertEqual([(each["Key"], each["Flags"], each["Value"]) for each in entries], [(tree + "b", 0, None)])
+
+    def test_one_that_only_reads_has_the_headers_of_a_read(self):
+        self.client.txn(operation("set", self.key, Value=[0, 255]))
+        reply = self.peer("PUT", "txn", [operation("get", self.key)])
+        self.assertEqual(reply.json["Results"][0]["KV"]["Value"], "AP8=")
+        self.assertEqual((reply.headers["X-Consul-KnownLeader"], reply.headers["X-Consul-LastContact"]), ("true", "0"))
+
     def test_a_write_is_fenced_by_its_session(self):
         session = self.client.session(LockDelay=0)
         fenced = [operation("check-session", self.key, Session=session), operation("set", self.top + "data")]

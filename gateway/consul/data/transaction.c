@@ -98,6 +98,22 @@ static void get_tree(struct consul_writer *writer, struct range range,
     }
 }
 
+// A plan deletes a range with a long bound name by name (plan.c). Those would collide with the
+// names that the transaction sets afterwards, so here the store gets the names.
+static void delete_tree(struct consul_writer *writer, struct range range) {
+    struct key_store *store = &writer->store;
+    if (mirror_prefix(writer->layout->mirror).length + range.from.length <= NAMES_LONG_HEAD) {
+        store_delete_range(store, range);
+        return;
+    }
+    g_autoptr(GPtrArray) names = list_names(writer, range);
+    store_read_range(store, range);
+    for (guint i = 0; i < names->len && store->failure == STORE_GOOD; i++) {
+        struct key_slot *slot = store_find(store, store_copy_name(names->pdata[i]));
+        if (slot->now.exists) store_delete(store, slot);
+    }
+}
+
 // ---------------------------------------------------------------- operations
 
 static void run_on_entry(struct consul_writer *writer, const struct consul_operation *operation,
@@ -130,7 +146,7 @@ static void run(struct consul_writer *writer, const struct consul_operation *ope
     else if (operation->verb == CONSUL_GET_TREE)
         get_tree(writer, range_of_prefix(*name, room), report);
     else if (operation->verb == CONSUL_DELETE_TREE)
-        store_delete_range(&writer->store, range_of_prefix(*name, room));
+        delete_tree(writer, range_of_prefix(*name, room));
     else
         run_on_entry(writer, operation, index, *name, report);
 }

@@ -2,10 +2,13 @@
 #include "commit/denials.h"
 #include "service.h"
 
+#define REFUSALS_MAX 5u // of parts of a tree that had more keys than the mirror knew
+
 struct consul_write {
     struct consul_call call;
     struct consul_operation single; // of /v1/kv
     struct consul_txn txn;          // all zeros for /v1/kv
+    unsigned refusals;
     // Of the last plan
     struct plain_response response;
     enum store_failure failure;
@@ -26,14 +29,16 @@ static bool is_txn(const struct consul_write *write) {
     return write->txn.operations != NULL;
 }
 
+static bool only_reads(const struct consul_write *write) {
+    return is_txn(write) && consul_only_reads(write->txn.operations);
+}
+
 static void join(struct consul_call *call) {
-    const struct consul_write *write = (struct consul_write *)call;
     call->step = join;
     if (consul_has_lost_cluster(call->consul))
         consul_fail(call, ENGINE_TIMEOUT);
     else
-        pipeline_join_lane(&call->pipeline,
-                           is_txn(write) && consul_only_reads(write->txn.operations));
+        pipeline_join_lane(&call->pipeline, only_reads((struct consul_write *)call));
 }
 
 // ---------------------------------------------------------------- planning
@@ -101,6 +106,16 @@ static void plan(struct batch *batch) {
 
 // ---------------------------------------------------------------- the end
 
+static void reply(struct consul_write *write, uint64_t revision) {
+    static const char *const of_reads[] = {"X-Consul-Knownleader", "true", "X-Consul-Lastcontact",
+                                           "0"};
+    struct plain_response *response = &write->response;
+    if (is_txn(write)) consul_resolve_indexes(&response->body, revision);
+    if (only_reads(write)) memcpy(response->headers, of_reads, sizeof of_reads);
+    if (response->status != 500) response->content_type = CONSUL_JSON_TYPE;
+    consul_reply(&write->call, response);
+}
+
 static void answer(struct batch *batch, struct batch_member *member) {
     struct consul_write *write = write_of(member);
     struct consul_call *call = &write->call;
@@ -113,18 +128,20 @@ static void answer(struct batch *batch, struct batch_member *member) {
     } else if (write->is_unfinished) {
         consul_sync(call, join);
     } else {
-        if (is_txn(write)) consul_resolve_indexes(&write->response.body, batch->job.after);
-        if (write->response.status != 500) write->response.content_type = CONSUL_JSON_TYPE;
-        consul_reply(call, &write->response);
+        reply(write, batch->job.after);
     }
 }
 
 static void fail(struct batch *batch, struct batch_member *member, enum batch_fate fate,
                  uint16_t status) {
+    struct consul_write *write = write_of(member);
     if (fate == BATCH_REPEATED)
         pipeline_resume(member->pipeline);
+    else if (status == WIRE_TOO_LARGE && write->single.verb == CONSUL_DELETE_TREE &&
+             write->refusals++ < REFUSALS_MAX)
+        consul_sync(&write->call, join);
     else
-        consul_fail(&write_of(member)->call, fate == BATCH_UNKNOWN ? WIRE_UNKNOWN : status);
+        consul_fail(&write->call, fate == BATCH_UNKNOWN ? WIRE_UNKNOWN : status);
 }
 
 const struct batch_hooks consul_batch_hooks = {.batch_bytes = sizeof(struct consul_batch),
