@@ -6,9 +6,13 @@ foreach name : ['keys', 'sessions', 'queries', 'requests', 'operations']
     args: [serve_python.full_path(), '-m', 'unittest', 'test_' + name], env: consul_environment,
     depends: redis_programs, suite: ['cluster', 'mutants'], timeout: 300, priority: 5)
 endforeach
-test('consul_crowd', find_program('../own_network.sh'),
-  args: [serve_python.full_path(), '-m', 'unittest', 'test_crowd'], env: consul_environment,
-  depends: redis_programs, suite: ['cluster', 'full'], timeout: 600, priority: 20)
+foreach name : ['crowd', 'large_tree']
+  test('consul_' + name, find_program('../own_network.sh'),
+    args: [serve_python.full_path(), '-m', 'unittest', 'test_' + name], env: consul_environment,
+    depends: redis_programs, suite: ['cluster', 'full'], timeout: 600, priority: 20)
+endforeach
+test('consul_differential', find_program('differential.sh'), args: meson.project_build_root(),
+  depends: redis_programs, suite: ['clients', 'installed_clients'], timeout: 2 * cluster_timeout, priority: 200)
 test('consul_old_node', find_program('../gateway/old_node.sh'), args: meson.project_build_root(),
   env: consul_environment, depends: redis_programs, suite: ['cluster', 'full'], timeout: 1800, priority: 5)
 foreach class : ['Survival', 'Kept', 'Belief', 'Losses', 'Full']
