@@ -1,11 +1,13 @@
 // Any bytes from a client of the gateway. The first byte chooses what is sent before them, so that the fuzzer
 // gets past the headers, and how they are cut into reads. In the end, the server must hold nothing.
+// With its highest bit, the listener serves plain HTTP.
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "fuzz.h"
 #include "probe.h"
 #include "serve/connection.h"
+#include "serve/plain.h"
 
 #define HTTP2 "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"
 // Headers of stream 1, with a method of four letters.
@@ -40,6 +42,32 @@ static void add_wrapped(struct buffer *out, enum wrapping wrapping, struct bytes
     if (wrapping == CHUNK) buffer_add_text(out, "\r\n0\r\n\r\n");
 }
 
+static void echo_plainly(struct rpc_call *call, const ProtobufCMessage *message) {
+    const struct plain_request request = plain_request(call);
+    struct plain_response response = {200, PLAIN_TEXT_TYPE, {"X-Name", "value"}};
+    buffer_print(&response.body, "%s %s ", request.verb, request.target);
+    buffer_add(&response.body, request.body);
+    plain_respond(call, &response);
+    rpc_finish(call, RPC_OK, NULL);
+}
+
+static size_t choose_first(const char *target) {
+    return 0;
+}
+
+static void serve_plainly(struct server *server) {
+    static const struct rpc_method method = {.handle = echo_plainly};
+    static struct rpc_service service;
+    service = (struct rpc_service){&method,
+                                   1,
+                                   NULL,
+                                   probe_service.admit,
+                                   probe_service.release,
+                                   .choose_method = choose_first,
+                                   .token_header = "x-token"};
+    server_serve_plain(server, &service);
+}
+
 static void turn(struct server *server, int client) {
     uint8_t answer[16384];
     event_base_loop(server->loop, EVLOOP_ONCE | EVLOOP_NONBLOCK);
@@ -48,17 +76,17 @@ static void turn(struct server *server, int client) {
     probe_admit_waiting();
 }
 
-static void converse(struct server *server, struct bytes bytes, size_t step, bool stops) {
+static void converse(struct server *server, struct bytes bytes, size_t step, uint8_t choices) {
     int ends[2];
     MUST(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends) == 0);
-    connection_open(server, ends[0], (struct listener_kind){0});
+    connection_open(server, ends[0], (struct listener_kind){.is_plain = choices & 128});
     while (bytes.length > 0) {
         struct bytes part = bytes_head(bytes, step);
         (void)!write(ends[1], part.data, part.length);
         bytes = bytes_after(bytes, part.length);
         turn(server, ends[1]);
     }
-    if (stops) server_stop(server);
+    if (choices & 16) server_stop(server);
     turn(server, ends[1]);
     server_close(server);
     close(ends[1]);
@@ -72,13 +100,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static struct server *server;
     if (server == NULL) {
         server = server_create(event_base_new(), &options, NULL);
+        serve_plainly(server);
         MUST(server_open(server, &probe_service, NULL) && server_start(server, NULL));
     }
     if (size == 0 || size > 16000) return 0;
     struct buffer input = {0};
     buffer_add(&input, openings[data[0] % 8].start);
     add_wrapped(&input, openings[data[0] % 8].wrapping, (struct bytes){data + 1, size - 1});
-    converse(server, buffer_bytes(&input), data[0] & 8 ? 1 + size / 8 : SIZE_MAX, data[0] & 16);
+    converse(server, buffer_bytes(&input), data[0] & 8 ? 1 + size / 8 : SIZE_MAX, data[0]);
     buffer_clear(&input);
     probe_admit_waiting();
     while (probe_work() || server_flush(server)) continue;

@@ -35,6 +35,7 @@ if gateway
     'redis_libraries': gateway_redis_dep,
     'zookeeper_messages': [gateway_znodes_dep, engine_dep], 'zookeeper_tree': [gateway_znodes_dep, engine_dep]}
   fuzz_targets += {'import_replies': gateway_import_dep}
+  fuzz_targets += {'consul_texts': gateway_consul_dep, 'consul_entries': gateway_consul_dep}
 endif
 foreach name, dependency : fuzz_targets
   corpus = meson.current_source_dir() / 'corpus' / name
