@@ -45,6 +45,17 @@ class Keys(ConsulTest):
             indexes = sum(pool.map(write, clients), [])
         self.assertEqual(len(set(indexes)), 400)
 
+    def test_a_gateway_that_lags_gives_no_lock_to_a_second_holder(self):
+        first, second = self.client.session(), self.client.session()
+        for number in range(10):  # it may also hear of the change before it reads the request
+            key = f"{self.key}{number}"
+            self.assertIsNone(self.peer.get(key))
+            with self.other.paused():
+                self.peer.send("PUT", "kv/" + key, acquire=second)
+                self.client.put(self.top + "filler", b"%d" % number)  # it has asked for the next change
+                self.assertTrue(self.client.put(key, acquire=first))
+            self.assertIs(self.peer.read().json, False)
+
     def test_a_native_put_keeps_the_record_and_a_native_deletion_voids_it(self):
         self.client.put(self.key, flags=7)
         self.native("put", "consul/" + self.key, "native")
@@ -150,6 +161,7 @@ class Transactions(ConsulTest):
         self.assertIsNone(self.client.txn(operation("lock", self.key, Session=session), *fenced)["Errors"])
         with self.gateway.paused():
             self.client.send("PUT", "txn", [fenced[0], operation("set", self.top + "late")])
+            self.peer.put(self.top + "filler")  # the paused gateway has asked for the next change
             self.peer.destroy(session)
         self.assertEqual(self.client.read().status, 409)
         self.assertIsNone(self.peer.get(self.top + "late"))

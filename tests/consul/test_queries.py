@@ -7,6 +7,8 @@ from processes import eventually
 
 
 class Queries(ConsulTest):
+    """Each wait has 10 ms to spare, for the tick of the clock that timers use."""
+
     def test_a_write_wakes_only_the_queries_that_it_concerns(self):
         concerned = [self.block("kv/" + self.key), self.block("kv/" + self.top, recurse=True)]
         concerned.append(self.block("kv/" + self.key, keys=True))
@@ -34,13 +36,13 @@ class Queries(ConsulTest):
         index = self.client.get(self.key)["ModifyIndex"]
         for parameters in [{}, {"recurse": True}, {"stale": True}]:
             began = time.monotonic()
-            reply = self.client("GET", "kv/" + self.key, index=index, wait="200ms", **parameters)
+            reply = self.client("GET", "kv/" + self.key, index=index, wait="210ms", **parameters)
             self.assertEqual((reply.status, reply.index), (200, index))
             self.assertGreaterEqual(time.monotonic() - began, 0.2)
 
     def test_an_index_from_the_future_waits(self):
         began = time.monotonic()
-        self.peer.send("GET", "kv/" + self.key, index=2**64 - 1, wait="500ms")
+        self.peer.send("GET", "kv/" + self.key, index=2**64 - 1, wait="510ms")
         self.client.put(self.key)
         self.peer.read()
         self.assertGreaterEqual(time.monotonic() - began, 0.5)
