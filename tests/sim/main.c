@@ -152,28 +152,18 @@ static bool take_number(int o, uint64_t number, struct sim_plan *plan) {
     }
 }
 
-static const struct option names[] = {{"seed", required_argument, NULL, 's'},
-                                      {"seeds", required_argument, NULL, 'n'},
-                                      {"from", required_argument, NULL, 'f'},
-                                      {"jobs", required_argument, NULL, 'j'},
-                                      {"faulty", required_argument, NULL, 'F'},
-                                      {"calm", required_argument, NULL, 'C'},
-                                      {"without", required_argument, NULL, 'W'},
-                                      {"with", required_argument, NULL, 'A'},
-                                      {"nodes", required_argument, NULL, 'N'},
-                                      {"clients", required_argument, NULL, 'c'},
-                                      {"check-wake", no_argument, NULL, 'w'},
-                                      {"twice", no_argument, NULL, 't'},
-                                      {"hashes", no_argument, NULL, 'H'},
-                                      {"shrink", no_argument, NULL, 'S'},
-                                      {"verbose", no_argument, NULL, 'v'},
-                                      {"history", required_argument, NULL, 'y'},
-                                      {"open", no_argument, NULL, 'o'},
-                                      {"bft", no_argument, NULL, 'b'},
-                                      {"extra-liar", no_argument, NULL, 'x'},
-                                      {"plans", no_argument, NULL, 'p'},
-                                      {"help", no_argument, NULL, 'h'},
-                                      {0}};
+static const struct option names[] = {
+    {"seed", required_argument, NULL, 's'},    {"seeds", required_argument, NULL, 'n'},
+    {"from", required_argument, NULL, 'f'},    {"jobs", required_argument, NULL, 'j'},
+    {"faulty", required_argument, NULL, 'F'},  {"calm", required_argument, NULL, 'C'},
+    {"without", required_argument, NULL, 'W'}, {"with", required_argument, NULL, 'A'},
+    {"nodes", required_argument, NULL, 'N'},   {"clients", required_argument, NULL, 'c'},
+    {"check-wake", no_argument, NULL, 'w'},    {"twice", no_argument, NULL, 't'},
+    {"hashes", no_argument, NULL, 'H'},        {"shrink", no_argument, NULL, 'S'},
+    {"verbose", no_argument, NULL, 'v'},       {"history", required_argument, NULL, 'y'},
+    {"open", no_argument, NULL, 'o'},          {"bft", no_argument, NULL, 'b'},
+    {"extra-liar", no_argument, NULL, 'x'},    {"plans", no_argument, NULL, 'p'},
+    {"help", no_argument, NULL, 'h'},          {0}};
 
 static bool parse(int argc, char **argv, struct sim_plan *plan, enum mode *mode) {
     struct sim_options *options = &plan->options;
