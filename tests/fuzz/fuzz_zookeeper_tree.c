@@ -142,7 +142,7 @@ static void check_entry(const struct fuzz_world *world, const struct zk_entry *e
     struct zk_node node, parent;
     MUST(rebuilt != NULL && rebuilt->exists == entry->exists && rebuilt->births == entry->births);
     MUST(rebuilt->children.length == entry->children.length);
-    MUST(rebuilt->descendants == entry->descendants && rebuilt->entries == entry->entries);
+    MUST(rebuilt->descendants == entry->descendants);
     MUST(zk_node_read(&view, entry->path, &node) == entry->exists);
     if (entry->exists) zk_node_write_acl(&view, &node, acl);
     if (entry->exists) zk_node_read_data(&view, &node);

@@ -1,4 +1,4 @@
-"""Sequence numbers near 2^31."""
+"""Records that no gateway has written: sequence numbers near 2^31, and hostile ones."""
 
 import os
 import subprocess
@@ -10,16 +10,29 @@ from protocol import OPEN, SEQUENTIAL, Error
 LAST = 2**31 - 2
 
 
-def record_with(births):
+def write_records(paths, births=0, sets=0):
     """See gateway/zookeeper/tree/record.h."""
-    number = bytes(births >> shift & 0x7F | 0x80 * (shift < 28) for shift in range(0, 35, 7))
-    return b"Z" + bytes(11) + number + bytes(3)
+
+    def number(value):
+        return bytes(value >> shift & 0x7F | 0x80 * (shift < 28) for shift in range(0, 35, 7))
+
+    record = b"Z" + bytes(11) + number(births) + bytes(1) + number(sets) + bytes(1)
+    lines = "".join(f"{f'zookeeper{path}/'.encode().hex()} 0 0 {record.hex()}\n" for path in paths)
+    subprocess.run([os.environ["HIDE"], ENDPOINTS, "0"], input=lines, text=True, check=True)
+
+
+class Hostile(ZooKeeperTest):
+    def test_a_node_without_a_parent_is_outside_the_tree(self):
+        write_records([self.top + "/a/b/c", self.top + "/a/b/c/d"])
+        for client in [self.client, self.connect(self.another_gateway(PATIENT))]:
+            self.assertEqual(client.pipeline(("sync",), ("count", self.top))[1], 0)
+        self.client.pipeline(("create", self.top + "/a"), ("create", self.top + "/a/b"))
+        self.assertEqual(self.client("count", self.top), 4)
 
 
 class Sequences(ZooKeeperTest):
     def test_the_end_is_announced_and_refused(self):
-        line = f"{f'zookeeper{self.top}/'.encode().hex()} 0 0 {record_with(LAST).hex()}\n"
-        subprocess.run([os.environ["HIDE"], ENDPOINTS, "0"], input=line, text=True, check=True)
+        write_records([self.top], births=LAST)
         fresh = self.another_gateway(PATIENT)
         for gateway in [self.gateway, fresh]:
             eventually(lambda: gateway.metric("zookeeper_sequence") == LAST)

@@ -45,27 +45,13 @@ static struct zk_entry *add_entry(struct zk_tree *tree, struct bytes path) {
     return entry;
 }
 
-// With the entries of all its ancestors.
 static struct zk_entry *obtain(struct zk_tree *tree, struct bytes path) {
     struct zk_entry *entry = zk_index_find(tree, path);
-    if (entry != NULL) return entry;
-    entry = add_entry(tree, path);
-    for (struct zk_entry *child = entry; child != NULL && child->path.length > 1;) {
-        struct zk_entry *known = zk_index_find(tree, zk_path_parent(child->path));
-        child->parent = known != NULL ? known : add_entry(tree, zk_path_parent(child->path));
-        child->parent->entries++;
-        child = known != NULL ? NULL : child->parent;
-    }
-    return entry;
+    return entry != NULL ? entry : add_entry(tree, path);
 }
 
 static void prune(struct zk_tree *tree, struct zk_entry *entry) {
-    while (!entry->exists && entry->entries == 0) { // the root always exists
-        struct zk_entry *parent = entry->parent;
-        g_hash_table_remove(tree->entries, entry);
-        parent->entries--;
-        entry = parent;
-    }
+    if (!entry->exists && entry->children.length == 0) g_hash_table_remove(tree->entries, entry);
 }
 
 static void review_container(struct zk_tree *tree, struct zk_entry *entry) {
@@ -75,14 +61,19 @@ static void review_container(struct zk_tree *tree, struct zk_entry *entry) {
         g_hash_table_remove(tree->empty_containers, entry);
 }
 
+// A missing parent gets an entry, but its ancestors don't: one deep path would need thousands.
 static void set_existence(struct zk_tree *tree, struct zk_entry *entry, bool exists) {
     if (entry->exists == exists) return;
     entry->exists = exists;
-    if (entry->parent == NULL) return;
-    (exists ? g_queue_push_tail_link : g_queue_unlink)(&entry->parent->children, &entry->in_parent);
-    for (struct zk_entry *above = entry->parent; above != NULL; above = above->parent)
-        above->descendants += exists ? 1 : UINT32_MAX;
-    if (entry->parent->is_used_container) review_container(tree, entry->parent);
+    if (entry->path.length == 1) return;
+    struct zk_entry *parent = exists ? obtain(tree, zk_path_parent(entry->path)) : entry->parent;
+    uint32_t nodes = 1 + entry->descendants;
+    entry->parent = exists ? parent : NULL;
+    (exists ? g_queue_push_tail_link : g_queue_unlink)(&parent->children, &entry->in_parent);
+    for (struct zk_entry *above = parent; above != NULL; above = above->parent)
+        above->descendants += exists ? nodes : -nodes;
+    if (parent->is_used_container) review_container(tree, parent);
+    prune(tree, parent);
 }
 
 static void warn_about_births(const struct zk_entry *entry) {
@@ -192,6 +183,7 @@ void zk_index_hear(struct zk_tree *tree, const struct version *event,
     }
     const struct zk_record *before = read_record(event->older, &rooms[1]);
     bool existed = entry->exists, is_built_in = zk_path_is_built_in(entry->path);
+    if (existed && !is_built_in && after == NULL) note_loss(entry->parent, event->modified);
     tree->changed = event->modified;
     tree->ephemerals -= existed && before != NULL && before->owner != 0;
     take_record(tree, entry, after);
@@ -201,7 +193,6 @@ void zk_index_hear(struct zk_tree *tree, const struct version *event,
     change.was_deleted = existed && (!entry->exists || is_reborn);
     change.was_created = entry->exists && (!existed || is_reborn);
     change.sets = after != NULL ? MIN(after->sets, CONCLAVE_LONG_STEPS_MAX) : 0;
-    if (change.was_deleted) note_loss(entry->parent, event->modified);
     if (change.was_deleted || change.was_created || change.sets > 0) tell(context, &change);
     prune(tree, entry);
 }

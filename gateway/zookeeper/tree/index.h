@@ -8,15 +8,14 @@
 
 #include "record.h"
 
-// Of a node, or of a path that only has such nodes below it. Others than gateways can cause that.
+// Of a node, or of a missing one that has children. Others than gateways can cause that.
 struct zk_entry {
     struct bytes name; // as its record is stored
     struct bytes path;
-    struct zk_entry *parent; // NULL: it is the root
+    struct zk_entry *parent; // NULL: it is the root, or does not exist
     GQueue children;         // that exist, in no order
     GList in_parent;
-    uint32_t entries;     // that have it as their parent
-    uint32_t descendants; // that exist
+    uint32_t descendants; // that can be reached through children
     uint32_t births;      // as in its record, but at most UINT32_MAX
     uint64_t bereaved;    // the zxid at which it last lost a child, or a later one
     bool exists;
