@@ -29,6 +29,14 @@ class Hostile(ZooKeeperTest):
         self.client.pipeline(("create", self.top + "/a"), ("create", self.top + "/a/b"))
         self.assertEqual(self.client("count", self.top), 4)
 
+    def test_a_count_of_sets_repeats_only_the_events_of_persistent_watches(self):
+        write_records([self.top])  # the next record then has the same czxid
+        self.client.pipeline(("sync",), ("exists", self.top, True), ("add_watch", "/", 1))
+        self.peer.pipeline(("sync",), ("exists", self.top, True))
+        write_records([self.top], sets=2**30)
+        self.assertEqual(self.client.take_events(), [("changed", self.top)] * 8192)
+        self.assertEqual(self.peer.take_events(), [("changed", self.top)])
+
 
 class Sequences(ZooKeeperTest):
     def test_the_end_is_announced_and_refused(self):

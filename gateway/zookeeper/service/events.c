@@ -5,7 +5,7 @@ struct zk_firing {
     struct zookeeper *zookeeper;
     enum zk_event event;
     struct bytes path;
-    uint64_t revision;
+    uint64_t revision, times;
     bool has_node; // it is read only if somebody watches
     struct zk_view view;
     struct zk_node node;
@@ -59,14 +59,20 @@ static void visit(void *context, struct zk_client *client) {
     struct zk_firing *firing = context;
     if (client->pipeline.is_over || client->connection == NULL) return;
     if (!firing->has_node) read_node(firing);
-    if (zk_node_allows(&firing->view, &firing->node, &client->caller, ZK_MAY_READ))
+    if (!zk_node_allows(&firing->view, &firing->node, &client->caller, ZK_MAY_READ)) return;
+    for (uint64_t i = 0; i < firing->times && !client->pipeline.is_over; i++)
         send_event(client, firing->event, firing->path);
+}
+
+static void fire_times(struct zookeeper *zookeeper, enum zk_event event, struct bytes path,
+                       uint64_t revision, uint64_t times) {
+    zk_watches_fire(&zookeeper->watches, event, path, visit,
+                    &(struct zk_firing){zookeeper, event, path, revision, times});
 }
 
 static void fire(struct zookeeper *zookeeper, enum zk_event event, struct bytes path,
                  uint64_t revision) {
-    zk_watches_fire(&zookeeper->watches, event, path, visit,
-                    &(struct zk_firing){zookeeper, event, path, revision});
+    fire_times(zookeeper, event, path, revision, 1);
 }
 
 // ---------------------------------------------------------------- the mirror
@@ -85,8 +91,9 @@ static void take_change(void *zookeeper, const struct zk_change *change) {
         fire(zookeeper, ZK_CREATED, change->path, change->revision);
         fire(zookeeper, ZK_CHILDREN_CHANGED, zk_path_parent(change->path), change->revision);
     }
-    for (uint64_t i = 0; i < change->sets; i++)
-        fire(zookeeper, ZK_DATA_CHANGED, change->path, change->revision);
+    if (change->sets > 0) fire(zookeeper, ZK_DATA_CHANGED, change->path, change->revision);
+    if (change->sets > 1) // only persistent watches are left
+        fire_times(zookeeper, ZK_DATA_CHANGED, change->path, change->revision, change->sets - 1);
 }
 
 void zk_events_hear(void *context, const struct version *event) {
