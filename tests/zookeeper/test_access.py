@@ -80,6 +80,15 @@ class Access(ZooKeeperTest):
         self.peer("close")
         self.assertEqual(self.native("internal", "list", "zookeeper" + self.top).count("\n"), before)
 
+    def test_one_request_cannot_check_a_long_list_without_end(self):
+        acl = [(READ, "digest", digest(f"user{number}:x")) for number in range(1000)] + OPEN
+        node = self.client("create", self.top + "/a", b"", acl)
+        self.assertEqual(self.client("multi_read", [("children", node)] * 100), [[]] * 100)
+        self.assertEqual(self.client("multi_read", [("children", node)] * 1000), Error.BAD_ARGUMENTS)
+        self.assertIn(Error.BAD_ARGUMENTS, self.client("multi", [("check", node, 0)] * 1000))
+        self.client.send(("set_watches", 0, [node] * 1000, [], []))
+        self.assert_closed(self.client)
+
     def test_the_super_user_may_do_everything(self):
         client = self.another_gateway(f"{PATIENT}super_user = digest:{digest('root:word')}").connect()
         self.assertEqual(client("get", self.node), Error.NO_AUTH)

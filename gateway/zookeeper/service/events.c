@@ -135,10 +135,11 @@ static enum zk_event find_missed(const struct zk_view *view, enum zk_vector vect
 
 // False: the watch has no room.
 static bool renew_watch(struct zk_client *client, enum zk_vector vector, struct bytes path,
-                        int64_t zxid) {
+                        int64_t zxid, uint32_t *acl_parts) {
     static const enum zk_watch_mode modes[VECTORS] = {
         ZK_WATCH_DATA, ZK_WATCH_DATA, ZK_WATCH_CHILDREN, ZK_WATCH_PERSISTENT, ZK_WATCH_RECURSIVE};
-    const struct zk_view view = zk_view_of_present(&client->zookeeper->tree);
+    struct zk_view view = zk_view_of_present(&client->zookeeper->tree);
+    view.acl_parts = acl_parts;
     struct zk_node node;
     bool exists = zk_node_read(&view, path, &node);
     enum zk_event missed = find_missed(&view, vector, exists ? &node : NULL, zxid);
@@ -151,13 +152,15 @@ static bool renew_watch(struct zk_client *client, enum zk_vector vector, struct 
 
 bool zk_events_catch_up(struct zk_client *client, const struct zk_operation *operation) {
     struct jute_reader list = {operation->list};
+    uint32_t acl_parts = 0;
     enum zk_vector end = operation->type == ZK_SET_WATCHES ? OF_PERSISTENT : VECTORS;
     for (enum zk_vector vector = 0; vector < end; vector++) {
         for (uint32_t left = jute_read_count(&list); left > 0; left--) {
             struct bytes path = jute_read_bytes(&list);
             if (zk_path_is_valid(path) && zk_may_see(client, path) &&
-                !renew_watch(client, vector, path, operation->zxid))
+                !renew_watch(client, vector, path, operation->zxid, &acl_parts))
                 return false;
+            if (acl_parts > ZK_REQUEST_PARTS_MAX) return false;
         }
     }
     return true;

@@ -9,7 +9,8 @@ struct zk_reading {
     struct zk_client *client;
     struct zk_view view;
     GByteArray *out;
-    bool is_last; // the connection ends after this reply
+    bool is_last;       // the connection ends after this reply
+    uint32_t acl_parts; // see struct zk_view
 };
 
 // ---------------------------------------------------------------- permissions
@@ -136,7 +137,9 @@ static enum zk_error read_several(const struct zk_reading *reading, struct bytes
         zk_write_result(reading->out, next.type);
         enum zk_error error = (next.type == ZK_GET_DATA ? get_data : get_children)(reading, &next);
         if (error != ZK_OK) zk_write_failure(g_byte_array_set_size(reading->out, at), error);
-        if (reading->out->len - first <= REPLY_BYTES_MAX) continue;
+        if (reading->out->len - first <= REPLY_BYTES_MAX &&
+            reading->acl_parts <= ZK_REQUEST_PARTS_MAX)
+            continue;
         metrics[COUNT_ZOOKEEPER_OVERSIZED]++;
         return ZK_BAD_ARGUMENTS;
     }
@@ -261,6 +264,7 @@ void zk_answer(struct zk_client *client, const struct zk_request *request) {
     uint64_t began_ns = share_work_clock_ns(share);
     struct zk_reading reading = {client, zk_view_of_present(&client->zookeeper->tree),
                                  client->output, request->form == ZK_UNKNOWN_TYPE};
+    reading.view.acl_parts = &reading.acl_parts;
     if (!prepare(client, request)) {
         zk_end(client);
         return;

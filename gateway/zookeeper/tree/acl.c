@@ -57,8 +57,11 @@ static bool is_in_network(struct bytes address, struct bytes id) {
 // ---------------------------------------------------------------- callers
 
 static bool matches(const struct zk_caller *caller, struct zk_acl_entry entry) {
+    if (is(entry.scheme, "digest"))
+        return caller->digests != NULL && g_hash_table_contains(caller->digests, &entry.id);
     for (struct jute_reader ids = ids_of(caller); ids.rest.length > 0;) {
         struct zk_acl_entry own = zk_read_acl_entry(&ids);
+        if (is(own.scheme, "digest")) break;
         if (bytes_equal(own.scheme, entry.scheme) &&
             (is(own.scheme, "ip") ? is_in_network(own.id, entry.id)
                                   : bytes_equal(own.id, entry.id)))
@@ -74,6 +77,10 @@ bool zk_caller_add(struct zk_caller *caller, const char *scheme, const char *id,
     if (ids_of(caller).rest.length + entry.id.length > IDS_BYTES_MAX) return false;
     if (caller->ids == NULL) caller->ids = g_byte_array_new();
     zk_write_acl_entry(caller->ids, entry);
+    if (is(entry.scheme, "digest")) {
+        if (caller->digests == NULL) caller->digests = table_of_bytes(g_free);
+        g_hash_table_add(caller->digests, bytes_copy(entry.id));
+    }
     g_autofree char *whole = g_strconcat(scheme, ":", id, NULL);
     caller->is_super |= strcmp(whole, super_user) == 0;
     return true;
@@ -124,6 +131,7 @@ void zk_caller_describe(const struct zk_caller *caller, GByteArray *out) {
 
 void zk_caller_clear(struct zk_caller *caller) {
     g_clear_pointer(&caller->ids, g_byte_array_unref);
+    g_clear_pointer(&caller->digests, g_hash_table_unref);
 }
 
 // ---------------------------------------------------------------- lists

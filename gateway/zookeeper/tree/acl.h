@@ -5,8 +5,9 @@
 
 #include "zookeeper/jute/messages.h"
 
-struct zk_caller {   // whom a connection has proved to be. Start with zeros
-    GByteArray *ids; // entries of an ACL, without a count. NULL: there are none
+struct zk_caller {       // whom a connection has proved to be. Start with zeros
+    GByteArray *ids;     // entries of an ACL, without a count. NULL: there are none
+    GHashTable *digests; // the ids of that scheme, which come last in `ids`. NULL: there are none
     bool is_super;
 };
 

@@ -60,6 +60,7 @@ static void replace_acl(struct zk_writer *writer, struct zk_node *node, struct b
     uint64_t lease = node->slot->now.has_new_ttl ? node->slot->now.lease
                      : node->slot->base != NULL  ? node->slot->base->lease
                                                  : 0;
+    zk_view_count_parts(&writer->view, parts);
     for (uint32_t i = 0; i < MAX(parts, old_parts); i++) {
         struct key_slot *slot = store_find_internal(
             store, zk_name_of_part(&writer->view.tree->layout, node->path, (uint8_t)i));
@@ -319,6 +320,7 @@ bool zk_is_change(int32_t type) {
 // In a multi, the mode decides whether a node is a container, and whether it has a TTL.
 static enum zk_error run_operations(struct zk_writer *writer, struct bytes operations) {
     struct jute_reader list = {operations};
+    writer->view.acl_parts = &writer->acl_parts;
     for (struct zk_operation next; zk_next_operation(&list, &next); writer->operation++) {
         if (next.type == ZK_CREATE_TTL) next.type = ZK_CREATE;
         if (is_creation(next.type) && next.number == ZK_MODE_CONTAINER)
@@ -326,7 +328,8 @@ static enum zk_error run_operations(struct zk_writer *writer, struct bytes opera
         zk_write_result(writer->reply, next.type == ZK_CREATE_CONTAINER ? ZK_CREATE_2 : next.type);
         enum zk_error error = run_operation(writer, &next);
         const struct store_totals *totals = &writer->view.store->totals;
-        if (totals->guards + totals->actions > store_steps_max(writer->view.store))
+        if (totals->guards + totals->actions > store_steps_max(writer->view.store) ||
+            writer->acl_parts > ZK_REQUEST_PARTS_MAX)
             store_fail(writer->view.store, STORE_TOO_MANY_CHANGES);
         if (error != ZK_OK || writer->view.store->failure != STORE_GOOD) return error;
     }

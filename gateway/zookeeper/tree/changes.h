@@ -23,6 +23,7 @@ struct zk_writer { // for one request
     // commit.
     bool must_wait;
     uint32_t operation; // of a multi, that has run last
+    uint32_t acl_parts; // of a multi: see struct zk_view
 };
 
 bool zk_is_change(int32_t type);

@@ -106,6 +106,7 @@ struct zk_stat zk_node_stat(const struct zk_node *node) {
 // Parts change only together with their record, so they need no guard.
 void zk_node_write_acl(const struct zk_view *view, const struct zk_node *node, GByteArray *out) {
     size_t at = out->len;
+    zk_view_count_parts(view, zk_record_parts(&node->record));
     jute_write_raw(out, node->record.acl_bytes == 0 ? zk_open_acl() : node->record.acl);
     for (uint32_t i = 0; i < zk_record_parts(&node->record); i++)
         jute_write_raw(

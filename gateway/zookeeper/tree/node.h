@@ -9,7 +9,15 @@ struct zk_view {
     const struct zk_tree *tree;
     struct key_store *store; // NULL: it sees the mirror ...
     uint64_t revision;       // ... at this revision
+    uint32_t *acl_parts;     // NULL, or counts the parts of long ACLs that a request has handled
 };
+
+// A small request can name a node with a long ACL many times, and would stall the gateway.
+#define ZK_REQUEST_PARTS_MAX 32768u
+
+static inline void zk_view_count_parts(const struct zk_view *view, uint32_t parts) {
+    if (view->acl_parts != NULL) *view->acl_parts += parts;
+}
 
 static inline struct zk_view zk_view_of_present(const struct zk_tree *tree) {
     return (struct zk_view){tree, NULL, mirror_state(tree->mirror)->complete};
