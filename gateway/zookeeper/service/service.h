@@ -177,6 +177,10 @@ void zk_events_hear(void *zookeeper, const struct version *event);     // of an 
 void zk_events_hear_key(void *zookeeper, const struct version *event); // of any other
 // Sends those that have waited. False: the rights of its user are not current.
 bool zk_events_flush(struct zk_client *client);
+// The same, before a reply that is ready. That needs no rights unless an event waits.
+static inline bool zk_events_precede_reply(struct zk_client *client) {
+    return client->inbox == NULL || zk_events_flush(client);
+}
 // The request setWatches, without its reply. False: the watches have no room.
 bool zk_events_catch_up(struct zk_client *client, const struct zk_operation *operation);
 

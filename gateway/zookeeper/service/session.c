@@ -107,7 +107,7 @@ void zk_session_review(struct zk_client *client, uint64_t now_ns) {
 
 static void take_closed(void *context, uint16_t status) {
     struct zk_client *client = context;
-    if (status == WIRE_OK && zk_events_flush(client)) {
+    if (status == WIRE_OK && zk_events_precede_reply(client)) {
         zk_end_reply(client->output, zk_begin_reply(client->output, zk_head(client)->xid),
                      zk_last_zxid(client->zookeeper), ZK_OK);
         zk_send(client);

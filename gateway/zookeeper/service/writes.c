@@ -175,7 +175,7 @@ static void send_replies(struct zk_client *client, GByteArray *replies) {
         zk_set_reply_zxid(replies, replies->len - packets.rest.length, zxid);
         (void)jute_read_bytes(&packets);
     }
-    if (!client->pipeline.is_over && !zk_events_flush(client))
+    if (!client->pipeline.is_over && !zk_events_precede_reply(client))
         zk_end_for(client, COUNT_ZOOKEEPER_UNAVAILABLE);
     share_charge(pipeline_share(&client->pipeline), (uint64_t)replies->len * SHARE_BYTE_NS);
     jute_write_raw(client->output, (struct bytes){replies->data, replies->len});

@@ -1,4 +1,6 @@
 """docs/reference/zookeeper.md: a role for one subtree can read, watch and change nothing else."""
+from concurrent.futures import ThreadPoolExecutor
+
 from doors import Denied, ZooKeeper, ZooKeeperConnection
 from protocol import ALL, EPHEMERAL, OPEN, READ, Error, Session, ask
 from table import is_denied, raises, row
@@ -70,6 +72,18 @@ def a_smaller_role_silences_only_the_watches_that_it_no_longer_allows(case):
     client.events.clear()
     writer.pipeline(("create", mine + "/lost"), ("create", mine + "/kept"))
     assert client.take_events() == [("created", mine + "/kept")]
+
+
+@row(only=ZooKeeper)
+def a_change_of_another_role_closes_no_connection(case):
+    client, other, (mine, _) = connect(case), case.user(), roots(case)
+    node = client("create", mine + "/a")
+    with ThreadPoolExecutor(1) as admin:
+        changes = [admin.submit(case.admin, "role", "set", other.name, f"read:{number}") for number in range(30)]
+        while not changes[-1].done():
+            client.checked(*[("set", node, b"")] * 20)
+    for change in changes:
+        change.result()
 
 
 @row(only=ZooKeeper)
