@@ -85,19 +85,25 @@ static void warn_about_births(const struct zk_entry *entry) {
              shown, entry->births);
 }
 
-// A search for the new maximum needs more births than there are entries, so it is rare.
+// A search for a new maximum needs more births than there are entries, so it is rare.
 static void set_births(struct zk_tree *tree, struct zk_entry *entry, uint64_t births) {
     uint32_t old = entry->births;
-    GHashTableIter each;
     entry->births = (uint32_t)MIN(births, UINT32_MAX);
     if (old <= BIRTHS_ALERT && entry->births > BIRTHS_ALERT) warn_about_births(entry);
     tree->most_births = MAX(tree->most_births, entry->births);
-    if (entry->births >= old || old < tree->most_births || old <= g_hash_table_size(tree->entries))
-        return;
+    tree->has_lost_most |=
+        entry->births < old && old == tree->most_births && old > g_hash_table_size(tree->entries);
+}
+
+uint64_t zk_index_most_births(struct zk_tree *tree) {
+    GHashTableIter each;
+    if (!tree->has_lost_most) return tree->most_births;
+    tree->has_lost_most = false;
     tree->most_births = 0;
     g_hash_table_iter_init(&each, tree->entries);
     for (gpointer other; g_hash_table_iter_next(&each, &other, NULL);)
         tree->most_births = MAX(tree->most_births, ((struct zk_entry *)other)->births);
+    return tree->most_births;
 }
 
 // `record` is NULL if there is none.

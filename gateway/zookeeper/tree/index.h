@@ -29,12 +29,15 @@ struct zk_tree {
     GHashTable *empty_containers; // entries of those that have had a child
     uint64_t changed;             // no zxid of a node has a later revision
     uint64_t ephemerals;          // how many nodes are
-    uint64_t most_births;         // of any node. A small number may be that of a deleted one
+    uint64_t most_births;         // no node has more
+    bool has_lost_most;           // the node that had them is gone
 };
 
 void zk_index_build(struct zk_tree *tree); // while the mirror is open
 void zk_index_clear(struct zk_tree *tree); // it need not be built
 struct zk_entry *zk_index_find(const struct zk_tree *tree, struct bytes path); // or NULL
+// Of any node. A small number may be that of a deleted one. It may have to look at all nodes.
+uint64_t zk_index_most_births(struct zk_tree *tree);
 
 struct zk_change { // what one revision has done to a node, in this order
     bool was_deleted, was_created;
