@@ -99,15 +99,13 @@ static void write_record(struct image_writer *writer, GByteArray *out, enum kind
 
 #define BYTES_OF(object) ((struct bytes){(const uint8_t *)&(object), sizeof(object)})
 
-// The feed also brings the internal keys of other prefixes, such as their published messages, and
-// who has their leases. A gateway that gets the image may have no right to read those.
+// The shared keys also say who has the leases of other prefixes. A gateway that gets the image may
+// have no right to read those.
 static bool is_foreign(const struct mirror *mirror, const struct mirror_key *key) {
     struct bytes name = key->name;
     int64_t id;
-    if (!key->internal) return false;
-    if (name.length == 0 || name.data[0] != WIRE_INTERNAL_SHARED)
-        return !bytes_begin_with(name, mirror->prefix);
-    return name.length > 1 && name.data[1] == 'l' && !names_read_lease(mirror->prefix, name, &id);
+    return key->internal && name.length > 1 && name.data[0] == WIRE_INTERNAL_SHARED &&
+           name.data[1] == 'l' && !names_read_lease(mirror->prefix, name, &id);
 }
 
 // `version` may be NULL. To leave it out is work too, so that brings the end nearer.
