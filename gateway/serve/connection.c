@@ -55,8 +55,8 @@ static void report_tls_failure(struct connection *connection) {
     const char *reason = tls_take_error();
     metrics[COUNT_TLS_FAILURES]++;
     server_warn(connection->server,
-                "TLS with a client at %s failed: %s. Check that it uses TLS, as with https:// or "
-                "rediss://, and check the certificates of both sides",
+                "TLS with a client at %s failed: %s. Check that it uses TLS, as with https://, "
+                "rediss:// or zks://, and check the certificates of both sides",
                 host, verdict != X509_V_OK ? X509_verify_cert_error_string(verdict) : reason);
 }
 
