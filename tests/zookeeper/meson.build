@@ -14,5 +14,5 @@ foreach class : ['Survival', 'Belief', 'Losses', 'Full', 'Fairness']
 endforeach
 test('zookeeper_differential', find_program('differential.sh'), args: meson.project_build_root(),
   depends: redis_programs, suite: ['clients', 'installed_clients'], timeout: 2 * cluster_timeout, priority: 200)
-test('zookeeper_old_node', find_program('old_node.sh'), args: meson.project_build_root(),
+test('zookeeper_old_node', find_program('../gateway/old_node.sh'), args: meson.project_build_root(),
   env: zookeeper_environment, depends: redis_programs, suite: ['cluster', 'full'], timeout: 1800, priority: 5)

@@ -1,32 +1,16 @@
 """What an operator sees of ZooKeeper's nodes and gateways, and does to them with `conclave`."""
 
-import http.client
 import json
-import os
 import re
-import subprocess
 import unittest
-from contextlib import closing
 
 from base import PATIENT, ZooKeeperTest
-from processes import ENDPOINTS, PATIENCE_S, eventually, has_own_network, start
+from operators import ProgramsTest, conclave, fetch, has_old_node, listening_ports
+from processes import PATIENCE_S, eventually
 from protocol import ALL, EPHEMERAL, OPEN, Client, Error, ask
 
 LONG_ACL = OPEN + [(ALL, "ip", f"10.0.0.{number}") for number in range(60)]
 ALONE = "--listen off --zookeeper-listen 127.0.0.1:2181 --status-listen 127.0.0.1:2381"
-
-
-def conclave(*words):
-    """Returns all that it has printed."""
-    command = [os.environ["CONCLAVE"], *words, "--endpoints", ENDPOINTS]
-    return subprocess.run(command, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
-
-
-def fetch(port, page):
-    with closing(http.client.HTTPConnection("127.0.0.1", port, PATIENCE_S)) as connection:
-        connection.request("GET", "/" + page)
-        answer = connection.getresponse()
-        return answer.status, answer.read().decode()
 
 
 class InternalKeys(ZooKeeperTest):
@@ -92,49 +76,28 @@ class Gateways(ZooKeeperTest):
             odd.stop()
 
 
-@unittest.skipUnless(has_own_network(), "the usual ports may belong to others")
-class ProgramsTest(unittest.TestCase):
-    def run_until(self, words, *command):
-        """Returns what it has printed up to these words."""
-        process, text = start(*command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT), ""
-        self.addCleanup(process.communicate)
-        self.addCleanup(process.terminate)
-        while words not in text:
-            text += (line := process.stdout.readline())
-            self.assertTrue(line, text)
-        return text
-
-    def start_dev(self, options):
-        return self.run_until("Ctrl-C", os.environ["CONCLAVE"], "dev", "--durability", "memory", *options.split())
-
-    def start_gateway(self, options):
-        self.run_until("ready for Zoo", os.environ["GATEWAY"], "--endpoints", ENDPOINTS, *options.split())
-
-
 class Starting(ProgramsTest):
+    title = "ZooKeeper"
+
     def assert_serves(self, port):
         client = Client(port, patience_s=PATIENCE_S)
         self.addCleanup(client.close)
         self.assertEqual(client("create", "/greeting", b"hello"), "/greeting")
 
-    def listening_ports(self):
-        with open("/proc/net/tcp") as file:
-            return {int(row[1][-4:], 16) for row in map(str.split, file) if row[3] == "0A"}
-
     def test_dev_opens_no_port_for_it_by_default(self):
         self.assertNotIn("ZooKeeper", self.start_dev("--nodes 1 --redis-port 6379"))
-        self.assertEqual(self.listening_ports(), {2379, 6379, 7100})
+        self.assertEqual(listening_ports(), {2379, 6379, 7100})
 
     def test_dev_serves_it_beside_the_others(self):
         text = self.start_dev("--nodes 1 --groups 2 --zookeeper-port 2200")
         self.assertIn("zkCli.sh -server 127.0.0.1:2200 create /greeting hello", text)
-        self.assertEqual(self.listening_ports(), {2200, 2379, 6379, 7100})
+        self.assertEqual(listening_ports(), {2200, 2379, 6379, 7100})
         self.assert_serves(2200)
         self.assertIn("hello", conclave("get", "{etcd}/zookeeper/greeting"))
 
     def test_dev_serves_it_alone_in_the_byzantine_mode(self):
         self.start_dev("--protocol bft --etcd-port 0 --zookeeper-port 2181")
-        self.assertEqual(self.listening_ports(), {2181, 7100})
+        self.assertEqual(listening_ports(), {2181, 7100})
         self.assert_serves(2181)
 
     def test_a_gateway_for_it_alone_has_health_and_metrics(self):
@@ -147,10 +110,12 @@ class Starting(ProgramsTest):
             self.assertEqual((status, text in body), (200, True), page)
 
 
-@unittest.skipUnless("OLD_CONCLAVE" in os.environ, "old_node.sh runs it")
+@unittest.skipUnless(has_old_node(), "old_node.sh runs it")
 class OldNode(ProgramsTest):
+    title = "ZooKeeper"
+
     def test_a_gateway_is_ready_only_if_it_serves_others(self):
-        self.run_until("Ctrl-C", os.environ["OLD_CONCLAVE"], *"dev --nodes 1 --durability memory --etcd-port 0".split())
+        self.start_old_node()
         self.start_gateway(ALONE)
         self.start_gateway("--zookeeper-listen 127.0.0.1:2182")
         eventually(lambda: fetch(2379, "readyz")[0] == 200 and "FEATURE LEVEL" in fetch(2381, "health")[1])
