@@ -30,7 +30,7 @@ foreach name, how : {'patroni': [300, 'patroni', 'etcd3'], 'differential': [150,
     'py_consul': [10, 'consul/python', 'py-consul'], 'python_consul': [5, 'consul/python', 'python-consul'],
     'tooz_consul': [80, 'consul/python', 'tooz-consul']}
   test(name, find_program(how[1] + '.sh'), args: [meson.project_build_root(), how.get(2, [])],
-    is_parallel: name not in ['redsync', 'pottery', 'kazoo'], # their suites allow a request under a second
+    is_parallel: name not in ['redsync', 'pottery', 'kazoo', 'py_consul'], # their suites allow a request little time
     depends: clients_programs, suite: ['clients', 'installed_clients'], timeout: cluster_timeout, priority: how[0])
 endforeach
 

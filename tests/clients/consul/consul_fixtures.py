@@ -1,11 +1,8 @@
 """A plugin of pytest for py-consul's tests. They expect a new container for each test, and get an emptied gateway."""
-import asyncio
 import os
 
 import consul
 import pytest
-
-SLOWDOWN = 50
 
 
 @pytest.fixture
@@ -15,10 +12,3 @@ def consul_port():
         client.session.destroy(session["ID"])
     client.kv.delete("", recurse=True)
     return int(os.environ["CONSUL_HTTP_ADDR"].split(":")[1]), client.agent.self()["Config"]["Version"]
-
-
-@pytest.fixture(autouse=True)
-def longer_pauses(monkeypatch):
-    """The tests order their requests with pauses of 10 ms, which is too little on a busy machine."""
-    sleep = asyncio.sleep
-    monkeypatch.setattr(asyncio, "sleep", lambda seconds: sleep(seconds * SLOWDOWN))
