@@ -156,8 +156,7 @@ class Round:
             send(client, query, side)
             replies.append(client.read())
             waited_s = time.monotonic() - began
-            has_waited = waited_s >= WAIT_S or tolerated.by(tolerated.a_wait_ends_within_a_tick, WAIT_S, waited_s)
-            assert has_waited, f"{Both._fields[side]} has not waited for {shorten(query)}"
+            assert waited_s >= WAIT_S, f"{Both._fields[side]} has not waited for {shorten(query)}"
         self.pair.compare(query._replace(path=choose(query.path, 0)), *replies)
         self.note(query, Both(*replies))
 

@@ -53,11 +53,6 @@ def only_its_own_subject_ends_a_query(path, real, has_begun):
     return real.status == 404 or (path.startswith("session/info/") and (has_begun or real.json != []))
 
 
-def a_wait_ends_within_a_tick(wait_s, waited_s):
-    """The gateway's timers use the kernel's coarse clock."""
-    return waited_s >= wait_s - 0.01
-
-
 # ---------------------------------------------------------------- texts
 
 

@@ -1,13 +1,29 @@
 """Blocking queries."""
 
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from base import ConsulTest
 from processes import eventually
 
 
 class Queries(ConsulTest):
-    """Each wait has 10 ms to spare, for the tick of the clock that timers use."""
+    def test_a_short_wait_never_ends_early(self):
+        self.client.put(self.key)
+        index = self.client.get(self.key)["ModifyIndex"]
+
+        def wait(number):
+            time.sleep(number % 10 / 1000)  # so that it begins anywhere between two ticks of a coarse clock
+            began = time.monotonic()
+            self.peer("GET", "kv/" + self.key, index=index, wait="18ms")
+            return time.monotonic() - began
+
+        busy = self.connect(self.other)
+        with ThreadPoolExecutor(1) as pool:
+            waits = [pool.submit(wait, number) for number in range(40)]
+            while not waits[-1].done():
+                busy("GET", "status/leader")  # it makes the gateway look at its timers
+        self.assertGreaterEqual(min(each.result() for each in waits), 0.018)
 
     def test_a_write_wakes_only_the_queries_that_it_concerns(self):
         concerned = [self.block("kv/" + self.key), self.block("kv/" + self.top, recurse=True)]
@@ -36,13 +52,13 @@ class Queries(ConsulTest):
         index = self.client.get(self.key)["ModifyIndex"]
         for parameters in [{}, {"recurse": True}, {"stale": True}]:
             began = time.monotonic()
-            reply = self.client("GET", "kv/" + self.key, index=index, wait="210ms", **parameters)
+            reply = self.client("GET", "kv/" + self.key, index=index, wait="200ms", **parameters)
             self.assertEqual((reply.status, reply.index), (200, index))
             self.assertGreaterEqual(time.monotonic() - began, 0.2)
 
     def test_an_index_from_the_future_waits(self):
         began = time.monotonic()
-        self.peer.send("GET", "kv/" + self.key, index=2**64 - 1, wait="510ms")
+        self.peer.send("GET", "kv/" + self.key, index=2**64 - 1, wait="500ms")
         self.client.put(self.key)
         self.peer.read()
         self.assertGreaterEqual(time.monotonic() - began, 0.5)

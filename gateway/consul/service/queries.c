@@ -48,8 +48,14 @@ static void take_gap(struct watcher *watcher) {
     wake(OBJECT_OF(watcher, consul_query, watcher));
 }
 
+// The clock of timers is coarse, so they can be early.
 static void take_deadline(int fd, short what, void *context) {
     struct consul_query *query = context;
+    uint64_t now_ns = node_clock_ns();
+    if (now_ns < query->deadline_ns) {
+        timer_start(&query->timer, query->deadline_ns - now_ns + MS_NS);
+        return;
+    }
     query->index = 0;
     wake(query);
 }
