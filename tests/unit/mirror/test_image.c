@@ -126,8 +126,8 @@ static void what_is_left_out_takes_many_calls_too(void **state) {
     struct mirror *mirror = mirror_create(TEXT("a/"), MIB);
     mirror_open(mirror, 1, 1);
     for (uint32_t i = 0; i < 1000; i++) {
-        g_autofree char *name = g_strdup_printf("b/%u", i);
-        mirror_apply(mirror, &(struct record){bytes_of_text(name), {0}, 2, 2, 1, .internal = true});
+        const struct stored_name name = names_of_lease(TEXT("b/"), names_of_etcd(i + 1));
+        mirror_apply(mirror, &(struct record){stored_bytes(&name), {0}, 2, 2, 1, .internal = true});
     }
     mirror_advance(mirror, 2, 1, 0);
     g_autoptr(GByteArray) image = g_byte_array_new();
