@@ -39,8 +39,8 @@ uint64_t tally_mark_revision(const struct mirror *mirror, uint64_t lease); // 0:
 struct stored_name tally_name_of_all(struct bytes prefix);
 // False: the internal key with this name is no part of a tally.
 bool tally_read_key(struct bytes prefix, struct bytes key, struct tally_id *id, uint64_t *lease);
-// The subscribers at all gateways but one. If *name is NULL, it sets that as store_copy_name() does.
-// It returns 0 if no tally has a name that fits the id.
+// The subscribers at all gateways but one. If *name is NULL, it sets that as store_copy_name()
+// does. It returns 0 if no tally has a name that fits the id.
 uint64_t tally_sum(const struct mirror *mirror, struct tally_id id, uint64_t own_lease,
                    struct bytes **name);
 
