@@ -1,7 +1,9 @@
 """Sessions and blocking queries while gateways, nodes and the network fail."""
 
+import shutil
 import time
 from contextlib import ExitStack
+from pathlib import Path
 
 from api import operation
 from base import Gateway
@@ -204,6 +206,35 @@ class Losses(FaultTest):
         query = self.block(gateway, "kv/old")
         client.destroy(saved_session)
         self.assertNotIn("Session", query.read().json[0])
+
+    def test_a_holder_hears_that_a_new_cluster_lacks_its_lock(self):
+        gateway = self.gateway()
+        client = self.connect(gateway)
+        for number in range(100):  # the new cluster does not reach these revisions
+            client.put("filler", b"%d" % number)
+        self.hold(gateway, TTL="1h")
+        queries = [self.block(gateway), self.block(gateway, recurse=True)]
+        self.kill_nodes()
+        shutil.rmtree(f"{self.folder}/data1")
+        self.start_nodes()
+        self.assertLessEqual({query.read().status for query in queries}, {404, 500})
+
+    def test_a_new_gateway_tells_of_a_session_that_ended_before_its_history(self):
+        self.kill_nodes()
+        settings = Path(self.folder, "node1.ini")
+        settings.write_text(settings.read_text().replace("history = 4MiB", "history = 64KiB"))
+        self.start_nodes()
+        client = self.connect(self.gateway())
+        elsewhere = Gateway(self.folder, "prefix = elsewhere/", self.endpoints)
+        self.addCleanup(elsewhere.stop)
+        session, other = client.session(), self.connect(elsewhere)
+        index = client("GET", "session/list").index
+        client.destroy(session)
+        for _ in range(200):  # the node's history overflows, and no key changes
+            other.destroy(other.session(Name="x" * 600))
+        client = self.connect(self.gateway())
+        for path in "session/list", "session/info/" + session:
+            self.assertEqual(answered(client, "GET", path, index=index).json, [])
 
     def test_a_gateway_stops_while_calls_of_each_kind_are_open(self):
         gateway = self.gateway()

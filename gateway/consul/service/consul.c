@@ -76,19 +76,17 @@ static void lose_mirror(void *consul) {
     wake_all(consul);
 }
 
-// Sessions may have ended before the horizon.
+// The horizon is only for keys. The mirror may lack the end of a session at any earlier revision.
 static void survey(struct consul *consul) {
-    const struct mirror_state *state = mirror_state(consul->layout.mirror);
+    uint64_t complete = mirror_state(consul->layout.mirror)->complete;
     struct stored_name room[2];
     struct cursor cursor = consul_session_cursor(&consul->layout, room);
     int64_t number;
-    consul->sessions_changed = MAX(state->horizon, 1);
+    consul->sessions_changed = MAX(complete, 1);
     metrics[GAUGE_CONSUL_SESSIONS] = 0;
-    for (const struct mirror_key *key; (key = cursor_next_key(&cursor)) != NULL;) {
-        if (!consul_number_of_session(&consul->layout, key->name, &number)) continue;
-        consul->sessions_changed = MAX(consul->sessions_changed, key->newest->modified);
-        metrics[GAUGE_CONSUL_SESSIONS] += key_version(key, state->complete) != NULL;
-    }
+    for (const struct version *each; (each = cursor_next(&cursor, complete)) != NULL;)
+        metrics[GAUGE_CONSUL_SESSIONS] +=
+            consul_number_of_session(&consul->layout, each->key->name, &number);
     consul_sweeper_begin(consul);
     probe(consul, consul_now_ns(consul));
 }

@@ -17,6 +17,7 @@ struct consul_query {
     void (*read)(struct consul_query *query);
     uint64_t index;       // the client has seen this one. 0: it must not block, or not any more
     uint64_t deadline_ns; // by node_clock_ns()
+    uint64_t birth;       // of the cluster when it began. Another one does not know the index
     bool is_stale;
     bool needs_cluster; // it fails without that. A holder may watch its lock with `stale` too
     GList in_queries;

@@ -42,7 +42,7 @@ struct consul {
     GHashTable *logins;        // the calls that wait for theirs, as struct rpc_call
     GQueue queries;            // that have no answer yet
     GHashTable *waiting;       // GQueue of calls by the number of a session. 0 stands for any
-    uint64_t sessions_changed; // the revision at which one last began or ended
+    uint64_t sessions_changed; // none has begun or ended after this revision
     GHashTable *kept;          // of keeper.c
     struct consul_sweeper *sweeper;
 };
