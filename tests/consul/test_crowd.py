@@ -1,4 +1,4 @@
-"""10,000 blocking queries at one gateway."""
+"""10,000 blocking queries at one gateway, and many large lists."""
 
 import os
 import re
@@ -19,6 +19,24 @@ FILES_ALLOWED = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
 
 def memory_mib(gateway, field):
     return int(re.search(rf"{field}:\s*(\d+) kB", Path(f"/proc/{gateway.process.pid}/status").read_text())[1]) / 1024
+
+
+def has_sanitizer():
+    return b"__asan_init" in Path(os.environ["GATEWAY"]).read_bytes()
+
+
+class Lists(ConsulTest):
+    @unittest.skipIf(has_sanitizer(), "it keeps the memory that was freed")
+    def test_those_that_wait_for_their_turn_take_no_memory(self):
+        for number in range(10):
+            self.client.put(f"{self.key}{number}", bytes(500_000))
+        gateway = self.another_gateway("[limits]\nbuffers = 64MiB")
+        clients, before_mib = [self.connect(gateway) for _ in range(150)], memory_mib(gateway, "VmHWM")
+        with gateway.paused():
+            for client in clients:
+                client.send("GET", "kv/" + self.top, recurse=True)
+        eventually(lambda: gateway.metric("reads_postponed_total") + gateway.metric("slow_readers_total") > 0)
+        self.assertLessEqual(memory_mib(gateway, "VmHWM") - before_mib, MEMORY_MIB)
 
 
 @unittest.skipIf(FILES_ALLOWED < FILES, f"it needs {FILES} open files")
@@ -72,5 +90,5 @@ class Crowd(ConsulTest):
 
         peak_mib = memory_mib(self.other, "VmHWM") - before_mib
         print(f"the gateway grew by {blocked_mib:.0f} MiB, and at its peak by {peak_mib:.0f} MiB", file=sys.stderr)
-        if b"__asan_init" not in Path(os.environ["GATEWAY"]).read_bytes():
+        if not has_sanitizer():
             self.assertLessEqual(peak_mib, MEMORY_MIB)

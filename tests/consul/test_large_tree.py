@@ -1,4 +1,4 @@
-"""DELETE with recurse, for more keys than one commit can delete."""
+"""Trees with more keys than one commit can delete, or than the gateway reads at once."""
 
 from api import operation
 from base import ConsulTest
@@ -38,3 +38,19 @@ class LargeTree(ConsulTest):
         self.fill(0, 1024)
         self.assertTrue(self.peer.delete(self.key, recurse=True))
         self.assertIsNone(self.client.get(self.top, keys=True))
+
+    def test_a_query_notices_a_deletion_that_is_forgotten_while_it_searches(self):
+        self.fill(0, 20_000)
+        self.client.put(self.key + "/z")  # it comes last
+        gateway = self.another_gateway("[mirror]\nhistory = 1MiB")
+        client = self.connect(gateway)
+        client.put("filler", bytes(500_000))
+        index = client.get(self.key + "/z")["ModifyIndex"]
+        client.delete(self.key + "/z")
+        queries = [self.connect(gateway) for _ in range(300)]
+        with gateway.paused():
+            for query in queries:
+                query.send("GET", "kv/" + self.key, keys=True, separator="/", index=index)
+        for number in range(1, 5):
+            client.put("filler", bytes([number]) * 500_000)
+        self.assertEqual({query.read().status for query in queries}, {200})

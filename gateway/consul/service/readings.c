@@ -1,14 +1,14 @@
 // What queries read: an entry, the entries or names with a prefix, and sessions. See query.h.
 //
 // The mirror forgets deletions before its horizon. So a client whose index is older may have missed
-// one, and is answered at once. If nothing has changed since the horizon, the answer has the present
-// revision as its index. The horizon itself would be too old again a moment later.
+// one, and is answered at once. If nothing has changed since the horizon, the answer has the
+// present revision as its index. The horizon itself would be too old again a moment later.
 #include "commit/denials.h"
 #include "common/tables.h"
 #include "query.h"
 #include "serve/message.h"
 
-#define HEAVY_BYTES (4 * MIB) // such lists are made one after the other
+#define LIGHT_BYTES (4 * KIB) // that a list may hold while it takes turns with others
 
 static const struct consul_layout *layout_of(const struct consul_query *query) {
     return &query->call.consul->layout;
@@ -56,7 +56,7 @@ struct consul_listing {
     struct consul_query *query;
     struct mirror_state state; // at its beginning
     struct mirror_pin pin;
-    struct walk walk;
+    struct walk walk;      // all zeros: it has not begun
     const char *separator; // NULL: it lists entries, and not only their names
     struct bytes *last;    // the last name that it has listed, if that was cut
     uint64_t changed;
@@ -115,24 +115,38 @@ static void answer_listing(struct consul_listing *listing) {
                         &response);
 }
 
-// With an index, it has only looked for a change.
+static void forget_walk(struct consul_listing *listing) {
+    walk_clear(&listing->walk);
+    listing->walk = (struct walk){0};
+    buffer_clear(&listing->out);
+    g_clear_pointer(&listing->last, g_free);
+}
+
+// With an index, it has only looked for a change. The pin keeps no earlier deletion, so the horizon
+// at the end of the walk counts.
 static void end_listing(struct consul_listing *listing, uint16_t status) {
     struct consul_query *query = listing->query;
-    mirror_unpin(query->call.consul->keyspace->mirror, &listing->pin);
+    struct mirror *mirror = query->call.consul->keyspace->mirror;
+    mirror_unpin(mirror, &listing->pin);
     if (status != WIRE_OK) {
         consul_fail(&query->call, status);
     } else if (query->index == 0) {
         answer_listing(listing);
-    } else if (query->index >= MAX(listing->changed, listing->state.horizon)) {
+    } else if (query->index >= MAX(listing->changed, mirror_state(mirror)->horizon)) {
         consul_query_block(query, listing->state.revision);
     } else {
         query->index = 0;
         consul_later(&query->call, consul_query_look);
     }
-    walk_clear(&listing->walk);
-    buffer_clear(&listing->out);
-    g_free(listing->last);
+    forget_walk(listing);
     g_free(listing);
+}
+
+// [limits] buffers counts only finished lists. So large ones are made one after the other, and hold
+// nothing while they wait.
+static void become_heavy(struct consul_listing *listing) {
+    listing->chore.is_heavy = true;
+    forget_walk(listing);
 }
 
 static bool list_slice(struct chore *chore, struct slice *slice) {
@@ -141,26 +155,28 @@ static bool list_slice(struct chore *chore, struct slice *slice) {
     uint16_t status = rpc_is_abandoned(query->call.rpc)
                           ? ENGINE_CLOSED
                           : mirror_check(layout_of(query)->mirror, listing->state.generation);
+    if (listing->walk.mirror == NULL)
+        listing->walk = walk_begin(layout_of(query)->mirror, query->range);
     for (const struct mirror_key *key;
          status == WIRE_OK && (key = walk_next(&listing->walk, slice)) != NULL;) {
         size_t before = buffer_length(&listing->out);
         list_key(listing, key);
         slice_spend(slice, (buffer_length(&listing->out) - before) / (UNIT_BYTES / 8));
     }
-    chore->is_heavy = buffer_length(&listing->out) > HEAVY_BYTES;
-    if (status == WIRE_OK && !listing->walk.has_ended) return true;
-    end_listing(listing, status);
-    return false;
+    if (status != WIRE_OK || listing->walk.has_ended) {
+        end_listing(listing, status);
+        return false;
+    }
+    if (!chore->is_heavy && buffer_length(&listing->out) > LIGHT_BYTES) become_heavy(listing);
+    return true;
 }
 
 static void read_prefix(struct consul_query *query) {
     struct mirror *mirror = query->call.consul->keyspace->mirror;
     const struct consul_target *target = &query->call.target;
     struct consul_listing *listing = g_new(struct consul_listing, 1);
-    *listing = (struct consul_listing){{list_slice, .share = query->call.pipeline.upstream->share},
-                                       query,
-                                       *mirror_state(mirror),
-                                       .walk = walk_begin(mirror, query->range)};
+    *listing = (struct consul_listing){
+        {list_slice, .share = query->call.pipeline.upstream->share}, query, *mirror_state(mirror)};
     if (consul_has(&query->call, "keys")) {
         const char *separator = consul_parameter(target, "separator");
         if (separator == NULL) separator = consul_parameter(target, "seperator"); // Consul has both
