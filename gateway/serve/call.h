@@ -84,7 +84,8 @@ struct rpc_call {
     bool is_full;            // it has had too much output, and not all of that has left
     int http_status;
     const char *content_type;
-    char **headers; // further ones, as in struct plain_response. Or NULL
+    bool only_reads; // for plain HTTP, whose methods cannot tell
+    char **headers;  // further ones, as in struct plain_response. Or NULL
     enum rpc_code code;
     char *text;
 

@@ -50,6 +50,8 @@ struct plain_request plain_request(const struct rpc_call *call) {
 }
 
 void plain_respond(struct rpc_call *call, struct plain_response *response) {
+    call->only_reads =
+        call->stage == CALL_HANDLED && (response->only_reads || call->head.verb == VERB_GET);
     if (call->is_answered || call->wanted_bytes > 0 ||
         !call_find_room(call, buffer_length(&response->body))) {
         buffer_clear(&response->body);

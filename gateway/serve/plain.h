@@ -27,9 +27,10 @@ struct plain_response {
     // Names and values in turn, without line breaks. NULL ends them.
     const char *headers[2 * PLAIN_HEADERS_MAX + 1];
     struct buffer body;
+    bool only_reads; // the request has changed nothing. A GET need not say so
 };
-// It takes the body. Only the first answer counts. If there is no room for the answer to a GET, the
-// handler gets the request again after rpc_finish().
+// It takes the body. Only the first answer counts. If there is no room for the answer to a read,
+// the handler gets the request again after rpc_finish().
 void plain_respond(struct rpc_call *call, struct plain_response *response);
 
 #endif

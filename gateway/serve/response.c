@@ -53,7 +53,7 @@ static void keep_or_disconnect(struct rpc_call *call) {
 
 static bool only_reads(const struct rpc_call *call) {
     const struct rpc_method *method = call->route->method;
-    if (call->form == &form_plain) return call->head.verb == VERB_GET && call->request != NULL;
+    if (call->form == &form_plain) return call->only_reads;
     return method->only_reads != NULL && method->only_reads(call->request);
 }
 

@@ -166,6 +166,14 @@ class Transactions(ConsulTest):
         self.assertEqual(self.client.read().status, 409)
         self.assertIsNone(self.peer.get(self.top + "late"))
 
+    def test_the_limit_of_trees_counts_keys_that_give_no_result(self):
+        for part in range(8):
+            self.client.txn(*[operation("set", f"{self.key}/{part}/{each}") for each in range(128)])
+        failing = [operation("delete-tree", self.key), operation("get", self.key)]
+        for count, status in (64, 409), (65, 413):
+            operations = failing + [operation("get-tree", self.key)] * count
+            self.assertEqual(self.client("PUT", "txn", operations).status, status)
+
     def test_the_limit_of_operations(self):
         operations = [operation("set", f"{self.key}{number}") for number in range(129)]
         refusal = (413, "Transaction contains too many operations (129 > 128)")

@@ -7,6 +7,9 @@ import unittest
 
 from api import operation
 from base import ConsulTest
+from processes import eventually
+
+BAD_URL = "The URL has a bad escape or more than 64 parameters, or its path is not printable UTF-8"
 
 
 class Requests(ConsulTest):
@@ -51,7 +54,7 @@ class Requests(ConsulTest):
             ("GET", "kv/a?index=x", 400, "Invalid index"),
             ("GET", "kv/a?wait=5", 400, "Invalid wait time"),
             *(
-                ("PUT", "kv/" + name, 400, "The URL has a bad escape, or its path is not printable UTF-8")
+                ("PUT", "kv/" + name, 400, BAD_URL)
                 for name in ["%zz", "%00", "%0a", "%ff", "%e2%80%ae", "a?acquire=%00", "a?cas=%zz"]
             ),
         ]
@@ -90,6 +93,10 @@ class Requests(ConsulTest):
         self.assertEqual(self.client("PUT", "kv/" + self.key, iter([bytes(2**20)] * 5)).status, 413)
         self.assertEqual(len(self.client("GET", "kv/" + self.key, raw=True).body), 512 * 1024)
 
+    def test_the_limit_of_parameters(self):
+        for count, status in (64, 404), (65, 400):
+            self.assertEqual(self.client("GET", f"kv/{self.key}?" + "a&" * count).status, status)
+
     def test_pretty_json(self):
         self.client.put(self.key + '{"[,\\', b"x")
         for path in [f"kv/{self.top}?recurse", "session/node/none?", "agent/self?"]:
@@ -114,6 +121,19 @@ class Requests(ConsulTest):
             each.send("GET", "kv/" + self.top, recurse=True)
         self.assertTrue(client.put(self.top + "small"))
         self.assertEqual({len(each.read().json) >= 20 for each in slow}, {True})
+
+    def test_a_transaction_that_only_reads_waits_for_room(self):
+        def is_postponed():
+            slow.extend(self.connect(gateway) for _ in range(2))
+            with gateway.paused():
+                for each in slow[-2:]:
+                    each.send("PUT", "txn", [operation("get", self.key)] * 96)
+            eventually(lambda: gateway.metric("reads_postponed_total") + gateway.metric("slow_readers_total") > 0)
+            return gateway.metric("reads_postponed_total") > 0
+
+        gateway, slow = self.another_gateway("[limits]\nbuffers = 64MiB"), []
+        self.client.put(self.key, bytes(500_000))
+        eventually(is_postponed)
 
     @unittest.skipUnless(shutil.which("curl"), "curl is not installed")
     def test_http_2(self):

@@ -10,6 +10,7 @@
 
 struct consul_report {
     struct buffer results, errors; // the items of these lists
+    uint64_t tree_keys;            // in the trees so far
 };
 
 static const struct consul_operation *operation_at(const GArray *operations, guint index) {
@@ -68,6 +69,20 @@ static gint compare_names(gconstpointer a, gconstpointer b) {
     return bytes_compare(**(const struct bytes *const *)a, **(const struct bytes *const *)b);
 }
 
+// A transaction runs in one turn of the loop. Keys that are deleted, or that the user may not read,
+// take time too. They must not fail a single tree, so only the earlier trees count.
+static bool may_walk(struct consul_writer *writer, struct range range,
+                     struct consul_report *report) {
+    struct cursor cursor = mirror_cursor(writer->layout->mirror, range, false);
+    if (report->tree_keys > CONCLAVE_RANGE_KEYS_MAX) {
+        store_fail(&writer->store, STORE_TOO_MANY_CHANGES);
+        return false;
+    }
+    while (report->tree_keys <= CONCLAVE_RANGE_KEYS_MAX && cursor_next_key(&cursor) != NULL)
+        report->tree_keys++;
+    return true;
+}
+
 // Of the keys that the mirror has, and of those that only the store has.
 static GPtrArray *list_names(struct consul_writer *writer, struct range range) {
     const struct mirror *mirror = writer->layout->mirror;
@@ -89,6 +104,7 @@ static GPtrArray *list_names(struct consul_writer *writer, struct range range) {
 static void get_tree(struct consul_writer *writer, struct range range,
                      struct consul_report *report) {
     struct key_store *store = &writer->store;
+    if (!may_walk(writer, range, report)) return;
     g_autoptr(GPtrArray) names = list_names(writer, range);
     if (names->len > CONCLAVE_RANGE_KEYS_MAX) store_fail(store, STORE_REPLY_TOO_LONG);
     store_read_range(store, range);
@@ -100,8 +116,10 @@ static void get_tree(struct consul_writer *writer, struct range range,
 
 // A plan deletes a range with a long bound name by name (plan.c). Those would collide with the
 // names that the transaction sets afterwards, so here the store gets the names.
-static void delete_tree(struct consul_writer *writer, struct range range) {
+static void delete_tree(struct consul_writer *writer, struct range range,
+                        struct consul_report *report) {
     struct key_store *store = &writer->store;
+    if (!may_walk(writer, range, report)) return;
     if (mirror_prefix(writer->layout->mirror).length + range.from.length <= NAMES_LONG_HEAD) {
         store_delete_range(store, range);
         return;
@@ -146,7 +164,7 @@ static void run(struct consul_writer *writer, const struct consul_operation *ope
     else if (operation->verb == CONSUL_GET_TREE)
         get_tree(writer, range_of_prefix(*name, room), report);
     else if (operation->verb == CONSUL_DELETE_TREE)
-        delete_tree(writer, range_of_prefix(*name, room));
+        delete_tree(writer, range_of_prefix(*name, room), report);
     else
         run_on_entry(writer, operation, index, *name, report);
 }

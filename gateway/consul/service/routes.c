@@ -143,5 +143,8 @@ void consul_route(struct rpc_call *rpc, const ProtobufCMessage *message) {
     if (consul_target_read(request.target, &call->target))
         dispatch(call);
     else
-        consul_refuse(call, 400, "The URL has a bad escape, or its path is not printable UTF-8");
+        consul_refuse(call, 400,
+                      "The URL has a bad escape or more than %u parameters, or its path is not "
+                      "printable UTF-8",
+                      CONSUL_PARAMETERS_MAX);
 }

@@ -111,7 +111,8 @@ static void reply(struct consul_write *write, uint64_t revision) {
                                            "0"};
     struct plain_response *response = &write->response;
     if (is_txn(write)) consul_resolve_indexes(&response->body, revision);
-    if (only_reads(write)) memcpy(response->headers, of_reads, sizeof of_reads);
+    response->only_reads = only_reads(write);
+    if (response->only_reads) memcpy(response->headers, of_reads, sizeof of_reads);
     if (response->status != 500) response->content_type = CONSUL_JSON_TYPE;
     consul_reply(&write->call, response);
 }

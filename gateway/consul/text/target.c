@@ -18,13 +18,14 @@ static bool is_good_path(const char *path) {
     return *path == 0;
 }
 
-// False: it has a bad escape. Without the parameter, a request could lose its condition.
+// False: it has a bad escape, or is one too many. Without it, a request could lose its condition.
 static bool add_parameter(struct consul_target *target, char *text) {
     const char *equals = strchr(g_strdelimit(text, "+", ' '), '=');
     g_autofree char *name = g_uri_unescape_segment(text, equals, NULL);
     g_autofree char *value = g_uri_unescape_string(equals != NULL ? equals + 1 : "", NULL);
     if (name == NULL || value == NULL) return false;
     if (text[0] == 0) return true;
+    if (target->parameters->len == 2 * CONSUL_PARAMETERS_MAX) return false;
     g_ptr_array_add(target->parameters, g_steal_pointer(&name));
     g_ptr_array_add(target->parameters, g_steal_pointer(&value));
     return true;

@@ -6,14 +6,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define CONSUL_PARAMETERS_MAX 64u // each takes far more memory than its text
+
 struct consul_target {
     char *path;            // decoded
     const char *query;     // still encoded, with its question mark. It may be empty
     GPtrArray *parameters; // names and values in turn. NULL: there are none
 };
 
-// It points into the text. False: it has a bad escape or a zero byte, or the path is not printable
-// UTF-8. Clear it in both cases.
+// It points into the text. False: it has a bad escape, a zero byte or too many parameters, or the
+// path is not printable UTF-8. Clear it in both cases.
 bool consul_target_read(const char *text, struct consul_target *target);
 void consul_target_clear(struct consul_target *target);
 const char *consul_parameter(const struct consul_target *target, const char *name); // or NULL
