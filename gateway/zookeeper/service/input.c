@@ -47,11 +47,11 @@ static void refuse_rest(struct zk_client *client, enum metric reason) {
     buffer_clear(&client->partial);
 }
 
-// A session must not end because its user's quota holds other requests up. Clients don't care
-// about the place of this reply.
+// A session must not end because its user's quota holds other requests up, now or after the first
+// of them. Clients don't care about the place of this reply.
 static void take_free_ping(struct zk_client *client, struct zk_request *ping) {
     client->has_pinged = ping->queued.is_paid = true;
-    if (client->pace.queue == NULL) return;
+    if (zk_head(client) == ping || !share_is_paced(pipeline_share(&client->pipeline))) return;
     zk_end_reply(client->output, zk_begin_reply(client->output, ping->xid), 0, ZK_OK);
     g_queue_unlink(&client->pipeline.requests, &ping->queued.link);
     client->request_bytes -= bytes_of_request(ping);
