@@ -185,6 +185,13 @@ def a_ping_passes_the_requests_that_wait_and_they_end_with_their_quota(case):
 
 
 @row(only=ZooKeeper)
+def a_ping_passes_the_requests_that_have_yet_to_wait(case):
+    connection = ZooKeeperConnection(case.door(quota="requests=20"))
+    connection.send(*[("sync",)] * 200, ("ping",))
+    assert any(connection.read() is None for _ in range(100)), "the ping has waited"
+
+
+@row(only=ZooKeeper)
 def a_flood_of_pings_counts_as_requests(case):
     connection, began = ZooKeeperConnection(case.door(quota="requests=50")), time.monotonic()
     connection.pipeline(*[("ping",)] * 120)
