@@ -21,12 +21,23 @@ bool zk_may_see(const struct zk_client *client, struct bytes path) {
     return store_may(client->pipeline.upstream, WIRE_MAY_READ, *name);
 }
 
-// A role for a subtree covers the record of its root, but not the root's key.
+static bool has_data(const struct zk_reading *reading, struct bytes path) {
+    struct zk_node node;
+    if (!zk_node_read(&reading->view, path, &node)) return false;
+    zk_node_read_data(&reading->view, &node);
+    return node.data.length > 0;
+}
+
+// A role for a subtree covers the record of its root, but not the root's key. Caches skip the
+// children of a node that they cannot get. So empty data needs only the record, which shows it.
 static bool check_role(const struct zk_reading *reading, struct bytes path, bool with_data) {
     struct upstream *upstream = reading->client->pipeline.upstream;
     if (!upstream->secure) return true;
     g_autofree struct bytes *name =
         (with_data ? zk_name_of_key : zk_name_of_record)(&reading->view.tree->layout, path);
+    if (with_data && !store_may(upstream, WIRE_MAY_READ, *name) &&
+        zk_may_see(reading->client, path) && !has_data(reading, path))
+        return true;
     bool may = denials_check(upstream, WIRE_MAY_READ, range_of_name(*name));
     metrics[COUNT_ZOOKEEPER_DENIED] += !may;
     return may;

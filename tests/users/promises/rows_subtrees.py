@@ -45,7 +45,9 @@ def a_role_covers_the_children_of_its_root_but_not_its_data(case):
     client, (mine, _) = connect(case), roots(case)
     assert client.pipeline(("create", mine), ("create", mine + "/a")) == [Error.NODE_EXISTS, mine + "/a"]
     assert (client("exists", mine).children, client("count", mine)) == (1, 1)
-    assert client.pipeline(("get", mine), ("set", mine, b"")) == [Error.NO_AUTH] * 2
+    assert client("get", mine)[0] == b""  # the stat says as much
+    ZooKeeper.run_freely(case, ("set", mine, b"hidden"))
+    assert client.pipeline(("sync",), ("get", mine), ("set", mine, b""))[1:] == [Error.NO_AUTH] * 2
 
 
 @row(only=ZooKeeper, quick=True)
