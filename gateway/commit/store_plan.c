@@ -222,18 +222,24 @@ static void plan_deletions(const struct key_store *store, struct plan *plan) {
     }
 }
 
+// Changes with a rank keep their order. So only the deletions at their beginning can come first.
 static void plan_writes(const struct key_store *store, struct plan *plan) {
     g_autofree struct key_slot **ranked = g_new0(struct key_slot *, store->ranks);
+    for (guint i = 0; store->ranks > 0 && i < store->slots->len; i++) {
+        struct key_slot *slot = store->slots->pdata[i];
+        if (slot->now.rank != 0 && content_is_changed(&slot->now))
+            ranked[slot->now.rank - 1] = slot;
+    }
+    uint32_t next = 0;
+    for (; next < store->ranks && (ranked[next] == NULL || !ranked[next]->now.exists); next++)
+        if (ranked[next] != NULL) plan_change(store, ranked[next], plan);
     for (guint i = 0; i < store->slots->len; i++) {
         struct key_slot *slot = store->slots->pdata[i];
-        if (slot->now.rank != 0)
-            ranked[slot->now.rank - 1] = slot;
-        else if (slot->now.exists && content_is_changed(&slot->now))
+        if (slot->now.rank == 0 && slot->now.exists && content_is_changed(&slot->now))
             plan_change(store, slot, plan);
     }
-    for (uint32_t i = 0; i < store->ranks; i++)
-        if (ranked[i] != NULL && content_is_changed(&ranked[i]->now))
-            plan_change(store, ranked[i], plan);
+    for (; next < store->ranks; next++)
+        if (ranked[next] != NULL) plan_change(store, ranked[next], plan);
 }
 
 // Deletions come first, so that the writes can use their room in a full cluster or quota.

@@ -192,6 +192,18 @@ def a_ping_passes_the_requests_that_have_yet_to_wait(case):
 
 
 @row(only=ZooKeeper)
+def a_user_above_its_quota_can_release_a_lock(case):
+    """That takes over the record of the parent from the waiter."""
+    user, parent = case.user(), ZooKeeper.path(case.mine[:-1])
+    holder, waiter = ZooKeeperConnection(case.open(user)), ZooKeeperConnection(case.door())
+    holder.checked(("create", parent + "/first"))
+    waiter.checked(("create", parent + "/second"))
+    set_quota(case, user, "bytes=10")
+    holder.checked(("sync",), ("delete", parent + "/first"))
+    assert holder("children", parent) == ["second"]
+
+
+@row(only=ZooKeeper)
 def a_flood_of_pings_counts_as_requests(case):
     connection, began = ZooKeeperConnection(case.door(quota="requests=50")), time.monotonic()
     connection.pipeline(*[("ping",)] * 120)
