@@ -66,6 +66,21 @@ class Keys(ConsulTest):
         self.assertEqual(self.client.get(self.key)["Flags"], 0)
         eventually(lambda: self.internal_keys() == 0)
 
+    def test_a_write_frees_its_entry_from_a_native_lease(self):
+        lease, session = self.native("lease", "grant", "1h"), self.client.session()
+        for name, how in ("locked", {"acquire": session}), ("same", {}):
+            self.native("put", "consul/" + self.top + name, "v", "--lease", lease)
+            self.assertTrue(self.client.put(self.top + name, b"v", **how))
+        self.native("lease", "revoke", lease)
+        self.assertEqual(self.peer.get(self.top, keys=True), [self.top + "locked", self.top + "same"])
+
+    def test_the_prefix_itself_is_no_entry(self):
+        client = self.connect(self.another_gateway("prefix = bare/"))
+        self.native("put", "bare/", "native")
+        client.put("a")
+        self.assertEqual(client.get("", keys=True), ["a"])
+        self.assertEqual([entry["Key"] for entry in client.get("", recurse=True)], ["a"])
+
     def test_lists(self):
         names = [self.top + name for name in ["a", "a/b", "a/c/d", "b/", "b/x", "\u00e4 +?%"]]
         for name in names:

@@ -64,15 +64,21 @@ static void remove_entry(struct consul_writer *writer, const struct consul_entry
     drop_record(writer, entry);
 }
 
+// A client of another protocol has given the key a lease or a TTL.
+static bool can_expire(const struct key_slot *slot) {
+    return slot->base != NULL && slot->base->lease != 0 && !slot->now.has_new_ttl;
+}
+
 // A write that would change nothing keeps the index.
 static void write_entry(struct consul_writer *writer, struct consul_entry *entry,
                         struct bytes value, struct consul_record record) {
     if (entry->created != 0 && bytes_equal(value, entry->value) &&
         record.flags == entry->record.flags && record.lock_index == entry->record.lock_index &&
-        consul_id_equal(record.session, entry->record.session))
+        consul_id_equal(record.session, entry->record.session) && !can_expire(entry->slot))
         return;
     note_change(writer, entry);
     store_put(&writer->store, entry->slot, value, 0);
+    store_set_ttl(&writer->store, entry->slot, 0);
     if (consul_record_is_empty(&record))
         drop_record(writer, entry);
     else

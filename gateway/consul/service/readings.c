@@ -87,7 +87,8 @@ static void list_key(struct consul_listing *listing, const struct mirror_key *ke
     const struct consul_query *query = listing->query;
     const struct version *version = key->newest;
     while (version != NULL && version->modified > listing->state.revision) version = version->older;
-    if (version == NULL || !store_may(query->call.pipeline.upstream, WIRE_MAY_READ, key->name))
+    if (version == NULL || key->name.length == layout_of(query)->prefix.length ||
+        !store_may(query->call.pipeline.upstream, WIRE_MAY_READ, key->name))
         return;
     listing->changed = MAX(listing->changed, version->modified);
     if (query->index != 0 || version->number == 0) return;
