@@ -1,5 +1,5 @@
-// A session with the check serfHealth and no TTL lasts as long as its agent. So the gateway that has
-// made it renews it, with the credentials of its user.
+// A session with the check serfHealth and no TTL lasts as long as its agent. So the gateway that
+// has made it renews it, with the credentials of its user.
 #include "commit/renewals.h"
 #include "service.h"
 
