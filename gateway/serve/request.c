@@ -5,6 +5,7 @@
 #include "serve/plain.h"
 
 #define GRPC_TYPE      "application/grpc"
+#define BEARER         "Bearer " // other schemes may be for a proxy
 #define TIMEOUT_NS_MAX (10 * 365 * 86400 * SECOND_NS)
 
 // ---------------------------------------------------------------- headers
@@ -68,7 +69,8 @@ static void add_plain_header(struct rpc_call *call, const char *name, const char
     if (is(name, ":method")) head->verb = verb_of(value);
     if (is(name, "host") || is(name, ":authority")) keep(call, &head->host, value);
     if (is(name, "origin")) keep(call, &head->origin, value);
-    if (is(name, "authorization")) keep(call, &head->authorization, value);
+    if (is(name, "authorization") && g_str_has_prefix(value, BEARER))
+        keep(call, &head->authorization, value + strlen(BEARER));
     if (is(name, call_service(call)->token_header) && value[0] != 0)
         keep(call, &head->token, value);
     if (is(name, "content-length")) read_length(head, value);

@@ -89,6 +89,7 @@ const struct rpc_method *rpc_method(const struct rpc_call *call);
 void *rpc_context(const struct rpc_call *call); // of the service
 void *rpc_user(const struct rpc_call *call);    // from rpc_admit()
 // The metadata `token` or `authorization`, or the header Authorization. NULL: there is none.
+// In plain HTTP: the service's header, or else the value of the scheme Bearer.
 const char *rpc_token(const struct rpc_call *call);
 // The verified certificates of the client in DER, its own first. Empty: it has shown none, or is gone.
 struct bytes rpc_certificates(const struct rpc_call *call);

@@ -1,13 +1,22 @@
 """What is the same for all requests: paths, verbs, sizes, and web pages."""
 
+import contextlib
 import json
+import os
 import shutil
+import ssl
 import subprocess
+import sys
+import tempfile
 import unittest
+from pathlib import Path
 
-from api import operation
+from api import Client, operation
 from base import ConsulTest
-from processes import eventually
+from processes import PATIENCE_S, eventually, has_own_network
+
+sys.path.append(str(Path(__file__).resolve().parent.parent / "users/promises"))
+from world import World  # noqa: E402
 
 BAD_URL = "The URL has a bad escape or more than 64 parameters, or its path is not printable UTF-8"
 
@@ -141,3 +150,20 @@ class Requests(ConsulTest):
         url = f"http://127.0.0.1:{self.gateway.ports[0]}/v1/kv/{self.key}?raw"
         reply = subprocess.check_output(["curl", "-si", "--noproxy", "*", "--http2-prior-knowledge", url], text=True)
         self.assertRegex(reply, r"(?s)^HTTP/2 200.*\nx-consul-index: \d+\n.*\n\nvalue$")
+
+
+@unittest.skipUnless(has_own_network(), "the usual ports may belong to others")
+class Logins(unittest.TestCase):
+    def test_only_a_token_overrides_a_certificate(self):
+        build = Path(os.environ["GATEWAY"]).resolve().parents[2]
+        self.enterContext(contextlib.chdir(self.enterContext(tempfile.TemporaryDirectory())))
+        world = World(build, build)
+        self.addCleanup(world.stop)
+        tls = ssl.create_default_context(cafile="cluster/listeners.crt")
+        tls.load_cert_chain(world.keeper.file)
+        client = Client(world.gateway.ports["Consul"], tls=tls, patience_s=PATIENCE_S)
+        self.addCleanup(client.close)
+        client.headers = {"Authorization": "Basic dXNlcjpwcm94eQ=="}
+        self.assertEqual(client("GET", "kv/missing").status, 404)
+        for client.headers in {"Authorization": "Bearer old"}, {"X-Consul-Token": "old"}:
+            self.assertRegex("%d %s" % client("GET", "kv/missing").refusal, "^403 ACL not found.* token overrides")

@@ -126,7 +126,7 @@ void consul_fail(struct consul_call *call, uint16_t status) {
     if (status == WIRE_DENIED)
         consul_refuse(call, 403, "Permission denied");
     else if (status == WIRE_UNAUTHENTICATED)
-        consul_refuse(call, 403, "ACL not found");
+        consul_refuse(call, 403, CONSUL_UNKNOWN_USER);
     else if (status == WIRE_FULL)
         consul_refuse(call, 500,
                       "The cluster is full, or your identity has reached a quota. Delete some keys "

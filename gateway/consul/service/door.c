@@ -49,7 +49,7 @@ static void take_login(void *rpc, enum login_result result, struct upstream *ups
         refuse(rpc, 429,
                "The gateway serves as many users as [users] limit allows. Use another one");
     else
-        refuse(rpc, 403, "ACL not found");
+        refuse(rpc, 403, CONSUL_UNKNOWN_USER);
 }
 
 static void log_in(struct consul *consul, struct rpc_call *rpc,
@@ -62,7 +62,6 @@ static void log_in(struct consul *consul, struct rpc_call *rpc,
     const char *token = consul_parameter(&target, "token");
     if (token == NULL || token[0] == 0) token = rpc_token(rpc);
     if (token != NULL && token[0] != 0) {
-        if (g_str_has_prefix(token, "Bearer ")) token += strlen("Bearer ");
         if (!users_log_in_with(consul->users, NULL, token, login))
             take_login(rpc, LOGIN_REFUSED, NULL, NULL);
     } else if (login.credentials.length > 0) {

@@ -21,6 +21,10 @@
 #include "serve/plain.h"
 
 #define CONSUL_JSON_TYPE "application/json"
+// Clients look for its first words.
+#define CONSUL_UNKNOWN_USER                                                                        \
+    "ACL not found. The token or certificate is not that of a current identity. A token "          \
+    "overrides a certificate, so remove an old one"
 
 struct consul {
     const struct consul_options *options;
