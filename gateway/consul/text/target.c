@@ -14,7 +14,8 @@ static bool is_printable(gunichar character) {
 
 static bool is_good_path(const char *path) {
     if (path == NULL || path[0] != '/' || !g_utf8_validate(path, -1, NULL)) return false;
-    while (*path != 0 && is_printable(g_utf8_get_char(path))) path = g_utf8_next_char(path);
+    while (*path != 0 && is_printable(g_utf8_get_char(path)))
+        path = g_utf8_offset_to_pointer(path, 1);
     return *path == 0;
 }
 
@@ -101,7 +102,7 @@ static const char *quote_character(const char *at, GString *out) {
         g_string_append_unichar(out, character);
     else
         g_string_append_printf(out, character > 0xffff ? "\\U%08x" : "\\u%04x", character);
-    return is_valid ? g_utf8_next_char(at) : at + 1;
+    return is_valid ? g_utf8_offset_to_pointer(at, 1) : at + 1;
 }
 
 char *consul_quote(const char *text) {

@@ -30,7 +30,7 @@ static bool is_label(const char *begin, const char *end) {
 bool zk_path_is_valid(struct bytes path) {
     if (path.length == 0 || path.length > ZK_PATH_MAX || path.data[0] != '/') return false;
     const char *label = (const char *)path.data + 1, *end = (const char *)path.data + path.length;
-    for (const char *at = label; at < end; at = g_utf8_next_char(at)) {
+    for (const char *at = label; at < end; at = g_utf8_offset_to_pointer(at, 1)) {
         if (!is_allowed((uint8_t)*at < 0x80 ? (gunichar)*at
                                             : g_utf8_get_char_validated(at, end - at)))
             return false;
