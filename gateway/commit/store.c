@@ -112,7 +112,12 @@ struct key_slot *store_find_internal(struct key_store *store, struct bytes *name
     return touch(store, name, true);
 }
 
+// Rules are shorter than the room, so the rest of a name cannot matter.
 bool store_may(const struct upstream *upstream, uint8_t permission, struct bytes name) {
+    uint8_t room[NAMES_PREFIX_MAX + WIRE_NAME_MAX + 2];
+    if (!upstream->secure) return true;
+    name = names_join((struct bytes){0}, name, room, sizeof room - 1);
+    room[name.length] = 0;
     return upstream_may(upstream, permission, range_of_name(name));
 }
 

@@ -142,6 +142,7 @@ struct key_slot *store_find(struct key_store *store, struct bytes *name);
 struct key_slot *store_find_internal(struct key_store *store, struct bytes *name);
 void store_read(struct key_store *store, struct key_slot *slot);
 struct bytes store_value(const struct key_store *store, struct key_slot *slot); // it may encode
+// This name needs no zero byte after it, so it may be one of the mirror.
 bool store_may(const struct upstream *upstream, uint8_t permission, struct bytes name);
 void store_require(struct key_store *store, uint8_t permission, struct bytes name);
 void store_require_range(struct key_store *store, uint8_t permission, struct range range);
