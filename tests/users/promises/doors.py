@@ -599,6 +599,7 @@ class Consul(Door):
 
     def block(self, key, index, **more):
         connection = ConsulConnection(self)
+        connection("GET", "status/leader")  # only a reply shows that the gateway has accepted the certificate
         connection.send("GET", self.path(key), index=index, **more)
         return connection
 
