@@ -126,8 +126,12 @@ def each_command_of_a_pipeline_counts(case):
 @row(only=apart_from(ZooKeeper, among=at_gateways))
 def waits_end_with_their_client_or_their_quota(case):
     case.use_gateway()
-    door = case.door(quota="requests=1")
+    door = case.door()
     leavers, stayers = ([case.open(door.user) for _ in range(20)] for _ in range(2))
+    for each in leavers + stayers:
+        each.get(case.mine)  # on a busy machine, the first waits would end during these handshakes
+    set_quota(case, door.user, "requests=1")
+    door.get(case.mine)  # now the gateway knows the quota
     reads = [in_background(each.get, case.mine) for each in leavers + stayers]
     eventually(lambda: metric(case, "requests_paced") >= 30, "the requests")
     assert f'"{door.user.name}" has reached its quota requests=1' in case.gateway.log()
