@@ -1,0 +1,135 @@
+# Runs the steps of scripts/test, and counts their results. It needs lib.sh, and the variable `repeat`.
+# shellcheck shell=bash disable=SC2154
+
+processes=$((2 * $(nproc))) # many tests sleep most of the time
+[ $processes -le 16 ] || processes=16
+export UBSAN_OPTIONS=${UBSAN_OPTIONS:-halt_on_error=1:print_stacktrace=1}
+
+passed=0 failed=0 skipped=0
+summary='' failures='' durations=''
+declare -A running=() # the process group of each step in the background
+work=$(mktemp -d) && reports=$(mktemp -d) || exit 1
+chmod 1777 "$reports" # some tests start programs as other users
+clean_up() {
+    local group
+    for group in "${running[@]}"; do kill -- "-$group" 2> /dev/null; done
+    rm -rf "$work" "$reports"
+}
+trap clean_up EXIT
+trap 'exit 130' INT
+trap 'exit 143' TERM
+
+note() { # NAME SECONDS PASSED FAILED SKIPPED
+    passed=$((passed + $3)) failed=$((failed + $4)) skipped=$((skipped + $5))
+    summary+=$(printf '  %-34s %6s s %7s %7s %8s' "$@")$'\n'
+}
+
+skip() { # NAME REASON
+    say "SKIPPED: $1: $2"
+    note "$1" 0 0 0 1
+}
+
+# note_step NAME SECONDS STATUS: counts a step as one test. Its output is in $work/NAME.
+note_step() {
+    if [ "$3" = 0 ]; then
+        note "$1" "$2" 1 0 0
+        return
+    fi
+    note "$1" "$2" 0 1 0
+    failures+=$'\n'"  FAILED: $1"$'\n'$(tail -n 25 "$work/$1" | cut -c 1-200 | sed 's/^/    /')$'\n'
+    return 1
+}
+
+# step NAME COMMAND...: passes if the command succeeds.
+step() {
+    local name=$1 started=$SECONDS status=0
+    shift
+    headline "$name"
+    "$@" 2>&1 | tee "$work/$name" || status=1
+    note_step "$name" $((SECONDS - started)) $status
+}
+
+# start NAME COMMAND...: begins a step in the background, at a lower priority than the tests. At the lowest
+# priority it would starve on a busy machine.
+start() {
+    local name=$1 started=$SECONDS
+    shift
+    set -m # for a process group of its own
+    (
+        renice -n 5 -p $BASHPID > /dev/null
+        ("$@")
+        status=$?
+        echo $((SECONDS - started)) > "$work/$name.seconds"
+        exit $status
+    ) < /dev/null > "$work/$name" 2>&1 &
+    running[$name]=$!
+    set +m
+}
+
+# finish NAME: waits for a step that `start` began. Fails if the step does.
+finish() {
+    local name=$1 status=0
+    headline "$name"
+    wait "${running[$name]}" || status=1
+    unset 'running[$name]'
+    grep -v 'step [0-9]* of' "$work/$name"
+    note_step "$name" "$(cat "$work/$name.seconds")" $status
+}
+
+# describe_tests BUILD WANTED [UNWANTED]: prints meson's description of some tests, the longest first. Both lists hold
+# names of tests, in which * stands for any text, and words like suite:unit.
+describe_tests() {
+    jq --arg wanted "$2" --arg unwanted "${3:-}" '
+        def pattern: [splits("\\s+") | select(. != "") | gsub("\\."; "[.]") | gsub("\\*"; ".*")] | "^(" + join("|") + ")$";
+        def among($pattern): any(.name, "suite:" + (.suite[] | split(":")[-1]); test($pattern));
+        ($wanted | pattern) as $wanted | ($unwanted | pattern) as $unwanted |
+        map(select(among($wanted) and (among($unwanted) | not))) | sort_by(0 - .priority)' "$1/meson-info/intro-tests.json"
+}
+
+# run_tests NAME BUILD WANTED [UNWANTED]: runs these tests side by side, and counts the results in meson's log.
+run_tests() {
+    local name=$1 dir=$2 started=$SECONDS base=log-${1//[^a-z0-9]/-} tests status ok bad skip
+    local log=$dir/meson-logs/$base.json
+    headline "$name"
+    mapfile -t tests < <(describe_tests "${@:2}" | jq -r '.[].name')
+    [ ${#tests[@]} != 0 ] || die "$dir has no suite or test '${3%% *}'; to list them: meson test -C $dir --list"
+    rm -f "$log"
+    # The time limits only end tests that hang, so they leave room for sanitizers and for a slow or busy machine.
+    meson test -C "$dir" --no-rebuild --print-errorlogs --logbase "$base" --num-processes $processes \
+        --timeout-multiplier 4 --repeat "$repeat" "${tests[@]}" 2>&1 | tee "$work/$name" |
+        grep --line-buffered -vE '^(ninja|Ok:|Expected|Unexpected|Fail:|Skipped:|Timeout:|Full log|$)'
+    status=${PIPESTATUS[0]}
+    ok=$(jq -s 'map(select(.result | IN("OK", "EXPECTEDFAIL"))) | length' "$log") &&
+        skip=$(jq -s 'map(select(.result == "SKIP")) | length' "$log") &&
+        bad=$(($(jq -s length "$log") - ok - skip)) || ok=0 skip=0 bad=0 status=1
+    if [ "$status" != 0 ] && [ $bad = 0 ]; then # meson itself has failed
+        note_step "$name" $((SECONDS - started)) 1
+        return
+    fi
+    # A test that passes may have skipped a part.
+    jq -r '[(.stdout // "") + (.stderr // "") | splits("\n") | select(startswith("SKIPPED: "))] as $reasons |
+        select(.result == "SKIP" or $reasons != []) |
+        "  SKIPPED\(if .result == "SKIP" then "" else " in part" end): \(.name)", "  " + ($reasons[] | ltrimstr("SKIPPED: "))' "$log"
+    # A long log may be read only at its end, so each failure is repeated there.
+    [ $bad = 0 ] || failures+=$(jq -r --arg dir "$dir" 'select(.result | IN("OK", "EXPECTEDFAIL", "SKIP") | not) | "",
+        "  FAILED: \(.name) (\(.result)) in \($dir)",
+        ((.stdout // "") + (.stderr // "") | (split("the cluster said")[0] // "") / "\n" | .[-25:][] | "    " + .[:200])' \
+        "$log")$'\n'
+    durations+=$(jq -r --arg dir "$dir" '"\(.duration) \(.name | sub(".* / "; "")) \($dir)"' "$log")$'\n'
+    note "$name" $((SECONDS - started)) "$ok" "$bad" "$skip"
+}
+
+# Fails if a test has failed, or if none has passed.
+summarize() {
+    headline "summary"
+    if [ -n "$durations" ]; then
+        printf '  %-34s %8s  %s\n' "slowest tests" seconds build
+        printf '%s' "$durations" | LC_ALL=C sort -gr | LC_ALL=C awk 'NR <= 10 { printf "  %-34s %6.0f s  %s\n", $2, $1, $3 }'
+    fi
+    printf '%s\n' "$failures"
+    printf '  %-34s %8s %7s %7s %8s\n' step seconds passed failed skipped
+    printf '%s' "$summary"
+    say "total: $SECONDS s"
+    printf '%s passed, %s failed, %s skipped\n' "$passed" "$failed" "$skipped"
+    [ "$failed" = 0 ] && [ "$passed" != 0 ]
+}
