@@ -1,5 +1,8 @@
-# Runs the steps of scripts/test, and counts their results. It needs lib.sh, and the variable `repeat`.
-# shellcheck shell=bash disable=SC2154
+# Runs the steps of scripts/test, and counts their results. It needs lib.sh, and two variables:
+#
+#   repeat   how often each test runs
+#   record   empty, or the absolute path of a folder for the results. What has passed there does not run again
+# shellcheck shell=bash disable=SC2154,SC2034
 
 processes=$((2 * $(nproc))) # many tests sleep most of the time
 [ $processes -le 16 ] || processes=16
@@ -7,6 +10,7 @@ export UBSAN_OPTIONS=${UBSAN_OPTIONS:-halt_on_error=1:print_stacktrace=1}
 
 passed=0 failed=0 skipped=0
 summary='' failures='' durations=''
+last_log='' # meson's results of the latest run_tests
 declare -A running=() # the process group of each step in the background
 work=$(mktemp -d) && reports=$(mktemp -d) || exit 1
 chmod 1777 "$reports" # some tests start programs as other users
@@ -49,6 +53,19 @@ step() {
     note_step "$name" $((SECONDS - started)) $status
 }
 
+has_passed() { # NAME
+    [ -n "$record" ] && grep -sqxF "$1" "$record/passed" && note "$1 (earlier)" 0 1 0 0
+}
+
+remember() { # NAME
+    [ -z "$record" ] || echo "$1" >> "$record/passed"
+}
+
+# once NAME COMMAND...: a step that leaves nothing for later steps, so an earlier result will do.
+once() {
+    has_passed "$1" || { step "$@" && remember "$1"; }
+}
+
 # start NAME COMMAND...: begins a step in the background, at a lower priority than the tests. At the lowest
 # priority it would starve on a busy machine.
 start() {
@@ -86,17 +103,39 @@ describe_tests() {
         map(select(among($wanted) and (among($unwanted) | not))) | sort_by(0 - .priority)' "$1/meson-info/intro-tests.json"
 }
 
+log_base() { echo "log-${1//[^a-z0-9]/-}"; } # NAME
+
+# passed_tests NAME: prints the tests that have passed in earlier runs. An interrupted log may end within a line.
+passed_tests() {
+    [ -z "$record" ] || find "$record" -name "$(log_base "$1").*.json" -exec awk 1 {} + |
+        jq -rR 'fromjson? | select(.result | IN("OK", "EXPECTEDFAIL")) | .name | sub(".* / "; "")'
+}
+
+forget_tests() { # NAME
+    [ -z "$record" ] || find "$record" -name "$(log_base "$1").*.json" -exec mv {} {}.forgotten \;
+}
+
 # run_tests NAME BUILD WANTED [UNWANTED]: runs these tests side by side, and counts the results in meson's log.
 run_tests() {
-    local name=$1 dir=$2 started=$SECONDS base=log-${1//[^a-z0-9]/-} tests status ok bad skip
-    local log=$dir/meson-logs/$base.json
+    local name=$1 dir=$2 all tests
     headline "$name"
-    mapfile -t tests < <(describe_tests "${@:2}" | jq -r '.[].name')
-    [ ${#tests[@]} != 0 ] || die "$dir has no suite or test '${3%% *}'; to list them: meson test -C $dir --list"
+    mapfile -t all < <(describe_tests "${@:2}" | jq -r '.[].name')
+    [ ${#all[@]} != 0 ] || die "$dir has no suite or test '${3%% *}'; to list them: meson test -C $dir --list"
+    mapfile -t tests < <(printf '%s\n' "${all[@]}" | grep -vxFf <(passed_tests "$name"))
+    [ ${#tests[@]} = ${#all[@]} ] || note "$name (earlier)" 0 $((${#all[@]} - ${#tests[@]})) 0 0
+    last_log=/dev/null
+    [ ${#tests[@]} = 0 ] || run_meson "$name" "$dir" "${tests[@]}"
+}
+
+run_meson() { # NAME BUILD TEST...
+    local name=$1 dir=$2 started=$SECONDS log status ok bad skip
+    log=$PWD/$dir/meson-logs/$(log_base "$name").json
+    [ -z "$record" ] || log=$record/$(log_base "$name").$(date +%Y%m%dT%H%M%S.%N).json
+    last_log=$log
     rm -f "$log"
     # The time limits only end tests that hang, so they leave room for sanitizers and for a slow or busy machine.
-    meson test -C "$dir" --no-rebuild --print-errorlogs --logbase "$base" --num-processes $processes \
-        --timeout-multiplier 4 --repeat "$repeat" "${tests[@]}" 2>&1 | tee "$work/$name" |
+    meson test -C "$dir" --no-rebuild --print-errorlogs --logbase "${log%.json}" --num-processes $processes \
+        --timeout-multiplier 4 --repeat "$repeat" "${@:3}" 2>&1 | tee "$work/$name" |
         grep --line-buffered -vE '^(ninja|Ok:|Expected|Unexpected|Fail:|Skipped:|Timeout:|Full log|$)'
     status=${PIPESTATUS[0]}
     ok=$(jq -s 'map(select(.result | IN("OK", "EXPECTEDFAIL"))) | length' "$log") &&

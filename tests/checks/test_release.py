@@ -1,0 +1,133 @@
+"""scripts/release, and what scripts/steps.sh remembers for it."""
+import json
+import shutil
+import subprocess
+import time
+
+from checkout import ROOT, CheckoutTest
+
+# It does what the file build-STEP says, and otherwise passes.
+FAKE_TEST = """#!/bin/sh
+step=${1#--}; [ $step != record ] || step=default
+echo $step >> build-ran
+[ ! -e build-$step ] || . ./build-$step
+echo '3 passed, 0 failed, 1 skipped'
+"""
+STEPS = "default full clients packages systems vm doors spin lives fuzz mutants".split()
+
+
+class RecordTest(CheckoutTest):
+    def setUp(self):
+        super().setUp()
+        self.write(".gitignore", "/build*\n")
+        for name in "release", "steps.sh", "lib.sh":
+            shutil.copy(ROOT / "scripts" / name, self.root / "scripts")
+
+    def script(self, path, text):
+        self.write(path, text)
+        (self.root / path).chmod(0o755)
+
+    def take_ran(self):
+        ran = self.root / "build-ran"
+        words = ran.read_text().split() if ran.exists() else []
+        ran.unlink(missing_ok=True)
+        return words
+
+
+class Release(RecordTest):
+    def setUp(self):
+        super().setUp()
+        self.script("scripts/test", FAKE_TEST)
+        self.commit()
+
+    def commit(self):
+        self.git("add", "-A")
+        self.git("commit", "--allow-empty", "-m", "next")
+        return self.run_line("git rev-parse HEAD")[3:15]
+
+    def status(self):
+        return json.loads(self.run_line("scripts/release --status --json")[3:])["steps"]
+
+    def test_a_step_runs_once_for_each_tree(self):
+        self.assertRegex(self.run_line("scripts/release"), r"(?s)^0: .*\nmutants +passed +\w{12} +3 +0 +1 +0\n")
+        self.assertEqual(self.take_ran(), STEPS)
+        self.commit()  # with the same tree
+        self.assertRegex(self.run_line("scripts/release"), "^0: ")
+        self.assertEqual(self.take_ran(), [])
+
+    def test_after_a_fix_each_step_shows_where_it_last_passed(self):
+        first = self.commit()
+        self.run_line("scripts/release")
+        self.write("fix", "")
+        second = self.commit()
+        self.assertRegex(self.run_line("scripts/release vm"), "^0: ")
+        self.assertEqual(self.take_ran(), STEPS + ["vm"])
+        table = self.run_line("scripts/release --status")
+        self.assertRegex(table, rf"(?s)^1: .*\nfull +not run +{first} +3 .*\nvm +passed +{second} ")
+
+    def test_only_a_counted_success_passes(self):
+        self.write("build-full", "echo '2 passed, 1 failed, 0 skipped'; exit 1")
+        self.write("build-vm", "echo '  SKIPPED: no tun'; exit 77")
+        self.write("build-spin", "exit 0")
+        self.assertRegex(self.run_line("scripts/release"), "(?s)^1: .*vm cannot run here: no tun")
+        states = {step: row["state"] for step, row in self.status().items() if row["state"] != "passed"}
+        self.assertEqual(states, {"full": "failed", "vm": "cannot run", "spin": "failed"})
+
+    def test_a_failure_is_not_forgotten(self):
+        self.write("build-full", "rm build-full; exit 1")
+        self.run_line("scripts/release")
+        self.assertRegex(self.run_line("scripts/release"), "(?s)^0: .*full has also failed on this tree")
+        self.assertEqual(self.take_ran(), STEPS + ["full"])
+
+    def test_it_goes_on_after_an_interruption(self):
+        self.write("build-full", "trap 'touch build-ended; exit 143' TERM; rm build-full; while :; do sleep 0.1; done")
+        with subprocess.Popen("scripts/release", cwd=self.root, stderr=subprocess.DEVNULL) as run:
+            while (self.root / "build-full").exists():
+                time.sleep(0.01)
+            second = self.run_line("scripts/release")
+            run.terminate()
+        self.assertRegex(second, "^2: error: another run")
+        self.assertEqual((run.returncode, self.status()["full"]["state"]), (130, "interrupted"))
+        self.assertTrue((self.root / "build-ended").exists())
+        self.assertRegex(self.run_line("scripts/release"), "^0: ")
+        self.assertEqual(self.take_ran(), STEPS[:2] + STEPS[1:])
+
+    def test_changed_sources_do_not_count(self):
+        self.write("build-full", "touch new")
+        self.assertRegex(self.run_line("scripts/release"), r"(?s)^2: .*Commit these changes.*new")
+        self.assertRegex(self.run_line("scripts/release"), "^2: error: a release is a commit")
+        self.assertRegex(self.run_line("scripts/release --status default"), "^2: ")
+        self.assertEqual(self.take_ran(), STEPS[:2])
+        (self.root / "new").unlink()
+        self.assertEqual([self.status()[step]["state"] for step in STEPS[:2]], ["passed", "not run"])
+
+    def test_an_unknown_step(self):
+        self.assertRegex(self.run_line("scripts/release ful"), "(?s)^2: .*no step ful; choose among default, full")
+
+
+class Steps(RecordTest):
+    def setUp(self):
+        super().setUp()
+        self.script("try", '#!/bin/sh\ncd "${0%/*}"; echo $1 >> build-ran; [ ! -e build-$1 ]\n')
+        tests = "".join(f"test('{name}', find_program('try'), args: '{name}', suite: 'all')\n" for name in ("a", "ab"))
+        self.write("meson.build", "project('few')\n" + tests)
+        self.assertRegex(self.run_line("meson setup build"), "^0: ")
+        (self.root / "build-record").mkdir()
+
+    def run_steps(self, lines, record="$PWD/build-record"):
+        self.write("run", f"repeat=1 record={record}; . scripts/lib.sh; . scripts/steps.sh; {lines}; summarize")
+        return self.run_line("bash -uo pipefail run").splitlines()[-1], sorted(self.take_ran())
+
+    def test_only_what_has_not_passed_runs_again(self):
+        lines = "run_tests tests build '*'; step build ./try b; once first ./try c; once 'first part' ./try d"
+        self.write("build-ab", "")
+        self.write("build-d", "")
+        self.assertEqual(self.run_steps(lines), ("3 passed, 2 failed, 0 skipped", ["a", "ab", "b", "c", "d"]))
+        self.run_line("rm build-ab build-d; for log in build-record/*.json; do printf '{\"na' >> $log; done")
+        self.assertEqual(self.run_steps(lines), ("5 passed, 0 failed, 0 skipped", ["ab", "b", "d"]))
+        self.assertEqual(self.run_steps(lines), ("5 passed, 0 failed, 0 skipped", ["b"]))
+        self.assertEqual(self.run_steps("forget_tests tests; " + lines)[1], ["a", "ab", "b"])
+
+    def test_nothing_is_remembered_without_a_record(self):
+        for _ in range(2):
+            self.assertEqual(self.run_steps("run_tests tests build '*'; once c ./try c", "")[1], ["a", "ab", "c"])
