@@ -34,11 +34,13 @@ test('service_internal_keys', find_program('internal_keys.sh'), args: meson.proj
   depends: redis_programs + [hide], suite: ['cluster', 'mutants'], timeout: cluster_timeout)
 test('service_releases', find_program('../own_network.sh'), args: [files('releases.sh'), meson.project_build_root()],
   env: service_environment, depends: redis_programs, suite: ['upgrade', 'full'], timeout: 900)
-# It is here because it needs hide.
-test('zookeeper_sequences', find_program('../own_network.sh'),
-  args: [serve_python.full_path(), '-m', 'unittest', 'test_sequences'],
-  env: zookeeper_environment + {'HIDE': hide.full_path()}, depends: redis_programs + [hide],
-  suite: ['cluster', 'mutants'], timeout: 300)
+# They are here because they need hide.
+foreach name, more : {'sequences': [], 'costs': ['full']}
+  test('zookeeper_' + name, find_program('../own_network.sh'),
+    args: [serve_python.full_path(), '-m', 'unittest', 'test_' + name],
+    env: zookeeper_environment + {'HIDE': hide.full_path()}, depends: redis_programs + [hide],
+    suite: ['cluster', 'mutants'] + more, timeout: 300)
+endforeach
 # It is here because it needs gateways and wrong_clock.
 test('monitor_incidents', find_program('../monitor/incidents.sh'), args: meson.project_build_root(),
   depends: redis_programs + [wrong_clock], suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 70)
