@@ -1,10 +1,13 @@
 """docs/reference/zookeeper.md: a role for one subtree can read, watch and change nothing else."""
+import signal
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from doors import Denied, ZooKeeper, ZooKeeperConnection
+from hog import metric
 from protocol import ALL, EPHEMERAL, OPEN, READ, Error, Session, ask
 from table import is_denied, raises, row
-from world import User
+from world import User, eventually
 
 
 def connect(case, *rules):
@@ -86,6 +89,22 @@ def a_change_of_another_role_closes_no_connection(case):
             client.checked(*[("set", node, b"")] * 20)
     for change in changes:
         change.result()
+
+
+@row(only=ZooKeeper)  # it pauses the node, so it runs alone
+def rights_that_become_outdated_during_a_commit_close_no_connection(case):
+    case.use_gateway()
+    client, (mine, _) = ZooKeeperConnection(case.door(quota="keys=2")), roots(case)
+    node, commits = case.world.node.process, metric(case, "commits_total")
+    node.send_signal(signal.SIGSTOP)
+    case.cleanups.append(lambda: node.send_signal(signal.SIGCONT))
+    with ThreadPoolExecutor(1) as pool:
+        reply = pool.submit(client, "create", mine + "/a")
+        eventually(lambda: metric(case, "commits_total") > commits, "the commit")
+        time.sleep(31)  # see RIGHTS_NS
+        node.send_signal(signal.SIGCONT)
+    assert reply.result() == Error.QUOTA_EXCEEDED
+    assert client("children", mine) == []
 
 
 @row(only=ZooKeeper)
