@@ -1,22 +1,13 @@
 """What is the same for all requests: paths, verbs, sizes, and web pages."""
 
-import contextlib
 import json
-import os
 import shutil
-import ssl
 import subprocess
-import sys
-import tempfile
 import unittest
-from pathlib import Path
 
-from api import Client, operation
+from api import operation
 from base import ConsulTest
-from processes import PATIENCE_S, eventually, has_own_network
-
-sys.path.append(str(Path(__file__).resolve().parent.parent / "users/promises"))
-from world import World  # noqa: E402
+from processes import eventually
 
 BAD_URL = "The URL has a bad escape or more than 64 parameters, or its path is not printable UTF-8"
 
@@ -134,10 +125,14 @@ class Requests(ConsulTest):
     def test_a_transaction_that_only_reads_waits_for_room(self):
         gateway = self.another_gateway("[limits]\nbuffers = 64MiB")
         self.client.put(self.key, bytes(500_000))
-        for _ in range(3):  # two replies overfill the buffers
-            self.connect(gateway).send("PUT", "txn", [operation("get", self.key)] * 64)
+        clients = [self.connect(gateway) for _ in range(3)]  # two replies overfill the buffers
+        for client in clients:
+            client.send("PUT", "txn", [operation("get", self.key)] * 64)
         # On a slow machine, an earlier client has had its time to read, and is disconnected instead.
         eventually(lambda: gateway.metric("reads_postponed_total") + gateway.metric("slow_readers_total") > 0)
+        for client in clients:
+            client.close()
+        self.assertNotIn("kept writing without reading", gateway.stop())
 
     @unittest.skipUnless(shutil.which("curl"), "curl is not installed")
     def test_http_2(self):
@@ -145,20 +140,3 @@ class Requests(ConsulTest):
         url = f"http://127.0.0.1:{self.gateway.ports[0]}/v1/kv/{self.key}?raw"
         reply = subprocess.check_output(["curl", "-si", "--noproxy", "*", "--http2-prior-knowledge", url], text=True)
         self.assertRegex(reply, r"(?s)^HTTP/2 200.*\nx-consul-index: \d+\n.*\n\nvalue$")
-
-
-@unittest.skipUnless(has_own_network(), "the usual ports may belong to others")
-class Logins(unittest.TestCase):
-    def test_only_a_token_overrides_a_certificate(self):
-        build = Path(os.environ["GATEWAY"]).resolve().parents[2]
-        self.enterContext(contextlib.chdir(self.enterContext(tempfile.TemporaryDirectory())))
-        world = World(build, build)
-        self.addCleanup(world.stop)
-        tls = ssl.create_default_context(cafile="cluster/listeners.crt")
-        tls.load_cert_chain(world.keeper.file)
-        client = Client(world.gateway.ports["Consul"], tls=tls, patience_s=PATIENCE_S)
-        self.addCleanup(client.close)
-        client.headers = {"Authorization": "Basic dXNlcjpwcm94eQ=="}
-        self.assertEqual(client("GET", "kv/missing").status, 404)
-        for client.headers in {"Authorization": "Bearer old"}, {"X-Consul-Token": "old"}:
-            self.assertRegex("%d %s" % client("GET", "kv/missing").refusal, "^403 ACL not found.* token overrides")

@@ -146,6 +146,17 @@ def a_token_has_three_places(case):
     assert client("GET", door.path(key)).status == 200
 
 
+@row(only=lambda kind: kind is Consul, quick=True)
+def only_a_token_overrides_a_certificate(case):
+    door = case.door()
+    client, path = ConsulConnection(door), door.path(case.mine + "missing")
+    client.headers = {"Authorization": "Basic dXNlcjpwcm94eQ=="}
+    assert client("GET", path).status == 404
+    for client.headers in {"Authorization": "Bearer old"}, {"X-Consul-Token": "old"}:
+        status, text = client("GET", path).refusal
+        assert status == 403 and text.startswith("ACL not found") and "token overrides" in text, text
+
+
 @row(only=ConsulWithToken)  # it pauses the node, so it runs alone
 def a_query_that_waits_for_its_login_hears_that_the_cluster_is_lost(case):
     case.use_gateway()
