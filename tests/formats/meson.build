@@ -15,3 +15,7 @@ packer = executable('packer', 'packer.c', dependencies: client_dep) # likewise
 brancher = executable('brancher', 'brancher.c', link_with: conclave_whole, # likewise
   dependencies: [engine_dep, threads, openssl_linked],
   include_directories: [inc_security, include_directories('../../client/library', '../../protocol/names')])
+if gateway
+  test('format_protocols', find_program('../own_network.sh'), args: [serve_python.full_path(), files('protocols.py')],
+    env: redis_environment, depends: redis_programs, suite: 'upgrade', timeout: 300)
+endif
