@@ -60,13 +60,6 @@ struct message_probe { // zeros follow. An answer has the same fields, and nothi
 };
 static_assert(sizeof(struct message_probe) == 48, "no padding");
 
-union qualify_message {
-    struct message_head head;
-    struct message_state state;
-    struct message_piece piece;
-    struct message_probe probe;
-};
-
 // Sets magic number, version and checksum.
 void message_finish(struct message_head *head, uint32_t bytes);
 
