@@ -5,8 +5,6 @@
 
 #include "cli.h"
 
-// Prints what was written or deleted. Version 0: it is not known.
-void key_written(const char *name, uint64_t version, uint64_t revision);
 // Prints why `name` was not read or written; after a conflict, also the current version. Returns
 // the exit status.
 int key_failed(struct cli *cli, const char *name, enum conclave_status status, uint64_t version);

@@ -18,7 +18,8 @@ static const struct column written_columns[] = {
     {NULL, NULL, COLUMN_TEXT, false},
 };
 
-void key_written(const char *name, uint64_t version, uint64_t revision) {
+// Prints what was written or deleted. Version 0: it is not known.
+static void key_written(const char *name, uint64_t version, uint64_t revision) {
     struct records records;
     records_begin(&records, written_columns);
     struct cell *cells = records_add(&records);

@@ -148,10 +148,6 @@ bool engine_use_release_kept(struct engine *engine, uint64_t now_ns, uint64_t us
 bool engine_use_is_held(const struct engine *engine, uint64_t now_ns, uint64_t use);
 uint64_t engine_use_token(const struct engine *engine, uint64_t now_ns, uint64_t use,
                           uint32_t index);
-// One of its locks, with the present token. The name is valid until the next call into the engine.
-// False: it has no more, or it was lost or released.
-bool engine_use_describe(const struct engine *engine, uint64_t use, uint32_t index,
-                         struct engine_release_options *grant);
 
 // Around a write that a lock's token fences, until its status is final. engine_start(),
 // engine_commit() and engine_transact() do this by themselves. A token that is

@@ -153,11 +153,6 @@ uint64_t engine_use_token(const struct engine *engine, uint64_t now_ns, uint64_t
     return use_token(&engine->locks, now_ns, use, index);
 }
 
-bool engine_use_describe(const struct engine *engine, uint64_t use, uint32_t index,
-                         struct engine_release_options *grant) {
-    return use_describe(&engine->locks, use, index, grant);
-}
-
 enum engine_standing engine_fence_begin(struct engine *engine, const char *name,
                                         uint32_t name_length, uint64_t token,
                                         struct grant_reference *fence) {

@@ -521,7 +521,8 @@ static bool claim_is_queued(const struct engine_claim *claim) {
            claim->state == CLAIM_CANCELLING;
 }
 
-void claim_cut_short(struct engine_locks *locks, struct engine_claim *claim) {
+// Ends it with WIRE_CANCELLED, and leaves an orphan if the cluster may have it.
+static void claim_cut_short(struct engine_locks *locks, struct engine_claim *claim) {
     struct engine_result end = {0};
     if (claim->state == CLAIM_REQUESTED && claim->request->attempts > 0) {
         end.session = claim->request->wire.session;

@@ -5,8 +5,8 @@
 // at the cluster.
 #include "private.h"
 
-uint16_t convert_down(struct engine_locks *locks, struct engine_grant *grant, engine_done_fn done,
-                      void *context) {
+static uint16_t convert_down(struct engine_locks *locks, struct engine_grant *grant,
+                             engine_done_fn done, void *context) {
     if (grant->granted_mode != WIRE_MODE_EXCLUSIVE) {
         struct engine_result result = {.op = WIRE_OP_CONVERT_DOWN, .token = grant->token};
         return request_finish_later(locks->requests, &result, done, context);

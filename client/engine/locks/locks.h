@@ -71,6 +71,8 @@ uint64_t keep_reuse(struct engine_locks *locks, const struct engine_acquire_opti
                     uint64_t *use);
 bool use_is_held(const struct engine_locks *locks, uint64_t now_ns, uint64_t id);
 uint64_t use_token(const struct engine_locks *locks, uint64_t now_ns, uint64_t id, uint32_t index);
+// A lock of the use, with the present token. The name is valid until the next call into the engine.
+// False: it has no more, or it was lost or released.
 bool use_describe(const struct engine_locks *locks, uint64_t id, uint32_t index,
                   struct engine_release_options *grant);
 uint16_t use_release(struct engine_locks *locks, uint64_t id, engine_done_fn done, void *context);

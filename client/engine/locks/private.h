@@ -39,8 +39,6 @@ static inline void claim_set_caller(const struct engine_locks *locks, struct eng
     claim->context = context;
 }
 uint64_t claim_wait_left_ms(const struct engine_locks *locks, const struct engine_claim *claim);
-// Ends it with WIRE_CANCELLED, and leaves an orphan if the cluster may have it.
-void claim_cut_short(struct engine_locks *locks, struct engine_claim *claim);
 void claim_request_late(struct engine_locks *locks, struct engine_claim *claim); // not a campaign
 void claim_granted(struct engine_locks *locks, struct engine_claim *claim,
                    const struct engine_result *answer);
@@ -229,8 +227,6 @@ static inline void local_wake_next(struct engine_locks *locks, const struct engi
 }
 
 // ---- convert.c
-uint16_t convert_down(struct engine_locks *locks, struct engine_grant *grant, engine_done_fn done,
-                      void *context);
 // Converts a wanted grant down if its users only read, so that other readers need not wait for
 // them.
 void convert_for_readers(struct engine_locks *locks, struct engine_grant *grant);
