@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "report.h"
+#include "tool.h"
 
 #define CLEAR_ROUNDS  3u
 #define STEAL_PERCENT 5
@@ -51,14 +52,9 @@ bool comparison_add(struct series *series, const struct measurement *m) {
 
 // ---------------------------------------------------------------- spreads
 
-static int by_value(const void *left, const void *right) {
-    double a = *(const double *)left, b = *(const double *)right;
-    return (a > b) - (a < b);
-}
-
 static struct spread spread_of(double *values, uint32_t count) {
     if (count == 0) return (struct spread){0};
-    qsort(values, count, sizeof *values, by_value);
+    qsort(values, count, sizeof *values, tool_by_size);
     return (struct spread){.count = count,
                            .median = (values[(count - 1) / 2] + values[count / 2]) / 2,
                            .least = values[0],

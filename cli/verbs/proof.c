@@ -2,7 +2,6 @@
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "verbs.h"
@@ -68,9 +67,10 @@ static bool read_proof(const char *text, struct conclave_proof *proof) {
     *proof = (struct conclave_proof){0};
     for (; *text != 0; text++) {
         if (isspace((unsigned char)*text)) continue;
-        if (!isxdigit((unsigned char)*text) || digits == 2 * CONCLAVE_PROOF_BYTES) return false;
+        int digit = hex_digit(*text);
+        if (digit < 0 || digits == 2 * CONCLAVE_PROOF_BYTES) return false;
         uint8_t *byte = &proof->bytes[digits++ / 2];
-        *byte = (uint8_t)(*byte << 4 | (uint8_t)strtoul((char[]){*text, 0}, NULL, 16));
+        *byte = (uint8_t)(*byte << 4 | digit);
     }
     proof->length = digits / 2;
     return digits % 2 == 0;

@@ -7,9 +7,8 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
-#include "base.h"
+#include "clocks.h"
 #include "survey.h"
 #include "verbs.h"
 
@@ -56,9 +55,7 @@ struct trace_run {
 };
 
 static uint64_t now_ns(void) {
-    struct timespec now;
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec;
+    return clock_read_ns(CLOCK_MONOTONIC);
 }
 
 // ---------------------------------------------------------------- own operations
