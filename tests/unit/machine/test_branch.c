@@ -1,36 +1,12 @@
 // The comparisons, branches and results of commits. The random test covers how they mix.
-#include "steps.h"
-#include "suite.h"
+#include "fixture.h"
 
-#define OK(reply) assert_int_equal((reply).status, WIRE_OK)
-#define PUT       WIRE_ACTION_PUT
-#define GET       WIRE_ACTION_GET
-#define ELSE      .flags = WIRE_STEP_ELSE
+#define PUT  WIRE_ACTION_PUT
+#define GET  WIRE_ACTION_GET
+#define ELSE .flags = WIRE_STEP_ELSE
 
 static const struct machine_limits limits = {
     .sessions = 4, .leases = 8, .locks = 4, .claims = 8, .keys = 64, .pieces = 60000};
-
-static struct lab *lab;
-static struct client client;
-
-static void open_lab(const struct machine_limits *with, uint32_t level) {
-    if (lab != NULL) lab_close(lab);
-    lab = lab_open(with);
-    lab_raise_to(lab, level, 0);
-    lab->silent = true;
-    client = client_open(lab);
-}
-
-static int set_up(void **state) {
-    open_lab(&limits, FEATURE_LEVEL_NEWEST);
-    return 0;
-}
-
-static int tear_down(void **state) {
-    lab_close(lab);
-    lab = NULL;
-    return 0;
-}
 
 static _Alignas(8) uint8_t results[WIRE_RESULTS_MAX];
 
@@ -283,7 +259,6 @@ static void everything_new_needs_the_level(void **state) {
     assert_int_equal(level_of((struct ask){WIRE_OP_UPLOAD, WIRE_UPLOAD_VALUE}), FEATURE_COMMITS);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 SUITE(machine_branch) {
     const struct CMUnitTest tests[] = {
         TEST(the_first_guard_that_fails_chooses_else),

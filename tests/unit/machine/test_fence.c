@@ -1,34 +1,10 @@
 // The exclusive guard, and what a holder is told when its grant ends without its doing.
-#include "steps.h"
-#include "suite.h"
+#include "fixture.h"
 
-#define OK(reply) assert_int_equal((reply).status, WIRE_OK)
-#define PUT       WIRE_ACTION_PUT
+#define PUT WIRE_ACTION_PUT
 
 static const struct machine_limits limits = {
     .sessions = 4, .leases = 8, .locks = 4, .claims = 8, .keys = 8, .pieces = 64};
-
-static struct lab *lab;
-static struct client client;
-
-static void open_lab(const struct machine_limits *with, uint32_t level) {
-    if (lab != NULL) lab_close(lab);
-    lab = lab_open(with);
-    lab_raise_to(lab, level, 0);
-    lab->silent = true;
-    client = client_open(lab);
-}
-
-static int set_up(void **state) {
-    open_lab(&limits, FEATURE_LEVEL_NEWEST);
-    return 0;
-}
-
-static int tear_down(void **state) {
-    lab_close(lab);
-    lab = NULL;
-    return 0;
-}
 
 static struct machine_reply compare_exclusive(uint64_t token, uint8_t relation, uint32_t *level) {
     const struct {
@@ -130,7 +106,6 @@ static void below_the_level_no_holder_hears_of_it(void **state) {
     assert_int_equal(lab->notice_count, 0);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 SUITE(machine_fence) {
     const struct CMUnitTest tests[] = {
         TEST(a_token_writes_only_while_it_is_exclusive),

@@ -1,34 +1,9 @@
 // Streams for backups: masking their level, and checking those of later releases.
+#include "fixture.h"
 #include "machine/state/state.h"
-#include "steps.h"
-#include "suite.h"
-
-#define OK(reply) assert_int_equal((reply).status, WIRE_OK)
 
 static const struct machine_limits limits = {
     .sessions = 4, .leases = 8, .locks = 4, .claims = 8, .keys = 64, .pieces = 3000};
-
-static struct lab *lab;
-static struct client client;
-
-static void open_lab(const struct machine_limits *with, uint32_t level) {
-    if (lab != NULL) lab_close(lab);
-    lab = lab_open(with);
-    lab_raise_to(lab, level, 0);
-    lab->silent = true;
-    client = client_open(lab);
-}
-
-static int set_up(void **state) {
-    open_lab(&limits, FEATURE_LEVEL_NEWEST);
-    return 0;
-}
-
-static int tear_down(void **state) {
-    lab_close(lab);
-    lab = NULL;
-    return 0;
-}
 
 #define LEVEL_AT (2 * sizeof(struct snapshot_mark) + sizeof(struct snapshot_stream_header))
 
@@ -111,7 +86,6 @@ static void the_mask_hides_no_damage_of_the_level(void **state) {
     stream_free(&stream);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 SUITE(machine_mask) {
     const struct CMUnitTest tests[] = {
         TEST(a_masked_stream_has_level_12_and_the_same_state),

@@ -1,35 +1,11 @@
 // Large values that stay readable after their key has changed.
+#include "fixture.h"
 #include "machine/state/state.h"
-#include "steps.h"
-#include "suite.h"
 
-#define OK(reply) assert_int_equal((reply).status, WIRE_OK)
-#define PUT       WIRE_ACTION_PUT
+#define PUT WIRE_ACTION_PUT
 
 static const struct machine_limits limits = {
     .sessions = 4, .leases = 8, .locks = 4, .claims = 8, .keys = 64, .pieces = 3000};
-
-static struct lab *lab;
-static struct client client;
-
-static void open_lab(const struct machine_limits *with, uint32_t level) {
-    if (lab != NULL) lab_close(lab);
-    lab = lab_open(with);
-    lab_raise_to(lab, level, 0);
-    lab->silent = true;
-    client = client_open(lab);
-}
-
-static int set_up(void **state) {
-    open_lab(&limits, FEATURE_LEVEL_NEWEST);
-    return 0;
-}
-
-static int tear_down(void **state) {
-    lab_close(lab);
-    lab = NULL;
-    return 0;
-}
 
 static void pass(uint64_t ms) {
     lab_later(lab, ms * MS);
@@ -143,7 +119,6 @@ static void their_number_and_their_bytes_are_limited(void **state) {
     assert_int_equal(lab->machine->retired.pieces + lab->machine->upload_records, 0);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 SUITE(machine_retired) {
     const struct CMUnitTest tests[] = {
         TEST(a_reader_has_time_for_a_replaced_value),
