@@ -20,6 +20,11 @@ struct bytes lease_record(const struct version *key) {
     return bytes_after(version_value(key), MIN(key->length, sizeof key->lease));
 }
 
+const struct version *lease_plan_read(struct plan *plan, struct lease_name name) {
+    struct stored_name stored = names_of_lease(mirror_prefix(plan->mirror), name);
+    return plan_read_internal(plan, stored_bytes(&stored));
+}
+
 void lease_plan_record(struct plan *plan, struct lease_name name, uint64_t lease,
                        struct bytes record) {
     struct stored_name stored = names_of_lease(mirror_prefix(plan->mirror), name);
@@ -53,8 +58,7 @@ struct grant_job {
 
 static void plan_grant(struct job *job) {
     struct grant_job *grant = (struct grant_job *)job;
-    struct stored_name name = names_of_lease(mirror_prefix(job->plan.mirror), grant->name);
-    grant->exists = plan_read_internal(&job->plan, stored_bytes(&name)) != NULL;
+    grant->exists = lease_plan_read(&job->plan, grant->name) != NULL;
     if (!grant->exists) lease_plan_record(&job->plan, grant->name, grant->lease, *grant->record);
 }
 

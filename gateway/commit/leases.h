@@ -12,6 +12,7 @@ const struct version *lease_find_key(const struct mirror *mirror, struct lease_n
 // gives each lease a new number, so that it runs out.
 uint64_t lease_find_usable(const struct mirror *mirror, struct lease_name name);
 struct bytes lease_record(const struct version *key);
+const struct version *lease_plan_read(struct plan *plan, struct lease_name name); // guards its key
 // Gives the key of a usable lease another record.
 void lease_plan_record(struct plan *plan, struct lease_name name, uint64_t lease,
                        struct bytes record);

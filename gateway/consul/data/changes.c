@@ -13,10 +13,8 @@ void consul_writer_open(struct consul_writer *writer, const struct consul_layout
 void consul_writer_plan(struct consul_writer *writer, struct plan *plan) {
     store_plan(&writer->store, plan);
     for (guint i = 0; plan->actions > 0 && i < writer->sessions->len; i++) {
-        const struct stored_name name = names_of_lease(
-            mirror_prefix(plan->mirror),
-            consul_name_of_session(writer->layout, g_array_index(writer->sessions, int64_t, i)));
-        (void)plan_read_internal(plan, stored_bytes(&name));
+        int64_t number = g_array_index(writer->sessions, int64_t, i);
+        (void)lease_plan_read(plan, consul_name_of_session(writer->layout, number));
     }
 }
 

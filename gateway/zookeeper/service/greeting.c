@@ -145,9 +145,7 @@ static void take_renewal(void *context, uint16_t status, int64_t id, uint64_t tt
 static void plan_move(struct job *job) {
     struct zk_greeting *greeting = (struct zk_greeting *)job;
     struct zk_session *session = &greeting->client->session;
-    const struct stored_name name =
-        names_of_lease(mirror_prefix(job->plan.mirror), name_of(greeting));
-    const struct version *key = plan_read_internal(&job->plan, stored_bytes(&name));
+    const struct version *key = lease_plan_read(&job->plan, name_of(greeting));
     struct zk_session_record old;
     session->lease = lease_find_usable(job->plan.mirror, name_of(greeting));
     if (has_left(greeting->client) || session->lease == 0 ||

@@ -1,5 +1,6 @@
 // How the requests that change nodes run in a batch (commit/batch.h).
 #include "commit/denials.h"
+#include "commit/leases.h"
 #include "service.h"
 
 static_assert(BATCH_REQUESTS_MAX <= 1u << ZXID_PLACE_BITS, "each request has its own zxid");
@@ -99,7 +100,7 @@ static void clear(struct batch_member *common) {
 
 static void run_change(struct zk_writer *writer, const struct zk_request *request) {
     if (request->is_sweep) {
-        (void)zk_sweep_container(writer, request->operation.path);
+        zk_sweep_container(writer, request->operation.path);
         return;
     }
     size_t at = zk_begin_reply(writer->reply, request->xid);
@@ -160,10 +161,9 @@ static void plan(struct batch *batch) {
     store_plan(batch->store, plan);
     for (guint i = 0; plan->actions > 0 && i < batch->members->len; i++) {
         const struct zk_client *client = client_of(batch_member_at(batch, i));
-        const struct stored_name name =
-            names_of_lease(mirror_prefix(plan->mirror),
-                           zk_name_of_session(&client->zookeeper->tree.layout, client->session.id));
-        if (client->session.lease != 0) (void)plan_read_internal(plan, stored_bytes(&name));
+        if (client->session.lease != 0)
+            (void)lease_plan_read(
+                plan, zk_name_of_session(&client->zookeeper->tree.layout, client->session.id));
     }
 }
 
