@@ -59,29 +59,31 @@ uint16_t backlog_call(struct upstream *upstream, const struct engine_call *call,
     return WIRE_OK;
 }
 
-uint16_t backlog_transact(struct upstream *upstream, const struct engine_transaction *transaction,
-                          const struct engine_task *task) {
+uint16_t backlog_transact(struct upstream *upstream, const struct conclave_step *steps,
+                          size_t count, const struct engine_task *task) {
+    const struct engine_transaction transaction = {
+        .steps = steps, .count = count, .needs_no_results = true};
+    upstream->wake(upstream);
     if (upstream->backlog.length == 0) {
         uint16_t status =
-            engine_transact(upstream->engine, upstream_now_ns(upstream), transaction, task);
+            engine_transact(upstream->engine, upstream_now_ns(upstream), &transaction, task);
         if (status != ENGINE_LIMIT) return status;
     }
-    size_t step_bytes = transaction->count * sizeof *transaction->steps, bytes = step_bytes;
-    for (size_t i = 0; i < transaction->count; i++)
-        bytes +=
-            PADDED(transaction->steps[i].name_length) + PADDED(transaction->steps[i].value_length);
+    size_t step_bytes = count * sizeof *steps, bytes = step_bytes;
+    for (size_t i = 0; i < count; i++)
+        bytes += PADDED(steps[i].name_length) + PADDED(steps[i].value_length);
     struct waiting *waiting = add(upstream, bytes, false);
     if (waiting == NULL) return ENGINE_LIMIT;
     uint8_t *next = (uint8_t *)waiting->copies;
-    struct conclave_step *steps = copy(&next, transaction->steps, step_bytes);
-    for (size_t i = 0; i < transaction->count; i++) {
-        steps[i].name = copy(&next, steps[i].name, steps[i].name_length);
-        steps[i].value = copy(&next, steps[i].value, steps[i].value_length);
+    struct conclave_step *copies = copy(&next, steps, step_bytes);
+    for (size_t i = 0; i < count; i++) {
+        copies[i].name = copy(&next, steps[i].name, steps[i].name_length);
+        copies[i].value = copy(&next, steps[i].value, steps[i].value_length);
     }
     g_assert(next <= (uint8_t *)waiting->copies + bytes);
     waiting->is_transaction = true;
-    waiting->transaction = *transaction;
-    waiting->transaction.steps = steps;
+    waiting->transaction = transaction;
+    waiting->transaction.steps = copies;
     waiting->task = *task;
     return WIRE_OK;
 }

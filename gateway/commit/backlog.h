@@ -10,11 +10,12 @@
 
 #define BACKLOG_MAX 65536u // of one upstream
 
-// Like engine_start() and engine_transact(). ENGINE_LIMIT: the backlog is full.
+// Like engine_start(). ENGINE_LIMIT: the backlog is full.
 uint16_t backlog_call(struct upstream *upstream, const struct engine_call *call,
                       engine_done_fn done, void *context);
-uint16_t backlog_transact(struct upstream *upstream, const struct engine_transaction *transaction,
-                          const struct engine_task *task);
+// The same for engine_transact(), without results. It also wakes the upstream.
+uint16_t backlog_transact(struct upstream *upstream, const struct conclave_step *steps,
+                          size_t count, const struct engine_task *task);
 // Starts what has a place now. It may run callbacks. After engine_close(), it ends all requests.
 void backlog_flush(struct upstream *upstream);
 

@@ -74,11 +74,8 @@ static uint16_t ask_to_write(struct report *report) {
                                           {.kind = CONCLAVE_DO_DELETE,
                                            .name = report->denial.name.data,
                                            .name_length = report->denial.name.length}};
-    const struct engine_transaction transaction = {
-        .steps = steps, .count = G_N_ELEMENTS(steps), .needs_no_results = true};
     report->task = g_malloc(engine_task_bytes());
-    report->upstream->wake(report->upstream);
-    return backlog_transact(report->upstream, &transaction,
+    return backlog_transact(report->upstream, steps, G_N_ELEMENTS(steps),
                             &(struct engine_task){report->task, take_commit, report});
 }
 

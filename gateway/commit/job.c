@@ -229,12 +229,9 @@ static void take_result(void *context, struct conclave_result *result, uint16_t 
 }
 
 static uint16_t send_plan(struct job *job) {
-    const struct engine_transaction transaction = {.steps = (const void *)job->plan.steps->data,
-                                                   .count = job->plan.steps->len,
-                                                   .needs_no_results = true};
+    const GArray *steps = job->plan.steps;
     if (job->task == NULL) job->task = g_malloc(engine_task_bytes());
-    job->upstream->wake(job->upstream);
-    return backlog_transact(job->upstream, &transaction,
+    return backlog_transact(job->upstream, (const void *)steps->data, steps->len,
                             &(struct engine_task){job->task, take_result, job});
 }
 

@@ -146,11 +146,8 @@ static void commit_receipt(struct borrower *borrower, uint64_t version, uint8_t 
         change->value_length = sizeof commit->receipt.value;
         change->ttl_ms = LOAN_RECEIPT_MS;
     }
-    const struct engine_transaction transaction = {
-        .steps = commit->steps, .count = G_N_ELEMENTS(commit->steps), .needs_no_results = true};
-    upstream->wake(upstream);
-    uint16_t status = backlog_transact(
-        upstream, &transaction, &(struct engine_task){(void *)commit->task, take_answer, commit});
+    const struct engine_task task = {(void *)commit->task, take_answer, commit};
+    uint16_t status = backlog_transact(upstream, commit->steps, G_N_ELEMENTS(commit->steps), &task);
     if (status != WIRE_OK)
         take_answer(commit, &(struct conclave_result){.status = (enum conclave_status)status}, 0);
 }
