@@ -2,6 +2,7 @@
 //
 // The lease is patient, so an outage changes neither the members nor their order. The gateway
 // counts on it only as on a native one: for a TTL from when it first sent the last renewal.
+#include "commit/leases.h"
 #include "logging.h"
 #include "registrar.h"
 
@@ -105,7 +106,7 @@ static void take_renewal(void *context, const struct engine_result *result) {
     end_call(registrar);
     if (result->status == WIRE_OK) {
         extend(registrar, result->first_sent_ns);
-    } else if (result->status == WIRE_NO_LEASE || result->status == WIRE_LEASE_EXPIRED) {
+    } else if (lease_is_gone(result->status)) {
         metrics[COUNT_REGISTRATIONS_LOST]++;
         log_line(LEVEL_WARNING, "the gateway's lease has ended, so it registers again. If it was "
                                 "only slow, raise [service] ttl");
@@ -164,7 +165,7 @@ static void finish_entry(struct job *job, uint16_t status) {
     if (status != WIRE_OK) {
         note_failure(registrar, status);
         if (status == WIRE_DENIED) note_refusal(registrar);
-        if (status == WIRE_NO_LEASE || status == WIRE_LEASE_EXPIRED) listing->renew_ns = 0;
+        if (lease_is_gone(status)) listing->renew_ns = 0;
     } else if (listing->planned_lease == listing->lease) {
         listing->is_written = listing->is_created;
         listing->is_created = true;
