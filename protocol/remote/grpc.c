@@ -128,8 +128,7 @@ static int on_close(nghttp2_session *session, int32_t id, uint32_t error, void *
 
 // ---------------------------------------------------------------- calling
 
-static struct grpc_stream *open_stream(struct grpc *grpc, const char *path, uint64_t tag,
-                                       bool stays) {
+static struct grpc_stream *open_stream(struct grpc *grpc, uint64_t tag, bool stays) {
     struct grpc_stream *stream = grpc->idle;
     if (stream != NULL) {
         grpc->idle = stream->next;
@@ -169,13 +168,13 @@ static void submit(struct grpc *grpc, const char *path, struct grpc_stream *stre
 
 void grpc_call(struct grpc *grpc, const char *path, uint64_t tag, const void *message,
                uint32_t length) {
-    struct grpc_stream *stream = open_stream(grpc, path, tag, false);
+    struct grpc_stream *stream = open_stream(grpc, tag, false);
     put_message(stream, message, length);
     submit(grpc, path, stream);
 }
 
 struct grpc_stream *grpc_open_stream(struct grpc *grpc, const char *path, uint64_t tag) {
-    struct grpc_stream *stream = open_stream(grpc, path, tag, true);
+    struct grpc_stream *stream = open_stream(grpc, tag, true);
     submit(grpc, path, stream);
     return stream;
 }

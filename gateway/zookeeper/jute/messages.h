@@ -7,7 +7,6 @@
 
 #define ZK_PASSWORD_BYTES 16u
 #define ZK_XID_EVENT      (-1)
-#define ZK_XID_PING       (-2)
 #define ZK_NO_ZXID        (-1)
 #define ZK_ANY_VERSION    (-1)
 

@@ -235,15 +235,14 @@ static enum zk_error delete_node(struct zk_writer *writer, const struct zk_opera
     return ZK_OK;
 }
 
-bool zk_sweep_container(struct zk_writer *writer, struct bytes path) {
+void zk_sweep_container(struct zk_writer *writer, struct bytes path) {
     struct zk_node parent, node;
     if (!read_node(writer, zk_path_parent(path), &parent) || !read_node(writer, path, &node) ||
         !(node.record.flags & ZK_RECORD_CONTAINER) || node.record.births == 0 ||
         node.record.children > 0)
-        return false;
+        return;
     zk_node_read_data(&writer->view, &node);
     remove_node(writer, &parent, &node);
-    return true;
 }
 
 static enum zk_error set_data(struct zk_writer *writer, const struct zk_operation *operation) {

@@ -35,6 +35,6 @@ enum zk_error zk_refuse_change(const struct zk_operation *operation, uint32_t fa
 void zk_resolve_stats(GByteArray *reply, const GArray *stats, uint64_t revision);
 
 // Deletes the node if it is a container that has had children, and has none. It needs only `view`.
-bool zk_sweep_container(struct zk_writer *writer, struct bytes path);
+void zk_sweep_container(struct zk_writer *writer, struct bytes path);
 
 #endif
