@@ -67,24 +67,13 @@ static void take_key(void *context, const struct conclave_result *result) {
                    conclave_lease_ttl_start(grant->target->handle, grant->native, take_ttl, grant));
 }
 
-// Every identity may list this key, but a get needs `read` for all keys of the gateway.
-static void start_finding(struct import_grant *grant) {
-    char end[CONCLAVE_NAME_MAX];
-    const struct conclave_list_options options = {
-        .name = grant->name.data,
-        .name_length = grant->name.length,
-        .end = end,
-        .end_length = conclave_name_end(grant->name.data, grant->name.length, end),
-        .flags = CONCLAVE_READ_INTERNAL};
-    target_started(grant->target,
-                   conclave_keys_list_start(grant->target->handle, &options, take_key, grant));
-}
-
+// Every identity may list the key of a lease, but a get needs `read` for all keys of the gateway.
 void grants_find(struct target *target, const struct leases *leases, struct room_need *need) {
     g_autofree struct grant_batch *batch = g_new0(struct grant_batch, 1);
     size_t value_length = sizeof(uint64_t) + strlen(own_credentials(target).name);
     while (fill(batch, target, leases)) {
-        for (uint32_t i = 0; i < batch->count; i++) start_finding(&batch->grants[i]);
+        for (uint32_t i = 0; i < batch->count; i++)
+            target_start_internal(target, &batch->grants[i].name, take_key, &batch->grants[i]);
         target_wait(target, "Looking for leases");
         for (uint32_t i = 0; i < batch->count; i++) {
             if (batch->grants[i].lease->native != 0) continue;

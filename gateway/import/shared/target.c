@@ -99,6 +99,18 @@ void target_ended(struct target *target, const struct conclave_result *result) {
     if (result != NULL) note_failure(target, result->status, result->reason);
 }
 
+void target_start_internal(struct target *target, const struct stored_name *name,
+                           conclave_done_fn done, void *context) {
+    char end[CONCLAVE_NAME_MAX];
+    const struct conclave_list_options options = {
+        .name = name->data,
+        .name_length = name->length,
+        .end = end,
+        .end_length = conclave_name_end(name->data, name->length, end),
+        .flags = CONCLAVE_READ_INTERNAL};
+    target_started(target, conclave_keys_list_start(target->handle, &options, done, context));
+}
+
 void target_wait(struct target *target, const char *what) {
     for (conclave_process(target->handle); target->open > 0; conclave_process(target->handle))
         (void)poll(&(struct pollfd){conclave_fd(target->handle), POLLIN}, 1,

@@ -39,6 +39,9 @@ void target_require(const char *what, enum conclave_status status);
 // NULL stands for a result that is no failure.
 void target_started(struct target *target, enum conclave_status status);
 void target_ended(struct target *target, const struct conclave_result *result);
+// Starts to read an internal key without a commit. The result lists it, unless it is missing.
+void target_start_internal(struct target *target, const struct stored_name *name,
+                           conclave_done_fn done, void *context);
 // Waits for all open operations, and ends the program if one has failed.
 void target_wait(struct target *target, const char *what);
 

@@ -45,23 +45,15 @@ static void take_entry(void *context, const struct conclave_result *result) {
     if (key->is_internal) probe->value = bytes_copy(value);
 }
 
-// Only a list can read an internal key without a commit.
 static void start_probe(struct key_probe *probe) {
     const struct stored_name *name = &probe->key->name;
-    conclave_t *handle = probe->target->handle;
-    char end[CONCLAVE_NAME_MAX];
-    const struct conclave_list_options options = {
-        .name = name->data,
-        .name_length = name->length,
-        .end = end,
-        .end_length = conclave_name_end(name->data, name->length, end),
-        .flags = CONCLAVE_READ_INTERNAL};
+    struct target *target = probe->target;
     uint32_t flags = probe->key->value.length > CONCLAVE_VALUE_MAX ? 0 : CONCLAVE_READ_NO_LARGE;
-    target_started(
-        probe->target,
-        probe->key->is_internal
-            ? conclave_keys_list_start(handle, &options, take_entry, probe)
-            : conclave_key_get_start(handle, name->data, name->length, flags, take_entry, probe));
+    if (probe->key->is_internal)
+        target_start_internal(target, name, take_entry, probe);
+    else
+        target_started(target, conclave_key_get_start(target->handle, name->data, name->length,
+                                                      flags, take_entry, probe));
 }
 
 // The key of the subtree's top is not among those that were counted. Its get also shows whether
