@@ -15,39 +15,33 @@ struct wire_request *service_propose_own(struct service *service, uint16_t op, u
 
 // ---------------------------------------------------------------- deadlines
 
+static void propose_expiries(struct service *service, uint16_t op, const void *due, uint32_t bytes,
+                             uint32_t count) {
+    struct wire_request *request = count > 0 ? service_propose_own(service, op, bytes) : NULL;
+    if (request == NULL) return; // the machine returns them again after MACHINE_RETRY_NS
+    memcpy(request + 1, due, bytes);
+    core_count(service->core, CONSENSUS_COUNT_EXPIRIES, count);
+}
+
 static void expire_leases(struct service *service, uint64_t time_ns) {
     struct wire_expiry due[WIRE_VALUE_MAX / sizeof(struct wire_expiry)];
     uint32_t count =
         machine_due_leases(service->machine, time_ns, due, (uint32_t)(sizeof due / sizeof due[0]));
-    if (count == 0) return;
     for (uint32_t i = 0; i < count; i++) due[i].term = replica_term(&service->core->replica);
-    uint32_t bytes = count * (uint32_t)sizeof due[0];
-    struct wire_request *request = service_propose_own(service, WIRE_OP_EXPIRE_LEASES, bytes);
-    if (request == NULL) return; // the machine returns them again after MACHINE_RETRY_NS
-    memcpy(request + 1, due, bytes);
-    core_count(service->core, CONSENSUS_COUNT_EXPIRIES, count);
+    propose_expiries(service, WIRE_OP_EXPIRE_LEASES, due, count * (uint32_t)sizeof due[0], count);
 }
 
 static void expire_waits(struct service *service, uint64_t time_ns) {
     struct wire_wait_expiry due[WIRE_VALUE_MAX / sizeof(struct wire_wait_expiry)];
     uint32_t count =
         machine_due_waits(service->machine, time_ns, due, (uint32_t)(sizeof due / sizeof due[0]));
-    if (count == 0) return;
-    uint32_t bytes = count * (uint32_t)sizeof due[0];
-    struct wire_request *request = service_propose_own(service, WIRE_OP_EXPIRE_WAITS, bytes);
-    if (request == NULL) return;
-    memcpy(request + 1, due, bytes);
-    core_count(service->core, CONSENSUS_COUNT_EXPIRIES, count);
+    propose_expiries(service, WIRE_OP_EXPIRE_WAITS, due, count * (uint32_t)sizeof due[0], count);
 }
 
 static void expire_keys(struct service *service, uint64_t time_ns) {
     uint8_t due[WIRE_VALUE_MAX];
     uint32_t count, bytes = machine_due_keys(service->machine, time_ns, due, &count);
-    if (count == 0) return;
-    struct wire_request *request = service_propose_own(service, WIRE_OP_EXPIRE_KEYS, bytes);
-    if (request == NULL) return;
-    memcpy(request + 1, due, bytes);
-    core_count(service->core, CONSENSUS_COUNT_EXPIRIES, count);
+    propose_expiries(service, WIRE_OP_EXPIRE_KEYS, due, bytes, count);
 }
 
 void service_expire(struct service *service, uint64_t time_ns) {
