@@ -73,6 +73,7 @@ allow_late_nodes() { # these commands fail while a node is late
     sed -E 's/^conclave member (remove|lead) /change_members &/
         s/^conclave status --check$/eventually "a healthy cluster" &/'
 }
+is_steady() { local first; first=$("$@") && [[ $first == [0-9]* && $first = "$("$@")" ]]; } # COMMAND...
 gateways_serve() { for host in 11 12; do eventually "gateway $host to serve" gateway_serves "$net$host" shop; done; }
 add_gateways() {
     commands_below gateway 'Make the files'
@@ -123,6 +124,8 @@ rotation_under_load() {
         echo 'cp -r shop former'
         commands_of < "$page" | sed 's/ && \(hand_out .*\)/; gateways_serve; \1; gateways_serve/'
         echo 'gateways_serve; cp shop/ca.crt former; ! gateway_serves "${net}11" former || die "the old certificate is still good"'
+    elif [ "$2" = open-to-secure ]; then
+        commands_of < "$page" | sed 's/.*security.unsealed.*/unsealed() { &; }; eventually "a steady count" is_steady unsealed/'
     else
         commands_of < "$page"
     fi
