@@ -66,8 +66,8 @@ void help_overview(const struct verb_entry *verbs) {
     print_options(cli_options);
     print_options(output_options);
     (void)puts("Durations are numbers with units: 500ms, 1.5s, 2m, 1h30m. A NAME has 1 to 255\n"
-               "bytes, a VALUE up to 1024. The VALUE - is read from standard input, @FILE from\n"
-               "a file.\n");
+               "bytes. A VALUE has up to 1024, or 1.5 MiB for a key. The VALUE - is read from\n"
+               "standard input, @FILE from a file.\n");
     exit_status_help();
 }
 
