@@ -200,7 +200,7 @@ enum conclave_status conclave_open(const struct conclave_options *options, concl
 // it ends the handle's work, but can't free it.
 void conclave_close(conclave_t *handle);
 
-// The number of this release, such as "0.6.0".
+// The number of this release, such as "0.7.0".
 const char *conclave_version(void);
 
 // ---------------------------------------------------------------- calls
@@ -538,8 +538,8 @@ uint64_t conclave_client_counter(const conclave_t *handle, uint32_t index);
 
 // The release of these headers. A program may run with a later library: see conclave_version().
 #define CONCLAVE_VERSION_MAJOR 0
-#define CONCLAVE_VERSION_MINOR 6
+#define CONCLAVE_VERSION_MINOR 7
 #define CONCLAVE_VERSION_PATCH 0
-#define CONCLAVE_VERSION       "0.6.0"
+#define CONCLAVE_VERSION       "0.7.0"
 
 #endif
