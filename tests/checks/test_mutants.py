@@ -1,7 +1,9 @@
 """Plants faults for `scripts/mutants --check`."""
+import runpy
 import unittest
+from unittest.mock import Mock, patch
 
-import checkout  # noqa: F401 (it adds scripts/ to the path)
+from checkout import ROOT
 from mutation import Edit, Mutant, Product
 
 PRODUCT = Product({"large/a.c": "int a = 1;" + "\n" * 501, "small/b.py": "b = c // 2  # not c // 3\n"})
@@ -21,3 +23,12 @@ class Mutants(unittest.TestCase):
 
     def test_python(self):
         self.assertEqual(PRODUCT.mutated(mutant("c // 2", "c // 4")), {"small/b.py": "b = c // 4  # not c // 3\n"})
+
+
+class Running(unittest.TestCase):
+    @patch.dict("os.environ", PATIENCE_S="60")
+    def test_a_long_test_keeps_its_patience(self):
+        in_units = runpy.run_path(str(ROOT / "scripts/mutants"))["in_units"]
+        test = dict(name="waits", cmd=["sh", "-c", "[ $PATIENCE_S = 60 ]"], env={}, workdir=ROOT, timeout=300)
+        self.assertEqual(in_units(Mock(), [{**test, "suite": ["conclave:full"]}]), "")
+        self.assertIn("waits", in_units(Mock(), [{**test, "suite": ["conclave:unit"]}]))
