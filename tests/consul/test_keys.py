@@ -181,6 +181,24 @@ class Transactions(ConsulTest):
         self.assertEqual(self.client.read().status, 409)
         self.assertIsNone(self.peer.get(self.top + "late"))
 
+    def test_a_session_that_no_gateway_has_seen_end_fences_a_write(self):
+        def leases():
+            return {line.split()[0] for line in self.native("lease", "list").splitlines()}
+
+        for number in range(5):  # it may also hear of the end before it reads the request
+            key, before = f"{self.key}{number}", leases()
+            session = self.client.session(LockDelay=0)
+            (lease,) = leases() - before
+            self.assertTrue(self.client.put(key, acquire=session))
+            fenced = [operation("check-session", key, Session=session), operation("set", self.top + "late")]
+            with self.other.paused():  # or it would release the lock, and so change the entry
+                with self.gateway.paused():
+                    self.client.send("PUT", "txn", fenced)
+                    self.native("put", f"consul/{self.top}filler", str(number))
+                    self.native("lease", "revoke", lease)
+                self.assertEqual(self.client.read().status, 409)
+        self.assertIsNone(self.peer.get(self.top + "late"))
+
     def test_the_limit_of_trees_counts_keys_that_give_no_result(self):
         for part in range(8):
             self.client.txn(*[operation("set", f"{self.key}/{part}/{each}") for each in range(128)])
