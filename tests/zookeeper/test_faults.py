@@ -115,12 +115,14 @@ class Belief(FaultTest):
         eventually(lambda: produced() > 40 * 500_000 or self.is_free())
 
     def test_a_slow_reader_does_not_get_the_rest_of_an_ended_connection(self):
-        gateway = self.gateway()
-        client = self.holder(gateway)
+        gateway, timeout_s = self.gateway(), 30  # after the whole timeout, it loses its connection in any case
+        client = self.holder(gateway, timeout_s)
         self.leave_unread(gateway, client)
-        time.sleep(TIMEOUT_S * 2 / 3)  # a byte would now make it believe for longer than its lease lasts
+        for _ in range(8):  # so that the gateway writes again after the end
+            client.read()
+        time.sleep(timeout_s * 2 / 3)  # a byte would now make it believe for longer than its lease lasts
         with self.assertRaises(EOFError):
-            for _ in range(40):
+            for _ in range(32):
                 client.read()
 
     def test_a_client_that_never_reads_its_last_replies_loses_its_connection(self):
