@@ -17,10 +17,6 @@ esac
 HELD=${RELEASES[$RELEASED]}
 VERSION=$(conclave --version | cut -d ' ' -f 2)
 
-data_dir() { sed -n 's/^data_dir = //p' "$(cluster_config_file "$1")" | tr -d '"'; } # NODE
-nodes_show() { # JQ-CONDITION, for every node and group
-    conclave upgrade status --timeout 1s -w json | jq -e "all(.nodes[]; $1)" > /dev/null
-}
 lead() { eventually "node $1 to lead" ends_with 0 '' conclave member lead "$1"; }
 level_stays() {
     sleep 1.5 # without a hold, it rises in less than half of this time

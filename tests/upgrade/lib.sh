@@ -47,6 +47,10 @@ replace_node() { # NODE old|new: restarts it with the other release
     wait_caught_up "$1"
 }
 
+data_dir() { sed -n 's/^data_dir = //p' "$(cluster_config_file "$1")" | tr -d '"'; } # NODE
+nodes_show() { # JQ-CONDITION, for every node and group
+    conclave upgrade status --timeout 1s -w json | jq -e "all(.nodes[]; $1)" > /dev/null
+}
 # The feature level that each node reports. Nodes of level 0 don't report it.
 levels() { conclave status -w json | jq -c '[.nodes[] | .level // 0]'; }
 # put_many COUNT KEYS: writes values of 400 bytes to so many keys in turn, with the released command line.

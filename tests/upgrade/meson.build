@@ -5,6 +5,7 @@
 upgrade_tests = {
   '1d3f1e1_followers_first': ['1d3f1e13cb68', 70, false, 'rolling.sh', ['followers']],
   '1d3f1e1_certificates': ['1d3f1e13cb68', 60, true, 'secure.sh', ['certificates']],
+  '1d3f1e1_gateways': ['1d3f1e13cb68', 60, true, 'gateways.sh', []],
   '1d3f1e1_backup': ['1d3f1e13cb68', 5, false, 'backup.sh', ['raft']],
   '1d3f1e1_backup_bft': ['1d3f1e13cb68', 15, true, 'backup.sh', ['bft']],
   '1d3f1e1_leader_first': ['1d3f1e13cb68', 10, true, 'rolling.sh', ['leader']],
