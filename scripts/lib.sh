@@ -44,8 +44,9 @@ configure() {
 
 has_werror() { grep -q -- ' -Werror ' "$1/build.ninja"; } # DIR
 
-set_werror() { # DIR true|false
-    meson setup --reconfigure "$1" "-Dwerror=$2" > /dev/null || die "meson could not configure $1: remove it, and try again"
+set_werror() { # DIR true|false [MESON-OPTION...]
+    meson setup --reconfigure "$1" "-Dwerror=$2" "${@:3}" > /dev/null ||
+        die "meson could not configure $1: remove it, and try again"
 }
 
 compile() { # DIR
@@ -57,13 +58,13 @@ compile() { # DIR
 # variable build_targets can name the targets; by default it builds all.
 #
 # Warnings are errors only if the variable build_strictly is set. Tests and users share a directory, and each switch
-# compiles everything again. So -Werror stays on until a warning occurs.
+# compiles everything again. So -Werror stays on until a warning occurs. The switch to it also applies the options.
 build() {
     local dir=${1:-$BUILD_DIR}
     [ $# -gt 0 ] && shift
     local started=$SECONDS compiled=yes
     configure "$dir" ${build_strictly:+-Dwerror=true} "$@"
-    [ -z "${build_strictly:-}" ] || has_werror "$dir" || set_werror "$dir" true
+    [ -z "${build_strictly:-}" ] || has_werror "$dir" || set_werror "$dir" true "$@"
     say "compiling $dir"
     compile "$dir" || compiled=''
     if [ -z "$compiled" ] && has_werror "$dir" && grep -qF '[-Werror' "$dir.log"; then

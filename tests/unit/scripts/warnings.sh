@@ -12,8 +12,9 @@ echo "project('one', 'c', default_options: 'warning_level=1'); executable('one',
 program() { echo "int main(void) { $1 }" > one.c; rm -rf build/one.p/*.o; }
 
 program 'int unused;'
-(build build) || die "a warning stops a user's build"
-! (build_strictly=yes build build) || die "the tests accept a warning that an earlier build has let pass"
+(build build -Ddebug=false) || die "a warning stops a user's build"
+! (build_strictly=yes build build -Ddebug=true) || die "the tests accept a warning that an earlier build has let pass"
+grep -q ' -g ' build/compile_commands.json || die "the options of the tests do not replace those of an earlier build"
 ninja -C build || die "after failed tests, a warning stops ninja"
 
 program ''
