@@ -69,8 +69,7 @@ static bool send_probe(struct engine_requests *requests, struct engine_datagram 
     if (!is_long) paths->due_ns = requests->now_ns + round_trip_patience_ns(requests);
     paths->probes--;
     struct wire_writer writer;
-    wire_begin(&writer, requests->frame, sizeof requests->frame, requests->cluster, requests->group,
-               0);
+    send_begin_frame(requests, &writer, 0);
     path_write_probe(&writer, is_long);
     send_finish_datagram(requests, datagram, &writer, paths->endpoint);
     requests_count(requests, ENGINE_COUNT_PROBES);

@@ -88,6 +88,12 @@ void retry_after_reset(struct engine_requests *requests, uint32_t endpoint, uint
 static inline void send_enqueue(struct engine_requests *requests, struct engine_request *request) {
     list_append(&requests->to_send[request->endpoint], &request->queue);
 }
+static inline void send_begin_frame(struct engine_requests *requests, struct wire_writer *writer,
+                                    uint8_t flags) {
+    wire_begin(writer, requests->frame, sizeof requests->frame, requests->cluster, requests->group,
+               0);
+    ((struct wire_frame *)requests->frame)->flags = flags;
+}
 void send_finish_datagram(struct engine_requests *requests, struct engine_datagram *datagram,
                           struct wire_writer *writer, uint32_t target);
 

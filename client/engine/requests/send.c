@@ -114,10 +114,8 @@ static void send_requests(struct engine_requests *requests, struct engine_datagr
     bool relayed = first && paths_relay_at(requests, target),
          narrow = paths_are_narrow(requests, target);
     struct wire_writer writer;
-    wire_begin(&writer, requests->frame, sizeof requests->frame, requests->cluster, requests->group,
-               0);
-    ((struct wire_frame *)requests->frame)->flags =
-        (relayed ? WIRE_FRAME_RELAY : 0) | (narrow ? WIRE_FRAME_NARROW : 0);
+    send_begin_frame(requests, &writer,
+                     (relayed ? WIRE_FRAME_RELAY : 0) | (narrow ? WIRE_FRAME_NARROW : 0));
     if (first) write_queue(requests, &writer, to_leader, target);
     if (to_node->first && !to_leader->first && !relayed)
         write_queue(requests, &writer, to_node, target);
@@ -131,10 +129,7 @@ static void send_requests(struct engine_requests *requests, struct engine_datagr
 static bool send_to_all(struct engine_requests *requests, struct engine_datagram *datagram) {
     bool narrow = agree_path_is_narrow(requests);
     struct wire_writer writer;
-    wire_begin(&writer, requests->frame, sizeof requests->frame, requests->cluster, requests->group,
-               0);
-    ((struct wire_frame *)requests->frame)->flags =
-        WIRE_FRAME_TO_ALL | (narrow ? WIRE_FRAME_NARROW : 0);
+    send_begin_frame(requests, &writer, WIRE_FRAME_TO_ALL | (narrow ? WIRE_FRAME_NARROW : 0));
     write_queue(requests, &writer, &requests->to_send[ROUTE_MAX], requests->leader);
     requests->agreement.length =
         requests->options.sealed && !narrow ? wire_finish_for_seal(&writer) : wire_finish(&writer);

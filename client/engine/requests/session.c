@@ -361,8 +361,8 @@ static bool any_change_is_open(const struct engine_requests *requests,
 bool session_close_next(struct engine_requests *requests, struct engine_datagram *datagram) {
     struct wire_writer writer;
     bool any = false;
-    wire_begin(&writer, requests->frame, sizeof requests->frame, requests->cluster, requests->group,
-               0);
+    send_begin_frame(requests, &writer,
+                     paths_relay_at(requests, requests->leader) ? WIRE_FRAME_RELAY : 0);
     for (uint32_t i = 0; i <= requests->options.more_sessions; i++) {
         struct engine_session *session = &requests->sessions[i];
         if (session->id == 0 || any_change_is_open(requests, session)) continue;
@@ -375,8 +375,6 @@ bool session_close_next(struct engine_requests *requests, struct engine_datagram
         abandon_session(requests, session);
         any = true;
     }
-    if (paths_relay_at(requests, requests->leader))
-        ((struct wire_frame *)requests->frame)->flags = WIRE_FRAME_RELAY;
     if (any) send_finish_datagram(requests, datagram, &writer, requests->leader);
     return any;
 }
