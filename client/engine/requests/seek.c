@@ -138,11 +138,9 @@ bool seek_cluster_is_missing(struct engine_requests *requests) {
 // later gets these addresses. But if most nodes belong to another cluster, no watch can get events
 // any more, so the watches end.
 void seek_foreign(struct engine_requests *requests, uint32_t endpoint) {
-    uint32_t count = 0;
     if (endpoint >= requests->options.endpoint_count) return;
     requests->foreign |= 1u << endpoint;
-    for (uint32_t i = 0; i < requests->options.endpoint_count; i++)
-        count += requests->foreign >> i & 1;
+    uint32_t count = (uint32_t)__builtin_popcount(requests->foreign);
     if (count <= requests->options.endpoint_count / 2) return;
     requests->foreign = 0;
     requests->hooks->cluster_replaced(requests);
