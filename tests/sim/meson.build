@@ -24,7 +24,7 @@ test('sim', sim, env: unfilled, args: ['--seeds', first.to_string()], suite: 'si
 test('sim_more', sim, env: unfilled, args: ['--seeds', (last - first).to_string(), '--from', (first + 1).to_string()],
   suite: ['sim', 'full'], timeout: 480, priority: 40)
 # Each scenario reproduces the situation of a published bug (scenario.h).
-test('scenarios', sim, args: '--scenarios', suite: 'sim', timeout: 240, priority: 10)
+test('scenarios', sim, env: unfilled, args: '--scenarios', suite: 'sim', timeout: 240, priority: 20)
 # The same seed must give the same life.
 test('sim_twice', sim, args: ['--twice', '--seeds', '15', '--from', '5000'], suite: 'sim', timeout: 120, priority: 10)
 # A stage that is polled before its wake-up time must do nothing, so the lives stay the same.
@@ -39,7 +39,7 @@ bft_lives = executable('test_bft', 'test_bft.c', 'test_bft_clients.c', 'test_bft
   objects: sim.extract_objects(sim_sources), link_args: sim_wraps, link_with: checkers,
   include_directories: [inc_test_disk], dependencies: [suite_dep, model_dep, node_dep, engine_dep, salvage_dep])
 foreach name : ['bft_nodes', 'bft_clients', 'bft_disks', 'bft_raises', 'bft_transfer']
-  test(name, bft_lives, args: name, suite: 'unit', timeout: 240)
+  test(name, bft_lives, env: unfilled, args: name, suite: 'unit', timeout: 240, priority: 10)
 endforeach
 test('checkers',
   executable('test_checkers', 'test_checkers.c', link_with: checkers, dependencies: [model_dep, cmocka]),
