@@ -17,7 +17,7 @@ isolated = find_program('run_isolated.sh')
 foreach name, seconds : {'kills': 10, 'groups': 10, 'pause': 8, 'exclusion': 11, 'garbage': 4, 'damage': 7,
     'recover': 22, 'disk_full': 5, 'security': 20, 'beacons': 8}
   test(name + '_udp', find_program(name + '.sh'), args: [meson.project_build_root(), 'udp'],
-    depends: cluster_programs, suite: name in ['groups', 'damage', 'recover'] ? ['cluster', 'full'] : 'cluster',
+    depends: cluster_programs, suite: name in ['groups', 'damage', 'recover', 'beacons'] ? ['cluster', 'full'] : 'cluster',
     timeout: cluster_timeout, priority: seconds)
   # Only one test uses hugepages, because such tests must wait for each other.
   test(name + '_dpdk', find_program(name + '.sh'), args: [meson.project_build_root(), 'dpdk'],
@@ -34,7 +34,8 @@ foreach name, how : {'links': [18, 'links', 'open'], 'links_sealed': [21, 'links
     'links_joined': [8, 'links_joined', 'dpdk'],
     'managed_ipv4': [6, 'managed', '4'], 'managed_ipv6': [6, 'managed', '6'], 'xdp_restart': [8, 'xdp_restart', 'dpdk']}
   test(name, find_program(how[1] + '.sh'), args: [meson.project_build_root(), how[2]], depends: cluster_programs,
-    suite: how[0] > 20 ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: how[0])
+    suite: name in ['links_joined', 'managed_ipv4'] ? 'cluster' : ['cluster', 'full'], timeout: cluster_timeout,
+    priority: how[0])
 endforeach
 
 # Disks, networks and new clusters. These do not depend on the port.
@@ -53,7 +54,7 @@ test('expiry', find_program('expiry.sh'), args: [meson.project_build_root(), 'ud
   depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 8)
 foreach name, options : {'extend': [], 'extend_pre_shared': ['--pre-shared']}
   test(name, find_program('extend.sh'), args: [meson.project_build_root(), 'udp', options],
-    depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 4)
+    depends: cluster_programs, suite: options == [] ? 'cluster' : ['cluster', 'full'], timeout: cluster_timeout, priority: 4)
 endforeach
 test('disk_returned', find_program('disk_returned.sh'), args: [meson.project_build_root(), 'udp'],
   depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 15)
@@ -91,8 +92,8 @@ foreach name, how : {
 endforeach
 foreach page, seconds : {'addresses': 1, 'backup': 3, 'disks': 2, 'members': 4, 'recovering': 3, 'upgrading': 2,
     'open-to-secure': 3, 'roles': 3, 'revoking': 6}
-  test('operating_' + page.underscorify(), find_program('operating.sh'), args: [meson.project_build_root(), page],
-    depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: seconds)
+  test('operating_' + page.underscorify(), find_program('operating.sh'), args: [meson.project_build_root(), page], depends: cluster_programs,
+    suite: page in ['open-to-secure', 'revoking'] ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: seconds)
 endforeach
 # These also run gateways, and are skipped in a build without them.
 with_gateway = cluster_programs + (gateway ? [conclave_gateway] : [])
@@ -123,7 +124,7 @@ foreach port : ['udp', 'dpdk']
   foreach kind : ['open', 'secure']
     test('split_@0@_@1@'.format(port, kind), find_program('split.sh'), args: [meson.project_build_root(), port, kind],
       env: sanitized ? {'CLUSTER_PROFILE': 'wide-area', 'CLUSTER_STATUS_MS': '4000'} : {'CLUSTER_PROFILE': 'default'},
-      depends: cluster_programs, suite: ['cluster', 'split'] + ((port == 'udp') == (kind == 'open') ? [] : ['full']),
+      depends: cluster_programs, suite: ['cluster', 'split'] + (port == 'dpdk' and kind == 'secure' ? [] : ['full']),
       timeout: cluster_timeout, priority: 10)
   endforeach
   test('placement_' + port, find_program('placement.sh'), args: [meson.project_build_root(), port],
@@ -131,7 +132,7 @@ foreach port : ['udp', 'dpdk']
 endforeach
 foreach name : ['tmpfs', 'xfs', 'btrfs']
   test('file_system_' + name, find_program('file_systems.sh'), args: [meson.project_build_root(), name],
-    depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 6)
+    depends: cluster_programs, suite: name == 'tmpfs' ? 'cluster' : ['cluster', 'full'], timeout: cluster_timeout, priority: 6)
 endforeach
 foreach way : ['worker', 'separate']
   test('stalled_disk_' + way, find_program('stalled_disk.sh'), args: [meson.project_build_root(), way],
@@ -164,7 +165,7 @@ foreach policy : ['auto', 'spin', 'yield', 'sleep']
 endforeach
 test('idle_real_time', find_program('idle.sh'), args: [meson.project_build_root(), 'sleep', 'real-time'],
   depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 2)
-foreach name, suites : {'dpdk_open': [], 'dpdk_secure': ['full'], 'udp_open': ['full', 'split'], 'udp_secure': ['full']}
+foreach name, suites : {'dpdk_open': ['full'], 'dpdk_secure': ['full'], 'udp_open': ['full', 'split'], 'udp_secure': ['full']}
   test('capture_' + name, find_program('capture.sh'), args: [meson.project_build_root(), name.split('_')],
     depends: [cluster_programs, dissector], suite: ['cluster'] + suites, timeout: cluster_timeout, priority: 8)
 endforeach

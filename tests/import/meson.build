@@ -19,7 +19,7 @@ foreach name, how : import_tests
 endforeach
 
 # For each test: its suites, its script, and the script's arguments.
-import_zookeeper_tests = {'tree': [['cluster', 'mutants'], 'tree'], 'accidents': [['cluster', 'mutants'], 'accidents'],
+import_zookeeper_tests = {'tree': [['cluster', 'mutants'], 'tree'], 'accidents': [['cluster', 'mutants', 'full'], 'accidents'],
   'real': [['clients', 'installed_clients'], 'tree', 'real'], 'half_million': [['cluster', 'full'], 'half_million']}
 foreach name, how : import_zookeeper_tests
   test('import_zookeeper_' + name, find_program('zookeeper' / how[1] + '.sh'),
