@@ -35,6 +35,8 @@ configure() {
     local dir=$1
     shift
     [ ! -f "$dir/build.ninja" ] || return 0
+    # If ninja is interrupted while meson runs, it removes that file. A plain `meson setup` would not write it again.
+    [ ! -f "$dir/meson-private/coredata.dat" ] || set -- --reconfigure "$@"
     say "configuring $dir"
     if ! meson setup "$dir" "$@" > "$dir.log" 2>&1; then
         tail -n 20 "$dir.log" >&2

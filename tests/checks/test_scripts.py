@@ -14,6 +14,11 @@ class Scripts(CheckoutTest):
         self.write("bin/python3", "#!/bin/sh\nexit 127\n")
         self.assertIn("installing", self.run_line("chmod +x bin/python3; PATH=$PWD/bin:$PATH scripts/test"))
 
+    def test_a_build_goes_on_after_meson_was_interrupted(self):
+        self.write("one/meson.build", "project('one')\n")
+        build = "bash -c '. ../scripts/lib.sh; build out'"
+        self.assertRegex(self.run_line(f"cd one && {build} && rm out/build.ninja && {build}"), "^0: ")
+
     def test_the_status_of_check(self):
         self.write("new/a.c", "\n" * 1001)
         self.assertRegex(self.run_line("scripts/check --only printing"), "^0: ")
