@@ -234,6 +234,28 @@ static void a_lost_session_excuses_no_unanswered_copy(void **state) {
     expect_result(h, &done, WIRE_UNKNOWN);
 }
 
+// The caller may have dropped the late request for the probes of the early one.
+static void a_new_ticket_repeats_a_first_attempt_only_after_silence(void **state) {
+    struct harness *h = harness_open(1);
+    (void)harness_must_grant(h);
+    for (int silence = 0; silence < 2; silence++) {
+        struct outcome early = {0}, late = {0};
+        h->loss = 100;
+        if (silence) {
+            assert_int_equal(harness_grant(h, &early), WIRE_OK);
+            harness_run(h, 100 * MS);
+        }
+        assert_int_equal(harness_grant(h, &late), WIRE_OK);
+        harness_run(h, MS);
+        h->loss = 0;
+        engine_can_send_again(h->engine, h->now_ns);
+        assert_int_equal(harness_until(h, &late.told, 10 * MS), silence);
+        assert_true(harness_until(h, &late.told, SECOND));
+        assert_int_equal(harness_until(h, &early.told, 10 * MS), silence);
+    }
+    harness_close(h);
+}
+
 SUITE(client_refusals) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_watch_that_cannot_start_ends),
@@ -243,6 +265,7 @@ SUITE(client_refusals) {
         cmocka_unit_test(a_denial_after_a_redirection_is_final),
         cmocka_unit_test(a_denial_after_a_reset_is_not_final),
         cmocka_unit_test(a_lost_session_excuses_no_unanswered_copy),
+        cmocka_unit_test(a_new_ticket_repeats_a_first_attempt_only_after_silence),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
