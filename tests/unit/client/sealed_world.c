@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -23,6 +24,15 @@ uint64_t world_wall_s(void) {
 time_t time(time_t *result) {
     if (result) *result = (time_t)world_wall_s();
     return (time_t)world_wall_s();
+}
+
+// The pauses between handshakes depend on this. $TEST_SEED gives other ones.
+ssize_t getrandom(void *buffer, size_t length, unsigned flags) {
+    static unsigned seed;
+    const char *wanted = getenv("TEST_SEED");
+    if (seed == 0) seed = wanted ? (unsigned)strtoul(wanted, NULL, 10) : 1;
+    for (size_t i = 0; i < length; i++) ((uint8_t *)buffer)[i] = (uint8_t)rand_r(&seed);
+    return (ssize_t)length;
 }
 
 // ---------------------------------------------------------------- the nodes
