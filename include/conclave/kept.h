@@ -53,8 +53,8 @@ enum conclave_status conclave_grant_downgrade(const struct conclave_grant *grant
 //                      acquire it again.
 //   CONCLAVE_UNKNOWN   the grant is lost, and the handle releases the lock.
 // After other statuses you still hold the shared lock. An upgrade that is abandoned or interrupted
-// may still succeed: see conclave_grant_token(). You can release the grant at any time, which
-// cancels it.
+// may still succeed: see conclave_grant_token(). You can upgrade again at once. You can release
+// the grant at any time, which cancels its upgrade.
 enum conclave_status conclave_grant_upgrade_start(const struct conclave_grant *grant,
                                                   uint64_t wait_ms, conclave_done_fn done,
                                                   void *context);

@@ -58,10 +58,12 @@ void claim_finish(struct engine_locks *locks, struct engine_claim *claim,
     locks->kept.local_claims -= claim->was_local;
     free_claim(locks, claim);
     if (claim->use && result.status == WIRE_OK) result.use = claim->use;
-    if (claim->converts)
+    if (claim->converts) {
         convert_ended(locks, claim, &result);
-    else if (claim->use && result.status != WIRE_OK)
+        if (convert_begin_again(locks, claim, &result)) return;
+    } else if (claim->use && result.status != WIRE_OK) {
         use_free(use_find(locks, claim->use));
+    }
     local_wake_next(locks, &claim->name, claim->lease);
     if (done) done(context, &result);
 }
@@ -497,6 +499,7 @@ uint16_t claim_start(struct engine_locks *locks, const struct engine_acquire_opt
 static uint16_t cancel_soon(struct engine_locks *locks, struct engine_claim *claim) {
     if (!claim) return WIRE_NOT_FOUND;
     claim->cancelled = true;
+    claim->begins_again = false;
     claim_wake_at(claim, locks->requests->now_ns);
     return WIRE_OK;
 }
@@ -538,6 +541,7 @@ static void leave_conversion(struct engine_locks *locks, struct engine_claim *cl
     void *context = claim->context;
     claim->done = NULL;
     claim->context = NULL;
+    claim->has_no_caller = true;
     (void)cancel_soon(locks, claim);
     if (done)
         done(context, &(struct engine_result){.op = claim_op(claim), .status = WIRE_CANCELLED});

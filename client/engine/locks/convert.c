@@ -31,11 +31,25 @@ void convert_for_readers(struct engine_locks *locks, struct engine_grant *grant)
         (void)convert_down(locks, grant, NULL, NULL);
 }
 
+// A caller cannot know when the cluster has cancelled the conversion that it abandoned. So its next
+// one waits for that, and shares the success if the cancellation comes too late.
+static uint16_t follow_abandoned(struct engine_locks *locks, struct engine_claim *claim,
+                                 const struct engine_convert_options *options, engine_done_fn done,
+                                 void *context) {
+    if (!claim->has_no_caller || claim->use != options->use) return WIRE_CONFLICT;
+    claim_set_caller(locks, claim, options->wait_ms, done, context);
+    claim->has_no_caller = false;
+    claim->begins_again = true;
+    claim_wake_at(claim, locks->requests->now_ns); // it has another deadline
+    return WIRE_OK;
+}
+
 static uint16_t convert_up(struct engine_locks *locks, struct engine_grant *grant,
                            const struct engine_convert_options *options, engine_done_fn done,
                            void *context) {
     uint64_t wait_ms = options->wait_ms;
     if (wait_ms != WIRE_WAIT_FOREVER && wait_ms > WIRE_WAIT_MS_MAX) return WIRE_BAD_REQUEST;
+    if (grant->upgrade) return follow_abandoned(locks, grant->upgrade, options, done, context);
     const struct name_view name = name_view_of(&grant->name);
     struct engine_claim *claim = claim_new(locks, &name, 0, grant->lease, NULL);
     if (!claim) return ENGINE_LIMIT;
@@ -77,7 +91,7 @@ uint16_t convert_start(struct engine_locks *locks, const struct engine_convert_o
     if (grant->mode == WIRE_MODE_PERMIT) return WIRE_MISMATCH;
     if (options->mode == WIRE_MODE_SHARED)
         return grant->upgrade ? WIRE_BUSY : convert_down(locks, grant, done, context);
-    return grant->upgrade ? WIRE_CONFLICT : convert_up(locks, grant, options, done, context);
+    return convert_up(locks, grant, options, done, context);
 }
 
 // The orphan will release the exclusive grant, if there is one. Then no shared grant is left
@@ -105,4 +119,19 @@ void convert_ended(struct engine_locks *locks, const struct engine_claim *claim,
         if (result->status != WIRE_OK) convert_for_readers(locks, grant);
         requests_wake_at(locks->requests, locks->requests->now_ns);
     }
+}
+
+bool convert_begin_again(struct engine_locks *locks, const struct engine_claim *claim,
+                         struct engine_result *result) {
+    bool only_its_wait_ended = result->status == WIRE_CANCELLED ||
+                               result->status == WIRE_WAIT_TIMEOUT ||
+                               result->status == WIRE_WOULD_BLOCK;
+    if (!claim->begins_again || claim->ends_use || !only_its_wait_ended) return false;
+    const struct engine_convert_options options = {
+        .use = claim->use,
+        .mode = WIRE_MODE_EXCLUSIVE,
+        .wait_ms = claim->tries_once ? 0 : max_u64(claim_wait_left_ms(locks, claim), 1),
+    };
+    result->status = convert_start(locks, &options, claim->done, claim->context);
+    return result->status == WIRE_OK;
 }

@@ -233,5 +233,8 @@ void convert_for_readers(struct engine_locks *locks, struct engine_grant *grant)
 // A conversion up is about to end with this result, which it may change.
 void convert_ended(struct engine_locks *locks, const struct engine_claim *claim,
                    struct engine_result *result);
+// After convert_ended(). True: a new claim has taken over the caller, who gets no result yet.
+bool convert_begin_again(struct engine_locks *locks, const struct engine_claim *claim,
+                         struct engine_result *result);
 
 #endif

@@ -39,6 +39,8 @@ struct engine_claim {
     bool was_local;
     bool orphaned;
     bool ends_use;           // a conversion up whose use has been released
+    bool has_no_caller;      // a conversion up that was abandoned, and is being cancelled
+    bool begins_again;       // the same, but a new caller waits for its end
     bool tries_repeatedly;   // several locks: the cluster is too old to queue for them
     uint8_t lock_count;      // several locks: how many, in `wanted`. 0: one, in `name`
     uint8_t reserved_grants; // none while it is CLAIM_LOCAL

@@ -308,6 +308,59 @@ static void a_release_ends_the_upgrade(void **state) {
     assert_int_equal(losses, 0);
 }
 
+static uint16_t upgrade(uint64_t use, uint64_t wait_ms, struct outcome *outcome) {
+    const struct engine_convert_options options = {
+        .use = use, .mode = WIRE_MODE_EXCLUSIVE, .wait_ms = wait_ms};
+    *outcome = (struct outcome){.harness = h};
+    return engine_convert(h->engine, h->now_ns, &options, outcome_done, outcome);
+}
+
+static void abandon_upgrade(uint64_t use, uint64_t wait_ms, uint64_t after_ns) {
+    struct outcome first;
+    assert_int_equal(upgrade(use, wait_ms, &first), WIRE_OK);
+    harness_run(h, after_ns);
+    assert_true(first.told || engine_give_up_claim(h->engine, h->now_ns, &first));
+}
+
+// The first one is not sent yet, on its way, or in the cluster's queue.
+static void an_upgrade_can_follow_an_abandoned_one_at_once(void **state) {
+    struct outcome next;
+    (void)hold_elsewhere(WIRE_MODE_SHARED);
+    uint64_t use = take(as_use(WIRE_MODE_SHARED, 0)).use;
+    for (uint64_t after_ns = 0; after_ns < 20 * MS; after_ns = 2 * after_ns + 10000) {
+        abandon_upgrade(use, WIRE_WAIT_FOREVER, after_ns);
+        assert_int_equal(upgrade(use, 0, &next), WIRE_OK);
+        assert_int_equal(await(&next), WIRE_WOULD_BLOCK);
+        for (uint64_t wait_ms = 0; wait_ms < 3; wait_ms++) {
+            abandon_upgrade(use, wait_ms, after_ns);
+            assert_int_equal(upgrade(use, 200, &next), WIRE_OK);
+            assert_int_equal(upgrade(use, 200, &(struct outcome){0}), WIRE_CONFLICT);
+            assert_true(waits(&next));
+            assert_int_equal(await(&next), WIRE_WAIT_TIMEOUT);
+            assert_int_equal(next.told, 1);
+        }
+        abandon_upgrade(use, WIRE_WAIT_FOREVER, after_ns);
+        abandon_upgrade(use, WIRE_WAIT_FOREVER, 0);
+        harness_run(h, 50 * MS);
+        assert_int_equal(fake_claims(&h->fake, "a"), 2);
+    }
+    assert_int_equal(losses, 0);
+}
+
+static void an_upgrade_succeeds_if_the_abandoned_one_does(void **state) {
+    struct outcome next;
+    for (uint64_t after_ns = 0; after_ns < 20 * MS; after_ns = 2 * after_ns + 10000) {
+        const struct engine_result reader = take(as_use(WIRE_MODE_SHARED, 0));
+        abandon_upgrade(reader.use, WIRE_WAIT_FOREVER, after_ns);
+        assert_int_equal(upgrade(reader.use, 200, &next), WIRE_OK);
+        assert_int_equal(await(&next), WIRE_OK);
+        assert_true(next.result.token > reader.token);
+        assert_int_equal(end_use(reader.use), WIRE_OK);
+        harness_run(h, 50 * MS);
+        assert_int_equal(fake_claims(&h->fake, "a"), 0);
+    }
+}
+
 // The other reader would become a writer.
 static void a_token_is_not_released_during_its_upgrade(void **state) {
     uint64_t token = hold(kept(WIRE_MODE_SHARED));
@@ -582,6 +635,8 @@ SUITE(client_keeping) {
         TEST(readers_join_a_downgraded_use_only_while_it_lasts),
         TEST(a_reader_that_listens_joins_no_grant_that_does_not),
         TEST(a_release_ends_the_upgrade),
+        TEST(an_upgrade_can_follow_an_abandoned_one_at_once),
+        TEST(an_upgrade_succeeds_if_the_abandoned_one_does),
         TEST(a_token_is_not_released_during_its_upgrade),
         TEST(the_release_of_a_use_outlasts_a_refusal),
         TEST(a_forgotten_lease_keeps_no_lock),
