@@ -137,9 +137,10 @@ void retry_after_reset(struct engine_requests *requests, uint32_t endpoint, uint
 }
 
 // A request that was sent only once is still with the caller, who sends it on the new channel.
-// But the caller keeps only a few frames, and in trouble the engine has sent many others.
+// But the caller keeps only a few frames, and the engine sends many to probe a silent node.
 static void repeat_lost(struct engine_requests *requests, const struct clist *list) {
-    uint32_t kept = requests->trouble == TROUBLE_NONE ? 1 : 0;
+    bool probed = requests->trouble == TROUBLE_SILENT || requests->trouble == TROUBLE_NO_AGREEMENT;
+    uint32_t kept = probed ? 0 : 1;
     CLIST_EACH(engine_request, request, list, by_age) {
         if (is_for_leader(request) && request->attempts > request->redirects + kept)
             retry_now(requests, request);
