@@ -551,7 +551,7 @@ bool claim_give_up(struct engine_locks *locks, const void *context) {
     for (uint32_t i = 0; i < locks->requests->options.operations; i++) {
         struct engine_claim *claim = &locks->claims[i];
         if (claim->state == CLAIM_FREE || claim->context != context) continue;
-        if (claim->converts && claim->use)
+        if (claim->converts && claim->use && claim->state != CLAIM_LOCAL)
             leave_conversion(locks, claim);
         else
             claim_cut_short(locks, claim);

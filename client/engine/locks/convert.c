@@ -40,7 +40,6 @@ static uint16_t follow_abandoned(struct engine_locks *locks, struct engine_claim
     claim_set_caller(locks, claim, options->wait_ms, done, context);
     claim->has_no_caller = false;
     claim->begins_again = true;
-    claim_wake_at(claim, locks->requests->now_ns); // it has another deadline
     return WIRE_OK;
 }
 
@@ -121,12 +120,17 @@ void convert_ended(struct engine_locks *locks, const struct engine_claim *claim,
     }
 }
 
+// WIRE_FORCED is also what a poll makes of a wait that has ended before that of the new caller.
+static bool may_differ_next_time(uint16_t status) {
+    return status == WIRE_CANCELLED || status == WIRE_WAIT_TIMEOUT || status == WIRE_WOULD_BLOCK ||
+           status == WIRE_CONFLICT || status == WIRE_FORCED;
+}
+
+// The claim is free by now, and the new one takes its slot.
 bool convert_begin_again(struct engine_locks *locks, const struct engine_claim *claim,
                          struct engine_result *result) {
-    bool only_its_wait_ended = result->status == WIRE_CANCELLED ||
-                               result->status == WIRE_WAIT_TIMEOUT ||
-                               result->status == WIRE_WOULD_BLOCK;
-    if (!claim->begins_again || claim->ends_use || !only_its_wait_ended) return false;
+    if (!claim->begins_again || claim->ends_use || !may_differ_next_time(result->status))
+        return false;
     const struct engine_convert_options options = {
         .use = claim->use,
         .mode = WIRE_MODE_EXCLUSIVE,

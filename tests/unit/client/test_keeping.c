@@ -361,6 +361,52 @@ static void an_upgrade_succeeds_if_the_abandoned_one_does(void **state) {
     }
 }
 
+static uint16_t refusal;
+
+static bool refuse_one_upgrade(struct fake_cluster *fake, uint32_t node,
+                               const struct wire_request *request, struct wire_reply *reply) {
+    if (request->op != WIRE_OP_CONVERT_UP) return false;
+    reply->status = refusal;
+    fake->before = NULL;
+    return true;
+}
+
+static void an_upgrade_inherits_no_refusal(void **state) {
+    struct outcome next;
+    for (int i = 0; i < 2; i++) {
+        uint64_t use = take(as_use(WIRE_MODE_SHARED, 0)).use;
+        refusal = i == 0 ? WIRE_CONFLICT : WIRE_FORCED;
+        h->fake.before = refuse_one_upgrade;
+        abandon_upgrade(use, WIRE_WAIT_FOREVER, MS / 2);
+        assert_int_equal(upgrade(use, 200, &next), WIRE_OK);
+        assert_int_equal(await(&next), WIRE_OK);
+        assert_int_equal(end_use(use), WIRE_OK);
+    }
+}
+
+static void an_abandoned_upgrade_makes_way_for_another_use(void **state) {
+    struct outcome next;
+    uint64_t first = take(as_use(WIRE_MODE_SHARED, 0)).use;
+    uint64_t second = take(as_use(WIRE_MODE_SHARED, 0)).use;
+    abandon_upgrade(first, WIRE_WAIT_FOREVER, 10 * MS);
+    assert_int_equal(upgrade(second, 200, &next), WIRE_OK);
+    assert_true(waits(&next));
+    assert_int_equal(end_use(first), WIRE_OK);
+    assert_int_equal(await(&next), WIRE_OK);
+}
+
+static void a_release_ends_an_upgrade_that_follows_another(void **state) {
+    struct outcome next;
+    (void)hold_elsewhere(WIRE_MODE_SHARED);
+    uint64_t use = take(as_use(WIRE_MODE_SHARED, 0)).use;
+    abandon_upgrade(use, WIRE_WAIT_FOREVER, 10 * MS);
+    assert_int_equal(upgrade(use, WIRE_WAIT_FOREVER, &next), WIRE_OK);
+    assert_int_equal(end_use(use), WIRE_OK);
+    assert_int_not_equal(await(&next), WIRE_OK);
+    harness_run(h, SECOND);
+    assert_int_equal(fake_claims(&h->fake, "a"), 1);
+}
+
 // The other reader would become a writer.
 static void a_token_is_not_released_during_its_upgrade(void **state) {
     uint64_t token = hold(kept(WIRE_MODE_SHARED));
@@ -637,6 +683,9 @@ SUITE(client_keeping) {
         TEST(a_release_ends_the_upgrade),
         TEST(an_upgrade_can_follow_an_abandoned_one_at_once),
         TEST(an_upgrade_succeeds_if_the_abandoned_one_does),
+        TEST(an_upgrade_inherits_no_refusal),
+        TEST(an_abandoned_upgrade_makes_way_for_another_use),
+        TEST(a_release_ends_an_upgrade_that_follows_another),
         TEST(a_token_is_not_released_during_its_upgrade),
         TEST(the_release_of_a_use_outlasts_a_refusal),
         TEST(a_forgotten_lease_keeps_no_lock),
