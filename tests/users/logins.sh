@@ -72,7 +72,8 @@ gateway_stop 3
 
 headline "wrong passwords leave no sockets behind"
 gateway_start 3
-sockets() { find "/proc/${GATEWAY_PID[3]}/fd" -lname 'socket:*' | wc -l; }
+# find fails if a descriptor is closed while it runs, even with -ignore_readdir_race.
+sockets() { { find "/proc/${GATEWAY_PID[3]}/fd" -lname 'socket:*' 2> /dev/null || true; } | grep -c .; }
 before=$(sockets)
 for number in 1 2 3; do AT=3 says "$failed" log_in alice "$(wrong_password $number)"; done
 are_closed() { [ "$(sockets)" -le "$before" ]; }
