@@ -14,6 +14,7 @@ provided_by() { # PACKAGE
     xfsprogs) echo program:mkfs.xfs ;;
     btrfs-progs) echo program:mkfs.btrfs ;;
     nftables) echo program:nft ;;
+    ethtool) echo optional-program:ethtool ;;
     prometheus) echo program:prometheus program:promtool ;;
     etcd-client) echo optional-program:etcdctl ;;
     redis-tools) echo optional-program:redis-cli optional-program:redis-check-rdb ;;
