@@ -126,6 +126,7 @@
 #pragma redefine_extname claim_wait_left_ms conclave__claim_wait_left_ms
 #pragma redefine_extname claim_wants conclave__claim_wants
 #pragma redefine_extname commit_start conclave__commit_start
+#pragma redefine_extname convert_begin_again conclave__convert_begin_again
 #pragma redefine_extname convert_ended conclave__convert_ended
 #pragma redefine_extname convert_for_readers conclave__convert_for_readers
 #pragma redefine_extname convert_start conclave__convert_start
