@@ -466,6 +466,23 @@ static void the_lack_of_a_request_counts_only_without_excuse(void **state) {
     assert_int_equal(pass_window(SIM_ELECTION_NS / 4, 0, 0), 1);
 }
 
+// A window in which the backup could have spread one in `overload` requests.
+static bool wants_proof_after(uint64_t waited_ns, uint32_t overload) {
+    struct core *core = backup->core;
+    speed_begin_view(backup);
+    core->now_ns += SIM_ELECTION_NS;
+    for (uint64_t i = 0; i < overload * spread_capacity(SIM_ELECTION_NS); i++)
+        speed_note(backup, &(struct slot){.arrived_ns = core->now_ns - waited_ns}, core->now_ns);
+    speed_step(backup);
+    return speed_wants_proof(backup);
+}
+
+static void only_a_proof_that_can_convict_costs_copies(void **state) {
+    assert_true(wants_proof_after(2 * order_noise_ns(backup), 1));
+    assert_false(wants_proof_after(2 * order_noise_ns(backup), 3));
+    assert_true(wants_proof_after(4 * order_noise_ns(backup), 3));
+}
+
 SUITE(bft_clients) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_timely_client_costs_no_copy),
@@ -484,6 +501,8 @@ SUITE(bft_clients) {
                                         free_backup),
         cmocka_unit_test_setup_teardown(the_lack_of_a_request_counts_only_without_excuse,
                                         make_backup, free_backup),
+        cmocka_unit_test_setup_teardown(only_a_proof_that_can_convict_costs_copies, make_backup,
+                                        free_backup),
     };
     sim = calloc(1, sizeof *sim);
     return cmocka_run_group_tests_name("bft_clients", tests, NULL, NULL);

@@ -206,6 +206,7 @@ void spread_announce(struct order *order, struct slot *slot);
 void spread_complain(struct order *order, const struct order_lack *lack);
 void spread_soon(struct order *order, struct slot *slot); // it has just begun to wait
 void spread_count_holders(struct order *order, struct slot *slot);
+uint64_t spread_capacity(uint64_t within_ns); // in requests
 uint64_t spread_wake_ns(const struct order *order);
 void spread_step(struct order *order);
 

@@ -115,13 +115,22 @@ static uint64_t usual_ns(const struct order *order) {
     return bft_reached_by(order->speed.mean_ns, BFT_NODES_MAX, order->faults + 1);
 }
 
+// The sum that a window with proof would have had. At a high rate it can spread only a part of the
+// requests. If that part cannot convict the primary, the copies would only slow the cluster down.
+static uint64_t provable_ns(const struct order *order) {
+    const struct order_speed *speed = &order->speed;
+    uint64_t spread = min_u64(speed->count, spread_capacity(order->core->now_ns - speed->began_ns));
+    return speed->proved_ns + (speed->sum_ns - speed->proved_ns) / speed->count * spread;
+}
+
 void speed_step(struct order *order) {
     struct order_speed *speed = &order->speed;
     if (order->core->now_ns < speed->began_ns + order->core->options.election_ns ||
         speed->count == 0 || order->view != bft_view(order->bft))
         return;
     speed->mean_ns[bft_primary(order->bft)] = speed->sum_ns / speed->count;
-    uint64_t mean_ns = (speed_wants_proof(order) ? speed->proved_ns : speed->sum_ns) / speed->count;
+    uint64_t mean_ns =
+        (speed_wants_proof(order) ? speed->proved_ns : provable_ns(order)) / speed->count;
     speed->slow_windows =
         mean_ns > SLOWER * usual_ns(order) + order_noise_ns(order) ? speed->slow_windows + 1 : 0;
     begin_window(order);

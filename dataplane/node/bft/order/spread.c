@@ -95,6 +95,10 @@ static void on_timer(struct order *order, struct slot *slot) {
         order_blame(order, ORDER_COUNT_WITHHELD);
 }
 
+uint64_t spread_capacity(uint64_t within_ns) {
+    return TIMERS_AT_ONCE * (within_ns / PAUSE_NS);
+}
+
 uint64_t spread_wake_ns(const struct order *order) {
     const struct slot *first = TAILQ_FIRST(&order->slots.timers);
     return first != NULL ? max_u64(first->due_ns, order->spread_ns) : UINT64_MAX;
