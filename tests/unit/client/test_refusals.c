@@ -256,6 +256,24 @@ static void a_new_ticket_repeats_a_first_attempt_only_after_silence(void **state
     harness_close(h);
 }
 
+// A needless copy would make the next denial uncertain.
+static void a_new_ticket_repeats_no_first_attempt_after_a_denial(void **state) {
+    struct outcome denied = {0}, next = {0};
+    uint64_t lease;
+    struct harness *h = open_with_lease(&lease);
+    h->fake.before = deny_identity;
+    start_acquire(h, lease, &denied);
+    assert_true(harness_until(h, &denied.told, SECOND));
+    h->fake.before = NULL;
+    h->loss = 100;
+    assert_int_equal(harness_grant(h, &next), WIRE_OK);
+    harness_run(h, MS);
+    h->loss = 0;
+    engine_can_send_again(h->engine, h->now_ns);
+    assert_false(harness_until(h, &next.told, 10 * MS));
+    expect_result(h, &next, WIRE_OK);
+}
+
 SUITE(client_refusals) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_watch_that_cannot_start_ends),
@@ -266,6 +284,7 @@ SUITE(client_refusals) {
         cmocka_unit_test(a_denial_after_a_reset_is_not_final),
         cmocka_unit_test(a_lost_session_excuses_no_unanswered_copy),
         cmocka_unit_test(a_new_ticket_repeats_a_first_attempt_only_after_silence),
+        cmocka_unit_test(a_new_ticket_repeats_no_first_attempt_after_a_denial),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
