@@ -432,7 +432,7 @@ void claim_request_late(struct engine_locks *locks, struct engine_claim *claim) 
         .name = claim->name.text,
         .name_length = claim->name.length,
         .lease = claim->lease,
-        .wait_ms = claim->tries_once ? 0 : max_u64(claim_wait_left_ms(locks, claim), 1),
+        .wait_ms = claim_late_wait_ms(locks, claim),
     };
     if (!keep_make_room(locks, 1u - claim->reserved_grants)) {
         requests_count(locks->requests, ENGINE_COUNT_LIMIT);

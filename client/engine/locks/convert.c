@@ -134,7 +134,7 @@ bool convert_begin_again(struct engine_locks *locks, const struct engine_claim *
     const struct engine_convert_options options = {
         .use = claim->use,
         .mode = WIRE_MODE_EXCLUSIVE,
-        .wait_ms = claim->tries_once ? 0 : max_u64(claim_wait_left_ms(locks, claim), 1),
+        .wait_ms = claim_late_wait_ms(locks, claim),
     };
     result->status = convert_start(locks, &options, claim->done, claim->context);
     return result->status == WIRE_OK;

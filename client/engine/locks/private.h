@@ -39,6 +39,11 @@ static inline void claim_set_caller(const struct engine_locks *locks, struct eng
     claim->context = context;
 }
 uint64_t claim_wait_left_ms(const struct engine_locks *locks, const struct engine_claim *claim);
+// For a request that goes out after its wait has begun. With 0 it would become a try.
+static inline uint64_t claim_late_wait_ms(const struct engine_locks *locks,
+                                          const struct engine_claim *claim) {
+    return claim->tries_once ? 0 : max_u64(claim_wait_left_ms(locks, claim), 1);
+}
 void claim_request_late(struct engine_locks *locks, struct engine_claim *claim); // not a campaign
 void claim_granted(struct engine_locks *locks, struct engine_claim *claim,
                    const struct engine_result *answer);
