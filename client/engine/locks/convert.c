@@ -123,7 +123,7 @@ void convert_ended(struct engine_locks *locks, const struct engine_claim *claim,
 // WIRE_FORCED is also what a poll makes of a wait that has ended before that of the new caller.
 static bool may_differ_next_time(uint16_t status) {
     return status == WIRE_CANCELLED || status == WIRE_WAIT_TIMEOUT || status == WIRE_WOULD_BLOCK ||
-           status == WIRE_CONFLICT || status == WIRE_FORCED;
+           status == WIRE_CONFLICT || status == WIRE_FORCED || status == WIRE_FULL;
 }
 
 // The claim is free by now, and the new one takes its slot.

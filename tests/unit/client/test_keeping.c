@@ -373,9 +373,10 @@ static bool refuse_one_upgrade(struct fake_cluster *fake, uint32_t node,
 
 static void an_upgrade_inherits_no_refusal(void **state) {
     struct outcome next;
-    for (int i = 0; i < 2; i++) {
+    const uint16_t refusals[] = {WIRE_CONFLICT, WIRE_FORCED, WIRE_FULL};
+    for (size_t i = 0; i < sizeof refusals / sizeof *refusals; i++) {
         uint64_t use = take(as_use(WIRE_MODE_SHARED, 0)).use;
-        refusal = i == 0 ? WIRE_CONFLICT : WIRE_FORCED;
+        refusal = refusals[i];
         h->fake.before = refuse_one_upgrade;
         abandon_upgrade(use, WIRE_WAIT_FOREVER, MS / 2);
         assert_int_equal(upgrade(use, 200, &next), WIRE_OK);
