@@ -1,15 +1,17 @@
 #!/usr/bin/env bash
 # The stored directories, voters' keys and backup of a cluster in the Byzantine mode still open. With `write`, this makes them.
 #
-#   tests/formats/bft.sh BUILD [write]
+#   tests/formats/bft.sh BUILD FORMAT [write]
 . "$(dirname "$0")/../cluster/bft_lib.sh"
-stored=$PWD/tests/formats/bft/cluster.tar.xz
+stored=$PWD/tests/formats/bft/$2.tar.xz
 cluster_test_prepare "$1" udp
 cd "$CLUSTER_DIR" || exit
 content() { conclave get early && conclave get late && conclave holders held -w json | jq -c '[.. | .token? // empty]'; }
+has_highest_level() { conclave upgrade status -w json | jq -e 'all(.nodes[]; .level == .supports)' > /dev/null; }
 
-if [ "${2:-}" = write ]; then
+if [ "${3:-}" = write ]; then
     cluster_start 1 2 3 4
+    eventually "the highest feature level" has_highest_level
     conclave put early 1
     conclave lock held --detach --ttl 24h
     conclave snapshot save backup

@@ -6,8 +6,10 @@ foreach format : formats
     suite: format in [formats[0], formats[-2], formats[-1]] ? 'upgrade' : ['upgrade', 'full'],
     priority: format.to_int() < 5 ? 4 : 10)
 endforeach
-test('format_bft', find_program('bft.sh'), args: meson.project_build_root(),
-  depends: [conclaved, conclave_cli], suite: 'upgrade', timeout: 600)
+foreach format : ['11', '12']
+  test('format_bft_' + format, find_program('bft.sh'), args: [meson.project_build_root(), format],
+    depends: [conclaved, conclave_cli], suite: 'upgrade', timeout: 600)
+endforeach
 test('formats_complete', find_program('complete.sh'), args: [meson.project_build_root()] + formats,
   depends: [conclaved, conclave_cli], suite: 'upgrade', timeout: 600)
 executable('keeper', 'keeper.c', dependencies: client_dep) # for write.sh and tests/upgrade

@@ -6,7 +6,7 @@
 CLUSTER_NODES=4
 . "$(dirname "$0")/lib.sh"
 upgrade_prepare "$1"
-tar -xf tests/formats/bft/cluster.tar.xz -C "$CLUSTER_DIR" data1
+tar -xf tests/formats/bft/11.tar.xz -C "$CLUSTER_DIR" data1
 files() { bytes_of "$CLUSTER_DIR/data1" | grep -v '/lock$'; }
 before=$(files)
 
