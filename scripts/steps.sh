@@ -39,6 +39,7 @@ note_step() {
         note "$1" "$2" 1 0 0
         return
     fi
+    say "FAILED: $1"
     note "$1" "$2" 0 1 0
     failures+=$'\n'"  FAILED: $1"$'\n'$(tail -n 25 "$work/$1" | cut -c 1-200 | sed 's/^/    /')$'\n'
     return 1

@@ -11,7 +11,7 @@ FAKE_TEST = """#!/bin/sh
 step=${1#--}; [ $step != record ] || step=default
 echo $step >> build-ran
 [ ! -e build-$step ] || . ./build-$step
-echo '3 passed, 0 failed, 1 skipped'
+echo '3 passed, 0 failed, 0 skipped'
 """
 STEPS = "default full clients packages systems vm doors spin lives fuzz mutants".split()
 
@@ -49,7 +49,7 @@ class Release(RecordTest):
         return json.loads(self.run_line("scripts/release --status --json")[3:])["steps"]
 
     def test_a_step_runs_once_for_each_tree(self):
-        self.assertRegex(self.run_line("scripts/release"), r"(?s)^0: .*\nmutants +passed +\w{12} +3 +0 +1 +0\n")
+        self.assertRegex(self.run_line("scripts/release"), r"(?s)^0: .*\nmutants +passed +\w{12} +3 +0 +0 +0\n")
         self.assertEqual(self.take_ran(), STEPS)
         self.commit()  # with the same tree
         self.assertRegex(self.run_line("scripts/release"), "^0: ")
@@ -72,6 +72,24 @@ class Release(RecordTest):
         self.assertRegex(self.run_line("scripts/release"), "(?s)^1: .*vm cannot run here: no tun")
         states = {step: row["state"] for step, row in self.status().items() if row["state"] != "passed"}
         self.assertEqual(states, {"full": "failed", "vm": "cannot run", "spin": "failed"})
+
+    def test_a_step_with_a_skipped_test_runs_again(self):
+        self.write("build-vm", "rm build-vm; echo '  SKIPPED: cards'; echo '2 passed, 0 failed, 1 skipped'; exit")
+        self.assertRegex(self.run_line("scripts/release vm"), "(?s)^1: .*vm +incomplete .*vm has skipped .* cards")
+        self.assertRegex(self.run_line("scripts/release vm"), "^0: ")
+        self.assertEqual(self.take_ran(), ["vm", "vm"])
+
+    def test_no_variable_filters_the_cases(self):
+        self.write("build-full", '[ -z "$TEST_CASE$TEST_SKIP" ] || exit 1')
+        self.assertRegex(self.run_line("TEST_CASE=a TEST_SKIP=b scripts/release full"), "^0: ")
+
+    def test_an_interruption_hides_no_failure(self):
+        lines = {"vm": "  FAILED: cards", "full": " 3/9 unit / clock  FAIL  0.1s", "spin": " 3/9 unit / clock  OK  1s"}
+        interrupt = "until [ -s build-results/*/$step/run-1.log ]; do sleep 0.01; done; kill $PPID; exec sleep 60"
+        for step, line in lines.items():
+            self.write(f"build-{step}", f"echo '{line}'; {interrupt}")
+            self.assertRegex(self.run_line(f"scripts/release {step}"), "^130: ")
+        self.assertEqual([self.status()[step]["failed_runs"] for step in lines], [1, 1, 0])
 
     def test_a_failure_is_not_forgotten(self):
         self.write("build-full", "rm build-full; exit 1")
