@@ -115,8 +115,8 @@ static uint64_t usual_ns(const struct order *order) {
     return bft_reached_by(order->speed.mean_ns, BFT_NODES_MAX, order->faults + 1);
 }
 
-// The sum that a window with proof would have had. At a high rate it can spread only a part of the
-// requests. If that part cannot convict the primary, the copies would only slow the cluster down.
+// The sum that this backup could prove. At a high rate it can spread only a part of the requests.
+// The other backups may choose the same part, so it does not count on them.
 static uint64_t provable_ns(const struct order *order) {
     const struct order_speed *speed = &order->speed;
     uint64_t spread = min_u64(speed->count, spread_capacity(order->core->now_ns - speed->began_ns));
