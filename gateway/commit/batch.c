@@ -226,16 +226,11 @@ static void make_plan(struct job *job) {
 
 // ---------------------------------------------------------------- the end
 
-// One request may be to blame for these, and must not fail the others.
-static bool depends_on_content(uint16_t status) {
-    return status == WIRE_FULL || status == WIRE_DENIED || status == WIRE_TOO_LARGE;
-}
-
 static void fail(struct batch *batch, struct batch_member *member, uint16_t status) {
     enum batch_fate fate = BATCH_REFUSED;
     if (status == WIRE_UNKNOWN || status == ENGINE_CLOSED || batch->job.committed)
         fate = BATCH_UNKNOWN;
-    else if (batch->requests > 1 && depends_on_content(status))
+    else if (batch->requests > 1 && job_part_may_cause(status))
         fate = BATCH_REPEATED;
     GList *link = member->pipeline->requests.head;
     for (uint32_t i = 0; fate == BATCH_REPEATED && i < member->count; i++, link = link->next)

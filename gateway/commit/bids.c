@@ -24,7 +24,7 @@ static struct upstream *own_upstream(const struct bids *bids) {
 
 static uint64_t now_ns(const struct bids *bids) {
     const struct keyspace *keyspace = bids->bidder->keyspace;
-    return keyspace->now_ns(keyspace->context);
+    return keyspace_now_ns(keyspace);
 }
 
 static uint64_t ttl_ns(const struct bids *bids) {

@@ -201,10 +201,6 @@ static void take_conflict(struct job *job, const struct conclave_result *result)
         await_attempt(job, job->conflict);
 }
 
-static bool may_be_due_to_bid(uint16_t status) {
-    return status == WIRE_FULL || status == WIRE_DENIED || status == WIRE_TOO_LARGE;
-}
-
 static void take_result(void *context, struct conclave_result *result, uint16_t detail) {
     struct job *job = context;
     uint16_t status = (uint16_t)result->status;
@@ -213,7 +209,7 @@ static void take_result(void *context, struct conclave_result *result, uint16_t 
         take_success(job, result);
     } else if (status == WIRE_OK) {
         take_conflict(job, result);
-    } else if (job->hands_over && may_be_due_to_bid(status)) {
+    } else if (job->hands_over && job_part_may_cause(status)) {
         metrics[COUNT_BIDS_FAILED]++;
         job->failed_to_hand_over = true;
         await_attempt(job, 0);

@@ -71,10 +71,6 @@ bool batcher_has_work(const struct batcher *batcher) {
     return !fair_is_empty(&batcher->ready) || !fair_is_empty(&batcher->due);
 }
 
-static uint64_t now_of(const struct batcher *batcher) {
-    return batcher->keyspace->now_ns(batcher->keyspace->context);
-}
-
 static void begin_next_batch(struct batcher *batcher) {
     struct lane *lane = g_queue_pop_head_link(fair_next(&batcher->due))->data;
     if (lane->pipelines.length > 0) { // they may have ended meanwhile
@@ -88,14 +84,14 @@ static void begin_next_batch(struct batcher *batcher) {
 // All pipelines join their lanes first, so that batches are large. Each half makes progress,
 // however slow the other is.
 void batcher_work(struct batcher *batcher) {
-    uint64_t now_ns = now_of(batcher), end_ns = now_ns + shares_slice(SLICE_NS);
+    uint64_t now_ns = keyspace_now_ns(batcher->keyspace), end_ns = now_ns + shares_slice(SLICE_NS);
     GQueue *line;
     for (guint left = fair_length(&batcher->ready);
          left > 0 && now_ns <= end_ns && (line = fair_next(&batcher->ready)) != NULL; left--)
         if (batcher->hooks->advance(line->head->data, now_ns) || left % QUICK_PIPELINES == 0)
-            now_ns = now_of(batcher);
+            now_ns = keyspace_now_ns(batcher->keyspace);
     while (!fair_is_empty(&batcher->due)) {
         begin_next_batch(batcher);
-        if (!fair_is_empty(&batcher->due) && now_of(batcher) > end_ns) break;
+        if (!fair_is_empty(&batcher->due) && keyspace_now_ns(batcher->keyspace) > end_ns) break;
     }
 }

@@ -19,7 +19,7 @@ static uint64_t silence_ns(const struct keyspace *keyspace, uint64_t now_ns) {
 }
 
 void keyspace_tick(struct keyspace *keyspace) {
-    uint64_t now_ns = keyspace->now_ns(keyspace->context);
+    uint64_t now_ns = keyspace_now_ns(keyspace);
     metrics[COUNT_STALLS] += keyspace->awake_ns != 0 && now_ns - keyspace->awake_ns > STALL_NS;
     keyspace->silent_ns = silence_ns(keyspace, now_ns);
     keyspace->awake_ns = now_ns;
@@ -27,11 +27,11 @@ void keyspace_tick(struct keyspace *keyspace) {
 
 bool keyspace_has_leader(const struct keyspace *keyspace) {
     return keyspace->barrier.birth != 0 &&
-           silence_ns(keyspace, keyspace->now_ns(keyspace->context)) < LEADER_NS;
+           silence_ns(keyspace, keyspace_now_ns(keyspace)) < LEADER_NS;
 }
 
 uint64_t keyspace_time_ns(const struct keyspace *keyspace) {
-    return keyspace->barrier.time_ns + (keyspace->now_ns(keyspace->context) - keyspace->barrier_ns);
+    return keyspace->barrier.time_ns + (keyspace_now_ns(keyspace) - keyspace->barrier_ns);
 }
 
 void upstream_clear(struct upstream *upstream) {

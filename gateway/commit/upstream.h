@@ -76,8 +76,11 @@ struct upstream {
 // Call this after the engine has been closed.
 void upstream_clear(struct upstream *upstream);
 
+static inline uint64_t keyspace_now_ns(const struct keyspace *keyspace) {
+    return keyspace->now_ns(keyspace->context);
+}
 static inline uint64_t upstream_now_ns(const struct upstream *upstream) {
-    return upstream->keyspace->now_ns(upstream->keyspace->context);
+    return keyspace_now_ns(upstream->keyspace);
 }
 // engine_start() for this upstream. If the engine is full, the call waits (backlog.h).
 uint16_t upstream_call(struct upstream *upstream, const struct engine_call *call,

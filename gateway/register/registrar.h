@@ -66,7 +66,7 @@ struct registrar {
 };
 
 static inline uint64_t registrar_now_ns(const struct registrar *registrar) {
-    return registrar->keyspace->now_ns(registrar->keyspace->context);
+    return keyspace_now_ns(registrar->keyspace);
 }
 
 static inline struct bytes registrar_name(const struct register_name *name) {
