@@ -8,6 +8,7 @@
 #include "backup_file.h"
 #include "cli.h"
 #include "config.h"
+#include "feature_levels.h"
 #include "offline.h"
 #include "stored.h"
 #include "undone.h"
@@ -129,6 +130,17 @@ static void tell_owner(const char *directory) {
             stderr);
 }
 
+// The order to hold the level has stayed in the old directory.
+static void tell_level(const struct backup_target *target, const struct backup_summary *restored) {
+    if (target->bft || restored->group[0].level >= FEATURE_LEVEL_NEWEST ||
+        output_manner.format == OUTPUT_JSON)
+        return;
+    (void)fprintf(stderr,
+                  "Nodes of this release will raise the feature level to %u. To keep the way back "
+                  "to an older release, first run 'conclave upgrade hold' with the directory.\n",
+                  FEATURE_LEVEL_NEWEST);
+}
+
 static int run_restore(struct cli *cli, struct args *args) {
     static struct config config;
     struct restore restore = {0};
@@ -160,6 +172,7 @@ static int run_restore(struct cli *cli, struct args *args) {
     (void)fflush(stdout);
     tell_members(&target, &restored);
     tell_owner(config.data_dir);
+    tell_level(&target, &restored);
     stored_warn_of_running_clients(restore.lock_delay_ms);
     if (restore.revokes)
         undone_tell_all_revoked(target.revoked_s);

@@ -3,6 +3,7 @@
 
 #include "cli.h"
 #include "conclave/admin.h"
+#include "feature_levels.h"
 #include "survey.h"
 #include "verbs.h"
 
@@ -115,6 +116,11 @@ static int run_confirm(struct cli *cli, struct args *args) {
         output_json(json_pack("{s:i}", "level", (int)level));
     else
         (void)printf("The upgrade is complete. The cluster has feature level %u.\n", level);
+    if (level < FEATURE_LEVEL_NEWEST)
+        output_error("note",
+                     "The nodes run an older release than this command, which supports level %u. "
+                     "If you meant to upgrade them to it, restart them and confirm again.",
+                     FEATURE_LEVEL_NEWEST);
     return EXIT_DONE;
 }
 

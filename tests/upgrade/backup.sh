@@ -22,6 +22,7 @@ restore() { # old|new
 old_start "${nodes[@]}"
 conclave put early 1 > /dev/null
 expect 0 brancher refused
+[ "$2" = bft ] || ends_with 0 'nodes run an older release' conclave upgrade confirm || die "$(cat "$CLUSTER_DIR/said")"
 [ "$2" = bft ] || expect 0 conclave upgrade hold "$CLUSTER_DIR/data1"
 for node in "${nodes[@]}"; do
     replace_node "$node" new
@@ -31,6 +32,9 @@ if [ "$2" = raft ]; then
     say "a snapshot whose parts have different levels"
     put_many 1000 1000
     expect 0 conclave snapshot save "$backup"
+    sed 's|/data1|/elsewhere|' "$CLUSTER_DIR/node1.ini" > "$CLUSTER_DIR/elsewhere.ini"
+    ends_with 0 'upgrade hold' conclave snapshot restore "$backup" --config "$CLUSTER_DIR/elsewhere.ini" ||
+        die "a restore ends the hold without a word: $(cat "$CLUSTER_DIR/said")"
     expect 0 conclave upgrade confirm
 fi
 eventually "the new feature level" level_has_risen
