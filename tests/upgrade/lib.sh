@@ -10,14 +10,17 @@ declare -A RELEASES=([d195fb6e975a]=0 [abd53bb4f37a]=6 [7792acd1ad66]=7 [e8ad88e
     [e7adfa01f569]=11 [3b3b8ba8c194]=12 [1d3f1e13cb68]=12)
 RELEASED=${UPGRADE_FROM:-1d3f1e13cb68}
 
+needs_released_commit() {
+    git cat-file -e "$RELEASED^{commit}" 2> /dev/null || skip "this repository does not contain commit $RELEASED"
+}
+
 # Sets OLD to the build directory of the released commit. Builds its two programs and these targets, without
 # optimization, unless an earlier test has done that.
 released_build() { # BUILD [TARGET...]
     local home
     home=$(cd "$1" && pwd)/released
     OLD=$home/$RELEASED
-    git cat-file -e "$RELEASED^{commit}" 2> /dev/null ||
-        skip "this repository does not contain commit $RELEASED"
+    needs_released_commit
     mkdir -p "$home"
     (
         flock 9

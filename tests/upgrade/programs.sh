@@ -15,7 +15,7 @@ declare -A outdated=([program]=a_call_waits_for_a_running_callback
 
 # abidiff needs the debug information that released_build leaves out.
 build_released_library() {
-    git cat-file -e "$RELEASED^{commit}" 2> /dev/null || skip "this repository does not contain commit $RELEASED"
+    needs_released_commit
     mkdir -p "$old/source"
     (
         flock 9

@@ -1,0 +1,17 @@
+#!/usr/bin/env bash
+# Scripts for the released command line get the same output and exit statuses from this one. The release's own
+# transcripts stand for them. Those that show the feature level, limits or help are left out, since these may change.
+#
+#   tests/upgrade/scripts.sh BUILD
+. "$(dirname "$0")/lib.sh"
+build=$(cd "$1" && pwd)
+cd "$(dirname "$0")/../.." || exit 1
+old=$build/released/$RELEASED.transcripts
+
+needs_released_commit
+mkdir -p "$old"
+git archive "$RELEASED:tests/transcript" | tar x -C "$old"
+for name in backup dev elect force groups guard holders keys lease lock lost queue shared shell upgrade watch; do
+    tests/transcript/run.py "$build/client/conclave" "$old/$name.txt" || die "$name.txt of $RELEASED has failed"
+done
+say "passed"
