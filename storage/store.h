@@ -116,6 +116,7 @@ struct store_recovered {
     uint64_t snapshot_term;
     uint64_t snapshot_time_ns;
     uint64_t snapshot_bytes;
+    bool snapshot_in_one_file;
     uint64_t entries;    // in the log, including those that were truncated later
     uint64_t torn_bytes; // of an interrupted write, cut off
 };

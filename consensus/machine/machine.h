@@ -374,6 +374,8 @@ uint32_t machine_snapshot_read(struct machine *machine, void *buffer, uint32_t c
 void machine_snapshot_end(struct machine *machine); // call this also to give up early
 // The part that has just ended is durable. Without this call, the next part takes its place.
 void machine_snapshot_stored(struct machine *machine);
+// The parts that were last stored or restored end in the middle of a merge.
+bool machine_snapshot_is_merging(const struct machine *machine);
 bool machine_snapshot_active(const struct machine *machine);
 // How much of the part has been read, from 0 to `scale`.
 uint32_t machine_snapshot_progress(const struct machine *machine, uint32_t scale);

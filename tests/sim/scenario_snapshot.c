@@ -145,13 +145,11 @@ void play_snapshots_in_turn(struct scenario *s) {
     scenario_settle(s);
 }
 
-// Node 3 has reserved all that its state needs, and its disk has little more. The leader's state
-// would fit too, but its snapshot has too many parts.
-void play_snapshot_too_long(struct scenario *s) {
+// While node 3 is down, the leader's snapshot gets many parts.
+static struct caller *make_long_snapshot(struct scenario *s) {
     static const uint8_t value[1000];
     s->sim->options.more_keys = 400;
     struct caller *c = scenario_cluster(s, 3, SMALL_LOGS, 1);
-    struct sim_machine *late = scenario_machine(s, 3);
     scenario_crash(s, 3, ALL_LANDS);
     for (uint32_t i = 0; i < s->sim->options.more_keys; i++) {
         const char name[] = {(char)('a' + i / 20), (char)('a' + i % 20), 0};
@@ -160,6 +158,14 @@ void play_snapshot_too_long(struct scenario *s) {
         GIVEN(s, caller_call(c, &put)->status == WIRE_OK);
     }
     for (uint32_t i = 0; i < 100; i++) compact(s, c, 1, scenario_snapshot(s, 1));
+    return c;
+}
+
+// Node 3 has reserved all that its state needs, and its disk has little more. The leader's state
+// would fit too, but its snapshot has too many parts.
+void play_snapshot_too_long(struct scenario *s) {
+    (void)make_long_snapshot(s);
+    struct sim_machine *late = scenario_machine(s, 3);
     sim_disk_set_room(late->disk, 11u << 19);
     scenario_restart(s, 3);
     AWAIT(s, 2000, scenario_counter(s, 3, "snapshots_failed") > 0);
@@ -168,4 +174,38 @@ void play_snapshot_too_long(struct scenario *s) {
     AWAIT(s, 150, scenario_counter(s, 3, "snapshots_received") == 1); // before the log fills again
     level(s, 3, 1);
     scenario_settle(s);
+}
+
+static bool is_merging(struct scenario *s, uint16_t id) {
+    return machine_snapshot_is_merging(node_machine(scenario_machine(s, id)->node));
+}
+
+// Node 3 gets a snapshot in the middle of a merge. Then that file can grow no more.
+static void fill_disk_in_merge(struct scenario *s, bool restarts) {
+    struct caller *c = make_long_snapshot(s);
+    struct sim_machine *late = scenario_machine(s, 3);
+    for (uint32_t i = 0; i < 400 && !is_merging(s, 1); i++)
+        compact(s, c, 1, scenario_applied(s, 1) + 1);
+    scenario_restart(s, 3);
+    level(s, 3, 1);
+    GIVEN(s, scenario_counter(s, 3, "snapshots_received") == 1 && is_merging(s, 3));
+    sim_disk_set_room(late->disk, 11u << 19);
+    if (restarts) {
+        scenario_crash(s, 3, ALL_LANDS);
+        scenario_restart(s, 3);
+    }
+    node_reserve_space(late->node, node_state_bytes(late->node));
+    for (uint32_t i = 0; i < 5; i++) compact(s, c, 1, scenario_applied(s, 1) + 1);
+    MUST(s,
+         scenario_counter(s, 3, "snapshots") > 0 && scenario_counter(s, 3, "snapshots_failed") == 0,
+         "node 3 cannot write a snapshot, although one of its files is free");
+    scenario_settle(s);
+}
+
+void play_adopted_merge(struct scenario *s) {
+    fill_disk_in_merge(s, false);
+}
+
+void play_adopted_merge_restart(struct scenario *s) {
+    fill_disk_in_merge(s, true);
 }

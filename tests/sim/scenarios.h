@@ -100,6 +100,8 @@ void play_snapshot_index_back(struct scenario *s);
 void play_applied_apart(struct scenario *s);
 void play_snapshots_in_turn(struct scenario *s);
 void play_snapshot_too_long(struct scenario *s);
+void play_adopted_merge(struct scenario *s);
+void play_adopted_merge_restart(struct scenario *s);
 void play_token_reuse_restore(struct scenario *s);
 #define SCENARIOS_SNAPSHOT \
     {"snapshot-conflict", "a snapshot replaces a log that contradicts it", play_snapshot_conflict}, \
@@ -108,6 +110,8 @@ void play_token_reuse_restore(struct scenario *s);
     {"applied-apart", "a snapshot's index is that of its state", play_applied_apart}, \
     {"snapshots-in-turn", "followers get their snapshots side by side", play_snapshots_in_turn}, \
     {"snapshot-too-long", "a full disk gets a snapshot that fits", play_snapshot_too_long}, \
+    {"adopted-merge", "a full disk does not continue a leader's merge", play_adopted_merge}, \
+    {"adopted-merge-restart", "a restart does not hide a leader's merge", play_adopted_merge_restart}, \
     {"token-reuse-restore", "tokens rise over a restore from a snapshot", play_token_reuse_restore}
 
 // scenario_wal.c

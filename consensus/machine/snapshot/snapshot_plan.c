@@ -89,3 +89,7 @@ void machine_snapshot_stored(struct machine *m) {
     m->stored = m->out.link;
     m->stored.previous = m->out.header.head.applied;
 }
+
+bool machine_snapshot_is_merging(const struct machine *m) {
+    return m->stored.merging;
+}

@@ -23,6 +23,7 @@ void snapshots_begin(struct snapshots *snapshots, const struct store_recovered *
         snapshots->newest = (struct snapshot_id){found->snapshot_index, found->snapshot_term,
                                                  found->snapshot_time_ns, found->snapshot_bytes};
         snapshots->newest_number = machine_number(snapshots->machine);
+        if (found->snapshot_in_one_file) snapshot_space_adopt(snapshots);
     }
     snapshot_scrub_begin(snapshots);
 }

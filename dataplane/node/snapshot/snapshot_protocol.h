@@ -46,7 +46,8 @@ struct snapshot_restorer {
 };
 
 struct snapshot_space {
-    bool snapshot_failed; // the last one, for lack of space
+    bool snapshot_failed;  // the last one, for lack of space
+    bool merge_is_adopted; // see snapshot_space_adopt()
     // The consensus stage writes these.
     _Atomic uint64_t packed_bytes; // of the state, when it was last measured
     _Atomic uint64_t state_bytes;  // at the same time

@@ -99,5 +99,16 @@ void snapshot_space_part_stored(struct snapshot_space *space, enum store_part pa
     bool merging =
         part == STORE_PART_MERGE_BEGIN || (part == STORE_PART_DELTA && space->merge_bytes > 0);
     space->merge_bytes = merging ? space->merge_bytes + bytes : 0;
+    space->merge_is_adopted &= merging;
     space->snapshot_failed = false;
+}
+
+void snapshot_space_adopt(struct snapshots *snapshots) {
+    struct snapshot_space *space = &snapshots->space;
+    space->merge_is_adopted = machine_snapshot_is_merging(snapshots->machine);
+    space->merge_bytes = space->merge_is_adopted ? snapshots->newest.bytes : 0;
+}
+
+bool snapshot_space_needs_whole(const struct snapshots *snapshots) {
+    return snapshots->space.merge_is_adopted && snapshots_disk_is_full(snapshots);
 }

@@ -23,7 +23,7 @@ void snapshot_take_begin(struct snapshots *snapshots, struct snapshot_terms term
                                     snapshots->core->options.merge_percent,
                                     .postpone = terms.is_read && !snapshots->space.snapshot_failed};
     bool whole = terms.whole || snapshots->needs_whole || snapshots->unreadable ||
-                 snapshots->core->options.memory;
+                 snapshots->core->options.memory || snapshot_space_needs_whole(snapshots);
     snapshot_space_plan_part(snapshots, &rules);
     snapshots->job = JOB_TAKE;
     t->id = (struct snapshot_id){index, replica_term_at(&snapshots->core->replica, index),
