@@ -184,7 +184,8 @@ void sim_bft_count(struct sim *sim) {
 // Delayed datagrams and slow writes outlast the faults. A script may cause faults of its own.
 static bool faults_have_ended(const struct sim *sim) {
     uint64_t healed_ns = sim->liveness.healed_ns;
-    if (sim->options.script != NULL) return sim->options.script->plans != 0 && sim->bft->lying;
+    if (!sim->bft->lying) return false; // the first start also waits for those that will lie
+    if (sim->options.script != NULL) return sim->options.script->plans != 0;
     return healed_ns != 0 && !sim->options.extra_liar &&
            sim->now_ns >= max_u64(healed_ns, sim->slow_snapshots_ns) + SIM_ELECTION_NS;
 }
