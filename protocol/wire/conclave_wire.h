@@ -176,7 +176,7 @@ struct wire_snapshot { // thesis 5.3; followed by the chunk's bytes, padded to 8
     uint64_t time_ns; // cluster time of the entry at last_index
     uint64_t context; // as in wire_append: each chunk is also a heartbeat
     uint32_t bytes;
-    uint32_t reserved;
+    uint32_t edition; // tells a leader's snapshots with one last_index apart. 0 below level 13
 };
 static_assert(sizeof(struct wire_snapshot) == 72, "snapshot is 72 bytes");
 

@@ -66,6 +66,7 @@ enum feature {
 
     FEATURE_DEFERRED_FOLLOWERS = 13, // WIRE_APPEND_DEFERRABLE
 
+    FEATURE_SNAPSHOT_EDITIONS = 13, // chunks have wire_snapshot.edition
     FEATURE_BFT_STATE_LIMIT = 13,   // the Byzantine mode has FEATURE_STATE_LIMIT too
     FEATURE_VOTED_CHECKPOINTS = 13, // backups refuse an early BFT_ENTRY_CHECKPOINT; none is ignored
 };

@@ -169,7 +169,7 @@ static bool mend_is_sound(const struct wire_mend *mend) {
 }
 
 static bool snapshot_is_sound(const struct wire_snapshot *snapshot) {
-    if (snapshot->head.length < sizeof *snapshot || snapshot->reserved != 0) return false;
+    if (snapshot->head.length < sizeof *snapshot) return false;
     if (snapshot->bytes > snapshot->head.length - sizeof *snapshot) return false;
     if (snapshot->offset > snapshot->total) return false;
     if (snapshot->bytes > snapshot->total - snapshot->offset) return false;

@@ -48,8 +48,11 @@ void snapshot_submit(struct snapshots *snapshots, struct store_request *request,
 }
 
 void snapshot_set_newest(struct snapshots *snapshots, const struct store_request *final) {
-    snapshots->newest = (struct snapshot_id){final->snapshot.index, final->snapshot.term,
-                                             final->snapshot.time_ns, final->snapshot.total};
+    uint32_t edition =
+        final->snapshot.index == snapshots->newest.index ? snapshots->newest.edition + 1 : 0;
+    snapshots->newest =
+        (struct snapshot_id){final->snapshot.index, final->snapshot.term, final->snapshot.time_ns,
+                             final->snapshot.total, edition};
     snapshots->newest_number = 0;
     // Another node's objects have other slots than this node's, until it restores them.
     snapshots->needs_whole = final->snapshot.install;

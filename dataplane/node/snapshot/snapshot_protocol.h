@@ -24,6 +24,7 @@ enum snapshot_job { //  apply entries   write the log   begin to send
 struct snapshot_id {
     uint64_t index, term, time_ns; // of its last entry. Index 0: there is none
     uint64_t bytes;
+    uint32_t edition; // how often this process has stored it anew, with the same last entry
 };
 
 #define SNAPSHOT_SLICE_BYTES (32u * 1024u) // at most from the state machine at once: about 15 us

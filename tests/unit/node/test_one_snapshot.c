@@ -37,8 +37,8 @@ static void make_snapshot(uint64_t index) {
 
 #define CHUNK 1344u
 
-// Sends a chunk of it from node 2, the leader of term 1.
-static void send_chunk(uint64_t index, uint64_t offset, uint64_t context) {
+// Sends a chunk of it from node 2, the leader of term 1. It can be changed until the next run.
+static struct wire_snapshot *send_chunk(uint64_t index, uint64_t offset, uint64_t context) {
     uint32_t bytes = stream_bytes - (uint32_t)offset;
     uint32_t in_block = 65536 - (uint32_t)offset % 65536;
     if (bytes > CHUNK) bytes = CHUNK;
@@ -52,6 +52,7 @@ static void send_chunk(uint64_t index, uint64_t offset, uint64_t context) {
     chunk->context = context;
     chunk->bytes = bytes;
     memcpy(chunk + 1, stream + offset, bytes);
+    return chunk;
 }
 
 static const struct wire_snapshot_reply *how_far(void) {
@@ -99,6 +100,18 @@ static void the_whole_is_acknowledged_at_once(void **state) {
     send_until(100, stream_bytes);
     one_run(10);
     assert_int_equal(how_far()->offset, stream_bytes);
+}
+
+static void two_snapshots_of_one_entry_are_not_mixed(void **state) {
+    make_snapshot(100);
+    send_until(100, 2 * CHUNK);
+    send_chunk(100, 0, 0)->edition = 1;
+    one_run(4);
+    assert_int_equal(how_far()->offset, CHUNK);
+    send_until(100, 2 * CHUNK);
+    send_chunk(100, 0, 0)->term = 2;
+    one_run(4);
+    assert_int_equal(how_far()->offset, CHUNK);
 }
 
 // Only the beginning of a snapshot: this release cannot know what follows.
@@ -347,17 +360,36 @@ static void half_a_snapshot_holds_up_none(void **state) {
 #define FILE_SNAPSHOT 37u // the number of snapshot-a in the store. snapshot-b has the next one
 
 // The node can't read its own snapshot. It takes a new one for the followers that need it, although
-// its log is almost empty.
-static void a_rotten_snapshot_is_replaced(void **state) {
-    (void)state;
-    one_lead(&term);
+// its log is almost empty. The first replacements rot too. Returns the edition that it then sends.
+static uint32_t replace_rotten_snapshots(void) {
     until_next_snapshot();
-    for (uint32_t i = 0; i < 2; i++)
-        disk_memory_file(one_disk(), FILE_SNAPSHOT + i, 2 * STORE_BLOCK)[STORE_BLOCK + 10] ^= 1;
-    // Until the transfer ends and begins again from the disk. Before that, the node resends from
-    // memory.
-    (void)chunk_to(3, 6000);
-    assert_non_null(chunk_to(3, 1000));
+    uint64_t enough = one_counter("node.snapshots") + 3;
+    // Until the transfer ends and begins again from the disk, the node resends from memory.
+    for (uint32_t ms = 0; ms < 7000 && one_counter("node.snapshots") < enough; ms++) {
+        for (uint32_t i = 0; i < 2; i++)
+            disk_memory_file(one_disk(), FILE_SNAPSHOT + i, 2 * STORE_BLOCK)[STORE_BLOCK + 10] = 9;
+        if (one_newest(2, WIRE_APPEND) != NULL) one_ack_all(term);
+        one_forget();
+        one_wait(1);
+    }
+    assert_int_equal(one_counter("node.snapshots"), enough);
+    const struct wire_snapshot *chunk = chunk_to(3, 1000);
+    assert_non_null(chunk);
+    return chunk->edition;
+}
+
+// Older releases would drop a chunk with an edition.
+static void a_rotten_snapshot_is_replaced(void **state) {
+    one_lead(&term);
+    assert_int_equal(replace_rotten_snapshots(), 0);
+}
+
+static void a_replacement_has_the_next_edition(void **state) {
+    one_lead(&term);
+    one_others_are(&(struct wire_hello){.state = WIRE_DISK_BLANK, .level = FEATURE_LEVEL_NEWEST},
+                   false);
+    (void)chunk_to(3, 2000);
+    assert_int_not_equal(replace_rotten_snapshots(), 0);
 }
 
 static void a_replaced_snapshot_is_not_sent_on(void **state) {
@@ -484,6 +516,8 @@ SUITE(one_snapshot) {
         THREE(failed_snapshots_cost_nothing),
         THREE(half_a_snapshot_holds_up_none),
         THREE(a_rotten_snapshot_is_replaced),
+        THREE(a_replacement_has_the_next_edition),
+        THREE(two_snapshots_of_one_entry_are_not_mixed),
         THREE(a_replaced_snapshot_is_not_sent_on),
         THREE(a_sender_believes_what_it_is_told_again_and_again),
         THREE(a_sender_starts_over_when_told),

@@ -39,6 +39,7 @@ struct received_block {            // one request's share of the snapshot that i
 
 struct snapshot_receiver {
     uint16_t peer;
+    uint64_t term; // in which that node leads
     struct snapshot_id id;
     uint64_t received; // all bytes before this offset have arrived
     uint64_t heard_ns;

@@ -33,21 +33,29 @@ static bool may_begin(const struct raft_snapshots *snapshots) {
     return job == JOB_NONE || (job == JOB_RECEIVE && snapshots->receiver.in_flight == 0);
 }
 
+// A leader replaces a damaged snapshot. The new one can have the same last entry and length, but
+// other bytes. Editions begin anew at a restart, after which the leader has another term.
+static bool is_same_stream(const struct snapshot_receiver *r, const struct wire_snapshot *chunk) {
+    return r->term == chunk->term && r->id.edition == chunk->edition &&
+           r->id.index == chunk->last_index && r->id.term == chunk->last_term &&
+           r->id.bytes == chunk->total;
+}
+
 // True: this chunk belongs to the snapshot that is being received. If there is none, any chunk
 // begins one. If there is another one, only a first chunk begins a new one, and only after all
 // writes of the old one are finished.
 static bool ready_for(struct raft_snapshots *snapshots, const struct wire_snapshot *chunk,
                       uint16_t peer) {
     struct snapshot_receiver *r = &snapshots->receiver;
-    bool same = r->peer == peer && r->id.index == chunk->last_index &&
-                r->id.term == chunk->last_term && r->id.bytes == chunk->total && !r->failed;
-    if (same) return true;
+    if (r->peer == peer && is_same_stream(r, chunk) && !r->failed) return true;
     if (!may_begin(snapshots) || (r->peer != 0 && chunk->offset != 0)) return false;
     if (!snapshot_trim_make_way(snapshots)) return false;
     end_receiving(snapshots);
     snapshots->shared->job = JOB_RECEIVE;
     r->peer = peer;
-    r->id = (struct snapshot_id){chunk->last_index, chunk->last_term, chunk->time_ns, chunk->total};
+    r->term = chunk->term;
+    r->id = (struct snapshot_id){chunk->last_index, chunk->last_term, chunk->time_ns, chunk->total,
+                                 chunk->edition};
     r->heard_ns = snapshots->core->now_ns;
     return true;
 }

@@ -25,6 +25,7 @@ static void begin_transfers(struct raft_snapshots *snapshots, uint32_t set) {
         if (!(set & bit)) continue;
         struct snapshot_sender *s = &snapshots->senders.list[lowest(bit)];
         *s = (struct snapshot_sender){.peer = peer->id, .id = snapshots->shared->newest};
+        if (!machine_has(snapshots->machine, FEATURE_SNAPSHOT_EDITIONS)) s->id.edition = 0;
         window_begin(&s->window, snapshots->core->now_ns);
         snapshots->sending |= bit;
     }
@@ -177,6 +178,7 @@ static uint32_t send_chunk(struct raft_snapshots *snapshots, uint32_t number, ui
     out->time_ns = s->id.time_ns;
     out->context = raft_context(snapshots->raft);
     out->bytes = bytes;
+    out->edition = s->id.edition;
     memcpy(out + 1, snapshots->senders.blocks[number] + in_block, bytes);
     core_count(snapshots->core, CONSENSUS_COUNT_CHUNKS_SENT, 1);
     return bytes;
