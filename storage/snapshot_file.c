@@ -53,6 +53,12 @@ uint64_t snapshot_stream_bytes(const struct snapshot_file *s) {
     return (uint64_t)newest_part(s)->chunk * STORE_SNAPSHOT_BYTES + s->header.bytes;
 }
 
+struct store_extent snapshot_extent(const struct snapshot_file *s) {
+    if (s->part_count == 0) return (struct store_extent){0};
+    return (struct store_extent){newest_part(s)->offset + snapshot_part_bytes(&s->header),
+                                 s->parts[0].file == newest_part(s)->file};
+}
+
 void snapshot_add_part(struct snapshot_file *s, const struct snapshot_part_header *header,
                        uint32_t file, uint64_t offset, uint32_t keep) {
     uint32_t chunks = chunks_of_newest(s, keep),
@@ -93,7 +99,7 @@ static void begin_part(struct snapshot_file *s, const struct store_request *requ
     while (s->parts[elsewhere].file != file) elsewhere++;
     bool new_file = elsewhere == 0 && (kind == STORE_PART_WHOLE || kind == STORE_PART_MERGE_BEGIN);
     s->next_file = new_file ? !file : file;
-    if (!new_file) s->next_offset = newest_part(s)->offset + snapshot_part_bytes(&s->header);
+    if (!new_file) s->next_offset = snapshot_extent(s).end;
     if (kind != STORE_PART_WHOLE)
         s->next.earlier = s->part_count - (kind == STORE_PART_MERGE_END ? elsewhere : 0);
     if (kind != STORE_PART_WHOLE || !new_file) s->next.previous = s->header_hash;
@@ -185,6 +191,7 @@ static void make_newest(struct store *store) {
     s->highest_sequence = s->header.sequence;
     s->written = UINT64_MAX;
     s->request->snapshot.total = snapshot_stream_bytes(s);
+    s->request->snapshot.extent = snapshot_extent(s);
     STORE_COUNT(store, SNAPSHOTS, 1);
 }
 

@@ -185,8 +185,7 @@ int snapshot_open(struct store *store, struct store_recovered *recovered, char *
     recovered->snapshot_term = s->header.term;
     recovered->snapshot_time_ns = s->header.time_ns;
     recovered->snapshot_bytes = snapshot_stream_bytes(s);
-    recovered->snapshot_in_one_file =
-        s->part_count > 0 && s->parts[0].file == s->parts[s->part_count - 1].file;
+    recovered->snapshot_extent = snapshot_extent(s);
     return 0;
 }
 

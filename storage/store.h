@@ -91,6 +91,11 @@ enum store_condition {
 };
 #define STORE_TROUBLE_BYTES 200u
 
+struct store_extent { // of the newest snapshot
+    uint64_t end;     // of its last part, in that part's file
+    bool in_one_file; // so the other one is free
+};
+
 struct store_recovered {
     enum store_condition condition;
     bool existed; // the directory was used before
@@ -116,7 +121,7 @@ struct store_recovered {
     uint64_t snapshot_term;
     uint64_t snapshot_time_ns;
     uint64_t snapshot_bytes;
-    bool snapshot_in_one_file;
+    struct store_extent snapshot_extent;
     uint64_t entries;    // in the log, including those that were truncated later
     uint64_t torn_bytes; // of an interrupted write, cut off
 };
@@ -169,7 +174,8 @@ struct store_request {
             uint64_t term;
             uint64_t time_ns;
             uint64_t offset;
-            uint64_t total; // result of a final write: bytes in the stream
+            uint64_t total;             // result of a final write: bytes in the stream
+            struct store_extent extent; // likewise
             enum store_part part;
             bool final;
             bool install;  // received from the leader: the log starts anew after `index`

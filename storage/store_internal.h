@@ -359,6 +359,7 @@ static inline uint32_t snapshot_chunk_bytes(uint64_t left) {
     return left < STORE_SNAPSHOT_BYTES ? (uint32_t)left : STORE_SNAPSHOT_BYTES;
 }
 uint64_t snapshot_part_bytes(const struct snapshot_file_header *header); // in its file
+struct store_extent snapshot_extent(const struct snapshot_file *s);
 uint64_t snapshot_stream_bytes(const struct snapshot_file *s);
 uint64_t snapshot_header_hash(const struct snapshot_part_header *header); // never 0
 // Sets the version, the owner and the checksums.

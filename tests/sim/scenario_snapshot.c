@@ -180,6 +180,15 @@ static bool is_merging(struct scenario *s, uint16_t id) {
     return machine_snapshot_is_merging(node_machine(scenario_machine(s, id)->node));
 }
 
+// After the node has tried to reserve space.
+static bool reports_full_disk(struct scenario *s, uint16_t id) {
+    struct node *node = scenario_machine(s, id)->node;
+    struct wire_status status;
+    node_reserve_space(node, node_state_bytes(node));
+    node_status(node, &status);
+    return (status.flags & WIRE_STATUS_DISK_FULL) != 0;
+}
+
 // Node 3 gets a snapshot in the middle of a merge. Then that file can grow no more.
 static void fill_disk_in_merge(struct scenario *s, bool restarts) {
     struct caller *c = make_long_snapshot(s);
@@ -194,7 +203,8 @@ static void fill_disk_in_merge(struct scenario *s, bool restarts) {
         scenario_crash(s, 3, ALL_LANDS);
         scenario_restart(s, 3);
     }
-    node_reserve_space(late->node, node_state_bytes(late->node));
+    MUST(s, reports_full_disk(s, 3), "node 3 asks for no room to end the merge");
+    AWAIT(s, 200, !reports_full_disk(s, 3)); // although its log is almost empty
     for (uint32_t i = 0; i < 5; i++) compact(s, c, 1, scenario_applied(s, 1) + 1);
     MUST(s,
          scenario_counter(s, 3, "snapshots") > 0 && scenario_counter(s, 3, "snapshots_failed") == 0,
@@ -208,4 +218,35 @@ void play_adopted_merge(struct scenario *s) {
 
 void play_adopted_merge_restart(struct scenario *s) {
     fill_disk_in_merge(s, true);
+}
+
+// A leader's snapshot would go behind the parts of this merge, so the node must know their size.
+void play_own_merge_restart(struct scenario *s) {
+    struct caller *c = make_long_snapshot(s);
+    struct disk *disk = scenario_machine(s, 2)->disk;
+    uint64_t began = 0, written = 0;
+    for (uint32_t i = 0; i < 1000 && written - began < 11u << 19; i++) {
+        compact(s, c, 1, scenario_applied(s, 1) + 1);
+        written = scenario_counter(s, 2, "snapshot_bytes_written");
+        if (i == 0 || !is_merging(s, 2)) began = written;
+    }
+    GIVEN(s, written - began >= 11u << 19);
+    scenario_crash(s, 2, ALL_LANDS);
+    sim_disk_set_room(disk, 11u << 19);
+    scenario_restart(s, 2);
+    MUST(s, reports_full_disk(s, 2), "node 2 has forgotten how much room its merge takes");
+}
+
+void play_full_until_installed(struct scenario *s) {
+    struct caller *c = scenario_cluster(s, 3, SMALL_LOGS, 1);
+    sim_disk_set_full(scenario_machine(s, 3)->disk, true);
+    for (uint32_t i = 0; i < 8; i++) compact(s, c, 1, scenario_applied(s, 1) + 1);
+    scenario_isolate(s, 3);
+    for (uint32_t i = 0; i < 8; i++) compact(s, c, 1, scenario_applied(s, 1) + 1);
+    GIVEN(s, reports_full_disk(s, 3));
+    scenario_heal(s);
+    sim_disk_set_full(scenario_machine(s, 3)->disk, false);
+    AWAIT(s, 2000, scenario_counter(s, 3, "snapshots_received") > 0);
+    MUST(s, !reports_full_disk(s, 3), "node 3 reports a full disk after it has stored a snapshot");
+    scenario_settle(s);
 }

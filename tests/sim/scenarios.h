@@ -102,6 +102,8 @@ void play_snapshots_in_turn(struct scenario *s);
 void play_snapshot_too_long(struct scenario *s);
 void play_adopted_merge(struct scenario *s);
 void play_adopted_merge_restart(struct scenario *s);
+void play_own_merge_restart(struct scenario *s);
+void play_full_until_installed(struct scenario *s);
 void play_token_reuse_restore(struct scenario *s);
 #define SCENARIOS_SNAPSHOT \
     {"snapshot-conflict", "a snapshot replaces a log that contradicts it", play_snapshot_conflict}, \
@@ -112,6 +114,8 @@ void play_token_reuse_restore(struct scenario *s);
     {"snapshot-too-long", "a full disk gets a snapshot that fits", play_snapshot_too_long}, \
     {"adopted-merge", "a full disk does not continue a leader's merge", play_adopted_merge}, \
     {"adopted-merge-restart", "a restart does not hide a leader's merge", play_adopted_merge_restart}, \
+    {"own-merge-restart", "a merge keeps its room over a restart", play_own_merge_restart}, \
+    {"full-until-installed", "a stored snapshot ends a full disk", play_full_until_installed}, \
     {"token-reuse-restore", "tokens rise over a restore from a snapshot", play_token_reuse_restore}
 
 // scenario_wal.c

@@ -48,7 +48,7 @@ static void finish_restore(struct snapshots *snapshots) {
     }
     snapshots->newest_number = machine_number(snapshots->machine);
     snapshots->needs_whole = false;
-    snapshot_space_adopt(snapshots);
+    snapshot_space_note_merge(snapshots);
     snapshots->job = JOB_NONE;
     snapshots->core->restoring = false;
 }

@@ -23,7 +23,8 @@ void snapshots_begin(struct snapshots *snapshots, const struct store_recovered *
         snapshots->newest = (struct snapshot_id){found->snapshot_index, found->snapshot_term,
                                                  found->snapshot_time_ns, found->snapshot_bytes};
         snapshots->newest_number = machine_number(snapshots->machine);
-        if (found->snapshot_in_one_file) snapshot_space_adopt(snapshots);
+        snapshot_space_stored(&snapshots->space, found->snapshot_extent);
+        snapshot_space_note_merge(snapshots);
     }
     snapshot_scrub_begin(snapshots);
 }
@@ -56,7 +57,7 @@ void snapshot_set_newest(struct snapshots *snapshots, const struct store_request
     snapshots->newest_number = 0;
     // Another node's objects have other slots than this node's, until it restores them.
     snapshots->needs_whole = final->snapshot.install;
-    snapshots->space.missed_bytes = 0;
+    snapshot_space_stored(&snapshots->space, final->snapshot.extent);
     if (final->snapshot.part == STORE_PART_WHOLE) snapshots->unreadable = false;
     if (part_replaces_stream(final->snapshot.part)) snapshots->backup.stream = 0;
     snapshots->hooks->stored(snapshots->context, final);

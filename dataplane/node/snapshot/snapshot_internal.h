@@ -13,12 +13,9 @@
 
 // Before a part of a snapshot begins: adds the limits of the reserved space to its rules.
 void snapshot_space_plan_part(struct snapshots *snapshots, struct machine_merging *rules);
-void snapshot_space_part_stored(struct snapshot_space *space, enum store_part part, uint64_t bytes);
-// The state was restored from a snapshot in one file. If that is in the middle of a merge, it came
-// from a leader. The merge then goes on behind all older parts, where it may never fit a full disk.
-// A whole snapshot does fit, because it begins the other file.
-void snapshot_space_adopt(struct snapshots *snapshots);
-bool snapshot_space_needs_whole(const struct snapshots *snapshots);
+void snapshot_space_stored(struct snapshot_space *space, struct store_extent extent);
+// After the state machine has written or loaded the newest snapshot.
+void snapshot_space_note_merge(struct snapshots *snapshots);
 void snapshot_scrub_begin(struct snapshots *snapshots);
 
 #endif

@@ -47,12 +47,12 @@ struct snapshot_restorer {
 };
 
 struct snapshot_space {
-    bool snapshot_failed;  // the last one, for lack of space
-    bool merge_is_adopted; // see snapshot_space_adopt()
+    bool snapshot_failed; // the last one, for lack of space
+    struct store_extent extent;
     // The consensus stage writes these.
     _Atomic uint64_t packed_bytes; // of the state, when it was last measured
     _Atomic uint64_t state_bytes;  // at the same time
-    _Atomic uint64_t merge_bytes;  // of the parts of a merge that has not ended
+    _Atomic uint64_t merge_bytes;  // used in the file of a merge that has not ended
     _Atomic uint64_t missed_bytes; // of a leader's snapshot that did not fit, until one is stored
     // The thread that reserves writes these.
     _Atomic uint64_t reserved; // bytes in each snapshot file
@@ -174,5 +174,8 @@ void snapshot_scrubbed(struct snapshots *snapshots, struct store_request *reques
 uint64_t snapshot_space_wanted(const struct snapshot_space *space, uint64_t state_bytes,
                                uint64_t packed_bytes);
 void snapshot_space_measure(struct snapshots *snapshots); // how well the state packs
+// A leader's snapshot is stored in one file. If it ends within a merge, that goes on behind all
+// older parts, where it may never fit a full disk. A whole snapshot begins the other file.
+bool snapshot_space_needs_whole(const struct snapshots *snapshots);
 
 #endif

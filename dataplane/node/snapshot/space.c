@@ -94,21 +94,19 @@ void snapshot_space_plan_part(struct snapshots *snapshots, struct machine_mergin
     rules->merge_room = what_is_left(reserved, machine_part_bytes_max(largest));
 }
 
-void snapshot_space_part_stored(struct snapshot_space *space, enum store_part part,
-                                uint64_t bytes) {
-    bool merging =
-        part == STORE_PART_MERGE_BEGIN || (part == STORE_PART_DELTA && space->merge_bytes > 0);
-    space->merge_bytes = merging ? space->merge_bytes + bytes : 0;
-    space->merge_is_adopted &= merging;
+void snapshot_space_stored(struct snapshot_space *space, struct store_extent extent) {
+    space->extent = extent;
+    space->missed_bytes = 0;
     space->snapshot_failed = false;
 }
 
-void snapshot_space_adopt(struct snapshots *snapshots) {
-    struct snapshot_space *space = &snapshots->space;
-    space->merge_is_adopted = machine_snapshot_is_merging(snapshots->machine);
-    space->merge_bytes = space->merge_is_adopted ? snapshots->newest.bytes : 0;
+void snapshot_space_note_merge(struct snapshots *snapshots) {
+    bool merging = machine_snapshot_is_merging(snapshots->machine);
+    snapshots->space.merge_bytes = merging ? snapshots->space.extent.end : 0;
 }
 
 bool snapshot_space_needs_whole(const struct snapshots *snapshots) {
-    return snapshots->space.merge_is_adopted && snapshots_disk_is_full(snapshots);
+    const struct snapshot_space *space = &snapshots->space;
+    return space->merge_bytes != 0 && space->extent.in_one_file &&
+           snapshots_disk_is_full(snapshots);
 }

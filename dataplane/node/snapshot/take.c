@@ -119,8 +119,8 @@ void snapshot_take_written(struct snapshots *snapshots, struct store_request *re
     if (request->status != 0 && !t->failed) give_up(snapshots, request->status);
     if (request->status == 0 && request->snapshot.final) {
         machine_snapshot_stored(snapshots->machine);
-        snapshot_space_part_stored(&snapshots->space, t->part, t->id.bytes);
         snapshot_set_newest(snapshots, request);
+        snapshot_space_note_merge(snapshots);
         snapshots->newest_number = t->number;
         core_count(snapshots->core, CONSENSUS_COUNT_SNAPSHOTS, 1);
         core_count(snapshots->core, CONSENSUS_COUNT_DELTAS, t->part != STORE_PART_WHOLE);

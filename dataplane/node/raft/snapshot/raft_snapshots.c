@@ -52,6 +52,7 @@ static bool take_wanted(const struct raft_snapshots *snapshots) {
         return snapshots->io->effects.snapshot_peers != 0 &&
                raft_snapshot_awaited(snapshots->raft) && !newest_is_useful(snapshots);
     if (snapshot_send_needs_whole(snapshots)) return true;
+    if (snapshot_space_needs_whole(snapshots->shared) && !snapshot_is_read(snapshots)) return true;
     uint32_t limit = snapshots->core->options.snapshot_percent;
     // A whole snapshot would end a transfer or a backup. It waits as long as this node's own log
     // has room.
