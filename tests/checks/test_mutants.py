@@ -32,3 +32,11 @@ class Running(unittest.TestCase):
         test = dict(name="waits", cmd=["sh", "-c", "[ $PATIENCE_S = 60 ]"], env={}, workdir=ROOT, timeout=300)
         self.assertEqual(in_units(Mock(), [{**test, "suite": ["conclave:full"]}]), "")
         self.assertIn("waits", in_units(Mock(), [{**test, "suite": ["conclave:unit"]}]))
+
+    def test_only_the_named_test_kills_by_its_time_limit(self):
+        examine = runpy.run_path(str(ROOT / "scripts/mutants"))["examine"]
+        slow = dict(name="slow", cmd=["sleep", "60"], env={}, workdir=ROOT, timeout=0.1, suite=["conclave:full"])
+        build, planted = Mock(unit_tests=lambda layer: [slow]), mutant("", "")
+        self.assertEqual(examine(build, planted, Mock(seeds=0)).killed, {})
+        planted.unit = "slow"
+        self.assertEqual(examine(build, planted, Mock(seeds=0)).killed, {"unit": "slow: ? (hangs)"})
