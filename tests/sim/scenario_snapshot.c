@@ -171,7 +171,7 @@ void play_snapshot_too_long(struct scenario *s) {
     AWAIT(s, 2000, scenario_counter(s, 3, "snapshots_failed") > 0);
     GIVEN(s, scenario_counter(s, 3, "snapshots_received") == 0);
     node_reserve_space(late->node, node_state_bytes(late->node));
-    AWAIT(s, 150, scenario_counter(s, 3, "snapshots_received") == 1); // before the log fills again
+    AWAIT(s, 60, scenario_counter(s, 3, "snapshots_received") == 1); // before the log fills again
     level(s, 3, 1);
     scenario_settle(s);
 }

@@ -111,6 +111,10 @@ static void let_disks_wait(bool wait) {
     for (uint32_t voter = 0; voter < group.count; voter++) group.members[voter].disk_waits = wait;
 }
 
+static bool victim_hears_nothing(uint32_t from, uint32_t to, union mail *mail) {
+    return to != VICTIM;
+}
+
 // The victim's log ends with a certificate that the others have replaced. So their answers begin at
 // its commit point, and the first one has only batches that it knows.
 static void a_fetch_passes_batches_that_the_node_has(void **state) {
@@ -128,7 +132,10 @@ static void a_fetch_passes_batches_that_the_node_has(void **state) {
     core(1)->wake_ns = 0;
     while (bft_last_vote(core(2)->self)->view < 2) group_run(100 * US_NS);
     let_disks_wait(false);
-    group_run(10 * MS_NS);
+    // The others must know where its log ends. Otherwise they vouch for a batch that it has.
+    group.filter = victim_hears_nothing;
+    group_run(TIMEOUT / 2);
+    assert_int_equal(core(2)->voters[VICTIM].state.fetched, lone.height);
     group.filter = NULL;
     assert_true(group_orders(3, TIMEOUT));
     assert_false(bft_has(core(VICTIM), &lone));

@@ -21,6 +21,13 @@ static bool refuse(struct fake_cluster *fake, uint32_t node, const struct wire_r
     return true;
 }
 
+static bool deny_identity(struct fake_cluster *fake, uint32_t node,
+                          const struct wire_request *request, struct wire_reply *reply) {
+    if (node != fake->leader || !refuse(fake, node, request, reply)) return false;
+    reply->detail = WIRE_DENIED_IDENTITY;
+    return true;
+}
+
 static void begin_refusing(struct harness *h, uint16_t op) {
     refused_op = op;
     refusals = told = 0;
@@ -110,6 +117,7 @@ static void a_refused_check_is_repeated(void **state) {
                 &done[i]);
     h->fake.mute_events = true;
     begin_refusing(h, WIRE_OP_CLAIM);
+    h->fake.before = deny_identity; // the denial of revoked credentials would be kept back
     must_do(h, engine_start(h->engine, h->now_ns, &force, outcome_done, &done[2]), &done[2]);
     harness_run(h, 3 * SECOND);
     assert_in_range(refusals, 2, 12);
@@ -156,13 +164,6 @@ static void a_late_denial_of_old_credentials_delays_no_release(void **state) {
     harness_run(h, 2 * SECOND);
     assert_int_equal(fake_holder(&h->fake, "a"), 0);
     harness_close(h);
-}
-
-static bool deny_identity(struct fake_cluster *fake, uint32_t node,
-                          const struct wire_request *request, struct wire_reply *reply) {
-    if (node != fake->leader || !refuse(fake, node, request, reply)) return false;
-    reply->detail = WIRE_DENIED_IDENTITY;
-    return true;
 }
 
 // Returns a harness whose engine has a session and this lease.

@@ -218,7 +218,9 @@ static void test_node_with_a_stalled_disk_starts_an_election_if_no_other_does(vo
     solo_forget(&s);
     solo_pass(&s, 6 * ELECTION);
     assert_int_equal(solo_sent(&s, WIRE_VOTE, 0), 0);
-    while (solo_sent(&s, WIRE_VOTE, 2) == 0) solo_pass(&s, MS);
+    for (uint64_t ns = 0; ns < 20 * ELECTION && solo_sent(&s, WIRE_VOTE, 2) == 0; ns += MS)
+        solo_pass(&s, MS);
+    assert_int_equal(solo_sent(&s, WIRE_VOTE, 2), 1);
     solo_hear(&s, (struct raft_message){.peer = 2,
                                         .type = WIRE_VOTE_REPLY,
                                         .flags = WIRE_VOTE_PREVOTE | WIRE_VOTE_GRANTED,
