@@ -56,6 +56,8 @@ servers_set_up() {
 
 processes_of() { if [ "$1" = node ]; then echo "$2"; else echo "gateway$2"; fi; }
 
+process_prepare_pause() { :; } # a pause may come at any time
+
 process_start() {
     local number=${1#gateway}
     [ "$1" != "$number" ] || { cluster_start "$1" && return; }

@@ -66,7 +66,23 @@ node_cut() {
 }
 gateway_cut() { node_cut "$1"; }
 
+etcd_ask() { # NUMBER METHOD JSON
+    curl --silent --max-time 1 --cacert app/ca.crt --data "$3" "https://${ETCD_ADDRESSES[$1 - 1]}/v3/maintenance/$2"
+}
+
+etcd_step_down() { # NUMBER
+    [ "$(node_role "$1")" = follower ] && return
+    etcd_ask "$1" transfer-leadership "$(etcd_ask $(($1 % 3 + 1)) status '{}' | jq '{targetID: .header.member_id}')" > /dev/null
+    return 1
+}
+
+# A leader of etcd that has stood still can revoke leases that its successor has renewed:
+# https://github.com/etcd-io/etcd/issues/15247
+process_prepare_pause() {
+    [[ $1 != etcd* ]] || eventually "$1 to follow" etcd_step_down "${1#etcd}"
+}
+
 node_role() {
-    curl --silent --max-time 1 --cacert app/ca.crt --data '{}' "https://${ETCD_ADDRESSES[$1 - 1]}/v3/maintenance/status" |
+    etcd_ask "$1" status '{}' |
         jq -r 'select(.header) | if .leader == .header.member_id then "leader" else "follower" end' || true
 }

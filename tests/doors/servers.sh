@@ -9,7 +9,7 @@
 # conclave.sh and originals.sh have the same functions:
 #   servers_set_up HISTORY-MIB NODES-BUILD GATEWAYS-BUILD...
 #   processes_of node|gateway NUMBER    prints their names in CLUSTER_PID
-#   process_start NAME
+#   process_start NAME, process_prepare_pause NAME
 #   node_cut NUMBER, gateway_cut NUMBER
 #   node_role NUMBER                    prints leader or another role, or nothing if the node does not answer
 #   ETCD_ADDRESSES, REDIS_ADDRESSES, ZOOKEEPER_ADDRESSES, CONSUL_ADDRESSES: an array each, with one address for each gateway
@@ -105,7 +105,7 @@ server() { # node|gateway NUMBER kill|stop|start|pause|resume
         kill) process_end KILL "$name" ;;
         stop) process_end TERM "$name" ;;
         start) process_start "$name" ;;
-        pause) process_pause "$name" ;;
+        pause) process_prepare_pause "$name" && process_pause "$name" ;;
         resume) cluster_signal CONT "$name" ;;
         esac
     done
