@@ -103,7 +103,7 @@ static void must_do(struct harness *h, uint16_t started, struct outcome *outcome
 }
 
 // One of two locks is forced, and the notice is lost. So the next renewal makes the engine check both.
-static void a_refused_check_is_repeated(void **state) {
+static void refuse_checks(bool is_revoked) {
     const struct engine_call force = {.op = WIRE_OP_FORCE_RELEASE, .name = "b", .name_length = 1};
     struct engine_options options = harness_options();
     struct outcome done[3] = {0};
@@ -117,7 +117,7 @@ static void a_refused_check_is_repeated(void **state) {
                 &done[i]);
     h->fake.mute_events = true;
     begin_refusing(h, WIRE_OP_CLAIM);
-    h->fake.before = deny_identity; // the denial of revoked credentials would be kept back
+    if (!is_revoked) h->fake.before = deny_identity;
     must_do(h, engine_start(h->engine, h->now_ns, &force, outcome_done, &done[2]), &done[2]);
     harness_run(h, 3 * SECOND);
     assert_in_range(refusals, 2, 12);
@@ -126,6 +126,12 @@ static void a_refused_check_is_repeated(void **state) {
     assert_int_equal(told, 1);
     assert_int_equal(engine_lock_held(h->engine, h->now_ns, "a", 1), done[0].result.token);
     harness_close(h);
+}
+
+// The engine keeps the denial of revoked credentials back, so the two take different paths.
+static void a_refused_check_is_repeated(void **state) {
+    refuse_checks(true);
+    refuse_checks(false);
 }
 
 static struct flight await_flight_to_client(struct harness *h) {
