@@ -1,5 +1,7 @@
 """Plants faults for `scripts/mutants --check`."""
 import runpy
+import subprocess
+import tempfile
 import unittest
 from unittest.mock import Mock, patch
 
@@ -40,3 +42,11 @@ class Running(unittest.TestCase):
         self.assertEqual(examine(build, planted, Mock(seeds=0)).killed, {})
         planted.unit = "slow"
         self.assertEqual(examine(build, planted, Mock(seeds=0)).killed, {"unit": "slow: ? (hangs)"})
+
+    def test_no_process_outlives_its_test(self):
+        run = runpy.run_path(str(ROOT / "scripts/mutants"))["run"]
+        for end in "wait", "exit 1":
+            with self.subTest(end), tempfile.NamedTemporaryFile() as lock:
+                failed, _ = run(["sh", "-c", f"exec 3< {lock.name} >&- 2>&-; flock 3; sleep 30 & {end}"], 1)
+                self.assertTrue(failed)
+                subprocess.run(["flock", "--wait", "10", lock.name, "true"], check=True)
