@@ -8,10 +8,10 @@ import statistics
 # A gateway has the colour of the system that it replaces, and a dashed line.
 STYLES = {"conclave:udp": ("Conclave, UDP", "#1558b0"), "conclave:dpdk": ("Conclave, af_xdp on veth", "#0e9c86"),
           "conclave:memif": ("Conclave, memif", "#8c8c8c"), "aeron:udp": ("Aeron Cluster", "#222222"),
-          "zookeeper:tcp": ("ZooKeeper", "#8b5cb5"), "gateway-zookeeper:tcp": ("Conclave's gateway for ZooKeeper", "#8b5cb5"),
-          "etcd:tcp": ("etcd", "#e07000"), "gateway-etcd:tcp": ("Conclave's gateway for etcd", "#e07000"),
-          "redis:tcp": ("Redis (durable: one node)", "#c62f3b"), "gateway-redis:tcp": ("Conclave's gateway for Redis", "#c62f3b"),
-          "consul:tcp": ("Consul", "#5d8a12"), "gateway-consul:tcp": ("Conclave's gateway for Consul", "#5d8a12")}
+          "zookeeper:tcp": ("ZooKeeper", "#8b5cb5"), "gateway-zookeeper:tcp": ("Conclave, ZooKeeper clients", "#8b5cb5"),
+          "etcd:tcp": ("etcd", "#e07000"), "gateway-etcd:tcp": ("Conclave, etcd clients", "#e07000"),
+          "redis:tcp": ("Redis (durable: one node)", "#c62f3b"), "gateway-redis:tcp": ("Conclave, Redis clients", "#c62f3b"),
+          "consul:tcp": ("Consul", "#5d8a12"), "gateway-consul:tcp": ("Conclave, Consul clients", "#5d8a12")}
 WIDTH, TOP, BOTTOM, GAP, LEFT, RIGHT = 1000, 124, 52, 64, 62, 18
 PANEL_HEIGHT = 350
 FONT = "font-family='Helvetica, Arial, sans-serif'"
