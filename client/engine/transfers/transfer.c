@@ -41,6 +41,7 @@ void *transfer_create(struct engine_transfers *transfers, const struct transfer_
         order.deadline_ns != 0
             ? order.deadline_ns
             : time_add(transfers->requests->now_ns, transfers->requests->options.timeout_ns);
+    transfer->is_patient = order.is_patient;
     transfer->done = order.done;
     transfer->context = order.context;
     insert_by_deadline(transfers, transfer);
@@ -155,6 +156,13 @@ static void make_ready(struct engine_transfers *transfers, struct transfer *tran
     list_insert(&transfers->ready, &transfer->ready, next);
 }
 
+static void restart_timeout(struct engine_transfers *transfers, struct transfer *transfer) {
+    const struct engine_requests *requests = transfers->requests;
+    transfer->deadline_ns = time_add(requests->now_ns, requests->options.timeout_ns);
+    list_remove(&transfer->by_age);
+    insert_by_deadline(transfers, transfer);
+}
+
 static void on_answer(void *context, const struct engine_result *answer) {
     struct engine_slot *slot = context;
     struct transfer *transfer = OBJECT_OF(slot->link.list, transfer, slots);
@@ -163,6 +171,7 @@ static void on_answer(void *context, const struct engine_result *answer) {
     if (transfer->kind->answered(transfer, slot->label, answer)) {
         end_transfer(transfers, transfer);
     } else {
+        if (transfer->is_patient) restart_timeout(transfers, transfer);
         make_ready(transfers, transfer);
     }
 }

@@ -34,6 +34,7 @@ struct transfer_order {
     engine_done_fn done;
     void *context;
     uint64_t deadline_ns; // in the future. 0: after engine_options.timeout_ns
+    bool is_patient;      // each answer starts that timeout again
 };
 
 static inline uint32_t transfer_slots(const struct engine_options *options) {

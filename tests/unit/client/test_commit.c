@@ -260,6 +260,32 @@ static void an_old_cluster_is_named_as_the_problem(void **state) {
     harness_close(h);
 }
 
+// Watches and gateways begin again after a timeout, so they would never get past this value.
+static void a_slow_fetch_ends_only_by_silence(void **state) {
+    struct harness *h = open_roomy(10, 65536);
+    struct conclave_step step = put("k", WIRE_LARGE_MAX);
+    assert_int_equal(commit(h, &step, 1).status, WIRE_OK);
+    struct wire_large large = find(h, "k").large;
+    uint64_t timeout_ns = harness_options().timeout_ns;
+    h->latency_ns = timeout_ns / 20;
+    for (int falls_silent = 0; falls_silent <= 1; falls_silent++) {
+        struct outcome slow = {0}, later;
+        assert_int_equal(
+            engine_fetch(h->engine, h->now_ns, "k", 1, large, buffer, outcome_done, &slow),
+            WIRE_OK);
+        struct conclave_step other = put("other", WIRE_LARGE_MAX);
+        start(h, &other, 1, &later);
+        harness_run(h, timeout_ns + MS);
+        assert_false(slow.told);
+        assert_int_equal(later.result.status, ENGINE_TIMEOUT); // a commit keeps its deadline
+        h->deaf = falls_silent;
+        assert_true(harness_until(h, &slow.told, (falls_silent ? 2 : 100) * timeout_ns));
+        assert_int_equal(slow.result.status, falls_silent ? ENGINE_TIMEOUT : WIRE_OK);
+    }
+    assert_memory_equal(buffer, value, WIRE_LARGE_MAX);
+    harness_close(h);
+}
+
 static void a_fetch_outlasts_a_change_and_notices_a_missing_value(void **state) {
     struct harness *h = open_roomy(9, 4096);
     struct conclave_step step = put("k", BYTES);
@@ -337,6 +363,7 @@ SUITE(client_commit) {
         cmocka_unit_test(the_result_is_unknown_only_once_the_commit_was_sent),
         cmocka_unit_test(a_session_that_is_lost_between_parts_costs_no_commit),
         cmocka_unit_test(an_old_cluster_is_named_as_the_problem),
+        cmocka_unit_test(a_slow_fetch_ends_only_by_silence),
         cmocka_unit_test(a_fetch_outlasts_a_change_and_notices_a_missing_value),
         cmocka_unit_test(small_commits_overtake_a_queue_of_large_ones),
         cmocka_unit_test(queued_commits_end_at_their_deadline_and_with_the_engine),
