@@ -1,6 +1,7 @@
 """Plants faults for `scripts/mutants --check`."""
 import runpy
 import subprocess
+import sys
 import tempfile
 import unittest
 from unittest.mock import Mock, patch
@@ -49,4 +50,20 @@ class Running(unittest.TestCase):
             with self.subTest(end), tempfile.NamedTemporaryFile() as lock:
                 failed, _ = run(["sh", "-c", f"exec 3< {lock.name} >&- 2>&-; flock 3; sleep 30 & {end}"], 1)
                 self.assertTrue(failed)
+                subprocess.run(["flock", "--wait", "10", lock.name, "true"], check=True)
+
+    def test_a_signal_ends_the_tests_of_all_threads(self):
+        program = """if True:
+            import runpy, sys
+            script = runpy.run_path("mutants")
+            script["stop_on_signals"]()
+            with script["ThreadPoolExecutor"](1) as pool:
+                pool.submit(lambda: [script["run"](["sh", "-c", test], 90) for test in sys.argv[1:]]).result()
+        """
+        for name in "INT", "TERM", "HUP":
+            with self.subTest(name), tempfile.NamedTemporaryFile() as lock:
+                test = f"exec 3< {lock.name}; flock 3; kill -{name} $PPID; sleep 60"
+                command = ["env", "--default-signal", sys.executable, "-c", program, test, "sleep 60"]
+                done = subprocess.run(command, cwd=ROOT / "scripts", capture_output=True, timeout=30, check=False)
+                self.assertIn(b"KeyboardInterrupt", done.stderr)
                 subprocess.run(["flock", "--wait", "10", lock.name, "true"], check=True)
