@@ -143,7 +143,7 @@ bool engine_send(struct engine *engine, uint64_t now_ns, struct engine_datagram 
     if (send_rest(requests, datagram)) return true;
     retry_requests(requests);
     if (engine->locks.due_orphans.first) orphan_start_steps(&engine->locks);
-    if (engine->transfers.ready.first) transfer_start_requests(&engine->transfers);
+    if (transfers_are_ready(&engine->transfers)) transfer_start_requests(&engine->transfers);
     return send_next(requests, datagram);
 }
 

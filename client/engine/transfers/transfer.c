@@ -2,7 +2,9 @@
 // fill the windows of the sessions nor flood the leader. The oldest transfer gets a free slot
 // first, but it never gets all of them.
 //
-// A transfer counts as one operation of the caller, and has one deadline. Its requests have none.
+// A transfer counts as one operation of the caller, and has a deadline. Its requests have none.
+// Each answer puts off the deadline of a *patient* transfer. Those can last very long, so they have
+// a queue of their own, and the two queues take turns.
 #include "transfer.h"
 
 #define SLOTS_OF_ONE_MAX 64u
@@ -45,7 +47,7 @@ void *transfer_create(struct engine_transfers *transfers, const struct transfer_
     transfer->done = order.done;
     transfer->context = order.context;
     insert_by_deadline(transfers, transfer);
-    list_append(&transfers->ready, &transfer->ready);
+    list_append(&transfers->ready[transfer->is_patient], &transfer->ready);
     requests_wake_at(transfers->requests, transfer->deadline_ns);
     return transfer;
 }
@@ -151,9 +153,10 @@ void transfer_abandon_changes(struct engine_transfers *transfers) {
 // Few transfers are older than one that has had a slot, so the search is short.
 static void make_ready(struct engine_transfers *transfers, struct transfer *transfer) {
     if (transfer->ready.list) return;
-    struct list_link *next = transfers->ready.first;
+    struct list *queue = &transfers->ready[transfer->is_patient];
+    struct list_link *next = queue->first;
     while (next && OBJECT_OF(next, transfer, ready)->order < transfer->order) next = next->next;
-    list_insert(&transfers->ready, &transfer->ready, next);
+    list_insert(queue, &transfer->ready, next);
 }
 
 static void restart_timeout(struct engine_transfers *transfers, struct transfer *transfer) {
@@ -192,8 +195,10 @@ static bool start_request(struct engine_transfers *transfers, struct transfer *t
 }
 
 void transfer_start_requests(struct engine_transfers *transfers) {
-    while (transfers->ready.first && transfers->free_slots.first) {
-        struct transfer *transfer = OBJECT_OF(transfers->ready.first, transfer, ready);
+    while (transfers_are_ready(transfers) && transfers->free_slots.first) {
+        if (transfers->ready[!transfers->turn].first) transfers->turn = !transfers->turn;
+        struct transfer *transfer =
+            OBJECT_OF(transfers->ready[transfers->turn].first, transfer, ready);
         if (!start_request(transfers, transfer)) list_remove(&transfer->ready);
     }
 }

@@ -21,8 +21,9 @@ struct engine_slot {       // for one request of a transfer
 
 struct engine_transfers {
     struct engine_requests *requests;
-    struct list all;   // by deadline
-    struct list ready; // may have a request to start; by age
+    struct list all;      // by deadline
+    struct list ready[2]; // may have a request to start; by age. The index is `is_patient`
+    bool turn;            // which of the two was served last
     struct list free_slots;
     struct engine_slot *slots;
     uint32_t forks;        // how often the engine has become that of a child process
@@ -42,6 +43,9 @@ static inline uint32_t transfer_slots(const struct engine_options *options) {
 }
 static inline struct requests_room transfers_room(const struct engine_options *options) {
     return (struct requests_room){transfer_slots(options), transfer_slots(options)};
+}
+static inline bool transfers_are_ready(const struct engine_transfers *transfers) {
+    return transfers->ready[false].first || transfers->ready[true].first;
 }
 void transfers_place(struct engine_transfers *transfers, struct layout *layout,
                      struct engine_requests *requests);

@@ -286,6 +286,22 @@ static void a_slow_fetch_ends_only_by_silence(void **state) {
     harness_close(h);
 }
 
+static void slow_fetches_take_turns_with_commits(void **state) {
+    struct harness *h = open_roomy(11, 65536);
+    struct conclave_step step = put("k", WIRE_LARGE_MAX), other = put("other", BYTES);
+    assert_int_equal(commit(h, &step, 1).status, WIRE_OK);
+    h->latency_ns = harness_options().timeout_ns / 20;
+    struct outcome slow[2] = {0};
+    for (int i = 0; i < 2; i++) { // together, they can take all slots
+        assert_int_equal(engine_fetch(h->engine, h->now_ns, "k", 1, find(h, "k").large, buffer,
+                                      outcome_done, &slow[i]),
+                         WIRE_OK);
+    }
+    while (!slow[0].told) assert_int_equal(commit(h, &other, 1).status, WIRE_OK);
+    assert_int_equal(slow[0].result.status, WIRE_OK);
+    harness_close(h);
+}
+
 static void a_fetch_outlasts_a_change_and_notices_a_missing_value(void **state) {
     struct harness *h = open_roomy(9, 4096);
     struct conclave_step step = put("k", BYTES);
@@ -364,6 +380,7 @@ SUITE(client_commit) {
         cmocka_unit_test(a_session_that_is_lost_between_parts_costs_no_commit),
         cmocka_unit_test(an_old_cluster_is_named_as_the_problem),
         cmocka_unit_test(a_slow_fetch_ends_only_by_silence),
+        cmocka_unit_test(slow_fetches_take_turns_with_commits),
         cmocka_unit_test(a_fetch_outlasts_a_change_and_notices_a_missing_value),
         cmocka_unit_test(small_commits_overtake_a_queue_of_large_ones),
         cmocka_unit_test(queued_commits_end_at_their_deadline_and_with_the_engine),
