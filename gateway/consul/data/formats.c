@@ -57,7 +57,7 @@ struct consul_record consul_record_read(struct bytes value) {
     memcpy(&record, value.data, sizeof record);
     record.mark = 0;
     record.delay_ms = MIN(record.delay_ms, CONSUL_DELAY_MS_MAX);
-    return record;
+    return consul_record_is_empty(&record) ? (struct consul_record){0} : record;
 }
 
 bool consul_record_is_empty(const struct consul_record *record) {

@@ -59,7 +59,7 @@ struct consul_record {
 };
 static_assert(sizeof(struct consul_record) == 40, "no padding");
 
-// The result has no mark. It is all zeros if the value is no record.
+// The result has no mark. It is all zeros if the value is no record, or an empty one.
 struct consul_record consul_record_read(struct bytes value);
 bool consul_record_is_empty(const struct consul_record *record);
 struct bytes consul_record_write(struct consul_record *record); // it points to the record
