@@ -7,6 +7,7 @@ CLUSTER_NODES=1
 . "$(dirname "$0")/lib_keys.sh"
 keys_prepare "$1" "$2"
 start_all
-"$BIN/tests/cluster/rush" "${ENDPOINTS##*:}" "$CONCLAVE_CREDENTIALS"
-counter_above 1 security.drop_handshake 0 || die "the queue was never full"
+drops=$(counter 1 security.drop_handshake)
+"$BIN/tests/cluster/rush" "$(endpoint 1 | cut -d: -f2)" "$CONCLAVE_CREDENTIALS"
+counter_above 1 security.drop_handshake "$drops" || die "the queue was never full"
 cluster_test_end
