@@ -16,7 +16,7 @@ def pytest_addoption(parser):
 
 def names_of(item):
     path, _, name = item.nodeid.partition("::")
-    return name, f"{Path(path).name}::{name}", f"{Path(path).name}::*"
+    return name, name.partition("[")[0], f"{Path(path).name}::{name}", f"{Path(path).name}::*"
 
 
 def pytest_collection_modifyitems(config, items):

@@ -24,9 +24,9 @@ redis-py)
     done
     ;;
 python-redis-lock)
-    cp -r "$VENV/python-redis-lock/tests" "$CLUSTER_DIR"
+    cp -r "$VENV/python-redis-lock/tests" "$HERE/lock_signals.py" "$CLUSTER_DIR"
     export DJANGO_SETTINGS_MODULE=test_project.settings PYTHONUNBUFFERED=yes
-    run_suite tests
+    run_suite tests lock_signals.py
     ;;
 pottery)
     cp -r "$VENV/pottery/tests" "$HERE/pottery_instances.py" "$CLUSTER_DIR"
