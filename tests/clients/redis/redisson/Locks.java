@@ -1,7 +1,9 @@
 // Tests Redisson's locks with both versions of the protocol. Each user of a lock has its own client, as a process would.
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -69,12 +71,19 @@ public class Locks {
         for (Future<?> thread : threads) thread.get(PATIENCE_MS, TimeUnit.MILLISECONDS);
     }
 
+    static boolean waitsForMessage(Thread thread) {
+        return Arrays.toString(thread.getStackTrace()).contains("Semaphore.tryAcquire")
+            && thread.getState() == Thread.State.TIMED_WAITING;
+    }
+
     static Future<?> startWaiter(RLock lock) throws Exception {
+        CompletableFuture<Thread> thread = new CompletableFuture<>();
         Future<?> waiter = start(() -> {
+            thread.complete(Thread.currentThread());
             lock.lock();
             lock.unlock();
         });
-        Thread.sleep(500);
+        eventually("the waiter falls asleep", () -> waiter.isDone() || waitsForMessage(thread.get()));
         check(!waiter.isDone(), "the waiter waits");
         return waiter;
     }
@@ -82,13 +91,15 @@ public class Locks {
     // Two holders at the same time would lose an increment.
     static void exclusion(Kind kind) throws Exception {
         int rounds = 25;
+        // After a write lock, Redisson wakes only the threads that are asleep already. The others must try again.
+        long waitMs = kind == WRITE ? 1_000 : LONG_LEASE_MS;
         List<Future<?>> threads = new ArrayList<>();
         for (RedissonClient client : clients) {
             RLock lock = kind.apply(client, name);
             var counter = client.getAtomicLong(name + " counter");
             threads.add(start(() -> {
                 for (int i = 0; i < rounds; i++) {
-                    lock.lock(LONG_LEASE_MS, TimeUnit.MILLISECONDS);
+                    while (!lock.tryLock(waitMs, LONG_LEASE_MS, TimeUnit.MILLISECONDS)) continue;
                     counter.set(counter.get() + 1);
                     lock.unlock();
                 }
