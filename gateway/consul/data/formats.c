@@ -55,9 +55,10 @@ struct consul_record consul_record_read(struct bytes value) {
     struct consul_record record = {0};
     if (value.length < sizeof record || value.data[0] != MARK) return record;
     memcpy(&record, value.data, sizeof record);
+    if (consul_record_is_empty(&record)) return (struct consul_record){0};
     record.mark = 0;
     record.delay_ms = MIN(record.delay_ms, CONSUL_DELAY_MS_MAX);
-    return consul_record_is_empty(&record) ? (struct consul_record){0} : record;
+    return record;
 }
 
 bool consul_record_is_empty(const struct consul_record *record) {
