@@ -83,23 +83,28 @@ public class Locks {
             lock.lock();
             lock.unlock();
         });
+        Thread.sleep(500);
         eventually("the waiter falls asleep", () -> waiter.isDone() || waitsForMessage(thread.get()));
         check(!waiter.isDone(), "the waiter waits");
         return waiter;
     }
 
+    // After a write lock, Redisson wakes only the threads that are asleep already. The others must try again.
+    static void lockWithRetries(RLock lock) throws Exception {
+        while (!lock.tryLock(1_000, LONG_LEASE_MS, TimeUnit.MILLISECONDS)) continue;
+    }
+
     // Two holders at the same time would lose an increment.
     static void exclusion(Kind kind) throws Exception {
         int rounds = 25;
-        // After a write lock, Redisson wakes only the threads that are asleep already. The others must try again.
-        long waitMs = kind == WRITE ? 1_000 : LONG_LEASE_MS;
         List<Future<?>> threads = new ArrayList<>();
         for (RedissonClient client : clients) {
             RLock lock = kind.apply(client, name);
             var counter = client.getAtomicLong(name + " counter");
             threads.add(start(() -> {
                 for (int i = 0; i < rounds; i++) {
-                    while (!lock.tryLock(waitMs, LONG_LEASE_MS, TimeUnit.MILLISECONDS)) continue;
+                    if (kind == WRITE) lockWithRetries(lock);
+                    else lock.lock(LONG_LEASE_MS, TimeUnit.MILLISECONDS);
                     counter.set(counter.get() + 1);
                     lock.unlock();
                 }
