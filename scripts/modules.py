@@ -96,7 +96,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/port": ("port.h packet.h counters.h dpdk_eal.h capture_ring.h net_frame.h card_drivers.h",
                        "protocol/wire protocol/names"),
     "dataplane/capture": ("capture.h pcapng.h", "dataplane/port"),
-    "dataplane/node/rings": ("rings.h", "dataplane/port"),
+    "dataplane/node/rings": ("rings.h pool.h", "dataplane/port"),
     "dataplane/node/core": ("core.h options.h timings.h",
                             "protocol/wire dataplane/port consensus/replica consensus/machine security"),
     "dataplane/node/edge": ("edge.h", "protocol/wire dataplane/port security " + node_parts("rings core")),
@@ -127,7 +127,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/node/bft/serve": ("bft_service.h", node_parts("serve bft/order bft/snapshot")),
     "dataplane/node/bft": ("bft_protocol.h", "protocol/wire " + node_parts("stage bft/serve")),
     "dataplane/node": ("node.h", "protocol/wire dataplane/port consensus/machine storage security "
-                       + node_parts("core edge persist reports stage raft bft")),
+                       + node_parts("rings core edge persist reports stage raft bft")),
     "dataplane/status": ("status_port.h", "protocol/wire protocol/names monitor/counters monitor/health monitor/http "
                                           "monitor/prometheus monitor/view dataplane/node " + node_parts("reports")),
     "dataplane/salvage": ("salvage.h backup_file.h", "protocol/wire protocol/backup consensus/machine storage"),

@@ -9,6 +9,7 @@
 #include "edge/edge.h"
 #include "open.h"
 #include "persist/persist.h"
+#include "rings/rings.h"
 
 enum node_ring {
     PORT_TO_CONSENSUS,

@@ -3,6 +3,7 @@
 
 #include "comms_internal.h"
 #include "edge/edge.h"
+#include "rings/rings.h"
 
 struct comms *comms_open(struct core *core, const struct machine *machine,
                          const struct comms_links *links, char error[256]) {

@@ -3,7 +3,7 @@
 #define CONCLAVE_NODE_COMMS_INTERNAL_H
 
 #include "comms.h"
-#include "rings/rings.h"
+#include "rings/pool.h"
 
 static_assert(PEERS_MAX <= ENDPOINT_RELAY >> ENDPOINT_RELAY_SHIFT,
               "an endpoint can name each peer");

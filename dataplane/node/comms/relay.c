@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "comms_internal.h"
+#include "rings/rings.h"
 
 static void address_to(struct packet *packet, struct route route, uint64_t counter) {
     struct wire_frame *frame = (struct wire_frame *)packet->data;

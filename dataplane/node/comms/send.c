@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "comms_internal.h"
+#include "rings/rings.h"
 
 // ---------------------------------------------------------------- frames
 

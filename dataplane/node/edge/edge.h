@@ -14,7 +14,7 @@
 #include "gate.h"
 #include "path.h"
 #include "port/port.h"
-#include "rings/rings.h"
+#include "rings/pool.h"
 #include "wire.h"
 
 // Packets for receiving.

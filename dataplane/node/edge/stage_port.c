@@ -6,6 +6,7 @@
 
 #include "address.h"
 #include "counters.h"
+#include "rings/rings.h"
 
 static void count_frames(struct stage_port *stage, uint32_t counter, uint64_t n) {
     COUNTER_ADD(stage->counters[counter], n);

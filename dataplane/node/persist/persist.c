@@ -11,6 +11,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "rings/rings.h"
+
 struct writer *writer_open(struct core *core, struct stage_wal *wal, char error[256]) {
     struct writer *writer = core_take(core, sizeof *writer, error);
     if (writer == NULL) return NULL;

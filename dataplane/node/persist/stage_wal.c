@@ -6,6 +6,7 @@
 
 #include "base.h"
 #include "counters.h"
+#include "rings/rings.h"
 
 enum { HELD_FULL = STORE_COUNTERS, APPEND_US_SUM, APPEND_US_MAX, HARD_STATE_US_MAX };
 

@@ -8,7 +8,6 @@
 #ifndef CONCLAVE_STAGE_WAL_H
 #define CONCLAVE_STAGE_WAL_H
 
-#include "rings/rings.h"
 #include "store.h"
 
 // Log writes in flight: the disk writes one, and consensus fills the other. More would make batches

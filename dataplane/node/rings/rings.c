@@ -1,4 +1,4 @@
-// See rings.h.
+// See rings.h and pool.h.
 #include "rings.h"
 
 #include <stdlib.h>

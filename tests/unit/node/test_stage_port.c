@@ -11,6 +11,7 @@
 
 #include "address.h"
 #include "edge/edge.h"
+#include "rings/rings.h"
 #include "suite.h"
 
 #define CLUSTER        7u

@@ -13,6 +13,7 @@
 
 #include "disk_memory.h"
 #include "persist/persist.h"
+#include "rings/rings.h"
 #include "suite.h"
 
 static struct {
