@@ -1,6 +1,6 @@
 // Transfers share a fixed number of *slots*, each for one open request. So large values can neither
-// fill the windows of the sessions nor flood the leader. The oldest transfer gets a free slot
-// first, but it never gets all of them.
+// fill the windows of the sessions nor flood the leader. The oldest transfer of a queue gets a free
+// slot first, but it never gets all of them.
 //
 // A transfer counts as one operation of the caller, and has a deadline. Its requests have none.
 // Each answer puts off the deadline of a *patient* transfer. Those can last very long, so they have
@@ -22,10 +22,17 @@ void transfers_place(struct engine_transfers *transfers, struct layout *layout,
 static void insert_by_deadline(struct engine_transfers *transfers, struct transfer *transfer) {
     struct list_link *next = NULL;
     for (struct list_link *before = transfers->all.last;
-         before && OBJECT_OF(before, transfer, by_age)->deadline_ns > transfer->deadline_ns;
+         before && OBJECT_OF(before, transfer, by_deadline)->deadline_ns > transfer->deadline_ns;
          before = before->previous)
         next = before;
-    list_insert(&transfers->all, &transfer->by_age, next);
+    list_insert(&transfers->all, &transfer->by_deadline, next);
+}
+
+static void restart_timeout(struct engine_transfers *transfers, struct transfer *transfer) {
+    const struct engine_requests *requests = transfers->requests;
+    transfer->deadline_ns = time_add(requests->now_ns, requests->options.timeout_ns);
+    list_remove(&transfer->by_deadline);
+    insert_by_deadline(transfers, transfer);
 }
 
 void *transfer_create(struct engine_transfers *transfers, const struct transfer_kind *kind,
@@ -82,7 +89,7 @@ static void cancel_requests(struct engine_transfers *transfers, struct transfer 
 static void end_transfer(struct engine_transfers *transfers, struct transfer *transfer) {
     const struct transfer ended = *transfer;
     cancel_requests(transfers, transfer);
-    list_remove(&transfer->by_age);
+    list_remove(&transfer->by_deadline);
     requests_free_block(transfers->requests, transfer);
     transfers->requests->owned--;
     if (ended.trouble != TROUBLE_NONE) { // later answers have cleared it
@@ -114,22 +121,26 @@ static void stop_transfer(struct engine_transfers *transfers, struct transfer *t
     end_transfer(transfers, transfer);
 }
 
-static struct transfer *oldest(const struct engine_transfers *transfers) {
-    return OBJECT_OF(transfers->all.first, transfer, by_age);
+static struct transfer *next_due(const struct engine_transfers *transfers) {
+    return OBJECT_OF(transfers->all.first, transfer, by_deadline);
 }
 
 void transfer_tick(struct engine_transfers *transfers) {
-    while (oldest(transfers) &&
-           requests_is_due(transfers->requests, oldest(transfers)->deadline_ns))
-        stop_transfer(transfers, oldest(transfers), ENGINE_TIMEOUT);
+    struct transfer *due;
+    while ((due = next_due(transfers)) && requests_is_due(transfers->requests, due->deadline_ns)) {
+        if (due->is_patient && due->slots.count == 0) // it only waits for its turn
+            restart_timeout(transfers, due);
+        else
+            stop_transfer(transfers, due, ENGINE_TIMEOUT);
+    }
 }
 
 void transfer_close_all(struct engine_transfers *transfers) {
-    while (oldest(transfers)) stop_transfer(transfers, oldest(transfers), ENGINE_CLOSED);
+    while (next_due(transfers)) stop_transfer(transfers, next_due(transfers), ENGINE_CLOSED);
 }
 
 void transfer_give_up(struct engine_transfers *transfers, const void *context) {
-    EACH(transfer, transfer, &transfers->all, by_age) {
+    EACH(transfer, transfer, &transfers->all, by_deadline) {
         if (transfer->context != context) continue;
         stop_transfer(transfers, transfer, WIRE_CANCELLED);
         return;
@@ -139,12 +150,13 @@ void transfer_give_up(struct engine_transfers *transfers, const void *context) {
 void transfer_abandon_changes(struct engine_transfers *transfers) {
     struct list *all = &transfers->all;
     transfers->forks++;
-    EACH(transfer, transfer, all, by_age) {
+    EACH(transfer, transfer, all, by_deadline) {
         if (!wire_op_is_logged(transfer->kind->op)) continue;
         cancel_requests(transfers, transfer);
         set_status(transfer, WIRE_UNKNOWN);
         transfer->deadline_ns = 0;
-        if (all->first != &transfer->by_age) list_insert(all, &transfer->by_age, all->first);
+        if (all->first != &transfer->by_deadline)
+            list_insert(all, &transfer->by_deadline, all->first);
     }
 }
 
@@ -157,13 +169,6 @@ static void make_ready(struct engine_transfers *transfers, struct transfer *tran
     struct list_link *next = queue->first;
     while (next && OBJECT_OF(next, transfer, ready)->order < transfer->order) next = next->next;
     list_insert(queue, &transfer->ready, next);
-}
-
-static void restart_timeout(struct engine_transfers *transfers, struct transfer *transfer) {
-    const struct engine_requests *requests = transfers->requests;
-    transfer->deadline_ns = time_add(requests->now_ns, requests->options.timeout_ns);
-    list_remove(&transfer->by_age);
-    insert_by_deadline(transfers, transfer);
 }
 
 static void on_answer(void *context, const struct engine_result *answer) {
@@ -188,6 +193,7 @@ static bool start_request(struct engine_transfers *transfers, struct transfer *t
     struct engine_slot *slot = OBJECT_OF(transfers->free_slots.last, engine_slot, link);
     struct engine_call call;
     if (!transfer->kind->next(transfer, &call, &slot->label, room)) return false;
+    if (transfer->is_patient && transfer->slots.count == 0) restart_timeout(transfers, transfer);
     call.timeout_ns = NEVER;
     list_append(&transfer->slots, &slot->link);
     slot->request = request_create(transfers->requests, &call, false, on_answer, slot);

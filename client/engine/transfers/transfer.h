@@ -19,9 +19,9 @@ struct transfer_kind {
 struct transfer { // the beginning of a block. The rest belongs to its kind
     const struct transfer_kind *kind;
     struct engine_transfers *transfers;
-    struct list_link by_age; // in engine_transfers.all
-    struct list_link ready;  // in engine_transfers.ready
-    struct list slots;       // its open requests
+    struct list_link by_deadline; // in engine_transfers.all
+    struct list_link ready;       // in engine_transfers.ready
+    struct list slots;            // its open requests
     uint64_t order;
     uint64_t deadline_ns;
     engine_done_fn done;

@@ -302,6 +302,25 @@ static void slow_fetches_take_turns_with_commits(void **state) {
     harness_close(h);
 }
 
+static void a_fetch_that_waits_for_its_turn_does_not_time_out(void **state) {
+    struct harness *h = open_roomy(12, 65536);
+    struct conclave_step step = put("k", WIRE_LARGE_MAX / 8);
+    assert_int_equal(commit(h, &step, 1).status, WIRE_OK);
+    uint64_t timeout_ns = harness_options().timeout_ns;
+    h->latency_ns = timeout_ns / 7;
+    struct outcome slow[16] = {0};
+    for (int i = 0; i < 16; i++) {
+        assert_int_equal(engine_fetch(h->engine, h->now_ns, "k", 1, find(h, "k").large, buffer,
+                                      outcome_done, &slow[i]),
+                         WIRE_OK);
+    }
+    for (int i = 0; i < 16; i++) {
+        assert_true(harness_until(h, &slow[i].told, 100 * timeout_ns));
+        assert_int_equal(slow[i].result.status, WIRE_OK);
+    }
+    harness_close(h);
+}
+
 static void a_fetch_outlasts_a_change_and_notices_a_missing_value(void **state) {
     struct harness *h = open_roomy(9, 4096);
     struct conclave_step step = put("k", BYTES);
@@ -381,6 +400,7 @@ SUITE(client_commit) {
         cmocka_unit_test(an_old_cluster_is_named_as_the_problem),
         cmocka_unit_test(a_slow_fetch_ends_only_by_silence),
         cmocka_unit_test(slow_fetches_take_turns_with_commits),
+        cmocka_unit_test(a_fetch_that_waits_for_its_turn_does_not_time_out),
         cmocka_unit_test(a_fetch_outlasts_a_change_and_notices_a_missing_value),
         cmocka_unit_test(small_commits_overtake_a_queue_of_large_ones),
         cmocka_unit_test(queued_commits_end_at_their_deadline_and_with_the_engine),
