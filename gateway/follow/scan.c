@@ -14,6 +14,7 @@ struct scan {
     void (*done)(void *context, uint16_t status);
     void *context;
     uint32_t scanners;
+    GQueue fetching; // the scanners that read a large value
 };
 
 struct scanner {
@@ -135,6 +136,7 @@ static void load_page(struct scanner *scanner);
 // A value that is gone has been replaced, and the feed brings that change.
 static void take_large(void *context, const struct engine_result *result) {
     struct scanner *scanner = context;
+    g_queue_remove(&scanner->scan->fetching, scanner);
     bool gone = result->status == WIRE_NOT_FOUND;
     if (!accept_result(scanner, gone ? WIRE_OK : result->status)) return;
     const struct wire_key *key = key_at(scanner->page, scanner->at, scanner->length);
@@ -146,7 +148,10 @@ static void take_large(void *context, const struct engine_result *result) {
 static void fetch_large(struct scanner *scanner, const struct wire_key *key) {
     uint16_t status = large_fetch(scanner->scan->upstream, name_of(key), large_of(value_of(key)),
                                   &scanner->large, take_large, scanner);
-    if (status != WIRE_OK) end_scanner(scanner, status);
+    if (status == WIRE_OK)
+        g_queue_push_tail(&scanner->scan->fetching, scanner);
+    else
+        end_scanner(scanner, status);
 }
 
 static void load_page(struct scanner *scanner) {
@@ -214,6 +219,10 @@ void scan_begin(struct upstream *upstream, struct scan **handle,
 }
 
 void scan_abandon(struct scan **handle) {
-    if (*handle != NULL) (*handle)->handle = NULL;
-    *handle = NULL;
+    struct scan *scan = g_steal_pointer(handle);
+    if (scan == NULL) return;
+    scan->handle = NULL;
+    // The last of these calls can free the scan.
+    for (guint left = scan->fetching.length; left > 0; left--)
+        engine_give_up_transfer(scan->upstream->engine, g_queue_peek_head(&scan->fetching));
 }

@@ -17,7 +17,7 @@ struct stream_item { // of the queue
 };
 static_assert(sizeof(struct wire_happened) >= sizeof(struct engine_progress), "no gap follows");
 
-struct stream { // a counted box of GLib: a read of a value, and a hook, can outlast stream_close()
+struct stream {         // a counted box of GLib: a chore and a hook can outlast stream_close()
     struct chore chore; // first. It drains a long queue
     struct upstream *upstream;
     const struct stream_hooks *hooks; // NULL: it is closed
@@ -233,5 +233,6 @@ void stream_release(struct stream *stream) {
 void stream_close(struct stream *stream) {
     if (stream->watch != 0) (void)engine_watch_close(stream->upstream->engine, stream->watch);
     stream->hooks = NULL;
+    if (stream->fetching) engine_give_up_transfer(stream->upstream->engine, stream);
     let_go(stream);
 }

@@ -1,8 +1,8 @@
 # The tests of the engine share a virtual network and a cluster without Raft.
 names = ['engine', 'seek', 'locks', 'holding', 'orphans', 'several', 'watch', 'groups', 'session', 'many',
   'timers', 'feed', 'refusals', 'commit', 'keeping', 'tasks', 'shortcuts', 'agree']
-fakes = ['fake_cluster.c', 'fake_watch.c', 'harness.c', '../../../dataplane/node/watch/watch_past.c']
-sources = fakes
+engine_fakes = files('fake_cluster.c', 'fake_watch.c', 'harness.c', '../../../dataplane/node/watch/watch_past.c')
+sources = engine_fakes
 foreach name : names
   sources += 'test_' + name + '.c'
 endforeach
@@ -17,7 +17,7 @@ program = executable('unit_sealing', 'test_sealing.c', 'test_crowd.c', 'test_pas
   '../security/parties.c',
   '../../../client/library/sealing.c', '../../../client/library/search.c', '../../../client/library/tickets.c',
   '../../../client/library/sealing_tickets.c', '../../../client/library/sealing_passes.c',
-  '../../../client/library/turns.c', '../../../client/library/passes.c', fakes, export_dynamic: true,
+  '../../../client/library/turns.c', '../../../client/library/passes.c', engine_fakes, export_dynamic: true,
   include_directories: [inc_node, include_directories('../security', '../../../client/library')],
   dependencies: [suite_dep, engine_dep, machine_dep, security_dep, names_dep])
 foreach name : ['sealing', 'crowd', 'passes']
