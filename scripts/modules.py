@@ -256,6 +256,8 @@ def trouble(source: str, include: str) -> str | None:
         return f"{source} includes {include}, but {folder} may not use {owner}"
     if PurePosixPath(include).name not in MODULES[owner][0].split():
         return f"{source} includes {include}, which is internal to {owner}"
+    if source.endswith(".h") and include == "rings/rings.h":
+        return f"{source} includes {include}, which is slow to compile: include it only in .c files"
     return None
 
 
