@@ -83,6 +83,7 @@ uint16_t engine_commit(struct engine *engine, uint64_t now_ns, const struct conc
 // Reads a large value into `buffer`, which has large.length bytes and must stay valid until `done`. The
 // name is copied. The result is WIRE_NOT_FOUND if the upload is gone, because the key has changed.
 // The timeout counts from the latest part, so that a watch gets past each value on a slow line too.
+// It does not run while the fetch waits for its turn.
 uint16_t engine_fetch(struct engine *engine, uint64_t now_ns, const char *name,
                       uint32_t name_length, struct wire_large large, void *buffer,
                       engine_done_fn done, void *context);

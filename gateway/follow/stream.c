@@ -17,7 +17,7 @@ struct stream_item { // of the queue
 };
 static_assert(sizeof(struct wire_happened) >= sizeof(struct engine_progress), "no gap follows");
 
-struct stream {         // a counted box of GLib: a chore and a hook can outlast stream_close()
+struct stream {         // a counted box of GLib: chores and callbacks can outlast stream_close()
     struct chore chore; // first. It drains a long queue
     struct upstream *upstream;
     const struct stream_hooks *hooks; // NULL: it is closed

@@ -35,7 +35,7 @@ struct transfer_order {
     engine_done_fn done;
     void *context;
     uint64_t deadline_ns; // in the future. 0: after engine_options.timeout_ns
-    bool is_patient;      // each answer starts that timeout again
+    bool is_patient;      // that timeout runs only while its requests get no answer
 };
 
 static inline uint32_t transfer_slots(const struct engine_options *options) {
