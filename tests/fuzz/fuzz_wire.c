@@ -23,7 +23,7 @@ static void walk_append(const struct wire_append *append) {
     uint32_t count = 0;
     for (const struct wire_entry *entry; (entry = wire_next_entry(append, &offset)) != NULL;) {
         require(entry->length <= 1344 && offset <= append->head.length);
-        require(entry->type >= 1 && entry->type <= 3);
+        require((entry->type >= 1 && entry->type <= 3) || entry->type == 7); // RAFT_ENTRY_PACK
         read_bytes(entry + 1, entry->length);
         count++;
     }
