@@ -197,6 +197,9 @@ void store_close(struct store *store);
 // Calls fn for all entries in the order in which they were written, as raft_restore_entry() needs
 // them: an entry replaces the one with the same index and all later ones. fn returns false to stop.
 // 0 or -errno.
+//
+// Entries come back if the batch that replaced them is missing, even if the snapshot contradicts them.
+// The floor does not depend on which entries come back: it is the highest entry that the disk shows.
 typedef bool (*store_entry_fn)(void *context, uint64_t index, const struct raft_entry *entry);
 int store_replay(struct store *store, store_entry_fn fn, void *context);
 struct store_remnant {

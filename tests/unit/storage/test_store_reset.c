@@ -99,6 +99,55 @@ static void test_an_installation_waits_for_the_late_reset(void **state) {
     assert_false(f.found.damaged);
 }
 
+// Damage cuts the log 1 to 24 of term 2 after entry 4. The node gets a snapshot with its own entry 11,
+// and then entries up to `last`. The same block fails again, and now it has the reset.
+static void lose_one_block_twice(uint64_t term, uint32_t last) {
+    hard_state(9, 1, false);
+    f.term = 2;
+    for (uint64_t index = 1; index <= 24; index++) append(index, 1, 100, OLD);
+    uint8_t *block = disk_memory_file(f.disk, 0, 0) + 4 * STORE_BLOCK;
+    memset(block, 0, STORE_BLOCK);
+    boot();
+    assert_int_equal(f.last, 4);
+    snapshot(11, true);
+    f.term = term;
+    append(12, last - 11, 100, term == 2 ? OLD : NEW);
+    hard_state(9, 1, false); // without the first floor
+    store_rest(f.store);
+    memset(block, 0, STORE_BLOCK);
+}
+
+static void expect_the_earlier_log(uint64_t floor_term, uint64_t floor_index) {
+    for (uint32_t starts = 0; starts < 2; starts++) {
+        boot();
+        assert_int_equal(f.last, 24);
+        for (uint64_t index = 12; index <= 24; index++) assert_int_equal(f.bodies[index], OLD);
+        assert_int_equal(f.found.floor_term, floor_term);
+        assert_int_equal(f.found.floor_index, floor_index);
+    }
+}
+
+static void test_an_earlier_log_that_is_longer_keeps_the_floor_of_a_later_term(void **state) {
+    lose_one_block_twice(3, 18);
+    expect_the_earlier_log(3, 18);
+    append(12, 7, 100, NEW);
+    hard_state(9, 1, false);
+    boot();
+    assert_int_equal(f.last, 18);
+    assert_int_equal(f.bodies[12], NEW);
+    assert_false(f.found.damaged);
+}
+
+static void test_an_earlier_log_that_is_shorter_has_a_floor(void **state) {
+    lose_one_block_twice(2, 30);
+    expect_the_earlier_log(2, 30);
+}
+
+static void test_an_earlier_log_with_all_entries_needs_no_floor(void **state) {
+    lose_one_block_twice(2, 18);
+    expect_the_earlier_log(0, 0);
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 SUITE(store_reset) {
@@ -108,6 +157,9 @@ SUITE(store_reset) {
         CASE(test_the_loss_is_known_without_new_entries),
         CASE(test_a_log_that_has_the_entry_of_the_snapshot_can_replace_it),
         CASE(test_an_installation_waits_for_the_late_reset),
+        CASE(test_an_earlier_log_that_is_longer_keeps_the_floor_of_a_later_term),
+        CASE(test_an_earlier_log_that_is_shorter_has_a_floor),
+        CASE(test_an_earlier_log_with_all_entries_needs_no_floor),
     };
     return cmocka_run_group_tests_name("store_reset", tests, NULL, NULL);
 }
