@@ -25,6 +25,7 @@
 //
 // For all inputs: nothing crashes or reads out of bounds. Replay returns entries that were appended
 // here (their contents show it), at consecutive indices, or reports that the directory is damaged.
+// They are the newest entries, except as check_entries() says, and never a mix of two logs.
 // Raw bytes with valid checksums may create new entries. Then only the first rule applies.
 #include <stdbool.h>
 #include <stdio.h>
@@ -39,6 +40,11 @@
 #define SEGMENT_BYTES (4u * STORE_BATCH_BYTES)
 #define INDEX_MAX     4096u
 
+struct contents {      // the beginning of an entry
+    uint64_t body;     // made of its index and the number of its append
+    uint64_t previous; // body of the entry that it followed
+};
+
 static struct {
     struct disk *disk;
     void *memory;
@@ -50,6 +56,7 @@ static struct {
     uint64_t bodies[INDEX_MAX]; // newest entry that was appended at an index
     bool damaged;               // something other than a crash has changed bytes
     bool invented;
+    bool cut; // a start has found the log damaged, so the rest of an earlier log may be on the disk
     // Replay.
     uint64_t first_seen, last_seen;
     uint64_t seen[INDEX_MAX];
@@ -65,24 +72,42 @@ static bool take(void *context, uint64_t index, const struct raft_entry *entry) 
     __asm__ volatile("" : : "r"(sum)); // reads every byte
     MUST(entry->length <= RAFT_ENTRY_MAX);
     if (f.invented) return true;
-    uint64_t body = 0;
-    MUST(index > 0 && index < INDEX_MAX && entry->length >= 8);
-    memcpy(&body, entry->data, 8);
+    struct contents contents;
+    MUST(index > 0 && index < INDEX_MAX && entry->length >= sizeof contents);
+    memcpy(&contents, entry->data, sizeof contents);
+    uint64_t body = contents.body;
     MUST(body % INDEX_MAX == index && body / INDEX_MAX <= f.body); // it was appended here
     f.seen[index] = body;
     uint64_t covered = f.found.snapshot_index; // earlier entries may be in the snapshot
     MUST(f.last_seen == 0 || index <= (f.last_seen > covered ? f.last_seen : covered) + 1);
+    MUST(f.last_seen == 0 || index <= covered + 1 || contents.previous == f.seen[index - 1]);
     MUST(entry->term >= 1 && entry->term <= f.term);
     if (f.first_seen == 0 || index < f.first_seen) f.first_seen = index;
     f.last_seen = index;
     return true;
 }
 
-// False: the directory is refused.
 static void take_remnant(void *context, const struct store_remnant *remnant) {
     MUST(remnant->index > f.found.snapshot_index && remnant->entry.length <= RAFT_ENTRY_MAX);
 }
 
+// If damage cuts the log, and more damage hides what has replaced its rest, that rest can come back
+// behind a snapshot. The store must then report the damage: see store_replay().
+static void check_entries(uint64_t reached) {
+    uint64_t covered = f.found.snapshot_index;
+    bool newest = reached <= f.written, reported = f.store->shown.loss;
+    MUST(f.first_seen <= covered + 1 || f.found.damaged);
+    for (uint64_t i = f.first_seen; i > 0 && i <= f.last_seen; i++) {
+        if (i <= covered) continue;
+        newest &= f.seen[i] == f.bodies[i];
+        f.bodies[i] = f.seen[i];
+    }
+    MUST(newest || (f.cut && covered > 0 && reported));
+    if (!newest) f.written = reached;
+    f.cut |= reported;
+}
+
+// False: the directory is refused.
 static bool boot(void) {
     struct store_options o = options;
     char error[STORE_ERROR_BYTES] = "";
@@ -107,15 +132,9 @@ static bool boot(void) {
             return false;
         }
     uint64_t reached = f.last_seen > f.found.snapshot_index ? f.last_seen : f.found.snapshot_index;
-    if (!f.invented) {
-        MUST(f.first_seen <= f.found.snapshot_index + 1 || f.found.damaged);
-        MUST(reached <= f.written);
-        // The newest entry at each index, and no gap before it.
-        for (uint64_t i = f.first_seen; i > 0 && i <= f.last_seen; i++)
-            MUST(i <= f.found.snapshot_index || f.seen[i] == f.bodies[i]);
-    }
+    if (!f.invented) check_entries(reached);
     if (!f.damaged) {
-        MUST(!f.found.damaged);
+        MUST(!f.found.damaged && !f.cut);
         MUST(reached >= f.durable); // all acknowledged entries are there
     }
     f.last = f.durable = reached;
@@ -136,14 +155,14 @@ static void append(uint32_t count, uint32_t length) {
     static uint8_t data[RAFT_ENTRY_MAX];
     store_batch_reset(&f.append);
     f.body++;
+    if (length < sizeof(struct contents)) length = sizeof(struct contents);
     for (uint32_t i = 0; i < count; i++) {
-        uint64_t index = f.last + 1 + i, body = f.body * INDEX_MAX + index;
-        f.bodies[index] = body;
-        memcpy(data, &body, sizeof body);
-        struct raft_entry entry = {.term = f.term,
-                                   .data = data,
-                                   .length = (uint16_t)(length < 8 ? 8 : length),
-                                   .type = RAFT_ENTRY_COMMAND};
+        uint64_t index = f.last + 1 + i;
+        struct contents contents = {f.body * INDEX_MAX + index, f.bodies[index - 1]};
+        f.bodies[index] = contents.body;
+        memcpy(data, &contents, sizeof contents);
+        struct raft_entry entry = {
+            .term = f.term, .data = data, .length = (uint16_t)length, .type = RAFT_ENTRY_COMMAND};
         MUST(store_batch_add(&f.append, index, &entry));
     }
     f.append.append.last_index = f.last + count;
@@ -343,7 +362,7 @@ static void prepare(void) {
     f.snapshot.type = STORE_SNAPSHOT_WRITE;
     f.last = f.written = f.durable = f.body = 0;
     f.term = 1;
-    f.damaged = f.invented = false;
+    f.damaged = f.invented = f.cut = false;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
