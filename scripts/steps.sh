@@ -45,12 +45,19 @@ note_step() {
     return 1
 }
 
+# read_to_end COMMAND...: a reader of a pipe that outlasts an interruption. Otherwise the writer's next message would
+# fail, before it has stopped what it started.
+read_to_end() {
+    trap '' INT TERM
+    "$@"
+}
+
 # step NAME COMMAND...: passes if the command succeeds.
 step() {
     local name=$1 started=$SECONDS status=0
     shift
     headline "$name"
-    "$@" 2>&1 | tee "$work/$name" || status=1
+    "$@" 2>&1 | read_to_end tee "$work/$name" || status=1
     note_step "$name" $((SECONDS - started)) $status
 }
 
@@ -136,8 +143,8 @@ run_meson() { # NAME BUILD TEST...
     rm -f "$log"
     # The time limits only end tests that hang, so they leave room for sanitizers and for a slow or busy machine.
     meson test -C "$dir" --no-rebuild --print-errorlogs --logbase "${log%.json}" --num-processes $processes \
-        --timeout-multiplier 4 --repeat "$repeat" "${@:3}" 2>&1 | tee "$work/$name" |
-        grep --line-buffered -vE '^(ninja|Ok:|Expected|Unexpected|Fail:|Skipped:|Timeout:|Full log|$)'
+        --timeout-multiplier 4 --repeat "$repeat" "${@:3}" 2>&1 | read_to_end tee "$work/$name" |
+        read_to_end grep --line-buffered -vE '^(ninja|Ok:|Expected|Unexpected|Fail:|Skipped:|Timeout:|Full log|$)'
     status=${PIPESTATUS[0]}
     ok=$(jq -s 'map(select(.result | IN("OK", "EXPECTEDFAIL"))) | length' "$log") &&
         skip=$(jq -s 'map(select(.result == "SKIP")) | length' "$log") &&

@@ -1,6 +1,8 @@
 """scripts/release, and what scripts/steps.sh remembers for it."""
 import json
+import os
 import shutil
+import signal
 import subprocess
 import time
 
@@ -12,6 +14,13 @@ step=${1#--}; [ $step != record ] || step=default
 echo $step >> build-ran
 [ ! -e build-$step ] || . ./build-$step
 echo '3 passed, 0 failed, 0 skipped'
+"""
+# It runs until it is stopped, and has something to say then.
+SLOW_TEST = """#!/bin/sh
+cd "${0%/*}"
+trap 'sleep 0.2; echo stopping; exit 1' TERM
+touch build-running
+for _ in $(seq 200); do sleep 0.1; done
 """
 STEPS = "default full clients packages systems vm doors spin lives fuzz mutants".split()
 
@@ -132,8 +141,11 @@ class Steps(RecordTest):
         self.assertRegex(self.run_line("meson setup build"), "^0: ")
         (self.root / "build-record").mkdir()
 
-    def run_steps(self, lines, record="$PWD/build-record"):
+    def write_steps(self, lines, record=""):
         self.write("run", f"repeat=1 record={record}; . scripts/lib.sh; . scripts/steps.sh; {lines}; summarize")
+
+    def run_steps(self, lines, record="$PWD/build-record"):
+        self.write_steps(lines, record)
         return self.run_line("bash -uo pipefail run").splitlines()[-1], sorted(self.take_ran())
 
     def test_only_what_has_not_passed_runs_again(self):
@@ -149,3 +161,18 @@ class Steps(RecordTest):
     def test_nothing_is_remembered_without_a_record(self):
         for _ in range(2):
             self.assertEqual(self.run_steps("run_tests tests build '*'; once c ./try c", "")[1], ["a", "ab", "c"])
+
+    def test_an_interruption_stops_what_runs(self):
+        self.script("try", SLOW_TEST)
+        running, command = self.root / "build-running", ["bash", "-uo", "pipefail", "run"]
+        for lines, last_words in ("step slow ./try", "stopping"), ("run_tests tests build a", "INTERRUPT"):
+            with self.subTest(lines):
+                running.unlink(missing_ok=True)
+                self.write_steps(lines)
+                with subprocess.Popen(command, cwd=self.root, stdout=subprocess.PIPE, start_new_session=True) as run:
+                    while not running.exists() and run.poll() is None:
+                        time.sleep(0.01)
+                    os.killpg(run.pid, signal.SIGTERM)
+                    output = run.communicate()[0].decode()
+                self.assertEqual(run.returncode, 143)
+                self.assertIn(last_words, output)
