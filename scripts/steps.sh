@@ -20,6 +20,7 @@ clean_up() {
     rm -rf "$work" "$reports"
 }
 trap clean_up EXIT
+trap 'exit 129' HUP
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
@@ -48,8 +49,18 @@ note_step() {
 # read_to_end COMMAND...: a reader of a pipe that outlasts an interruption. Otherwise the writer's next message would
 # fail, before it has stopped what it started.
 read_to_end() {
-    trap '' INT TERM
+    trap '' HUP INT TERM
     "$@"
+}
+
+# stop_with_term COMMAND...: a writer of a pipe that gets every interruption as SIGTERM. SIGHUP would end meson, but
+# not its tests.
+stop_with_term() {
+    set -m # for a process group of its own
+    "$@" < /dev/null &
+    set +m
+    trap 'kill $!; wait' HUP INT TERM
+    wait $!
 }
 
 # step NAME COMMAND...: passes if the command succeeds.
@@ -142,8 +153,9 @@ run_meson() { # NAME BUILD TEST...
     last_log=$log
     rm -f "$log"
     # The time limits only end tests that hang, so they leave room for sanitizers and for a slow or busy machine.
-    meson test -C "$dir" --no-rebuild --print-errorlogs --logbase "${log%.json}" --num-processes $processes \
-        --timeout-multiplier 4 --repeat "$repeat" "${@:3}" 2>&1 | read_to_end tee "$work/$name" |
+    stop_with_term meson test -C "$dir" --no-rebuild --print-errorlogs --logbase "${log%.json}" \
+        --num-processes $processes --timeout-multiplier 4 --repeat "$repeat" "${@:3}" 2>&1 |
+        read_to_end tee -p "$work/$name" |
         read_to_end grep --line-buffered -vE '^(ninja|Ok:|Expected|Unexpected|Fail:|Skipped:|Timeout:|Full log|$)'
     status=${PIPESTATUS[0]}
     ok=$(jq -s 'map(select(.result | IN("OK", "EXPECTEDFAIL"))) | length' "$log") &&

@@ -18,7 +18,7 @@ echo '3 passed, 0 failed, 0 skipped'
 # It runs until it is stopped, and has something to say then.
 SLOW_TEST = """#!/bin/sh
 cd "${0%/*}"
-trap 'sleep 0.2; echo stopping; exit 1' TERM
+trap 'sleep 0.2; echo stopping; exit 1' HUP INT TERM
 touch build-running
 for _ in $(seq 200); do sleep 0.1; done
 """
@@ -162,17 +162,21 @@ class Steps(RecordTest):
         for _ in range(2):
             self.assertEqual(self.run_steps("run_tests tests build '*'; once c ./try c", "")[1], ["a", "ab", "c"])
 
-    def test_an_interruption_stops_what_runs(self):
+    def interrupt(self, lines, number):
         self.script("try", SLOW_TEST)
-        running, command = self.root / "build-running", ["bash", "-uo", "pipefail", "run"]
-        for lines, last_words in ("step slow ./try", "stopping"), ("run_tests tests build a", "INTERRUPT"):
-            with self.subTest(lines):
-                running.unlink(missing_ok=True)
-                self.write_steps(lines)
-                with subprocess.Popen(command, cwd=self.root, stdout=subprocess.PIPE, start_new_session=True) as run:
-                    while not running.exists() and run.poll() is None:
-                        time.sleep(0.01)
-                    os.killpg(run.pid, signal.SIGTERM)
-                    output = run.communicate()[0].decode()
-                self.assertEqual(run.returncode, 143)
-                self.assertIn(last_words, output)
+        running, command = self.root / "build-running", ["env", "--default-signal", "bash", "-uo", "pipefail", "run"]
+        running.unlink(missing_ok=True)
+        self.write_steps(lines)
+        with subprocess.Popen(command, cwd=self.root, stdout=subprocess.PIPE, start_new_session=True) as run:
+            while not running.exists() and run.poll() is None:
+                time.sleep(0.01)
+            os.killpg(run.pid, number)
+            output = run.communicate()[0].decode()
+        self.assertEqual(run.returncode, 128 + number)
+        return output
+
+    def test_an_interruption_stops_what_runs(self):
+        for number in signal.SIGTERM, signal.SIGINT, signal.SIGHUP:
+            with self.subTest(number):
+                self.assertIn("INTERRUPT", self.interrupt("run_tests tests build a", number))
+                self.assertIn("stopping", self.interrupt("step slow ./try", number))
