@@ -15,8 +15,11 @@ declare -A running=() # the process group of each step in the background
 work=$(mktemp -d) && reports=$(mktemp -d) || exit 1
 chmod 1777 "$reports" # some tests start programs as other users
 clean_up() {
-    local group
+    local group deadline=$((SECONDS + 10))
     for group in "${running[@]}"; do kill -- "-$group" 2> /dev/null; done
+    for group in "${running[@]}"; do
+        while [ $SECONDS -lt $deadline ] && kill -0 -- "-$group" 2> /dev/null; do sleep 0.1; done
+    done
     rm -rf "$work" "$reports"
 }
 trap clean_up EXIT

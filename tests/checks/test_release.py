@@ -180,3 +180,7 @@ class Steps(RecordTest):
             with self.subTest(number):
                 self.assertIn("INTERRUPT", self.interrupt("run_tests tests build a", number))
                 self.assertIn("stopping", self.interrupt("step slow ./try", number))
+
+    def test_an_interruption_waits_for_the_background(self):
+        self.interrupt("slow() { ./try > build-said; }; start slow slow; finish slow", signal.SIGTERM)
+        self.assertEqual((self.root / "build-said").read_text(), "stopping\n")
