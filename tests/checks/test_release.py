@@ -184,3 +184,7 @@ class Steps(RecordTest):
     def test_an_interruption_waits_for_the_background(self):
         self.interrupt("slow() { ./try > build-said; }; start slow slow; finish slow", signal.SIGTERM)
         self.assertEqual((self.root / "build-said").read_text(), "stopping\n")
+
+    def test_a_record_cannot_count_repetitions(self):
+        shutil.copy(ROOT / "scripts/test", self.root / "scripts")
+        self.assertRegex(self.run_line("scripts/test --repeat 2 --record build-record"), "^1: .*exclude each other")
