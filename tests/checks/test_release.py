@@ -107,7 +107,8 @@ class Release(RecordTest):
         self.assertEqual(self.take_ran(), STEPS + ["full"])
 
     def test_it_goes_on_after_an_interruption(self):
-        self.write("build-full", "trap 'touch build-ended; exit 143' TERM; rm build-full; while :; do sleep 0.1; done")
+        ending = "kill -INT $PPID; kill $PPID; sleep 0.5; echo ended; exit 143"  # an impatient user interrupts again
+        self.write("build-full", f"trap '{ending}' TERM; rm build-full; while :; do sleep 0.1; done")
         with subprocess.Popen("scripts/release", cwd=self.root, stderr=subprocess.DEVNULL) as run:
             while (self.root / "build-full").exists():
                 time.sleep(0.01)
@@ -115,7 +116,7 @@ class Release(RecordTest):
             run.terminate()
         self.assertRegex(second, "^2: error: another run")
         self.assertEqual((run.returncode, self.status()["full"]["state"]), (130, "interrupted"))
-        self.assertTrue((self.root / "build-ended").exists())
+        self.assertIn("ended", next(self.root.glob("build-results/*/full/run-1.log")).read_text())
         self.assertRegex(self.run_line("scripts/release"), "^0: ")
         self.assertEqual(self.take_ran(), STEPS[:2] + STEPS[1:])
 
