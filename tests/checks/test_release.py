@@ -1,6 +1,7 @@
 """scripts/release, and what scripts/steps.sh remembers for it."""
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -189,3 +190,10 @@ class Steps(RecordTest):
     def test_a_record_cannot_count_repetitions(self):
         shutil.copy(ROOT / "scripts/test", self.root / "scripts")
         self.assertRegex(self.run_line("scripts/test --repeat 2 --record build-record"), "^1: .*exclude each other")
+
+    def test_no_time_limit_hides_a_step_from_an_interruption(self):
+        scripts = "".join((ROOT / name).read_text() for name in ("scripts/test", "tests/spin/run"))
+        limits = set(re.findall(r" timeout (?:--\w+ )*\d+", scripts))
+        self.assertTrue(limits)
+        for limit in limits:
+            self.assertIn("stopping", self.interrupt(f"step slow {limit} ./try", signal.SIGTERM))
