@@ -113,8 +113,9 @@ class Release(RecordTest):
         with subprocess.Popen("scripts/release", cwd=self.root, stderr=subprocess.DEVNULL) as run:
             while (self.root / "build-full").exists():
                 time.sleep(0.01)
-            second = self.run_line("scripts/release")
+            second, meanwhile = self.run_line("scripts/release"), self.status()
             run.terminate()
+        self.assertEqual(meanwhile["full"]["state"], "running")
         self.assertRegex(second, "^2: error: another run")
         self.assertEqual((run.returncode, self.status()["full"]["state"]), (130, "interrupted"))
         self.assertIn("ended", next(self.root.glob("build-results/*/full/run-1.log")).read_text())
