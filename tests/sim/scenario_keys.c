@@ -58,6 +58,23 @@ void play_removed_node_is_expelled(struct scenario *s) {
     scenario_settle(s);
 }
 
+// Node 3 makes a new key when it learns of its removal, and is robbed only then.
+void play_late_theft_opens_no_member(struct scenario *s) {
+    struct caller *c = begin(s);
+    const uint64_t *counts = s->sim->stats.keys;
+    remove_node(c, 3);
+    AWAIT(s, 3 * GRACE_MS, sim_handshaker_has_expelled(scenario_machine(s, 3), 3));
+    run_with_thief(s, 1);
+    uint64_t issued = counts[SIM_CLIENT_TICKETS];
+    (void)is_served_by(c, 3); // its ticket has ended, so it gets one with the stolen key
+    GIVEN(s, counts[SIM_ROBBED] == 1 && counts[SIM_CLIENT_TICKETS] > issued);
+    run_with_thief(s, 3 * GRACE_MS);
+    GIVEN(s, counts[SIM_FORGED_AFTER_GRACE] > 0);
+    issued = counts[SIM_CLIENT_TICKETS];
+    MUST(s, is_served_by(c, 1), "the client does not get back to a member");
+    MUST(s, counts[SIM_CLIENT_TICKETS] > issued, "a member accepts a ticket of node 3");
+}
+
 void play_tickets_survive_power_cut(struct scenario *s) {
     struct caller *c = begin(s);
     for (uint16_t id = 1; id <= 3; id++) scenario_crash(s, id, ALL_LANDS);

@@ -107,7 +107,8 @@ static void check_grant(void *context, const struct sim_key_file *to,
         sim_broken(sim, "node %u seals two tickets with one seed", handshaker->machine->id);
     handshaker->has_new_seed &= grant->ticket.key == 0;
     if (sim->seal->thief != NULL)
-        sim_thief_check_issued(sim->seal->thief, &grant->ticket, handshaker->told);
+        sim_thief_check_issued(sim->seal->thief, handshaker->machine, &grant->ticket,
+                               handshaker->told);
     if (!has(handshaker->told, to->node)) return;
     sim->stats.keys[SIM_EXPELLED]++;
     if (grant->ticket.key != 0 ||

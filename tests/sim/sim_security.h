@@ -82,7 +82,7 @@ void sim_thief_step(struct sim_thief *thief);
 void sim_thief_check_accepted(const struct sim_thief *thief, const struct sim_machine *machine,
                               const struct ticket *ticket);
 // `removed`: the ids whose removal its issuer knew of.
-void sim_thief_check_issued(struct sim_thief *thief, const struct sealed_ticket *ticket,
-                            uint64_t removed);
+void sim_thief_check_issued(struct sim_thief *thief, const struct sim_machine *issuer,
+                            const struct sealed_ticket *ticket, uint64_t removed);
 
 #endif

@@ -2,9 +2,9 @@
 // keys. It also has the keys that were in that node's memory, and whatever nodes still give it that have not
 // heard of the removal. It makes handshakes, forges tickets, and tries to open channels with them.
 //
-// Rules: no node ever accepts a ticket made from the files, and the files open no ticket of anybody. A node
-// that knows of the removal issues no ticket that the thief's other keys open, and after the grace it accepts
-// none that they have sealed. sim_handshaker.c has the rules for the certificate.
+// Rules: no node ever accepts a ticket made from the files, and the files open no ticket of anybody. Another
+// node that knows of the removal issues no ticket that the thief's other keys open, and after the grace it
+// accepts none that they have sealed. sim_handshaker.c has the rules for the certificate.
 //
 // An accepted channel could read and change everything, so the thief need not use it.
 #include <stdlib.h>
@@ -108,14 +108,15 @@ void sim_thief_check_accepted(const struct sim_thief *thief, const struct sim_ma
                    machine->id);
 }
 
-void sim_thief_check_issued(struct sim_thief *thief, const struct sealed_ticket *sealed,
-                            uint64_t removed) {
+void sim_thief_check_issued(struct sim_thief *thief, const struct sim_machine *issuer,
+                            const struct sealed_ticket *sealed, uint64_t removed) {
     struct sim_seal *seal = thief->seal;
     struct ticket ticket;
     if (thief->robbed == 0) return;
     if (ticket_open(&thief->from_files, seal->cipher, sealed, &ticket))
         sim_broken(seal->sim, "the files of a removed node open a ticket");
-    if (removed >> thief->certificate.node & 1 &&
+    // The robbed node itself may have made its newest key before the theft.
+    if (issuer->id != thief->certificate.node && removed >> thief->certificate.node & 1 &&
         ticket_open(&thief->from_memory, seal->cipher, sealed, &ticket))
         sim_broken(seal->sim, "a removed node can open a ticket that was issued after its removal");
 }
