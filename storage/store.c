@@ -128,7 +128,7 @@ int store_register_buffers(struct store *store, struct store_request **requests,
 
 void store_failed(struct store *store, int32_t result) {
     STORE_COUNT(store, IO_ERRORS, 1);
-    if (store->state == STORE_RUNNING) store->out_of_space = result == -ENOSPC || result == -EDQUOT;
+    if (store->state == STORE_RUNNING) store->failed_result = result;
     store->state = STORE_FAILED;
 }
 
@@ -214,8 +214,9 @@ enum store_state store_state(const struct store *store) {
     return store->state;
 }
 
-bool store_out_of_space(const struct store *store) {
-    return store->out_of_space;
+int32_t store_error(const struct store *store) {
+    if (store->state != STORE_FAILED) return 0;
+    return store->failed_result < 0 ? -store->failed_result : EIO;
 }
 
 bool store_wal_full(const struct store *store) {

@@ -168,7 +168,7 @@ struct store {
     struct store_options options;
     struct disk *disk;
     enum store_state state;
-    bool out_of_space; // that is why it has failed
+    int32_t failed_result; // of the first write that failed
     struct wal wal;
     struct snapshot_file snapshot;
     struct scrub scrub;

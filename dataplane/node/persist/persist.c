@@ -96,12 +96,20 @@ struct store_request *writer_begin_append(struct writer *writer) {
 
 // ---------------------------------------------------------------- completions
 
-static const char *advice(const struct writer *writer) {
-    return atomic_load_explicit(&writer->wal->failed, memory_order_relaxed) == STAGE_DISK_FULL
+static const char *advice(int32_t error) {
+    return error == ENOSPC || error == EDQUOT
                ? "This node stopped, because the disk is full and has not kept the space that was "
                  "reserved. Free some space, then start the node again"
                : "This node stopped, because the disk can no longer be trusted. Check the disk, "
                  "then start the node again";
+}
+
+// The store's failure can arrive before the request that caused it, and later requests fail too. So
+// its error comes first.
+static void fail_write(struct writer *writer, int32_t status) {
+    int32_t error = atomic_load_explicit(&writer->wal->failed, memory_order_relaxed);
+    if (error == 0) error = -status;
+    core_fail(writer->core, "a write to disk failed (%s). %s", strerror(error), advice(error));
 }
 
 static void complete_append(struct writer *writer, struct store_request *request) {
@@ -110,8 +118,7 @@ static void complete_append(struct writer *writer, struct store_request *request
     } else if (request->status == -ECANCELED) {
         writer->hooks->append_cancelled(writer->context);
     } else {
-        core_fail(writer->core, "writing the log failed (%s). %s", strerror(-request->status),
-                  advice(writer));
+        fail_write(writer, request->status);
     }
     writer->free_append[writer->free_append_count++] = request;
 }
@@ -119,8 +126,7 @@ static void complete_append(struct writer *writer, struct store_request *request
 static void complete_hard_state(struct writer *writer, struct store_request *request) {
     uint64_t sequence = request->hard_state.sequence;
     if (request->status != 0) {
-        core_fail(writer->core, "writing the term and vote failed (%s). %s",
-                  strerror(-request->status), advice(writer));
+        fail_write(writer, request->status);
     } else if (sequence > writer->hard_state_reported) {
         writer->hard_state_reported = sequence;
         writer->hooks->hard_state_stored(writer->context, sequence);
@@ -149,8 +155,7 @@ uint32_t writer_collect(struct writer *writer,
     }
     // Some other writes must not fail either: the restart of the log after a received snapshot, the
     // header that makes a snapshot the newest, and log-end.
-    if (atomic_load_explicit(&writer->wal->failed, memory_order_relaxed))
-        core_fail(writer->core, "a write to disk failed. %s", advice(writer));
+    if (atomic_load_explicit(&writer->wal->failed, memory_order_relaxed)) fail_write(writer, 0);
     return count;
 }
 

@@ -108,11 +108,6 @@ static void measure_write(struct stage_wal *stage, uint64_t now_ns, const struct
     keep_max(&stage->counters[APPEND_US_MAX], us);
 }
 
-static enum stage_failure failure_of(const struct store *store) {
-    if (store_state(store) != STORE_FAILED) return STAGE_WORKS;
-    return store_out_of_space(store) ? STAGE_DISK_FULL : STAGE_DISK_BROKEN;
-}
-
 static void publish_state(struct stage_wal *stage) {
     for (uint32_t i = 0; i < STORE_COUNTERS; i++)
         atomic_store_explicit(&stage->counters[i],
@@ -120,7 +115,7 @@ static void publish_state(struct stage_wal *stage) {
                               memory_order_relaxed);
     atomic_store_explicit(&stage->used_percent, store_wal_used_percent(stage->store),
                           memory_order_relaxed);
-    atomic_store_explicit(&stage->failed, failure_of(stage->store), memory_order_relaxed);
+    atomic_store_explicit(&stage->failed, store_error(stage->store), memory_order_relaxed);
 }
 
 // The node marks the end of the log on disk, so that a restart notices if a log file was replaced

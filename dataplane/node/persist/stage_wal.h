@@ -22,8 +22,6 @@
 
 enum stage_lane { LANE_LOG, LANE_HARD_STATE, LANE_SNAPSHOT_WRITE, LANE_SNAPSHOT_READ, STAGE_LANES };
 
-enum stage_failure { STAGE_WORKS, STAGE_DISK_BROKEN, STAGE_DISK_FULL };
-
 struct stage_wal {
     struct store *store;
     struct rte_ring *from_consensus;
@@ -44,7 +42,7 @@ struct stage_wal {
     uint32_t refused_urgent;       // the value of `urgent` when the store refused a log write
     _Atomic uint32_t urgent;       // set by consensus: log writes may use the reserve
     _Atomic uint32_t used_percent; // of the log on disk, for consensus
-    _Atomic enum stage_failure failed;
+    _Atomic int32_t failed;        // store_error()
     // Copies of the store's counters, so that other threads can read them.
     _Atomic uint64_t counters[STORE_COUNTERS + STAGE_WAL_COUNT_EXTRA];
 };

@@ -168,6 +168,7 @@ static void a_failed_restart_of_the_log_stops_the_node(void **state) {
     disk_memory_fail(one_disk(), 0, -EIO);
     one_run(3);
     assert_non_null(node_failure(one_node()));
+    assert_non_null(strstr(node_failure(one_node()), strerror(EIO)));
 }
 
 static void watch_from(uint64_t revision) {

@@ -474,7 +474,7 @@ static void test_a_full_disk_is_named_in_any_order(void **state) {
     disk_memory_fail(f.disk, 1, -ENOSPC);
     disk_memory_land(f.disk, 0);
     assert_int_equal(store_poll(f.store, done, 4), 2);
-    assert_true(store_out_of_space(f.store));
+    assert_int_equal(store_error(f.store), ENOSPC);
 }
 
 // A snapshot that was damaged after it was written is not sent to other nodes.
