@@ -16,6 +16,7 @@ work=$(mktemp -d) && reports=$(mktemp -d) || exit 1
 chmod 1777 "$reports" # some tests start programs as other users
 clean_up() {
     local group deadline=$((SECONDS + 10))
+    trap '' HUP INT QUIT TERM
     for group in "${running[@]}"; do kill -- "-$group" 2> /dev/null; done
     for group in "${running[@]}"; do
         while [ $SECONDS -lt $deadline ] && kill -0 -- "-$group" 2> /dev/null; do sleep 0.1; done
@@ -25,6 +26,7 @@ clean_up() {
 trap clean_up EXIT
 trap 'exit 129' HUP
 trap 'exit 130' INT
+trap 'exit 131' QUIT
 trap 'exit 143' TERM
 
 note() { # NAME SECONDS PASSED FAILED SKIPPED
@@ -52,7 +54,7 @@ note_step() {
 # read_to_end COMMAND...: a reader of a pipe that outlasts an interruption. Otherwise the writer's next message would
 # fail, before it has stopped what it started.
 read_to_end() {
-    trap '' HUP INT TERM
+    trap '' HUP INT QUIT TERM
     "$@"
 }
 
@@ -62,7 +64,7 @@ stop_with_term() {
     set -m # for a process group of its own
     "$@" < /dev/null &
     set +m
-    trap 'kill $!; wait' HUP INT TERM
+    trap 'kill $!; wait' HUP INT QUIT TERM
     wait $!
 }
 
@@ -71,7 +73,7 @@ step() {
     local name=$1 started=$SECONDS status=0
     shift
     headline "$name"
-    "$@" 2>&1 | read_to_end tee "$work/$name" || status=1
+    "$@" 2>&1 | read_to_end tee -p "$work/$name" || status=1
     note_step "$name" $((SECONDS - started)) $status
 }
 

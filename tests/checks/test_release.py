@@ -19,7 +19,7 @@ echo '3 passed, 0 failed, 0 skipped'
 # It runs until it is stopped, and has something to say then.
 SLOW_TEST = """#!/bin/sh
 cd "${0%/*}"
-trap 'sleep 0.2; echo stopping; exit 1' HUP INT TERM
+trap 'echo stopping; sleep 0.2; echo stopped; touch build-stopped; exit 1' HUP INT QUIT TERM
 touch build-running
 for _ in $(seq 200); do sleep 0.1; done
 """
@@ -179,22 +179,30 @@ class Steps(RecordTest):
         return output
 
     def test_an_interruption_stops_what_runs(self):
-        for number in signal.SIGTERM, signal.SIGINT, signal.SIGHUP:
+        for number in signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGQUIT:
             with self.subTest(number):
                 self.assertIn("INTERRUPT", self.interrupt("run_tests tests build a", number))
-                self.assertIn("stopping", self.interrupt("step slow ./try", number))
+                self.assertIn("stopped", self.interrupt("step slow ./try", number))
 
     def test_an_interruption_waits_for_the_background(self):
         self.interrupt("slow() { ./try > build-said; }; start slow slow; finish slow", signal.SIGTERM)
-        self.assertEqual((self.root / "build-said").read_text(), "stopping\n")
+        self.assertEqual((self.root / "build-said").read_text(), "stopping\nstopped\n")
+
+    def test_a_second_interruption_does_not_end_the_wait(self):
+        self.interrupt("slow() { trap 'kill $$' TERM; ./try & wait; }; start slow slow; finish slow", signal.SIGTERM)
+        self.assertTrue((self.root / "build-stopped").exists())
+
+    def test_a_step_can_clean_up_after_its_reader_has_ended(self):
+        self.interrupt("exec > >(cat); step slow ./try", signal.SIGTERM)
+        self.assertTrue((self.root / "build-stopped").exists())
 
     def test_a_record_cannot_count_repetitions(self):
         shutil.copy(ROOT / "scripts/test", self.root / "scripts")
         self.assertRegex(self.run_line("scripts/test --repeat 2 --record build-record"), "^1: .*exclude each other")
 
-    def test_no_time_limit_hides_a_step_from_an_interruption(self):
+    def test_an_interruption_reaches_the_searches_that_have_a_time_limit(self):
         scripts = "".join((ROOT / name).read_text() for name in ("scripts/test", "tests/spin/run"))
         limits = set(re.findall(r" timeout (?:--\w+ )*\d+", scripts))
         self.assertTrue(limits)
         for limit in limits:
-            self.assertIn("stopping", self.interrupt(f"step slow {limit} ./try", signal.SIGTERM))
+            self.assertIn("stopped", self.interrupt(f"step slow {limit} ./try", signal.SIGTERM))
