@@ -165,10 +165,10 @@ static void a_failed_restart_of_the_log_stops_the_node(void **state) {
             disk_memory_land(one_disk(), 0);
         }
     }
-    disk_memory_fail(one_disk(), 0, -EIO);
+    disk_memory_fail(one_disk(), 0, -EROFS);
     one_run(3);
     assert_non_null(node_failure(one_node()));
-    assert_non_null(strstr(node_failure(one_node()), strerror(EIO)));
+    assert_non_null(strstr(node_failure(one_node()), strerror(EROFS)));
 }
 
 static void watch_from(uint64_t revision) {
