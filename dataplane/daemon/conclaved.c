@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -205,6 +206,16 @@ static void log_cpus(const struct groups *groups, const struct config *config, b
             quota);
 }
 
+// A write that the limit cuts short looks like a full disk.
+static void warn_of_file_limit(void) {
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_FSIZE, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) return;
+    log_line(LEVEL_WARNING,
+             "files are limited to %" PRIu64 " bytes, so writes can fail although the disk has "
+             "space. Remove the limit of ulimit -f or LimitFSIZE",
+             (uint64_t)limit.rlim_cur);
+}
+
 // Whoever pins the stages wants no page faults either.
 static void lock_memory(const struct config *config) {
     char why[256];
@@ -340,6 +351,7 @@ static int run_node(struct config *config, struct addresses *addresses) {
     static struct log_source dpdk = {dpdk_eal_log_level};
     dpdk_eal_log_to(log_open_stream(&dpdk));
     log_line(LEVEL_INFO, "conclaved %s", CONCLAVE_VERSION_TEXT);
+    warn_of_file_limit();
     warn_of_lists(&config->node.security);
     if (config_is_secure(config) && !begin_hardening(config, error)) {
         log_line(LEVEL_ERROR, "cannot start: %s", error);
