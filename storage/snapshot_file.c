@@ -202,6 +202,9 @@ void snapshot_landed(struct store *store, int32_t result, int32_t expected) {
         // If the write of the header failed, the header may be on the disk anyway. After a restart,
         // it would be the newest one, with the content of the next snapshot.
         if (s->step == STEP_HEADER && result != -ENOSPC) store_failed(store, result);
+        s->request->snapshot.refused = result < 0 && result != -ENOSPC;
+        if (s->request->snapshot.refused && s->step != STEP_HEADER)
+            STORE_COUNT(store, IO_ERRORS, 1);
         finish_request(store, result < 0 ? result : -ENOSPC);
         return;
     }
@@ -279,6 +282,7 @@ void snapshot_read_landed(struct store *store, int32_t result) {
     struct snapshot_file *s = &store->snapshot;
     struct store_request *request = s->read;
     s->read = NULL;
+    if (result < 0) STORE_COUNT(store, IO_ERRORS, 1);
     request->bytes = s->read_chunk.bytes;
     store_finish(store, request, finish_chunk(&s->read_chunk, request->data, result));
 }

@@ -23,6 +23,7 @@ struct host_snapshot { // of the consensus thread, for other threads
     struct node_misplaced misplaced;
     uint64_t state_bytes;
     uint64_t damages; // that the scrub has found
+    int32_t snapshot_error;
     struct node_lies lies;
     uint16_t silent[WIRE_MEMBERS_MAX], knows_silent; // see node_find_silent()
 };
@@ -54,6 +55,7 @@ struct host_reported {
     bool spare, disk_full, closed, holds;
     uint32_t held_level;
     uint64_t damages;
+    int32_t snapshot_error;
     struct node_lies lies;
     struct wire_members members;
     uint64_t compared;    // version of the members that the configuration was last compared with

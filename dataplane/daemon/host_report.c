@@ -345,6 +345,22 @@ static enum log_level report_lies(struct host *host, char text[HOST_REPORT_BYTES
     return LEVEL_ERROR;
 }
 
+static enum log_level report_snapshots(struct host *host, char text[HOST_REPORT_BYTES]) {
+    int32_t error = host->seen.snapshot_error;
+    if (error == host->reported.snapshot_error) return LEVEL_NONE;
+    host->reported.snapshot_error = error;
+    if (error == 0) {
+        snprintf(text, HOST_REPORT_BYTES, "%s: has no more failed snapshots", host->name);
+        return LEVEL_INFO;
+    }
+    snprintf(
+        text, HOST_REPORT_BYTES,
+        "%s: cannot write a snapshot to %s (%s). Check the disk, its quotas, and ulimit -f. See "
+        "docs/operating/disks.md",
+        host->name, host->config.data_dir, strerror(error));
+    return LEVEL_ERROR;
+}
+
 static enum log_level report_disk(struct host *host, char text[HOST_REPORT_BYTES]) {
     const struct host_snapshot *now = &host->seen;
     bool full = (now->status.flags & WIRE_STATUS_DISK_FULL) != 0;
@@ -499,9 +515,10 @@ enum log_level host_report_audit(struct host *host, char text[HOST_REPORT_BYTES]
 
 enum log_level host_report_next(struct host *host, char text[HOST_REPORT_BYTES]) {
     static enum log_level (*const reports[])(struct host *, char[HOST_REPORT_BYTES]) = {
-        host_report_audit, report_wait,      report_repair,      report_limits, report_stranger,
-        report_misplaced,  report_members,   report_other_nodes, report_disk,   report_closed,
-        report_links,      host_report_hold, host_report_beacon, report_lies,   host_report_silent,
+        host_report_audit, report_wait,        report_repair,  report_limits,
+        report_stranger,   report_misplaced,   report_members, report_other_nodes,
+        report_disk,       report_snapshots,   report_closed,  report_links,
+        host_report_hold,  host_report_beacon, report_lies,    host_report_silent,
     };
     enum log_level level = LEVEL_NONE;
     for (size_t i = 0; i < sizeof reports / sizeof *reports && level == LEVEL_NONE; i++)

@@ -15,6 +15,7 @@ void host_publish(struct host *host, uint64_t now_ns) {
     snapshot.state_bytes = node_state_bytes(host->node);
     snapshot.lies = node_lies(host->node);
     snapshot.damages = node_damages(host->node);
+    snapshot.snapshot_error = node_snapshot_error(host->node);
     snapshot.knows_silent = node_find_silent(host->node, snapshot.silent);
     published_write(host->published.words, &snapshot, sizeof snapshot);
     host->published.written_ns = now_ns;

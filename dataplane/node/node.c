@@ -340,6 +340,11 @@ struct node_lies node_lies(const struct node *node) {
 uint64_t node_damages(const struct node *node) {
     return node->consensus.core.counters[CONSENSUS_COUNT_SCRUB_DAMAGE];
 }
+
+int32_t node_snapshot_error(const struct node *node) {
+    return snapshots_error(node->consensus.snapshots);
+}
+
 bool node_find_silent(const struct node *node, uint16_t ids[WIRE_MEMBERS_MAX]) {
     return service_find_silent(node->consensus.service, ids);
 }

@@ -95,7 +95,8 @@ uint32_t node_unretired_from(const struct node *node);
 bool node_find_silent(const struct node *node, uint16_t ids[WIRE_MEMBERS_MAX]);
 struct node_misplaced node_misplaced(const struct node *node);
 uint64_t node_state_bytes(const struct node *node);
-uint64_t node_damages(const struct node *node); // that the scrub has found
+uint64_t node_damages(const struct node *node);       // that the scrub has found
+int32_t node_snapshot_error(const struct node *node); // writer_snapshot_error()
 
 struct node_lies node_lies(const struct node *node);
 // Takes the next record for the audit log. Each is returned once. False: there is none. Any thread may

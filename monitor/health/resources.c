@@ -16,6 +16,11 @@ void judge_disks(struct judge *judge) {
                 "The disk of node %u is full. If too many disks are full, the cluster refuses "
                 "new keys and locks. Free some space: its log says how much. No restart is needed.",
                 node->id);
+        if (node->report.status.flags & WIRE_STATUS_UNWRITABLE)
+            judge_find(
+                judge, HEALTH_SNAPSHOT_FAILED, node->id,
+                "Node %u could not write a snapshot. Check its disk: its log names the error.",
+                node->id);
         if (node->report.health.closed_ms != 0)
             judge_find(judge, HEALTH_LOCKS_CLOSED, 0,
                        "The cluster was restored with --lock-delay, and grants no lock for another "

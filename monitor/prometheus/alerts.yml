@@ -137,6 +137,13 @@ groups:
         annotations:
           summary: "The disk of node {{ $labels.member }} is full"
           description: "Free some space. The node's log says how much. No restart is needed. (docs/operating/disks.md)"
+      - alert: ConclaveSnapshotFailed
+        expr: conclave:troubles{kind="snapshot_failed"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.member }} cannot write a snapshot"
+          description: "Check the disk. The node's log names the error. (docs/operating/disks.md)"
       - alert: ConclaveDiskErrors
         expr: increase(conclave_wal_io_errors_total[1h]) + increase(conclave_node_scrub_damage_total[1h]) > 0
         labels: {severity: warning}

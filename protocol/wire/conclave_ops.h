@@ -697,13 +697,14 @@ int wire_op_is_vital(uint16_t op);
 
 // ---------------------------------------------------------------- what a node reports of itself
 
-#define WIRE_STATUS_MEMORY      1u  // flags: durability = memory
-#define WIRE_STATUS_RECOVERING  2u  // flags: does not vote yet
-#define WIRE_STATUS_SPARE       4u  // flags: its [limits] are higher than the cluster's
-#define WIRE_STATUS_DISK_FULL   8u  // flags: its disk has no room for a larger snapshot
-#define WIRE_STATUS_SEALS       16u // flags: it accepts sealed frames
-#define WIRE_STATUS_ONLY_SEALED 32u // flags: and no others
-#define WIRE_STATUS_BFT         64u // flags: protocol = bft
+#define WIRE_STATUS_MEMORY      1u   // flags: durability = memory
+#define WIRE_STATUS_RECOVERING  2u   // flags: does not vote yet
+#define WIRE_STATUS_SPARE       4u   // flags: its [limits] are higher than the cluster's
+#define WIRE_STATUS_DISK_FULL   8u   // flags: its disk has no room for a larger snapshot
+#define WIRE_STATUS_SEALS       16u  // flags: it accepts sealed frames
+#define WIRE_STATUS_ONLY_SEALED 32u  // flags: and no others
+#define WIRE_STATUS_BFT         64u  // flags: protocol = bft
+#define WIRE_STATUS_UNWRITABLE  128u // flags: its disk has lately refused a snapshot
 
 struct wire_status {
     uint64_t cluster;

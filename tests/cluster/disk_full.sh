@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Full disks. If the disk is too small for the log, the first start fails with a clear message and exit status 1. If it
 # fills up later on one node, only snapshots fail, because the log is already allocated. The node counts the failures, continues to
-# work, and takes snapshots again when there is space.
+# work, and takes snapshots again when there is space. If snapshots fail for another reason, the node says so.
 #
 #   tests/cluster/disk_full.sh BUILD udp|dpdk [DRIVER]
 # shellcheck disable=SC2034 # read by cluster_config
@@ -33,11 +33,21 @@ failed_snapshots() { [ "$(counter 3 node.snapshots_failed)" -gt 0 ]; }
 eventually "a failed snapshot on node 3" failed_snapshots
 running 3 || die "node 3 stopped"
 say "snapshots fail on node 3 ($(counter 3 wal.snapshots_failed) so far), and the cluster continues to work"
+reports_failure() { { conclave status --check -w json || true; } | jq -e 'any(.problems[]; .kind == "snapshot_failed" and .node == 3)' > /dev/null; }
+! reports_failure || die "a full disk is reported as another failure"
 rm "$CLUSTER_DIR/data3/filler"
 before=$(counter 3 node.snapshots)
 more_snapshots() { [ "$(counter 3 node.snapshots)" -gt "$before" ]; }
 eventually "a snapshot on node 3" more_snapshots
 say "after the filler was removed, node 3 has taken $(($(counter 3 node.snapshots) - before)) snapshots"
+
+say "node 3 has space, but may not write its snapshot files"
+chattr +i "$CLUSTER_DIR"/data3/snapshot-?
+eventually "the error in the log" grep -q 'cannot write a snapshot to .*data3 (Operation not permitted)' "$CLUSTER_DIR/node3.log"
+eventually "a finding about node 3" reports_failure
+chattr -i "$CLUSTER_DIR"/data3/snapshot-?
+eventually "the end of the error" grep -q 'has no more failed snapshots' "$CLUSTER_DIR/node3.log"
+! reports_failure || die "the finding stays after a snapshot has succeeded"
 wait_caught_up 3
 ledger_stop
 states_equal

@@ -134,6 +134,13 @@ static void complete_hard_state(struct writer *writer, struct store_request *req
     writer->hard_state = request;
 }
 
+static void note_snapshot_write(struct writer *writer, const struct store_request *request) {
+    if (request->status == 0 && request->snapshot.final) writer->snapshot_error = 0;
+    if (!request->snapshot.refused) return;
+    writer->snapshot_error = -request->status;
+    writer->snapshot_error_until_ns = writer->core->now_ns + 60 * SECOND_NS;
+}
+
 bool writer_has_completions(const struct writer *writer) {
     return !ring_is_empty(writer->from_wal) ||
            atomic_load_explicit(&writer->wal->failed, memory_order_relaxed);
@@ -146,6 +153,7 @@ uint32_t writer_collect(struct writer *writer,
     uint32_t count = ring_take(writer->from_wal, done, STAGE_WAL_REQUESTS);
     for (uint32_t i = 0; i < count; i++) {
         struct store_request *request = done[i];
+        if (request->type == STORE_SNAPSHOT_WRITE) note_snapshot_write(writer, request);
         if (request->type == STORE_APPEND)
             complete_append(writer, request);
         else if (request->type == STORE_HARD_STATE)
@@ -176,4 +184,8 @@ void writer_take_back(struct writer *writer, struct store_request *request) {
 
 bool writer_can_lend(const struct writer *writer) {
     return writer->free_snapshot_count > 0;
+}
+
+int32_t writer_snapshot_error(const struct writer *writer) {
+    return writer->core->now_ns < writer->snapshot_error_until_ns ? writer->snapshot_error : 0;
 }

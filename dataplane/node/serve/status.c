@@ -39,6 +39,7 @@ void service_status(const struct service *service, struct wire_status *status) {
     if (replica_recovering(replica)) status->flags |= WIRE_STATUS_RECOVERING;
     if (machine_has_spare(service->machine)) status->flags |= WIRE_STATUS_SPARE;
     if (snapshots_disk_is_full(service->snapshots)) status->flags |= WIRE_STATUS_DISK_FULL;
+    if (snapshots_error(service->snapshots) != 0) status->flags |= WIRE_STATUS_UNWRITABLE;
 }
 
 void service_health(const struct service *service, struct wire_health *health) {

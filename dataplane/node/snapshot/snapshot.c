@@ -33,6 +33,10 @@ uint64_t snapshots_newest_index(const struct snapshots *snapshots) {
     return snapshots->newest.index;
 }
 
+int32_t snapshots_error(const struct snapshots *snapshots) {
+    return writer_snapshot_error(snapshots->writer);
+}
+
 bool snapshot_stream_stays(const struct snapshots *snapshots) {
     return !snapshots->unreadable && snapshots->hooks->stream_stays(snapshots->context);
 }

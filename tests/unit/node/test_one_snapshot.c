@@ -171,6 +171,41 @@ static void a_failed_restart_of_the_log_stops_the_node(void **state) {
     assert_non_null(strstr(node_failure(one_node()), strerror(EROFS)));
 }
 
+static void refuse_snapshot(uint64_t index, int32_t error) {
+    make_snapshot(index);
+    send_chunk(index, 0, 0);
+    one_wait(10); // its term is on the disk
+    one_hold_disk(true);
+    while (disk_memory_pending(one_disk()) == 0) {
+        send_chunk(index, how_far()->offset, 0);
+        one_run(3);
+    }
+    disk_memory_fail(one_disk(), 0, -error);
+    one_hold_disk(false);
+    one_run(10);
+}
+
+// The leader does not send it again, so no stored snapshot ends the report.
+static void a_refused_snapshot_is_reported_for_a_minute(void **state) {
+    refuse_snapshot(100, EROFS);
+    assert_int_equal(one_counter("wal.io_errors"), 1);
+    for (uint32_t s = 0; s < 59; s++) {
+        one_wait(1000);
+        one_forget();
+    }
+    assert_int_equal(node_snapshot_error(one_node()), EROFS);
+    one_wait(2000);
+    assert_int_equal(node_snapshot_error(one_node()), 0);
+}
+
+static void a_stored_snapshot_ends_the_report(void **state) {
+    refuse_snapshot(100, EIO);
+    assert_int_equal(node_snapshot_error(one_node()), EIO);
+    send_until(100, stream_bytes);
+    one_run(10);
+    assert_int_equal(node_snapshot_error(one_node()), 0);
+}
+
 static void watch_from(uint64_t revision) {
     one_request(&(struct wire_request){.op = WIRE_OP_WATCH,
                                        .mode = WIRE_WATCH_PREFIX,
@@ -509,6 +544,8 @@ SUITE(one_snapshot) {
         THREE(a_snapshot_of_a_later_level_needs_a_later_release),
         THREE(a_snapshot_of_a_later_format_needs_a_later_release),
         THREE(a_failed_restart_of_the_log_stops_the_node),
+        THREE(a_refused_snapshot_is_reported_for_a_minute),
+        THREE(a_stored_snapshot_ends_the_report),
         THREE(watchers_hear_that_their_place_is_gone),
         THREE(a_chunk_is_answered_with_its_context),
         THREE(a_receiver_that_lost_its_beginning_says_so),

@@ -491,6 +491,10 @@ static void test_rotten_snapshot_is_not_read(void **state) {
     disk_memory_land_all(f.disk);
     assert_int_equal(store_poll(f.store, done, 4), 1);
     assert_int_equal(done[0]->status, -EBADMSG);
+    assert_true(store_submit(f.store, &f.snapshot));
+    disk_memory_fail(f.disk, 0, -EIO);
+    assert_int_equal(store_poll(f.store, done, 4), 1);
+    assert_int_equal(store_counter(f.store, STORE_COUNT_IO_ERRORS), 1);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
