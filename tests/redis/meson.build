@@ -11,5 +11,6 @@ foreach name, way : {'passwords': 'password', 'certificates': 'certificate'}
   test('redis_' + name, find_program('roles.sh'), args: [meson.project_build_root(), way], depends: redis_programs,
     suite: way == 'password' ? 'cluster' : ['cluster', 'full'], timeout: cluster_timeout, priority: 5)
 endforeach
+test('redis_review', executable('test_review', 'test_review.c', dependencies: [cmocka, gateway_redis_dep]), suite: 'unit')
 test('redis_faults', find_program('faults.sh'), args: meson.project_build_root(), depends: redis_programs,
   suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 12)

@@ -8,6 +8,9 @@
 // A request that waits gets its error first. False: the session must be looked at again.
 static bool dismiss(struct redis_session *session) {
     struct request *request = session_head(session);
+    struct connection *connection = session->connection;
+    bool is_leaving = session->pipeline.is_over || (request != NULL && request->is_last);
+    metrics[COUNT_REDIS_REVOKED] += connection != NULL && !is_leaving;
     if (request != NULL && !session->is_stalled && !session->pipeline.is_over) {
         request->is_last = true;
         if (session->blocking != NULL) session_resume(session);
@@ -15,9 +18,10 @@ static bool dismiss(struct redis_session *session) {
         return false;
     }
     session_end(session);
-    if (session->connection == NULL) return true;
-    metrics[COUNT_REDIS_REVOKED]++;
-    connection_break(session->connection);
+    if (connection == NULL) return true;
+    // The refusal can arrive in the same round of the loop. Then its error is not yet written.
+    if (buffer_length(&connection->output) > 0 && !connection->is_blocked) return false;
+    connection_break(connection);
     return true;
 }
 
