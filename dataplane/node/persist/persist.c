@@ -134,11 +134,13 @@ static void complete_hard_state(struct writer *writer, struct store_request *req
     writer->hard_state = request;
 }
 
+#define SNAPSHOT_ERROR_NS (60 * SECOND_NS) // for which a refused snapshot is reported
+
 static void note_snapshot_write(struct writer *writer, const struct store_request *request) {
     if (request->status == 0 && request->snapshot.final) writer->snapshot_error = 0;
     if (!request->snapshot.refused) return;
     writer->snapshot_error = -request->status;
-    writer->snapshot_error_until_ns = writer->core->now_ns + 60 * SECOND_NS;
+    writer->snapshot_error_until_ns = writer->core->now_ns + SNAPSHOT_ERROR_NS;
 }
 
 bool writer_has_completions(const struct writer *writer) {

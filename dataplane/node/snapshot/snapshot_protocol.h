@@ -47,7 +47,7 @@ struct snapshot_restorer {
 };
 
 struct snapshot_space {
-    bool snapshot_failed; // the last one, for lack of space
+    bool ran_out; // the last snapshot has failed for lack of space
     struct store_extent extent;
     // The consensus stage writes these.
     _Atomic uint64_t packed_bytes; // of the state, when it was last measured

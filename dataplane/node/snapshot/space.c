@@ -71,7 +71,7 @@ uint32_t snapshots_room_kib(const struct snapshots *snapshots) {
 }
 
 bool snapshots_disk_is_full(const struct snapshots *snapshots) {
-    return snapshots_room_kib(snapshots) != 0 || snapshots->space.snapshot_failed;
+    return snapshots_room_kib(snapshots) != 0 || snapshots->space.ran_out;
 }
 
 static uint64_t what_is_left(uint64_t reserved, uint64_t used) { // not 0, which means no limit
@@ -97,7 +97,7 @@ void snapshot_space_plan_part(struct snapshots *snapshots, struct machine_mergin
 void snapshot_space_stored(struct snapshot_space *space, struct store_extent extent) {
     space->extent = extent;
     space->missed_bytes = 0;
-    space->snapshot_failed = false;
+    space->ran_out = false;
 }
 
 void snapshot_space_note_merge(struct snapshots *snapshots) {

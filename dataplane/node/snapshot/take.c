@@ -21,7 +21,7 @@ void snapshot_take_begin(struct snapshots *snapshots, struct snapshot_terms term
     uint64_t index = machine_applied(snapshots->machine);
     struct machine_merging rules = {snapshots->core->options.merge_bytes,
                                     snapshots->core->options.merge_percent,
-                                    .postpone = terms.is_read && !snapshots->space.snapshot_failed};
+                                    .postpone = terms.is_read && !snapshots->space.ran_out};
     bool whole = terms.whole || snapshots->needs_whole || snapshots->unreadable ||
                  snapshots->core->options.memory || snapshot_space_needs_whole(snapshots);
     snapshot_space_plan_part(snapshots, &rules);
@@ -106,9 +106,9 @@ static void give_up(struct snapshots *snapshots, int32_t status) {
     t->filling = NULL;
     t->failed = true;
     // If one file has used up its space, the next attempt begins a merge in the other one.
-    bool at_once = too_long || (status == -ENOSPC && t->part == STORE_PART_DELTA &&
-                                !snapshots->space.snapshot_failed);
-    snapshots->space.snapshot_failed = status == -ENOSPC;
+    bool at_once =
+        too_long || (status == -ENOSPC && t->part == STORE_PART_DELTA && !snapshots->space.ran_out);
+    snapshots->space.ran_out = status == -ENOSPC;
     t->retry_ns = snapshots->core->now_ns + (at_once ? 0 : RETRY_NS);
     snapshots->needs_whole |= too_long;
     core_count(snapshots->core, CONSENSUS_COUNT_SNAPSHOTS_FAILED, 1);
