@@ -145,18 +145,22 @@ void play_snapshots_in_turn(struct scenario *s) {
     scenario_settle(s);
 }
 
-// While node 3 is down, the leader's snapshot gets many parts.
-static struct caller *make_long_snapshot(struct scenario *s) {
+static void put_large_keys(struct scenario *s, struct caller *c) {
     static const uint8_t value[1000];
-    s->sim->options.more_keys = 400;
-    struct caller *c = scenario_cluster(s, 3, SMALL_LOGS, 1);
-    scenario_crash(s, 3, ALL_LANDS);
     for (uint32_t i = 0; i < s->sim->options.more_keys; i++) {
         const char name[] = {(char)('a' + i / 20), (char)('a' + i % 20), 0};
         const struct ask put = {WIRE_OP_PUT, .name = name, .value = value,
                                 .value_length = sizeof value};
         GIVEN(s, caller_call(c, &put)->status == WIRE_OK);
     }
+}
+
+// While node 3 is down, the leader's snapshot gets many parts.
+static struct caller *make_long_snapshot(struct scenario *s) {
+    s->sim->options.more_keys = 400;
+    struct caller *c = scenario_cluster(s, 3, SMALL_LOGS, 1);
+    scenario_crash(s, 3, ALL_LANDS);
+    put_large_keys(s, c);
     for (uint32_t i = 0; i < 100; i++) compact(s, c, 1, scenario_snapshot(s, 1));
     return c;
 }
@@ -235,6 +239,35 @@ void play_own_merge_restart(struct scenario *s) {
     sim_disk_set_room(disk, 11u << 19);
     scenario_restart(s, 2);
     MUST(s, reports_full_disk(s, 2), "node 2 has forgotten how much room its merge takes");
+}
+
+// The backup stays alive, but makes no progress.
+static void write_during_backup(struct scenario *s, struct caller *c) {
+    caller_send(c, 1, &(struct ask){.op = WIRE_OP_BACKUP});
+    caller_fill(c, 1, 1);
+    scenario_run(s, 2);
+}
+
+// A backup keeps the leader from merging, until its file cannot grow. All disks are small, or the
+// leader would hand over.
+void play_backup_fills_disk(struct scenario *s) {
+    s->sim->options.more_keys = 400;
+    struct caller *c = scenario_cluster(s, 3, SMALL_LOGS, 1);
+    for (uint16_t id = 1; id <= 3; id++) {
+        scenario_crash(s, id, ALL_LANDS);
+        sim_disk_set_room(scenario_machine(s, id)->disk, SIM_ROOM_LEAST);
+        scenario_restart(s, id);
+    }
+    scenario_elect(s, 1);
+    put_large_keys(s, c);
+    for (uint32_t i = 0; i < 1000 && scenario_counter(s, 1, "snapshots_failed") == 0; i++)
+        write_during_backup(s, c);
+    GIVEN(s, scenario_counter(s, 1, "snapshots_failed") > 0);
+    uint64_t before = scenario_snapshot(s, 1);
+    for (uint32_t i = 0; i < 10; i++) write_during_backup(s, c);
+    MUST(s, scenario_snapshot(s, 1) > before && scenario_counter(s, 1, "snapshots_failed") == 1,
+         "node 1 does not go on in its other file at once");
+    scenario_settle(s);
 }
 
 void play_full_until_installed(struct scenario *s) {
