@@ -33,8 +33,10 @@ failed_snapshots() { [ "$(counter 3 node.snapshots_failed)" -gt 0 ]; }
 eventually "a failed snapshot on node 3" failed_snapshots
 running 3 || die "node 3 stopped"
 say "snapshots fail on node 3 ($(counter 3 wal.snapshots_failed) so far), and the cluster continues to work"
-reports_failure() { { conclave status --check -w json || true; } | jq -e 'any(.problems[]; .kind == "snapshot_failed" and .node == 3)' > /dev/null; }
-! reports_failure || die "a full disk is reported as another failure"
+reports_failure() { # true|false
+    [ "$({ conclave status --check -w json || true; } | jq 'any(.problems[]; .kind == "snapshot_failed" and .node == 3)')" = "$1" ]
+}
+reports_failure false || die "a full disk is reported as another failure"
 rm "$CLUSTER_DIR/data3/filler"
 before=$(counter 3 node.snapshots)
 more_snapshots() { [ "$(counter 3 node.snapshots)" -gt "$before" ]; }
@@ -44,10 +46,10 @@ say "after the filler was removed, node 3 has taken $(($(counter 3 node.snapshot
 say "node 3 has space, but may not write its snapshot files"
 chattr +i "$CLUSTER_DIR"/data3/snapshot-?
 eventually "the error in the log" grep -q 'cannot write a snapshot to .*data3 (Operation not permitted)' "$CLUSTER_DIR/node3.log"
-eventually "a finding about node 3" reports_failure
+eventually "a finding about node 3" reports_failure true
 chattr -i "$CLUSTER_DIR"/data3/snapshot-?
 eventually "the end of the error" grep -q 'has no more failed snapshots' "$CLUSTER_DIR/node3.log"
-! reports_failure || die "the finding stays after a snapshot has succeeded"
+reports_failure false || die "the finding stays after a snapshot has succeeded"
 wait_caught_up 3
 ledger_stop
 states_equal
