@@ -1,5 +1,5 @@
-// How a session ends when the cluster has refused its user. Nothing writes to a socket here, so each
-// test decides what the review finds.
+// How a session ends when the cluster has refused its user. Nothing writes to a socket here, so
+// each test decides what the review finds.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -50,9 +50,9 @@ static void an_error_is_written_before_the_end(void **state) {
     assert_false(survives_review());
 }
 
-static void a_client_that_does_not_read_cannot_stay(void **state) {
+static void output_that_is_stuck_does_not_keep_it_open(void **state) {
     buffer_add(&connection.output, bytes_of_text("-NOPERM\r\n"));
-    connection.is_blocked = true;
+    assert_true(survives_review());
     assert_false(survives_review());
 }
 
@@ -71,7 +71,7 @@ static void a_waiter_is_counted_at_once_and_only_once(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(an_error_is_written_before_the_end),
-        TEST(a_client_that_does_not_read_cannot_stay),
+        TEST(output_that_is_stuck_does_not_keep_it_open),
         TEST(a_waiter_is_counted_at_once_and_only_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,8 +9,8 @@
 static bool dismiss(struct redis_session *session) {
     struct request *request = session_head(session);
     struct connection *connection = session->connection;
-    bool is_leaving = session->pipeline.is_over || (request != NULL && request->is_last);
-    metrics[COUNT_REDIS_REVOKED] += connection != NULL && !is_leaving;
+    metrics[COUNT_REDIS_REVOKED] += connection != NULL && !session->dismissal.has_begun;
+    session->dismissal.has_begun = true;
     if (request != NULL && !session->is_stalled && !session->pipeline.is_over) {
         request->is_last = true;
         if (session->blocking != NULL) session_resume(session);
@@ -20,7 +20,10 @@ static bool dismiss(struct redis_session *session) {
     session_end(session);
     if (connection == NULL) return true;
     // The refusal can arrive in the same round of the loop. Then its error is not yet written.
-    if (buffer_length(&connection->output) > 0 && !connection->is_blocked) return false;
+    if (buffer_length(&connection->output) > 0 && !session->dismissal.had_grace) {
+        session->dismissal.had_grace = true;
+        return false;
+    }
     connection_break(connection);
     return true;
 }

@@ -144,6 +144,10 @@ struct redis_session {
 
     GList in_all;
     bool is_stalled; // until the client has read more
+    struct {
+        bool has_begun;
+        bool had_grace; // one more review, for its last output
+    } dismissal;        // see review.c
     struct upstream_wait wait;
     struct share_wait pace;
     struct blocking *blocking; // NULL: it is not blocked
