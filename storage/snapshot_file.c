@@ -198,6 +198,7 @@ static void make_newest(struct store *store) {
 void snapshot_landed(struct store *store, int32_t result, int32_t expected) {
     struct snapshot_file *s = &store->snapshot;
     s->moving = false;
+    if (result == -EDQUOT) result = -ENOSPC;
     if (result != expected) { // a short write means that the disk is full
         // If the write of the header failed, the header may be on the disk anyway. After a restart,
         // it would be the newest one, with the content of the next snapshot.

@@ -353,11 +353,10 @@ static enum log_level report_snapshots(struct host *host, char text[HOST_REPORT_
         snprintf(text, HOST_REPORT_BYTES, "%s: has no more failed snapshots", host->name);
         return LEVEL_INFO;
     }
-    snprintf(
-        text, HOST_REPORT_BYTES,
-        "%s: cannot write a snapshot to %s (%s). Check the disk, its quotas, and ulimit -f. See "
-        "docs/operating/disks.md",
-        host->name, host->config.data_dir, strerror(error));
+    snprintf(text, HOST_REPORT_BYTES,
+             "%s: cannot write a snapshot to %s (%s). Check the disk and ulimit -f. See "
+             "docs/operating/disks.md",
+             host->name, host->config.data_dir, strerror(error));
     return LEVEL_ERROR;
 }
 

@@ -432,7 +432,7 @@ static void fail_install(uint32_t which, int32_t result) {
         assert_int_equal(store_poll(f.store, done, 4), write == which);
     }
     assert_ptr_equal(done[0], &f.snapshot);
-    assert_int_equal(done[0]->status, result);
+    assert_int_equal(done[0]->status, result == -EDQUOT ? -ENOSPC : result);
 }
 
 static void test_failed_reset_is_reported(void **state) {
@@ -450,8 +450,9 @@ static void test_failed_snapshot_header_ends_the_store(void **state) {
 
 static void test_a_snapshot_that_fails_before_ends_nothing(void **state) {
     (void)state;
-    static const int32_t ways[4][2] = {{0, -EIO}, {0, -ENOSPC}, {1, -EIO}, {2, -ENOSPC}};
-    for (uint32_t i = 0; i < 4; i++) {
+    static const int32_t ways[][2] = {{0, -EIO}, {0, -ENOSPC}, {0, -EDQUOT},
+                                      {1, -EIO}, {2, -ENOSPC}, {2, -EDQUOT}};
+    for (uint32_t i = 0; i < sizeof ways / sizeof *ways; i++) {
         teardown(NULL);
         setup(NULL);
         fail_install((uint32_t)ways[i][0], ways[i][1]);
