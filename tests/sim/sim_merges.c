@@ -34,8 +34,8 @@ static struct sim_disk *disk_of(const struct snapshots *snapshots) { // NULL: it
 
 __typeof__(snapshot_take_begin) __real_snapshot_take_begin, __wrap_snapshot_take_begin;
 
-// For a reader, a node puts off its next merge as long as the disk has room. It finds the end of that
-// room by one failed part. The next attempt must fit, and so must all parts of a merge.
+// For a reader, a node puts off its next merge as long as the disk has room. It finds the end of
+// that room by one failed part. The next attempt must fit, and so must all parts of a merge.
 void __wrap_snapshot_take_begin(struct snapshots *snapshots, struct snapshot_terms terms) {
     bool may_try = terms.is_read && !snapshots->space.ran_out &&
                    !machine_snapshot_is_merging(snapshots->machine);
