@@ -375,6 +375,36 @@ void play_unlisted_removed_node_gets_in(struct scenario *s) {
     must_refuse_node_3(s, "after the loss of its disk");
 }
 
+static bool returns_whole(struct scenario *s, uint16_t id) {
+    scenario_restart(s, id);
+    scenario_run(s, 3000);
+    return !replica_recovering(node_replica(scenario_machine(s, id)->node));
+}
+
+// Node 1 keeps its log in memory, and lists only nodes that have left.
+void play_damaged_node_has_old_list(struct scenario *s) {
+    scenario_seal(s);
+    s->sim->memory = true;
+    struct caller *c = three_of_five(s);
+    struct sim_machine *machine = scenario_machine(s, 1);
+    for (uint16_t old = 2, id = 4; id <= 5; old++, id++) {
+        scenario_machine(s, id)->absent = false;
+        scenario_restart(s, id);
+        GIVEN(s, ask_at(c, WIRE_CHANGE_REPLACE, old, id, id) == WIRE_OK);
+        AWAIT(s, 3000, members_have_retired(&s->sim->members.table, old));
+        scenario_run(s, 500);
+        scenario_crash(s, old, ALL_LANDS);
+    }
+    machine->lacks = false; // so it keeps its list
+    scenario_crash(s, 1, ALL_LANDS);
+    MUST(s, returns_whole(s, 1), "node 1 has forgotten the members without any damage");
+    scenario_crash(s, 1, ALL_LANDS);
+    for (uint32_t i = 0; i < 2; i++) sim_disk_poke(machine->disk, "hard-state", i * STORE_BLOCK, 0);
+    MUST(s, !returns_whole(s, 1), "node 1 trusts nodes that may have been removed");
+    for (uint32_t i = 0; i < 10000 && machine->node != NULL; i++) sim_members_step(s->sim);
+    MUST(s, machine->node == NULL && returns_whole(s, 1), "the operator does not get node 1 back");
+}
+
 // ---------------------------------------------------------------- full disks
 
 // A state of this size would not fit.

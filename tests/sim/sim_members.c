@@ -225,17 +225,25 @@ static bool knows_members(const struct node *node) {
     return cluster.roster.members.version != 0;
 }
 
+// Damage to both copies of its hard state makes a node like a new one.
+static bool has_lost_its_past(const struct sim_machine *machine) {
+    if (machine->lacks || !sim_disk_faulty(machine->disk)) return machine->lacks;
+    struct handshaker_cluster cluster;
+    node_cluster(machine->node, &cluster);
+    return cluster.roster.birth == 0;
+}
+
 // A node with a certificate talks only to the nodes in its list until it knows the members. If
 // they have all left, its log says so, and the operator updates the list.
 static void update_list(struct sim *sim, struct sim_machine *machine) {
-    if (sim->seal == NULL || machine->node == NULL || !machine->lacks ||
+    if (sim->seal == NULL || machine->node == NULL || !has_lost_its_past(machine) ||
         knows_members(machine->node) || members_find(&sim->members.table, machine->id) == NULL)
         return;
     for (uint32_t i = 0; i < machine->listed_count; i++)
         if (machine->listed[i] != machine->id &&
             member_votes(members_find(&sim->members.table, machine->listed[i])))
             return;
-    if (sim_draw(sim, 200) == 0) (void)sim_crash(sim, machine);
+    if (sim_draw(sim, 200) == 0 && sim_crash(sim, machine)) machine->listed_count = 0;
 }
 
 void sim_members_step(struct sim *sim) {
