@@ -8,6 +8,7 @@ HARMLESS='bytes_of_hex|hold_exit|reserve_tables' # their operands can always be 
 configure build -Dwerror=true
 ninja -C build build.ninja
 cd build
+ninja -t targets all | sed -nE 's/^(.*\.(c|h|bytes)): CUSTOM_COMMAND.*/\1/p' | xargs ninja # the generated sources
 TRACE='-w -fsyntax-only -fdump-tree-original-folding=stdout'
 
 # The trace names the rules of gcc by their line numbers. The wrong one is the last in each function.
