@@ -127,6 +127,13 @@ static void hold(struct dialer *dialer, struct dialer_link *link, uint64_t now_n
     memcpy(link->held[at].frame, frame, length);
 }
 
+static void drop_held_if_expired(struct dialer *dialer, struct dialer_link *link, uint64_t now_ns) {
+    uint32_t end = link->held_count;
+    if (end == 0 || now_ns - link->held[(end - 1) % DIALER_HELD].since_ns <= HELD_NS) return;
+    for (uint32_t i = 0; i < end && i < DIALER_HELD; i++) count(dialer, DIALER_COUNT_DROP_WAITING);
+    link->held_count = 0;
+}
+
 // The node may have restarted during a pause. The first frame after it is then sent again: some requests are
 // otherwise repeated only after seconds. The same goes for an unsealed frame that the node refuses.
 //
@@ -136,7 +143,7 @@ static void keep_copy(struct dialer_link *link, uint64_t now_ns, const void *fra
                       uint32_t length) {
     const struct wire_frame *head = frame;
     link->has_copy = head->source == 0 || !(head->flags & WIRE_FRAME_RELAY);
-    link->copy_was_plain = link->id[link->newest] == 0;
+    link->copy_channel = link->id[link->newest];
     link->held[0].since_ns = now_ns;
     memcpy(link->held[0].frame, frame, length);
 }
@@ -179,6 +186,7 @@ enum dialer_way dialer_seal(struct dialer *dialer, uint64_t now_ns, struct diale
         if (link->id[link->newest] != 0 && is_worn(link, now_ns, 2)) stop_sending(link);
         send_open(dialer, link, now_ns);
     }
+    if (was_idle) drop_held_if_expired(dialer, link, now_ns); // they take the place of the copy
     if (was_idle && link->held_count == 0) keep_copy(link, now_ns, frame, length);
     if (link->id[link->newest] != 0)
         return seal_for(dialer, link, frame, length, sealed) ? DIALER_SEALED : DIALER_TAKEN;
@@ -190,7 +198,7 @@ enum dialer_way dialer_seal(struct dialer *dialer, uint64_t now_ns, struct diale
 static void send_held(struct dialer *dialer, struct dialer_link *link, uint64_t now_ns) {
     uint32_t end = link->held_count;
     link->held_count = 0;
-    link->has_copy &= end == 0 && link->copy_was_plain; // its refusal comes after the ACCEPT
+    link->has_copy &= end == 0; // its RESET or refusal may come after the ACCEPT
     for (uint32_t i = end > DIALER_HELD ? end - DIALER_HELD : 0; i < end; i++) {
         void *frame = link->held[i % DIALER_HELD].frame;
         uint32_t length = ((const struct wire_frame *)frame)->length;
@@ -240,7 +248,7 @@ static bool on_frame(struct dialer *dialer, struct dialer_link *link, void *data
               verdict == CHANNEL_FORGED ? DIALER_COUNT_DROP_FORGED : DIALER_COUNT_DROP_REPLAYED);
         return false;
     }
-    if (link->has_copy && !link->copy_was_plain) link->has_copy = false;
+    if (link->has_copy && link->copy_channel != 0) link->has_copy = false;
     return true;
 }
 
@@ -271,6 +279,20 @@ static void on_reset(struct dialer *dialer, struct dialer_link *link, uint64_t n
     send_open(dialer, link, now_ns);
 }
 
+// The copied frame has followed an OPEN, so its channel was replaced before this RESET came.
+static bool is_late_reset(const struct dialer_link *link, const struct sealed_head *reset) {
+    uint32_t older = link->newest ^ 1;
+    return link->has_copy && link->copy_channel != 0 && link->copy_channel == link->id[older] &&
+           reset->id == link->channels[older].peer_id;
+}
+
+static void on_late_reset(struct dialer *dialer, struct dialer_link *link, uint64_t now_ns) {
+    count(dialer, DIALER_COUNT_RESETS);
+    dialer->leader = 0;
+    link->held_count = 1;
+    send_held(dialer, link, now_ns);
+}
+
 static inline bool is_expected(const struct dialer_link *link, const struct sealed_head *head) {
     switch (head->kind) {
     case SEALED_OUTWARD:
@@ -279,7 +301,8 @@ static inline bool is_expected(const struct dialer_link *link, const struct seal
     case SEALED_REFUSE:
         return head->id == link->open.head.id;
     case SEALED_RESET:
-        return link->id[link->newest] != 0 && head->id == link->channels[link->newest].peer_id;
+        return link->id[link->newest] != 0 &&
+               (head->id == link->channels[link->newest].peer_id || is_late_reset(link, head));
     default:
         return false;
     }
@@ -306,6 +329,8 @@ bool dialer_receive(struct dialer *dialer, uint64_t now_ns, uint64_t from, void 
         return on_frame(dialer, link, data, length);
     } else if (head->kind == SEALED_ACCEPT) {
         on_accept(dialer, link, now_ns, data);
+    } else if (head->kind == SEALED_RESET && is_late_reset(link, head)) {
+        on_late_reset(dialer, link, now_ns);
     } else if (head->kind == SEALED_RESET) {
         on_reset(dialer, link, now_ns, data);
     } else {
@@ -328,7 +353,7 @@ void dialer_note_sealed_only(struct dialer *dialer, uint64_t now_ns, struct dial
     if (link == NULL) return;
     dialer->sealed_until_ns = now_ns + SEALED_ONLY_NS;
     link->next_open_ns = link->pause_ns = 0;
-    if (!link->has_copy || !link->copy_was_plain || link->held_count > 0) return;
+    if (!link->has_copy || link->copy_channel != 0 || link->held_count > 0) return;
     link->held_count = 1;
     if (link->id[link->newest] != 0)
         send_held(dialer, link, now_ns);

@@ -50,8 +50,8 @@ struct dialer_link {
     bool has_pass;
     struct pass pass; // of a node
     uint32_t held_count;
-    bool has_copy; // of a frame that was sent, in held[0]
-    bool copy_was_plain;
+    bool has_copy;         // of a frame that was sent, in held[0]
+    uint64_t copy_channel; // own id of the channel that it was sent on. 0: it was not sealed
     struct channel channels[2];
     struct {
         uint64_t since_ns;

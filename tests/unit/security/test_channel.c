@@ -395,10 +395,16 @@ static void no_key_seals_more_frames_than_aes_gcm_allows(void **state) {
     assert_int_equal(send_to(0, 2 * NOW), DIALER_TAKEN);
 }
 
-static void a_restarted_node_costs_one_round_trip(void **state) {
-    assert_non_null(arrive(parties_connect(node, client, ADDRESS, NOW)));
+// Returns the node's id for the channel that is now lost.
+static uint64_t connect_and_restart(void) {
+    uint64_t channel = arrive(parties_connect(node, client, ADDRESS, NOW))->id;
     free(node);
     node = parties_node(&parties_secrets, PARTIES_CLUSTER, 2);
+    return channel;
+}
+
+static void a_restarted_node_costs_one_round_trip(void **state) {
+    (void)connect_and_restart();
     assert_null(arrive_at(2 * NOW, ADDRESS, seal(2 * NOW, 2)));
     struct datagram step = parties_sent;
     assert_int_equal(last_kind(), SEALED_RESET);
@@ -413,6 +419,51 @@ static void a_restarted_node_costs_one_round_trip(void **state) {
 static void reset_channel(uint64_t channel, uint64_t now_ns) {
     struct sealed_reset reset = {sealed_head(SEALED_RESET, channel)};
     (void)dialer_receive(client, now_ns, PARTIES_NODE, &reset, sizeof reset);
+}
+
+static void assert_last_frame(uint64_t now_ns, uint64_t number) {
+    const size_t head = sizeof(struct wire_frame);
+    struct datagram frame = parties_sent, plain = parties_frame(number);
+    assert_int_equal(last_kind(), SEALED_INWARD);
+    assert_non_null(acceptor_on_frame(node, now_ns, ADDRESS, frame.bytes, frame.length));
+    assert_memory_equal(frame.bytes + head, plain.bytes + head, plain.length - head);
+}
+
+// A node that has no keys yet does not answer the first OPEN.
+static void send_again_after_unanswered_open(uint64_t later_ns) {
+    uint64_t channel = connect_and_restart();
+    (void)seal(2 * NOW, 2);
+    reset_channel(channel, 2 * NOW);
+    (void)seal(later_ns, 3);
+    reset_channel(channel, later_ns);
+    answer_open(node, later_ns);
+}
+
+static void an_expired_frame_makes_way_for_a_new_one(void **state) {
+    send_again_after_unanswered_open(4 * NOW);
+    assert_last_frame(4 * NOW, 3);
+    assert_int_equal(client->counters[DIALER_COUNT_DROP_WAITING], 1);
+    assert_int_equal(client->counters[DIALER_COUNT_RESETS], 2);
+}
+
+static void a_waiting_frame_keeps_its_place(void **state) {
+    send_again_after_unanswered_open(2 * NOW + NOW / 2);
+    assert_last_frame(3 * NOW, 2);
+}
+
+// The OPEN for a channel that is due to be replaced goes out before the frame.
+static void a_reset_after_the_accept_repeats_the_frame_once(void **state) {
+    uint64_t channel = connect_and_restart(), later_ns = NOW + CHANNEL_NS;
+    (void)seal(later_ns, 2);
+    answer_open(node, later_ns);
+    assert_int_equal(last_kind(), SEALED_ACCEPT);
+    uint32_t sent = parties_sent_count;
+    for (int i = 0; i < 2; i++) reset_channel(channel, later_ns);
+    assert_last_frame(later_ns, 2);
+    (void)seal(later_ns + NOW, 3); // on the new channel, which needs no OPEN
+    reset_channel(channel, later_ns + NOW);
+    assert_int_equal(parties_sent_count, sent + 1);
+    assert_int_equal(client->counters[DIALER_COUNT_RESETS], 1);
 }
 
 // If the answer was a denial, no session has it, and the node could execute the second copy.
@@ -454,9 +505,7 @@ static void each_reset_that_repeats_a_frame_is_counted(void **state) {
 }
 
 static void a_restarted_follower_names_the_leader(void **state) {
-    assert_non_null(arrive(parties_connect(node, client, ADDRESS, NOW)));
-    free(node);
-    node = parties_node(&parties_secrets, PARTIES_CLUSTER, 2);
+    (void)connect_and_restart();
     node->leader = PARTIES_NODE + 1;
     client->follows_leader = true;
     struct datagram step = parties_frame(2);
@@ -517,6 +566,9 @@ SUITE(security_channel) {
         TEST(keys_change_after_an_hour_and_overlap),
         TEST(no_key_seals_more_frames_than_aes_gcm_allows),
         TEST(a_restarted_node_costs_one_round_trip),
+        TEST(an_expired_frame_makes_way_for_a_new_one),
+        TEST(a_waiting_frame_keeps_its_place),
+        TEST(a_reset_after_the_accept_repeats_the_frame_once),
         TEST(an_answered_frame_is_not_sent_again),
         TEST(only_its_client_repeats_a_relayed_frame),
         TEST(each_reset_that_repeats_a_frame_is_counted),
