@@ -224,10 +224,8 @@ void play_adopted_merge_restart(struct scenario *s) {
     fill_disk_in_merge(s, true);
 }
 
-// A leader's snapshot would go behind the parts of this merge, so the node must know their size.
-void play_own_merge_restart(struct scenario *s) {
+static struct caller *crash_node_2_in_long_merge(struct scenario *s) {
     struct caller *c = make_long_snapshot(s);
-    struct disk *disk = scenario_machine(s, 2)->disk;
     uint64_t began = 0, written = 0;
     for (uint32_t i = 0; i < 1000 && written - began < 11u << 19; i++) {
         compact(s, c, 1, scenario_applied(s, 1) + 1);
@@ -236,9 +234,26 @@ void play_own_merge_restart(struct scenario *s) {
     }
     GIVEN(s, written - began >= 11u << 19);
     scenario_crash(s, 2, ALL_LANDS);
-    sim_disk_set_room(disk, 11u << 19);
+    return c;
+}
+
+// A leader's snapshot would go behind the parts of this merge, so the node must know their size.
+void play_own_merge_restart(struct scenario *s) {
+    (void)crash_node_2_in_long_merge(s);
+    sim_disk_set_room(scenario_machine(s, 2)->disk, 11u << 19);
     scenario_restart(s, 2);
     MUST(s, reports_full_disk(s, 2), "node 2 has forgotten how much room its merge takes");
+}
+
+void play_own_merge_on_tight_disk(struct scenario *s) {
+    struct caller *c = crash_node_2_in_long_merge(s);
+    sim_disk_tighten(scenario_machine(s, 2)->disk, SIM_ROOM_LEAST);
+    scenario_restart(s, 2);
+    GIVEN(s, is_merging(s, 2));
+    for (uint32_t i = 0; i < 1000 && is_merging(s, 2); i++)
+        compact(s, c, 1, scenario_applied(s, 1) + 1);
+    MUST(s, !is_merging(s, 2) && scenario_counter(s, 2, "snapshots_failed") == 0,
+         "node 2 does not end its merge in the room that is left");
 }
 
 // The backup stays alive, but makes no progress.

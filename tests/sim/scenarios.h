@@ -105,6 +105,7 @@ void play_snapshot_too_long(struct scenario *s);
 void play_adopted_merge(struct scenario *s);
 void play_adopted_merge_restart(struct scenario *s);
 void play_own_merge_restart(struct scenario *s);
+void play_own_merge_on_tight_disk(struct scenario *s);
 void play_backup_fills_disk(struct scenario *s);
 void play_full_until_installed(struct scenario *s);
 void play_token_reuse_restore(struct scenario *s);
@@ -118,6 +119,7 @@ void play_token_reuse_restore(struct scenario *s);
     {"adopted-merge", "a full disk does not continue a leader's merge", play_adopted_merge}, \
     {"adopted-merge-restart", "a restart does not hide a leader's merge", play_adopted_merge_restart}, \
     {"own-merge-restart", "a merge keeps its room over a restart", play_own_merge_restart}, \
+    {"own-merge-on-tight-disk", "a restarted node ends its merge in the room that is left", play_own_merge_on_tight_disk}, \
     {"backup-fills-disk", "a full file ends the wait for a backup", play_backup_fills_disk}, \
     {"full-until-installed", "a stored snapshot ends a full disk", play_full_until_installed}, \
     {"token-reuse-restore", "tokens rise over a restore from a snapshot", play_token_reuse_restore}

@@ -354,6 +354,14 @@ void sim_disk_set_room(struct disk *disk, uint64_t bytes) {
     ((struct sim_disk *)disk)->room = bytes;
 }
 
+void sim_disk_tighten(struct disk *disk, uint64_t bytes) {
+    struct sim_disk *d = (struct sim_disk *)disk;
+    d->room = bytes;
+    if (bytes < SIM_ROOM_LEAST) return;
+    for (const struct sim_file *f = d->on.files; f < d->on.files + DISK_FILES_MAX; f++)
+        if (is_snapshot(f)) d->room = max_u64(d->room, f->size + SIM_ROOM_LEAST);
+}
+
 void sim_disk_set_slow(struct disk *disk, uint64_t least_ns, uint64_t spread_ns) {
     struct sim_disk *d = (struct sim_disk *)disk;
     d->least_ns = least_ns;

@@ -106,7 +106,7 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
     if (sim->seal != NULL) sim_seal_configure(machine, &options);
     if (!sim->memory && sim_strikes(sim, SIM_TIGHT)) {
         machine->tight_ns = sim->now_ns + sim_draw(sim, 4000 * SIM_MS);
-        sim_disk_set_room(machine->disk, sim_draw(sim, 3 * SIM_ROOM_LEAST));
+        sim_disk_tighten(machine->disk, sim_draw(sim, 3 * SIM_ROOM_LEAST));
         sim_trace(sim, "the disk of node %u has little room", machine->id);
     }
     char error[256] = "";
