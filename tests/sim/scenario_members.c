@@ -378,7 +378,7 @@ void play_unlisted_removed_node_gets_in(struct scenario *s) {
 static bool returns_whole(struct scenario *s, uint16_t id) {
     scenario_restart(s, id);
     scenario_run(s, 3000);
-    return !replica_recovering(node_replica(scenario_machine(s, id)->node));
+    return sim_machine_whole(scenario_machine(s, id));
 }
 
 // Node 1 keeps its log in memory, and lists only nodes that have left.

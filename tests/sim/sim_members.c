@@ -218,26 +218,21 @@ static void switch_off(struct sim *sim, struct sim_machine *machine) {
     sim_trace(sim, "node %u is switched off for good", machine->id);
 }
 
-// Its first entries need not have a table.
-static bool knows_members(const struct node *node) {
-    struct handshaker_cluster cluster;
-    node_cluster(node, &cluster);
-    return cluster.roster.members.version != 0;
-}
-
-// Damage to both copies of its hard state makes a node like a new one.
-static bool has_lost_its_past(const struct sim_machine *machine) {
-    if (machine->lacks || !sim_disk_faulty(machine->disk)) return machine->lacks;
+// Damage to both copies of its hard state makes a Raft node like a new one. The first entries that
+// such a node gets need not have a table.
+static bool depends_on_its_list(const struct sim_machine *machine) {
+    bool may_be_damaged = machine->sim->bft == NULL && sim_disk_faulty(machine->disk);
+    if (!machine->lacks && !may_be_damaged) return false;
     struct handshaker_cluster cluster;
     node_cluster(machine->node, &cluster);
-    return cluster.roster.birth == 0;
+    return cluster.roster.members.version == 0 && (machine->lacks || cluster.roster.birth == 0);
 }
 
 // A node with a certificate talks only to the nodes in its list until it knows the members. If
 // they have all left, its log says so, and the operator updates the list.
 static void update_list(struct sim *sim, struct sim_machine *machine) {
-    if (sim->seal == NULL || machine->node == NULL || !has_lost_its_past(machine) ||
-        knows_members(machine->node) || members_find(&sim->members.table, machine->id) == NULL)
+    if (sim->seal == NULL || machine->node == NULL || !depends_on_its_list(machine) ||
+        members_find(&sim->members.table, machine->id) == NULL)
         return;
     for (uint32_t i = 0; i < machine->listed_count; i++)
         if (machine->listed[i] != machine->id &&
