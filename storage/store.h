@@ -178,7 +178,7 @@ struct store_request {
             struct store_extent extent; // likewise
             enum store_part part;
             bool final;
-            bool refused;  // result of a write: the disk gave an error other than ENOSPC
+            bool refused;  // result of a write: the disk gave an error, and is not just full
             bool install;  // received from the leader: the log starts anew after `index`
             uint16_t peer; // the store ignores it
         } snapshot;

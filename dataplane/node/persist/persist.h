@@ -82,8 +82,8 @@ uint32_t writer_used_percent(const struct writer *writer); // of the log on disk
 bool writer_can_lend(const struct writer *writer);
 struct store_request *writer_lend(struct writer *writer);                    // NULL: all are in use
 void writer_take_back(struct writer *writer, struct store_request *request); // may be NULL
-// The errno with which the disk has refused a snapshot, except ENOSPC. 0: a snapshot was stored since,
-// or a minute has passed. A node that still needs the snapshot tries again sooner.
+// The errno with which the disk has refused a snapshot, unless it is just full. 0: a snapshot was
+// stored since, or a minute has passed. A node that still needs the snapshot tries again sooner.
 int32_t writer_snapshot_error(const struct writer *writer);
 
 #endif
