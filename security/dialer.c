@@ -127,13 +127,6 @@ static void hold(struct dialer *dialer, struct dialer_link *link, uint64_t now_n
     memcpy(link->held[at].frame, frame, length);
 }
 
-static void drop_held_if_expired(struct dialer *dialer, struct dialer_link *link, uint64_t now_ns) {
-    uint32_t end = link->held_count;
-    if (end == 0 || now_ns - link->held[(end - 1) % DIALER_HELD].since_ns <= HELD_NS) return;
-    for (uint32_t i = 0; i < end && i < DIALER_HELD; i++) count(dialer, DIALER_COUNT_DROP_WAITING);
-    link->held_count = 0;
-}
-
 // The node may have restarted during a pause. The first frame after it is then sent again: some requests are
 // otherwise repeated only after seconds. The same goes for an unsealed frame that the node refuses.
 //
@@ -176,6 +169,13 @@ static bool sends_plain(const struct dialer *dialer, const struct dialer_link *l
            (now_ns >= dialer->sealed_until_ns || pass_of(dialer, link) == NULL || dialer->refused);
 }
 
+// A client's copied frame got a RESET, and nothing has arrived on its channel since. Another attempt
+// would be lost there, and the client would turn to the next node just as this one accepts its OPEN.
+static bool awaits_new_channel(const struct dialer *dialer, const struct dialer_link *link) {
+    return dialer->incarnation == 0 && link->held_count > 0 && link->has_copy &&
+           link->id[link->newest] != 0;
+}
+
 enum dialer_way dialer_seal(struct dialer *dialer, uint64_t now_ns, struct dialer_peer to,
                             const void *frame, uint32_t length, void *sealed) {
     struct dialer_link *link = find_link(dialer, to);
@@ -186,7 +186,10 @@ enum dialer_way dialer_seal(struct dialer *dialer, uint64_t now_ns, struct diale
         if (link->id[link->newest] != 0 && is_worn(link, now_ns, 2)) stop_sending(link);
         send_open(dialer, link, now_ns);
     }
-    if (was_idle) drop_held_if_expired(dialer, link, now_ns); // they take the place of the copy
+    if (was_idle && awaits_new_channel(dialer, link)) {
+        hold(dialer, link, now_ns, frame, length);
+        return DIALER_TAKEN;
+    }
     if (was_idle && link->held_count == 0) keep_copy(link, now_ns, frame, length);
     if (link->id[link->newest] != 0)
         return seal_for(dialer, link, frame, length, sealed) ? DIALER_SEALED : DIALER_TAKEN;

@@ -429,26 +429,33 @@ static void assert_last_frame(uint64_t now_ns, uint64_t number) {
     assert_memory_equal(frame.bytes + head, plain.bytes + head, plain.length - head);
 }
 
-// A node that has no keys yet does not answer the first OPEN.
-static void send_again_after_unanswered_open(uint64_t later_ns) {
-    uint64_t channel = connect_and_restart();
+// A node that has no keys yet answers no OPEN. Only one RESET may count as a sign of life, or the
+// client would stay with that node.
+static void a_later_attempt_waits_for_the_new_channel(void **state) {
+    for (uint64_t later_ns = 2 * NOW + NOW / 2; later_ns <= 4 * NOW; later_ns += NOW / 2) {
+        dialer_forget_links(client);
+        uint64_t channel = connect_and_restart(), resets = client->counters[DIALER_COUNT_RESETS];
+        (void)seal(2 * NOW, 2);
+        reset_channel(channel, 2 * NOW);
+        assert_int_equal(send_to(0, later_ns), DIALER_TAKEN);
+        reset_channel(channel, later_ns);
+        assert_int_equal(client->counters[DIALER_COUNT_RESETS], resets + 1);
+        answer_open(node, later_ns + MS_NS);
+        assert_last_frame(later_ns + MS_NS, 1);
+    }
+}
+
+static void a_forged_reset_stops_no_node_and_no_channel_that_answers(void **state) {
+    uint64_t channel = arrive(parties_connect(node, client, ADDRESS, NOW))->id;
+    struct datagram answer = parties_frame(2);
     (void)seal(2 * NOW, 2);
     reset_channel(channel, 2 * NOW);
-    (void)seal(later_ns, 3);
-    reset_channel(channel, later_ns);
-    answer_open(node, later_ns);
-}
-
-static void an_expired_frame_makes_way_for_a_new_one(void **state) {
-    send_again_after_unanswered_open(4 * NOW);
-    assert_last_frame(4 * NOW, 3);
-    assert_int_equal(client->counters[DIALER_COUNT_DROP_WAITING], 1);
-    assert_int_equal(client->counters[DIALER_COUNT_RESETS], 2);
-}
-
-static void a_waiting_frame_keeps_its_place(void **state) {
-    send_again_after_unanswered_open(2 * NOW + NOW / 2);
-    assert_last_frame(3 * NOW, 2);
+    client->incarnation = 1;
+    assert_int_equal(send_to(0, 3 * NOW), DIALER_SEALED);
+    client->incarnation = 0;
+    (void)acceptor_seal(node, channel, answer.bytes, answer.length);
+    assert_true(dialer_receive(client, 3 * NOW, PARTIES_NODE, answer.bytes, answer.length));
+    assert_int_equal(send_to(0, 4 * NOW), DIALER_SEALED);
 }
 
 // The OPEN for a channel that is due to be replaced goes out before the frame.
@@ -566,8 +573,8 @@ SUITE(security_channel) {
         TEST(keys_change_after_an_hour_and_overlap),
         TEST(no_key_seals_more_frames_than_aes_gcm_allows),
         TEST(a_restarted_node_costs_one_round_trip),
-        TEST(an_expired_frame_makes_way_for_a_new_one),
-        TEST(a_waiting_frame_keeps_its_place),
+        TEST(a_later_attempt_waits_for_the_new_channel),
+        TEST(a_forged_reset_stops_no_node_and_no_channel_that_answers),
         TEST(a_reset_after_the_accept_repeats_the_frame_once),
         TEST(an_answered_frame_is_not_sent_again),
         TEST(only_its_client_repeats_a_relayed_frame),
