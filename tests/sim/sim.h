@@ -107,8 +107,8 @@ void sim_disk_set_full(struct disk *disk, bool full);
 // No snapshot file can grow beyond this. From SIM_ROOM_LEAST on, the node must work as usual.
 #define SIM_ROOM_LEAST (2u << 20)
 void sim_disk_set_room(struct disk *disk, uint64_t bytes);
-// The same before a start. Unlike a real disk, it takes reserved space away. So a node that must work
-// as usual keeps SIM_ROOM_LEAST behind its files, to end a merge that it began with that space.
+// The same before a start. Unlike a real disk, it takes reserved space away. A node that must work as
+// usual keeps up to SIM_ROOM_LEAST of that space behind its files, because it may have a merge to end.
 void sim_disk_tighten(struct disk *disk, uint64_t bytes);
 void sim_disk_set_slow(struct disk *disk, uint64_t least_ns, uint64_t spread_ns);
 void sim_disk_stall(struct disk *disk, uint64_t until_ns);

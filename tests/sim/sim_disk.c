@@ -301,9 +301,11 @@ static uint64_t disk_identity(struct disk *disk) {
 }
 
 static int disk_reserve(struct disk *disk, uint32_t first_file, uint64_t bytes) {
-    const struct sim_disk *d = (const struct sim_disk *)disk;
-    (void)first_file;
-    return d->full || bytes > d->room ? -ENOSPC : 0;
+    struct sim_disk *d = (struct sim_disk *)disk;
+    if (d->full || bytes > d->room) return -ENOSPC;
+    for (uint32_t file = first_file; file < first_file + 2; file++)
+        disk_file(d, file)->reserved = max_u64(disk_file(d, file)->reserved, bytes);
+    return 0;
 }
 
 static const struct disk_ops ops = {
@@ -359,7 +361,7 @@ void sim_disk_tighten(struct disk *disk, uint64_t bytes) {
     d->room = bytes;
     if (bytes < SIM_ROOM_LEAST) return;
     for (const struct sim_file *f = d->on.files; f < d->on.files + DISK_FILES_MAX; f++)
-        if (is_snapshot(f)) d->room = max_u64(d->room, f->size + SIM_ROOM_LEAST);
+        d->room = max_u64(d->room, min_u64(f->reserved, f->size + SIM_ROOM_LEAST));
 }
 
 void sim_disk_set_slow(struct disk *disk, uint64_t least_ns, uint64_t spread_ns) {

@@ -11,7 +11,7 @@ struct sim_file {
     char name[64];
     uint64_t inode; // changes when the file is created again
     uint64_t known; // the inode that its node has seen
-    uint64_t size;
+    uint64_t size, reserved;
     uint8_t **blocks;
     uint64_t block_count;
 };
