@@ -205,7 +205,7 @@ static void send_held(struct dialer *dialer, struct dialer_link *link, uint64_t 
     for (uint32_t i = end > DIALER_HELD ? end - DIALER_HELD : 0; i < end; i++) {
         void *frame = link->held[i % DIALER_HELD].frame;
         uint32_t length = ((const struct wire_frame *)frame)->length;
-        if (now_ns - link->held[i % DIALER_HELD].since_ns > HELD_NS)
+        if (now_ns > link->held[i % DIALER_HELD].since_ns + HELD_NS)
             count(dialer, DIALER_COUNT_DROP_WAITING);
         else if (seal_for(dialer, link, frame, length, frame))
             dialer->send(dialer->context, peer_of(dialer, link).address, frame, length);

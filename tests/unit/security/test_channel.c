@@ -213,6 +213,13 @@ static void a_channel_ends_at_the_node_that_was_meant(void **state) {
     assert_int_equal(send_to(2, NOW), DIALER_TAKEN); // at the same address
 }
 
+// The library reads the clock once for several bursts, and again for what it sends between them.
+static void a_frame_that_is_newer_than_its_accept_has_not_expired(void **state) {
+    assert_int_equal(send_to(0, NOW + 1), DIALER_TAKEN);
+    answer_open(node, NOW);
+    assert_int_equal(last_kind(), SEALED_INWARD);
+}
+
 static struct dialer_peer wanted;
 static void note_wanted(void *context, struct dialer_peer peer) {
     wanted = peer;
@@ -559,6 +566,7 @@ SUITE(security_channel) {
         TEST(a_replayed_open_gives_other_keys),
         TEST(a_ticket_is_for_all_nodes_of_its_cluster_and_for_its_time),
         TEST(a_channel_ends_at_the_node_that_was_meant),
+        TEST(a_frame_that_is_newer_than_its_accept_has_not_expired),
         TEST(a_node_has_a_pass_for_each_link),
         TEST(a_channel_to_another_group_is_replaced),
         TEST(a_refused_plain_frame_is_sent_again_sealed),
