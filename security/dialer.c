@@ -285,8 +285,8 @@ static void on_reset(struct dialer *dialer, struct dialer_link *link, uint64_t n
 // The copied frame has followed an OPEN, so its channel was replaced before this RESET came.
 static bool is_late_reset(const struct dialer_link *link, const struct sealed_head *reset) {
     uint32_t older = link->newest ^ 1;
-    return link->has_copy && link->copy_channel != 0 && link->copy_channel == link->id[older] &&
-           reset->id == link->channels[older].peer_id;
+    return link->has_copy && link->held_count == 0 && link->copy_channel != 0 &&
+           link->copy_channel == link->id[older] && reset->id == link->channels[older].peer_id;
 }
 
 static void on_late_reset(struct dialer *dialer, struct dialer_link *link, uint64_t now_ns) {
@@ -339,6 +339,7 @@ bool dialer_receive(struct dialer *dialer, uint64_t now_ns, uint64_t from, void 
     } else {
         count(dialer, DIALER_COUNT_REFUSALS);
         dialer->refused = true;
+        link->has_copy &= link->held_count == 0; // no new channel is near, so try the old one again
         if (dialer->want_pass != NULL) dialer->want_pass(dialer->context, peer_of(dialer, link));
     }
     return false;

@@ -465,6 +465,27 @@ static void a_forged_reset_stops_no_node_and_no_channel_that_answers(void **stat
     assert_int_equal(send_to(0, 4 * NOW), DIALER_SEALED);
 }
 
+// The node serves the ending ticket of the channel, and does not know the newer one.
+static void no_attempt_waits_for_a_refused_open(void **state) {
+    uint64_t channel = arrive(parties_connect(node, client, ADDRESS, NOW))->id;
+    (void)seal(2 * NOW, 2);
+    reset_channel(channel, 2 * NOW);
+    struct sealed_head refusal = sealed_head(SEALED_REFUSE, client->links[0].open.head.id);
+    (void)dialer_receive(client, 2 * NOW, PARTIES_NODE, &refusal, sizeof refusal);
+    assert_non_null(arrive_at(3 * NOW, ADDRESS, seal(3 * NOW, 3)));
+}
+
+static void a_late_reset_discards_no_waiting_frame(void **state) {
+    uint64_t channel = connect_and_restart(), later_ns = NOW + CHANNEL_NS;
+    (void)seal(later_ns, 2);
+    answer_open(node, later_ns);
+    reset_channel(arrive_at(later_ns, ADDRESS, seal(later_ns, 3))->id, later_ns);
+    assert_int_equal(send_to(0, later_ns + NOW), DIALER_TAKEN);
+    reset_channel(channel, later_ns + NOW);
+    answer_open(node, later_ns + NOW);
+    assert_last_frame(later_ns + NOW, 1);
+}
+
 // The OPEN for a channel that is due to be replaced goes out before the frame.
 static void a_reset_after_the_accept_repeats_the_frame_once(void **state) {
     uint64_t channel = connect_and_restart(), later_ns = NOW + CHANNEL_NS;
@@ -583,6 +604,8 @@ SUITE(security_channel) {
         TEST(a_restarted_node_costs_one_round_trip),
         TEST(a_later_attempt_waits_for_the_new_channel),
         TEST(a_forged_reset_stops_no_node_and_no_channel_that_answers),
+        TEST(no_attempt_waits_for_a_refused_open),
+        TEST(a_late_reset_discards_no_waiting_frame),
         TEST(a_reset_after_the_accept_repeats_the_frame_once),
         TEST(an_answered_frame_is_not_sent_again),
         TEST(only_its_client_repeats_a_relayed_frame),
