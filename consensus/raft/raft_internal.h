@@ -59,6 +59,7 @@ struct raft_peer {
     bool probe_sent;    // PROBE: waits for the reply
     uint64_t next;      // nextIndex: first entry to send
     uint64_t match;     // matchIndex: the peer has all entries up to here on its disk
+    uint64_t received;  // and up to here in memory, by its last reply
     uint64_t heard_ns;  // time of its last reply to a new context
     bool vote_answered; // in the election that this node has started
     bool vote_granted;

@@ -75,6 +75,7 @@ void raft_recv_append_reply(struct raft *raft, const struct raft_message *messag
     uint64_t received = message->append_reply.hint;
     if (received > raft->log.last) received = raft->log.last;
     if (received < peer->match) received = peer->match;
+    peer->received = received;
     switch (peer->state) {
     case RAFT_PEER_PROBE:
         if (received + 1 < raft_oldest(raft)) break; // a late reply, from before its snapshot

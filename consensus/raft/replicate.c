@@ -82,9 +82,17 @@ static void send_bare_heartbeat(struct raft *raft, struct raft_peer *peer) {
     peer->context_sent = raft->context;
 }
 
+// The window begins behind this entry. A follower whose log on disk is full needs a commit to make
+// room, and writes nothing until it has the new leader's no-op. So the entries up to that one do not
+// wait for its disk.
+static uint64_t window_base(const struct raft *raft, const struct raft_peer *peer) {
+    bool needs_noop = peer->next <= raft->noop_index && raft->commit < raft->noop_index;
+    return needs_noop && peer->received > peer->match ? peer->received : peer->match;
+}
+
 static void send_new_entries(struct raft *raft, struct raft_peer *peer) {
     for (uint32_t burst = 0; peer->next <= raft->log.last; burst++) {
-        uint64_t in_flight = raft_commands(raft, peer->match, peer->next - 1);
+        uint64_t in_flight = raft_commands(raft, window_base(raft, peer), peer->next - 1);
         if (in_flight >= raft->options.window_entries) return;
         if (burst == RAFT_BURST) {
             raft->work_left = true;

@@ -110,7 +110,7 @@ void raft_count_votes(struct raft *raft) {
 void raft_begin_progress(struct raft *raft, struct raft_peer *peer) {
     peer->state = RAFT_PEER_PROBE;
     peer->next = raft->log.last + 1;
-    peer->match = peer->match_context = 0;
+    peer->match = peer->received = peer->match_context = 0;
     peer->context_sent = peer->context_acked = 0;
     peer->heard_ns = raft->now_ns;
     peer->promise_until_ns = 0;

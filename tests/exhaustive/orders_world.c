@@ -355,6 +355,7 @@ static void add_raft(struct digest *d, const struct raft *raft) {
         add(d, p->next << 32 | p->match << 8 | (uint64_t)p->state << 1 | p->probe_sent);
         add(d, p->context_sent << 32 | p->context_acked);
         add(d, p->match_context);
+        if (raft->noop_index > raft->options.window_entries) add(d, p->received); // else unused
         add(d, p->heard_ns);
     }
     add(d, raft->log.last);

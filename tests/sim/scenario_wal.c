@@ -156,6 +156,35 @@ void play_single_vote_copy(struct scenario *s) {
     scenario_settle(s);
 }
 
+static void write_small_entries(struct scenario *s, struct caller *c, uint32_t count) {
+    for (uint32_t i = 0; i < count; i++)
+        (void)caller_send(c, 1, &(struct ask){.op = WIRE_OP_LOCK_ACQUIRE, .name = "a"});
+    scenario_run(s, 1);
+}
+
+// Small writes fill the log on node 2's disk, and it falls behind by several windows. Node 3 gets the
+// same entries in few writes. Neither has a snapshot, so after a restart they know of no commit.
+void play_full_log_behind_window(struct scenario *s) {
+    struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
+    scenario_crash(s, 3, ALL_LANDS);
+    sim_disk_hold(scenario_machine(s, 2)->disk, "snapshot");
+    for (uint32_t i = 0; i < 1000 && scenario_counter(s, 2, "wal_full") == 0; i++)
+        write_small_entries(s, c, 1);
+    scenario_restart(s, 3);
+    sim_disk_hold(scenario_machine(s, 3)->disk, "snapshot");
+    AWAIT(s, 500, scenario_applied(s, 3) == raft_last(scenario_raft(s, 1)));
+    for (uint32_t i = 0; i < 100; i++) write_small_entries(s, c, 8);
+    for (uint16_t id = 1; id <= 3; id++) scenario_crash(s, id, NOTHING_LANDS);
+    for (uint16_t id = 2; id <= 3; id++) scenario_restart(s, id);
+    const struct raft *ahead = scenario_raft(s, 3);
+    GIVEN(s, raft_commit(ahead) == 0);
+    GIVEN(s, raft_commands(ahead, raft_last(scenario_raft(s, 2)), raft_last(ahead)) > 2 * 256);
+    scenario_run(s, 1000);
+    MUST(s, scenario_leader(s) == 3,
+         "the leader and a follower with a full log wait for each other");
+    scenario_settle(s);
+}
+
 // ---------------------------------------------------------------- names, on real files
 
 static bool write_term(struct store *store, struct store_request *request) {

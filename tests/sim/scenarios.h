@@ -132,7 +132,9 @@ void play_late_write_lands(struct scenario *s);
 void play_remnants_not_offered(struct scenario *s);
 void play_fsync_failure(struct scenario *s);
 void play_single_vote_copy(struct scenario *s);
+void play_full_log_behind_window(struct scenario *s);
 #define SCENARIOS_WAL \
+    {"full-log-behind-window", "a new leader's first entry reaches a follower whose log on disk is full", play_full_log_behind_window}, \
     {"wal-directory-fsync", "after a power failure, acknowledged files still have their names", play_wal_directory_fsync}, \
     {"torn-tail-boots", "a node starts after a torn write, with all acknowledged entries", play_torn_tail_boots}, \
     {"damage-is-no-crash", "a node with a damaged log does not help to elect a leader without acknowledged entries", play_damage_is_no_crash}, \
