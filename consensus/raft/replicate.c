@@ -82,9 +82,9 @@ static void send_bare_heartbeat(struct raft *raft, struct raft_peer *peer) {
     peer->context_sent = raft->context;
 }
 
-// The window begins behind this entry. A follower whose log on disk is full needs a commit to make
-// room, and writes nothing until it has the new leader's no-op. So the entries up to that one do not
-// wait for its disk.
+// Returns the last entry before the window. A follower whose log on disk is full needs a commit to
+// make room, and writes nothing until it has the new leader's no-op. So the entries up to that one
+// do not wait for its disk. Such a follower gets one window for each heartbeat that it answers.
 static uint64_t window_base(const struct raft *raft, const struct raft_peer *peer) {
     bool needs_noop = peer->next <= raft->noop_index && raft->commit < raft->noop_index;
     return needs_noop && peer->received > peer->match ? peer->received : peer->match;

@@ -16,7 +16,8 @@ struct raft_event *raft_io_add_event(struct raft_io *io, enum raft_event_type ty
 // True while this term's first entry has to be written before anything else. All applied entries
 // are in the newest snapshot, so another snapshot would free no room in the log until more entries
 // are committed. And a new leader commits nothing before an entry of its own term (thesis 3.6.2).
-// So that entry and those before it may use the reserve on disk, and no later entry may.
+// So that entry and those before it may use the reserve on disk, and no later entry may. The leader
+// sends them all without waiting for this disk (window_base() in consensus/raft/replicate.c).
 static bool term_start_is_urgent(const struct raft_io *io, struct log_rules rules) {
     const struct raft *raft = io->raft;
     uint64_t term = raft_term(raft);
