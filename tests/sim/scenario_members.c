@@ -2,6 +2,7 @@
 #include "address.h"
 #include "members.h"
 #include "scenarios.h"
+#include "sim_security.h"
 
 // Three nodes led by node 1, and two spare machines.
 static struct caller *three_of_five(struct scenario *s) {
@@ -403,6 +404,29 @@ void play_damaged_node_has_old_list(struct scenario *s) {
     MUST(s, !returns_whole(s, 1), "node 1 trusts nodes that may have been removed");
     for (uint32_t i = 0; i < 10000 && machine->node != NULL; i++) sim_members_step(s->sim);
     MUST(s, machine->node == NULL && returns_whole(s, 1), "the operator does not get node 1 back");
+}
+
+// Node 5 keeps its log in memory, and its list lacks node 4. It is removed while it is down.
+void play_own_removal_says_no_more(struct scenario *s) {
+    scenario_seal(s);
+    s->sim->memory = true;
+    struct caller *c = three_of_five(s);
+    struct sim_machine *machine = scenario_machine(s, 5);
+    for (uint16_t id = 5; id >= 4; id--) {
+        scenario_machine(s, id)->absent = false;
+        scenario_restart(s, id);
+        GIVEN(s, ask_at(c, WIRE_CHANGE_ADD, 0, id, id) == WIRE_OK);
+        scenario_run(s, 1000);
+    }
+    machine->lacks = false; // so it keeps its list
+    scenario_crash(s, 5, ALL_LANDS);
+    GIVEN(s, ask_change(c, 0, WIRE_CHANGE_REMOVE, 5) == WIRE_OK);
+    AWAIT(s, 3000, members_have_retired(&s->sim->members.table, 5));
+    scenario_run(s, 200);
+    scenario_restart(s, 5);
+    AWAIT(s, 10000, sim_handshaker_has_expelled(machine, 5));
+    GIVEN(s, members_have_retired(node_members(machine->node), 4));
+    MUST(s, !sim_handshaker_has_expelled(machine, 4), "the rules want node 5 to refuse a member");
 }
 
 // ---------------------------------------------------------------- full disks

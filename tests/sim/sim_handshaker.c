@@ -96,6 +96,16 @@ static void note_removals(struct sim_handshaker *handshaker, const struct keyrin
         handshaker->told |= (uint64_t)members_have_retired(&roster->members, id) << id;
 }
 
+// A node that is told of its removal makes up a table, perhaps from its configuration. Other nodes
+// that this table lacks may still be members.
+static void note_new_table(struct sim_handshaker *handshaker, const struct keyring_roster *roster) {
+    uint16_t id = handshaker->machine->id;
+    if (!members_have_retired(&roster->members, id))
+        note_removals(handshaker, roster);
+    else if (roster->birth != 0 && id < IDS)
+        handshaker->told |= 1ull << id;
+}
+
 static void check_grant(void *context, const struct sim_key_file *to,
                         const struct handshake_grant *grant) {
     static const struct keyring_offer nothing;
@@ -183,7 +193,7 @@ static void tend(struct sim_handshaker *handshaker, struct handshaker_time time)
     if (memcmp(&cluster, &handshaker->cluster, sizeof cluster) == 0) return;
     handshaker->cluster = cluster;
     handshaker_follow(handshaker->handshaker, time, &cluster);
-    note_removals(handshaker, &cluster.roster);
+    note_new_table(handshaker, &cluster.roster);
 }
 
 // The port stage has just been polled, so it has what the handshaker has published, unless more is
