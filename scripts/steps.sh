@@ -15,10 +15,11 @@ declare -A running=() # the process group of each step in the background
 work=$(mktemp -d) && reports=$(mktemp -d) || exit 1
 chmod 1777 "$reports" # some tests start programs as other users
 clean_up() {
-    local group deadline=$((SECONDS + 10))
+    local groups group deadline=$((SECONDS + 10))
     trap '' HUP INT QUIT TERM
-    for group in "${running[@]}"; do kill -- "-$group" 2> /dev/null; done
-    for group in "${running[@]}"; do
+    groups=$(jobs -p) # a step that has just begun is not in `running` yet
+    for group in $groups; do kill -- "-$group" 2> /dev/null; done
+    for group in $groups; do
         while [ $SECONDS -lt $deadline ] && kill -0 -- "-$group" 2> /dev/null; do sleep 0.1; done
     done
     rm -rf "$work" "$reports"
@@ -51,20 +52,21 @@ note_step() {
     return 1
 }
 
-# read_to_end COMMAND...: a reader of a pipe that outlasts an interruption. Otherwise the writer's next message would
-# fail, before it has stopped what it started.
-read_to_end() {
+# run_logged NAME FILTER COMMAND...: keeps the output in $work/NAME, and shows it through the filter. The readers outlast
+# an interruption from their first moment. Otherwise the command's next message would fail, before it has stopped what it
+# started.
+run_logged() (
     trap '' HUP INT QUIT TERM
-    "$@"
-}
+    (trap - HUP INT QUIT TERM; "${@:3}") 2>&1 | tee -p "$work/$1" | "$2"
+)
 
 # stop_with_term COMMAND...: a writer of a pipe that gets every interruption as SIGTERM. SIGHUP would end meson, but
 # not its tests.
 stop_with_term() {
+    trap 'kill $(jobs -p) 2> /dev/null; wait; exit 143' HUP INT QUIT TERM
     set -m # for a process group of its own
     "$@" < /dev/null &
     set +m
-    trap 'kill $!; wait' HUP INT QUIT TERM
     wait $!
 }
 
@@ -73,7 +75,7 @@ step() {
     local name=$1 started=$SECONDS status=0
     shift
     headline "$name"
-    "$@" 2>&1 | read_to_end tee -p "$work/$name" || status=1
+    run_logged "$name" cat "$@" || status=1
     note_step "$name" $((SECONDS - started)) $status
 }
 
@@ -151,6 +153,8 @@ run_tests() {
     [ ${#tests[@]} = 0 ] || run_meson "$name" "$dir" "${tests[@]}"
 }
 
+hide_totals() { sed -uE '/^(ninja|Ok:|Expected|Unexpected|Fail:|Skipped:|Timeout:|Full log|$)/d'; }
+
 run_meson() { # NAME BUILD TEST...
     local name=$1 dir=$2 started=$SECONDS log status ok bad skip
     log=$PWD/$dir/meson-logs/$(log_base "$name").json
@@ -158,11 +162,9 @@ run_meson() { # NAME BUILD TEST...
     last_log=$log
     rm -f "$log"
     # The time limits only end tests that hang, so they leave room for sanitizers and for a slow or busy machine.
-    stop_with_term meson test -C "$dir" --no-rebuild --print-errorlogs --logbase "${log%.json}" \
-        --num-processes $processes --timeout-multiplier 4 --repeat "$repeat" "${@:3}" 2>&1 |
-        read_to_end tee -p "$work/$name" |
-        read_to_end grep --line-buffered -vE '^(ninja|Ok:|Expected|Unexpected|Fail:|Skipped:|Timeout:|Full log|$)'
-    status=${PIPESTATUS[0]}
+    run_logged "$name" hide_totals stop_with_term meson test -C "$dir" --no-rebuild --print-errorlogs --logbase "${log%.json}" \
+        --num-processes $processes --timeout-multiplier 4 --repeat "$repeat" "${@:3}"
+    status=$?
     ok=$(jq -s 'map(select(.result | IN("OK", "EXPECTEDFAIL"))) | length' "$log") &&
         skip=$(jq -s 'map(select(.result == "SKIP")) | length' "$log") &&
         bad=$(($(jq -s length "$log") - ok - skip)) || ok=0 skip=0 bad=0 status=1

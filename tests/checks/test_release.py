@@ -20,6 +20,7 @@ echo '3 passed, 0 failed, 0 skipped'
 SLOW_TEST = """#!/bin/sh
 cd "${0%/*}"
 trap 'echo stopping; sleep 0.2; echo stopped; touch build-stopped; exit 1' HUP INT QUIT TERM
+[ $# = 0 ] || seq 100000  # more than a pipe holds: meson reports an interruption only once it reads
 touch build-running
 for _ in $(seq 200); do sleep 0.1; done
 """
@@ -195,6 +196,14 @@ class Steps(RecordTest):
     def test_a_step_can_clean_up_after_its_reader_has_ended(self):
         self.interrupt("exec > >(cat); step slow ./try", signal.SIGTERM)
         self.assertTrue((self.root / "build-stopped").exists())
+
+    def test_an_interruption_right_after_the_start(self):
+        lag = "set -T; trap '[[ $BASH_COMMAND != @(trap*TERM|running*) ]] || sleep 0.3' DEBUG; "
+        for lines in "step slow ./try", "step slow stop_with_term ./try", "start slow ./try; finish slow":
+            with self.subTest(lines):
+                (self.root / "build-stopped").unlink(missing_ok=True)
+                self.interrupt(lag + lines, signal.SIGTERM)
+                self.assertTrue((self.root / "build-stopped").exists())
 
     def test_a_record_cannot_count_repetitions(self):
         shutil.copy(ROOT / "scripts/test", self.root / "scripts")
