@@ -28,6 +28,7 @@ struct sim_handshaker {
     uint64_t tend_ns, wake_ns; // by the machine's clock
     uint64_t wall_s;           // as its node has it
     bool has_new_seed;         // since its last ticket
+    uint16_t removed_id;       // under which its node was told of its removal, in any start
     struct handshaker_cluster cluster;
     uint32_t file_count;
     struct keyring_file files[2]; // the newest, and an older one
@@ -100,7 +101,7 @@ static void note_removals(struct sim_handshaker *handshaker, const struct keyrin
 // that this table lacks may still be members.
 static void note_new_table(struct sim_handshaker *handshaker, const struct keyring_roster *roster) {
     uint16_t id = handshaker->machine->id;
-    if (!members_have_retired(&roster->members, id))
+    if (handshaker->removed_id != id || !members_have_retired(&roster->members, id))
         note_removals(handshaker, roster);
     else if (roster->birth != 0 && id < IDS)
         handshaker->told |= 1ull << id;
@@ -157,7 +158,8 @@ void sim_handshaker_check_frame(const struct sim_machine *machine, uint16_t sour
 }
 
 static void take_report(void *context, const struct handshaker_report *report) {
-    struct sim_machine *machine = ((struct sim_handshaker *)context)->machine;
+    struct sim_handshaker *handshaker = context;
+    struct sim_machine *machine = handshaker->machine;
     struct sim *sim = machine->sim;
     if (report->event == HANDSHAKER_USES_SECRET) sim->stats.keys[SIM_SECRET_LINKS]++;
     if (report->event != HANDSHAKER_REMOVED) return;
@@ -166,6 +168,7 @@ static void take_report(void *context, const struct handshaker_report *report) {
     if (!members_have_retired(&sim->members.table, machine->id))
         sim_broken(sim, "node %u is told that it was removed, but it was not", machine->id);
     sim->stats.keys[SIM_TOLD_REMOVED]++;
+    handshaker->removed_id = machine->id;
     node_tell_removed(machine->node);
 }
 
