@@ -401,7 +401,8 @@ void play_damaged_node_has_old_list(struct scenario *s) {
     MUST(s, returns_whole(s, 1), "node 1 has forgotten the members without any damage");
     scenario_crash(s, 1, ALL_LANDS);
     for (uint32_t i = 0; i < 2; i++) sim_disk_poke(machine->disk, "hard-state", i * STORE_BLOCK, 0);
-    MUST(s, !returns_whole(s, 1), "node 1 trusts nodes that may have been removed");
+    MUST(s, !returns_whole(s, 1) && replica_recovering(node_replica(machine->node)),
+         "node 1 trusts nodes that may have been removed");
     for (uint32_t i = 0; i < 10000 && machine->node != NULL; i++) sim_members_step(s->sim);
     MUST(s, machine->node == NULL && returns_whole(s, 1), "the operator does not get node 1 back");
 }

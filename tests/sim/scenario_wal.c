@@ -170,6 +170,7 @@ void play_full_log_behind_window(struct scenario *s) {
     sim_disk_hold(scenario_machine(s, 2)->disk, "snapshot");
     for (uint32_t i = 0; i < 1000 && scenario_counter(s, 2, "wal_full") == 0; i++)
         write_small_entries(s, c, 1);
+    GIVEN(s, scenario_counter(s, 2, "wal_full") > 0);
     scenario_restart(s, 3);
     sim_disk_hold(scenario_machine(s, 3)->disk, "snapshot");
     AWAIT(s, 500, scenario_applied(s, 3) == raft_last(scenario_raft(s, 1)));
