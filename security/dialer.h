@@ -50,7 +50,7 @@ struct dialer_link {
     bool has_pass;
     struct pass pass; // of a node
     uint32_t held_count;
-    bool has_copy;         // of a frame that was sent, in held[0]
+    bool has_copy;         // of a sent frame, in held[0]. With held_count > 0: a RESET came
     uint64_t copy_channel; // own id of the channel that it was sent on. 0: it was not sealed
     struct channel channels[2];
     struct {
