@@ -1,4 +1,4 @@
-# Runs the steps of scripts/test, and counts their results. It needs lib.sh, and two variables:
+# Runs the steps of scripts/test, and counts their results. It needs lib.sh, pipefail, and two variables:
 #
 #   repeat   how often each test runs
 #   record   empty, or the absolute path of a folder for the results. What has passed there does not run again
@@ -54,10 +54,10 @@ note_step() {
 
 # run_logged NAME FILTER COMMAND...: keeps the output in $work/NAME, and shows it through the filter. The readers outlast
 # an interruption from their first moment. Otherwise the command's next message would fail, before it has stopped what it
-# started.
+# started. An interruption in the milliseconds before the command begins takes effect only after it.
 run_logged() (
     trap '' HUP INT QUIT TERM
-    (trap - HUP INT QUIT TERM; "${@:3}") 2>&1 | tee -p "$work/$1" | "$2"
+    (trap - HUP INT TERM; trap 'exit 131' QUIT; "${@:3}") 2>&1 | tee -p "$work/$1" | "$2"
 )
 
 # stop_with_term COMMAND...: a writer of a pipe that gets every interruption as SIGTERM. SIGHUP would end meson, but

@@ -183,7 +183,9 @@ class Steps(RecordTest):
         for number in signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGQUIT:
             with self.subTest(number):
                 self.assertIn("INTERRUPT", self.interrupt("run_tests tests build a", number))
-                self.assertIn("stopped", self.interrupt("step slow ./try", number))
+                said = self.interrupt("slow() { sh -c './try; true'; echo more; }; step slow slow", number)
+                self.assertIn("stopped", said)
+                self.assertNotIn("more", said)
 
     def test_an_interruption_waits_for_the_background(self):
         self.interrupt("slow() { ./try > build-said; }; start slow slow; finish slow", signal.SIGTERM)
