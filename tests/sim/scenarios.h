@@ -298,7 +298,7 @@ void play_damaged_node_has_old_list(struct scenario *s);
 void play_unlisted_removed_node_gets_in(struct scenario *s);
 void play_own_removal_says_no_more(struct scenario *s);
 #define SCENARIOS_MEMBERS \
-    {"own-removal-says-no-more", "a node that hears of its removal learns of no other one", play_own_removal_says_no_more}, \
+    {"own-removal-says-no-more", "the rules take no other removal from a table that a removed node has made", play_own_removal_says_no_more}, \
     {"founder-refuses-new-voter", "a secure node with all its data needs no table to accept a new voter", play_founder_refuses_new_voter}, \
     {"equal-sums-hide-table", "a new node gets the table, whatever the sum of the ids in its list", play_equal_sums_hide_table}, \
     {"unlisted-removed-node-gets-in", "it accepts no node whose removal it has stored, or may have lost", play_unlisted_removed_node_gets_in}, \
