@@ -77,7 +77,7 @@ test('credentials', find_program('credentials.sh'), args: [meson.project_build_r
 rush = executable('rush', 'rush.c', dependencies: security_dep)
 foreach name, how : {
     'expel_udp': [30, 'expel', 'udp'], 'expel_dpdk': [21, 'expel', 'dpdk'], 'expel_grace': [75, 'expel', 'udp', 'grace'],
-    'expel_restore': [12, 'expel_restore', 'udp'],
+    'expel_restore': [12, 'expel_restore', 'udp'], 'expel_groups': [21, 'expel_groups', 'udp'],
     'ticket_keys': [21, 'ticket_keys', 'udp', '3', '1'], 'ticket_keys_alone': [21, 'ticket_keys', 'udp', '1', '1'],
     'ticket_keys_groups': [21, 'ticket_keys', 'udp', '3', '2'], 'ticket_keys_dpdk': [25, 'ticket_keys', 'dpdk', '3', '1'],
     'certificates': [21, 'certificates', 'udp'], 'certificates_grace': [75, 'certificates', 'udp', 'grace'],

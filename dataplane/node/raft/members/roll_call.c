@@ -198,14 +198,15 @@ void membership_on_members(struct membership *membership,
     membership->roll_call.due_ns = 0;
 }
 
-// The members tell a removed node nothing else, so it makes the table from its own.
+// The members tell a removed node nothing else, so it makes the table from its own. Its later
+// groups follow that table. With a higher version, they would miss the operator's next change.
 void membership_note_removed(struct membership *membership) {
     uint16_t id = membership->core->options.id;
     struct wire_members_message message = {.head.flags = WIRE_MEMBERS_COMMITTED,
                                            .members = *raft_members(membership->raft)};
     if (members_find(&message.members, id) != NULL) members_drop(&message.members, id);
     if (message.members.retired < id) message.members.retired = id;
-    message.members.version++;
+    if (message.members.version == 0) message.members.version = 1;
     membership_on_members(membership, &message);
 }
 
