@@ -400,6 +400,7 @@
 #pragma redefine_extname members_are_sound conclave__members_are_sound
 #pragma redefine_extname members_ask conclave__members_ask
 #pragma redefine_extname members_begin conclave__members_begin
+#pragma redefine_extname members_better_informed conclave__members_better_informed
 #pragma redefine_extname members_check_change conclave__members_check_change
 #pragma redefine_extname members_drop conclave__members_drop
 #pragma redefine_extname members_edit conclave__members_edit

@@ -241,6 +241,7 @@ void host_tend(struct host *host, const struct host *first) {
     if (host->beacon >= 0) beacon_drain(host->beacon);
     node_provide_memory(host->node);
     host->lacking_bytes = node_reserve_space(host->node, host->seen.state_bytes);
+    // On a removed node, each offer also repeats a handover that has failed.
     if (members_lag(&host->seen.members, &first->seen.members) ||
         members_have_retired(&first->seen.members, host->config.node.id))
         node_follow_members(host->node, &first->seen.members);

@@ -62,5 +62,9 @@ uint32_t members_step(struct wire_members *members, const struct members_view *v
 void members_follow(struct wire_members *members, const struct wire_members *first);
 // Has the first group done something that this later group has yet to begin?
 bool members_lag(const struct wire_members *members, const struct wire_members *first);
+// A node that has left the first group gets no newer table there. If it leads a later group, and its
+// last table is too old for that group, this returns the bit of the voter to hand over to. Otherwise 0.
+uint32_t members_better_informed(const struct wire_members *members,
+                                 const struct wire_members *first, const struct members_view *view);
 
 #endif

@@ -198,3 +198,17 @@ bool members_lag(const struct wire_members *members, const struct wire_members *
     }
     return false;
 }
+
+// The voters take turns, because the next one may have left too.
+uint32_t members_better_informed(const struct wire_members *members,
+                                 const struct wire_members *first,
+                                 const struct members_view *view) {
+    if (first->version >= members->version || !members_have_retired(first, view->leader)) return 0;
+    uint32_t own = (uint32_t)(members_find(members, view->leader) - members->list);
+    for (uint32_t i = 1; i < members->count; i++) {
+        const struct wire_member *m = &members->list[(own + i) % members->count];
+        if (member_votes(m) && m->goal == WIRE_GOAL_VOTER && view->work & bit_of(members, m))
+            return bit_of(members, m);
+    }
+    return 0;
+}

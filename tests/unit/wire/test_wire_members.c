@@ -197,6 +197,23 @@ static void an_older_table_brings_no_member_back(void **state) {
     assert_null(members_find(&second, 2));
 }
 
+static void removed_leaders_with_old_tables_hand_over_in_turn(void **state) {
+    begin_with_voters(5);
+    struct wire_members second = table;
+    struct members_view view = {.leader = 2, .work = 0x1f};
+    members_drop(&table, 2);
+    assert_int_equal(members_better_informed(&second, &table, &view), 0);
+    second.version++;
+    assert_int_equal(members_better_informed(&second, &table, &view), 1 << 2);
+    members_edit(&second, 3)->goal = WIRE_GOAL_GONE;
+    members_edit(&second, 4)->flags = 0;
+    view.work = 0xf;
+    assert_int_equal(members_better_informed(&second, &table, &view), 1 << 0);
+    view.leader = 1;
+    view.work = 0x1f;
+    assert_int_equal(members_better_informed(&second, &table, &view), 0);
+}
+
 static void halves_join_in_either_order_and_only_from_one_sender(void **state) {
     _Alignas(8) uint8_t whole[WIRE_FRAME_MAX], half[WIRE_FRAME_MAX];
     struct wire_writer writer;
@@ -249,6 +266,7 @@ SUITE(wire_members) {
         cmocka_unit_test(a_group_that_is_late_adds_before_it_removes),
         cmocka_unit_test(later_group_lags),
         cmocka_unit_test(an_older_table_brings_no_member_back),
+        cmocka_unit_test(removed_leaders_with_old_tables_hand_over_in_turn),
         cmocka_unit_test(halves_join_in_either_order_and_only_from_one_sender),
         cmocka_unit_test(halves_of_different_frames_do_not_displace_each_other),
     };

@@ -134,17 +134,6 @@ static bool has_work(const struct membership *membership, const struct wire_memb
     return work;
 }
 
-// A node that has left the first group gets no newer table there. If its last one is too old for this
-// group, another voter must lead. Returns those that can, or else 0.
-static uint32_t better_informed(const struct wire_members *table, const struct wire_members *first,
-                                const struct members_view *view) {
-    uint32_t voters = 0;
-    if (first->version >= table->version || !members_have_retired(first, view->leader)) return 0;
-    for (uint32_t i = 0; i < table->count; i++)
-        if (table->list[i].id != view->leader && member_votes(&table->list[i])) voters |= 1u << i;
-    return voters & view->work;
-}
-
 static void plan_table(struct membership *membership, struct wire_members *next) {
     struct member_changes *changes = &membership->changes;
     if (atomic_load(&changes->offered_is_full)) {
@@ -159,8 +148,10 @@ static void plan_table(struct membership *membership, struct wire_members *next)
         members_follow(next, &changes->first);
     }
     if (memcmp(next, raft_members(membership->raft), sizeof *next) != 0) return;
-    uint32_t others = better_informed(next, &changes->first, &view);
-    hand_over_to_best(membership, next, others != 0 ? others : members_step(next, &view));
+    uint32_t leaders = members_step(next, &view);
+    if (leaders == 0 && memcmp(next, raft_members(membership->raft), sizeof *next) == 0)
+        leaders = members_better_informed(next, &changes->first, &view);
+    hand_over_to_best(membership, next, leaders);
 }
 
 uint64_t membership_review_due_ns(const struct membership *membership) {
