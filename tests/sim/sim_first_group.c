@@ -71,7 +71,8 @@ void sim_first_group_step(struct sim *sim) {
     uint64_t age = sim_draw(sim, 2) * sim_draw(sim, members->first_count);
     const struct wire_members *offered = &members->first[members->first_count - 1 - age];
     const struct wire_members *own = node_members(machine->node);
-    if (!members_lag(own != NULL ? own : &(struct wire_members){0}, offered)) return;
+    bool lags = members_lag(own != NULL ? own : &(struct wire_members){0}, offered);
+    if (!lags && !members_have_retired(offered, machine->id)) return; // as in host_tend()
     node_follow_members(machine->node, offered);
     sim_machine_changed(sim, machine);
 }
