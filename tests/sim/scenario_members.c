@@ -430,6 +430,22 @@ void play_own_removal_says_no_more(struct scenario *s) {
     MUST(s, !sim_handshaker_has_expelled(machine, 4), "the rules want node 5 to refuse a member");
 }
 
+// Node 3 is removed while it is down. Its later groups would follow the table that it then makes.
+void play_own_removal_raises_version(struct scenario *s) {
+    scenario_seal(s);
+    struct caller *c = three_of_five(s);
+    struct sim_machine *machine = scenario_machine(s, 3);
+    uint64_t version = table_at(s, 3)->version;
+    scenario_crash(s, 3, ALL_LANDS);
+    GIVEN(s, ask_change(c, 0, WIRE_CHANGE_REMOVE, 3) == WIRE_OK);
+    AWAIT(s, 3000, members_have_retired(&s->sim->members.table, 3));
+    scenario_run(s, 200);
+    scenario_restart(s, 3);
+    AWAIT(s, 10000, sim_handshaker_has_expelled(machine, 3));
+    MUST(s, node_members(machine->node)->version == version,
+         "node 3 has given its table a version that belongs to a change by the operator");
+}
+
 // ---------------------------------------------------------------- full disks
 
 // A state of this size would not fit.

@@ -297,7 +297,9 @@ void play_equal_sums_hide_table(struct scenario *s);
 void play_damaged_node_has_old_list(struct scenario *s);
 void play_unlisted_removed_node_gets_in(struct scenario *s);
 void play_own_removal_says_no_more(struct scenario *s);
+void play_own_removal_raises_version(struct scenario *s);
 #define SCENARIOS_MEMBERS \
+    {"own-removal-raises-version", "a node that hears of its removal in a handshake keeps the version of its table", play_own_removal_raises_version}, \
     {"own-removal-says-no-more", "the rules take no other removal from a table that a removed node has made", play_own_removal_says_no_more}, \
     {"founder-refuses-new-voter", "a secure node with all its data needs no table to accept a new voter", play_founder_refuses_new_voter}, \
     {"equal-sums-hide-table", "a new node gets the table, whatever the sum of the ids in its list", play_equal_sums_hide_table}, \
