@@ -9,6 +9,7 @@
 api_server_start "$1"
 background controllers kube-controller-manager --kubeconfig kubeconfig --secure-port 0 --leader-elect=false \
     --controllers statefulset,deployment,replicaset,job,disruption,serviceaccount,garbagecollector,pvc-protection
+controllers=$!
 background kubelet python3 -B "$ROOT/tests/helm/kubelet.py" "$BIN"
 ln -s "$ROOT/packaging" .
 repository=conclave tag=test
@@ -31,9 +32,9 @@ kubectl() { # exec [-i] POD -- COMMAND... would need a real kubelet
     local pod=(exec/"${2/#deploy\/*/${2#deploy/}-}"*)
     "${pod[-1]}" "${@:4}"
 }
-follow() { # HEADING
+follow() { # HEADING [SED-SCRIPT]
     headline "$1"
-    page_block "$1" sh > commands
+    page_block "$1" sh | sed "${2:-}" > commands
     # shellcheck disable=SC1091
     . ./commands
 }
@@ -107,11 +108,27 @@ story_restarts() {
     [ "$(admin get team-a/etcd)" = 1 ] || die "a key is lost"
 }
 
+# After an upgrade, the StatefulSet replaces pod 3. Here the command misses that pod, which is back before pod 1 has gone.
+while_pod_3_is_replaced() { # COMMAND...
+    kubectl wait statefulset/conclave --timeout 5m \
+        --for "jsonpath={.status.observedGeneration}=$(kubectl get statefulset/conclave -o 'jsonpath={.metadata.generation}')"
+    kill -STOP $controllers
+    kubectl delete pod conclave-3 --ignore-not-found
+    kubectl patch pod conclave-1 -p '{"metadata": {"finalizers": ["example.com/slow"]}}'
+    timeout "$CLUSTER_PATIENCE" "$@" > deletion.log &
+    kubectl wait --for delete pod/conclave-2 --timeout 5m
+    kill -CONT $controllers
+    eventually "the new pod 3" quietly kubectl get pod conclave-3
+    kubectl patch pod conclave-1 -p '{"metadata": {"finalizers": null}}'
+    wait $! || die "$* has ended with status $?"
+}
+
 story_members() {
     begin
     client_stop
-    follow 'Backup and restore'
-    [ "$(admin get team-a/redis)" = 1 ] || die "the restored cluster lacks a key"
+    follow 'Backup and restore' 's/^admin snapshot save.*/&; admin put team-a\/redis later/; s/^kubectl delete/while_pod_3_is_replaced &/'
+    [ "$(grep -cE 'redis later|while_pod_3' commands)" = 2 ] || die "the page has other commands than this test expects"
+    [ "$(admin get team-a/redis)" = 1 ] || die "a key does not have its value from the backup"
     rolled_out
     expect 0 kubectl wait --for condition=Ready pod -l app.kubernetes.io/component=gateway --timeout 5m
     client_start
