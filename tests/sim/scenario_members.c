@@ -407,6 +407,15 @@ void play_damaged_node_has_old_list(struct scenario *s) {
     MUST(s, machine->node == NULL && returns_whole(s, 1), "the operator does not get node 1 back");
 }
 
+static void return_after_removal(struct scenario *s, struct caller *c, uint16_t id) {
+    scenario_crash(s, id, ALL_LANDS);
+    GIVEN(s, ask_change(c, 0, WIRE_CHANGE_REMOVE, id) == WIRE_OK);
+    AWAIT(s, 3000, members_have_retired(&s->sim->members.table, id));
+    scenario_run(s, 200);
+    scenario_restart(s, id);
+    AWAIT(s, 10000, sim_handshaker_has_expelled(scenario_machine(s, id), id));
+}
+
 // Node 5 keeps its log in memory, and its list lacks node 4. It is removed while it is down.
 void play_own_removal_says_no_more(struct scenario *s) {
     scenario_seal(s);
@@ -420,12 +429,7 @@ void play_own_removal_says_no_more(struct scenario *s) {
         scenario_run(s, 1000);
     }
     machine->lacks = false; // so it keeps its list
-    scenario_crash(s, 5, ALL_LANDS);
-    GIVEN(s, ask_change(c, 0, WIRE_CHANGE_REMOVE, 5) == WIRE_OK);
-    AWAIT(s, 3000, members_have_retired(&s->sim->members.table, 5));
-    scenario_run(s, 200);
-    scenario_restart(s, 5);
-    AWAIT(s, 10000, sim_handshaker_has_expelled(machine, 5));
+    return_after_removal(s, c, 5);
     GIVEN(s, members_have_retired(node_members(machine->node), 4));
     MUST(s, !sim_handshaker_has_expelled(machine, 4), "the rules want node 5 to refuse a member");
 }
@@ -436,12 +440,7 @@ void play_own_removal_raises_version(struct scenario *s) {
     struct caller *c = three_of_five(s);
     struct sim_machine *machine = scenario_machine(s, 3);
     uint64_t version = table_at(s, 3)->version;
-    scenario_crash(s, 3, ALL_LANDS);
-    GIVEN(s, ask_change(c, 0, WIRE_CHANGE_REMOVE, 3) == WIRE_OK);
-    AWAIT(s, 3000, members_have_retired(&s->sim->members.table, 3));
-    scenario_run(s, 200);
-    scenario_restart(s, 3);
-    AWAIT(s, 10000, sim_handshaker_has_expelled(machine, 3));
+    return_after_removal(s, c, 3);
     MUST(s, node_members(machine->node)->version == version,
          "node 3 has given its table a version that belongs to a change by the operator");
 }
