@@ -60,6 +60,31 @@ void play_quorumless_leader(struct scenario *s) {
     scenario_settle(s);
 }
 
+// The followers reject a short append that comes after lost ones. From then on, each heartbeat
+// carries the missing entries, and is lost with them.
+void play_narrow_path_deposes_leader(struct scenario *s) {
+    struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
+    const struct raft *raft = scenario_raft(s, 1);
+    scenario_run(s, 50);
+    uint64_t term = raft_term(raft), context = raft_context(raft);
+    AWAIT(s, 50, raft_context(raft) > context); // the last heartbeat that arrives
+    sim_net_narrow(s->sim->net, scenario_machine(s, 1)->endpoint);
+    caller_fill(c, 1, 21);
+    scenario_run(s, 5);
+    GIVEN(s, scenario_counter(s, 1, "appends_resent") >= 2 && raft_commit(raft) < raft_last(raft));
+    s->paused[1] = true; // real timers are not exact: the next heartbeat is 1 ms late
+    scenario_run(s, 16);
+    s->paused[1] = false;
+    scenario_run(s, 50);
+    bool in_time = scenario_counter(s, 1, "paths_narrow") == 2;
+    scenario_run(s, 250);
+    MUST(s, scenario_leads(s, 1) && raft_term(raft) == term,
+         "the leader was deposed before it had found out that its paths are narrow");
+    MUST(s, in_time, "the narrow paths were not found before the fourth heartbeat");
+    MUST(s, scenario_counter(s, 1, "node.probes") <= 24, "the probes do not end");
+    scenario_settle(s);
+}
+
 // What node 1 sends to node 2 arrives at node 3, and the other way round.
 static void swap_destinations(struct scenario *s) {
     sim_net_detour(s->sim->net, scenario_machine(s, 1)->endpoint, scenario_machine(s, 2)->endpoint,

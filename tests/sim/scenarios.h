@@ -27,6 +27,7 @@ void play_prevote_checkquorum_deadlock(struct scenario *s);
 void play_partial_partition(struct scenario *s);
 void play_one_way_link(struct scenario *s);
 void play_quorumless_leader(struct scenario *s);
+void play_narrow_path_deposes_leader(struct scenario *s);
 void play_read_before_own_commit(struct scenario *s);
 void play_read_context_reused(struct scenario *s);
 void play_vote_misdelivered(struct scenario *s);
@@ -42,6 +43,7 @@ void play_question_misdelivered(struct scenario *s);
     {"partial-partition", "with one of three links cut, the leader stays", play_partial_partition}, \
     {"one-way-link", "a node that cannot hear the leader does not raise its term", play_one_way_link}, \
     {"quorumless-leader", "a leader that hears no other node steps down, even if its heartbeats arrive", play_quorumless_leader}, \
+    {"narrow-path-deposes-leader", "a leader finds narrow paths within its election timeout", play_narrow_path_deposes_leader}, \
     {"read-before-own-commit", "a new leader's reads wait until it knows what was committed", play_read_before_own_commit}, \
     {"read-context-reused", "only replies to later messages confirm a read", play_read_context_reused}
 

@@ -80,6 +80,13 @@ static bool decode_message(struct stage_raft *stage, struct peer *peer,
     }
 }
 
+// The long probe is sent first. If the short one returns without it, the next round begins at once:
+// heartbeats with entries are lost too, and one round per heartbeat would take an election timeout.
+static void on_probe_answer(struct comms *comms, struct peer *peer) {
+    path_note_answer(&peer->path, comms_current_packet(comms)->length);
+    if (!peer->path.long_answered && !peer->path.narrow) comms_probe(comms, peer);
+}
+
 // False: the message is not for Raft, or not yet.
 static bool is_for_raft(struct stage_raft *stage, struct peer *peer, const struct wire_head *head) {
     switch (head->type) {
@@ -98,7 +105,7 @@ static bool is_for_raft(struct stage_raft *stage, struct peer *peer, const struc
         reports_on_message(&stage->shared->reports, peer, head);
         return false;
     case WIRE_PROBE:
-        path_note_answer(&peer->path, comms_current_packet(stage->comms)->length);
+        on_probe_answer(stage->comms, peer);
         return false;
     default:
         return true;
