@@ -1,13 +1,18 @@
 // The service's time of day at this gateway. day.h says when the clock is changed.
 //
 // Each barrier gives a lower bound: the clock at the barrier's cluster time. The gateway keeps the
-// highest, and carries it on with its monotonic clock. So its time never goes back, and goes on
-// through an outage in the same way at all gateways.
+// highest, and carries it on with its monotonic clock, also through an outage.
+//
+// In each new term, one gateway stores its count. That is always a little low, because nobody knows
+// when exactly a barrier was answered. A new gateway has only the stored clock, so all others give
+// up their own counts for it too. Redis' clients wait for that.
 #include "day.h"
 #include "logging.h"
 #include "registrar.h"
 
 #define LATELY_NS (10 * SECOND_NS)
+#define WAIT_NS   (2 * SECOND_NS) // of clients, for the clock of a new term
+#define SLOW_NS   (100 * MS_NS)   // a barrier that takes longer is repeated
 
 static struct register_name name_of_clock(const struct mirror *mirror) {
     struct bytes prefix = mirror_prefix(mirror);
@@ -36,12 +41,19 @@ static void use_barrier(struct registrar *registrar) {
     struct timekeeper *time = &registrar->time;
     struct register_clock clock;
     time->barrier_ns = keyspace->barrier_ns;
+    time->is_current = false;
     if (find_clock(keyspace, &clock) != CLOCK_FOUND || clock.birth != barrier->birth) return;
-    if (!time->has_time && !day_is_current(&clock, barrier->birth, barrier->term)) return;
+    time->is_current = day_is_current(&clock, barrier->birth, barrier->term);
+    if (!time->has_time && !time->is_current) return;
+    bool is_new = clock.epoch > time->epoch;
+    if (time->is_current) {
+        is_new |= !day_is_current(&time->clock, clock.birth, clock.term);
+        time->clock = clock;
+        time->has_failed = false;
+        time->wait.birth = 0;
+    }
     int64_t day_ns = register_clock_day_ns(&clock, barrier->time_ns);
-    if (time->has_time && clock.epoch <= time->epoch &&
-        day_ns <= day_carry_on(time->day_ns, keyspace->barrier_ns - time->at_ns))
-        return;
+    if (!is_new && day_ns <= day_carry_on(time->day_ns, keyspace->barrier_ns - time->at_ns)) return;
     time->has_time = true;
     time->epoch = max_u64(time->epoch, clock.epoch);
     time->day_ns = day_ns;
@@ -53,6 +65,23 @@ int64_t register_day_ns(struct registrar *registrar) {
     if (time->barrier_ns != registrar->keyspace->barrier_ns) use_barrier(registrar);
     if (!time->has_time) return registrar->options->wall_ns();
     return day_carry_on(time->day_ns, registrar_now_ns(registrar) - time->at_ns);
+}
+
+bool register_day_is_pending(struct registrar *registrar) {
+    const struct wire_barrier *barrier = &registrar->keyspace->barrier;
+    struct timekeeper *time = &registrar->time;
+    if (time->barrier_ns != registrar->keyspace->barrier_ns) use_barrier(registrar);
+    if (time->is_current || !time->has_time || time->has_failed) return false;
+    uint64_t now_ns = registrar_now_ns(registrar);
+    if (time->wait.birth != barrier->birth || time->wait.term != barrier->term) {
+        time->wait.birth = barrier->birth;
+        time->wait.term = barrier->term;
+        time->wait.end_ns = now_ns + WAIT_NS;
+    }
+    if (now_ns >= time->wait.end_ns) return false;
+    registrar->work_ns = 0;
+    metrics[COUNT_CLOCK_RETRIES]++;
+    return true;
 }
 
 // The gateway can be stopped between two readings of clocks, so it reads one of them twice.
@@ -79,6 +108,8 @@ static struct day_view view_of(struct registrar *registrar, uint64_t sent_ns) {
                             keyspace->barrier.time_ns,
                             time->epoch,
                             day_ns - (int64_t)(now_ns - sent_ns),
+                            .error_ns = (int64_t)(now_ns - sent_ns),
+                            .doubt_ns = time->clock.doubt_ns,
                             .has_time = time->has_time,
                             .was_right = time->right_ns != 0 && now_ns < time->right_ns + LATELY_NS,
                             .must_set = time->must_set,
@@ -110,12 +141,23 @@ static struct registrar *registrar_of(struct job *job) {
     return OBJECT_OF(job, registrar, time.job);
 }
 
+// The time of day would lose as much as the barrier has taken. On a line that is always slow,
+// the growing patience ends the repetition.
+static void repeat_slow_barrier(struct timekeeper *time, uint64_t now_ns) {
+    if (now_ns - time->began_ns <= time->patience_ns) return;
+    metrics[COUNT_CLOCK_RETRIES]++;
+    time->patience_ns *= 2;
+    time->began_ns = now_ns;
+    time->job.synced = false;
+}
+
 static void plan_clock(struct job *job) {
     struct registrar *registrar = registrar_of(job);
     struct register_name name = name_of_clock(job->plan.mirror);
     struct register_clock next;
     uint8_t value[REGISTER_VALUE_BYTES];
     registrar->time.sets = registrar->time.must_set;
+    repeat_slow_barrier(&registrar->time, registrar_now_ns(registrar));
     if (!job->synced || !revise(registrar, registrar->time.began_ns, &next)) return;
     (void)plan_read_internal(&job->plan, registrar_name(&name));
     plan_put(&job->plan, registrar_name(&name),
@@ -134,7 +176,7 @@ static void finish_review(struct job *job, uint16_t status) {
     if (!job->committed) return;
     registrar->work_ns = 0;
     if (time->sets) time->must_set = false;
-    if (time->step_ns == 0) return;
+    if (!time->sets && time->step_ns <= DAY_NOISE_NS) return;
     metrics[COUNT_CLOCK_STEPS]++;
     log_line(LEVEL_INFO, "moved the gateways' time of day by %+.3f s, %s",
              (double)time->step_ns / SECOND_NS,
@@ -184,6 +226,7 @@ void clock_work(struct registrar *registrar, uint64_t now_ns) {
     compare_machine(registrar, now_ns);
     if (time->is_reviewing || now_ns < time->retry_ns || !needs_review(registrar)) return;
     time->is_reviewing = true;
+    time->patience_ns = SLOW_NS;
     time->began_ns = now_ns;
     time->job = (struct job){registrar->keyspace->own, plan_clock, finish_review, .is_own = true};
     job_run(&time->job);

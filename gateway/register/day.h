@@ -16,11 +16,14 @@
 #include "register_format.h"
 
 #define DAY_RIGHT_NS 1000000000 // a machine's clock is wrong if it differs by more
+#define DAY_NOISE_NS 20000000   // by so much, cluster time can waver in the Byzantine mode
 
 struct day_view {                     // of one gateway, at one barrier
     uint64_t birth, term, cluster_ns; // from that barrier
     uint64_t epoch;
-    int64_t own_ns; // the time that it has carried on. Without `has_time`, its machine's
+    int64_t own_ns;   // the time that it has carried on. Without `has_time`, its machine's
+    int64_t error_ns; // `own_ns` can be too low by so much, because the barrier took that long
+    int64_t doubt_ns; // of the clock from which it has carried the time on
     bool has_time, others_have_time;
     bool was_right;    // its machine's clock, a moment ago
     bool must_set;     // to `own_ns`, which is its machine's then

@@ -77,9 +77,13 @@ struct register_offer register_offer(const struct registrar *registrar,
 
 // ---------------------------------------------------------------- the time of day
 
-// Since 1970. It never goes back. Behind a barrier, it is not less than what any gateway has said
-// before that barrier. A gateway that does not have the service's time returns its machine's.
+// Since 1970. Behind a barrier, it is not less than what any gateway has said before that barrier,
+// provided that all have heeded register_day_is_pending(). A gateway that does not have the
+// service's time returns its machine's.
 int64_t register_day_ns(struct registrar *registrar);
+// True: the clock of a new term is not stored yet, or the clock is newer than the last barrier. Ask
+// again behind another barrier. If nobody can store it, the gateway soon uses its own count.
+bool register_day_is_pending(struct registrar *registrar);
 void register_set_day(struct registrar *registrar); // to this machine's, even if that is earlier
 
 #endif

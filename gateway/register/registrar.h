@@ -35,15 +35,20 @@ struct roster {
 
 struct timekeeper {
     bool has_time, has_failed, must_set, is_wrong;
+    bool is_current;             // the mirror's clock fits the barrier that was last used
+    struct register_clock clock; // the last one that was current. With `has_time`
     uint64_t epoch;
     int64_t day_ns;      // it was at least this late ...
     uint64_t at_ns;      // ... at this moment
     uint64_t barrier_ns; // of the keyspace, when that was last used. 0: use it again
     uint64_t right_ns;   // when the machine's clock last agreed
+    struct {
+        uint64_t birth, term, end_ns;
+    } wait; // of clients, for the clock of this term
 
     struct job job;
     bool is_reviewing, sets;
-    uint64_t began_ns, retry_ns;
+    uint64_t began_ns, patience_ns, retry_ns;
     int64_t step_ns; // of the job's plan
 };
 

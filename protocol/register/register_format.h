@@ -27,7 +27,7 @@
 //           14 warnings   15 certificate_begin_s         16 credentials_begin_s
 //           17 zookeeper_prefix         18 zookeeper_limits   19 consul_prefix   20 consul_limits
 //   address  protocol, flags, instance, instances, port in 2 bytes, the host's length, the host
-//   clock    1 birth   2 term   3 epoch   4 cluster_ns   5 day_ns   6 slew_ns
+//   clock    1 birth   2 term   3 epoch   4 cluster_ns   5 day_ns   6 slew_ns   7 doubt_ns
 //
 // Every identity can read these keys. So they must not name users, keys or channels.
 #ifndef CONCLAVE_REGISTER_FORMAT_H
@@ -122,6 +122,7 @@ struct register_clock {
     uint64_t birth, term; // of the cluster. Its time loses nothing while they stay the same
     uint64_t epoch;       // rises when an operator sets the time. Only then can it go back
     int64_t cluster_ns, day_ns, slew_ns;
+    int64_t doubt_ns; // at most so much time went uncounted, in all changes of the term together
 };
 #define REGISTER_SLEW_DIVISOR 2000 // it gains or loses one part in so many
 

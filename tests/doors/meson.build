@@ -7,8 +7,9 @@ if not gateway
 endif
 door_native = executable('door_native', 'clients/native.c', dependencies: client_dep)
 # Programs without a sanitizer load it too.
+preload_args = get_option('fuzz') ? ['-fno-sanitize=fuzzer-no-link', '-Wno-unused-command-line-argument'] : []
 wrong_clock = shared_module('wrong_clock', 'wrong_clock.c', override_options: ['b_sanitize=none'],
-  c_args: get_option('fuzz') ? ['-fno-sanitize=fuzzer-no-link', '-Wno-unused-command-line-argument'] : [])
+  c_args: preload_args)
 # Python cannot load a sanitized library. Such a build takes part through --gateways or --nodes.
 if sanitized
   subdir_done()

@@ -27,6 +27,7 @@ class Gateway:
         environment = dict(os.environ)
         if ahead_s:
             environment.update(CLOCK_AHEAD_S=str(ahead_s), LD_PRELOAD=os.environ["WRONG_CLOCK"])
+        if "LD_PRELOAD" in environment:
             environment["ASAN_OPTIONS"] = environment.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
         with open(self.log_path, "w") as log:
             self.process = start(os.environ[program], "--config", file.name, stderr=log, env=environment)

@@ -1,7 +1,10 @@
 # Several gateways as one service. The classes Faults and Full wait for leases and pauses to end.
 hide = executable('hide', 'hide.c', dependencies: gateway_cluster_dep,
   include_directories: [inc_security, include_directories('../../client/library', '../../protocol/names')])
+slow_sender = shared_module('slow_sender', 'slow_sender.c', override_options: ['b_sanitize=none'],
+  c_args: preload_args)
 service_environment = redis_environment + {'CONCLAVED': conclaved.full_path(), 'WRONG_CLOCK': wrong_clock.full_path(),
+  'SLOW_SENDER': slow_sender.full_path(),
   'HIDE': hide.full_path(), 'PYTHONPATH': meson.current_source_dir() + ':' + redis_environment['PYTHONPATH']}
 service_classes = {
   'members': ['Members', 'Faults', 'Full'],
@@ -16,7 +19,7 @@ foreach name, classes : service_classes
   foreach class : classes
     test('service_@0@_@1@'.format(name, class.to_lower()), find_program('../own_network.sh'),
       args: [serve_python.full_path(), '-m', 'unittest', 'test_@0@.@1@'.format(name, class)],
-      env: service_environment, depends: redis_programs + [wrong_clock, hide], timeout: 300,
+      env: service_environment, depends: redis_programs + [wrong_clock, slow_sender, hide], timeout: 300,
       suite: ['cluster', 'mutants'] + (class in ['Faults', 'Full'] ? ['full'] : []))
   endforeach
 endforeach

@@ -1,11 +1,16 @@
 """All gateways have one time of day."""
+import os
 import shutil
 import signal
 import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from unittest.mock import patch
 
 from harness import Error, ServiceTest, eventually, time_of
 
 HOUR = 3600
+WRITE_WITH_TIME = ("EVAL", "redis.call('set', 'key', 1) return redis.call('time')", 0)
 
 
 class Clocks(ServiceTest):
@@ -24,6 +29,13 @@ class Clocks(ServiceTest):
         eventually(lambda: time_of(clients[0]) > time.time() + HOUR / 2)
         right.process.send_signal(signal.SIGUSR2)
         eventually(lambda: time_of(clients[1]) < time.time() + HOUR / 2)
+
+    def test_a_script_reads_the_time_behind_a_barrier_even_at_a_lone_gateway(self):
+        gateway = self.gateway(1)
+        client, before = gateway.connect(), gateway.metric("barriers_total")
+        for _ in range(100):
+            client(*WRITE_WITH_TIME)
+        self.assertGreaterEqual(gateway.metric("barriers_total"), before + 100)
 
     def test_the_time_outlives_all_gateways(self):
         self.gateway(1).stop()
@@ -69,3 +81,37 @@ class Faults(ServiceTest):
         self.kill_node()
         self.start_node()
         self.assertGreater(time_of(self.gateway(2, ahead_s=HOUR).connect()), time.time() + HOUR / 2)
+
+    def gateway_after_outage(self):
+        """It is slow until self.slowness is deleted."""
+        self.slowness = Path(self.folder, "slow")
+        with patch.dict(os.environ, LD_PRELOAD=os.environ["SLOW_SENDER"], SLOW_WHILE=str(self.slowness)):
+            gateway = self.gateway(1)
+        self.kill_node()
+        time.sleep(2)
+        self.slowness.touch()
+        self.addCleanup(self.slowness.unlink, missing_ok=True)
+        self.start_node()
+        return gateway
+
+    def test_a_new_gateway_agrees_with_one_that_was_slow_to_count_an_outage(self):
+        running = self.gateway_after_outage()
+        eventually(lambda: running.metric("clock_steps_total"))
+        self.slowness.unlink()
+        retries = running.metric("clock_retries_total")
+        clients = [self.gateway(2).connect(), running.connect()]
+        times = [time_of(clients[number % 2]) for number in range(50)]
+        self.assertEqual(times, sorted(times))
+        self.assertEqual(running.metric("clock_steps_total"), 1)  # a second step would shorten locks
+        self.assertGreater(retries, 0)
+
+    def test_clients_wait_until_an_outage_is_counted(self):
+        running, began = self.gateway_after_outage(), time.monotonic()
+
+        def assert_waits(command):
+            self.assertNotIsInstance(running.connect()(*command), Error)
+            may_have_given_up = time.monotonic() > began + 2
+            self.assertTrue("moved the gateways' time" in running.log() or may_have_given_up, command)
+
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(assert_waits, [["TIME"], ["EVAL", "return redis.call('time')", 0]]))

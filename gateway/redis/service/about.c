@@ -95,15 +95,10 @@ int64_t about_day_us(const struct run *run) {
     return register_day_ns(run->session->redis->registrar) / (int64_t)US_NS;
 }
 
-void about_follow_others(struct run *run) {
-    if (run->store != NULL && register_has_others(run->session->redis->registrar, REGISTER_REDIS))
-        run->store->wants_barrier = true;
-}
-
-// Without a barrier, the time would be late by the distance to the nodes.
+// Without a barrier, the time would be late by as long as the last one took to arrive.
 void about_time(struct run *run) {
     int64_t now_us = about_day_us(run);
-    about_follow_others(run);
+    if (run->store != NULL) run->store->wants_barrier = true;
     reply_array(run->reply, 2);
     reply_string(run->reply,
                  number_write_integer(now_us / G_USEC_PER_SEC, (char[NUMBER_BYTES]){0}));

@@ -72,9 +72,13 @@ static void yield_to_slow_scripts(struct batch *batch) {
     g_array_set_size(batch->members, 0);
 }
 
-// A script that is stopped would run again behind the barrier.
 static bool may_plan(struct batch *batch) {
+    if (register_day_is_pending(session_of(batch_member_at(batch, 0))->redis->registrar)) {
+        batch->job.synced = false;
+        return false;
+    }
     if (batch->lane != NULL) return true;
+    // A script that is stopped would run again behind the barrier.
     if (!batch->job.synced) return false;
     if (batch->plans < SLOW_PLANS_MAX) return true;
     yield_to_slow_scripts(batch);

@@ -254,6 +254,12 @@ static uint64_t count_receivers(const struct run *run, struct bytes name) {
            remote_matches(redis, place_of_channels(run->session), run->args[1]);
 }
 
+// Makes a command with a store run behind a barrier, if there are other gateways.
+static void follow_others(struct run *run) {
+    if (run->store != NULL && register_has_others(run->session->redis->registrar, REGISTER_REDIS))
+        run->store->wants_barrier = true;
+}
+
 // Most scripts that publish release a lock, and ignore the count. They need not wait for a barrier.
 void channels_publish(struct run *run) {
     if (sentinel_owns_channel(run->args[1])) {
@@ -263,7 +269,7 @@ void channels_publish(struct run *run) {
     }
     g_autofree struct bytes *name = layout_name(place_of_channels(run->session), run->args[1]);
     store_publish(run->store, *name, run->args[2]);
-    if (!run->is_in_script) about_follow_others(run);
+    if (!run->is_in_script) follow_others(run);
     if (run->store->failure == STORE_GOOD)
         reply_integer(run->reply, (int64_t)count_receivers(run, *name));
     else
@@ -274,7 +280,7 @@ void channels_publish(struct run *run) {
 
 // False: it waits, or has replied with an error.
 static bool knows_all_subscribers(struct run *run) {
-    about_follow_others(run);
+    follow_others(run);
     if (census_is_complete(run->session->redis->census)) return true;
     if (!run->is_nested && census_wait(run)) return false;
     metrics[COUNT_REDIS_UNAVAILABLE]++;

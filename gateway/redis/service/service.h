@@ -363,8 +363,6 @@ void sentinel_work(struct redis *redis);
 // ---------------------------------------------------------------- about.c
 
 bool about_can_serve(const struct redis *redis);
-// Makes a command with a store run behind a barrier, if there are other gateways.
-void about_follow_others(struct run *run);
 
 // ---------------------------------------------------------------- review.c
 

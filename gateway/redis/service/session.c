@@ -172,7 +172,7 @@ bool session_may_read(struct run *run, struct place place, size_t name_bytes_max
 static void take_barrier(void *context, uint16_t status) {
     struct redis_session *session = context;
     struct reply reply = {session->version};
-    session_head(session)->is_synced = true;
+    session_head(session)->is_synced = !register_day_is_pending(session->redis->registrar);
     if (status != WIRE_OK) {
         session_refuse(&reply, status);
         session_send(session, &reply, 0);

@@ -41,11 +41,24 @@ static struct day_view with_skews(struct day_view view, int64_t *skews_ns, size_
     with_skews(view, (int64_t[]){__VA_ARGS__}, sizeof((int64_t[]){__VA_ARGS__}) / sizeof(int64_t))
 
 static void it_makes_up_for_an_outage(void **state) {
-    assert_int_equal(step(running(1, S / 2)), -1);
+    assert_int_equal(step(running(1, S / 100)), -1);
+    assert_int_equal(step(running(1, S / 2)), S / 2);
     assert_int_equal(step(running(1, 60 * S)), 60 * S);
-    assert_int_equal(step(running(2, S / 2)), S / 2);
+    assert_int_equal(step(running(2, S / 100)), S / 100);
     assert_int_equal(step(running(2, -S)), 0);
     assert_int_equal(next.term, 2);
+}
+
+static void time_that_was_given_up_does_not_come_back(void **state) {
+    struct day_view slow = running(2, 5 * S), absent = running(3, 8 * S);
+    struct register_clock second;
+    slow.error_ns = S;
+    assert_true(day_revise(&stored, &slow, &second));
+    assert_true(day_revise(&second, &absent, &next));
+    assert_int_equal(next.day_ns, absent.own_ns - S);
+    absent.doubt_ns = second.doubt_ns; // it has seen the second term
+    assert_true(day_revise(&second, &absent, &next));
+    assert_int_equal(next.day_ns, absent.own_ns);
 }
 
 static void a_new_gateway_moves_it_only_if_nobody_else_can(void **state) {
@@ -94,6 +107,7 @@ static void only_an_operator_sets_it_back(void **state) {
 SUITE(register_day) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_makes_up_for_an_outage),
+        cmocka_unit_test(time_that_was_given_up_does_not_come_back),
         cmocka_unit_test(a_new_gateway_moves_it_only_if_nobody_else_can),
         cmocka_unit_test(it_slews_towards_most_machines),
         cmocka_unit_test(it_follows_machines_that_were_suspended),

@@ -136,6 +136,53 @@ static void an_outage_counts_once(void **state) {
     assert_true(register_day_ns(registrar) >= NOON + 1011 * S);
 }
 
+static void begin_second_term_after_outage(void) {
+    put_clock((struct register_clock){1, 1, .day_ns = NOON}, 0);
+    answer_barrier(1, 0);
+    assert_int_equal(register_day_ns(registrar), NOON);
+    assert_false(register_day_is_pending(registrar));
+    clock_ns += 9 * SECOND_NS;
+    answer_barrier(2, 0);
+    assert_true(register_day_is_pending(registrar));
+}
+
+static void the_stored_clock_replaces_a_higher_count(void **state) {
+    begin_second_term_after_outage();
+    put_clock((struct register_clock){1, 2, .day_ns = NOON + 8 * S, .doubt_ns = S}, 0);
+    assert_true(register_day_is_pending(registrar));
+    answer_barrier(2, 0);
+    assert_false(register_day_is_pending(registrar));
+    assert_int_equal(register_day_ns(registrar), NOON + 8 * S);
+    assert_int_equal(registrar->time.clock.doubt_ns, S);
+}
+
+static void clients_wait_only_briefly_in_each_term(void **state) {
+    begin_second_term_after_outage();
+    clock_ns += 2 * SECOND_NS;
+    assert_false(register_day_is_pending(registrar));
+    assert_true(register_day_ns(registrar) > NOON + 10 * S);
+    answer_barrier(3, 0);
+    assert_true(register_day_is_pending(registrar));
+    registrar->time.has_failed = true;
+    assert_false(register_day_is_pending(registrar));
+    put_clock((struct register_clock){1, 3, .day_ns = NOON}, 0); // another gateway was not refused
+    answer_barrier(3, 0);
+    assert_false(register_day_is_pending(registrar));
+    answer_barrier(4, 0);
+    assert_true(register_day_is_pending(registrar));
+}
+
+// After a conflict, a script runs again without a barrier.
+static void the_mirror_can_bring_the_news_of_a_term(void **state) {
+    begin_second_term_after_outage();
+    put_clock((struct register_clock){1, 2, .day_ns = NOON}, 0);
+    answer_barrier(2, 0);
+    assert_false(register_day_is_pending(registrar));
+    clock_ns += 9 * SECOND_NS;
+    put_clock((struct register_clock){1, 3, .day_ns = NOON}, 0);
+    assert_true(register_day_is_pending(registrar));
+}
+
 static void a_late_barrier_does_not_hide_a_newer_one(void **state) {
     put_clock((struct register_clock){1, 1, .day_ns = NOON}, 0);
     answer_barrier(1, 20 * S);
@@ -162,6 +209,10 @@ SUITE(register_reading) {
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_planted_clock_does_not_count, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_outage_counts_once, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_mirror_can_bring_the_news_of_a_term, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_stored_clock_replaces_a_higher_count, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(clients_wait_only_briefly_in_each_term, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_late_barrier_does_not_hide_a_newer_one, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(no_count_is_complete_while_the_mirror_loads, set_up,
