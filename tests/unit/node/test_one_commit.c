@@ -1,5 +1,6 @@
 // What a leader does for commits: it refuses them below their level, and ends keys by itself
 // (serve/own.c).
+#include "feed.h"
 #include "one_fixture.h"
 #include "operations.h"
 #include "suite.h"
@@ -73,11 +74,35 @@ static void the_leader_ticks_until_it_has_ended_a_key(void **state) {
     assert_int_equal(one_counter("node.expiries_proposed"), 1);
 }
 
+static uint64_t time_of_barrier(uint64_t acknowledged) {
+    one_request(&(struct wire_request){.op = WIRE_OP_BARRIER, .sequence = ++sequence}, NULL);
+    one_run(3);
+    one_ack(2, term, acknowledged);
+    one_run(3);
+    assert_int_equal(answer()->sequence, sequence);
+    assert_int_equal(answer()->status, WIRE_OK);
+    return ((const struct wire_barrier *)(answer() + 1))->time_ns;
+}
+
+// A gateway would take the wait for time that the cluster has missed, and move its clock forward.
+static void the_time_of_barriers_goes_on_while_an_entry_waits(void **state) {
+    others_support(FEATURE_COMMITS);
+    uint64_t last = raft_last(raft());
+    one_request(&(struct wire_request){.op = WIRE_OP_SESSION_OPEN, .sequence = 1, .token = 8},
+                NULL);
+    uint64_t before_ns = time_of_barrier(last);
+    assert_true(raft_last(raft()) > last);
+    one_wait(10);
+    assert_in_range(time_of_barrier(last) - before_ns, 10 * ONE_MS, 11 * ONE_MS);
+}
+
 SUITE(one_commit) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(nothing_new_works_below_the_level, open_leader, close_node),
         cmocka_unit_test_setup_teardown(the_leader_ticks_until_it_has_ended_a_key, open_leader,
                                         close_node),
+        cmocka_unit_test_setup_teardown(the_time_of_barriers_goes_on_while_an_entry_waits,
+                                        open_leader, close_node),
     };
     return cmocka_run_group_tests_name("one_commit", tests, NULL, NULL);
 }

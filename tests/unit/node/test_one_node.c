@@ -392,6 +392,8 @@ static void reads_of_a_deposed_leader_are_refused_in_order(void **state) {
 // if they are committed. Reads and snapshots that need these entries wait.
 static void read_while_the_log_fills(uint16_t op, const char *name) {
     one_lead(&term);
+    one_ack_all(term); // an entry may raise the level
+    one_run(3);
     one_hold_disk(true);
     uint64_t durable = raft_durable(raft());
     for (uint64_t i = 0; i < 110; i++)
@@ -425,16 +427,25 @@ static void a_read_waits_until_its_index_is_applied(void **state) {
     assert_int_equal(answer()->index, last);
 }
 
-// A page of LEASE_LIST refers to the table of one node, and another node can't continue it.
-static void a_deposed_leader_lists_no_leases(void **state) {
-    (void)state;
-    read_while_the_log_fills(WIRE_OP_LEASE_LIST, NULL);
+static void assert_deposed_leader_refuses(uint16_t op) {
+    read_while_the_log_fills(op, NULL);
     one_append(2, term + 1, 0, 0, 0, NULL);
     one_hold_disk(false);
     one_run(20);
     assert_non_null(answer());
     assert_int_equal(answer()->sequence, 77);
     assert_int_equal(answer()->status, WIRE_NOT_LEADER);
+}
+
+// A page of LEASE_LIST refers to the table of one node, and another node can't continue it.
+static void a_deposed_leader_lists_no_leases(void **state) {
+    assert_deposed_leader_refuses(WIRE_OP_LEASE_LIST);
+}
+
+static void a_deposed_leader_tells_no_time(void **state) {
+    one_others_are(&(struct wire_hello){.state = WIRE_DISK_BLANK, .level = FEATURE_COMMITS}, false);
+    one_restart();
+    assert_deposed_leader_refuses(WIRE_OP_BARRIER);
 }
 
 // After a failed log write, the node stops and says why.
@@ -501,6 +512,7 @@ SUITE(one_node) {
         THREE(reads_of_a_deposed_leader_are_refused_in_order),
         THREE(a_read_waits_until_its_index_is_applied),
         THREE(a_deposed_leader_lists_no_leases),
+        THREE(a_deposed_leader_tells_no_time),
         THREE(a_failed_log_write_stops_the_node),
         THREE(every_packet_comes_back),
         THREE(the_next_waiter_is_told),

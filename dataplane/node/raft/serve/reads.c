@@ -88,10 +88,14 @@ static void answer_read(struct raft_service *service, const struct waiting_read 
     // Page numbers refer to this node's table. The client asks the next leader for
     // the next page, so this node must not answer any more.
     bool paged = wire_operation(request->op)->reading == WIRE_PAGES_BY_SLOT;
-    if (paged && raft_role(service->raft) != WIRE_ROLE_LEADER) {
+    // Gateways set their clocks by barriers. So a barrier has the present time, which only the
+    // leader knows, even while entries wait for a disk. It reports no lease or key.
+    bool tells_time = request->op == WIRE_OP_BARRIER;
+    if ((paged || tells_time) && raft_role(service->raft) != WIRE_ROLE_LEADER) {
         comms_refuse(service->comms, read->endpoint, request, WIRE_NOT_LEADER);
         return;
     }
+    if (tells_time) time_ns = raft_time(service->raft, service->core->now_ns);
     if (wire_operation(request->op)->served_by == WIRE_BY_MEMBERS) {
         membership_send_list(service->membership, read->endpoint, request);
         return;
