@@ -335,7 +335,7 @@ size_t conclave_name_end(const void *name, size_t length, char end[CONCLAVE_NAME
 uint32_t conclave_group_of_bytes(const void *name, size_t length, uint32_t groups);
 
 // Reads the clock of this handle's group, on which deadlines are measured: result.time_ms. It is
-// not the time of day.
+// not the time of day. Only a read of a key tells whether that has expired.
 enum conclave_status conclave_time_start(conclave_t *handle, conclave_done_fn done, void *context);
 enum conclave_status conclave_time(conclave_t *handle, uint64_t *time_ms);
 
