@@ -77,6 +77,7 @@ bool register_day_is_pending(struct registrar *registrar) {
         time->wait.birth = barrier->birth;
         time->wait.term = barrier->term;
         time->wait.end_ns = now_ns + WAIT_NS;
+        time->retry_ns = 0;
     }
     if (now_ns >= time->wait.end_ns) return false;
     registrar->work_ns = 0;

@@ -168,8 +168,10 @@ static void clients_wait_only_briefly_in_each_term(void **state) {
     put_clock((struct register_clock){1, 3, .day_ns = NOON}, 0); // another gateway was not refused
     answer_barrier(3, 0);
     assert_false(register_day_is_pending(registrar));
+    registrar->time.retry_ns = clock_ns + PAUSE_NS;
     answer_barrier(4, 0);
     assert_true(register_day_is_pending(registrar));
+    assert_true(registrar->time.retry_ns <= clock_ns); // they don't wait for that pause
 }
 
 // After a conflict, a script runs again without a barrier.
