@@ -105,13 +105,21 @@ class Faults(ServiceTest):
         self.assertEqual(running.metric("clock_steps_total"), 1)  # a second step would shorten locks
         self.assertGreater(retries, 0)
 
-    def test_clients_wait_until_an_outage_is_counted(self):
-        running, began = self.gateway_after_outage(), time.monotonic()
-
-        def assert_waits(command):
-            self.assertNotIsInstance(running.connect()(*command), Error)
-            may_have_given_up = time.monotonic() > began + 2
-            self.assertTrue("moved the gateways' time" in running.log() or may_have_given_up, command)
-
+    def assert_waits_until_an_outage_is_counted(self, *command):
+        running = self.gateway_after_outage()
+        began = time.monotonic()  # the gateway's wait of at most 2 s begins later
         with ThreadPoolExecutor() as pool:
-            list(pool.map(assert_waits, [["TIME"], ["EVAL", "return redis.call('time')", 0]]))
+            reply = pool.submit(lambda: (running.connect()(*command), running.log(), time.monotonic()))
+            while not reply.done():
+                asked = time.monotonic()
+                if running.metric("clock_retries_total") == 0:
+                    began = asked
+        answer, log, ended = reply.result()
+        self.assertNotIsInstance(answer, Error)
+        self.assertTrue("moved the gateways' time" in log or ended > began + 2, log)
+
+    def test_time_waits_until_an_outage_is_counted(self):
+        self.assert_waits_until_an_outage_is_counted("TIME")
+
+    def test_a_script_waits_until_an_outage_is_counted(self):
+        self.assert_waits_until_an_outage_is_counted("EVAL", "return redis.call('time')", 0)
