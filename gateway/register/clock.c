@@ -40,6 +40,7 @@ static void use_barrier(struct registrar *registrar) {
     const struct wire_barrier *barrier = &keyspace->barrier;
     struct timekeeper *time = &registrar->time;
     struct register_clock clock;
+    if (time->barrier_ns == keyspace->barrier_ns) return;
     time->barrier_ns = keyspace->barrier_ns;
     time->is_current = false;
     if (find_clock(keyspace, &clock) != CLOCK_FOUND || clock.birth != barrier->birth) return;
@@ -62,7 +63,7 @@ static void use_barrier(struct registrar *registrar) {
 
 int64_t register_day_ns(struct registrar *registrar) {
     const struct timekeeper *time = &registrar->time;
-    if (time->barrier_ns != registrar->keyspace->barrier_ns) use_barrier(registrar);
+    use_barrier(registrar);
     if (!time->has_time) return registrar->options->wall_ns();
     return day_carry_on(time->day_ns, registrar_now_ns(registrar) - time->at_ns);
 }
@@ -70,7 +71,7 @@ int64_t register_day_ns(struct registrar *registrar) {
 bool register_day_is_pending(struct registrar *registrar) {
     const struct wire_barrier *barrier = &registrar->keyspace->barrier;
     struct timekeeper *time = &registrar->time;
-    if (time->barrier_ns != registrar->keyspace->barrier_ns) use_barrier(registrar);
+    use_barrier(registrar);
     if (time->is_current || !time->has_time || time->has_failed) return false;
     uint64_t now_ns = registrar_now_ns(registrar);
     if (time->wait.birth != barrier->birth || time->wait.term != barrier->term) {
