@@ -143,7 +143,7 @@ forget_tests() { # NAME
 
 # run_tests NAME BUILD WANTED [UNWANTED]: runs these tests side by side, and counts the results in meson's log.
 run_tests() {
-    local name=$1 dir=$2 all tests
+    local name=${1:0:100} dir=$2 all tests # the name can be a long list, and becomes part of file names
     headline "$name"
     mapfile -t all < <(describe_tests "${@:2}" | jq -r '.[].name')
     [ ${#all[@]} != 0 ] || die "$dir has no suite or test '${3%% *}'; to list them: meson test -C $dir --list"

@@ -166,6 +166,12 @@ class Steps(RecordTest):
         for _ in range(2):
             self.assertEqual(self.run_steps("run_tests tests build '*'; once c ./try c", "")[1], ["a", "ab", "c"])
 
+    def test_a_list_of_tests_may_be_longer_than_a_file_name(self):
+        names = "a " * 200 + "ab"
+        lines = f"run_tests '{names}' build '{names}'"
+        self.assertEqual(self.run_steps(lines), ("2 passed, 0 failed, 0 skipped", ["a", "ab"]))
+        self.assertEqual(self.run_steps(lines), ("2 passed, 0 failed, 0 skipped", []))
+
     def interrupt(self, lines, number):
         self.script("try", SLOW_TEST)
         running, command = self.root / "build-running", ["env", "--default-signal", "bash", "-uo", "pipefail", "run"]
