@@ -27,7 +27,7 @@ static uint16_t convert_down(struct engine_locks *locks, struct engine_grant *gr
 
 void convert_for_readers(struct engine_locks *locks, struct engine_grant *grant) {
     if (grant->told == TOLD_WANTED && grant->depth > 0 && grant->used_mode != grant->mode &&
-        !grant->upgrade)
+        !grant->upgrade && !lease_is_copied(locks, grant->lease))
         (void)convert_down(locks, grant, NULL, NULL);
 }
 

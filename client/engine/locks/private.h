@@ -233,7 +233,7 @@ static inline void local_wake_next(struct engine_locks *locks, const struct engi
 
 // ---- convert.c
 // Converts a wanted grant down if its users only read, so that other readers need not wait for
-// them.
+// them. A child process leaves that to its parent.
 void convert_for_readers(struct engine_locks *locks, struct engine_grant *grant);
 // A conversion up is about to end with this result, which it may change.
 void convert_ended(struct engine_locks *locks, const struct engine_claim *claim,

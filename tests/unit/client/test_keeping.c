@@ -654,6 +654,27 @@ static void a_child_ends_nothing_of_its_parent(void **state) {
     }
 }
 
+// Two readers use an exclusive grant that another client wants. Only the upgrade of one of them
+// holds back the downgrade.
+static void a_child_downgrades_nothing_of_its_parent(void **state) {
+    struct outcome upgraded = {0}, other;
+    uint64_t token = hold(kept(WIRE_MODE_EXCLUSIVE));
+    assert_int_equal(release(token), WIRE_OK);
+    for (uint32_t i = 0; i < 2; i++) assert_int_equal(hold(kept(WIRE_MODE_SHARED)), token);
+    const struct engine_convert_options up = {{0, 1, "a", token, lease}, .wait_ms = 60000};
+    assert_int_equal(engine_convert(h->engine, h->now_ns, &up, outcome_done, &upgraded), WIRE_OK);
+    struct engine_acquire_options reader = kept(WIRE_MODE_SHARED);
+    reader.lease = harness_keep(h, 60000);
+    start(reader, &other);
+    harness_run(h, 3 * SECOND); // a renewal reports that it is wanted
+    assert_int_equal(engine_counter(h->engine, ENGINE_COUNT_WANTED), 1);
+
+    engine_forked(h->engine, h->now_ns, 7);
+    assert_true(engine_give_up_claim(h->engine, h->now_ns, &upgraded));
+    harness_run(h, SECOND);
+    assert_int_equal(h->fake.by_op[WIRE_OP_CONVERT_DOWN], 0);
+}
+
 static void the_grants_of_the_parent_make_room(void **state) {
     for (uint32_t process = 0; process < 2; process++) {
         for (uint32_t i = 0; i < harness_options().locks; i++) {
@@ -703,6 +724,7 @@ SUITE(client_keeping) {
         TEST(the_release_reports_a_lease_that_has_run_out),
         TEST(the_lock_delay_spares_a_lock_that_was_only_kept),
         TEST(a_child_ends_nothing_of_its_parent),
+        TEST(a_child_downgrades_nothing_of_its_parent),
         TEST(the_grants_of_the_parent_make_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
