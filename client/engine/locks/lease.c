@@ -118,7 +118,8 @@ bool lease_ended(struct engine_locks *locks, uint64_t id, uint16_t reason) {
 }
 
 OUT_OF_LINE bool lease_is_lost(const struct engine_locks *locks, uint64_t id) {
-    return !find_lease(locks, id) && find_lost(locks, id) != LEASE_LOST_MAX(locks);
+    const struct engine_lease *lease = find_lease(locks, id);
+    return lease ? lease->copied : find_lost(locks, id) != LEASE_LOST_MAX(locks);
 }
 
 OUT_OF_LINE bool lease_is_overdue(const struct engine_locks *locks, uint64_t id) {
