@@ -17,7 +17,8 @@
 // the cluster has ended these leases, too.
 //
 // A lease that was lost because a copy of this process has it too still belongs to that copy. So
-// closing it revokes nothing, and releasing its grants sends nothing.
+// closing it revokes nothing, and releasing its grants sends nothing. It stays lost after it is
+// closed, because the cluster would answer an acquire under it with a grant of that copy.
 #include "private.h"
 
 #define DRIFT_DIVISOR 1000u // MACHINE_DRIFT_DIVISOR, the bound e of docs/reference/semantics.md
@@ -367,8 +368,7 @@ static uint16_t revoke_lease(struct engine_locks *locks, uint64_t id, bool delay
 }
 
 uint16_t lease_close(struct engine_locks *locks, uint64_t id, engine_done_fn done, void *context) {
-
-    const struct engine_lease *lease = find_lease(locks, id);
+    struct engine_lease *lease = find_lease(locks, id);
     bool kept = lease && lease->state == LEASE_KEPT;
     if (!kept && !lease_is_lost(locks, id)) return WIRE_BAD_REQUEST;
     bool copied = lease_is_copied(locks, id);
@@ -377,8 +377,12 @@ uint16_t lease_close(struct engine_locks *locks, uint64_t id, engine_done_fn don
                              : revoke_lease(locks, id, kept && lease->delay_ms > 0, done, context);
     if (status != WIRE_OK) return status;
     claim_lease_closing(locks, id);
-    if (!copied) grant_drop_lease(locks, id, WIRE_NO_LEASE);
-    (void)lease_forget(locks, id);
+    if (!copied) {
+        grant_drop_lease(locks, id, WIRE_NO_LEASE);
+        (void)lease_forget(locks, id);
+    } else if (kept) {
+        lease->lost = NULL; // the next tick loses it without a callback
+    }
     return WIRE_OK;
 }
 

@@ -143,11 +143,36 @@ static void a_child_acquires_nothing_for_its_parent(void **state) {
     conclave_close(c);
 }
 
+// Before its first round, and after it.
+static void a_closed_lease_stays_lost_in_the_child(void **state) {
+    conclave_t *c = live_open();
+    const struct conclave_lease_options options = {.ttl_ms = 600000, .on_lost = lost};
+    uint64_t lease = 0;
+    ok(conclave_lease_open(c, &options, &lease));
+    ok(conclave_lock_acquire(c, "closed", lease, 0, NULL));
+    for (uint32_t rounds = 0; rounds < 2; rounds++) {
+        pid_t child = fork();
+        if (child == 0) {
+            lost_leases = 0;
+            if (rounds) conclave_pump(c, 0);
+            CHECK(conclave_lease_close(c, lease) == CONCLAVE_OK);
+            CHECK(conclave_lock_acquire(c, "closed", lease, 0, NULL) == CONCLAVE_LEASE_EXPIRED);
+            CHECK(lost_leases == rounds);
+            CHECK(conclave_lease_forget(c, lease) == CONCLAVE_OK); // a handover stays possible
+            CHECK(conclave_lease_adopt(c, lease, &options, NULL) == CONCLAVE_OK);
+            _exit(0);
+        }
+        must_succeed(child);
+    }
+    conclave_close(c);
+}
+
 SUITE(client_fork) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_child_process_has_its_own_session_and_no_leases),
         cmocka_unit_test(an_inherited_grant_is_lost_in_the_first_call),
         cmocka_unit_test(a_child_acquires_nothing_for_its_parent),
+        cmocka_unit_test(a_closed_lease_stays_lost_in_the_child),
     };
     if (argc != 2) return 2;
     live_conclave = argv[1];
