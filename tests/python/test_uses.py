@@ -67,6 +67,19 @@ class Uses(unittest.IsolatedAsyncioTestCase):
             self.assertTrue(token.held and self.b.check_token(self.name, token))
         self.assertEqual(self.b.force_release(self.name, token), 1)  # the lock is only kept
 
+    def test_a_stale_token_ends_nothing_in_a_child(self):
+        stale = self.use(self.a)
+        with self.kept(self.a) as token:
+            if (child := os.fork()) == 0:
+                try:
+                    with contextlib.suppress(conclave.LockLost):
+                        self.a.force_release(self.name, stale)
+                    self.a.release(self.name, stale)
+                finally:
+                    os._exit(0 if sys.exc_info()[0] is conclave.LockLost else 1)
+            self.assertEqual(os.waitpid(child, 0)[1], 0)
+            self.assertTrue(self.b.check_token(self.name, token))
+
     def test_a_token_releases_its_own_use_and_a_number_all_uses(self):
         with self.assertRaises(conclave.LockLost), self.kept(self.a, shared=True) as other:
             with self.assertRaises(conclave.LockLost), self.kept(self.a, shared=True) as own:

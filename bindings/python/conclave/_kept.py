@@ -112,7 +112,9 @@ class KeptGrant(Grant):
 
     @property
     def has_successor(self) -> bool:
-        """This use has ended, and another one has its token."""
+        """This use has ended, and another one has its token. A child process must assume that."""
+        if self._process != worker.process:
+            return True
         users = [user for keeper in self._link.keepers.values() for user in keeper.users if user.alive]
         return not self.alive and any((user.name, user.token) == (self.name, self.token) for user in users)
 
@@ -170,8 +172,13 @@ class KeptGrant(Grant):
 
 
 def use_of(name: str, token: object) -> KeptGrant | None:
-    """The use that a Token stands for, if an open client of this process has got it for this name with `keep`."""
+    """The use that a Token stands for, if an open client has got it for this name with `keep`.
+
+    A use of the parent process counts only if it has ended. Otherwise no later use gets its token.
+    """
     use = token.lease if isinstance(token, Token) else None
-    if not isinstance(use, KeptGrant) or use._process != worker.process or not use._link.groups:
+    if not isinstance(use, KeptGrant) or not use._link.groups:
+        return None
+    if use._process != worker.process and not use._ending:
         return None
     return use if (use.name, use.present_token()) == (encode_text(name), token) else None
