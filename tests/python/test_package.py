@@ -8,6 +8,7 @@ import pickle
 import random
 import signal
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -116,6 +117,22 @@ class Locks(unittest.TestCase):
                     os._exit(inner.held)
                 self.assertEqual(os.waitpid(child, 0)[1], 0)
                 self.assertEqual(cli("check-token", "left by the child", str(inner)).returncode, 0)
+
+    def test_a_server_forks_without_the_hooks_of_python(self):
+        program = """if True:
+            import conclave, ctypes, os, signal
+            from concurrent.futures import ThreadPoolExecutor
+            def serve(number):
+                with conclave.lock("served", wait=30) as token:
+                    return int(token)
+            if ctypes.PyDLL(None).fork() == 0:
+                signal.alarm(60)
+                print(len(set(ThreadPoolExecutor(8).map(serve, range(16)))))
+            else:
+                os.wait()
+        """
+        done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
+        self.assertEqual(done.stdout, "16\n", done.stderr)
 
     def test_elections(self):
         with conclave.Client() as client:

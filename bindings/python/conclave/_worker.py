@@ -153,10 +153,6 @@ async def until(pending: Pending[Any], deadline: float | None) -> bool:
 class Worker:
     def __init__(self) -> None:
         self._numbers = itertools.count(1)  # a child process continues them, so that none is used twice
-        self._of_parents: list[object] = []
-        self._begin()
-
-    def _begin(self) -> None:
         self.process = os.getpid()
         self.ready: collections.deque[Callback] = collections.deque()
         self.at_exit: set[Callback] = set()
@@ -169,23 +165,38 @@ class Worker:
         self._deadlines: list[tuple[float, int]] = []
 
     def forked(self) -> None:
-        """The parent's coroutines are kept, because they would clean up if they were collected."""
-        self._of_parents.append((self.ready, self._receivers, self._posted, self._timers, self.at_exit))
-        self._begin()
+        self._replace(vars(self))
+
+    def _notice_fork(self) -> None:
+        """A server in C, such as uWSGI, can fork without running Python's hooks."""
+        state = vars(self)
+        if state["process"] != os.getpid():
+            self._replace(state)
+
+    def _replace(self, inherited: dict[str, Any]) -> None:
+        """Replaces all attributes in one step. Threads that do so at the same time get the same new ones.
+
+        The parent's coroutines are kept, because they would clean up if they were collected.
+        """
+        fresh = dict(vars(Worker()), _numbers=self._numbers, _of_parent=inherited)
+        self.__dict__ = inherited.setdefault(f"_of_child_{os.getpid()}", fresh)
 
     # For all threads.
 
     @property
     def started(self) -> bool:
+        self._notice_fork()
         return bool(self._thread)
 
     def is_current(self) -> bool:
+        self._notice_fork()
         return bool(self._thread.get("id") == thread_id())
 
     def post(self, callback: Callback) -> None:
         """Lets the worker call this, after all that was posted before."""
         if sys.is_finalizing():  # the worker has stopped for good
             return
+        self._notice_fork()
         if not self._thread:
             start_thread(self._run, ())
         context = next(self._numbers)
@@ -197,6 +208,7 @@ class Worker:
 
         No Python code runs in the thread that drops the last reference, so no signal can prevent it.
         """
+        self._notice_fork()
         context = next(self._numbers)
         self._posted[context] = callback
         self._references[context] = weakref.ref(thing, functools.partial(_native.post, context))
