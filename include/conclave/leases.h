@@ -65,7 +65,8 @@ enum conclave_status conclave_lease_list(conclave_t *handle, uint64_t *next,
                                          uint32_t *listed, uint64_t *count);
 
 // Keeps an existing lease alive: renews it at once and learns its TTL. Statuses as for
-// lease_keepalive, and CONCLAVE_BAD_REQUEST if margin_ms is more than half the TTL.
+// lease_keepalive, and CONCLAVE_BAD_REQUEST if margin_ms is more than half the TTL. If this handle
+// has lost the lease, call conclave_lease_forget() first.
 enum conclave_status conclave_lease_adopt_start(conclave_t *handle, uint64_t lease,
                                                 const struct conclave_lease_options *options,
                                                 conclave_done_fn done, void *context)

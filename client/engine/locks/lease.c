@@ -14,7 +14,7 @@
 // A lost lease frees its slot at once, but the engine remembers its id. The cluster may still know
 // the lease for a moment, and nothing may be acquired under it then. The caller can close or forget
 // such a lease as if the engine still renewed it. The engine drops the oldest ids first. By then
-// the cluster has ended these leases, too.
+// the cluster has ended these leases too, unless a copy of this process renews them.
 //
 // A lease that was lost because a copy of this process has it too still belongs to that copy. So
 // closing it revokes nothing, and releasing its grants sends nothing. It stays lost after it is
