@@ -44,7 +44,19 @@ eventually "a snapshot on node 3" more_snapshots
 say "after the filler was removed, node 3 has taken $(($(counter 3 node.snapshots) - before)) snapshots"
 
 say "node 3 has space, but may not write its snapshot files"
+# The refusals must begin between two snapshots. If the first one hits a header, the node has to stop.
+writes_no_snapshot() {
+    local bytes
+    bytes=$(counter 3 wal.snapshot_bytes_written)
+    sleep 1
+    [ "$(counter 3 wal.snapshot_bytes_written)" = "$bytes" ]
+}
+ledger_stop
+! in_bft || conclave del --prefix '{witness}' > /dev/null # the next witness counts from 0
+wait_caught_up 3
+eventually "node 3 to finish its snapshot" writes_no_snapshot
 chattr +i "$CLUSTER_DIR"/data3/snapshot-?
+ledger_start
 eventually "the error in the log" grep -q 'cannot write a snapshot to .*data3 (Operation not permitted)' "$CLUSTER_DIR/node3.log"
 eventually "a finding about node 3" reports_failure true
 chattr -i "$CLUSTER_DIR"/data3/snapshot-?
