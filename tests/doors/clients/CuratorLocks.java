@@ -5,6 +5,7 @@ import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.framework.recipes.leader.LeaderLatch;
 import org.apache.curator.framework.recipes.locks.InterProcessMutex;
+import org.apache.curator.framework.state.ConnectionState;
 import org.apache.curator.retry.RetryForever;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.data.Stat;
@@ -21,6 +22,21 @@ public class CuratorLocks {
 
         String path() {
             return getLockPath();
+        }
+    }
+
+    // If it reconnects while it creates its node, it can create a second one, and delete the first while it leads.
+    static class Latch extends LeaderLatch {
+        volatile boolean mayReplaceNode;
+
+        Latch() {
+            super(CuratorLocks.client, PARENT);
+        }
+
+        @Override
+        protected void handleStateChange(ConnectionState state) {
+            if (state == ConnectionState.RECONNECTED && getOurPath() == null) mayReplaceNode = true;
+            super.handleStateChange(state);
         }
     }
 
@@ -68,9 +84,10 @@ public class CuratorLocks {
     }
 
     static void lead(long claim, double asked) throws Exception {
-        try (LeaderLatch latch = new LeaderLatch(client, PARENT)) {
+        try (Latch latch = new Latch()) {
             latch.start();
-            if (latch.await(2 * TIMEOUT_MS, TimeUnit.MILLISECONDS)) hold(latch.getLastPathIsLeader(), claim, asked);
+            if (latch.await(2 * TIMEOUT_MS, TimeUnit.MILLISECONDS) && !latch.mayReplaceNode)
+                hold(latch.getLastPathIsLeader(), claim, asked);
         }
     }
 
