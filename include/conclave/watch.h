@@ -60,7 +60,7 @@ struct conclave_watch {
     bool prefix;      // watch all names that begin with `name`
     // The first revision to report. 0: report everything that happens after the start of this call,
     // and perhaps an event from just before it. If no leader answers within a minute, the watch
-    // starts with the first answer instead.
+    // starts with the first answer instead. A slow leader can delay the start by half a round trip.
     uint64_t from;
     void (*on_event)(void *context, const struct conclave_event *event);
     // The watch has ended, and its id is no longer valid. May be NULL. It does not run after
