@@ -82,6 +82,10 @@ uint64_t live_lease(conclave_t *handle, uint64_t ttl_ms) {
     return lease;
 }
 
+void live_note_status(void *context, const struct conclave_result *result) {
+    *(enum conclave_status *)context = result->status;
+}
+
 void live_expect(enum conclave_status status, enum conclave_status expected, const char *what,
                  const char *file, int line) {
     if (status == expected) return;

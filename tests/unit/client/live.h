@@ -23,6 +23,8 @@ conclave_t *live_open(void); // a new handle
 const char *live_endpoints(void);
 // Opens a lease that the handle renews.
 uint64_t live_lease(conclave_t *handle, uint64_t ttl_ms);
+// A callback that stores the status in its context, an enum conclave_status.
+void live_note_status(void *context, const struct conclave_result *result);
 
 // Asserts the status, and prints the call if it is different.
 #define ok(call)           live_expect(call, CONCLAVE_OK, #call, __FILE__, __LINE__)

@@ -118,10 +118,6 @@ static void an_inherited_grant_is_lost_in_the_first_call(void **state) {
     conclave_close(c);
 }
 
-static void note_status(void *context, const struct conclave_result *result) {
-    *(int *)context = (int)result->status;
-}
-
 // Before its first round, which reports the loss.
 static void a_child_acquires_nothing_for_its_parent(void **state) {
     const char *const names[] = {"stray1", "stray2", "stray3"};
@@ -129,11 +125,12 @@ static void a_child_acquires_nothing_for_its_parent(void **state) {
     uint64_t lease = live_lease(c, 600000);
     pid_t child = fork();
     if (child == 0) {
-        int one = -1, all = -1;
-        CHECK(conclave_lock_acquire_start(c, names[0], lease, 0, note_status, &one) == 0);
-        CHECK(conclave_lock_acquire_all_start(c, names + 1, 2, lease, 0, note_status, &all) == 0);
+        enum conclave_status one = CONCLAVE_QUEUED, all = CONCLAVE_QUEUED;
+        CHECK(conclave_lock_acquire_start(c, names[0], lease, 0, live_note_status, &one) == 0);
+        CHECK(conclave_lock_acquire_all_start(c, names + 1, 2, lease, 0, live_note_status, &all) ==
+              0);
         CHECK(conclave_lease_forget(c, lease) == CONCLAVE_OK);
-        while (one < 0 || all < 0) conclave_pump(c, 10);
+        while (one == CONCLAVE_QUEUED || all == CONCLAVE_QUEUED) conclave_pump(c, 10);
         CHECK(one == CONCLAVE_LEASE_EXPIRED && all == CONCLAVE_LEASE_EXPIRED);
         _exit(0);
     }

@@ -36,10 +36,6 @@ static uint64_t version_of(conclave_t *c, const char *name) {
     return version;
 }
 
-static void note_status(void *context, const struct conclave_result *result) {
-    *(enum conclave_status *)context = result->status;
-}
-
 static void arguments_are_copied_and_a_queue_owns_the_results(void **state) {
     conclave_queue_t *queue;
     ok(conclave_queue_open(&queue));
@@ -229,14 +225,14 @@ static void abandoned_and_unheard_tasks_free_their_slot(void **state) {
     is(CONCLAVE_NOT_FOUND, conclave_abandon(c, NULL));
     soon(c, version_of(c, "unheard") == 1);
     for (uint32_t rounds = 0; rounds < 8; rounds++) {
-        ok(conclave_key_get_start(c, "unheard", 7, 0, note_status, &status));
+        ok(conclave_key_get_start(c, "unheard", 7, 0, live_note_status, &status));
         for (uint32_t i = 0; i < rounds && status == CONCLAVE_QUEUED; i++) conclave_process(c);
         if (status != CONCLAVE_QUEUED) break;
         ok(conclave_abandon(c, &status));
         soon(c, version_of(c, "unheard") == 1);
         is(CONCLAVE_QUEUED, status);
     }
-    ok(conclave_key_put_start(c, "unheard", 7, value, BYTES, NULL, note_status, &status));
+    ok(conclave_key_put_start(c, "unheard", 7, value, BYTES, NULL, live_note_status, &status));
     conclave_close(c);
     is(CONCLAVE_CLOSED, status);
 }
@@ -267,7 +263,7 @@ static void a_thread_can_be_cancelled_at_any_moment(void **state) {
 static void only_the_parent_completes_a_write(void **state) {
     conclave_t *c = live_open();
     enum conclave_status status = CONCLAVE_QUEUED;
-    ok(conclave_key_put_start(c, "forked", 6, value, BYTES, NULL, note_status, &status));
+    ok(conclave_key_put_start(c, "forked", 6, value, BYTES, NULL, live_note_status, &status));
     pid_t child = fork();
     while (status == CONCLAVE_QUEUED) conclave_pump(c, 1);
     if (child == 0) _exit(status != CONCLAVE_UNKNOWN);
