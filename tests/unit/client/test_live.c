@@ -350,7 +350,6 @@ static void changes_of_others_directly_after_the_call_are_reported(void **state)
         struct conclave_watch watch = {
             .space = CONCLAVE_SPACE_KEY, .name = "go", .on_event = on_event, .context = &log};
         int64_t late_us = round_trip_us(watcher) / 2;
-        conclave_batch_begin(watcher); // holds back its packets
         ok(conclave_watch_open(watcher, &watch, NULL));
         (void)usleep((useconds_t)late_us + 1);
         ok(conclave_put(writer, "go", "1", 1, NULL, NULL, NULL));
