@@ -2,7 +2,7 @@
 //
 // Such a watch reports all changes after the client's call. But the call itself sends nothing, so
 // the cluster can't know its time. Later, the client says how long ago the call was, and the leader
-// answers with the newest revisions around that time. See client/engine/watch.c.
+// answers with the newest revisions around that time. See client/engine/watches/watch.c.
 //
 // The moments are in rings, and each ring is coarser than the one before. The newest moments are
 // exact, and the oldest ones are about a minute old.
