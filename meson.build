@@ -149,4 +149,7 @@ if not meson.is_subproject()
   install_data('packaging/systemd/conclave.service', install_dir: doc_dir / 'scripts')
   subdir('packaging/manual')
   subdir('packaging')
+  if server and get_option('tests')
+    subdir('tests/packaging')
+  endif
 endif

@@ -17,9 +17,9 @@ if (dependency('libnghttp2', required: get_option('peers')).found()
   load_deps += [grpc_dep, etcd_messages_dep]
 endif
 
-zookeeper = cc.find_library('zookeeper_st', has_headers: 'zookeeper/zookeeper.h',
-  required: get_option('peers'))
-if zookeeper.found()
+# Meson remembers a missing header even after its package has been installed. So the library comes first.
+zookeeper = cc.find_library('zookeeper_st', required: get_option('peers'))
+if zookeeper.found() and cc.has_header('zookeeper/zookeeper.h', required: get_option('peers'))
   load_drivers += ['zookeeper', 'zookeeper_lock']
   load_sources += files('load/driver_zookeeper.c', 'load/zookeeper_servers.c')
   load_deps += zookeeper
@@ -70,6 +70,7 @@ foreach name : ['crowd', 'kept', 'large', 'snapshot']
   executable(name, 'workloads' / name + '.c', dependencies: workload_deps)
 endforeach
 executable('language_c', 'languages/c/main.c', dependencies: workload_deps)
+standby = executable('standby', 'workloads/standby.c', link_with: load_lib, dependencies: load_deps)
 growth_client = executable('growth_client', 'workloads/growth.c', link_with: load_lib, dependencies: load_deps)
 foreach name : 'etcd' in load_drivers ? ['conclave', 'etcd'] : ['conclave']
   executable('watch_' + name, 'workloads/watch.c', c_args: '-DDRIVER=driver_' + name, link_with: load_lib,
@@ -86,21 +87,25 @@ bench_worlds = files('micro/bench_wire.c', 'micro/bench_raft.c', 'micro/burst.c'
   'micro/bench_ring.c')
 micro = executable('micro', 'micro/harness.cc', bench_worlds,
   cpp_args: ['-Wshadow', '-fno-exceptions', profile_args],
-  dependencies: [fakes_dep, node_dep, engine_dep, threads, dependency('benchmark')])
+  include_directories: inc_library, dependencies: [fakes_dep, node_dep, engine_dep, client_dep, dependency('benchmark')])
 
 # Counts the instructions of the same benchmarks. Not with sanitizers, which do not run under valgrind, and
 # not with coverage, which adds instructions.
 if get_option('b_sanitize') == 'none' and not get_option('b_coverage')
-  if cc.has_header('valgrind/callgrind.h')
+  if find_program('valgrind', required: false).found() and cc.has_header('valgrind/callgrind.h')
     # Without these arguments, the compiler would replace the loop in this memcpy() by a call of memcpy().
     memory_lib = static_library('instructions_memory', 'micro/instructions_memory.c',
       c_args: ['-fno-builtin', '-fno-tree-loop-distribute-patterns'])
     instructions = executable('instructions', 'micro/instructions.c', bench_worlds,
-      c_args: '-DBUILD="@0@ @1@, @2@"'.format(cc.get_id(), cc.version(), get_option('buildtype')),
-      dependencies: [fakes_dep, node_dep, engine_dep, threads], link_with: memory_lib)
+      # -g1 gives the names of the source files, by which instructions.py leaves out the benchmarks' own functions.
+      c_args: ['-g1', '-DBUILD="@0@ @1@, -O@2@"'.format(cc.get_id(), cc.version(), get_option('optimization'))],
+      include_directories: inc_library, dependencies: [fakes_dep, node_dep, engine_dep, threads, openssl_linked],
+      # libconclave.a would hide a checksum of its own.
+      link_with: [memory_lib, conclave_whole])
     test('instructions', find_program('instructions.py'), args: instructions,
-      suite: 'instructions', timeout: 120)
+      suite: ['instructions', 'ci'], timeout: 120)
   else
-    warning('valgrind is not installed, so the test of instruction counts is left out')
+    test('instructions', find_program('sh'), args: ['-c', 'echo "SKIPPED: valgrind is not installed"; exit 77'],
+      suite: ['instructions', 'ci'])
   endif
 endif

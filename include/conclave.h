@@ -39,7 +39,8 @@
 // you pass. What a callback gets is valid until it returns. docs/reference/c.md explains threads,
 // signals, fork(), exit() and symbol versions.
 //
-// This header has handles, leases and locks. It includes the others, except for the last four:
+// This header is the entry for programs in C. It has handles, leases and locks, and includes the
+// others, except for the last four:
 //
 //     conclave/keys.h      keys, transactions, numbers and decisions
 //     conclave/watch.h     streams of changes
@@ -53,9 +54,9 @@
 //     conclave/proof.h     signed proofs of locks, from a cluster in the Byzantine mode
 //     conclave/nodes.h     the state of each node; conclave/trace.h says where it spends its time
 //     conclave/queue.h     a completion queue instead of callbacks
-//     conclave/call.h      one function for most operations, for bindings and gateways
+//     conclave/call.h      one function for most single requests, by their numbers
 //     conclave/compat.h    earlier forms of calls
-//     conclave/agent.h     what the clients for other languages are built on
+//     conclave/agent.h     the entry for clients in other languages
 //     conclave/admin.h     members and backups
 //     conclave/access.h    roles, identities and quotas
 //     conclave/dpdk.h      a DPDK port instead of a socket
@@ -180,7 +181,11 @@ struct conclave_options {
     // gives no protection. Use it only while you secure an open cluster, so that the program keeps
     // its leases.
     uint32_t accept_open;
-    uint32_t reserved2;
+    // true: if this process ends without closing the handle, its locks move at once, not after the
+    // TTL. The library starts a small process that waits until this one and its children have
+    // ended. That one revokes the leases that the handle has opened and still renews. So forget a
+    // lease before another handle adopts it. docs/reference/c.md has the conditions.
+    uint32_t revoke_on_exit;
 };
 
 // Opens a handle: resolves the names and creates a socket, but sends nothing yet. Returns
@@ -191,14 +196,20 @@ struct conclave_options {
 // address. Slower names are resolved in the background.
 enum conclave_status conclave_open(const struct conclave_options *options, conclave_t **handle,
                                    char *error) CONCLAVE_SIZED_2(conclave_open);
-// Ends open operations and watches with CONCLAVE_CLOSED, and frees everything. It calls no other
-// callback. Leases that are still open expire at the cluster after their TTL, and their locks with
-// them. It waits only while locks that you have released are still going back, such as kept ones:
-// for 250 ms at most if the cluster is silent. NULL is allowed.
+// Ends open operations and watches with CONCLAVE_CLOSED, and frees everything. By default, it calls
+// no other callback. Leases that are still open expire at the cluster after their TTL, and their
+// locks with them. It waits only while locks that you have released are still going back, such as
+// kept ones: for 250 ms at most if the cluster is silent. NULL is allowed.
 //
 // Call it from a callback only through exit(): while a callback or a blocking call uses the handle,
 // it ends the handle's work, but can't free it.
 void conclave_close(conclave_t *handle);
+
+// For a handle with `background`, and those of the other groups: no callback delays the on_lost of
+// a lease or grant. If one blocks, on_lost runs beside it on another thread, of which there are up
+// to 256. conclave_close() first runs on_lost with CONCLAVE_CLOSED for all that you still hold.
+// CONCLAVE_OK, _BAD_REQUEST (the handle has no `background`), _SYSTEM.
+enum conclave_status conclave_report_all_losses(conclave_t *handle);
 
 // The number of this release, such as "0.7.0".
 const char *conclave_version(void);
@@ -230,9 +241,10 @@ const char *conclave_reason(void);
 
 // Gives up the open operation that was started with this context: `done` does not run, and the
 // library no longer uses your buffers. If an acquire or conclave_lease_open_start() still succeeds,
-// the handle ends the grant or lease. Other changes may still happen. It also removes a result that
-// waits in a queue (conclave/queue.h). It never waits for the cluster. CONCLAVE_OK, or _NOT_FOUND
-// if you have got the result, or will get it.
+// the handle ends the grant or lease. Releases and revocations go on. Other changes are never sent
+// again. One that was sent may still happen, but not after the cluster has acknowledged a change
+// that you start later. It also removes a result that waits in a queue (conclave/queue.h). It never
+// waits for the cluster. CONCLAVE_OK, or _NOT_FOUND if you have got the result, or will get it.
 enum conclave_status conclave_abandon(conclave_t *handle, const void *context);
 
 // ---------------------------------------------------------------- leases
@@ -291,6 +303,12 @@ enum conclave_status conclave_lease_close(conclave_t *handle, uint64_t lease);
 // For how long the lease is certainly still yours, by the formula above. 0: it is lost, or this
 // handle does not keep it alive.
 uint64_t conclave_lease_remaining_ms(const conclave_t *handle, uint64_t lease);
+
+// A sign of life: the handle renews its leases only for the next limit_ms, so call it again before.
+// A program that is stuck then loses its locks at most a TTL later. 0, the default: no limit.
+// A new lease, and its first lock, get the whole limit. A lease that only waits for locks is always
+// renewed. The call also counts for the other groups' handles. It never waits, in any thread.
+void conclave_watchdog(conclave_t *handle, uint32_t limit_ms);
 
 // ---------------------------------------------------------------- locks and leaderships
 //
@@ -472,7 +490,7 @@ struct conclave_result {
 int conclave_fd(const conclave_t *handle);
 // Milliseconds until conclave_process() must run even if no packet arrives. 0: now; -1: never. It
 // is shorter than necessary, and at most 1000, because poll(2) follows a clock that may be slewed
-// or stopped.
+// or stopped. docs/reference/c.md says how a loop wakes at once after a pause of the process.
 int conclave_timeout_ms(const conclave_t *handle);
 // Receives packets, retries requests, renews leases and calls callbacks. Never waits. Don't call it
 // from a callback.

@@ -49,10 +49,14 @@ cluster_init() {
     for i in $(seq "$CLUSTER_NODES"); do cluster_config "$i" "$nodes" > "$CLUSTER_DIR/node$i.ini"; done
 }
 
-cluster_network() {
+cluster_namespace() {
     CLUSTER_NS=conclave-$CLUSTER_KEY
     ip netns add "$CLUSTER_NS"
     ip -n "$CLUSTER_NS" link set lo up
+}
+
+cluster_network() {
+    cluster_namespace
     ip -n "$CLUSTER_NS" link add sink0 type bridge
     "cluster_$CLUSTER_LINKS"
     cluster_hugepages
@@ -335,7 +339,13 @@ cluster_hold() { # NAME
     kill -KILL $holder
     wait $holder 2> /dev/null || true
 }
-holder_token() { conclave holders "$1" -w json | jq -r '[.. | objects | .token? // empty][0] // 0'; }
+# Prints the token of a lock's first holder, or "none".
+lock_holder_token() { # NAME
+    conclave holders "$1" -w json | jq -r '.holders | arrays | .[0].token // "none"' | grep . || die "cannot list the holders of $1"
+}
+holder_token() { lock_holder_token "$1" | grep -vx none || die "nobody holds the lock $1"; } # NAME
+lock_is_held() { [[ $(lock_holder_token "$1") == [0-9]* ]]; }                                 # NAME
+lock_is_free() { [ "$(lock_holder_token "$1")" = none ]; }                                    # NAME
 json_number() { jq -r ".$2" "$1"; }
 
 # Measures a round trip through the port alone, with the same driver and links. Takes arguments for

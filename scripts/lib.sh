@@ -46,10 +46,13 @@ configure() {
 
 has_werror() { grep -q -- ' -Werror ' "$1/build.ninja"; } # DIR
 
-set_werror() { # DIR true|false [MESON-OPTION...]
-    meson setup --reconfigure "$1" "-Dwerror=$2" "${@:3}" > /dev/null ||
-        die "meson could not configure $1: remove it, and try again"
+reconfigure() { # DIR [MESON-OPTION...]
+    meson setup --reconfigure "$@" > "$1.log" 2>&1 || die "meson could not configure $1: see $1.log, or remove $1 and try again"
 }
+
+# The demo and the tests share a build with these options. Information for a debugger would take a sixth of its time.
+# shellcheck disable=SC2034
+SHARED_OPTIONS=(-Dwerror=true -Ddebug=false)
 
 compile() { # DIR
     # shellcheck disable=SC2086 # a list of names
@@ -59,18 +62,18 @@ compile() { # DIR
 # build [DIR] [MESON-OPTION...]: configures DIR if that has not been done, then compiles what has changed. The
 # variable build_targets can name the targets; by default it builds all.
 #
-# Warnings are errors only if the variable build_strictly is set. Tests and users share a directory, and each switch
-# compiles everything again. So -Werror stays on until a warning occurs. The switch to it also applies the options.
+# A warning fails the build only if the variable build_strictly is set. Tests and users share a directory, and each
+# switch of -Werror compiles everything again. So it stays on until a warning occurs.
 build() {
     local dir=${1:-$BUILD_DIR}
     [ $# -gt 0 ] && shift
     local started=$SECONDS compiled=yes
     configure "$dir" ${build_strictly:+-Dwerror=true} "$@"
-    [ -z "${build_strictly:-}" ] || has_werror "$dir" || set_werror "$dir" true "$@"
+    [ -z "${build_strictly:-}" ] || has_werror "$dir" || reconfigure "$dir" -Dwerror=true
     say "compiling $dir"
     compile "$dir" || compiled=''
     if [ -z "$compiled" ] && has_werror "$dir" && grep -qF '[-Werror' "$dir.log"; then
-        set_werror "$dir" false
+        reconfigure "$dir" -Dwerror=false
         if [ -z "${build_strictly:-}" ] && compile "$dir"; then compiled=yes; fi
     fi
     if [ -z "$compiled" ]; then

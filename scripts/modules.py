@@ -58,11 +58,11 @@ MODULES: dict[str, tuple[str, str]] = {
                          "access.h admin.h agent.h call.h commit.h dpdk.h election.h groups.h holders.h kept.h keys.h "
                          "proof.h recipes.h trace.h "
                          "watch.h", "include"),
-    "base": ("base.h clocks.h conclave_random.h duration.h histogram.h log_output.h logging.h "
+    "base": ("alarm.h base.h clocks.h conclave_random.h duration.h histogram.h log_output.h logging.h "
              "program_path.h published.h standard_files.h yielding.h", ""),
     "base/settings": ("settings.h variables.h", ""),
     "protocol/wire": ("address.h command_pack.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h path.h "
-                      "operations.def node_report.h wire.h commit.h feed.h byzantine.h", ""),
+                      "operations.def node_report.h number_clock.h wire.h commit.h feed.h byzantine.h", ""),
     "protocol/names": ("names.h trains.h", "protocol/wire"),
     "protocol/remote": ("grpc.h login.h", "protocol/names"),
     "protocol/register": ("register_format.h register_protocols.h register_protocols.def register_warnings.h "
@@ -101,12 +101,12 @@ MODULES: dict[str, tuple[str, str]] = {
                             "protocol/wire dataplane/port consensus/replica consensus/machine security"),
     "dataplane/node/edge": ("edge.h", "protocol/wire dataplane/port security " + node_parts("rings core")),
     "dataplane/node/comms": ("comms.h", "protocol/wire dataplane/port " + node_parts("rings core edge")),
-    "dataplane/node/persist": ("persist.h", "dataplane/port storage " + node_parts("rings core")),
+    "dataplane/node/persist": ("persist.h write_budget.h", "dataplane/port storage " + node_parts("rings core")),
     "dataplane/node/audit": ("audit.h", "protocol/wire " + node_parts("comms")),
     "dataplane/node/watch": ("watch.h", "protocol/wire consensus/containers consensus/machine " + node_parts("comms")),
     "dataplane/node/snapshot": ("snapshot.h snapshot_protocol.h",
                                 node_parts("comms persist")),
-    "dataplane/node/serve": ("serve.h serve_protocol.h", "protocol/wire dataplane/port security "
+    "dataplane/node/serve": ("serve.h serve_protocol.h", "protocol/wire consensus/containers dataplane/port security "
                              + node_parts("audit watch snapshot")),
     "dataplane/node/reports": ("reports.h member_reports.h scoped_keys.h",
                                "protocol/wire dataplane/port " + node_parts("serve")),
@@ -149,6 +149,7 @@ MODULES: dict[str, tuple[str, str]] = {
                        "security"),
     "client/dpdk": ("", f"{PUBLIC} protocol/wire dataplane/port client/library"),
     "client/agent": ("", f"{PUBLIC} client/engine/common client/library"),
+    "client/compat": ("", f"{PUBLIC} protocol/wire client/library"),
     "client/recipes": ("", f"{PUBLIC} client/engine/common client/library"),
     "cli/base": ("cli.h", PUBLIC),
     "cli/guard": ("hold.h", f"{PUBLIC} client/announce cli/base"),

@@ -3,15 +3,12 @@
 Code is compared token by token. White space and comments don't count, and neither does the name of the file.
 tests/mutants/README.md describes the format.
 """
-import posixpath
 import re
-from collections import Counter
 from dataclasses import dataclass, field
 from pathlib import Path
 
 TOKEN = re.compile(r"""//[^\n]*|/\*.*?\*/|\\\n|("(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|\w+|\S)""", re.S)
 PYTHON_TOKEN = re.compile(r"""#[^\n]*|"{3}.*?"{3}|("(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|\w+|\S)""", re.S)
-MODULE_LINES = 500  # a folder with more lines of code must have a mutant
 FIELDS = ("source", "killed by", "scenario", "in", "find", "replace")
 
 
@@ -176,21 +173,15 @@ class Product:
             texts[path] = text[:begin] + edit.replace + text[end:]
         return texts
 
-    def problems(self, mutants: list[Mutant], are_all: bool) -> list[str]:
-        """Mutants that have no place. If these are all mutants, also the large folders that have none."""
+    def problems(self, mutants: list[Mutant]) -> list[str]:
+        """A message for each mutant that has no place."""
         problems: list[str] = []
-        lines: Counter[str] = Counter()
-        for path, source in self.files.items():
-            if are_all and path.endswith((".c", ".py")):
-                lines[posixpath.dirname(path)] += source.text.count("\n")
         for mutant in mutants:
             try:
-                for path in self.mutated(mutant):
-                    del lines[posixpath.dirname(path)]
+                self.mutated(mutant)
             except MutantError as error:
                 problems.append(str(error))
-        bare = sorted(folder for folder, count in lines.items() if count > MODULE_LINES)
-        return problems + [f"{folder} has {lines[folder]} lines, but no mutant: add one" for folder in bare]
+        return problems
 
     def has_changed(self, mutant: Mutant, earlier: "Product") -> bool:
         """Whether a function that the mutant changes is new or different, compared with the earlier code."""

@@ -13,6 +13,7 @@ provided_by() { # PACKAGE
     e2fsprogs) echo program:mkfs.ext4 ;;
     xfsprogs) echo program:mkfs.xfs ;;
     btrfs-progs) echo program:mkfs.btrfs ;;
+    xz-utils) echo program:xz ;;
     nftables) echo program:nft ;;
     ethtool) echo optional-program:ethtool ;;
     prometheus) echo program:prometheus program:promtool ;;

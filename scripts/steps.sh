@@ -7,9 +7,12 @@
 processes=$((2 * $(nproc))) # many tests sleep most of the time
 [ $processes -le 16 ] || processes=16
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-halt_on_error=1:print_stacktrace=1}
+# Meson and Python would draw these anew for each run, and a failure might not repeat.
+export MALLOC_PERTURB_=${MALLOC_PERTURB_:-165} PYTHONHASHSEED=${PYTHONHASHSEED:-1}
 
 passed=0 failed=0 skipped=0
-summary='' failures='' durations=''
+summary='' failures='' skips='' durations=''
+left_out='' # lines for the end of the summary
 last_log='' # meson's results of the latest run_tests
 declare -A running=() # the process group of each step in the background
 work=$(mktemp -d) && reports=$(mktemp -d) || exit 1
@@ -36,7 +39,7 @@ note() { # NAME SECONDS PASSED FAILED SKIPPED
 }
 
 skip() { # NAME REASON
-    say "SKIPPED: $1: $2"
+    skips+="  SKIPPED: $1: $2"$'\n'
     note "$1" 0 0 0 1
 }
 
@@ -92,14 +95,12 @@ once() {
     has_passed "$1" || { step "$@" && remember "$1"; }
 }
 
-# start NAME COMMAND...: begins a step in the background, at a lower priority than the tests. At the lowest
-# priority it would starve on a busy machine.
+# start NAME COMMAND...: begins a step in the background. Finish it before a test begins that depends on time.
 start() {
     local name=$1 started=$SECONDS
     shift
     set -m # for a process group of its own
     (
-        renice -n 5 -p $BASHPID > /dev/null
         ("$@")
         status=$?
         echo $((SECONDS - started)) > "$work/$name.seconds"
@@ -111,22 +112,13 @@ start() {
 
 # finish NAME: waits for a step that `start` began. Fails if the step does.
 finish() {
-    local name=$1 status=0
+    local name=$1 status=0 line
     headline "$name"
     wait "${running[$name]}" || status=1
     unset 'running[$name]'
-    grep -v 'step [0-9]* of' "$work/$name"
+    grep -v 'step [0-9]* of\|^ *SKIPPED: ' "$work/$name"
+    while read -r line; do skips+="  $line"$'\n'; done < <(grep '^ *SKIPPED: ' "$work/$name")
     note_step "$name" "$(cat "$work/$name.seconds")" $status
-}
-
-# describe_tests BUILD WANTED [UNWANTED]: prints meson's description of some tests, the longest first. Both lists hold
-# names of tests, in which * stands for any text, and words like suite:unit.
-describe_tests() {
-    jq --arg wanted "$2" --arg unwanted "${3:-}" '
-        def pattern: [splits("\\s+") | select(. != "") | gsub("\\."; "[.]") | gsub("\\*"; ".*")] | "^(" + join("|") + ")$";
-        def among($pattern): any(.name, "suite:" + (.suite[] | split(":")[-1]); test($pattern));
-        ($wanted | pattern) as $wanted | ($unwanted | pattern) as $unwanted |
-        map(select(among($wanted) and (among($unwanted) | not))) | sort_by(0 - .priority)' "$1/meson-info/intro-tests.json"
 }
 
 log_base() { echo "log-${1//[^a-z0-9]/-}"; } # NAME
@@ -141,12 +133,12 @@ forget_tests() { # NAME
     [ -z "$record" ] || find "$record" -name "$(log_base "$1").*.json" -exec mv {} {}.forgotten \;
 }
 
-# run_tests NAME BUILD WANTED [UNWANTED]: runs these tests side by side, and counts the results in meson's log.
+# run_tests NAME BUILD PATTERN...: runs these tests (selection.py) side by side, and counts the results in meson's log.
 run_tests() {
     local name=${1:0:100} dir=$2 all tests # the name can be a long list, and becomes part of file names
     headline "$name"
-    mapfile -t all < <(describe_tests "${@:2}" | jq -r '.[].name')
-    [ ${#all[@]} != 0 ] || die "$dir has no suite or test '${3%% *}'; to list them: meson test -C $dir --list"
+    mapfile -t all < <(scripts/selection.py "${@:2}")
+    [ ${#all[@]} != 0 ] || exit 1
     mapfile -t tests < <(printf '%s\n' "${all[@]}" | grep -vxFf <(passed_tests "$name"))
     [ ${#tests[@]} = ${#all[@]} ] || note "$name (earlier)" 0 $((${#all[@]} - ${#tests[@]})) 0 0
     last_log=/dev/null
@@ -172,10 +164,11 @@ run_meson() { # NAME BUILD TEST...
         note_step "$name" $((SECONDS - started)) 1
         return
     fi
-    # A test that passes may have skipped a part.
-    jq -r '[(.stdout // "") + (.stderr // "") | splits("\n") | select(startswith("SKIPPED: "))] as $reasons |
+    # A test that passes may have skipped a part. cmocka names such a part twice, in a form of its own.
+    skips+=$(jq -r '([((.stdout // "") + (.stderr // "")) / "\n" | .[] | select(contains("SKIPPED")) |
+        capture("^(SKIPPED: |\\[  SKIPPED \\] (?=\\w+$))(?<reason>.*)").reason] | unique) as $reasons |
         select(.result == "SKIP" or $reasons != []) |
-        "  SKIPPED\(if .result == "SKIP" then "" else " in part" end): \(.name)", "  " + ($reasons[] | ltrimstr("SKIPPED: "))' "$log"
+        "  SKIPPED\(if .result == "SKIP" then "" else " in part" end): \(.name)", "    " + $reasons[]' "$log")$'\n'
     # A long log may be read only at its end, so each failure is repeated there.
     [ $bad = 0 ] || failures+=$(jq -r --arg dir "$dir" 'select(.result | IN("OK", "EXPECTEDFAIL", "SKIP") | not) | "",
         "  FAILED: \(.name) (\(.result)) in \($dir)",
@@ -183,6 +176,11 @@ run_meson() { # NAME BUILD TEST...
         "$log")$'\n'
     durations+=$(jq -r --arg dir "$dir" '"\(.duration) \(.name | sub(".* / "; "")) \($dir)"' "$log")$'\n'
     note "$name" $((SECONDS - started)) "$ok" "$bad" "$skip"
+}
+
+# Counts as a failed step if a whole test or check was skipped.
+refuse_skips() {
+    ! grep '^  SKIPPED: ' <<< "$skips" > "$work/nothing is skipped" || note_step "nothing is skipped" 0 1
 }
 
 # Fails if a test has failed, or if none has passed.
@@ -196,6 +194,7 @@ summarize() {
     printf '  %-34s %8s %7s %7s %8s\n' step seconds passed failed skipped
     printf '%s' "$summary"
     say "total: $SECONDS s"
+    grep . <<< "$skips$left_out"
     printf '%s passed, %s failed, %s skipped\n' "$passed" "$failed" "$skipped"
     [ "$failed" = 0 ] && [ "$passed" != 0 ]
 }

@@ -124,7 +124,7 @@ static struct account *find_account(struct acceptor *acceptor, const struct acce
     }
     if (unused == NULL) return NULL;
     unused->name = name;
-    unused->busy_until_ns[0] = unused->busy_until_ns[1] = 0;
+    memset(unused->busy_until_ns, 0, sizeof unused->busy_until_ns);
     atomic_store_explicit(&unused->per_second, 0, memory_order_relaxed);
     return unused;
 }

@@ -383,6 +383,13 @@ void dialer_close_channels(struct dialer *dialer) {
     }
 }
 
+void dialer_drop_frames(struct dialer *dialer) {
+    for (uint32_t i = 0; i < dialer->link_count; i++) {
+        dialer->links[i].held_count = 0;
+        dialer->links[i].has_copy = false;
+    }
+}
+
 void dialer_forget_links(struct dialer *dialer) {
     for (uint32_t i = 0; i < dialer->link_count; i++)
         explicit_bzero(&dialer->links[i], offsetof(struct dialer_link, held));

@@ -110,6 +110,8 @@ void dialer_note_plain(struct dialer *dialer, uint64_t now_ns, struct dialer_pee
 void dialer_note_sealed_only(struct dialer *dialer, uint64_t now_ns, struct dialer_peer peer);
 
 void dialer_close_channels(struct dialer *dialer); // tells the nodes
-void dialer_forget_links(struct dialer *dialer);   // and wipes their keys
+// The frames that it holds are not sent, and neither are their copies.
+void dialer_drop_frames(struct dialer *dialer);
+void dialer_forget_links(struct dialer *dialer); // and wipes their keys
 
 #endif

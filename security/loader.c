@@ -6,15 +6,20 @@
 #include <stdint.h>
 #include <string.h>
 
-// The first object is the program. Returns 1 if it names a dynamic loader, and otherwise -1.
-static int find_interpreter(struct dl_phdr_info *object, size_t size, void *context) {
-    for (uint32_t i = 0; i < object->dlpi_phnum; i++)
-        if (object->dlpi_phdr[i].p_type == PT_INTERP) return 1;
+// The first object is the program. Returns 1 if it needs a library, and otherwise -1. That of a
+// revoker need not name a dynamic loader.
+static int find_needed(struct dl_phdr_info *object, size_t size, void *context) {
+    for (uint32_t i = 0; i < object->dlpi_phnum; i++) {
+        if (object->dlpi_phdr[i].p_type != PT_DYNAMIC) continue;
+        const ElfW(Dyn) *entry = (const void *)(object->dlpi_addr + object->dlpi_phdr[i].p_vaddr);
+        for (; entry->d_tag != DT_NULL; entry++)
+            if (entry->d_tag == DT_NEEDED) return 1;
+    }
     return -1;
 }
 
 bool loader_is_static(void) {
-    return dl_iterate_phdr(find_interpreter, NULL) != 1;
+    return dl_iterate_phdr(find_needed, NULL) != 1;
 }
 
 static void *find_loaded(const char *file, const char *name) {

@@ -18,7 +18,13 @@
 #define TEXT_OF(number) QUOTED(number)
 #define LIBSSL          "libssl.so." TEXT_OF(OPENSSL_SHLIB_VERSION)
 #define LIBCRYPTO       "libcrypto.so." TEXT_OF(OPENSSL_SHLIB_VERSION)
-#define WAY_OUT         "build libconclave with -Dopenssl=link"
+
+// A build that can take openssl_link.c instead defines how its user asks for that.
+#ifdef OPENSSL_LINK_ADVICE
+#define WAY_OUT ", or " OPENSSL_LINK_ADVICE
+#else
+#define WAY_OUT ""
+#endif
 
 #ifndef RTLD_DEEPBIND
 #define RTLD_DEEPBIND 0 // musl cannot keep two copies apart, so is_mixed() refuses such a program
@@ -78,14 +84,14 @@ static void take_from_system(char problem[256]) {
     else if (is_mixed())
         snprintf(problem, 256,
                  "this program exports another copy of OpenSSL, which breaks " LIBSSL
-                 ": hide that copy's symbols, or " WAY_OUT);
+                 ": hide that copy's symbols" WAY_OUT);
 }
 
 void openssl_find(char problem[256]) {
     if (loader_is_static())
         snprintf(problem, 256,
                  "a static program cannot load OpenSSL, which credentials need: link the program "
-                 "dynamically, or " WAY_OUT);
+                 "dynamically" WAY_OUT);
     else if (!take_from_program())
         take_from_system(problem);
 }

@@ -196,6 +196,7 @@ static int buffer_number(const struct disk_ring *r, const struct iovec *part) {
 static void queue_job(struct disk_ring *r, uint32_t slot) {
     const struct disk_job *job = &r->jobs[slot];
     struct io_uring_sqe *sqe = io_uring_get_sqe(&r->ring);
+    assert(sqe != NULL);
     int number = buffer_number(r, &job->part);
     int read = number >= 0 ? IORING_OP_READ_FIXED : IORING_OP_READ;
     int write = number >= 0 ? IORING_OP_WRITE_FIXED : IORING_OP_WRITE;
@@ -210,9 +211,21 @@ static void queue_job(struct disk_ring *r, uint32_t slot) {
     r->unsubmitted++;
 }
 
+static bool overlaps_write(const struct disk_ring *r, const struct disk_job *job) {
+    for (uint64_t busy = r->busy; busy != 0; busy &= busy - 1) {
+        const struct disk_job *other = &r->jobs[__builtin_ctzll(busy)];
+        if (other->kind != DISK_READ && other->file == job->file &&
+            other->offset < job->offset + job->part.iov_len &&
+            job->offset < other->offset + other->part.iov_len)
+            return true;
+    }
+    return false;
+}
+
 bool disk_ring_submit(struct disk_ring *r, struct disk_job job) {
     if (!r->started) start_ring(r);
     if (r->busy == UINT64_MAX) return false;
+    assert((job.kind == DISK_READ || !overlaps_write(r, &job)) && "writes land in any order");
     uint32_t slot = (uint32_t)__builtin_ctzll(~r->busy);
     r->busy |= 1ull << slot;
     r->jobs[slot] = job;
@@ -279,6 +292,7 @@ uint32_t disk_ring_poll(struct disk_ring *r, struct disk_completion *completions
     uint32_t count = 0;
     for (uint32_t i = 0; i < seen; i++) {
         uint32_t slot = (uint32_t)cqes[i]->user_data;
+        assert(slot < DISK_QUEUE && r->busy >> slot & 1 && "a job finishes once");
         if (disk_job_continues(&r->jobs[slot], cqes[i]->res))
             queue_job(r, slot);
         else

@@ -248,6 +248,9 @@ static int uring_register(struct disk *disk, void *const *buffers, const uint32_
 }
 
 static bool submit_job(struct disk_uring *d, struct disk_job job) {
+    assert(job.fd >= 0 && "the file is open");
+    assert(((uintptr_t)job.part.iov_base | job.part.iov_len | job.offset) % 4096 == 0 &&
+           "an interrupted write damages no block but its own");
     d->loaded = true;
     return d->ring != NULL ? disk_ring_submit(d->ring, job) : disk_threads_submit(d->threads, job);
 }

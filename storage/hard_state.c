@@ -168,15 +168,29 @@ int hard_state_settle(struct store *store, const struct store_recovered *recover
 }
 
 int hard_state_put(struct store *store, uint64_t term, uint16_t vote, uint16_t flags, char *error) {
+    assert(store->hard_request == NULL && "a write in flight uses the same block");
     fill_block(store, store->hard_sequence + 1, term, vote, flags);
     int result = write_both(store, error);
     if (result == 0) store->hard_durable = store->hard_sequence;
     return result;
 }
 
+// A node that takes back its term or its vote can help to elect two leaders. Only the Byzantine mode
+// begins again with view 0, if the disk is blank or has no log.
+static void assert_keeps_promises(const struct store *store, const struct raft_hard_state *next) {
+    const struct hard_state_block *last = (const void *)store->hard_block;
+    if (store->options.group & STORE_GROUP_BFT &&
+        (store->options.memory || store->more.condition == STORE_BLANK))
+        return;
+    assert(next->term >= last->term && "the term never goes back");
+    assert((next->term > last->term || last->vote == 0 || next->vote == last->vote) &&
+           "a node votes once in a term");
+}
+
 bool hard_state_write(struct store *store, struct store_request *request) {
     if (store->hard_request != NULL) return false;
     const struct raft_hard_state *wanted = &request->hard_state;
+    assert_keeps_promises(store, wanted);
     // Programs of format 1 do not know floors. With this flag, they wait for a leader.
     bool unsafe = wanted->recovering || wanted->floor_index > 0;
     uint16_t flags = (uint16_t)((unsafe ? HARD_STATE_RECOVERING : 0) |
@@ -204,6 +218,7 @@ void hard_state_move(struct store *store) {
 
 void hard_state_landed(struct store *store, int32_t result) {
     struct store_request *request = store->hard_request;
+    assert(request != NULL && store->hard_moving);
     store->hard_moving = false;
     if (result == (int32_t)STORE_BLOCK && ++store->hard_copies < 2) {
         hard_state_move(store);

@@ -127,6 +127,8 @@ bool store_mark_urgent(const struct store *store) {
 
 bool store_mark(struct store *store) {
     struct log_end_block before = store->end.mark;
+    assert(!store->end.moving && "one copy stays whole while the other one is written");
+    assert(before.sequence <= store->wal.durable && before.hard_state <= store->hard_durable);
     fill_mark(store, store->end.block, 0);
     store->end.moving =
         store->disk->ops->submit_write(store->disk, STORE_FILE_LOG_END, copy_offset(store),
@@ -136,6 +138,7 @@ bool store_mark(struct store *store) {
 }
 
 void log_end_landed(struct store *store, int32_t result) {
+    assert(store->end.moving);
     store->end.moving = false;
     if (result != (int32_t)STORE_BLOCK) store_failed(store, result);
 }

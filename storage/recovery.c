@@ -189,6 +189,7 @@ static void take_chain(struct store *store, const struct wal_chain *chain,
         *wal = chain->log;
     else
         begin_log(store, (struct wal_place){0}, 0);
+    assert(wal->offset % STORE_BLOCK == 0 && wal->offset <= store->options.segment_bytes);
     recovered->entries = wal->replay_entries;
     wal->durable = wal->sequence - 1;
     wal->durable_end =
@@ -263,6 +264,7 @@ int wal_replay(struct store *store, store_entry_fn fn, void *context) {
     const struct wal *wal = &store->wal;
     struct wal_place place = wal->start;
     struct wal_batch_header header;
+    assert(wal->flight_last == 0 && "an append may overwrite what the start has found");
     if (wal->replay_to == 0) return 0;
     if (!wal_read_batch(store, place, &header)) return -EIO;
     for (;;) {

@@ -22,6 +22,18 @@ uint64_t snapshot_part_bytes(const struct snapshot_file_header *header) {
            store_padded(header->chunks * sizeof(uint32_t));
 }
 
+uint64_t snapshot_part_end(const struct snapshot_part *part) {
+    const struct snapshot_file_header header = {.bytes = part->bytes,
+                                                .chunks = snapshot_chunks(part->bytes)};
+    return part->offset + snapshot_part_bytes(&header);
+}
+
+uint64_t snapshot_needed_end(const struct snapshot_file *s, uint32_t file) {
+    for (uint32_t i = s->part_count; i-- > 0;)
+        if (s->parts[i].file == file) return snapshot_part_end(&s->parts[i]);
+    return 0;
+}
+
 uint64_t snapshot_header_hash(const struct snapshot_part_header *header) {
     return XXH3_64bits(header, sizeof *header) | 1;
 }
@@ -61,8 +73,10 @@ struct store_extent snapshot_extent(const struct snapshot_file *s) {
 
 void snapshot_add_part(struct snapshot_file *s, const struct snapshot_part_header *header,
                        uint32_t file, uint64_t offset, uint32_t keep) {
+    assert(keep <= s->part_count && keep < STORE_PARTS_MAX);
     uint32_t chunks = chunks_of_newest(s, keep),
              dropped = chunks_of_newest(s, s->part_count) - chunks;
+    assert(chunks + header->head.chunks <= STORE_CHUNKS_MAX);
     if (dropped > 0) {
         memmove(s->parts, s->parts + s->part_count - keep, keep * sizeof *s->parts);
         memmove(s->table, s->table + dropped, chunks * sizeof *s->table);
@@ -126,6 +140,10 @@ bool snapshot_write(struct store *store, struct store_request *request) {
         finish_request(store, status);
         return true;
     }
+    assert(request->bytes <= STORE_BATCH_BYTES);
+    // Only an operator may replace the state by an older one.
+    assert((s->next.head.index >= s->header.index || store->options.rebuild) &&
+           "the log may no longer have the entries after an older snapshot");
     s->step = STEP_DATA;
     memset(request->data + request->bytes, 0, store_padded(request->bytes) - request->bytes);
     for (uint32_t at = 0; at < request->bytes; at += STORE_SNAPSHOT_BYTES)
@@ -137,6 +155,7 @@ bool snapshot_write(struct store *store, struct store_request *request) {
 static void fill_header(struct store *store) {
     struct snapshot_file *s = &store->snapshot;
     struct snapshot_file_header *head = &s->next.head;
+    assert(s->written > 0 && head->chunks == snapshot_chunks(s->written));
     head->sequence = s->highest_sequence + 1;
     head->term = s->request->snapshot.term;
     head->time_ns = s->request->snapshot.time_ns;
@@ -151,6 +170,8 @@ static void fill_header(struct store *store) {
 static bool submit_write(struct store *store, uint64_t offset, const void *data, uint32_t bytes) {
     const struct snapshot_file *s = &store->snapshot;
     uint32_t padded = (uint32_t)store_padded(bytes);
+    assert(s->next_offset >= snapshot_needed_end(s, s->next_file) &&
+           "the newest snapshot is never overwritten");
     return store->disk->ops->submit_write(store->disk, STORE_FILE_SNAP + s->next_file,
                                           s->next_offset + offset, data, padded,
                                           COOKIE(COOKIE_SNAPSHOT, padded));
@@ -187,6 +208,7 @@ bool snapshot_move(struct store *store) {
 
 static void make_newest(struct store *store) {
     struct snapshot_file *s = &store->snapshot;
+    assert(s->step == STEP_HEADER && s->request->snapshot.final && "all of the part is durable");
     snapshot_add_part(s, &s->next, s->next_file, s->next_offset, s->next.earlier);
     s->highest_sequence = s->header.sequence;
     s->written = UINT64_MAX;
@@ -197,6 +219,7 @@ static void make_newest(struct store *store) {
 
 void snapshot_landed(struct store *store, int32_t result, int32_t expected) {
     struct snapshot_file *s = &store->snapshot;
+    assert(s->request != NULL && s->moving);
     s->moving = false;
     if (result == -EDQUOT) result = -ENOSPC;
     if (result != expected) { // a short write means that the disk is full
@@ -234,6 +257,7 @@ void snapshot_landed(struct store *store, int32_t result, int32_t expected) {
 }
 
 void snapshot_reset_landed(struct store *store, int32_t status) {
+    assert(store->snapshot.step == STEP_RESET && store->snapshot.moving);
     store->snapshot.moving = false;
     finish_request(store, status);
 }
@@ -282,6 +306,7 @@ bool snapshot_read(struct store *store, struct store_request *request) {
 void snapshot_read_landed(struct store *store, int32_t result) {
     struct snapshot_file *s = &store->snapshot;
     struct store_request *request = s->read;
+    assert(request != NULL);
     s->read = NULL;
     if (result < 0) STORE_COUNT(store, IO_ERRORS, 1);
     request->bytes = s->read_chunk.bytes;

@@ -11,25 +11,13 @@ uint64_t store_occupied(struct store *store) {
     return max_u64(occupied(store, 0), occupied(store, 1));
 }
 
-// Where the last part that is needed ends.
-static uint64_t needed_bytes(const struct snapshot_file *s, uint32_t file) {
-    uint64_t end = STORE_BLOCK;
-    for (const struct snapshot_part *part = s->parts; part < s->parts + s->part_count; part++) {
-        const struct snapshot_file_header header = {
-            .bytes = part->bytes,
-            .chunks = (uint32_t)((part->bytes + STORE_SNAPSHOT_BYTES - 1) / STORE_SNAPSHOT_BYTES)};
-        if (part->file == file) end = part->offset + snapshot_part_bytes(&header);
-    }
-    return end;
-}
-
 bool store_trim(struct store *store, uint64_t least, uint64_t most) {
     const struct snapshot_file *s = &store->snapshot;
     bool done = true;
     // The header of a newer part that is damaged shows what this disk once had.
     if (s->header.sequence != s->highest_sequence) return false;
     for (uint32_t file = 0; file < 2; file++) {
-        uint64_t needed = needed_bytes(s, file);
+        uint64_t needed = max_u64(snapshot_needed_end(s, file), STORE_BLOCK);
         if (occupied(store, file) <= most) continue;
         done &= needed <= most;
         if (needed > most) continue;

@@ -243,6 +243,8 @@ void store_rest(struct store *store);
 uint64_t store_landed(const struct store *store); // finished disk operations
 enum store_state store_state(const struct store *store);
 int32_t store_error(const struct store *store); // the errno of its first failure. 0: it runs
+// For tests, on the thread that owns the store: what is wrong with its state, or NULL.
+const char *store_check(const struct store *store);
 bool store_wal_full(const struct store *store);
 // The part of the log's segments in use, 0 to 100. Snapshots free segments.
 uint32_t store_wal_used_percent(const struct store *store);

@@ -8,7 +8,7 @@
 //   survey.c         which files there are       condition.c      what the node may rely on
 //   rebuild.c        conclave cluster recover    disk*.c          the device
 //   snapshot_open.c  finds the newest snapshot   scrub.c          looks for damage meanwhile
-//   wal_inspect.c    conclave wal inspect
+//   wal_inspect.c    conclave wal inspect        invariants.c     checks the state, for tests
 #ifndef CONCLAVE_STORE_INTERNAL_H
 #define CONCLAVE_STORE_INTERNAL_H
 
@@ -261,6 +261,7 @@ bool wal_read_batch(struct store *store, struct wal_place at, struct wal_batch_h
 // The same checks for bytes in memory. The header must be valid before the body is checked.
 bool wal_header_is_intact(const struct wal_batch_header *header);
 bool wal_header_is_ours(const struct store *store, const struct wal_batch_header *header);
+bool wal_records_fit(const struct wal_batch_header *header, const uint8_t *body);
 bool wal_body_is_intact(const struct wal_batch_header *header, const uint8_t *body);
 uint32_t wal_padded_bytes(const struct wal_batch_header *header);
 uint64_t wal_batch_hash(const struct store *store, const struct wal_batch_header *header);
@@ -358,7 +359,13 @@ void snapshot_check_mark(struct store *store, struct store_recovered *recovered)
 static inline uint32_t snapshot_chunk_bytes(uint64_t left) {
     return left < STORE_SNAPSHOT_BYTES ? (uint32_t)left : STORE_SNAPSHOT_BYTES;
 }
+static inline uint32_t snapshot_chunks(uint64_t bytes) {
+    return (uint32_t)((bytes + STORE_SNAPSHOT_BYTES - 1) / STORE_SNAPSHOT_BYTES);
+}
 uint64_t snapshot_part_bytes(const struct snapshot_file_header *header); // in its file
+uint64_t snapshot_part_end(const struct snapshot_part *part);            // likewise
+// Where the last part in this file ends that the newest snapshot needs. 0: there is none.
+uint64_t snapshot_needed_end(const struct snapshot_file *s, uint32_t file);
 struct store_extent snapshot_extent(const struct snapshot_file *s);
 uint64_t snapshot_stream_bytes(const struct snapshot_file *s);
 uint64_t snapshot_header_hash(const struct snapshot_part_header *header); // never 0

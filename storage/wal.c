@@ -85,6 +85,9 @@ static bool make_room(struct store *store, uint32_t bytes, bool urgent) {
         return false;
     }
     if (fits) return true;
+    const struct wal_segment *old = &wal->segments[next];
+    assert((old->first_sequence == 0 || old->max_index <= store->snapshot.header.index) &&
+           "only entries that a durable snapshot covers are overwritten");
     wal->current = next;
     wal->offset = 0;
     wal->segments[next] = (struct wal_segment){0};
@@ -102,6 +105,7 @@ static bool write_batch(struct store *store, uint8_t *data, uint32_t bytes, uint
     if (wal->flight_last - wal->flight_first == STORE_IN_FLIGHT ||
         !make_room(store, padded, urgent))
         return false;
+    assert(wal->offset + padded <= store->options.segment_bytes && "a batch stays in its segment");
     memset(data + bytes, 0, padded - bytes);
     header->magic = WAL_MAGIC;
     header->version = WAL_VERSION;
@@ -113,6 +117,7 @@ static bool write_batch(struct store *store, uint8_t *data, uint32_t bytes, uint
     header->durable = wal->durable;
     header->previous_hash = wal->last_hash;
     header->bytes = bytes - (uint32_t)sizeof *header;
+    assert(wal_records_fit(header, data + sizeof *header) && "a start will accept the batch");
     header->body_crc = store_crc(header + 1, header->bytes);
     header->header_crc = 0;
     header->header_crc = store_crc(header, sizeof *header);
@@ -152,6 +157,11 @@ static bool needs_reset(const struct store *store, uint64_t first_index) {
 bool wal_append(struct store *store, struct store_request *request) {
     struct wal_batch_header *header = (struct wal_batch_header *)request->data;
     uint64_t first_index = header->first_index, term = header->term;
+    assert(request->append.entries > 0 && request->bytes <= STORE_BATCH_BYTES);
+    assert(request->append.last_index == first_index + request->append.entries - 1);
+    assert(first_index > 0 &&
+           first_index - 1 <= max_u64(store->wal.last_index, store->snapshot.header.index) &&
+           "the log has no gap");
     if (needs_reset(store, first_index) && !wal_append_reset(store, RESET_FOR_APPEND)) return false;
     memset(header, 0, sizeof *header);
     header->first_index = first_index;
@@ -163,6 +173,7 @@ bool wal_append(struct store *store, struct store_request *request) {
 bool wal_append_reset(struct store *store, enum wal_reset reason) {
     const struct snapshot_file_header *snapshot = &store->snapshot.header;
     struct wal_batch_header *header = (struct wal_batch_header *)store->reset_block;
+    assert(store->snapshot.part_count > 0 && "only a durable snapshot replaces the log");
     if (store->wal.resetting != RESET_NONE) return false;
     memset(store->reset_block, 0, STORE_BLOCK);
     header->flags = WAL_RESET;
@@ -180,6 +191,7 @@ bool wal_append_reset(struct store *store, enum wal_reset reason) {
 }
 
 static void reset_landed(struct store *store, int32_t status) {
+    assert(store->wal.resetting != RESET_NONE);
     if (store->wal.resetting == RESET_FOR_SNAPSHOT) snapshot_reset_landed(store, status);
     store->wal.resetting = RESET_NONE;
 }
@@ -187,6 +199,9 @@ static void reset_landed(struct store *store, int32_t status) {
 // Writes may finish in any order. They are reported in the order in which they were submitted.
 void wal_landed(struct store *store, uint64_t flight, int32_t result) {
     struct wal *wal = &store->wal;
+    assert(flight < STORE_IN_FLIGHT && !wal->flights[flight].landed && "a write finishes once");
+    assert((flight - wal->flight_first) % STORE_IN_FLIGHT < wal->flight_last - wal->flight_first &&
+           "it has not been reported yet");
     wal->flights[flight].landed = true;
     wal->flights[flight].result = result;
     while (wal->flight_first != wal->flight_last) {
@@ -199,6 +214,7 @@ void wal_landed(struct store *store, uint64_t flight, int32_t result) {
         }
         if (store->state == STORE_FAILED && status == 0) status = -EIO; // an earlier write failed
         if (status == 0) {
+            assert(f->sequence == wal->durable + 1 && "batches become durable in order");
             wal->durable = f->sequence;
             wal->durable_end = f->end;
         }

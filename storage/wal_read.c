@@ -65,7 +65,7 @@ uint32_t wal_padded_bytes(const struct wal_batch_header *header) {
 }
 
 // Do the records have the number and lengths that the header says?
-static bool records_fit(const struct wal_batch_header *header, const uint8_t *body) {
+bool wal_records_fit(const struct wal_batch_header *header, const uint8_t *body) {
     uint32_t at = 0;
     for (uint32_t i = 0; i < header->entries; i++) {
         if (header->bytes - at < sizeof(struct wal_record)) return false;
@@ -78,7 +78,7 @@ static bool records_fit(const struct wal_batch_header *header, const uint8_t *bo
 }
 
 bool wal_body_is_intact(const struct wal_batch_header *header, const uint8_t *body) {
-    return store_crc(body, header->bytes) == header->body_crc && records_fit(header, body);
+    return store_crc(body, header->bytes) == header->body_crc && wal_records_fit(header, body);
 }
 
 bool wal_read_batch(struct store *store, struct wal_place at, struct wal_batch_header *header) {

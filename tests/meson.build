@@ -1,52 +1,35 @@
-# A test that is also in the suite `full` runs only with ./scripts/test --full. Tests with a higher priority start
-# first; it is about the number of seconds that a test takes.
-cmocka = dependency('cmocka')
-if get_option('b_sanitize').startswith('address')
-  # With sanitizers, optimizing the unit tests themselves takes longer than running them.
-  cmocka = declare_dependency(dependencies: cmocka, compile_args: '-O0')
-endif
+# What scripts/test reads from each test (docs/internals/verification.md):
+#   suite        its kind, and its tier: `ci`, `release`, or neither for the default run
+#   depends      the programs that it needs beside its arguments. Only these are built for it
+#   priority     about its number of seconds, so that long tests start first
+#   is_parallel  false if it compiles, or needs the machine for itself
+# Optimizing the unit tests themselves takes longer than running them.
+cmocka = declare_dependency(dependencies: dependency('cmocka'), compile_args: ['-O0', '-U_FORTIFY_SOURCE'])
+python_test = find_program('harness/run.sh')
+subdir('harness')
 subdir('model')
 subdir('liar')
 subdir('unit')
-subdir('transcript')
+subdir('bench')
+subdir('cli')
 subdir('capacity')
 subdir('sim')
 subdir('exhaustive')
 subdir('porcupine')
 subdir('tune')
-if gateway
-  subdir('serve')
-endif
-subdir('fuzz')
 subdir('cluster')
-subdir('users')
+test('harness_shell', find_program('harness/self_test.sh'), args: meson.project_build_root(),
+  depends: [conclaved, conclave_cli], suite: 'cluster', timeout: cluster_timeout, priority: 2)
 if gateway
   subdir('gateway')
-  subdir('redis')
-  subdir('redis_compare')
-  subdir('zookeeper')
-  subdir('consul')
 endif
+subdir('fuzz')
 subdir('monitor')
-subdir('wire')
+subdir('dissector')
 subdir('formats')
 subdir('upgrade')
-subdir('keys')
-subdir('clients')
-subdir('doors')
-if gateway
-  subdir('service')
-  subdir('import')
-  subdir('helm')
-endif
+subdir('client')
 subdir('manual')
-subdir('checks')
+subdir('scripts')
 subdir('python')
-subdir('conformance')
-test('pip', find_program('python/pip.sh'), args: meson.project_build_root(), suite: ['install', 'full'],
-  timeout: 400, priority: 50)
-test('install', find_program('install.sh'), args: meson.project_build_root(), suite: ['install', 'full'],
-  timeout: 400, priority: 50)
-test('packaging', find_program('packaging.sh'), args: meson.project_build_root(), suite: ['install', 'full'],
-  timeout: 200, priority: 5)
-test('installable', find_program('installable.sh'), args: meson.project_build_root(), suite: 'unit')
+subdir('bindings')

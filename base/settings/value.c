@@ -50,7 +50,7 @@ static void print_choices(const struct config_key *key, char *text, size_t bytes
 }
 
 void config_describe_range(const struct config_key *key, char *text, size_t bytes) {
-    char low[32], high[32], multiple[32] = "";
+    char low[32], high[32], multiple[32] = "", words[32] = "";
     const struct unit *units = units_of(key->kind);
     print_number(key->min, units, low, sizeof low);
     print_number(key->max, units, high, sizeof high);
@@ -83,7 +83,8 @@ void config_describe_range(const struct config_key *key, char *text, size_t byte
         snprintf(text, bytes, "%s to 2^64-1, decimal or 0x hexadecimal", low);
         return;
     default:
-        snprintf(text, bytes, "%s to %s%s%s%s", low, high,
+        print_choices(key, words, sizeof words);
+        snprintf(text, bytes, "%s%s%s to %s%s%s%s", words, words[0] != 0 ? ", or " : "", low, high,
                  key->power_of_two ? ", a power of two" : "",
                  key->multiple != 0 ? ", a multiple of " : "", multiple);
     }
@@ -195,14 +196,12 @@ static bool set_number(void *config, const struct config_key *key, const char *v
 
 // ---------------------------------------------------------------- all plain kinds
 
-static bool set_choice(void *config, const struct config_key *key, const char *value, char *why,
-                       size_t bytes) {
+static bool set_choice(void *config, const struct config_key *key, const char *value) {
     for (uint32_t i = 0; key->choices[i] != NULL; i++) {
         if (strcasecmp(key->choices[i], value) != 0) continue;
         config_store_number(config, key, i);
         return true;
     }
-    config_explain(key, value, "is not a valid value", why, bytes);
     return false;
 }
 
@@ -219,16 +218,18 @@ static bool set_text(void *config, const struct config_key *key, const char *val
 
 bool config_set_plain(void *config, const struct config_key *key, const char *value, char *why,
                       size_t bytes) {
-    if (key->kind == CONFIG_KIND_CHOICE) return set_choice(config, key, value, why, bytes);
+    if (set_choice(config, key, value)) return true;
     if (key->kind == CONFIG_KIND_TEXT) return set_text(config, key, value, why, bytes);
-    return set_number(config, key, value, why, bytes);
+    if (key->kind != CONFIG_KIND_CHOICE) return set_number(config, key, value, why, bytes);
+    config_explain(key, value, "is not a valid value", why, bytes);
+    return false;
 }
 
 void config_get_plain(const void *config, const struct config_key *key, char *text, size_t bytes) {
     uint64_t number = config_number(config, key);
     if (key->kind == CONFIG_KIND_TEXT)
         snprintf(text, bytes, "%s", (const char *)config + key->offset);
-    else if (key->kind == CONFIG_KIND_CHOICE)
+    else if (number < sizeof key->choices / sizeof *key->choices && key->choices[number] != NULL)
         snprintf(text, bytes, "%s", key->choices[number]);
     else if (key->kind == CONFIG_KIND_CLUSTER)
         snprintf(text, bytes, "0x%" PRIx64, number);

@@ -2,19 +2,23 @@
 from plot import FONT, text
 
 # For each durability and system: the microseconds of an acquire, and the pairs of acquire and release per second.
-Figures = dict[str, dict[str, tuple[float, float]]]
+# A figure that is None gets no bar.
+Rows = dict[str, tuple[float | None, float]]
+Figures = dict[str, Rows]
 
 COLUMNS = ("One acquire, \u00b5s (less is better)", "Acquire + release per second")
 WIDTH, NAMES_WIDTH, COLUMN_WIDTH, BAR_WIDTH, ROW_HEIGHT = 800, 300, 250, 180, 20
 
 
-def panel(title: str, systems: dict[str, tuple[float, float]], top: int) -> list[str]:
+def panel(title: str, systems: Rows, top: int) -> list[str]:
     out = [text(10, top, title, 13, "start", "#111", "font-weight='bold'")]
     out += [text(10, top + row * ROW_HEIGHT, name, 12, "start") for row, name in enumerate(systems, 1)]
     for column, heading in enumerate(COLUMNS):
-        x, most = NAMES_WIDTH + column * COLUMN_WIDTH, max(figures[column] for figures in systems.values())
+        x, most = NAMES_WIDTH + column * COLUMN_WIDTH, max(figures[column] or 0 for figures in systems.values())
         out.append(text(x, top, heading, 12, "start"))
         for row, (name, figures) in enumerate(systems.items(), 1):
+            if figures[column] is None:
+                continue
             y, length = top + row * ROW_HEIGHT, BAR_WIDTH * figures[column] / (most or 1)
             colour = "#1558b0" if name.startswith("Conclave") else "#a6a6a6"
             out += [

@@ -3,7 +3,7 @@
 LINES is the file that bench/cluster/compare.sh writes, one measurement in JSON per line. This program writes
 compare.json and compare.svg next to it. With PAGE, it also replaces the part of that page between the
 markers, and copies the plot to ../images. Each figure is the median of the rounds. Ratios are
-calculated within each round, before the median.
+calculated within each round, before the median. If the file has several runs, the last one of a setting counts.
 """
 import json
 import os
@@ -18,6 +18,7 @@ from tables import markdown, spread, table
 
 MIXES = {"contended": "acquire + release, 8 to a name", "try": "try, 8 to a name", "keepalive": "keepalive, 10,000 leases",
          "holder": "read the holder", "put": "put", "campaign": "campaign + resign, 8 to a name"}
+ORDER = ("conclave", "aeron", *(kind + peer for peer in ("etcd", "zookeeper", "redis", "consul") for kind in ("gateway-", "")))
 
 
 class Setting:
@@ -30,6 +31,7 @@ class Setting:
         self.silent = []  # points without a reply in time
         self.troubles = []  # why measurements are missing
         self.words = ""
+        self.run = 0  # in a file with several
 
     def name(self):
         return f"{self.system}, {self.port}" if self.system == "conclave" else self.system
@@ -51,10 +53,15 @@ class Setting:
     def rate(self, point: str = "most") -> dict[int, float]:
         return self.by_round(point, lambda line: line["achieved"])
 
-    def processor(self):
+    def processor(self, otherwise="most"):
         # Conclave's CPU time has a measurement of its own, with idle = sleep (compare.sh).
-        point = "processor" if self.at("processor") else "most"
+        point = "processor" if self.at("processor") else otherwise
         return self.by_round(point, lambda line: line["server_cpu_us"])
+
+    def floor(self) -> dict[int, float]:
+        """The least that a grant needs: a synced write, or four processes that pass a datagram on."""
+        key = "disk" if self.durability == "disk" else self.port if self.port in ("dpdk", "memif") else "udp"
+        return self.by_round("one", lambda line: line["floor"][key])
 
     def curve(self):
         points = []
@@ -69,23 +76,29 @@ class Setting:
 
 
 def read(path):
-    settings, other = {}, {"floor": []}
-    for line in map(json.loads, open(path, encoding="utf-8")):
+    return parse(map(json.loads, open(path, encoding="utf-8")))
+
+
+def parse(lines):
+    settings, other, run = {}, {"floor": []}, 0
+    for line in lines:
         if line["point"] == "floor":
             other["floor"].append(line)
         elif line["point"] == "machine":
             other["machine"] = line
+            run += 1
+        elif line["point"] == "settings":
+            setting = settings[line["setting"]] = Setting(line["setting"])
+            setting.words, setting.run = line["words"], run
         else:
             setting = settings.setdefault(line["setting"], Setting(line["setting"]))
-            if line["point"] == "settings":
-                setting.words = line["words"]
-            elif line["point"] == "trouble":
+            if line["point"] == "trouble":
                 setting.troubles.append(line["words"])
-            elif line["operation"]["count"] == 0 and line["failed"] == 0:
+            elif "operation" in line and line["operation"]["count"] == 0 and line["failed"] == 0:
                 setting.silent.append(line["point"])
             else:
-                setting.lines.append(line)
-    return settings.values(), other
+                setting.lines.append({**line, "floor": other["floor"][-1]} if other["floor"] else line)
+    return sorted(settings.values(), key=lambda setting: ORDER.index(setting.system)), other
 
 
 def measured(settings: Iterable[Setting]) -> list[Setting]:
@@ -101,16 +114,10 @@ def ratio(ours, theirs, digits=1):
 
 
 def middle(by_round, digits):
-    return f"{statistics.median(by_round.values()):,.{digits}f}"
+    return f"{statistics.median(by_round.values()):,.{digits}f}" if by_round else "-"
 
 
-def floors(other, durability, port="udp"):
-    """{round: us} of the least that a grant needs: a synced write, or four processes that pass a datagram on."""
-    key = "disk" if durability == "disk" else port if port in ("dpdk", "memif") else "udp"
-    return {line["round"]: line[key] for line in other["floor"]}
-
-
-def main_table(settings, other, durability):
+def main_table(settings, durability):
     rows = [["system", "1 client, p50 us", "p50 / floor", "etcd's p50 / this", "p99 us", "max op/s", "this / etcd's", "p99 at max, ms",
              "CPU us/op", "etcd's CPU / this"]]
     group = [setting for setting in settings if setting.durability == durability]
@@ -119,7 +126,7 @@ def main_table(settings, other, durability):
         p50 = setting.latency()
         most = setting.rate()
         cpu = setting.processor()
-        rows.append([setting.name(), spread(p50.values(), 0), ratio(p50, floors(other, durability, setting.port)),
+        rows.append([setting.name(), spread(p50.values(), 0), ratio(p50, setting.floor()),
                      ratio(etcd.latency(), p50) if etcd else "-",
                      middle(setting.by_round("one", lambda line: line["first"]["p99_us"]), 0),
                      spread(most.values(), 0),
@@ -175,8 +182,8 @@ def pair_tables(settings: list[Setting]) -> list[list[list[str]]]:
 def trouble(settings):
     """Failures that make the figures less reliable, one sentence for each."""
     for setting in settings:
-        failed = sum(line["failed"] for line in setting.lines)
-        refused = sum(line["refused"] for line in setting.lines)
+        failed = sum(line.get("failed", 0) for line in setting.lines)
+        refused = sum(line.get("refused", 0) for line in setting.lines)
         for words in dict.fromkeys(setting.troubles):
             yield f"{setting.name()}, {setting.durability}: {words}"
         if failed:
@@ -196,9 +203,21 @@ def machine_words(machine: dict[str, str]) -> str:
     return "{cpu}, {cores} cores, Linux {kernel}, {file_system}; {date}, commit {commit}".format_map(machine)
 
 
+def rounds_words(settings: list[Setting]) -> str:
+    counts = sorted({len({line["round"] for line in setting.lines}) for setting in settings})
+    runs = len({setting.run for setting in settings})
+    words = " to ".join(map(str, sorted({counts[0], counts[-1]}))) + (" rounds" if counts[-1] > 1 else " round")
+    return words + (f", in {runs} separate runs" if runs > 1 else "")
+
+
+def versions(settings: list[Setting]) -> list[str]:
+    """The description of another system begins with its version."""
+    return sorted({f"{s.system} {s.words.split(',')[0]}" for s in settings if not s.system.startswith(("conclave", "gateway"))})
+
+
 def conditions(settings, other):
     steal = [line["steal_percent"] for setting in settings for line in setting.lines]
-    return (f"{len(other['floor'])} rounds; steal {spread(steal)} %; load before a round "
+    return (f"{rounds_words(settings)}; steal {spread(steal)} %; load before a round "
             f"{spread([line['load'] for line in other['floor']])}")
 
 
@@ -208,15 +227,14 @@ def section(settings, other, troubles):
         if not any(setting.durability == durability for setting in settings):
             continue
         floor = "a synced write with three writers at once" if durability == "disk" else "four processes that only pass a datagram on, over UDP"
-        out += ["", f"**{title}.** The floor is {spread(floors(other, durability).values())} us for {floor}.", "",
-                markdown(main_table(settings, other, durability))]
+        floors_us = [line["disk" if durability == "disk" else "udp"] for line in other["floor"]]
+        out += ["", f"**{title}.** The floor is {spread(floors_us)} us for {floor}.", "",
+                markdown(main_table(settings, durability))]
         if len(mixes := mix_table(settings, durability)) > 1:
             out += ["", markdown(mixes)]
     for against in pair_tables(settings):
         out += ["", markdown(against)]
-    # The description of another system begins with its version.
-    versions = {f"{s.system} {s.words.split(',')[0]}" for s in settings if not s.system.startswith(("conclave", "gateway"))}
-    out += ["", "; ".join([conditions(settings, other), *sorted(versions)]) + "."]
+    out += ["", "; ".join([conditions(settings, other), *versions(settings)]) + "."]
     return "\n".join(out + [f"- {sentence}" for sentence in troubles])
 
 
@@ -240,7 +258,7 @@ def main():
     for durability, title in TIERS.items():
         if any(setting.durability == durability for setting in settings):
             print(f"\n  {title}\n")
-            table(main_table(settings, other, durability), left=1)
+            table(main_table(settings, durability), left=1)
             if len(mix_table(settings, durability)) > 1:
                 print()
                 table(mix_table(settings, durability), left=1)
@@ -253,7 +271,7 @@ def main():
         print(f"  {sentence}")
     if page:
         (Path(page).parent / "../images/compare.svg").write_text(picture, encoding="utf-8")
-        replace_block(Path(page), "compare", f"From a separate run: {machine}.\n\n{section(settings, other, troubles)}")
+        replace_block(Path(page), "compare", f"{section(settings, other, troubles)}\n\n{machine}.")
         print(f"  written: {page}")
     print(f"  written: {output}.json, {output}.svg\n")
 

@@ -1,11 +1,14 @@
-# ./scripts/bench compare and quick: Conclave, its gateways and other systems with the same operations, one
-# system at a time; sourced by scripts/bench.
+# ./scripts/bench compare, quick, many and standby: Conclave, its gateways and other systems with the same operations,
+# one system at a time; sourced by scripts/bench.
 # shellcheck shell=bash
 #
 # A *setting* is SYSTEM:DURABILITY:PORT, for example conclave:disk:udp. Each round starts every setting
 # once, warms it up, and takes the same measurements (*points*). Every second round runs the settings in
 # reverse order, so that a slow minute of the machine does not always affect the same setting. Each point
 # is a line of JSON in $FIGURES. compare.py turns the lines into tables, a plot and a page.
+#
+# A benchmark names its own functions: COMPARE_POINTS measures a running system. COMPARE_PROCESSOR, if it is set,
+# measures Conclave again with nodes that sleep.
 
 # Other operations than acquire and release. They are measured in every second round.
 COMPARE_MIXES="contended try keepalive holder put campaign"
@@ -30,7 +33,7 @@ compare_obstacle() { # SYSTEM PORT
 
 # Prints the settings that can be measured, and adds a line for each of the others.
 compare_settings() {
-    local durability system port ports obstacle systems=${OPTION[--systems]:-$COMPARE_SYSTEMS}
+    local durability system port ports obstacle systems=${OPTION[--systems]}
     for durability in ${OPTION[--only]:-disk memory}; do
         for system in ${systems//,/ }; do
             case $system in conclave) ports=$COMPARE_PORTS ;; aeron) ports=udp ;; *) ports=tcp ;; esac
@@ -78,9 +81,15 @@ compare_load() { # LOAD-ARGUMENT...
 
 # compare_point POINT LOAD-ARGUMENTS...: runs the load generator once and adds one line.
 compare_point() {
+    local times=(--warm "$COMPARE_LEAD" -t "$COMPARE_SECONDS")
+    # Under load, its operations take up to a second.
+    case $SYSTEM:$1 in zookeeper:most | zookeeper:many) times=(--warm 1 -t "$(jq -n "3 * $COMPARE_SECONDS")") ;; esac
+    compare_record "$1" compare_load "${times[@]}" "${@:2}"
+}
+
+compare_record() { # POINT COMMAND...: which prints an object
     local point=$1 line
-    shift
-    if ! line=$(compare_load --warm "$COMPARE_LEAD" -t "$COMPARE_SECONDS" "$@"); then
+    if ! line=$("${@:2}"); then
         compare_trouble "$SETTING" "the measurement '$point' failed in round $ROUND"
         printf ' %s: failed;' "$point"
         echo '{}' > "$FIGURES.last"
@@ -117,11 +126,21 @@ compare_mixes() {
     done
 }
 
+# Until three windows in a row have brought no gain of 5 %.
+compare_warm_zookeeper() {
+    local best=0 steady=0 rate started=$SECONDS
+    while [ $steady -lt 3 ] && [ $((SECONDS - started)) -lt "$COMPARE_WARM_ZOOKEEPER" ]; do
+        rate=$(compare_load -c 1024 --warm 1 -t 4 | jq '.achieved | round') || return
+        if [ $((rate * 100)) -gt $((best * 105)) ]; then best=$rate steady=0; else steady=$((steady + 1)); fi
+    done
+    [ $steady = 3 ] || compare_trouble "$SETTING" "its rate was not steady after a warm-up of $COMPARE_WARM_ZOOKEEPER s"
+}
+
 # A JVM needs longer, because it compiles the code while it runs.
 compare_warm_up() {
     case $SYSTEM in
     aeron) aeron_warm_up ;;
-    zookeeper) compare_load -c 64 --warm 0 -t "$COMPARE_WARM_ZOOKEEPER" ;;
+    zookeeper) compare_warm_zookeeper ;;
     *) compare_load -c 64 --warm 0 -t "$COMPARE_WARM" ;;
     esac > /dev/null || true
 }
@@ -143,6 +162,8 @@ compare_points() {
     ! compare_wants_details || compare_curve
     [ -z "$COMPARE_ALL" ] || [ $((ROUND % 2)) = 0 ] || compare_mixes
 }
+
+compare_processor() { compare_point processor -c 256; }
 
 # PORT is udp, dpdk, or memif: DPDK ports connected by shared memory, also to the clients.
 compare_cluster() { # PORT DURABILITY
@@ -169,7 +190,7 @@ compare_conclave() { # DURABILITY PORT
     local idle
     # Nodes with idle = yield use all CPU time that is left. So the CPU time of an operation is measured with
     # idle = sleep.
-    for idle in yield sleep; do
+    for idle in $COMPARE_IDLE sleep; do
         (
             export CLUSTER_IDLE=$idle
             compare_cluster "$2" "$1"
@@ -179,13 +200,9 @@ compare_conclave() { # DURABILITY PORT
             [ "$2" != memif ] || EXTRA=(--own 10.77.0.100:7100 --eal "$(cluster_eal 0)" --device "$(cluster_devices 0)")
             # Aeron's client polls too.
             if [ "$SYSTEM" = conclave ]; then EXTRA+=(--poll); else compare_gateway; fi
-            if [ $idle = yield ]; then
-                compare_points
-            else
-                compare_point processor -c 256
-            fi
+            if [ "$idle" != sleep ]; then "$COMPARE_POINTS"; else "$COMPARE_PROCESSOR"; fi
         ) || return
-        compare_wants_details || break
+        [ -n "$COMPARE_PROCESSOR" ] && compare_wants_details || break
     done
 }
 
@@ -196,7 +213,7 @@ compare_peer() ( # DURABILITY
     AT=$PEER_ENDPOINTS PIDS=$(commas "${PEER_PIDS[@]}") EXTRA=()
     LEADER=${PEER_PIDS[${PEER_ENDPOINTS##*:} - PEER_PORT - 1]}
     [ "$SYSTEM:$1" != redis:memory ] || EXTRA=(--replicas 1)
-    compare_points
+    "$COMPARE_POINTS"
 )
 
 compare_setting() { # SETTING
@@ -270,39 +287,122 @@ compare_describe() { # SETTINGS
 }
 
 # Sets how much is measured. COMPARE_LEAD is the time under load before each point.
-compare_extent() { # quick|compare
-    COMPARE_ROUNDS=5 COMPARE_SECONDS=2 COMPARE_LEAD=0.5 COMPARE_WARM=5 COMPARE_WARM_ZOOKEEPER=15
+compare_extent() { # BENCHMARK
+    COMPARE_ROUNDS=5 COMPARE_SECONDS=2 COMPARE_LEAD=0.5 COMPARE_WARM=5 COMPARE_WARM_ZOOKEEPER=120
     COMPARE_CLIENTS="256 1024 2048" COMPARE_PORTS="udp dpdk memif" COMPARE_ALL=yes
+    COMPARE_POINTS=compare_points COMPARE_PROCESSOR=compare_processor COMPARE_IDLE=yield
     if [ "$1" = quick ]; then
         COMPARE_ROUNDS=2 COMPARE_SECONDS=1 COMPARE_WARM=1 COMPARE_WARM_ZOOKEEPER=1
         COMPARE_CLIENTS=256 COMPARE_PORTS="udp memif" COMPARE_ALL='' COMPARE_SHARES="0.3 0.85"
+    elif [ "$1" = many ]; then
+        COMPARE_ROUNDS=3 COMPARE_SECONDS=1 COMPARE_LEAD=0.2 COMPARE_WARM=0.5
+        COMPARE_POINTS=many_points COMPARE_PROCESSOR=many_processor
+    elif [ "$1" = standby ]; then
+        COMPARE_ROUNDS=1 COMPARE_PORTS=udp COMPARE_POINTS=standby_points COMPARE_PROCESSOR='' COMPARE_IDLE=auto
     elif [ -n "${OPTION[--brief]:-}" ]; then
-        COMPARE_ROUNDS=3 COMPARE_SECONDS=1 COMPARE_LEAD=0.2 COMPARE_WARM=0.5 COMPARE_WARM_ZOOKEEPER=8
+        COMPARE_ROUNDS=3 COMPARE_SECONDS=1 COMPARE_LEAD=0.2 COMPARE_WARM=0.5
         COMPARE_PORTS="udp dpdk${OPTION[--memif]:+ memif}" COMPARE_ALL='' COMPARE_SHARES="0.05 0.2 0.5 0.75"
     fi
     COMPARE_ROUNDS=${OPTION[--rounds]:-$COMPARE_ROUNDS} COMPARE_SECONDS=${OPTION[--seconds]:-$COMPARE_SECONDS}
 }
 
-compare() { # quick|compare ARGUMENT...
-    take_options "--rounds= --only= --seconds= --systems= --build= --brief --memif --no-page" "${@:2}"
+# compare_rounds BENCHMARK SYSTEM...: measures these systems, or those of them that --systems names. It writes
+# build/bench/BENCHMARK.jsonl.
+compare_rounds() {
+    local settings setting started=$SECONDS order system wanted=${OPTION[--systems]:-$(commas "${@:2}")}
     check_names --systems "$COMPARE_SYSTEMS"
+    OPTION[--systems]=$(for system in "${@:2}"; do [[ ,$wanted, != *,$system,* ]] || echo "$system"; done)
     compare_extent "$1"
-    local rounds=$COMPARE_ROUNDS settings started=$SECONDS order page=docs/reference/performance.md
-    [ "$1" = compare ] && [ -z "${OPTION[--no-page]:-}${OPTION[--systems]:-}${OPTION[--build]:-}" ] || page=''
-    compare_prepare "${OPTION[--systems]:-$COMPARE_SYSTEMS}"
-    FIGURES=$PWD/build/bench/compare.jsonl
+    compare_prepare "${OPTION[--systems]}"
+    FIGURES=$PWD/build/bench/${1/quick/compare}.jsonl
     mkdir -p build/bench
     rm -f "$FIGURES"*
     settings=$(compare_settings)
     headline "Settings"
     compare_describe "$settings"
-    for ROUND in $(seq "$rounds"); do
-        headline "Round $ROUND of $rounds$([ "$ROUND" = 1 ] || echo ", about $(((SECONDS - started) * (rounds - ROUND + 1) / (ROUND - 1) / 60 + 1)) minutes left")"
-        compare_floors "$settings"
+    for ROUND in $(seq "$COMPARE_ROUNDS"); do
+        headline "Round $ROUND of $COMPARE_ROUNDS$([ "$ROUND" = 1 ] || echo ", about $(((SECONDS - started) * (COMPARE_ROUNDS - ROUND + 1) / (ROUND - 1) / 60 + 1)) minutes left")"
+        [ "$COMPARE_POINTS" != compare_points ] || compare_floors "$settings"
         order="cat"
         [ $((ROUND % 2)) = 1 ] || order=tac
         for setting in $(echo "$settings" | $order); do compare_setting "$setting"; done
     done
-    python3 bench/cluster/compare.py "$FIGURES" "$page"
     say "total: $(((SECONDS - started) / 60)) min $(((SECONDS - started) % 60)) s"
+}
+
+compare() { # quick|compare ARGUMENT...
+    take_options "--rounds= --only= --seconds= --systems= --build= --brief --memif --no-page" "${@:2}"
+    local page=docs/reference/performance.md
+    [ "$1" = compare ] && [ -z "${OPTION[--no-page]:-}${OPTION[--systems]:-}${OPTION[--build]:-}" ] || page=''
+    # shellcheck disable=SC2086 # one argument for each system
+    compare_rounds "$1" $COMPARE_SYSTEMS
+    python3 bench/cluster/compare.py "$FIGURES" "$page"
+}
+
+# ---------------------------------------------------------------- many clients with one request each
+
+MANY_CLIENTS=256
+# The client of Aeron Cluster has only one session here.
+MANY_SYSTEMS="conclave gateway-etcd etcd zookeeper redis consul"
+
+many_points() {
+    compare_warm_up
+    PIDS=$LEADER compare_point many -c $MANY_CLIENTS --separate
+    printf ' %s clients %s/s;' $MANY_CLIENTS "$(compare_last '.achieved')"
+}
+
+# A gateway does the work for its clients, so it counts with the leader.
+many_processor() {
+    PIDS=$LEADER${CLUSTER_PID[0]:+,${CLUSTER_PID[0]}}
+    compare_point processor -c $MANY_CLIENTS --separate
+    [ "$SYSTEM" != conclave ] || compare_point shared -c $MANY_CLIENTS
+}
+
+many() {
+    take_options "--rounds= --only= --seconds= --systems= --build=" "$@"
+    OPTION[--only]=${OPTION[--only]:-memory}
+    # shellcheck disable=SC2086 # one argument for each system
+    compare_rounds many $MANY_SYSTEMS
+    report many < "$FIGURES"
+}
+
+# ---------------------------------------------------------------- from a holder to its standby
+
+STANDBY_SYSTEMS="conclave etcd zookeeper redis consul"
+
+standby_times() { # DRIVER STANDBY-ARGUMENT...
+    local ms
+    ms=$("$BIN/bench/standby" -e "$AT" -d "$@" 2>> "$FIGURES.log") && json ms:="$ms"
+}
+
+# A holder renews its lease every third of the TTL. It is killed halfway between two renewals.
+standby_takeover() { # POINT DRIVER TTL-MS STANDBY-ARGUMENT...
+    compare_record "$1, TTL $(($3 / 1000)) s" standby_times "$2" -w $(($3 / 6)) -k "$3" -n 5 "${@:4}"
+}
+
+# The other systems have the shortest TTL that their default settings allow. Redis has no such limit.
+standby_points() {
+    local trials=(-n "${OPTION[--kills]:-20}")
+    case $SYSTEM in
+    etcd) standby_takeover "is killed" etcd-lock 2000 ;;
+    zookeeper) standby_takeover "is killed" zookeeper-lock 4000 ;;
+    redis) standby_takeover "is killed" redis 1000 ;;
+    consul) standby_takeover "is killed" consul 10000 -k 20000 ;; # the driver asks for half of -k
+    conclave)
+        compare_record releases standby_times conclave "${trials[@]}"
+        compare_record "releases after a change of leader" standby_times conclave "${trials[@]}" \
+            -x "'$BIN/client/conclave' member lead \$((TRIAL % 3 + 1)) > /dev/null"
+        compare_record "releases, and the grant is lost" standby_times conclave "${trials[@]}" -l
+        standby_takeover "is killed, with revoke_on_exit" conclave 10000 "${trials[@]}" -r
+        standby_takeover "is killed" conclave 10000
+        ;;
+    esac
+}
+
+standby() {
+    take_options "--kills= --only= --systems= --build=" "$@"
+    OPTION[--only]=${OPTION[--only]:-disk}
+    # shellcheck disable=SC2086 # one argument for each system
+    compare_rounds standby $STANDBY_SYSTEMS
+    report standby < "$FIGURES"
 }

@@ -22,12 +22,13 @@ kill_and_run_command() { # NODE
 
 # failovers PORT DURABILITY PROFILE SIGNAL|command COUNT: adds one line of JSON for each to $FIGURES.
 failovers() (
-    local realtime=${OPTION[--realtime]:-} i leader pause
+    local realtime=${OPTION[--realtime]:-} i leader pause election
     export CLUSTER_PROFILE=$3
     [ "$1" != dpdk ] || export CLUSTER_BEACONS=1@127.0.0.1:7201,2@127.0.0.1:7202,3@127.0.0.1:7203
     [ -z "${OPTION[--secure]:-}" ] || export CLUSTER_SEALED=1
     [ -z "$realtime" ] || export CLUSTER_IDLE="sleep"
     running_cluster "$1" "$2"
+    election=$("$BIN/dataplane/conclaved" --config "$(cluster_config_file 1)" --check | sed -n 's/^election = //p')
     for i in 1 2 3; do raise_priority "${CLUSTER_PID[$i]}"; done
     for i in $(seq "$5"); do
         wait_for 20 "three nodes that vote" all_nodes_vote
@@ -41,7 +42,7 @@ failovers() (
                 -e "$ENDPOINTS" -p "${CLUSTER_PID[$leader]}" -s "$4") || pause=""
         fi
         [ -z "$pause" ] ||
-            record failover:="$(json port="$1" durability="$2" profile="$3" signal="$4")" ms:="$pause"
+            record failover:="$(json port="$1" durability="$2" profile="$3" signal="$4")" ms:="$pause" election="$election"
         cluster_reap "$leader" 2> /dev/null
         cluster_start "$leader"
         sleep 0.3
@@ -50,7 +51,7 @@ failovers() (
 )
 
 failover() {
-    take_options "--kills= --profile= --only= --realtime --bare --dpdk --secure" "$@"
+    take_options "--kills= --profile= --only= --build= --realtime --bare --dpdk --secure" "$@"
     local count=${OPTION[--kills]:-50} profile durability port=udp
     [ -z "${OPTION[--dpdk]:-}" ] || port=dpdk
     [ -z "${OPTION[--secure]:-}" ] || [ -z "${OPTION[--bare]:-}" ] || die "a bare client has no credentials: leave out --bare or --secure"

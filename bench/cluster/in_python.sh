@@ -9,7 +9,7 @@ growth() {
 }
 
 tail_latency() {
-    take_options "--rounds= --seconds= --only= --markdown=" "$@"
+    take_options "--seconds= --only= --markdown= --build=" "$@"
     release_build
     python3 bench/cluster/tail.py --build build-release "$@"
 }

@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 
 kept_locks() {
-    take_options "--rounds= --only= --markdown=" "$@"
+    take_options "--rounds= --only= --markdown= --build=" "$@"
     release_build
     running_cluster udp "${OPTION[--only]:-disk}"
     for _ in $(seq "${OPTION[--rounds]:-7}"); do "$BIN/bench/kept" "$ENDPOINTS"; done > "$CLUSTER_DIR/kept.jsonl"

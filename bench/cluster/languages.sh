@@ -19,7 +19,7 @@ languages_build() { # LANGUAGE
 
 # In these command lines, {} stands for the address of etcd's leader.
 languages_build_etcd() {
-    local jetcd=$PEERS_BUILD/jetcd pom=tests/clients/two_gateways/jetcd.xml
+    local jetcd=$PEERS_BUILD/jetcd pom=tests/gateway/clients/two_gateways/jetcd.xml
     [ -n "${LANGUAGES_PROGRAM[go]:-}${LANGUAGES_PROGRAM[java]:-}" ] || return 0
     peers_build_etcd
     [ -x "$PEERS_BUILD/etcd" ] || return 0

@@ -32,7 +32,7 @@ running_cluster() { # PORT DURABILITY [DRIVER]
 }
 
 # Runs the load generator with the cluster, and prints its JSON.
-cluster_load() { "$BIN/bench/load" -d conclave -e "$ENDPOINTS" -w json "$@"; }
+cluster_load() { in_net "$BIN/bench/load" -d conclave -e "$ENDPOINTS" -w json "$@"; }
 
 commas() { (IFS=,; echo "$*"); }
 

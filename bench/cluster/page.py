@@ -1,25 +1,31 @@
 """Writes the figures of docs/reference/performance.md and README.md from the results of page.sh: page.py RESULTS SOURCE-TREE
 
-A block without results says so. It never keeps the figures of an earlier run."""
+A part that has not been run keeps its block. One that has failed says so. Each block names its machine and commit."""
+import io
 import json
 import statistics
 import sys
-from itertools import product
+from collections.abc import Callable
+from contextlib import redirect_stdout
 from pathlib import Path
+from typing import Any
 
 import bars
 import compare
 import plot
+import report
 from page_blocks import replace_block
 from tables import markdown
 
 MISSING = "Not measured in this run."
 # Only ports that are fit for production.
-README_ROWS = {"conclave:udp": "Conclave, kernel UDP", "conclave:dpdk": "Conclave, DPDK with af_xdp",
+README_ROWS = {"conclave:udp": "Conclave, kernel UDP", "conclave:dpdk": "Conclave, DPDK on a virtual device",
+               "gateway-etcd:tcp": "Conclave, unchanged etcd clients",
                "aeron:udp": "Aeron Cluster, tuned, with a minimal lock table", "etcd:tcp": "etcd",
                "zookeeper:tcp": "ZooKeeper", "redis:tcp": "Redis", "consul:tcp": "Consul"}
+PACKED_ROW = "Aeron Cluster, packed: 64 requests an entry"
 FAILOVER_ROWS = {"udp": "kernel UDP", "dpdk": "DPDK (`net_af_packet`), with beacons",
-                 "timeouts": "by timeouts alone, as after the loss of a host"}
+                 "timeouts": "by timeouts alone, as after the loss of a host", "fast": "the same with `profile = fast`"}
 FAILOVER_COLUMNS = {"9": "kill -9", "command": "New command", "15": "SIGTERM"}
 
 
@@ -27,20 +33,18 @@ def saved(file: Path) -> str:
     return file.read_text(encoding="utf-8").strip() if file.exists() else ""
 
 
-def machines(results: Path) -> str:
-    """Names the parts too if they were not all measured on the same machine, day and commit."""
-    parts: dict[str, list[str]] = {}
-    for file in sorted(results.glob("*.machine")):
-        parts.setdefault(compare.machine_words(json.loads(saved(file))), []).append(file.stem)
-    return " ".join(f"{words} ({', '.join(names)})." if len(parts) > 1 else f"{words}." for words, names in parts.items())
+def saved_lines(file: Path) -> list[Any]:
+    return [json.loads(line) for line in saved(file).splitlines()]
 
 
 def failover_table(results: Path) -> str:
-    rows = [["Cluster", *FAILOVER_COLUMNS.values()]]
+    rows = [["Cluster", *FAILOVER_COLUMNS.values(), "Longest after kill -9 / election timeout"]]
     for name, title in FAILOVER_ROWS.items():
-        lines = [json.loads(line) for line in saved(results / f"failover-{name}.jsonl").splitlines()]
-        columns = ([line["ms"] for line in lines if line["failover"]["signal"] == signal] for signal in FAILOVER_COLUMNS)
-        rows.append([title, *(f"{statistics.median(ms):.1f} ({max(ms):.1f} of {len(ms)})" if ms else "not measured" for ms in columns)])
+        lines = saved_lines(results / f"failover-{name}.jsonl")
+        columns = [[line["ms"] for line in lines if line["failover"]["signal"] == signal] for signal in FAILOVER_COLUMNS]
+        cells = [f"{statistics.median(ms):.1f} ({max(ms):.1f} of {len(ms)})" if ms else "not measured" for ms in columns]
+        multiple = f"{max(columns[0]) / float(lines[0]['election'].removesuffix('ms')):.2f}" if columns[0] else ""
+        rows.append([title, *cells, multiple])
     return markdown(rows)
 
 
@@ -49,40 +53,64 @@ def rounded(by_round: dict[int, float]) -> float:
     return float(f"{statistics.median(by_round.values()):.3g}")
 
 
-def readme_chart(settings: list[compare.Setting], picture: Path) -> str:
-    """Draws the chart, and returns the line that shows it."""
-    by_key = {(f"{setting.system}:{setting.port}", setting.durability): setting for setting in settings}
+def readme_chart(settings: list[compare.Setting], latency_point: str, rate_point: str, heading: str) -> bars.Figures:
     figures: bars.Figures = {}
-    for (durability, tier), (key, title) in product(compare.TIERS.items(), README_ROWS.items()):
-        if setting := by_key.get((key, durability)):
+    for setting in sorted(settings, key=lambda setting: setting.durability):
+        title = README_ROWS.get(f"{setting.system}:{setting.port}")
+        if title and setting.at(latency_point) and setting.at(rate_point):
             title += ", one node" if setting.key == "redis:disk:tcp" else ""
-            figures.setdefault(tier, {})[title] = rounded(setting.latency()), rounded(setting.rate())
-    picture.write_text(bars.draw(figures), encoding="utf-8")
-    return "![Latency and rate of locks, beside other systems](docs/images/speed.svg)" if figures else ""
+            rows = figures.setdefault(heading.format(compare.TIERS[setting.durability]), {})
+            latency_us = setting.by_round(latency_point, lambda line: line["first"]["p50_us"])
+            rows[title] = rounded(latency_us), rounded(setting.rate(rate_point))
+            if setting.at("packed"):
+                rows[PACKED_ROW] = None, rounded(setting.rate("packed"))
+    return figures
 
 
-def comparison_blocks(lines: Path, images: Path) -> dict[str, str]:
+def show_chart(tree: Path, name: str, words: str, figures: bars.Figures) -> None:
+    (tree / f"docs/images/{name}.svg").write_text(bars.draw(figures), encoding="utf-8")
+    replace_block(tree / "README.md", name, f"![{words}](docs/images/{name}.svg)" if figures else MISSING)
+
+
+def compare_block(lines: list[Any], tree: Path) -> str:
     """Also draws the pictures."""
-    everything, other = compare.read(lines) if lines.exists() else ([], {})
+    everything, other = compare.parse(lines)
     settings = compare.measured(everything)
-    (images / "compare.svg").write_text(plot.draw(settings, compare.TIERS), encoding="utf-8")
-    speed = readme_chart(settings, images / "speed.svg")
-    if not settings:
-        return dict.fromkeys(("compare", "speed"), "")
-    return {"compare": compare.section(settings, other, compare.trouble(everything)), "speed": speed}
+    (tree / "docs/images/compare.svg").write_text(plot.draw(settings, compare.TIERS), encoding="utf-8")
+    show_chart(tree, "speed", "Latency and rate of locks, beside other systems", readme_chart(settings, "one", "most", "{}"))
+    return compare.section(settings, other, compare.trouble(everything)) if settings else ""
+
+
+def printed(table: Callable[[list[Any]], None], lines: list[Any]) -> str:
+    with redirect_stdout(io.StringIO()) as text:
+        table(lines)
+    return text.getvalue().strip()
+
+
+def block(part: str, results: Path, tree: Path) -> str:
+    lines = saved_lines(results / f"{part}.jsonl")
+    if part == "compare":
+        return compare_block(lines, tree)
+    if part == "many":
+        figures = readme_chart(compare.parse(lines)[0], "many", "many", "256 clients. {}")
+        show_chart(tree, "many", "The same with 256 clients that have one request each", figures)
+    if part in ("many", "standby"):
+        return printed(getattr(report, part), lines)
+    if part == "failover":
+        return failover_table(results)
+    return "\n\n".join(filter(None, map(saved, sorted(results.glob(f"{part}*.md")))))
 
 
 def main(results: Path, tree: Path) -> None:
-    blocks = {"machine": machines(results), "failover": failover_table(results)}
-    if not blocks["machine"]:
+    machines = sorted(results.glob("*.machine"))
+    if not machines:
         sys.exit(f"error: {results} has no results: run ./scripts/bench page without --render")
-    blocks |= {part: saved(results / f"{part}.md") for part in ("conditions", "kept", "core", "hops", "tail")}
-    blocks |= comparison_blocks(results / "compare.jsonl", tree / "docs/images")
-    for name, text in blocks.items():
-        replace_block(tree / ("README.md" if name == "speed" else "docs/reference/performance.md"), name, text or MISSING)
+    for file in machines:
+        text, machine = block(file.stem, results, tree), compare.machine_words(json.loads(saved(file)))
+        replace_block(tree / "docs/reference/performance.md", file.stem, f"{text}\n\n{machine}." if text else MISSING)
         if not text:
-            print(f"  no results for: {name}")
-    print(f"  written from {results}: docs/reference/performance.md, docs/images, README.md")
+            print(f"  no results for: {file.stem}")
+    print(f"  written from {results}: the blocks {', '.join(file.stem for file in machines)}")
 
 
 if __name__ == "__main__":

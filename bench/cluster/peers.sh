@@ -14,7 +14,7 @@ CONSUL_CONNECTIONS=4096 # from one address. The default is 200, and each operati
 . bench/peers/aeron/aeron.sh
 
 # The systems that are installed. `scripts/setup --group peers` installs their packages, and
-# `tests/clients/install consul` installs Consul.
+# `tests/gateway/clients/install consul` installs Consul.
 peers_available() {
     [ ! -f "$AERON_BUILD/Client.class" ] || echo aeron
     [ ! -x "$PEERS_BUILD/etcd" ] || echo etcd
@@ -23,7 +23,7 @@ peers_available() {
     if consul_program > /dev/null; then echo consul; fi
 }
 
-consul_program() (command -v consul || { . tests/clients/cache.sh && command -v consul; })
+consul_program() (command -v consul || { . tests/gateway/clients/cache.sh && command -v consul; })
 
 # Builds etcd from its Go module, in the version that bench/peers/etcd/go.mod names.
 peers_build_etcd() {
@@ -53,11 +53,11 @@ peers_build_etcd() {
 peer_settings() { # NAME DURABILITY
     local words
     case $1 in
-    conclave) words="$(git rev-parse --short HEAD 2> /dev/null || echo "this tree"), 3 nodes, defaults, log files of ${CLUSTER_SEGMENT:-16MiB}, idle yield, each node bound to one CPU" ;;
+    conclave) words="$(git rev-parse --short HEAD 2> /dev/null || echo "this tree"), 3 nodes, defaults, log files of ${CLUSTER_SEGMENT:-16MiB}, idle ${COMPARE_IDLE:-yield}, each node bound to one CPU" ;;
     gateway-*) words="one gateway with defaults, in front of 3 nodes with kernel UDP" ;;
     aeron) words="$AERON_VERSION, $("$AERON_JAVA" --version | awk 'NR == 1 {print $1, $2}'), 3 nodes, bench/peers/aeron/options${AERON_OPTIONS:+ and $AERON_OPTIONS}" ;;
     etcd) words="$("$PEERS_BUILD/etcd" --version | sed -n 's/^etcd Version: //p'), 3 nodes, defaults" ;;
-    zookeeper) words="$(dpkg-query -W -f '${Version}' zookeeper), 3 nodes, defaults, heap 1000 MB as in its own start script" ;;
+    zookeeper) words="$(dpkg-query -W -f '${Version}' zookeeper), 3 nodes, defaults, any number of connections, heap 1000 MB as in its own start script" ;;
     redis) words="$(redis-cli --version | cut -d' ' -f2), " ;;
     consul) words="$("$(consul_program)" version | sed -n 's/^Consul v//p'), 3 servers, defaults, $CONSUL_CONNECTIONS connections for each client" ;;
     esac
@@ -151,7 +151,7 @@ start_zookeeper() {
         mkdir -p "$PEER_DIR/$i"
         echo $i > "$PEER_DIR/$i/myid"
         {
-            printf 'tickTime=2000\ninitLimit=10\nsyncLimit=5\nadmin.enableServer=false\n'
+            printf 'tickTime=2000\ninitLimit=10\nsyncLimit=5\nadmin.enableServer=false\nmaxClientCnxns=0\n'
             printf 'dataDir=%s\nclientPort=%s\n' "$PEER_DIR/$i" $((PEER_PORT + i))
             printf 'server.%s=127.0.0.1:%s:%s\n' 1 $((PEER_PORT + 11)) $((PEER_PORT + 21)) \
                 2 $((PEER_PORT + 12)) $((PEER_PORT + 22)) 3 $((PEER_PORT + 13)) $((PEER_PORT + 23))

@@ -10,6 +10,7 @@ from collections import defaultdict
 from operator import itemgetter, sub, truediv
 from statistics import median, quantiles
 
+import compare
 from tables import markdown, spread, table
 
 SIGNALS = {"9": "kill -9", "command": "kill -9, new command", "15": "SIGTERM"}
@@ -83,15 +84,42 @@ def figures(lines):
         part(parts[part])
 
 
-def core(lines):
-    measured = "Operations/s, measured", "Leader's core busy, %", "Leader's CPU, us/op"
-    rows = [["Durability", *measured, "Operations/s of a full core, projected"]]
-    for durability, runs in grouped(lines, itemgetter("durability")).items():
-        rates, cpu_us = column(runs, "achieved"), column(runs, "server_cpu_us")
-        busy = spread([rate * us / 1e4 for rate, us in zip(rates, cpu_us)], 0)
-        projected = spread([round(1e6 / us, -3) for us in cpu_us], 0)
-        rows.append([durability, spread([round(rate, -3) for rate in rates], 0), busy, spread(cpu_us, 2), projected])
-    print(markdown(rows))
+def print_comparison(rows, measured, everything):
+    if measured:
+        print(f"{markdown(rows)}\n\n{'; '.join([compare.rounds_words(measured), *compare.versions(measured)])}.")
+    for sentence in compare.trouble(everything):
+        print(f"- {sentence}")
+
+
+def many(lines):
+    everything = compare.parse(lines)[0]
+    settings = [setting for setting in everything if setting.at("many")]
+    udp = {setting.durability: setting for setting in settings if setting.name() == "conclave, udp"}
+
+    def leader_us(setting):
+        return setting.processor("many") if setting else {}
+
+    rates = "Pairs/s", "Acquire, p50 us", "p99 us"
+    rows = [["System", *rates, "Leader's CPU, us/pair", "/ conclave, udp", "CPU with one handle"]]
+    for setting in sorted(settings, key=lambda setting: setting.durability):
+        name = f"{setting.name()}{' (all behind one port)' if setting.port == 'memif' else ''}, {setting.durability}"
+        p50, p99 = (setting.by_round("many", lambda line, key=key: line["first"][key]) for key in PERCENTILES[:2])
+        own_us, shared_us = leader_us(setting), setting.by_round("shared", itemgetter("server_cpu_us"))
+        cells = spread(setting.rate("many").values(), 0), compare.middle(p50, 0), compare.middle(p99, 0)
+        multiple = compare.ratio(own_us, leader_us(udp.get(setting.durability)), 2)
+        rows.append([name, *cells, compare.middle(own_us, 1), multiple, compare.middle(shared_us, 1)])
+    print_comparison(rows, settings, everything)
+
+
+def standby(lines):
+    everything = compare.parse(lines)[0]
+    rows = [["System", "The holder", "Median, ms", "Longest", "Trials"]]
+    for setting in everything:
+        for line in setting.lines:
+            ms = line["ms"]
+            name = f"{setting.system}, {setting.durability}"
+            rows.append([name, line["point"], f"{median(ms):,.1f}", f"{max(ms):,.1f}", str(len(ms))])
+    print_comparison(rows, [setting for setting in everything if setting.lines], everything)
 
 
 def hops(lines):
@@ -127,12 +155,21 @@ def kept(lines):
 
 
 def conditions(lines):
-    rows = [["Durability", "Condition", "1 client, p50 us", "p99 us", "max op/s"]]
-    for setting, runs in grouped(lines, itemgetter("durability", "title")).items():
-        p50, p99 = (column(runs, "one", "first", key) for key in PERCENTILES[:2])
-        rates = [round(most["achieved"], -3) for most in column(runs, "most") if most]
-        rows.append([*setting, spread(p50, 0), f"{median(p99):,.0f}", spread(rates, 0) if rates else ""])
-    print(markdown(rows))
+    """Multiples are those of the first condition."""
+    for durability, of_durability in grouped(lines, itemgetter("durability")).items():
+        titles = "1 client, p50 us", "/ first row", "p99 us", "p99.9 us", "max op/s / first row"
+        rows = [[compare.TIERS[durability], *titles]]
+        settings = grouped(of_durability, itemgetter("title"))
+        first = next(iter(settings.values()))
+        for title, runs in settings.items():
+
+            def multiple(*path):
+                return f"{median(map(truediv, column(runs, *path), column(first, *path))):.2f}"
+
+            p50, *tail = (column(runs, "one", "first", key) for key in PERCENTILES)
+            times = spread(p50, 0), multiple("one", "first", "p50_us"), *(f"{median(us):,.0f}" for us in tail)
+            rows.append([title, *times, multiple("most", "achieved") if runs[0]["most"] else ""])
+        print(markdown(rows) + "\n")
 
 
 def idle(lines, cpus):

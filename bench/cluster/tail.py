@@ -1,18 +1,16 @@
 """The measurements of ./scripts/bench tail: the latency of an acquire at fixed rates, alone and beside other work.
 
 Three nodes with default settings hold a million keys. Acquires arrive as a Poisson process, and a release follows
-each. The floor (bench/floor/floor_tail.c) runs in the same seconds, so it meets the same pauses of CPUs and disk.
+each. The floor (bench/floor/floor_tail.c) runs before the nodes start, so it has none of the pauses that they cause.
 """
 import argparse
 import json
 import time
-from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
 from itertools import product
-from statistics import median
 from typing import Any
 
+from compare import TIERS
 from local_cluster import Failure, LocalCluster
 from programs import load, measuring, new_cluster, output, parse_options
 from tables import markdown
@@ -20,82 +18,73 @@ from tail_neighbours import ALONE, NEIGHBOURS, beside, take_snapshot
 
 KEYS = 1_000_000
 CHANGED_KEYS = 60_000  # for the next snapshot: half of what the log takes between two
-PERCENTS = (10, 50, 80)  # of the highest rate
+RATES = (10_000, 100_000)  # pairs per second
 IN_FLIGHT = 1024
 WARM_S = 0.15
+# Shares of --seconds. By default, the floor has just enough samples for p99.99.
+FLOOR_SHARE, SHORT_SHARE = 1 / 3, 1 / 30
+# The samples that each needs.
+PERCENTILES = {"p50_us": 1, "p99_us": 100, "p999_us": 1000, "p9999_us": 10_000, "max_us": 1}
 
 
-@dataclass
-class Point:
-    acquire: dict[str, float]  # percentiles
-    floor: dict[str, float]
-
-
-def acquire_locks(cluster: LocalCluster, seconds: float, *arguments: object) -> Any:
+def acquire_locks(cluster: LocalCluster, seconds: float, rate: int) -> Any:
     times = "--warm", WARM_S, "--seconds", seconds
-    result = load(cluster.build, "conclave", cluster.endpoints, "-c", IN_FLIGHT, *times, *arguments)
+    result = load(cluster.build, "conclave", cluster.endpoints, "-c", IN_FLIGHT, *times, "--rate", rate)
     if result["failed"]:
         raise Failure(f"{result['failed']} operations have failed")
-    return result
+    return result["first"]
 
 
 def write_keys(cluster: LocalCluster, count: int) -> None:
     output(cluster.build / "bench/growth_client", cluster.endpoints, "keys", count)
 
 
-def measure_point(cluster: LocalCluster, options: argparse.Namespace, neighbour: str, rate: float) -> Point:
-    file = [cluster.folder / "floor"] if options.only == "disk" else []
+def measure_point(cluster: LocalCluster, seconds: float, neighbour: str, rate: int) -> Any:
     if NEIGHBOURS[neighbour] is take_snapshot:
         write_keys(cluster, CHANGED_KEYS)
     with ThreadPoolExecutor() as pool:
-        clients = pool.submit(acquire_locks, cluster, options.seconds, "--rate", rate)
+        clients = pool.submit(acquire_locks, cluster, seconds, rate)
         time.sleep(WARM_S)
         with beside(NEIGHBOURS[neighbour], cluster):
-            floor = output(cluster.build / "bench/floor_tail", options.seconds, *file)
-            point = Point(clients.result()["first"], json.loads(floor))
+            times = clients.result()
     if neighbour in ("snapshots", "backups"):  # an unfinished snapshot must not reach into the next point
         output(cluster.build / "bench/snapshot", cluster.endpoints)
-    return point
+    return times
 
 
-def cell(rounds: list[dict[str, float]]) -> str:
-    times_ms = (median(one[key] for one in rounds) / 1000 for key in ("p50_us", "p99_us", "p999_us"))
-    return " / ".join(f"{ms:.2g}" if ms < 10 else f"{ms:.0f}" for ms in times_ms)
+def row(title: str, seconds: float, times: Any, floor: Any) -> list[str]:
+    times_ms = (times[key] / 1000 if times["count"] >= least else None for key, least in PERCENTILES.items())
+    cells = ("-" if ms is None else f"{ms:.2g}" if ms < 10 else f"{ms:.0f}" for ms in times_ms)
+    return [title, f"{seconds:.3g}", *cells, f"{times['p99_us'] / floor['p99_us']:.1f}"]
 
 
-def row(points: dict[tuple[int, str], list[Point]], neighbour: str) -> list[str]:
-    cells = [neighbour]
-    for percent in PERCENTS:
-        rounds = points[percent, neighbour]
-        cells += [cell([point.acquire for point in rounds]), cell([point.floor for point in rounds])]
-    pairs = zip(points[50, neighbour], points[50, ALONE])
-    return [*cells, f"{median(one.acquire['p999_us'] / alone.acquire['p999_us'] for one, alone in pairs):.1f}"]
-
-
-def measure_rows(options: argparse.Namespace) -> list[list[str]]:
-    points: dict[tuple[int, str], list[Point]] = defaultdict(list)
+def measure_table(options: argparse.Namespace) -> str:
+    file = [options.build / "floor_tail.data"] if options.only == "disk" else []
+    floor = json.loads(output(options.build / "bench/floor_tail", options.seconds * FLOOR_SHARE, *file))
+    rows = [[TIERS[options.only], "Seconds", "p50, ms", "p99", "p99.9", "p99.99", "max", "p99 / floor's"],
+            row("the floor, without Conclave", options.seconds * FLOOR_SHARE, floor, floor)]
     with new_cluster(options, {"keys": KEYS + 1000, "pieces": KEYS + 1000}) as cluster:
         write_keys(cluster, KEYS)
-        highest = median(acquire_locks(cluster, 0.5)["achieved"] for _ in range(3))
-        for number in range(options.rounds):
-            print(f"  {options.only}: round {number + 1} of {options.rounds}", flush=True)
-            for percent, neighbour in list(product(PERCENTS, NEIGHBOURS))[:: -1 if number % 2 else 1]:
-                points[percent, neighbour].append(measure_point(cluster, options, neighbour, highest * percent / 100))
-    title = f"{options.only}, {round(highest, -3):,.0f}/s"
-    return [[title if neighbour == ALONE else "", *row(points, neighbour)] for neighbour in NEIGHBOURS]
+        output(cluster.build / "bench/snapshot", cluster.endpoints)  # so that the filling is over
+        for number, (neighbour, rate) in enumerate(product(NEIGHBOURS, RATES)):
+            title = f"{rate:,} pairs/s" + ("" if neighbour == ALONE else f", beside {neighbour}")
+            seconds = options.seconds * (SHORT_SHARE if number > 0 else 1)
+            print(f"  {options.only}: {title}", flush=True)
+            rows.append(row(title, seconds, measure_point(cluster, seconds, neighbour, rate), floor))
+    return markdown(rows)
 
 
 def main() -> None:
-    options = parse_options(rounds=3, seconds=1.5)
-    rates = (title for percent in PERCENTS for title in (f"At {percent} %, ms", "Floor"))
-    rows = [["Highest rate", "Beside", *rates, "p99.9 at 50 % / alone"]]
+    options = parse_options(seconds=60)
+    if not 0.3 <= options.seconds <= 100:
+        raise SystemExit("error: --seconds takes a number from 0.3 to 100; ./scripts/bench soak runs for longer")
+    tables = []
     with measuring():
-        for durability in [options.only] if options.only else ["disk", "memory"]:
-            options.only = durability
-            rows += measure_rows(options)
-        print(f"  p50 / p99 / p99.9 of an acquire; medians of the rounds.\n\n{markdown(rows)}\n")
+        for options.only in [options.only] if options.only else TIERS:
+            tables.append(measure_table(options))
+            print(f"\n{tables[-1]}\n")
     if options.markdown:
-        options.markdown.write_text(markdown(rows) + "\n")
+        options.markdown.write_text("\n\n".join(tables) + "\n")
 
 
 if __name__ == "__main__":

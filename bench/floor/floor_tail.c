@@ -1,9 +1,10 @@
-// floor_tail: the latency that this machine gives to the simplest server, while other programs run.
+// floor_tail: the latency that this machine gives to the simplest server.
 //
 // One thread sends a datagram over loopback at even intervals. Another one answers it, after a synced write of 4 KiB if
 // a file is named. Times count from when a datagram was due, as in the open loop of bench/load.
 #include <arpa/inet.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <pthread.h>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -11,7 +12,7 @@
 #include "load/histogram.h"
 #include "tool.h"
 
-#define GAP_NS      (2 * MS_NS) // more often would disturb the programs that it runs beside
+#define GAP_NS      (2 * MS_NS) // more often could use up a disk's writes per second
 #define BLOCK_BYTES 4096
 
 struct server {
@@ -77,8 +78,10 @@ int main(int argc, char **argv) {
     prctl(PR_SET_TIMERSLACK, 1);
     ask(sockets[0]); // the first write allocates the block
     measure(sockets[0], (uint64_t)(seconds * 1e9), &times);
-    printf("{\"p50_us\": %.1f, \"p99_us\": %.1f, \"p999_us\": %.1f}\n",
-           histogram_us(&times, 500000), histogram_us(&times, 990000),
-           histogram_us(&times, 999000));
+    printf("{\"count\": %" PRIu64 ", \"p50_us\": %.1f, \"p99_us\": %.1f, \"p999_us\": %.1f, "
+           "\"p9999_us\": %.1f, \"max_us\": %.1f}\n",
+           times.count, histogram_us(&times, 500000), histogram_us(&times, 990000),
+           histogram_us(&times, 999000), histogram_us(&times, 999900),
+           histogram_us(&times, 1000000));
     return 0;
 }

@@ -60,13 +60,6 @@ static uint64_t parse_ns(const char *text, double least, const char *what) {
     return (uint64_t)(1e9 * parse_number(text, least, 1e5, what));
 }
 
-// NULL: this build has none.
-static const struct driver_kind *find_driver(const char *name) {
-    const struct driver_kind *const *kind = driver_kinds;
-    while (*kind != NULL && (name == NULL || strcmp((*kind)->name, name) != 0)) kind++;
-    return *kind;
-}
-
 static void parse_pids(struct run_options *run, const char *text) {
     const char *at = text;
     while (*at != 0) {
@@ -104,7 +97,7 @@ enum field { ENDPOINTS, USER, PASSWORD_FILE, CACERT, CERT, KEY, FIELDS };
 enum {
     EVEN = 256, TOGETHER, WARM, CONTENDERS, LEASES, CONNECTIONS, REPLICAS, PIDS, OWN, ADDRESS, EAL,
     DEVICE, GATEWAY, BARE, GROUP, CREDENTIALS, PREFIX, ROUNDS, PLOT, QUOTA, DRIVERS, MIXES, VERSION,
-    VLAN, DSCP, TAKE_OVER, PASSWORD, POLL,
+    VLAN, DSCP, TAKE_OVER, PASSWORD, POLL, SEPARATE,
     OF_PEERS // + FIELDS * peer + field
 };
 
@@ -130,6 +123,7 @@ static const struct option options[] = {
     FLAG("bare", BARE), VALUE("credentials", CREDENTIALS), VALUE("prefix", PREFIX),
     VALUE("rounds", ROUNDS), VALUE("plot", PLOT), VALUE("etcd-quota", QUOTA),
     VALUE("vlan", VLAN), VALUE("dscp", DSCP), FLAG("take-over", TAKE_OVER), FLAG("poll", POLL),
+    FLAG("separate", SEPARATE),
     PEER("etcd", ETCD), PEER("zookeeper", ZOOKEEPER), PEER("redis", REDIS), PEER("consul", CONSUL),
     LOGIN("etcd", ETCD), LOGIN("zookeeper", ZOOKEEPER), LOGIN("redis", REDIS),
     FLAG("drivers", DRIVERS), FLAG("mixes", MIXES), FLAG("version", VERSION), FLAG("help", 'h'),
@@ -188,6 +182,8 @@ static bool take_driver_option(int option, const char *value) {
         driver->group = parse_whole(value, 0, 15, "--group");
     else if (option == CONNECTIONS)
         driver->connections = parse_whole(value, 1, 64, "--connections");
+    else if (option == SEPARATE)
+        driver->separate = true;
     else if (option == REPLICAS)
         driver->replicas = parse_whole(value, 1, 16, "--replicas");
     else if (option == QUOTA)
@@ -227,7 +223,7 @@ static bool take_run_option(struct run_options *run, int option, const char *val
 static bool take_other_option(struct arguments *a, int option, const char *value) {
     switch (option) {
     case 'd':
-        given.kind = find_driver(value);
+        given.kind = driver_find(value);
         if (given.kind == NULL)
             refuse_value("--driver takes a name from conclave-bench --drivers", value);
         return true;
@@ -279,6 +275,8 @@ static void complete_load(struct arguments *a) {
     if (compares &&
         (given.kind != &driver_conclave || given.bare || run->server_count > 0 || run->polls))
         REFUSE("--driver, --bare, --pids and --poll are for one system, not for a comparison");
+    if (given.driver.separate && run->places > DRIVER_CONNECTIONS_MAX)
+        REFUSE("--separate works with up to %u --clients", DRIVER_CONNECTIONS_MAX);
     if (getrandom(&given.driver.run, sizeof given.driver.run, 0) != sizeof given.driver.run)
         given.driver.run = driver_now_ns();
 }
@@ -297,6 +295,7 @@ static void add_conclave(struct arguments *a) {
             "--address, --gateway, --vlan, --dscp and --take-over are for a DPDK port: add --eal");
     if (bare && (driver->credentials != NULL || sets_port))
         REFUSE("the bare client has no --credentials, --gateway, --vlan, --dscp or --take-over");
+    if (bare && driver->separate) REFUSE("the bare client has one socket, and no --separate");
     *target = (struct target){.name = "conclave",
                               .title = "Conclave",
                               .kind = bare ? &driver_bare : &driver_conclave,
@@ -307,10 +306,10 @@ static void add_conclave(struct arguments *a) {
 static void add_peer(struct arguments *a, enum peer peer, const struct driver_kind *kind,
                      const char *endpoints) {
     struct target *target = &a->targets[a->target_count++];
-    const struct driver_kind *queues = find_driver(peers[peer].queues);
+    const struct driver_kind *queues = driver_find(peers[peer].queues);
     char error[256];
     if (kind == NULL) {
-        kind = find_driver(peers[peer].name);
+        kind = driver_find(peers[peer].name);
         if (kind == NULL)
             REFUSE("this build has no driver for %s. Install the Debian package conclave-bench, or "
                    "build with -Dpeers=enabled",

@@ -18,6 +18,12 @@ LOAD_DRIVERS
 const struct driver_kind *const driver_kinds[] = {LOAD_DRIVERS NULL};
 #undef X
 
+const struct driver_kind *driver_find(const char *name) {
+    const struct driver_kind *const *kind = driver_kinds;
+    while (*kind != NULL && (name == NULL || strcmp((*kind)->name, name) != 0)) kind++;
+    return *kind;
+}
+
 const char *driver_base(char base[DRIVER_BASE_BYTES], const struct driver_options *options) {
     snprintf(base, DRIVER_BASE_BYTES, "%sbench/%016" PRIx64 "/",
              options->prefix != NULL ? options->prefix : "", options->run);

@@ -38,9 +38,10 @@ enum load_op {
     LOAD_OPS
 };
 
-#define DRIVER_PLACES_MAX 65536u
-#define DRIVER_MANY       128u // number of leases
-#define DRIVER_ONE_EACH   "it renews one at a time; see keepalive"
+#define DRIVER_PLACES_MAX      65536u
+#define DRIVER_CONNECTIONS_MAX 512u
+#define DRIVER_MANY            128u // number of leases
+#define DRIVER_ONE_EACH        "it renews one at a time; see keepalive"
 
 enum load_outcome {
     LOAD_DONE,
@@ -61,6 +62,9 @@ struct driver_options {
     uint32_t places;
     uint32_t leases;
     uint32_t connections;    // if the system has connections
+    bool separate;           // each place has a handle or connection of its own, like a program
+    bool renews;             // the run renews the leases, and acquires nothing under them
+    bool yields;             // the run yields its CPU after an empty poll, so the driver must not
     bool to_leader;          // connect only to the leader, if it is among the endpoints
     bool describe;           // fill driver.about, even if that takes more requests
     uint64_t ttl_ms;         // TTL of leases; longer than the run
@@ -74,6 +78,7 @@ struct driver_options {
     bool take_over;                           // as in conclave_dpdk_options
     uint32_t group;                           // conclave: with several groups, use this one's names
     uint32_t timeout_ms;                      // conclave: of a request; 0: the default
+    bool revoke_on_exit;                      // as in conclave_options
     const char *watch_at;                     // conclave: the node for LOAD_WATCH
     // Conclave, with one place that only takes and releases a lock: like a program without an event
     // loop. The library's calls block, and the bare client polls.
@@ -135,11 +140,14 @@ struct driver_kind {
 
 // The drivers in this program. The list ends with NULL.
 extern const struct driver_kind *const driver_kinds[];
+const struct driver_kind *driver_find(const char *name); // NULL: none, or `name` is NULL
 // Conclave through the library, and without it. The second one is not in the list.
 extern const struct driver_kind driver_conclave, driver_bare;
 
 // Stops the DPDK port of driver_conclave. It outlives close(), because it can start only once.
 void driver_conclave_end(void);
+// The socket on which a place of driver_conclave has last started an operation.
+int driver_conclave_fd(const struct driver *driver, uint32_t place);
 // For both drivers of Conclave: keeps the result of an operation, and says what it means.
 static inline enum load_outcome
 driver_conclave_outcome(struct driver *driver, enum conclave_status status, uint64_t token) {

@@ -1,5 +1,5 @@
 // Driver for Conclave. It uses the public library, as a program with an event loop would. All
-// places share one handle, unless there are more than a handle can have operations.
+// places share one handle, unless they are separate, or more than a handle can have operations.
 #include <assert.h>
 #include <conclave.h>
 #include <conclave/dpdk.h>
@@ -11,15 +11,17 @@
 #include "driver.h"
 
 #define HANDLE_PLACES 4096u // the limit of conclave_options.operations
-#define HANDLES_MAX   (DRIVER_PLACES_MAX / HANDLE_PLACES)
+#define SHARED_MAX    (DRIVER_PLACES_MAX / HANDLE_PLACES) // handles, if places share them
+#define HANDLES_MAX   (DRIVER_CONNECTIONS_MAX + 1u)
 #define TIMEOUT_MS    10000u
 
 struct place {
     struct library *library;
+    conclave_t *handle;
     enum load_op op;
     uint64_t *lease;
-    uint64_t token; // of the grant
-    uint32_t name;  // number of the name below
+    struct conclave_grant grant;
+    uint32_t name; // number of the name below
     char text[DRIVER_NAME_BYTES];
 };
 
@@ -28,6 +30,7 @@ struct library {
     struct driver_options options;
     conclave_t *handles[HANDLES_MAX]; // with watch_at, the last one is for that node
     uint32_t handle_count;
+    uint32_t handle_places; // that share a handle
     struct place *places;
     uint64_t *leases;
     uint64_t revision; // of the last put
@@ -61,11 +64,10 @@ static void on_result(void *context, const struct conclave_result *result) {
         (result->renewed[0] & result->renewed[1]) != UINT64_MAX)
         status = CONCLAVE_NO_LEASE;
     if (place->op == LOAD_REVOKE && status == CONCLAVE_NO_LEASE) status = CONCLAVE_OK;
-    place->token = result->token;
+    if (result->grant.id != 0) place->grant = result->grant;
     enum load_outcome outcome = driver_conclave_outcome(driver, status, result->token);
     uint32_t at = (uint32_t)(place - place->library->places);
-    if (outcome == LOAD_FAILED)
-        say_status(driver->trouble, place->library->handles[at / HANDLE_PLACES], status);
+    if (outcome == LOAD_FAILED) say_status(driver->trouble, place->handle, status);
     driver->done(driver->context, at, outcome);
 }
 
@@ -89,16 +91,33 @@ static enum conclave_status open_watch(const struct library *library, struct pla
     return conclave_watch_open(library->handles[library->handle_count - 1], &watch, NULL);
 }
 
-static enum conclave_status start_call(conclave_t *handle, struct place *place) {
-    static const struct conclave_campaign_options campaign = {.wait_ms = CONCLAVE_WAIT_FOREVER,
-                                                              .value = DRIVER_VALUE,
-                                                              .value_length =
-                                                                  sizeof DRIVER_VALUE - 1};
+static enum conclave_status start_lease(struct place *place) {
+    const struct driver_options *given = &place->library->options;
+    const struct conclave_lease_options lease = {.ttl_ms = given->ttl_ms};
+    if (given->renews)
+        return conclave_lease_grant_with_start(place->handle, &lease, on_result, place);
+    return conclave_lease_open_start(place->handle, &lease, on_result, place);
+}
+
+static enum conclave_status start_acquire(struct place *place) {
+    struct conclave_grant_options options = {.lease = *place->lease};
+    if (place->op == LOAD_WAIT || place->op == LOAD_CAMPAIGN)
+        options.wait_ms = CONCLAVE_WAIT_FOREVER;
+    if (place->op == LOAD_CAMPAIGN) {
+        options.kind = CONCLAVE_LEADERSHIP;
+        options.value = DRIVER_VALUE;
+        options.value_length = sizeof DRIVER_VALUE - 1;
+    }
+    return conclave_grant_acquire_start(place->handle, place->text, &options, on_result, place);
+}
+
+static enum conclave_status start_call(struct place *place) {
+    conclave_t *handle = place->handle;
     const uint64_t *lease = place->lease;
     const char *name = place->text;
     switch (place->op) {
     case LOAD_GRANT:
-        return conclave_lease_grant_start(handle, place->library->options.ttl_ms, on_result, place);
+        return start_lease(place);
     case LOAD_RENEW:
         return conclave_lease_keepalive_start(handle, *lease, on_result, place);
     case LOAD_RENEW_MANY:
@@ -107,59 +126,57 @@ static enum conclave_status start_call(conclave_t *handle, struct place *place) 
         return conclave_lease_revoke_start(handle, *lease, on_result, place);
     case LOAD_TAKE:
     case LOAD_TRY:
-        return conclave_lock_acquire_start(handle, name, *lease, 0, on_result, place);
     case LOAD_WAIT:
-        return conclave_lock_acquire_start(handle, name, *lease, CONCLAVE_WAIT_FOREVER, on_result,
-                                           place);
-    case LOAD_RELEASE:
-        return conclave_lock_release_under_start(handle, name, place->token, *lease, on_result,
-                                                 place);
     case LOAD_CAMPAIGN:
-        return conclave_campaign_start(handle, name, *lease, &campaign, on_result, place);
+        return start_acquire(place);
+    case LOAD_RELEASE:
     case LOAD_RESIGN:
-        return conclave_resign_start(handle, name, place->token, on_result, place);
+        return conclave_grant_release_start(&place->grant, on_result, place);
     case LOAD_WATCH:
         return open_watch(place->library, place);
     case LOAD_HOLDER:
         return conclave_lock_holders_start(handle, name, on_result, place);
     default:
-        return conclave_put_start(handle, name, DRIVER_VALUE, sizeof DRIVER_VALUE - 1,
-                                  &(struct conclave_put_options){.lease = *lease}, on_result,
-                                  place);
+        return conclave_key_put_start(
+            handle, name, strlen(name), DRIVER_VALUE, sizeof DRIVER_VALUE - 1,
+            &(struct conclave_write_options){.lease = *lease}, on_result, place);
     }
 }
 
 // For driver_options.blocks. The library renews such a lease itself.
-static void call_blocking(conclave_t *handle, struct place *place) {
+static void call_blocking(struct place *place) {
+    conclave_t *handle = place->handle;
+    const struct conclave_grant_options lock = {.lease = *place->lease};
     const struct conclave_lease_options lease = {.ttl_ms = place->library->options.ttl_ms};
     struct conclave_result result = {.status = CONCLAVE_OK};
     if (place->op == LOAD_GRANT)
         result.status = conclave_lease_open(handle, &lease, &result.lease);
     else if (place->op == LOAD_TAKE)
-        result.status = conclave_lock_acquire(handle, place->text, *place->lease, 0, &result.token);
+        result.status = conclave_grant_acquire(handle, place->text, &lock, &result.grant);
     else if (place->op == LOAD_RELEASE)
-        result.status = conclave_lock_release(handle, place->text, place->token);
+        result.status = conclave_grant_release(&place->grant);
     else if (place->op == LOAD_REVOKE)
         result.status = conclave_lease_close(handle, *place->lease);
     else
         assert(place->op == LOAD_RENEW);
+    result.token = result.grant.token;
     on_result(place, &result);
 }
 
 static void library_start(struct driver *driver, const struct load_call *call) {
     struct library *library = (struct library *)driver;
-    conclave_t *handle = library->handles[call->place / HANDLE_PLACES];
     struct place *place = &library->places[call->place];
     place->library = library;
+    place->handle = library->handles[call->place / library->handle_places];
     place->op = call->op;
     place->lease = &library->leases[call->lease];
     if (call->op > LOAD_REVOKE) set_name(place, call->name);
     if (library->options.blocks) {
-        call_blocking(handle, place);
+        call_blocking(place);
         return;
     }
-    conclave_batch_begin(handle);
-    enum conclave_status status = start_call(handle, place);
+    conclave_batch_begin(place->handle);
+    enum conclave_status status = start_call(place);
     if (status != CONCLAVE_OK) on_result(place, &(struct conclave_result){.status = status});
 }
 
@@ -192,8 +209,16 @@ static void library_poll(struct driver *driver, uint64_t wait_ns) {
         files[i] = (struct pollfd){.fd = conclave_fd(library->handles[i]), .events = POLLIN};
     }
     count_repetitions(library);
-    if (wait_ns > 0) driver_wait(files, library->handle_count, wait_ns);
-    for (uint32_t i = 0; i < library->handle_count; i++) conclave_process(library->handles[i]);
+    // One call that finds the readable sockets costs less than reading many.
+    bool chooses = library->options.separate && dpdk == NULL;
+    if (wait_ns > 0 || chooses) driver_wait(files, library->handle_count, wait_ns);
+    for (uint32_t i = 0; i < library->handle_count; i++)
+        if (!chooses || files[i].revents != 0 || conclave_timeout_ms(library->handles[i]) == 0)
+            conclave_process(library->handles[i]);
+}
+
+int driver_conclave_fd(const struct driver *driver, uint32_t place) {
+    return conclave_fd(((const struct library *)driver)->places[place].handle);
 }
 
 static uint64_t library_leader_changes(struct driver *driver) {
@@ -222,17 +247,24 @@ static uint32_t find_counter(const char *name) {
     return counter;
 }
 
+static uint32_t places_of_handle(const struct driver_options *given) {
+    return given->separate ? 1 : min_u32(given->places, HANDLE_PLACES);
+}
+
 static conclave_t *open_handle(const struct driver_options *given, uint32_t group,
                                char error[256]) {
-    uint32_t places = given->places < HANDLE_PLACES ? given->places : HANDLE_PLACES;
+    uint32_t places = places_of_handle(given);
     struct conclave_options options = {.endpoints = given->endpoints,
                                        .group = group,
                                        .credentials = given->credentials,
+                                       .revoke_on_exit = given->revoke_on_exit,
                                        .timeout_ms = given->timeout_ms ?: TIMEOUT_MS,
                                        .operations =
                                            places + (given->describe ? CONCLAVE_ENDPOINTS_MAX : 0),
+                                       .leases = places,
                                        .locks = places};
-    if (given->blocks) options.operations = options.locks = 0; // the defaults
+    if (given->blocks || given->separate)
+        options.operations = options.leases = options.locks = 0; // the defaults
     conclave_t *handle = NULL;
     if (dpdk != NULL)
         (void)conclave_dpdk_open(dpdk, &options, &handle, error);
@@ -267,8 +299,8 @@ static bool open_handles(struct library *library, char error[256]) {
                                          .vlan = (uint16_t)given->vlan,
                                          .dscp = (uint8_t)given->dscp,
                                          .take_over = given->take_over,
-                                         .handles = HANDLES_MAX,
-                                         .yield = true,
+                                         .handles = given->separate ? HANDLES_MAX : SHARED_MAX,
+                                         .yield = !given->yields,
                                          .eal = given->eal,
                                          .device = given->device};
     if (given->eal != NULL && dpdk == NULL &&
@@ -334,7 +366,8 @@ static void describe(struct library *library) {
 static struct driver *library_open(const struct driver_options *options, char error[256]) {
     struct library *library = driver_allocate(1, sizeof *library);
     library->options = *options;
-    library->handle_count = (options->places + HANDLE_PLACES - 1) / HANDLE_PLACES;
+    library->handle_places = places_of_handle(options);
+    library->handle_count = (options->places - 1) / library->handle_places + 1;
     library->places = driver_allocate(options->places, sizeof *library->places);
     library->leases = driver_allocate(options->leases, sizeof *library->leases);
     library->resent_counter = find_counter("requests_resent");

@@ -222,7 +222,7 @@ static void on_reply(void *context, uint64_t tag, uint32_t status, const uint8_t
 
 static void etcd_poll(struct driver *driver, uint64_t wait_ns) {
     struct etcd *e = (struct etcd *)driver;
-    struct pollfd files[64];
+    struct pollfd files[DRIVER_CONNECTIONS_MAX];
     uint32_t count = e->options.connections;
     for (uint32_t i = 0; i < count; i++) {
         struct connection *c = &e->connections[i];

@@ -170,7 +170,7 @@ static void receive(struct redis *r, struct connection *c) {
 
 static void redis_poll(struct driver *driver, uint64_t wait_ns) {
     struct redis *r = (struct redis *)driver;
-    struct pollfd files[64];
+    struct pollfd files[DRIVER_CONNECTIONS_MAX];
     uint32_t count = r->options.connections;
     for (uint32_t i = 0; i < count; i++) {
         struct connection *c = &r->connections[i];

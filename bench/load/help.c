@@ -69,7 +69,9 @@ static const char *const paragraphs[] = {
     "                          contention (default: all)\n"
     "      --leases N          for keepalive and renewals (default: one per client)\n"
     "      --connections N     if the system has connections (default 4); Consul has\n"
-    "                          one for each client\n",
+    "                          one for each client\n"
+    "      --separate          give each client a handle or connection of its own, as\n"
+    "                          if it were a program; up to 512 clients\n",
 
     "Only without a comparison\n"
     "  -d, --driver NAME       the system at -e (default conclave); see --drivers\n"

@@ -14,7 +14,9 @@ static void complete(struct run_options *run, struct driver_options *driver) {
     if (run->leases < run->mix->leases) run->leases = run->mix->leases;
     if (run->contenders == 0 || run->contenders > run->places) run->contenders = run->places;
     run->stop = &console_stop;
-    if (driver->connections > run->places) driver->connections = run->places;
+    if (driver->separate || driver->connections > run->places) driver->connections = run->places;
+    driver->yields = run->polls;
+    driver->renews = run->mix->any_lease;
     driver->places = run->places;
     driver->leases = run->leases;
     driver->ttl_ms = TTL_MIN_MS + 2 * (run->warm_ns + run->window_ns) / MS_NS;

@@ -8,7 +8,7 @@
 #include "base.h"
 #include "parse.h"
 
-#define SESSION_MS  30000
+#define SESSION_MS  30000u // the longest
 #define PATIENCE_NS (5 * SECOND_NS)
 #define TURN_NS     (10 * MS_NS)
 #define READS_MAX   256u // replies from one connection before the next connection has its turn
@@ -65,6 +65,7 @@ bool zookeeper_servers_find(struct zookeeper_servers *servers, const struct driv
     struct tcp_security security;
     uint32_t count = 0;
     servers->login = options->login;
+    servers->session_ms = (int)min_u64(options->ttl_ms, SESSION_MS);
     servers->leader = UINT32_MAX;
     about->sync = SYNC_ASSUMED;
     if (!login_endpoints(&options->login, options->endpoints, &style, usable, &security, error))
@@ -91,7 +92,7 @@ bool zookeeper_servers_find(struct zookeeper_servers *servers, const struct driv
 // ---------------------------------------------------------------- sessions
 
 void zookeeper_drive(zhandle_t *const *handles, uint32_t count, uint64_t wait_ns) {
-    struct pollfd files[64];
+    struct pollfd files[DRIVER_CONNECTIONS_MAX];
     for (uint32_t i = 0; i < count; i++) {
         int fd = -1, interest = 0;
         struct timeval due = {0}; // pings are due every few seconds, and no wait is that long
@@ -121,7 +122,7 @@ static zhandle_t *begin_session(const struct zookeeper_servers *servers, bool to
     }
     strcpy(end, servers->usable.path);
     zoo_set_debug_level((ZooLogLevel)0);
-    return zookeeper_init(list, NULL, SESSION_MS, NULL, NULL, 0);
+    return zookeeper_init(list, NULL, servers->session_ms, NULL, NULL, 0);
 }
 
 zhandle_t *zookeeper_connect(const struct zookeeper_servers *servers, bool to_leader,
@@ -164,7 +165,7 @@ bool zookeeper_make_parent(zhandle_t *handle, const char *path, char error[256])
         zoo_acreate(handle, path, "", 0, &ZOO_OPEN_ACL_UNSAFE, ZOO_CONTAINER, on_made, &result);
     if (rc != ZOK) result = rc;
     while (result == PENDING && driver_now_ns() < until_ns) zookeeper_drive(&handle, 1, TURN_NS);
-    if (result == ZOK) return true;
+    if (result == ZOK || result == ZNODEEXISTS) return true; // a run may have several processes
     remote_say(error, "cannot create %s: %s. %s", path,
                result == PENDING ? "no answer" : zerror(result),
                result == ZNOAUTH   ? "Check --zookeeper-user and its password, or use --prefix"

@@ -11,6 +11,7 @@ struct zookeeper_servers {
     struct endpoints usable;
     uint32_t leader; // an index of `usable`; UINT32_MAX: unknown
     struct remote_login login;
+    int session_ms;
 };
 
 // These return false or NULL with a sentence in error.

@@ -1,19 +1,26 @@
-// Micro benchmark of the client's engine: a put, from the call to the datagram, and from the reply
-// to the callback. This file plays the cluster: it answers all requests of a datagram with one
-// datagram.
+// Micro benchmarks of the client, from the call to the datagram, and from the reply to the result:
+// a put with the engine, and a lock with the blocking calls of the public library. This file plays
+// the cluster: it answers all requests of a datagram with one datagram.
 #include <assert.h>
 
 #include "base.h"
-#include "engine.h"
 #include "harness.h"
+#include "transport.h"
 #include "wire.h"
+#include "workloads/workload.h"
 
 #define CLUSTER    0xc0c1u
 #define NODE       wire_endpoint_pack(0x0a000001, 7100)
 #define NAME       "orders/7"
 #define OPERATIONS 64u
+#define TTL_MS     3600000u
 
 struct client {
+    struct transport transport; // first: its functions get this
+    conclave_t *handle;
+    struct conclave_grant_options lock;
+    uint32_t unread; // bytes in `frame` that the handle has not received
+    uint64_t token;
     struct engine *engine;
     uint64_t now_ns;
     uint64_t answered;
@@ -39,7 +46,8 @@ static uint32_t answer(struct client *c, const void *asked) {
         reply->session = request->session;
         reply->sequence = request->sequence;
         reply->op = request->op;
-        reply->token = 4711; // the session id, for a request that opens one
+        reply->token = ++c->token; // also the id of a new session or lease
+        if (request->op == WIRE_OP_LEASE_GRANT) reply->ttl_ms = TTL_MS;
     }
     return wire_finish(&writer);
 }
@@ -95,11 +103,68 @@ static void *setup(uint64_t batch) {
 
 static void teardown(void *context) {
     struct client *c = context;
+    conclave_close(c->handle);
     free(c->engine);
     free(c);
 }
 
+// ---------------------------------------------------------------- the library
+
+static void transport_send(struct transport *transport, uint64_t now_ns,
+                           const struct engine_datagram *datagram) {
+    struct client *c = (struct client *)transport;
+    c->unread = answer(c, datagram->bytes);
+}
+
+static void transport_flush(struct transport *transport, uint64_t now_ns) {}
+
+static uint32_t transport_receive(struct transport *transport, uint64_t now_ns,
+                                  struct engine_datagram datagrams[TRANSPORT_BURST]) {
+    struct client *c = (struct client *)transport;
+    datagrams[0] = (struct engine_datagram){NODE, c->unread, c->frame};
+    c->unread = 0;
+    return datagrams[0].length > 0;
+}
+
+static void transport_close(struct transport *transport) {}
+
+static enum conclave_status transport_open(void *context, struct transport **opened,
+                                           char error[CONCLAVE_ERROR_BYTES]) {
+    static const struct transport_ops ops = {.send = transport_send,
+                                             .flush = transport_flush,
+                                             .receive = transport_receive,
+                                             .close = transport_close};
+    *opened = context;
+    **opened = (struct transport){.ops = &ops, .fd = -1};
+    return CONCLAVE_OK;
+}
+
+static void run_grants(void *context, uint64_t iterations) {
+    struct client *c = context;
+    struct conclave_grant grant;
+    while (iterations-- > 0) {
+        workload_require(conclave_grant_acquire(c->handle, NAME, &c->lock, &grant), "acquire");
+        bench_part("client/grant_acquire", 1);
+        workload_require(conclave_grant_release(&grant), "release");
+        bench_part("client/grant_release", 1);
+    }
+}
+
+static void *setup_handle(uint64_t unused) {
+    struct client *c = BENCH_NEW(struct client);
+    const struct transport_source source = {transport_open, c};
+    const struct conclave_options options = {.size = sizeof options,
+                                             .endpoints = "10.0.0.1:7100",
+                                             .cluster = CLUSTER,
+                                             .credentials = ""};
+    const struct conclave_lease_options lease = {.ttl_ms = TTL_MS};
+    workload_require(conclave_private_open(&source, &options, &c->handle, NULL), "open");
+    workload_require(conclave_lease_open(c->handle, &lease, &c->lock.lease), "a lease");
+    return c;
+}
+
 const struct bench bench_client[] = {
     {"client/put", setup, run_puts, teardown, 0, {1, 16}},
+    {"client/grant_pair", setup_handle, run_grants, teardown, 1, {0}},
     {0},
 };

@@ -19,7 +19,8 @@ static struct port *const client_port = &trio.cables.ends[TRIO_NODES].port;
 static const struct port_ops *cables_ops;
 static conclave_t *handle;
 static struct conclave_result last; // status CONCLAVE_UNKNOWN: an operation is open
-static uint64_t lease, output_ns;
+static struct conclave_grant_options lock;
+static uint64_t output_ns;
 static double samples_ns[HOPS][WARM_PAIRS];
 
 // ---------------------------------------------------------------- the cables
@@ -79,7 +80,7 @@ static void finish(enum conclave_status started) {
 
 static void run_hop(enum hop hop) {
     if (hop == CLIENT_ASKS)
-        workload_require(conclave_lock_acquire_start(handle, NAME, lease, 0, on_result, NULL),
+        workload_require(conclave_grant_acquire_start(handle, NAME, &lock, on_result, NULL),
                          "acquire");
     else if (hop == CLIENT_HEARS)
         conclave_process(handle);
@@ -103,7 +104,7 @@ static bool measure_pair(uint32_t sample, bool cold) {
     }
     bool answered = last.status == CONCLAVE_OK;
     if (!answered) finish(CONCLAVE_OK);
-    finish(conclave_lock_release_under_start(handle, NAME, last.token, lease, on_result, NULL));
+    finish(conclave_grant_release_start(&last.grant, on_result, NULL));
     trio_round(&trio); // on hosts of their own, the nodes do the rest between two requests
     return answered;
 }
@@ -132,7 +133,7 @@ int main(void) {
         errx(1, "%s", error);
     finish(conclave_lease_open_start(handle, &(struct conclave_lease_options){.ttl_ms = 3600000},
                                      on_result, NULL));
-    lease = last.lease;
+    lock.lease = last.lease;
     printf("{\"warm\": [");
     measure(WARM_PAIRS, false);
     printf("], \"cold\": [");

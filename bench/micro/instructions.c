@@ -8,6 +8,7 @@
 // loops (instructions_memory.c).
 #include <stdbool.h>
 #include <stdio.h>
+#include <time.h>
 
 #include <valgrind/callgrind.h>
 
@@ -40,6 +41,7 @@ static const struct path paths[] = {
     {"wal/batch_build", 32, 20},
     {"client/put", 1, 100},
     {"client/put", 16, 20},
+    {"client/grant_pair", 0, 20},
     {"node/put", 1, 100},
     {"node/put", 32, 20},
     {"node/put_traced", 1, 100},
@@ -49,6 +51,13 @@ static const struct path paths[] = {
 static uint64_t argument; // of the current path
 static bool counting;
 static bool in_parts;
+
+// Replaces the C library's clocks with one that stands still. Otherwise the timers of the client
+// library would fire under callgrind, depending on the machine's speed.
+int clock_gettime(clockid_t clock, struct timespec *now) {
+    *now = (struct timespec){.tv_sec = 1};
+    return 0;
+}
 
 // callgrind writes the counts since the last call under this name, and starts again from 0.
 void bench_part(const char *name, uint64_t items) {

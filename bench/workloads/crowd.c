@@ -63,8 +63,8 @@ static void write_all(void) {
     double began_ms = now_ms(CLOCK_MONOTONIC);
     for (unsigned i = 0; i < count; i++) {
         char name[32];
-        snprintf(name, sizeof name, "crowd/%u", i);
-        note_start(conclave_put_start(handles[i], name, "x", 1, NULL, on_done, NULL));
+        size_t length = (size_t)snprintf(name, sizeof name, "crowd/%u", i);
+        note_start(conclave_key_put_start(handles[i], name, length, "x", 1, NULL, on_done, NULL));
     }
     while (open_operations > 0) process(0);
     double took_ms = now_ms(CLOCK_MONOTONIC) - began_ms, end_ms = now_ms(CLOCK_REALTIME);

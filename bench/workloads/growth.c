@@ -72,8 +72,11 @@ static uint64_t revision; // of the newest write
 static uint64_t operations;
 static uint64_t lost_watches; // they fell behind the history of the nodes
 
+static const struct conclave_lease_options for_a_day = {.ttl_ms = CONCLAVE_TTL_MS_MAX};
+
+#define NAME_LENGTH (sizeof "o/0000000" - 1)
 struct name {
-    char text[sizeof "o/0000000"];
+    char text[NAME_LENGTH + 1];
 };
 
 // Takes the same time for every number, unlike snprintf().
@@ -135,12 +138,19 @@ static void open_watch(uint32_t number, uint64_t from) {
     workload_require(conclave_watch_open(listener_of(number), &watch, NULL), "watch");
 }
 
-// Each grant of a lock is under another lease than the one before.
+// Each grant of a lock is under another lease than the one before. The handles keep no record of
+// the grants: one has room for only 65,536, and the writer releases what a listener has acquired.
 static enum conclave_status acquire(conclave_t *handle, struct place *place,
                                     conclave_done_fn done) {
-    uint64_t lease = leases[(place->number + place->object.acquires++) % LEASES];
-    return conclave_lock_acquire_start(handle, name_of(place->number).text, lease,
-                                       CONCLAVE_WAIT_FOREVER, done, place);
+    const struct name name = name_of(place->number);
+    const struct conclave_request request = {
+        .operation = CONCLAVE_OP_LOCK_ACQUIRE,
+        .name = name.text,
+        .name_length = NAME_LENGTH,
+        .lease = leases[(place->number + place->object.acquires++) % LEASES],
+        .wait_ms = CONCLAVE_WAIT_FOREVER,
+    };
+    return conclave_call(handle, &request, done, place);
 }
 
 // Only its own place releases a lock, so that place is at this object now.
@@ -172,10 +182,10 @@ static enum conclave_status request(struct place *place) {
     switch (place->op) {
     case LOAD_PUT:
         for (size_t i = 0; i < 2; i++) value[i] = value[!i] * 6364136223846793005u + 1;
-        return conclave_put_start(writer, name_of(place->number).text, value, sizeof value, NULL,
-                                  on_reply, place);
+        return conclave_key_put_start(writer, name_of(place->number).text, NAME_LENGTH, value,
+                                      sizeof value, NULL, on_reply, place);
     case LOAD_GRANT:
-        return conclave_lease_grant_start(writer, CONCLAVE_TTL_MS_MAX, on_reply, place);
+        return conclave_lease_grant_with_start(writer, &for_a_day, on_reply, place);
     case LOAD_REVOKE:
         return conclave_lease_revoke_start(writer, place->object.id, on_reply, place);
     case LOAD_RELEASE:
@@ -252,8 +262,7 @@ static void fill(void) {
     madvise((char *)objects - (uintptr_t)objects % 4096, object_count * sizeof *objects,
             MADV_HUGEPAGE);
     for (uint32_t i = 0; kind->create == LOAD_WAIT && i < LEASES; i++)
-        workload_require(conclave_lease_grant(handles[0], CONCLAVE_TTL_MS_MAX, &leases[i]),
-                         "grant");
+        workload_require(conclave_lease_grant_with(handles[0], &for_a_day, &leases[i]), "grant");
     driver.done = on_created;
     filling = PLACES;
     for (uint32_t i = 0; i < PLACES; i++) create(i);
@@ -279,7 +288,7 @@ static void measure(double seconds) {
     struct run_result result = {0};
     char error[256];
     // This put waits for a leader.
-    workload_require(conclave_put(handles[0], "ready", "", 0, NULL, NULL, NULL), "put");
+    workload_require(conclave_key_put(handles[0], "ready", 5, "", 0, NULL, NULL), "put");
     operations = lost_watches = 0;
     if (!run_measure(&options, &writes, &driver, &result, error)) errx(1, "%s", error);
     for (const struct place *place = places; place < places + PLACES; place++)

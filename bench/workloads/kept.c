@@ -11,8 +11,8 @@ struct party {
     uint64_t lease;
 };
 
-static const struct conclave_lock_options waiting = {.wait_ms = 5000}, trying = {0},
-                                          keeping = {.wait_ms = 5000, .keep_ms = 60000};
+static const struct conclave_grant_options waiting = {.wait_ms = 5000}, trying = {0},
+                                           keeping = {.wait_ms = 5000, .keep_ms = 60000};
 
 static struct party open_party(const char *endpoints, bool background) {
     struct party party = {
@@ -30,25 +30,28 @@ static void close_party(struct party party) {
 }
 
 static double kept_pair_us(struct party party, const char *name) {
-    uint64_t token, start_ns = node_clock_ns();
+    struct conclave_grant_options options = keeping;
+    struct conclave_grant grant;
+    options.lease = party.lease;
+    uint64_t start_ns = node_clock_ns();
     for (uint32_t i = 0; i < LOCAL_PAIRS; i++) {
-        workload_require(
-            conclave_lock_acquire_with(party.handle, name, party.lease, &keeping, &token),
-            "acquire");
-        workload_require(conclave_lock_release(party.handle, name, token), "release");
+        workload_require(conclave_grant_acquire(party.handle, name, &options, &grant), "acquire");
+        workload_require(conclave_grant_release(&grant), "release");
     }
     return (double)(node_clock_ns() - start_ns) / 1000 / LOCAL_PAIRS;
 }
 
 // A try fails if the machine pauses for longer than the leader waits. Its time counts too.
-static double acquire_us(struct party party, const struct conclave_lock_options *options) {
-    uint64_t token, start_ns = node_clock_ns();
+static double acquire_us(struct party party, struct conclave_grant_options options) {
+    struct conclave_grant grant;
+    options.lease = party.lease;
+    uint64_t start_ns = node_clock_ns();
     enum conclave_status status =
-        conclave_lock_acquire_with(party.handle, "kept/passed", party.lease, options, &token);
+        conclave_grant_acquire(party.handle, "kept/passed", &options, &grant);
     double took_us = (double)(node_clock_ns() - start_ns) / 1000;
     if (status == CONCLAVE_WOULD_BLOCK) return took_us;
     workload_require(status, "acquire");
-    workload_require(conclave_lock_release(party.handle, "kept/passed", token), "release");
+    workload_require(conclave_grant_release(&grant), "release");
     return took_us;
 }
 
@@ -57,11 +60,11 @@ int main(int argc, char **argv) {
     struct party keeper = open_party(argv[1], true), other = open_party(argv[1], false);
     double ordinary[SAMPLES], recalled[SAMPLES], tried[SAMPLES];
     for (uint32_t i = 0; i < SAMPLES; i++) {
-        ordinary[i] = acquire_us(other, &waiting);
-        (void)acquire_us(keeper, &keeping);
-        recalled[i] = acquire_us(other, &waiting);
-        (void)acquire_us(keeper, &keeping);
-        tried[i] = acquire_us(other, &trying);
+        ordinary[i] = acquire_us(other, waiting);
+        (void)acquire_us(keeper, keeping);
+        recalled[i] = acquire_us(other, waiting);
+        (void)acquire_us(keeper, keeping);
+        tried[i] = acquire_us(other, trying);
     }
     printf("{\"ordinary\": %f, \"recalled\": %f, \"tried\": %f, \"alone\": %f, \"shared\": %f}\n",
            tool_median(ordinary, SAMPLES), tool_median(recalled, SAMPLES),

@@ -1,6 +1,5 @@
 // large: replaces a value of the largest size ten times per second, until it is killed. It prints a
 // line after the first time. `scripts/bench etcd` measures other clients meanwhile.
-#include <conclave/commit.h>
 #include <unistd.h>
 
 #include "workload.h"
@@ -12,13 +11,9 @@ int main(int argc, char **argv) {
     conclave_t *handle = workload_open((struct conclave_options){.endpoints = argv[1]});
 
     static char value[CONCLAVE_LARGE_MAX];
-    const struct conclave_step put = {.kind = CONCLAVE_DO_PUT,
-                                      .name = "large",
-                                      .name_length = sizeof "large" - 1,
-                                      .value = value,
-                                      .value_length = sizeof value};
     for (bool first = true;; first = false) {
-        workload_require(conclave_commit(handle, &put, 1, NULL, NULL), "put");
+        workload_require(conclave_key_put(handle, "large", 5, value, sizeof value, NULL, NULL),
+                         "put");
         if (first) dprintf(STDOUT_FILENO, "writing\n");
         usleep(PAUSE_US);
     }

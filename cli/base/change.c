@@ -8,6 +8,7 @@
 void change_told(void *context, const struct conclave_result *result) {
     struct change *change = context;
     change->result = *result;
+    failure_note(&change->cli.failure, result);
     change->told = true;
 }
 
@@ -87,7 +88,9 @@ struct change *change_begin(struct cli *cli, const char *name,
 }
 
 int change_end(struct cli *cli, struct change *change, enum conclave_status started) {
-    if (started != CONCLAVE_OK) change_told(change, &(struct conclave_result){.status = started});
+    if (started != CONCLAVE_OK)
+        change_told(change, &(struct conclave_result){.status = started,
+                                                      .reason = conclave_problem(cli->handle)});
     if (change == &alone) return wait_and_finish(change);
     cli->pipeline->count++;
     return CHANGE_PENDING;

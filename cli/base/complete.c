@@ -63,17 +63,19 @@ static void offer_attached(const struct completion *completion) {
 
 // Offers the keys that begin with the typed text, if the cluster answers quickly.
 static void offer_read(void *context, const struct conclave_result *result) {
-    for (uint32_t i = 0; i < result->listed; i++) offer_candidate(context, result->keys[i].name);
+    for (uint32_t i = 0; i < result->listed; i++) offer_candidate(context, result->entries[i].name);
 }
 
 static void offer_keys(struct completion *completion) {
     struct cli cli = {.endpoints = completion->cli->endpoints, .timeout_ms = NAMES_TIMEOUT_MS};
+    const struct conclave_list_options names = {.name = completion->typed,
+                                                .name_length = strlen(completion->typed),
+                                                .flags = CONCLAVE_READ_NO_VALUES};
     if (cli_open_prefix(&cli, completion->typed) != EXIT_DONE) return;
     do {
         struct answer answer = {.read = offer_read, .context = completion};
-        (void)answer_wait(
-            &cli, &answer,
-            conclave_range_start(cli.handle, completion->typed, "", 0, true, answer_told, &answer));
+        (void)answer_wait(&cli, &answer,
+                          conclave_keys_list_start(cli.handle, &names, answer_told, &answer));
     } while (cli_next_group(&cli));
     conclave_close(cli.handle);
 }

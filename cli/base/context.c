@@ -206,6 +206,19 @@ void cli_tell_waiting(const struct cli *cli) {
                  problem ? " " : "", problem ? problem : "", cli_endpoints_hint(cli));
 }
 
+void failure_note(struct failure *failure, const struct conclave_result *result) {
+    failure->status = result->status;
+    if (result->status == CONCLAVE_OK) return;
+    (void)snprintf(failure->reason, sizeof failure->reason, "%s",
+                   result->reason ? result->reason : "");
+}
+
+static const char *reason_of(const struct cli *cli, const conclave_t *handle,
+                             enum conclave_status status) {
+    if (handle != cli->handle || status != cli->failure.status) return conclave_problem(handle);
+    return cli->failure.reason[0] ? cli->failure.reason : NULL;
+}
+
 enum exit_status cli_failed(const struct cli *cli, const char *what, enum conclave_status status) {
     return cli_failed_with(cli, cli->handle, what, status);
 }
@@ -216,7 +229,7 @@ enum exit_status cli_failed_with(const struct cli *cli, const conclave_t *handle
     bool silent = status == CONCLAVE_TIMEOUT || status == CONCLAVE_UNKNOWN;
     bool refused =
         status == CONCLAVE_FULL || status == CONCLAVE_DENIED || status == CONCLAVE_UNAUTHENTICATED;
-    const char *problem = silent || refused ? conclave_problem(handle) : NULL;
+    const char *problem = silent || refused ? reason_of(cli, handle, status) : NULL;
     const char *hint = silent ? cli_endpoints_hint(cli) : "";
     if (silent && !*hint) hint = " conclave status shows the state of each node.";
     if (problem && status == CONCLAVE_TIMEOUT) { // the problem has better advice

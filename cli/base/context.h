@@ -28,6 +28,14 @@ struct kept_handles {
 };
 void cli_close_kept(struct kept_handles *kept);
 
+// The handle knows only why its latest request has failed. So if several are open at a time, each
+// failure must keep its own reason.
+struct failure {
+    enum conclave_status status; // CONCLAVE_OK: nothing has failed
+    char reason[512];            // "": the status says it all
+};
+void failure_note(struct failure *failure, const struct conclave_result *result);
+
 struct cli {
     const char *endpoints; // from -e or CONCLAVE_ENDPOINTS; NULL: the default
     uint64_t timeout_ms;   // 0: the verb's default
@@ -39,6 +47,7 @@ struct cli {
     conclave_t *handle;        // of cli_open()
     struct kept_handles *kept; // NULL: each verb opens its own
     struct pipeline *pipeline; // NULL: each write waits for its answer (change.h)
+    struct failure failure;    // for cli_failed(), if it has that status
     bool one_group;            // the prefix can only occur in the group that is open
 };
 

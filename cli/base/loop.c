@@ -65,12 +65,16 @@ static int take_signal(struct loop *loop) {
 }
 
 int loop_wait(struct loop *loop, uint64_t until_ms) {
+    uint64_t now_ns = alarm_now_ns();
+    int wait_ms = poll_ms(loop, until_ms);
+    int alarm = wait_ms > 0 ? alarm_set(&loop->alarm, now_ns, (uint64_t)wait_ms * MS_NS) : -1;
     struct pollfd fds[] = {
         {.fd = loop->signals, .events = POLLIN},
         {.fd = conclave_fd(loop->handle), .events = POLLIN},
         {.fd = loop->other.fd, .events = loop->other.events},
+        {.fd = alarm, .events = POLLIN},
     };
-    (void)poll(fds, 3, poll_ms(loop, until_ms));
+    (void)poll(fds, 4, wait_ms);
     loop->other.revents = fds[2].revents;
     conclave_process(loop->handle);
     expiry_check();
@@ -102,6 +106,7 @@ void outcome_told(void *context, const struct conclave_result *result) {
     struct outcome *outcome = context;
     outcome->told = true;
     outcome->result = *result;
+    failure_note(&outcome->failure, result);
     if (result->claims && result->listed > 0) outcome->first_claim = result->claims[0];
     outcome->result.claims = NULL;
     outcome->result.counters = NULL;

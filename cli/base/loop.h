@@ -12,14 +12,16 @@
 #include <stdint.h>
 #include <sys/signalfd.h>
 
-#include "conclave.h"
+#include "alarm.h"
+#include "context.h"
 
 struct loop {
     conclave_t *handle;  // not owned
     int signals;         // signalfd
     struct pollfd other; // loop_wait() also returns for this, and sets its revents. fd -1: none
-    sigset_t before;     // the signal mask that a command gets
-    bool typed;          // the last signal came from the terminal, so the whole job has got it
+    struct alarm alarm;
+    sigset_t before; // the signal mask that a command gets
+    bool typed;      // the last signal came from the terminal, so the whole job has got it
     // Turns what was read into the number that the loop returns. NULL: the signal's own.
     int (*read_signal)(const struct signalfd_siginfo *info);
 };
@@ -53,6 +55,7 @@ struct outcome {
     bool told;
     struct conclave_result result; // without lists and node
     struct conclave_claim first_claim;
+    struct failure failure;
 };
 void outcome_told(void *context, const struct conclave_result *result); // a conclave_done_fn
 // Waits for the operation. `started` is the result of its _start function. Returns the status;

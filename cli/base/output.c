@@ -61,10 +61,14 @@ void output_error(const char *kind, const char *format, ...) {
     free(message);
 }
 
+// After an earlier write has failed, errno no longer says why.
 bool output_flush(void) {
-    bool failed = fflush(stdout) != 0 || ferror(stdout);
-    if (failed) output_error("system", "Cannot write the output: %s.", strerror(errno));
-    return !failed;
+    if (fflush(stdout) != 0)
+        output_error("system", "Cannot write the output: %s.", strerror(errno));
+    else if (ferror(stdout))
+        output_error("system", "Cannot write the output: a part of it is lost. Check that its disk "
+                               "has space, or that its reader still runs.");
+    return !ferror(stdout);
 }
 
 // ---------------------------------------------------------------- records

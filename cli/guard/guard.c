@@ -178,12 +178,12 @@ void guard_leave_processes(void) {
     send_message(guard.reaper, MESSAGE_LEAVE);
 }
 
-static _Noreturn void be_guard(int (*work)(void *context), void *context) {
+static _Noreturn void be_guard(const struct guard_calls *calls) {
     sigset_t set = signal_set((const int[]){SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT, 0});
     (void)sigprocmask(SIG_UNBLOCK, &set, NULL); // a job that is stopped must not get the lock
     (void)prctl(PR_SET_NAME, "conclave-guard");
     adopt_orphans(guard.reaper);
-    _exit(work(context));
+    _exit(calls->work(calls->context));
 }
 
 // ---------------------------------------------------------------- the reaper
@@ -228,14 +228,14 @@ static bool serve_guard(pid_t child, int *status) {
     return leaves;
 }
 
-static _Noreturn void be_reaper(int (*work)(void *context), void *context) {
+static _Noreturn void be_reaper(const struct guard_calls *calls) {
     sigset_t set;
     (void)sigfillset(&set);
     (void)sigprocmask(SIG_BLOCK, &set, NULL);
     adopt_orphans(guard.conclave);
     guard.reaper = getpid();
     pid_t child = fork();
-    if (child == 0) be_guard(work, context);
+    if (child == 0) be_guard(calls);
     if (child < 0) {
         output_error("system", "Cannot start a process: %s.", strerror(errno));
         _exit(EXIT_SYSTEM);
@@ -244,7 +244,8 @@ static _Noreturn void be_reaper(int (*work)(void *context), void *context) {
     close_inherited();
     let_go_of_the_rest();
     int status;
-    if (!serve_guard(child, &status)) (void)descendants_kill();
+    bool none_left = !serve_guard(child, &status) && descendants_kill();
+    if (none_left && WIFSIGNALED(status)) calls->killed(calls->context);
     if (WIFSIGNALED(status)) (void)raise(SIGKILL);
     _exit(WEXITSTATUS(status));
 }
@@ -259,8 +260,7 @@ static void die_of_interrupt(void) {
     (void)sigprocmask(SIG_UNBLOCK, &set, NULL);
 }
 
-static int wait_for_command(pid_t reaper, const sigset_t *set, guard_stays_fn stays,
-                            void *context) {
+static int wait_for_command(pid_t reaper, const sigset_t *set, const struct guard_calls *calls) {
     bool typed = false, interrupted = false;
     int exit_status, status;
     for (siginfo_t info;;) {
@@ -276,7 +276,7 @@ static int wait_for_command(pid_t reaper, const sigset_t *set, guard_stays_fn st
             exit_status = info.si_int;
             (void)signal(SIGPIPE,
                          SIG_IGN); // a message that nobody reads must not change the status
-            stays(context, info.si_pid);
+            calls->stays(calls->context, info.si_pid);
             break;
         }
         if (came > 0 && sigismember(&guard.passed_on, came)) send_message(reaper, came);
@@ -287,7 +287,7 @@ static int wait_for_command(pid_t reaper, const sigset_t *set, guard_stays_fn st
     return exit_status;
 }
 
-int guard_run(int (*work)(void *context), guard_stays_fn stays, void *context) {
+int guard_run(const struct guard_calls *calls) {
     guard.passed_on =
         loop_signals((const int[]){SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, 0});
     guard.conclave = getpid();
@@ -298,8 +298,8 @@ int guard_run(int (*work)(void *context), guard_stays_fn stays, void *context) {
     (void)sigprocmask(SIG_BLOCK, &set, &guard.mask);
     (void)fflush(stdout);
     pid_t reaper = fork();
-    if (reaper == 0) be_reaper(work, context);
-    if (reaper > 0) return wait_for_command(reaper, &set, stays, context);
+    if (reaper == 0) be_reaper(calls);
+    if (reaper > 0) return wait_for_command(reaper, &set, calls);
     output_error("system", "Cannot start a process: %s.", strerror(errno));
     return EXIT_SYSTEM;
 }

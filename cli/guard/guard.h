@@ -10,8 +10,8 @@
 // the job reaches it from then on.
 //
 //   conclave is killed     the guard kills everything, and gives up the lock
-//   the guard is killed    the reaper kills everything, and the lease expires. It has another name, so
-//                          that `pkill conclave` does not match it
+//   the guard is killed    the reaper kills everything, and then calls `killed`. It has another
+//                          name, so that `pkill conclave` does not match it
 //   the guard is stopped   a timer continues it with SIGCONT when the lease is about to be lost
 //
 // CMD gets each signal once, even if the sender has signalled several of these processes (relay.h).
@@ -29,9 +29,16 @@
 // Calls `work` in the guard, and returns its result, or the status given to guard_let_return(). After
 // Ctrl-C it does not return, but ends this process with SIGINT, so that a calling script ends too.
 // GUARD_KILLED: the guard or the reaper was killed, and everything else is stopped.
-// If the guard stays, `stays` runs in this process first. Unlike the guard, it may block.
-typedef void (*guard_stays_fn)(void *context, pid_t guard);
-int guard_run(int (*work)(void *context), guard_stays_fn stays, void *context);
+struct guard_calls {
+    int (*work)(void *context);
+    // If the guard stays, this runs in conclave first. Unlike the guard, it may block.
+    void (*stays)(void *context, pid_t guard);
+    // Runs in the reaper when the guard was killed, and no process is left. The arguments of the
+    // command line are gone there.
+    void (*killed)(void *context);
+    void *context;
+};
+int guard_run(const struct guard_calls *calls);
 
 // ---- only in the guard
 

@@ -1,6 +1,7 @@
 // See hold.h.
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "guard.h"
@@ -8,6 +9,7 @@
 
 #define TTL_MS          5000u
 #define DETACHED_TTL_MS (3600u * 1000u)
+#define NO_SUCH_LEASE   UINT64_MAX // every identity may ask about it
 
 const char hold_help[] =
     "CMD gets the fencing token in the environment variable CONCLAVE_TOKEN. The token rises with "
@@ -52,6 +54,16 @@ static bool options_fit(struct hold *hold) {
                               "later step, or leave out --detach.");
         return false;
     }
+    if (hold->detach && hold->revokes) {
+        output_error("usage", "--detach and --revoke-on-exit cannot be combined: with --detach, "
+                              "the lease must outlive conclave.");
+        return false;
+    }
+    if (hold->revokes && getpid() == 1) {
+        output_error("usage", "--revoke-on-exit cannot work in process 1, whose end kills all "
+                              "others: give the container an init process that outlives conclave.");
+        return false;
+    }
     if (hold->closes && !hold->command) {
         output_error("usage", "--close needs a command: add -- CMD, or leave out --close.");
         return false;
@@ -80,17 +92,14 @@ int hold_read(struct hold *hold, struct args *args, struct words *words) {
 
 // ---------------------------------------------------------------- releasing
 
-// With a lock-delay, the end of a lease counts as a loss and keeps others out. So release each name
+// With a lock-delay, the end of a lease counts as a loss and keeps others out. So release the grant
 // first, unless conclave was killed: then writes of the command may still be on their way.
 static void release_all(struct hold *hold, uint64_t until_ms, int *ending) {
-    if (hold->delay_ms == 0 || hold->token == 0 || hold->ending == SIGKILL) return;
-    for (int i = 0; i < hold->name_count; i++) {
-        hold->getting = (struct outcome){0};
-        enum conclave_status started = hold->release(hold->cli->handle, hold->names[i], hold->token,
-                                                     outcome_told, &hold->getting);
-        (void)outcome_wait(&hold->getting, &hold->loop, started, until_ms, ending);
-        if (!hold->getting.told) return; // still open, so `getting` can't be used again
-    }
+    if (hold->delay_ms == 0 || hold->grant.id == 0 || hold->ending == SIGKILL) return;
+    hold->getting = (struct outcome){0};
+    enum conclave_status started =
+        conclave_grant_release_start(&hold->grant, outcome_told, &hold->getting);
+    (void)outcome_wait(&hold->getting, &hold->loop, started, until_ms, ending);
 }
 
 enum conclave_status hold_close_lease(struct hold *hold, uint64_t patience_ms) {
@@ -155,6 +164,7 @@ static int report_refusal(struct hold *hold, enum conclave_status status) {
                          duration_text(hold->wait_ms, wait), hold_advice(hold, name, advice));
         }
     } else if (!hold->ending) {
+        hold->cli->failure = hold->getting.failure; // a renewal may have been answered since
         exit_status = (int)cli_failed(hold->cli, hold->what, status);
     }
     (void)hold_close_lease(hold, GIVE_UP_MS);
@@ -193,8 +203,11 @@ static const char *problem_of_credentials(const struct hold *hold) {
 
 int hold_report_loss(struct hold *hold, const char *then, enum conclave_status reason) {
     // In these cases the lease can still be valid, and may hold more.
-    if (reason == CONCLAVE_FORCED || reason == CONCLAVE_PREEMPTED || reason == CONCLAVE_STALE_TOKEN)
+    if (reason == CONCLAVE_FORCED || reason == CONCLAVE_PREEMPTED)
         (void)hold_close_lease(hold, GIVE_UP_MS);
+    // A lease that is gone explains the stale token. A renewal could have told that first.
+    if (reason == CONCLAVE_STALE_TOKEN && hold_close_lease(hold, GIVE_UP_MS) == CONCLAVE_NO_LEASE)
+        reason = CONCLAVE_NO_LEASE;
     const char *problem = reason == CONCLAVE_UNKNOWN ? problem_of_credentials(hold) : NULL;
     output_error("lost", "%s was lost %s. %s%s", hold->what, then,
                  problem ? "The lease could not be renewed. " : loss_text(reason),
@@ -304,14 +317,55 @@ static void tell_of_staying(void *context, pid_t guard) {
                  hold->what, (int)guard);
 }
 
+// The library's revoker would not know all processes of the command, but the reaper does. Its
+// handle has a socket, because a DPDK port ends with the guard.
+static enum exit_status prepare_reaper(struct hold *hold) {
+    char error[CONCLAVE_ERROR_BYTES];
+    const struct conclave_options options = {.endpoints = cli_endpoints(hold->cli),
+                                             .name = hold->names[0],
+                                             .timeout_ms = cli_timeout_ms(hold->cli, GIVE_UP_MS),
+                                             .credentials = hold->cli->network.credentials};
+    hold->guarded = mmap(NULL, sizeof *hold->guarded, PROT_READ | PROT_WRITE,
+                         MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (hold->guarded == MAP_FAILED) output_no_memory();
+    enum conclave_status status = conclave_open(&options, &hold->spare, error);
+    if (status != CONCLAVE_OK) {
+        output_error(conclave_status_name(status), "%s", error);
+        return exit_status_of(status);
+    }
+    if (!hold->cli->network.options.eal ||
+        conclave_lease_ttl(hold->spare, NO_SUCH_LEASE, NULL, NULL) != CONCLAVE_TIMEOUT)
+        return EXIT_DONE;
+    output_error("timeout", "No node answers through the kernel's network, which --revoke-on-exit "
+                            "needs: add a route, or leave the option out.");
+    return EXIT_UNREACHABLE;
+}
+
+// The first question tells the handle which cluster it has. In another one, the id is not ours.
+static void revoke_for_guard(void *context) {
+    const struct hold *hold = context;
+    uint64_t lease = hold->guarded ? hold->guarded->lease : 0;
+    if (lease != 0 && conclave_lease_ttl(hold->spare, lease, NULL, NULL) == CONCLAVE_OK &&
+        conclave_cluster(hold->spare) == hold->guarded->cluster)
+        (void)conclave_lease_revoke(hold->spare, lease);
+    conclave_close(hold->spare);
+}
+
+static int run_guarded(struct hold *hold) {
+    const struct guard_calls calls = {open_and_hold, tell_of_staying, revoke_for_guard, hold};
+    enum exit_status prepared = hold->revokes ? prepare_reaper(hold) : EXIT_DONE;
+    int exit_status = prepared == EXIT_DONE ? guard_run(&calls) : hold_exit(hold, (int)prepared);
+    conclave_close(hold->spare);
+    return exit_status;
+}
+
 int hold_run(struct hold *hold) {
     name_it(hold);
     hold->process = hold->detach ? getppid() : getpid();
     hold->began_ms = loop_now_ms();
     if (hold->wait_ms != 0 && hold->wait_ms != CONCLAVE_WAIT_FOREVER)
         network_await_names(cli_endpoints(hold->cli), hold->began_ms + hold->wait_ms);
-    int exit_status =
-        hold->command ? guard_run(open_and_hold, tell_of_staying, hold) : open_and_hold(hold);
+    int exit_status = hold->command ? run_guarded(hold) : open_and_hold(hold);
     if (exit_status != GUARD_KILLED) return exit_status;
     output_error(
         "lost",

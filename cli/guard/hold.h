@@ -37,6 +37,10 @@ struct held_name { // see hold_watch.c
     bool resigns; // the command itself gives it up
 };
 
+struct guarded_lease {
+    uint64_t cluster, lease;
+};
+
 struct hold { // first in the struct of a verb that uses HOLD_OPTIONS
     // From the command line.
     uint64_t ttl_ms;
@@ -48,6 +52,7 @@ struct hold { // first in the struct of a verb that uses HOLD_OPTIONS
     const char *note;
     bool detach;
     bool closes;
+    bool revokes;   // --revoke-on-exit
     char **command; // NULL: none
 
     // From the verb.
@@ -60,13 +65,10 @@ struct hold { // first in the struct of a verb that uses HOLD_OPTIONS
     const char *looker;   // the verb that shows the holder
     const char *settings; // what all clients must agree on: mode, permits or policy
     const char *manner;   // the verb that shows these settings
-    // Starts to release one name: conclave_lock_release_start() or its counterpart.
-    enum conclave_status (*release)(conclave_t *handle, const char *name, uint64_t token,
-                                    conclave_done_fn done, void *context);
-    // Starts to acquire the names under hold->lease, like conclave_lock_acquire_start().
-    enum conclave_status (*start)(struct hold *hold, uint64_t wait_ms, conclave_done_fn done,
-                                  void *context);
-    // May be NULL. Runs before `start`, and may wait until end_ms. Any status but CONCLAVE_OK ends the attempt.
+    // The kind of grant. This module adds the lease, the wait and the further names.
+    struct conclave_grant_options wanted;
+    // May be NULL. Runs before each acquire, and may wait until end_ms. Any status but CONCLAVE_OK
+    // ends the attempt.
     enum conclave_status (*prepare)(struct hold *hold, uint64_t end_ms);
 
     pid_t process; // that others see as the holder
@@ -75,13 +77,17 @@ struct hold { // first in the struct of a verb that uses HOLD_OPTIONS
     struct loop loop;
     struct outcome opening, getting, closing;
     uint64_t lease; // 0: none
-    uint64_t token;
+    struct conclave_grant grant;
+    uint64_t token;       // of the grant; after CONCLAVE_WOULD_BLOCK, that of another client
     uint64_t deadline_ms; // the lease is valid until then, according to the last renewal
     struct held_name held[CONCLAVE_ALL_MAX];
     bool listens; // see resignation.h
     bool lost;
     enum conclave_status lost_reason;
     int ending; // the signal that ends this program
+    // With `revokes` and a command, for the reaper: a handle, and memory that the guard writes.
+    conclave_t *spare;
+    struct guarded_lease *guarded;
 };
 
 #define HOLD_AT(field) offsetof(struct hold, field)
@@ -98,6 +104,9 @@ struct hold { // first in the struct of a verb that uses HOLD_OPTIONS
     {0, "close", NULL, OPTION_FLAG, HOLD_AT(closes), 0, 0,                                         \
      "release it when CMD ends, even if CMD has left processes running, such as ssh-agent. They "  \
      "then run on without it"},                                                                    \
+    {0, "revoke-on-exit", NULL, OPTION_FLAG, HOLD_AT(revokes), 0, 0,                               \
+     "if conclave or its guard is killed, others take over as soon as all processes have ended, "  \
+     "and not after the TTL, unless lock-reaper is killed too"},                                   \
     {0, "try", NULL, OPTION_FLAG, HOLD_AT(tries), 0, 0,                                            \
      "exit at once if it is not free"},                                                            \
     {0, "wait", "DURATION", OPTION_MS, HOLD_AT(wait_ms), 1, CONCLAVE_TTL_MS_MAX,                   \

@@ -78,9 +78,22 @@ static enum conclave_status open_lease(struct hold *hold, uint64_t end_ms) {
     enum conclave_status status =
         outcome_wait(&hold->opening, &hold->loop, started, until_ms, &hold->ending);
     hold->lease = status == CONCLAVE_OK ? hold->opening.result.lease : 0;
+    if (hold->guarded)
+        *hold->guarded = (struct guarded_lease){conclave_cluster(hold->cli->handle), hold->lease};
     // A lease that we have heard of too late, or not at all, holds nothing and expires.
     return status == CONCLAVE_LEASE_EXPIRED || status == CONCLAVE_UNKNOWN ? CONCLAVE_TIMEOUT
                                                                           : status;
+}
+
+static enum conclave_status start_acquire(struct hold *hold, uint64_t wait_ms) {
+    struct conclave_grant_options options = hold->wanted;
+    options.lease = hold->lease;
+    options.wait_ms = wait_ms;
+    options.more_names = (const char *const *)hold->names + 1;
+    options.more_count = (uint32_t)hold->name_count - 1;
+    hold->getting = (struct outcome){0};
+    return conclave_grant_acquire_start(hold->cli->handle, hold->names[0], &options, outcome_told,
+                                        &hold->getting);
 }
 
 static enum conclave_status acquire_names(struct hold *hold, uint64_t end_ms) {
@@ -91,8 +104,7 @@ static enum conclave_status acquire_names(struct hold *hold, uint64_t end_ms) {
         uint64_t now_ms = loop_now_ms();
         wait_ms = end_ms > now_ms ? end_ms - now_ms : 0;
     }
-    hold->getting = (struct outcome){0};
-    enum conclave_status started = hold->start(hold, wait_ms, outcome_told, &hold->getting);
+    enum conclave_status started = start_acquire(hold, wait_ms);
     bool watched = wait_ms > 0 && isatty(STDERR_FILENO); // a person may wonder why nothing happens
     uint64_t note_ms = watched ? loop_now_ms() + WAIT_NOTE_MS : UINT64_MAX;
     enum conclave_status status =
@@ -108,6 +120,7 @@ static enum conclave_status acquire_names(struct hold *hold, uint64_t end_ms) {
                 ? CONCLAVE_CLOSED
                 : outcome_wait(&hold->getting, &hold->loop, started, UINT64_MAX, &hold->ending);
     }
+    hold->grant = hold->getting.result.grant;
     hold->token = hold->getting.result.token;
     // The start took the whole wait, so the request was only a try.
     return status == CONCLAVE_WOULD_BLOCK && hold->wait_ms != 0 ? CONCLAVE_WAIT_TIMEOUT : status;
@@ -116,6 +129,7 @@ static enum conclave_status acquire_names(struct hold *hold, uint64_t end_ms) {
 enum exit_status hold_open_handle(struct hold *hold) {
     struct conclave_options options = {
         .name = hold->names[0], .locks = CONCLAVE_ALL_MAX, .on_taken = on_taken, .context = hold};
+    options.revoke_on_exit = hold->revokes && !hold->command; // otherwise the reaper revokes
     return cli_open_with(hold->cli, options);
 }
 

@@ -41,6 +41,7 @@ struct capturing {
     uint64_t until_ms; // of the present phase: waiting for the node, capturing, or finishing
     uint64_t shown_ms;
     uint64_t frames, bytes, dropped;
+    bool strict;
     bool complete; // the statistics have come
     size_t used;
     uint8_t buffer[BUFFER_BYTES];
@@ -227,16 +228,17 @@ static enum exit_status capture_to_file(struct capturing *c) {
     capture_pipe_close(&c->pipe);
     if (status != EXIT_DONE) return status;
     if (!goes_to_standard_output(c)) print_summary(c);
+    bool may_lack = !c->complete && c->ending != ENDED_BY_READER;
     if (c->dropped > 0)
         (void)fprintf(stderr,
                       "conclave: The capture lacks %" PRIu64
                       " frames: write it to a faster place, such as /dev/shm.\n",
                       c->dropped);
-    else if (!c->complete && c->ending != ENDED_BY_READER)
+    else if (may_lack)
         (void)fputs("conclave: The capture may lack frames: the node has ended or paused, or the "
                     "output was too slow.\n",
                     stderr);
-    return EXIT_DONE;
+    return c->strict && (c->dropped > 0 || may_lack) ? EXIT_SYSTEM : EXIT_DONE;
 }
 
 static int run_capture(struct cli *cli, struct args *args) {
@@ -255,6 +257,8 @@ static const struct option_spec options[] = {
      CAPTURE_LONGEST_MS, "end after this time (default 10s)"},
     {0, "size", "MIB", OPTION_NUMBER, offsetof(struct capturing, size_mib), 1, 1u << 20,
      "end before the file exceeds so many MiB (default 100)"},
+    {0, "strict", NULL, OPTION_FLAG, offsetof(struct capturing, strict), 0, 0,
+     "exit with 1 if frames are missing, or may be"},
     {0},
 };
 

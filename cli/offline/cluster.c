@@ -260,6 +260,7 @@ static int run_recover(struct cli *cli, struct args *args) {
         (void)puts("\nNothing was changed (--dry-run).");
     else
         print_next(&r);
+    if (!r.dry_run) stored_warn_of_high_tokens(r.made.group, r.made.groups, r.above);
     if (!r.dry_run) stored_warn_of_running_clients(r.lock_delay_ms);
     if (r.revoked_s != 0) undone_tell_all_revoked(r.revoked_s);
     return EXIT_DONE;

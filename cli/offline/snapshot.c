@@ -173,6 +173,7 @@ static int run_restore(struct cli *cli, struct args *args) {
     tell_members(&target, &restored);
     tell_owner(config.data_dir);
     tell_level(&target, &restored);
+    stored_warn_of_high_tokens(restored.group, restored.groups, restore.above);
     stored_warn_of_running_clients(restore.lock_delay_ms);
     if (restore.revokes)
         undone_tell_all_revoked(target.revoked_s);

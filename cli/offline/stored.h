@@ -25,10 +25,12 @@ enum exit_status stored_check_node_directory(int directory, const char *path);
     }
 #define STORED_ABOVE_OPTION(offset)                                                                \
     {                                                                                              \
-        0, "above", "TOKEN", OPTION_NUMBER, offset, 0, SALVAGE_ABOVE_MAX,                          \
-            "continue above this token or revision. Needed if the data is from before another "    \
-            "restore or recovery"                                                                  \
+        0, "above", "TOKEN", OPTION_NUMBER, offset, 0, NUMBER_CLOCK_MAX,                           \
+            "continue above this token or revision. Needed if the old nodes have warned that "     \
+            "their tokens are ahead of the clock"                                                  \
     }
+// If the new cluster begins further ahead of the clock than the next restore would.
+void stored_warn_of_high_tokens(const struct salvage_group *groups, uint32_t count, uint64_t above);
 void stored_warn_of_running_clients(uint64_t lock_delay_ms); // unless there is such a delay
 
 void stored_print_directory(const char *directory, const struct salvage *found); // for people

@@ -55,6 +55,20 @@ static void judge_drive(struct qualify_report *report, uint16_t node,
                     point_rarity(tail), directory, TIME(tail_ns));
 }
 
+static void judge_limit(struct qualify_report *report, uint16_t node,
+                        const struct results *results) {
+    char advice[256];
+    if (results->write_budget == 0) return;
+    (void)snprintf(advice, sizeof advice,
+                   "The node finds this limit by itself, after a few stalls. To avoid those too, "
+                   "set [wal] write_budget = %" PRIu64 ", or less if other programs use the disk.",
+                   results->write_budget);
+    report_find(report, GRADE_NOTE, "disk.limited", node, advice,
+                "On node %u, writes in %s stall at even intervals, so the disk or a cgroup seems "
+                "to limit its operations.",
+                node, results->says.directory);
+}
+
 static void judge_space(struct qualify_report *report, uint16_t node,
                         const struct results *results) {
     const struct disk_results *disk = &results->is.disk;
@@ -82,6 +96,7 @@ void judge_disks_of_hosts(struct qualify_report *report) {
         if (disk->ring.count == 0) continue;
         judge_drive(report, node, results);
         if (!results->is.is_durable) continue;
+        judge_limit(report, node, results);
         if (disk->in_memory)
             report_find(report, GRADE_BROKEN, "disk.in_memory", node,
                         "Move [node] data_dir to ext4 or XFS on a local drive.",

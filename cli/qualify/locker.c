@@ -90,9 +90,10 @@ static bool goes_on(struct locker *locker, enum conclave_status status) {
 static void on_acquired(void *context, const struct conclave_result *result);
 
 static void begin_pair(struct locker *locker, uint64_t now_ns) {
+    const struct conclave_grant_options lock = {.lease = locker->lease};
     locker->began_ns = now_ns;
-    (void)goes_on(locker, conclave_lock_acquire_start(locker->handle, NAME, locker->lease, 0,
-                                                      on_acquired, locker));
+    (void)goes_on(locker,
+                  conclave_grant_acquire_start(locker->handle, NAME, &lock, on_acquired, locker));
 }
 
 static void on_released(void *context, const struct conclave_result *result) {
@@ -112,9 +113,7 @@ static void on_acquired(void *context, const struct conclave_result *result) {
     struct locker *locker = context;
     locker->acquired_ns = node_clock_ns();
     if (goes_on(locker, result->status))
-        (void)goes_on(locker,
-                      conclave_lock_release_under_start(locker->handle, NAME, result->token,
-                                                        locker->lease, on_released, locker));
+        (void)goes_on(locker, conclave_grant_release_start(&result->grant, on_released, locker));
 }
 
 static void on_lease(void *context, const struct conclave_result *result) {

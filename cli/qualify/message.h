@@ -4,6 +4,8 @@
 #ifndef CONCLAVE_QUALIFY_MESSAGE_H
 #define CONCLAVE_QUALIFY_MESSAGE_H
 
+#include <stddef.h>
+
 #include "results.h"
 
 #define MESSAGE_MAGIC   0x51434e43u // "CNCQ" in memory
@@ -42,6 +44,8 @@ static_assert(sizeof(struct message_state) == 64, "no padding");
 
 #define PIECE_BYTES 472u
 #define PIECES      ((sizeof(struct results) + PIECE_BYTES - 1) / PIECE_BYTES)
+static_assert(offsetof(struct results, write_budget) > (PIECES - 1) * PIECE_BYTES,
+              "it needs no further piece");
 static_assert(PIECES < 64, "sets of pieces are 64-bit masks");
 
 struct message_piece { // of the sender's results

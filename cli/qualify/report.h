@@ -26,7 +26,7 @@ struct finding {
 };
 
 #define FIGURES_MAX  (HOSTS_MAX * ((HOSTS_MAX - 1) * PROBE_TIMED + 1 + CPUS_MAX + 2))
-#define FINDINGS_MAX (16 * HOSTS_MAX)
+#define FINDINGS_MAX (17 * HOSTS_MAX)
 
 struct qualify_report {
     const struct gathered *gathered;

@@ -90,6 +90,9 @@ struct results {
         char failure[256];   // why a step has failed on this host
         char settings[1024]; // lines that must be the same on all hosts
     } says;
+    // Writes per second that avoid the disk's limit. 0: none was found. It is in the padding of the
+    // last piece, which earlier releases fill with zeros and do not read.
+    uint64_t write_budget;
 };
 
 // Makes any bytes safe to judge and to print: counts fit their arrays, sums cannot overflow, and

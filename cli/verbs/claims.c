@@ -1,5 +1,6 @@
 // conclave holders, queue, check-token, release, force-release: shows who holds a lock or leads and who
 // waits, and ends a grant of another process.
+#include <conclave/call.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,7 +18,6 @@ struct claims {
     const char *name;
     struct records records;
     uint64_t count; // total
-    uint64_t last;  // last claim listed. Claims rise along the queue, so nobody is listed twice
 };
 
 // clang-format off
@@ -74,60 +74,130 @@ static struct cell *claim_cells(const struct claims *claims, size_t index) {
     return &claims->records.cells[index * claims->records.column_count];
 }
 
-// The list is useful without the descriptions, so a cluster that is too old or silent is no error.
-static void describe_claims(struct claims *claims) {
+// A cluster that is too old for the descriptions is no error.
+static enum conclave_status describe_claims(struct claims *claims) {
     for (size_t i = 0; i < claims->records.count; i++) {
         struct cell *cells = claim_cells(claims, i);
         enum conclave_status status =
             holder_ask(claims->cli, cells[LEASE].number, &cells[HOLDER], NULL);
-        if (status == CONCLAVE_BAD_REQUEST || status == CONCLAVE_TIMEOUT) return;
+        if (status == CONCLAVE_BAD_REQUEST) return CONCLAVE_OK;
+        if (status == CONCLAVE_TIMEOUT) return status;
     }
-    holder_identify(claims->cli, &claims->records, 0, LEASE, HOLDER + HOLDER_IDENTITY);
+    return holder_identify(claims->cli, &claims->records, 0, LEASE, HOLDER + HOLDER_IDENTITY);
 }
 
-// {"name": ..., "count": ..., KEY: [...]} for JSON.
-static void print_claims(struct claims *claims, const char *key) {
+// {"name": ..., "count": ..., KEY: [...]} for JSON. Returns the exit status.
+static int print_claims(struct claims *claims, const char *key) {
     json_t *object = NULL;
-    describe_claims(claims);
+    enum conclave_status status = describe_claims(claims);
     if (output_manner.format == OUTPUT_JSON) {
         object = json_pack("{s:s, s:I}", "name", claims->name, "count", (json_int_t)claims->count);
         if (!object) output_no_memory();
     }
     cli_print(&claims->records, object, key);
+    if (status == CONCLAVE_OK) return EXIT_DONE;
+    return (int)cli_failed(claims->cli, "The list does not describe all clients", status);
+}
+
+// ---------------------------------------------------------------- reading a list
+
+// A page begins at a position, and the list moves up when claims end. So pages overlap, and one
+// that begins with an unknown claim is read again from further ahead. Then a claim that exists all
+// the time is listed exactly once.
+struct claim_pages {
+    struct claims *claims;
+    struct conclave_request request;
+    json_t *seen;                      // a set of the ids of claims
+    uint64_t first_count, first_index; // of the first page
+    bool done;
+};
+#define PAGES_OVERLAP 4u
+
+#define ID_BYTES 24u
+static const char *id_of(const struct conclave_claim *claim, char id[ID_BYTES]) {
+    (void)snprintf(id, ID_BYTES, "%ju", (uintmax_t)claim->claim);
+    return id;
+}
+
+static bool is_seen(const struct claim_pages *pages, const struct conclave_claim *claim) {
+    return json_object_get(pages->seen, id_of(claim, (char[ID_BYTES]){0})) != NULL;
+}
+
+static void take_claim(struct claim_pages *pages, const struct conclave_claim *claim) {
+    struct claims *claims = pages->claims;
+    if (is_seen(pages, claim)) return;
+    if (json_object_set_new(pages->seen, id_of(claim, (char[ID_BYTES]){0}), json_null()) != 0)
+        output_no_memory();
+    if (pages->request.operation == CONCLAVE_OP_QUEUE)
+        add_claim(claims, claims->records.count + 1, claim);
+    else if ((!claims->token || claims->token == claim->token) &&
+             (!claims->lease || claims->lease == claim->lease))
+        add_claim(claims, claim->token, claim);
+}
+
+// New holders come first, and new waiters usually last.
+static bool leaves_gap(const struct claim_pages *pages, const struct conclave_result *page) {
+    if (page->listed == 0) return true;
+    bool is_new = page->claims->claim > pages->first_index;
+    return !is_seen(pages, page->claims) &&
+           !(is_new && pages->request.operation == CONCLAVE_OP_HOLDERS);
+}
+
+static void read_claims_page(void *context, const struct conclave_result *page) {
+    struct claim_pages *pages = context;
+    uint64_t *skip = &pages->request.skip;
+    pages->claims->count = page->count;
+    if (json_object_size(pages->seen) == 0) {
+        pages->first_count = page->count;
+        pages->first_index = page->index;
+    }
+    if (*skip > 0 && leaves_gap(pages, page)) {
+        *skip -= *skip < CONCLAVE_LIST_MAX ? *skip : CONCLAVE_LIST_MAX;
+        return;
+    }
+    for (uint32_t i = 0; i < page->listed; i++) take_claim(pages, &page->claims[i]);
+    // New waiters can come as fast as the pages, so the list ends after those of the first moment.
+    pages->done = page->listed == 0 || *skip + page->listed >= page->count ||
+                  (pages->request.operation == CONCLAVE_OP_QUEUE &&
+                   json_object_size(pages->seen) >= pages->first_count &&
+                   page->claims[page->listed - 1].claim > pages->first_index);
+    *skip += page->listed > PAGES_OVERLAP ? page->listed - PAGES_OVERLAP : 1;
+}
+
+// Of the holders, only those with claims->token and ->lease, if they are set. End the records
+// afterwards.
+static enum conclave_status read_claims(struct claims *claims, enum conclave_operation operation) {
+    struct claim_pages pages = {
+        claims,
+        {.operation = operation,
+         .space = claims->election ? CONCLAVE_SPACE_ELECTION : CONCLAVE_SPACE_LOCK,
+         .name = claims->name,
+         .name_length = (uint32_t)strlen(claims->name)},
+        json_object()};
+    enum conclave_status status = CONCLAVE_OK;
+    records_begin(&claims->records,
+                  operation == CONCLAVE_OP_QUEUE ? waiter_columns : holder_columns);
+    while (status == CONCLAVE_OK && !pages.done) {
+        struct answer answer = {.read = read_claims_page, .context = &pages};
+        status =
+            answer_wait(claims->cli, &answer,
+                        conclave_call(claims->cli->handle, &pages.request, answer_told, &answer));
+    }
+    json_decref(pages.seen);
+    return status;
 }
 
 // ---------------------------------------------------------------- holders
-
-static void read_holders(void *context, const struct conclave_result *result) {
-    struct claims *claims = context;
-    for (uint32_t i = 0; i < result->listed; i++) {
-        const struct conclave_claim *claim = &result->claims[i];
-        if ((!claims->token || claims->token == claim->token) &&
-            (!claims->lease || claims->lease == claim->lease))
-            add_claim(claims, claim->token, claim);
-    }
-    claims->count = result->count;
-}
-
-// Only those with claims->token and ->lease, if they are set. End the records afterwards.
-static enum conclave_status find_holders(struct claims *claims) {
-    struct answer answer = {.read = read_holders, .context = claims};
-    records_begin(&claims->records, holder_columns);
-    return answer_wait(
-        claims->cli, &answer,
-        (claims->election ? conclave_election_holders_start : conclave_lock_holders_start)(
-            claims->cli->handle, claims->name, answer_told, &answer));
-}
 
 static int run_holders(struct cli *cli, struct args *args) {
     struct claims claims = {.cli = cli};
     struct words words;
     int ends = claims_begin(&claims, args, &words);
     if (ends >= 0) return ends;
-    enum conclave_status status = find_holders(&claims);
-    if (status != CONCLAVE_OK) return (int)cli_failed(cli, "Cannot list the holders", status);
-    print_claims(&claims, "holders");
-    return EXIT_DONE;
+    enum conclave_status status = read_claims(&claims, CONCLAVE_OP_HOLDERS);
+    if (status == CONCLAVE_OK) return print_claims(&claims, "holders");
+    records_end(&claims.records);
+    return (int)cli_failed(cli, "Cannot list the holders", status);
 }
 
 const struct verb verb_holders = {
@@ -137,7 +207,8 @@ const struct verb verb_holders = {
     .options = options,
     .help =
         "The list was correct at a moment between the request and the answer; the holder may have "
-        "changed since. If nobody holds the lock, nothing is printed (JSON: an empty list).",
+        "changed since. A long list is read in several parts. If nobody holds the lock, nothing is "
+        "printed (JSON: an empty list).",
     .example = "  $ conclave holders nightly-backup\n"
                "  token=1885657522765966 lease=1885657522765962 ... since=3m12s ...\n",
     .run = run_holders,
@@ -145,37 +216,15 @@ const struct verb verb_holders = {
 
 // ---------------------------------------------------------------- queue
 
-static void read_queue(void *context, const struct conclave_result *result) {
-    struct claims *claims = context;
-    for (uint32_t i = 0; i < result->listed; i++) {
-        const struct conclave_claim *claim = &result->claims[i];
-        // An election can be ordered by priority, so its claims do not rise along the queue.
-        if (!claims->election && claim->claim <= claims->last) continue;
-        claims->last = claim->claim;
-        add_claim(claims, claims->records.count + 1, claim);
-    }
-    claims->count = result->count;
-}
-
 static int run_queue(struct cli *cli, struct args *args) {
     struct claims claims = {.cli = cli};
     struct words words;
     int ends = claims_begin(&claims, args, &words);
     if (ends >= 0) return ends;
-    records_begin(&claims.records, waiter_columns);
-    for (size_t before = SIZE_MAX; before != claims.records.count;) { // until a page adds nothing
-        before = claims.records.count;
-        struct answer answer = {.read = read_queue, .context = &claims};
-        enum conclave_status status = answer_wait(
-            cli, &answer,
-            (claims.election ? conclave_election_queue_start : conclave_lock_queue_start)(
-                cli->handle, claims.name, before, answer_told, &answer));
-        if (status == CONCLAVE_OK) continue;
-        records_end(&claims.records);
-        return (int)cli_failed(cli, "Cannot list the queue", status);
-    }
-    print_claims(&claims, "waiters");
-    return EXIT_DONE;
+    enum conclave_status status = read_claims(&claims, CONCLAVE_OP_QUEUE);
+    if (status == CONCLAVE_OK) return print_claims(&claims, "waiters");
+    records_end(&claims.records);
+    return (int)cli_failed(cli, "Cannot list the queue", status);
 }
 
 const struct verb verb_queue = {
@@ -252,7 +301,7 @@ static bool is_detached(const struct claims *claims, const struct cell *holder) 
 
 static int release_one(struct claims *claims) {
     struct cli *cli = claims->cli;
-    enum conclave_status status = find_holders(claims);
+    enum conclave_status status = read_claims(claims, CONCLAVE_OP_HOLDERS);
     uint64_t lease = claims->lease, held = 0;
     bool refused = false;
     if (claims->records.count == 1) {
@@ -334,7 +383,7 @@ const struct verb verb_release = {
 
 // On stderr, because standard output has the result.
 static void tell_holders(struct claims *claims) {
-    if (find_holders(claims) == CONCLAVE_OK) describe_claims(claims);
+    if (read_claims(claims, CONCLAVE_OP_HOLDERS) == CONCLAVE_OK) describe_claims(claims);
     for (size_t i = 0; i < claims->records.count; i++) {
         const struct cell *cells = claim_cells(claims, i);
         char *text = holder_text(&cells[HOLDER]), since[DURATION_BYTES];

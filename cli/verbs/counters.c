@@ -76,6 +76,13 @@ static void add_rows(struct records *records, const struct fanout *fanout, bool 
     }
 }
 
+static bool is_complete(const struct fanouts *fanouts) {
+    for (const struct fanout *f = fanouts->list; f < fanouts->list + fanouts->count; f++)
+        for (uint32_t i = 0; i < f->count; i++)
+            if (f->nodes[i].status != CONCLAVE_OK) return false;
+    return true;
+}
+
 static void tell_silent(const struct fanout *fanout) {
     for (uint32_t i = 0; i < fanout->count; i++) {
         if (fanout->nodes[i].status == CONCLAVE_OK) continue;
@@ -128,7 +135,7 @@ static int explain_counters(void) {
 }
 
 struct counters_options {
-    bool zeros, cluster, explain;
+    bool zeros, cluster, explain, strict;
 };
 
 static enum exit_status ask_all_members(struct cli *cli, struct survey *survey) {
@@ -161,6 +168,8 @@ static int run_counters(struct cli *cli, struct args *args) {
             print_rows(fanouts, options.zeros);
         }
     }
+    if (exit_status == EXIT_DONE && options.strict && !is_complete(fanouts))
+        exit_status = EXIT_UNREACHABLE;
     fanout_close(fanouts);
     return exit_status;
 }
@@ -170,6 +179,8 @@ static const struct option_spec options[] = {
      "include counters that are zero"},
     {0, "cluster", NULL, OPTION_FLAG, offsetof(struct counters_options, cluster), 0, 0,
      "ask all members, not only the endpoints"},
+    {0, "strict", NULL, OPTION_FLAG, offsetof(struct counters_options, strict), 0, 0,
+     "also fail if only some of the nodes answer"},
     {0, "explain", NULL, OPTION_FLAG, offsetof(struct counters_options, explain), 0, 0,
      "ask no node, but list all counters with their metrics and descriptions"},
     {0},

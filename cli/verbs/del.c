@@ -57,7 +57,7 @@ static enum conclave_status delete_listed(struct cli *cli, const struct conclave
 static enum conclave_status delete_group(struct cli *cli, const struct listing_options *options,
                                          uint64_t *deleted) {
     struct listing listing;
-    enum conclave_status status = listing_read(cli->handle, options, &listing);
+    enum conclave_status status = listing_read(cli, options, &listing);
     for (const struct listing_page *page = listing.pages; page; page = page->next) {
         for (uint32_t i = 0; status == CONCLAVE_OK && i < page->count; i++) {
             status = delete_listed(cli, &page->keys[i], options->decisions);

@@ -31,23 +31,9 @@ static const struct option_spec options[] = {
     {0},
 };
 
-static enum conclave_status start_campaign(struct hold *hold, uint64_t wait_ms,
-                                           conclave_done_fn done, void *context) {
-    const struct elect *elect = (const struct elect *)hold; // its first member
-    struct conclave_campaign_options campaign = {
-        .policy = (enum conclave_policy)elect->policy,
-        .priority = (uint32_t)elect->priority,
-        .wait_ms = wait_ms,
-        .value = elect->value.bytes,
-        .value_length = elect->value.length,
-    };
-    return conclave_campaign_start(hold->cli->handle, hold->names[0], hold->lease, &campaign, done,
-                                   context);
-}
-
 // Does not campaign while that would replace a leader, until --hold-off is over.
 static enum conclave_status hold_off(struct hold *hold, uint64_t end_ms) {
-    const struct elect *elect = (const struct elect *)hold;
+    const struct elect *elect = (const struct elect *)hold; // its first member
     const struct conclave_claim *leader = &hold->getting.first_claim;
     uint64_t over_ms = loop_now_ms() + elect->hold_off_ms;
     for (uint64_t now_ms; (now_ms = loop_now_ms()) < over_ms && !hold->ending;) {
@@ -93,7 +79,7 @@ static int run_elect(struct cli *cli, struct args *args) {
         .hold = {HOLD_DEFAULTS, .cli = cli, .kind = "Leadership of",
                  .space = CONCLAVE_SPACE_ELECTION, .variable = "CONCLAVE_ELECTION",
                  .looker = "leader", .settings = "policy", .manner = "holders --election",
-                 .start = start_campaign, .prepare = hold_off, .release = conclave_resign_start},
+                 .prepare = hold_off},
         .policy = UINT_MAX,
     };
     struct words words;
@@ -102,6 +88,13 @@ static int run_elect(struct cli *cli, struct args *args) {
     if (!options_fit(&elect, &words)) return hold_exit(&elect.hold, EXIT_USAGE);
     elect.hold.names = words.word;
     elect.hold.name_count = 1;
+    elect.hold.wanted = (struct conclave_grant_options){
+        .kind = CONCLAVE_LEADERSHIP,
+        .policy = (enum conclave_policy)elect.policy,
+        .priority = (uint32_t)elect.priority,
+        .value = elect.value.bytes,
+        .value_length = elect.value.length,
+    };
     return hold_run(&elect.hold);
 }
 

@@ -132,10 +132,10 @@ static int run_list(struct cli *cli, struct args *args) {
         output_json(json_pack("{s:o}", "gateways", view_gateways(&found, true)));
     else
         gateways_print(&found);
-    if (found.is_cut)
-        output_error("note", "The register is too large: it may have more than these %u.",
-                     found.count);
-    return EXIT_DONE;
+    if (!found.is_cut) return EXIT_DONE;
+    output_error("too_large", "The register is too large: it may have more than these %u.",
+                 found.count);
+    return EXIT_REFUSED;
 }
 
 // The name may also be given as the list shows it.

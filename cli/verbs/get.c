@@ -107,7 +107,7 @@ static int list_keys(struct cli *cli, struct get *get, const char *prefix, size_
     bool one_group;
     do {
         struct listing listing;
-        status = listing_read(cli->handle, &options, &listing);
+        status = listing_read(cli, &options, &listing);
         one_group = cli->one_group || conclave_groups(cli->handle) == 1;
         if (status == CONCLAVE_OK)
             status =

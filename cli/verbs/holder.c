@@ -42,8 +42,8 @@ static void read_identities(void *context, const struct conclave_result *result)
         if (*name) cell_text(&all->cell[all->told * all->stride], name);
 }
 
-void holder_identify(struct cli *cli, struct records *records, size_t first, size_t lease,
-                     size_t identity) {
+enum conclave_status holder_identify(struct cli *cli, struct records *records, size_t first,
+                                     size_t lease, size_t identity) {
     size_t stride = records->column_count;
     while (first < records->count) {
         uint64_t leases[CONCLAVE_IDENTITIES_AT_ONCE];
@@ -53,12 +53,14 @@ void holder_identify(struct cli *cli, struct records *records, size_t first, siz
         for (; all.asked < CONCLAVE_IDENTITIES_AT_ONCE && first + all.asked < records->count;
              all.asked++)
             leases[all.asked] = cells[all.asked * stride + lease].number;
-        (void)answer_wait(
+        enum conclave_status status = answer_wait(
             cli, &answer,
             conclave_lease_identities_start(cli->handle, leases, all.asked, answer_told, &answer));
-        if (all.told == 0) return;
+        if (status == CONCLAVE_TIMEOUT) return status;
+        if (all.told == 0) break;
         first += all.told;
     }
+    return CONCLAVE_OK;
 }
 
 static const char *text_of(const struct cell *cell) {

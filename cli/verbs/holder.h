@@ -31,9 +31,10 @@ void holder_fill(struct cell *cells, const struct conclave_holder *holder);
 enum conclave_status holder_ask(struct cli *cli, uint64_t lease, struct cell *cells,
                                 uint64_t *held);
 // For the records from `first` on: asks the current group who owns the lease in column `lease`, and fills
-// column `identity`. The cells stay absent if the cluster does not tell.
-void holder_identify(struct cli *cli, struct records *records, size_t first, size_t lease,
-                     size_t identity);
+// column `identity`. The cells stay absent if the cluster does not tell. Returns CONCLAVE_OK, or
+// CONCLAVE_TIMEOUT if it does not answer.
+enum conclave_status holder_identify(struct cli *cli, struct records *records, size_t first,
+                                     size_t lease, size_t identity);
 // "backup.sh (process 4711 of root on db1, note: nightly)". The caller frees it.
 char *holder_text(const struct cell *cells);
 

@@ -269,7 +269,8 @@ static enum conclave_status read_leases(struct lease_listing *leases) {
         if (status == CONCLAVE_COMPACTED) next = 0;
     } while (status == CONCLAVE_COMPACTED || (status == CONCLAVE_OK && next != 0));
     if (status == CONCLAVE_OK)
-        holder_identify(leases->cli, &leases->records, first, 0, leases->records.column_count - 1);
+        status = holder_identify(leases->cli, &leases->records, first, 0,
+                                 leases->records.column_count - 1);
     return status;
 }
 

@@ -31,6 +31,7 @@ struct listing_part { // the names after `after`, up to and including `until`
 
 struct listing_reading {
     conclave_t *handle;
+    struct failure *failure;
     const struct listing_options *options;
     enum conclave_status status;
     struct listing_part *readers[READERS]; // the parts that wait for a page
@@ -88,6 +89,7 @@ static enum conclave_status ask_for_page(struct listing_part *part);
 static enum conclave_status take_page(struct listing_part *part,
                                       const struct conclave_result *page) {
     struct listing_reading *reading = part->reading;
+    failure_note(reading->failure, page);
     if (page->status != CONCLAVE_OK) return page->status;
     uint32_t count = count_wanted(part, page);
     if (reading->revision == 0) reading->revision = page->index; // all others are asked for later
@@ -188,9 +190,11 @@ static void join_parts(struct listing_part *first) {
     }
 }
 
-enum conclave_status listing_read(conclave_t *handle, const struct listing_options *options,
+enum conclave_status listing_read(struct cli *cli, const struct listing_options *options,
                                   struct listing *listing) {
-    struct listing_reading reading = {.handle = handle, .options = options};
+    conclave_t *handle = cli->handle;
+    struct listing_reading reading = {
+        .handle = handle, .failure = &cli->failure, .options = options};
     struct listing_part first = {.reading = &reading, .end = &first.pages};
     reading.status = ask_for_page(&first);
     while (reading.reader_count > 0) {

@@ -4,7 +4,7 @@
 #ifndef CONCLAVE_CLI_LISTING_H
 #define CONCLAVE_CLI_LISTING_H
 
-#include "conclave.h"
+#include "cli.h"
 
 struct listing_options {
     const char *prefix; // for decisions, a C string
@@ -30,7 +30,7 @@ struct listing {
 
 // Waits until all pages have arrived. After an error the listing has none. CONCLAVE_SYSTEM: out of
 // memory.
-enum conclave_status listing_read(conclave_t *handle, const struct listing_options *options,
+enum conclave_status listing_read(struct cli *cli, const struct listing_options *options,
                                   struct listing *listing);
 void listing_free(struct listing *listing);
 

@@ -22,25 +22,6 @@ static const struct option_spec options[] = {
     {0},
 };
 
-static enum conclave_status start_acquire(struct hold *hold, uint64_t wait_ms,
-                                          conclave_done_fn done, void *context) {
-    const struct lock_options *lock = (const struct lock_options *)hold; // its first member
-    conclave_t *handle = hold->cli->handle;
-    const char *name = hold->names[0];
-    if (hold->name_count > 1) {
-        return conclave_lock_acquire_all_start(handle, (const char *const *)hold->names,
-                                               (uint32_t)hold->name_count, hold->lease, wait_ms,
-                                               done, context);
-    }
-    if (lock->shared)
-        return conclave_lock_share_start(handle, name, hold->lease, wait_ms, done, context);
-    if (lock->permits) {
-        return conclave_semaphore_acquire_start(handle, name, (uint32_t)lock->permits, hold->lease,
-                                                wait_ms, done, context);
-    }
-    return conclave_lock_acquire_start(handle, name, hold->lease, wait_ms, done, context);
-}
-
 // flock(1) takes its command without "--". Here that command would be the name of a second lock,
 // and would never run.
 static bool is_forgotten_command(const struct words *words) {
@@ -84,8 +65,7 @@ static int run_lock(struct cli *cli, struct args *args) {
     struct lock_options lock = {
         .hold = {HOLD_DEFAULTS, .cli = cli, .kind = "Lock", .space = CONCLAVE_SPACE_LOCK,
                  .variable = "CONCLAVE_LOCK", .looker = "holders",
-                 .settings = "mode or number of permits", .manner = "holders",
-                 .start = start_acquire, .release = conclave_lock_release_start},
+                 .settings = "mode or number of permits", .manner = "holders"},
     };
     struct words words;
     int ends = hold_read(&lock.hold, args, &words);
@@ -93,6 +73,10 @@ static int run_lock(struct cli *cli, struct args *args) {
     if (!options_fit(&lock, &words)) return hold_exit(&lock.hold, EXIT_USAGE);
     lock.hold.names = words.word;
     lock.hold.name_count = words.count;
+    lock.hold.wanted.kind = lock.shared    ? CONCLAVE_SHARED
+                            : lock.permits ? CONCLAVE_PERMIT
+                                           : CONCLAVE_EXCLUSIVE;
+    lock.hold.wanted.permits = (uint32_t)lock.permits;
     return hold_run(&lock.hold);
 }
 

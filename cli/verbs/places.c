@@ -64,7 +64,7 @@ static enum conclave_status read_group(struct cli *cli, struct places *places, c
             records_cut(&places->records, first); // another node leads now
     } while (status == CONCLAVE_COMPACTED || (status == CONCLAVE_OK && next != 0));
     if (status == CONCLAVE_OK)
-        holder_identify(cli, &places->records, first, LEASE, HOLDER + HOLDER_IDENTITY);
+        status = holder_identify(cli, &places->records, first, LEASE, HOLDER + HOLDER_IDENTITY);
     return status;
 }
 

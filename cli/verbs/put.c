@@ -8,7 +8,7 @@
 
 #include "fences.h"
 
-static char old_value[CONCLAVE_BUFFER_BYTES], new_value[CONCLAVE_BUFFER_BYTES];
+static char old_value[CONCLAVE_LARGE_MAX + 1], new_value[CONCLAVE_LARGE_MAX + 1];
 
 // What was written. In the simple format, the important number comes without a name, for $( ).
 static const struct column written_columns[] = {
@@ -50,6 +50,7 @@ int key_failed(struct cli *cli, const char *name, enum conclave_status status, u
 // the cluster is too old, unless a step is to blame.
 int transaction_failed(struct cli *cli, const char *what, enum conclave_status status,
                        const struct conclave_result *result) {
+    if (result) failure_note(&cli->failure, result);
     if (!result || (status != CONCLAVE_BAD_REQUEST && status != CONCLAVE_TOO_LARGE))
         return (int)cli_failed(cli, what, status);
     if (status == CONCLAVE_BAD_REQUEST && result->step == CONCLAVE_NO_STEP)
@@ -94,7 +95,7 @@ static const struct option_spec put_options[] = {
 int key_changed(struct cli *cli, const struct change *change) {
     const struct conclave_result *result = &change->result;
     if (result->status == CONCLAVE_BAD_REQUEST && result->step == CONCLAVE_NO_STEP)
-        return transaction_failed(cli, "This write", result->status, result);
+        return (int)cli_admin_failed(cli, "This write", result->status);
     if (result->status != CONCLAVE_OK)
         return key_failed(cli, change->name, result->status, result->version);
     char name[KEY_SHOWN_BYTES + CONCLAVE_SEQUENTIAL_DIGITS];

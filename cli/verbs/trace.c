@@ -43,8 +43,9 @@ struct trace_run {
     char denial[CONCLAVE_ERROR_BYTES]; // why a node gives no traces
     struct cli *cli;
     uint64_t count, observe_ms; // from the options; observe_ms 0: send own operations
-    uint64_t lease, token;      // token 0: not held
-    uint32_t names;             // number of names tried
+    uint64_t lease;
+    struct conclave_grant grant; // zeros: not held
+    uint32_t names;              // number of names tried
     char name[48];
     uint64_t asked_ns;
     enum conclave_status status;  // of the previous operation
@@ -78,18 +79,17 @@ static void told_operation(void *context, const struct conclave_result *result) 
         start_operation(tracer);
     }
     if (result->status != CONCLAVE_OK) return;
-    tracer->token = tracer->token ? 0 : result->token;
+    tracer->grant = result->grant;
     start_operation(tracer);
 }
 
 static void start_operation(struct trace_run *tracer) {
-    conclave_t *handle = tracer->cli->handle;
+    const struct conclave_grant_options lock = {.lease = tracer->lease};
     tracer->asked_ns = now_ns();
-    tracer->status = tracer->token
-                         ? conclave_lock_release_start(handle, tracer->name, tracer->token,
-                                                       told_operation, tracer)
-                         : conclave_lock_acquire_start(handle, tracer->name, tracer->lease, 0,
-                                                       told_operation, tracer);
+    tracer->status = tracer->grant.id
+                         ? conclave_grant_release_start(&tracer->grant, told_operation, tracer)
+                         : conclave_grant_acquire_start(tracer->cli->handle, tracer->name, &lock,
+                                                        told_operation, tracer);
 }
 
 // ---------------------------------------------------------------- traces

@@ -1,4 +1,5 @@
 // conclave txn: reads and writes several keys atomically, if the conditions hold.
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -57,12 +58,16 @@ static char *read_input(size_t *length) { // the caller frees it; NULL: an error
             stderr);
     }
     *length = fread(text, 1, TEXT_MAX + 1, stdin);
-    if (*length <= TEXT_MAX) {
+    if (*length <= TEXT_MAX && !ferror(stdin)) {
         text[*length] = 0;
         return text;
     }
-    output_error("usage", "The text has more than %u bytes, which is too long for a transaction.",
-                 TEXT_MAX);
+    if (ferror(stdin))
+        output_error("usage", "Cannot read the text from standard input: %s.", strerror(errno));
+    else
+        output_error("usage",
+                     "The text has more than %u bytes, which is too long for a transaction.",
+                     TEXT_MAX);
     free(text);
     return NULL;
 }
@@ -128,15 +133,20 @@ static void add_result(struct records *records, const struct txn_text *txn, int 
     if (action->kind == CONCLAVE_DO_GET) cell_bytes(&cells[6], result->value, result->value_length);
 }
 
-static void print_txn_result(const struct txn_text *txn, const struct conclave_result *result) {
+// Returns the number of results that are shown as lost.
+static uint32_t print_txn_result(const struct txn_text *txn, const struct conclave_result *result) {
     const struct conclave_txn_result brief = {.revision = result->revision};
     bool is_brief = output_manner.format == OUTPUT_SIMPLE && is_long_and_plain(txn);
     int index = txn->condition_count + (result->succeeded ? 0 : txn->then_count);
     struct records records;
     records_begin(&records, columns);
-    for (uint32_t i = 0; i < result->listed; i++, index++)
-        add_result(&records, txn, index,
-                   is_brief || is_range(&txn->steps[index]) ? &brief : &result->results[i]);
+    uint32_t lost = 0;
+    for (uint32_t i = 0; i < result->listed; i++, index++) {
+        const struct conclave_txn_result *shown =
+            is_brief || is_range(&txn->steps[index]) ? &brief : &result->results[i];
+        add_result(&records, txn, index, shown);
+        lost += shown->status != CONCLAVE_OK && shown->status != CONCLAVE_NOT_FOUND;
+    }
     json_t *object = NULL;
     if (output_manner.format == OUTPUT_JSON) {
         object = json_pack("{s:b, s:I}", "succeeded", result->succeeded, "revision",
@@ -144,6 +154,7 @@ static void print_txn_result(const struct txn_text *txn, const struct conclave_r
         if (!object) output_no_memory();
     }
     cli_print(&records, object, "results");
+    return lost;
 }
 
 // ---------------------------------------------------------------- running
@@ -166,7 +177,14 @@ static int report_failure(struct cli *cli, const struct txn_text *txn, enum conc
 }
 
 static int report_outcome(const struct txn_text *txn, const struct conclave_result *result) {
-    print_txn_result(txn, result);
+    uint32_t lost = print_txn_result(txn, result);
+    if (lost > 0) { // all other statuses would say that nothing was changed
+        output_error("unknown",
+                     "The transaction has run%s, but %u of its results could not be read "
+                     "afterwards. Do not repeat it without a check: see conclave status --check.",
+                     result->succeeded ? "" : " its actions after 'else'", lost);
+        return EXIT_UNSURE;
+    }
     if (result->succeeded) return EXIT_DONE;
     if (output_manner.format == OUTPUT_JSON) return EXIT_CONFLICT; // "succeeded" says it
     output_error("conflict", "A condition does not hold, so %s.",
@@ -254,7 +272,8 @@ const struct verb verb_txn = {
         "spaces, and < and > for your shell. Either all actions of a branch are executed, or "
         "none.\n"
         "\n"
-        "A transaction can have 8192 conditions and actions, and each value 1.5 MiB.",
+        "A transaction can have 8192 conditions and actions, and each value 1.5 MiB. If it has "
+        "run, but a result could not be read, the exit status is 6.",
     .example = "  $ conclave txn if version config/mode = 3 then put config/mode green\n"
                "  put config/mode status=ok version=4 revision=1885657522765967\n"
                "  $ conclave txn 'if lock deploy = 1885657522765966 then put deployed v2'\n",

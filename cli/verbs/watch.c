@@ -28,7 +28,8 @@ struct watch_options {
     struct outcome reading; // observe: the present leader
     struct records waiting; // events for which the command must still run
     uint64_t seen;
-    int failed; // exit status of the last command that failed
+    uint64_t unread; // events whose value was gone
+    int failed;      // exit status of the last command that failed
     bool over;
     uint64_t trouble_ms; // since then the handle has a problem. 0: it has none
     bool lost;           // the user was told of it
@@ -224,15 +225,21 @@ static const struct column columns[] = {
     {NULL, NULL, COLUMN_TEXT, false},
 };
 
+static bool fits_variable(const struct conclave_event *event) {
+    if (output_manner.hex) return 2 * event->value_length <= VARIABLE_BYTES_MAX;
+    return event->value_length == 0 || (event->value_length <= VARIABLE_BYTES_MAX &&
+                                        !memchr(event->value, 0, event->value_length));
+}
+
 static void add_event(struct records *records, const struct conclave_event *event, bool raw) {
     static const char *const spaces[] = {[CONCLAVE_SPACE_LOCK] = "lock",
                                          [CONCLAVE_SPACE_ELECTION] = "election",
                                          [CONCLAVE_SPACE_KEY] = "key",
                                          [CONCLAVE_SPACE_DECISION] = "decision"};
     struct cell *cells = records_add(records);
-    bool too_long = raw && event->value_length * (output_manner.hex ? 2 : 1) > VARIABLE_BYTES_MAX;
-    enum conclave_what what = too_long ? CONCLAVE_PUT_UNREAD : event->what;
-    cell_text(&cells[0], conclave_what_name(what));
+    bool lacks_value = event->what == CONCLAVE_PUT_UNREAD || (raw && !fits_variable(event));
+    bool is_unread = lacks_value && event->space == CONCLAVE_SPACE_KEY;
+    cell_text(&cells[0], conclave_what_name(is_unread ? CONCLAVE_PUT_UNREAD : event->what));
     char *name = output_name(event->name, event->name_length);
     (raw ? cell_raw : cell_text)(&cells[1], name);
     free(name);
@@ -244,7 +251,7 @@ static void add_event(struct records *records, const struct conclave_event *even
     if (event->lease) cell_number(&cells[6], event->lease);
     bool valued = event->space != CONCLAVE_SPACE_LOCK && event->what != CONCLAVE_DELETED;
     if (!valued) return;
-    if (what == CONCLAVE_PUT_UNREAD) {
+    if (lacks_value) {
         cell_number(&cells[8], event->value_length + event->unread_length);
     } else if (raw && !output_manner.hex) {
         cell_raw(&cells[7], event->value ? event->value : "");
@@ -258,6 +265,11 @@ static void on_event(void *context, const struct conclave_event *event) {
     if (watch->count && watch->seen >= watch->count) return;
     if (event->revision > watch->newest) watch->newest = event->revision;
     watch->seen++;
+    if (event->what == CONCLAVE_PUT_UNREAD) {
+        watch->unread++;
+        output_error("compacted", "The value of revision %ju was replaced before it could be read.",
+                     (uintmax_t)event->revision);
+    }
     if (watch->command) {
         add_event(&watch->waiting, event, true);
         return;
@@ -335,6 +347,7 @@ static int run_watch(struct cli *cli, struct args *args) {
     int exit_status =
         (watch.present && watch.decision ? follow_decisions : follow_watch)(&watch, &wanted);
     records_end(&watch.waiting);
+    if (exit_status == EXIT_DONE && watch.unread > 0) return EXIT_COMPACTED;
     return exit_status >= 0 ? exit_status : ended(&watch);
 }
 
@@ -355,8 +368,9 @@ const struct verb verb_watch = {
             "the last CMD that failed.\n"
             "\n"
             "The event put_unread has a length instead of a value. CMD gets it for a value of more "
-            "than 64 KiB. "
-            "Otherwise it is rare: a large value was replaced before the watch could read it.",
+            "than 64 KiB, or with a zero byte and without --hex. "
+            "Otherwise it is rare: a large value was replaced before the watch could read it. The "
+            "watch then goes on, but ends with status 12.",
     .example = "  $ conclave watch config/ --prefix\n"
                "  put config/mode space=key revision=1885657522765966 version=1 value=blue\n"
                "  $ conclave watch config/mode -- sh -c './reload.sh \"$CONCLAVE_VALUE\"'\n",

@@ -6,10 +6,10 @@
 
 #include "agent_parts.h"
 
-#define AGENT_CLOSED   (1u << 31)
-#define LEAVE_PAUSE_NS 50000
-#define LIMITS_MAX     4000u
-#define DEV_ENDPOINTS  "127.0.0.1:7100,127.0.0.1:7101,127.0.0.1:7102"
+#define LEAVE_PAUSE_NS  50000
+#define LIMITS_MAX      4000u
+#define SIGNS_PER_LIMIT 4u
+#define DEV_ENDPOINTS   "127.0.0.1:7100,127.0.0.1:7101,127.0.0.1:7102"
 
 // ---------------------------------------------------------------- the gate
 
@@ -49,7 +49,7 @@ static bool is_inherited(const conclave_agent_t *agent) {
 
 static const char *take_options(conclave_agent_t *agent,
                                 const struct conclave_agent_options *given) {
-    if (!SIZED_FITS(given) || given->reserved != 0) return SIZED_REFUSAL;
+    if (!SIZED_FITS(given)) return SIZED_REFUSAL;
     struct conclave_agent_options *options = &agent->options;
     const char *variable = secure_getenv("CONCLAVE_ENDPOINTS");
     *options = *given;
@@ -57,7 +57,7 @@ static const char *take_options(conclave_agent_t *agent,
         options->endpoints = variable && *variable ? variable : DEV_ENDPOINTS;
     options->operations = options->operations ?: 512;
     options->waits = options->waits ?: 1024;
-    options->locks = options->locks ?: 4096;
+    options->locks = options->locks ?: 8192;
     options->watches = options->watches ?: 1024;
     agent->leases_max = min_u32(options->locks, ENGINE_LEASES_MAX);
     if ((uint64_t)options->operations + options->waits + options->watches > LIMITS_MAX)
@@ -67,8 +67,8 @@ static const char *take_options(conclave_agent_t *agent,
     return options->port && !options->open_on_port ? "A DPDK port needs `open_on_port`." : NULL;
 }
 
-// Watches of keys need an operation now and then. The rest is for closing leases, and for releases
-// of several names.
+// Watches of keys need an operation now and then. The rest is for tries beyond `waits`, for closing
+// leases, and for releases of several names.
 static enum conclave_status open_handles(conclave_agent_t *agent, char *error) {
     const struct conclave_agent_options *from = &agent->options;
     const struct conclave_options options = {
@@ -83,6 +83,7 @@ static enum conclave_status open_handles(conclave_agent_t *agent, char *error) {
         .background = !from->polled,
         .credentials = from->credentials,
         .accept_open = from->accept_open,
+        .revoke_on_exit = from->revoke_on_exit,
     };
     return from->port ? from->open_on_port(from->port, &options, &agent->handles, error)
                       : conclave_handles_open(&options, &agent->handles, error);
@@ -104,7 +105,10 @@ static bool allocate_parts(conclave_agent_t *agent) {
 
 static void free_parts(conclave_agent_t *agent) {
     conclave_handles_close(agent->handles);
-    for (uint32_t i = 0; i < agent->group_count; i++) free(agent->groups[i].leases);
+    for (uint32_t i = 0; i < agent->group_count; i++) {
+        agent_wait_close(&agent->groups[i]);
+        free(agent->groups[i].leases);
+    }
     free(agent->steps);
     agent_items_close(agent);
 }
@@ -142,6 +146,7 @@ static enum conclave_status end_item(struct agent_item *item) {
     case AGENT_RUNNING:
         agent_run_cancel(item);
         return CONCLAVE_CANCELLED;
+    case AGENT_QUEUED:
     case AGENT_LEASING:
     case AGENT_ACQUIRING:
         agent_hold_cancel(item);
@@ -156,7 +161,8 @@ static enum conclave_status end_item(struct agent_item *item) {
 
 static bool is_open_call(const struct agent_item *item) {
     return item->state == AGENT_PARKED || item->state == AGENT_RUNNING ||
-           item->state == AGENT_LEASING || item->state == AGENT_ACQUIRING;
+           item->state == AGENT_QUEUED || item->state == AGENT_LEASING ||
+           item->state == AGENT_ACQUIRING;
 }
 
 // A grant or lease is only told, so it keeps its lease from being revoked.
@@ -235,9 +241,11 @@ static enum conclave_status begin_item(conclave_agent_t *agent,
 
 static enum conclave_status
 start_item(struct agent_item *item, const struct conclave_agent_call *call, const char **reason) {
-    if (call->operation == CONCLAVE_AGENT_ACQUIRE || call->operation == CONCLAVE_AGENT_OPEN_LEASE)
+    if (call->operation == CONCLAVE_AGENT_ACQUIRE || call->operation == CONCLAVE_AGENT_OPEN_LEASE ||
+        call->operation == CONCLAVE_AGENT_UPGRADE)
         return agent_hold_start(item, call, reason);
-    if (call->operation == CONCLAVE_AGENT_WATCH) return agent_watch_start(item, call);
+    if (call->operation == CONCLAVE_AGENT_WATCH || call->operation == CONCLAVE_AGENT_OBSERVE)
+        return agent_watch_start(item, call);
     return agent_run_start(item, call, reason);
 }
 
@@ -316,9 +324,40 @@ void conclave_agent_read(conclave_agent_t *agent, uint64_t item, size_t bytes) {
     if (watch && watch->state == AGENT_WATCHING) agent_watch_read(watch, bytes);
 }
 
+// ---------------------------------------------------------------- the watchdog
+
+static void give_sign(conclave_agent_t *agent) {
+    __attribute__((cleanup(leave_gate))) struct passage passage = pass_gate(agent);
+    if (!passage.refused) conclave_watchdog(agent->groups[0].handle, agent->watchdog_ms);
+}
+
+// A polled agent needs no signs of its own, because it renews nothing unless the program runs.
+static bool take_is_a_sign(const conclave_agent_t *agent) {
+    return agent->watchdog_ms != 0 && !agent->options.polled && !agent->program_gives_signs;
+}
+
+enum conclave_status conclave_agent_use_watchdog(conclave_agent_t *agent, uint64_t limit_ms) {
+    if (limit_ms != 0 && (limit_ms < CONCLAVE_TTL_MS_MIN || limit_ms > CONCLAVE_TTL_MS_MAX))
+        return CONCLAVE_BAD_REQUEST;
+    AGENT_USE_WITH_STATUS(agent);
+    agent->watchdog_ms = (uint32_t)limit_ms;
+    conclave_watchdog(agent->groups[0].handle, take_is_a_sign(agent) ? (uint32_t)limit_ms : 0);
+    return CONCLAVE_OK;
+}
+
+void conclave_agent_alive(conclave_agent_t *agent) {
+    if (agent->watchdog_ms == 0) return;
+    agent->program_gives_signs = true;
+    give_sign(agent);
+}
+
 // ---------------------------------------------------------------- driving
 
 const struct conclave_completion *conclave_agent_take(conclave_agent_t *agent, uint64_t wait_ms) {
+    if (take_is_a_sign(agent)) {
+        give_sign(agent);
+        wait_ms = min_u64(wait_ms, agent->watchdog_ms / SIGNS_PER_LIMIT);
+    }
     return agent->queue ? conclave_queue_take(agent->queue, wait_ms) : NULL;
 }
 

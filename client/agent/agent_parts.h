@@ -5,9 +5,10 @@
 //   items.c      the table of items, and their completions
 //   pool.c       the leases
 //   holding.c    acquires, and the grants and leases that the program holds
+//   waiting.c    the turns of acquires
 //   running.c    the turns of all other calls
 //   sending.c    what those calls are for a handle
-//   watching.c   watches
+//   watching.c   watches and observers
 //   failures.c   what counts as an error, and its text
 //
 // The turn of the first handle guards everything. Callbacks of the handles may run the program's
@@ -16,12 +17,15 @@
 #define CONCLAVE_CLIENT_AGENT_PARTS_H
 
 #include "common/list.h"
+#include "common/timers.h"
 #include "conclave/agent.h"
 #include "handle.h"
 
+#define AGENT_CLOSED      (1u << 31) // in conclave_agent.gate
 #define AGENT_CHUNK_ITEMS 256u
 #define AGENT_INDEX_BITS  20u
 #define AGENT_CHUNKS_MAX  ((1u << AGENT_INDEX_BITS) / AGENT_CHUNK_ITEMS)
+#define AGENT_TRIES       32u // places for tries, beyond `waits`
 
 struct agent_terms { // of a lease
     uint64_t ttl_ms, margin_ms, delay_ms;
@@ -51,6 +55,7 @@ enum agent_state {
     AGENT_PARKED,    // waits for its turn
     AGENT_RUNNING,   // its handle has the operation
     AGENT_DROPPED,   // the same, but nobody wants the result
+    AGENT_QUEUED,    // an acquire that waits for a place in the handle
     AGENT_LEASING,   // waits for its lease
     AGENT_ACQUIRING, // its handle has the acquire
     AGENT_HELD,      // a grant or a lease
@@ -61,7 +66,9 @@ enum agent_state {
 
 struct agent_claim { // what an acquire needs to begin again
     struct conclave_grant_options options;
-    uint64_t end_ns;    // of the wait
+    uint64_t end_ns;    // of the wait; 0: it does not wait
+    uint64_t subject;   // the item of the program's lease, or of the grant to upgrade; or 0
+    bool only_tries;    // for now, whatever end_ns is
     bool chooses_lease; // from the pool
     bool has_new_lease; // it has waited for one to open
     const char *more_names[CONCLAVE_ALL_MAX];
@@ -81,6 +88,9 @@ struct agent_item {
     conclave_agent_fn done;
     struct agent_lease *lease;
     struct conclave_grant grant;
+    struct agent_waiter *waiter; // these three belong to waiting.c
+    struct list dependents;      // waiters that end with this lease or grant
+    uint64_t line_key;           // 0: it has not waited there
     union {
         struct agent_claim claim;
         struct {
@@ -96,15 +106,30 @@ struct agent_item {
         struct {
             uint64_t id;
             size_t unread_bytes;
+            struct conclave_observer observer; // instead of `id`
         } watch;
     };
+};
+
+struct agent_waits { // see waiting.c
+    struct hash_table lines;
+    struct list untried, rotating; // lines without a place in the handle
+    struct list placed;            // the other lines
+    struct list tries;             // waiters without a line
+    struct timers timers;
+    uint32_t count;          // waiters
+    uint32_t queued, trying; // those that are not in the handle, and those that only try there
+    uint32_t rotation_left;  // tries until rotation_ns
+    bool was_silent;         // an acquire has just got no answer
+    uint64_t seed, arrivals, rotation_ns, refused_since_ns, paused_until_ns;
 };
 
 struct agent_group {
     struct conclave_agent *agent;
     conclave_t *handle;
-    uint32_t running, waiting; // count towards the options `operations` and `waits`
+    uint32_t running, waiting, watching; // count towards `operations`, `waits` and `watches`
     struct list parked;
+    struct agent_waits waits;
     struct list pool;           // leases that an acquire can use now, the newest last
     struct list idle_leases;    // those of them without users, the oldest first
     struct list keeping_leases; // the same, for those that may have kept locks
@@ -117,6 +142,8 @@ struct conclave_agent {
     _Atomic uint32_t gate;                 // the number of calls in progress, and AGENT_CLOSED
     bool has_ended;                        // the items are gone, so callbacks do nothing
     struct conclave_agent_options options; // with their defaults
+    _Atomic uint32_t watchdog_ms;          // 0: none
+    atomic_bool program_gives_signs;       // it has called conclave_agent_alive()
     conclave_handles_t *handles;
     conclave_queue_t *queue; // NULL: options.deliver
     uint32_t group_count, leases_max;
@@ -154,6 +181,7 @@ struct agent_item *agent_item_new(struct agent_group *group,
                                   const struct conclave_agent_call *call);
 struct agent_item *agent_item_find(const conclave_agent_t *agent, uint64_t id); // or NULL
 bool agent_item_is_foreign(const conclave_agent_t *agent, uint64_t id);
+void agent_item_leave_lease(struct agent_item *item);
 void agent_item_free(struct agent_item *item);     // it also leaves its lease
 void agent_item_remember(struct agent_item *item); // the same, but it stays as AGENT_LOST
 // A completion with the context and the number of the item.
@@ -181,20 +209,36 @@ enum conclave_status agent_pool_revoke(struct agent_lease *lease, conclave_done_
 void agent_pool_revoke_idle(struct agent_group *group);
 
 // ---- holding.c
-// For ACQUIRE and OPEN_LEASE. After a refusal, the caller frees the item.
+// For ACQUIRE, UPGRADE and OPEN_LEASE. After a refusal, the caller frees the item.
 enum conclave_status agent_hold_start(struct agent_item *item,
                                       const struct conclave_agent_call *call, const char **reason);
+// Hands an acquire that was AGENT_QUEUED to the handle.
+void agent_hold_admit(struct agent_item *item, const struct agent_terms *terms, bool only_tries);
+// The status with which an acquire fails because its subject has ended, or CONCLAVE_OK.
+enum conclave_status agent_hold_check_subject(const struct agent_item *item);
 bool agent_hold_reuse(struct agent_item *item, const struct conclave_agent_call *call);
 // The pool calls this for each waiter, when their lease is open or has failed.
 void agent_hold_proceed(struct agent_item *item, const struct conclave_result *lease);
 void agent_hold_lose(struct agent_item *item, enum conclave_status reason);
-void agent_hold_cancel(struct agent_item *item); // it is AGENT_LEASING or _ACQUIRING
+void agent_hold_cancel(struct agent_item *item); // it is AGENT_QUEUED, _LEASING or _ACQUIRING
 // These three take any item, or NULL.
 enum conclave_status agent_hold_check(const struct agent_item *item);
 enum conclave_status agent_hold_end(struct agent_item *item);
 // With CONCLAVE_OK, `done` gets the result with `release` as its context.
 enum conclave_status agent_hold_release(struct agent_item *item, conclave_done_fn done,
                                         struct agent_item *release);
+
+// ---- waiting.c
+bool agent_wait_is_needed(const struct agent_group *group); // must a new acquire go there?
+// Do earlier acquires of this name wait there?
+bool agent_wait_has_line(const struct agent_group *group, const struct conclave_agent_call *call);
+enum conclave_status agent_wait_begin(struct agent_item *item,
+                                      const struct conclave_agent_call *call);
+// An acquire that has waited there has this result in the handle. True: it waits again.
+bool agent_wait_resume(struct agent_item *item, enum conclave_status status);
+void agent_wait_leave(struct agent_item *item);    // any acquire has ended
+void agent_wait_note_end(struct agent_item *item); // it is about to be freed, or is lost
+void agent_wait_close(struct agent_group *group);  // after all its items have ended
 
 // ---- running.c
 // After a refusal, the caller frees the item.

@@ -276,7 +276,8 @@ static void check_watch(struct call_review *review, const struct conclave_agent_
     (void)require(review,
                   !(call->flags & CONCLAVE_AGENT_PRESENT) ||
                       (call->space == CONCLAVE_SPACE_KEY && call->revision == 0),
-                  "Only a watch of keys without a first revision can begin with those that exist.");
+                  "Only a watch of keys without a first revision can begin with those that exist. "
+                  "To follow a leader, observe the election.");
 }
 
 // ---------------------------------------------------------------- the call
@@ -315,6 +316,7 @@ static void check_operation(struct call_review *review, const struct conclave_ag
         check_token(review, call->token);
         break;
     case CONCLAVE_AGENT_LEADER:
+    case CONCLAVE_AGENT_OBSERVE:
     case CONCLAVE_AGENT_DECIDE:
     case CONCLAVE_AGENT_DECIDED:
         check_name(review, call->name);

@@ -1,12 +1,18 @@
 // Acquires, and the grants and leases that the program holds.
 //
-//   LEASING <--> ACQUIRING --> HELD --> LOST
-//      |                        ^ +---> PARTLY
-//      +---- OPEN_LEASE --------+
+//   QUEUED <--> LEASING <--> ACQUIRING --> HELD --> LOST
+//                  |                        ^ +---> PARTLY
+//                  +---- OPEN_LEASE --------+
+//
+// An upgrade is an acquire that needs no lease, and whose item ends with its result.
 #include "agent_parts.h"
 
 static bool is_lease(const struct agent_item *item) {
     return item->operation == CONCLAVE_AGENT_OPEN_LEASE;
+}
+
+static bool is_upgrade(const struct agent_item *item) {
+    return item->operation == CONCLAVE_AGENT_UPGRADE;
 }
 
 // ---------------------------------------------------------------- losses
@@ -45,9 +51,14 @@ static conclave_grant_wanted_fn wanted_callback(const struct conclave_agent_call
 
 static void note_claim(struct agent_item *item, const struct conclave_agent_call *call) {
     struct agent_claim *claim = &item->claim;
-    claim->has_new_lease = false;
+    uint64_t wait_ms = is_lease(item) ? 0 : call->wait_ms;
+    bool is_timed = wait_ms != 0 && wait_ms != CONCLAVE_WAIT_FOREVER;
+    claim->end_ns = is_timed ? handle_now_ns() + wait_ms * MS_NS : wait_ms;
+    claim->subject = is_lease(item) ? 0 : is_upgrade(item) ? call->item : call->lease;
+    claim->chooses_lease = item->operation == CONCLAVE_AGENT_ACQUIRE && call->lease == 0;
+    claim->only_tries = false;
+    if (is_upgrade(item)) return;
     claim->options = (struct conclave_grant_options){
-        .wait_ms = call->wait_ms,
         .kind = (enum conclave_grant_kind)call->kind,
         .permits = call->permits,
         .on_lost = on_lost,
@@ -87,6 +98,13 @@ static bool choose_lease(struct agent_item *item, const struct agent_terms *term
 
 static void on_acquired(void *context, const struct conclave_result *result);
 
+static uint64_t wait_left_ms(const struct agent_claim *claim) {
+    if (claim->only_tries || claim->end_ns == 0) return 0;
+    if (claim->end_ns == UINT64_MAX) return CONCLAVE_WAIT_FOREVER;
+    uint64_t now_ns = min_u64(handle_now_ns(), claim->end_ns - 1);
+    return (claim->end_ns - now_ns + MS_NS - 1) / MS_NS;
+}
+
 static enum conclave_status ask(struct agent_item *item) {
     struct agent_claim *claim = &item->claim;
     if (item->lease->state == AGENT_LEASE_ENDED) return CONCLAVE_NO_LEASE;
@@ -96,11 +114,8 @@ static enum conclave_status ask(struct agent_item *item) {
         list_append(&item->lease->waiters, &item->link);
         return CONCLAVE_OK;
     }
-    if (claim->end_ns != 0 && claim->end_ns != UINT64_MAX) {
-        uint64_t now_ns = min_u64(handle_now_ns(), claim->end_ns - 1);
-        claim->options.wait_ms = (claim->end_ns - now_ns + MS_NS - 1) / MS_NS;
-    }
     item->state = AGENT_ACQUIRING;
+    claim->options.wait_ms = wait_left_ms(claim);
     claim->options.lease = item->lease->number;
     return conclave_grant_acquire_start(item->group->handle, claim->name, &claim->options,
                                         on_acquired, item);
@@ -119,7 +134,7 @@ static bool can_pass(const struct agent_item *item, enum conclave_status status)
 // All leases of the pool can have ended before the call, so even a try goes on until it has had a
 // new one.
 static bool has_time(const struct agent_item *item, enum conclave_status status) {
-    return handle_now_ns() < item->claim.end_ns ||
+    return (!item->claim.only_tries && handle_now_ns() < item->claim.end_ns) ||
            (is_end_of_lease(status) && !item->claim.has_new_lease);
 }
 
@@ -136,11 +151,36 @@ static enum conclave_status retry(struct agent_item *item, enum conclave_status 
     return status;
 }
 
+// CONCLAVE_BUSY would blame the cluster.
+static enum conclave_status explain(const struct agent_item *item, enum conclave_status status,
+                                    const char **reason) {
+    if (status != CONCLAVE_BUSY || item->operation != CONCLAVE_AGENT_ACQUIRE) return status;
+    *reason = "Under one lease, a leadership or a lock with several names can't take turns with "
+              "another acquire of the same name: give each a lease of its own.";
+    return CONCLAVE_WOULD_BLOCK;
+}
+
 static void finish_acquire(struct agent_item *item, const struct conclave_result *result) {
     item->group->waiting--;
+    agent_wait_leave(item);
     item->grant = result->grant;
-    if (result->status == CONCLAVE_OK) item->state = AGENT_HELD;
+    if (result->status == CONCLAVE_OK && !is_upgrade(item)) item->state = AGENT_HELD;
     agent_finish(item, result);
+}
+
+// An acquire that has waited for its place may only have tried.
+static void finish_attempt(struct agent_item *item, const struct conclave_result *result) {
+    if (!item->waiter) {
+        finish_acquire(item, result);
+    } else if (agent_wait_resume(item, result->status)) {
+        item->group->waiting--;
+        agent_item_leave_lease(item);
+    } else {
+        struct conclave_result last = *result;
+        bool has_waited = last.status == CONCLAVE_WOULD_BLOCK && item->claim.end_ns != 0;
+        last.status = has_waited ? CONCLAVE_WAIT_TIMEOUT : explain(item, last.status, &last.reason);
+        finish_acquire(item, &last);
+    }
 }
 
 static void retry_or_fail(struct agent_item *item, const struct conclave_result *failure) {
@@ -148,21 +188,21 @@ static void retry_or_fail(struct agent_item *item, const struct conclave_result 
     result.status = retry(item, failure->status);
     if (result.status == CONCLAVE_TIMEOUT && is_end_of_lease(failure->status))
         result.reason = "The lease has ended during the wait. The TTL may be too short.";
-    if (result.status != CONCLAVE_OK) finish_acquire(item, &result);
+    if (result.status != CONCLAVE_OK) finish_attempt(item, &result);
 }
 
 static void on_acquired(void *context, const struct conclave_result *result) {
     struct agent_item *item = context;
     if (item->agent->has_ended) return;
-    if (result->status == CONCLAVE_OK)
-        finish_acquire(item, result);
+    if (result->status == CONCLAVE_OK || is_upgrade(item))
+        finish_attempt(item, result);
     else
         retry_or_fail(item, result);
 }
 
 void agent_hold_proceed(struct agent_item *item, const struct conclave_result *lease) {
     if (is_lease(item)) {
-        finish_acquire(item, lease);
+        finish_attempt(item, lease);
     } else if (lease->status != CONCLAVE_OK) {
         retry_or_fail(item, lease);
     } else {
@@ -171,38 +211,55 @@ void agent_hold_proceed(struct agent_item *item, const struct conclave_result *l
     }
 }
 
-static enum conclave_status find_first_lease(struct agent_item *item,
-                                             const struct conclave_agent_call *call) {
-    const struct agent_terms terms = agent_terms_of(call);
-    if (item->claim.chooses_lease) return choose_lease(item, &terms) ? CONCLAVE_OK : CONCLAVE_LIMIT;
-    if (is_lease(item)) {
-        struct agent_lease *lease = agent_pool_open(item->group, &terms, false, item);
-        if (lease) use_lease(item, lease);
-        return lease ? CONCLAVE_OK : CONCLAVE_LIMIT;
-    }
-    const struct agent_item *given = agent_item_find(item->agent, call->lease);
-    if (agent_hold_check(given) != CONCLAVE_OK) return CONCLAVE_NO_LEASE;
-    use_lease(item, given->lease);
-    return CONCLAVE_OK;
+enum conclave_status agent_hold_check_subject(const struct agent_item *item) {
+    if (item->claim.subject == 0 && !is_upgrade(item)) return CONCLAVE_OK;
+    enum conclave_status status =
+        agent_hold_check(agent_item_find(item->agent, item->claim.subject));
+    return status == CONCLAVE_OK || is_upgrade(item) ? status : CONCLAVE_NO_LEASE;
+}
+
+static bool find_first_lease(struct agent_item *item, const struct agent_terms *terms) {
+    if (item->claim.chooses_lease) return choose_lease(item, terms);
+    struct agent_lease *lease = is_lease(item)
+                                    ? agent_pool_open(item->group, terms, false, item)
+                                    : agent_item_find(item->agent, item->claim.subject)->lease;
+    if (lease) use_lease(item, lease);
+    return lease != NULL;
+}
+
+static enum conclave_status begin_attempt(struct agent_item *item,
+                                          const struct agent_terms *terms) {
+    enum conclave_status status = agent_hold_check_subject(item);
+    if (status != CONCLAVE_OK) return status;
+    item->claim.has_new_lease = false;
+    if (!is_upgrade(item))
+        return find_first_lease(item, terms) ? retry(item, ask(item)) : CONCLAVE_LIMIT;
+    item->state = AGENT_ACQUIRING;
+    return conclave_grant_upgrade_start(&agent_item_find(item->agent, item->claim.subject)->grant,
+                                        wait_left_ms(&item->claim), on_acquired, item);
+}
+
+void agent_hold_admit(struct agent_item *item, const struct agent_terms *terms, bool only_tries) {
+    item->group->waiting++;
+    item->claim.only_tries = only_tries;
+    enum conclave_status status = begin_attempt(item, terms);
+    if (status != CONCLAVE_OK) finish_attempt(item, &(struct conclave_result){.status = status});
 }
 
 enum conclave_status agent_hold_start(struct agent_item *item,
                                       const struct conclave_agent_call *call, const char **reason) {
-    if (item->group->waiting >= item->agent->options.waits) {
+    const struct conclave_agent_options *limits = &item->agent->options;
+    if (limits->polled && item->group->waiting >= limits->waits) {
         *reason = "It is the limit of waits, which counts open acquires.";
         return CONCLAVE_LIMIT;
     }
     note_claim(item, call);
-    bool is_timed = call->wait_ms != 0 && call->wait_ms != CONCLAVE_WAIT_FOREVER;
-    item->claim.end_ns = is_timed ? handle_now_ns() + call->wait_ms * MS_NS : call->wait_ms;
-    item->claim.chooses_lease = !is_lease(item) && call->lease == 0;
-    enum conclave_status status = find_first_lease(item, call);
-    if (status == CONCLAVE_OK) status = retry(item, ask(item));
+    if (!limits->polled && agent_wait_is_needed(item->group))
+        return agent_hold_check_subject(item) ?: agent_wait_begin(item, call);
+    const struct agent_terms terms = agent_terms_of(call);
+    enum conclave_status status = begin_attempt(item, &terms);
     item->group->waiting += status == CONCLAVE_OK;
-    if (status != CONCLAVE_BUSY) return status;
-    *reason = "Under one lease, a leadership or a lock with several names can't take turns with "
-              "another acquire of the same name: give each a lease of its own.";
-    return CONCLAVE_WOULD_BLOCK; // the other status would blame the cluster
+    return explain(item, status, reason);
 }
 
 static struct agent_lease *lease_to_reuse(struct agent_group *group,
@@ -218,6 +275,7 @@ static struct agent_lease *lease_to_reuse(struct agent_group *group,
 bool agent_hold_reuse(struct agent_item *item, const struct conclave_agent_call *call) {
     struct agent_lease *lease = lease_to_reuse(item->group, call);
     if (!lease || lease->state != AGENT_LEASE_OPEN) return false;
+    if (agent_wait_has_line(item->group, call)) return false;
     const struct engine_user user = {on_lost, wanted_callback(call), item};
     const struct engine_acquire_options acquire = {
         .mode = (uint8_t)call->kind,
@@ -240,7 +298,8 @@ bool agent_hold_reuse(struct agent_item *item, const struct conclave_agent_call 
 
 void agent_hold_cancel(struct agent_item *item) {
     if (item->state == AGENT_ACQUIRING) (void)conclave_abandon(item->group->handle, item);
-    item->group->waiting--;
+    if (item->state != AGENT_QUEUED) item->group->waiting--;
+    agent_wait_leave(item);
     agent_item_free(item);
 }
 

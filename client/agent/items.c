@@ -65,7 +65,7 @@ bool agent_item_is_foreign(const conclave_agent_t *agent, uint64_t id) {
     return (id & SERIAL_MASK) != agent->serial;
 }
 
-static void leave_lease(struct agent_item *item) {
+void agent_item_leave_lease(struct agent_item *item) {
     struct agent_lease *lease = item->lease;
     if (!lease) return;
     item->lease = NULL;
@@ -73,20 +73,26 @@ static void leave_lease(struct agent_item *item) {
     agent_pool_leave(lease);
 }
 
+static void tell_waiters(struct agent_item *item) {
+    if (item->line_key || item->dependents.first) agent_wait_note_end(item);
+}
+
 void agent_item_free(struct agent_item *item) {
     conclave_agent_t *agent = item->agent;
+    tell_waiters(item);
     item->state = AGENT_FREE;
     item->id = agent->serial | ((item->id + INDEX_MASK + 1) & ~SERIAL_MASK);
     list_append(&agent->free_items, &item->link);
-    leave_lease(item);
+    agent_item_leave_lease(item);
 }
 
 void agent_item_remember(struct agent_item *item) {
     struct list *lost = &item->agent->lost_items;
     if (lost->count == LOST_MAX) agent_item_free(OBJECT_OF(lost->first, agent_item, link));
+    tell_waiters(item);
     item->state = AGENT_LOST;
     list_append(lost, &item->link);
-    leave_lease(item);
+    agent_item_leave_lease(item);
 }
 
 // ---------------------------------------------------------------- completions

@@ -1,18 +1,11 @@
 // The turns of calls. A group runs `operations` calls at a time. Further calls of a shared agent
 // are *parked*: they wait in their order, with a copy of their arguments.
-//
-// An upgrade can wait for as long as an acquire, so it counts towards `waits` and is never parked.
 #include <stdlib.h>
 
 #include "agent_parts.h"
 #include "result_copy.h"
 
 #define PARKED_BYTES_MAX (256 * MIB)
-
-static uint32_t *count_of(const struct agent_item *item) {
-    return item->operation == CONCLAVE_AGENT_UPGRADE ? &item->group->waiting
-                                                     : &item->group->running;
-}
 
 // A release that does not get its turn ends the grant without an answer.
 static enum conclave_status give_up(const struct agent_item *item, uint64_t subject,
@@ -28,7 +21,7 @@ static enum conclave_status run(struct agent_item *item, const struct conclave_a
                                 const char **reason) {
     item->state = AGENT_RUNNING;
     enum conclave_status status = agent_send(item, call, on_done, reason);
-    *count_of(item) += status == CONCLAVE_OK;
+    item->group->running += status == CONCLAVE_OK;
     return status == CONCLAVE_LIMIT ? give_up(item, call->item, status) : status;
 }
 
@@ -109,7 +102,7 @@ static void on_done(void *context, const struct conclave_result *answer) {
     struct agent_item *item = context;
     struct agent_group *group = item->group;
     if (item->agent->has_ended) return;
-    --*count_of(item);
+    group->running--;
     if (item->state == AGENT_DROPPED) {
         agent_item_free(item);
     } else if (item->operation == CONCLAVE_AGENT_ADD || item->operation == CONCLAVE_AGENT_COMMIT) {
@@ -128,26 +121,26 @@ static void on_done(void *context, const struct conclave_result *answer) {
 enum conclave_status agent_run_start(struct agent_item *item,
                                      const struct conclave_agent_call *call, const char **reason) {
     const struct conclave_agent_options *limits = &item->agent->options;
-    if (item->operation == CONCLAVE_AGENT_UPGRADE)
-        return item->group->waiting < limits->waits ? run(item, call, reason) : CONCLAVE_LIMIT;
     if (item->group->running < limits->operations) return run(item, call, reason);
     if (!limits->polled && park(item, call)) return CONCLAVE_OK;
     return give_up(item, call->item, CONCLAVE_LIMIT);
 }
 
-// A request that was sent keeps its turn until its answer, because it also keeps its slot in the
-// handle.
+// Releases and downgrades go on. They keep their slots in the handle, and so their turns.
 void agent_run_cancel(struct agent_item *item) {
+    struct agent_group *group = item->group;
     if (item->state == AGENT_PARKED) {
         struct conclave_agent_call *call = unpark(item);
         (void)give_up(item, call->item, CONCLAVE_CANCELLED);
         free(call);
         agent_item_free(item);
-    } else if (item->operation == CONCLAVE_AGENT_UPGRADE) {
-        (void)conclave_abandon(item->group->handle, item);
-        --*count_of(item);
-        agent_item_free(item);
-    } else {
+    } else if (item->operation == CONCLAVE_AGENT_RELEASE ||
+               item->operation == CONCLAVE_AGENT_DOWNGRADE) {
         item->state = AGENT_DROPPED;
+    } else {
+        (void)conclave_abandon(group->handle, item);
+        group->running--;
+        agent_item_free(item);
+        if (!(atomic_load(&group->agent->gate) & AGENT_CLOSED)) run_parked(group);
     }
 }

@@ -114,8 +114,6 @@ static enum conclave_status send_about_grant(struct agent_item *item,
     const struct agent_item *held = agent_item_find(item->agent, call->item);
     enum conclave_status status = agent_hold_check(held);
     if (status != CONCLAVE_OK) return status;
-    if (call->operation == CONCLAVE_AGENT_UPGRADE)
-        return conclave_grant_upgrade_start(&held->grant, call->wait_ms, done, item);
     if (call->operation == CONCLAVE_AGENT_DOWNGRADE)
         return conclave_grant_downgrade_start(&held->grant, done, item);
     if (held->claim.options.kind != CONCLAVE_LEADERSHIP) return CONCLAVE_MISMATCH;

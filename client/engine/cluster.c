@@ -76,6 +76,14 @@ void engine_learn_cluster(struct engine *engine) {
     engine->requests.learn_requested = true;
 }
 
+void engine_inherit_session(struct engine *engine, uint64_t session) {
+    struct engine_session *first = engine->requests.sessions;
+    assert(first->id == 0 && !first->opening);
+    first->id = session;
+    first->sequence = 1ull << 62; // beyond any number that it has used
+    first->requests = &engine->requests;
+}
+
 uint64_t engine_session(const struct engine *engine) {
     return engine->requests.sessions->id;
 }

@@ -128,7 +128,7 @@ void engine_tick(struct engine *engine, uint64_t now_ns) {
     locks_tick(&engine->locks);
     TIMERS_FIRE(&engine->watches.timers, requests->now_ns, watch_tick, &engine->watches);
     if (engine->transfers.all.first) transfer_tick(&engine->transfers);
-    requests_tick(requests, locks_renew_leases(&engine->locks));
+    requests_tick(requests, locks_expect_events(&engine->locks));
 }
 
 void engine_take(struct engine *engine, uint64_t now_ns, const struct engine_datagram *datagram) {
@@ -142,6 +142,7 @@ bool engine_send(struct engine *engine, uint64_t now_ns, struct engine_datagram 
     if (requests->closed) return false;
     if (send_rest(requests, datagram)) return true;
     retry_requests(requests);
+    if (requests->abandoned.sessions.first) abandoned_start_passes(requests);
     if (engine->locks.due_orphans.first) orphan_start_steps(&engine->locks);
     if (transfers_are_ready(&engine->transfers)) transfer_start_requests(&engine->transfers);
     return send_next(requests, datagram);
@@ -154,4 +155,22 @@ bool engine_postpone_send(struct engine *engine) {
 uint64_t engine_next_timeout(const struct engine *engine) {
     return min_u64(min_u64(requests_next_ns(&engine->requests), locks_next_ns(&engine->locks)),
                    timers_next_ns(&engine->watches.timers));
+}
+
+// ---------------------------------------------------------------- invariants
+
+// A count that is too high would refuse the caller's operations for good.
+static bool operations_are_counted(const struct engine *engine) {
+    const struct engine_requests *requests = &engine->requests;
+    uint32_t owned = engine->locks.used_claims + engine->transfers.all.count +
+                     max_u32(engine->locks.orphans.count, ORPHANS_SPARE) - ORPHANS_SPARE;
+    for (uint32_t i = 0; i < requests->request_count; i++)
+        owned += requests->slots[i].state != REQUEST_FREE && requests->slots[i].owned;
+    return owned == requests->owned;
+}
+
+const char *engine_check(const struct engine *engine) {
+    if (!operations_are_counted(engine)) return "the caller's operations are miscounted";
+    return requests_check(&engine->requests)
+               ?: locks_check(&engine->locks) ?: watch_check_all(&engine->watches);
 }

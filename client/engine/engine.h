@@ -9,7 +9,8 @@
 // WIRE_SESSION_WINDOW sequence numbers of a session, so the engine never has more of them open, and
 // opens more sessions for more operations. If no reply arrives before the deadline, the status is
 // WIRE_UNKNOWN if the operation was ever sent, and ENGINE_TIMEOUT if it was not: then nothing has
-// happened. Reads can be repeated freely.
+// happened. Such a change can't take effect after the result of a later one has been reported.
+// Reads can be repeated freely.
 //
 // How to drive the engine: call engine_tick(), and then engine_send() until it returns false, after
 // every start of an operation, after every datagram received, and when engine_next_timeout() has
@@ -69,7 +70,7 @@ uint16_t engine_list(struct engine *engine, uint64_t now_ns,
 uint16_t engine_transact(struct engine *engine, uint64_t now_ns,
                          const struct engine_transaction *transaction,
                          const struct engine_task *task);
-// An open task starts no further request. `done` runs at once, or when its open request has ended.
+// An open task sends nothing more. `done` runs at once, or with the next tick.
 void engine_give_up_task(struct key_task *task);
 
 // ---------------------------------------------------------------- commits and large values
@@ -87,9 +88,10 @@ uint16_t engine_commit(struct engine *engine, uint64_t now_ns, const struct conc
 uint16_t engine_fetch(struct engine *engine, uint64_t now_ns, const char *name,
                       uint32_t name_length, struct wire_large large, void *buffer,
                       engine_done_fn done, void *context);
-// Ends the fetch, or the commit with uploads, that has this context, if there is one. It calls `done` at once,
-// with WIRE_CANCELLED, or with WIRE_UNKNOWN if the commit itself was sent.
-void engine_give_up_transfer(struct engine *engine, const void *context);
+// Ends the fetch, the commit, or the read or change of engine_start() that has this context, if
+// there is one. It calls `done` at once, with WIRE_CANCELLED, or with WIRE_UNKNOWN if the change was
+// sent. That change is never sent again. Releases, revocations and grants of leases go on.
+void engine_give_up_call(struct engine *engine, const void *context);
 
 // ---------------------------------------------------------------- locks and elections
 
@@ -198,6 +200,9 @@ uint16_t engine_lease_close(struct engine *engine, uint64_t now_ns, uint64_t lea
                             engine_done_fn done, void *context);
 // Only stops renewing it. False: the engine does not know this lease.
 bool engine_lease_forget(struct engine *engine, uint64_t now_ns, uint64_t lease);
+// Reports the leases and uses that are lost by now, and calls no other callback. Unlike a tick, it
+// may run during a callback. With `closes`, all others are reported too, with ENGINE_CLOSED.
+void engine_tell_losses(struct engine *engine, uint64_t now_ns, bool closes);
 uint32_t engine_lease_locks(const struct engine *engine, uint64_t lease); // held or kept
 // The time until the engine considers the lease lost. 0: it is lost, or the engine does not renew
 // it.
@@ -252,7 +257,10 @@ uint32_t engine_group(const struct engine *engine);   // valid once engine_group
 // Asks for the cluster's id and number of groups now, even if no operation needs them yet.
 void engine_learn_cluster(struct engine *engine);
 uint64_t engine_session(const struct engine *engine); // the first one; 0: none
-uint64_t engine_leader(const struct engine *engine);  // the endpoint that gets requests at present
+// Before the first change: continues the session of a process that has ended. That needs no quota,
+// and the delayed requests of that process are refused from then on.
+void engine_inherit_session(struct engine *engine, uint64_t session);
+uint64_t engine_leader(const struct engine *engine); // the endpoint that gets requests at present
 uint64_t engine_round_trip_ns(const struct engine *engine); // smoothed. UINT64_MAX: not known
 bool engine_has_results(const struct engine *engine);       // which the next tick will report
 // A sentence that says why nothing goes forward, or which table of the cluster was full. NULL:
@@ -260,6 +268,10 @@ bool engine_has_results(const struct engine *engine);       // which the next ti
 const char *engine_problem(const struct engine *engine);
 // Is the problem that the credentials are dated before their name's limit? Then it tells both.
 bool engine_is_outdated(const struct engine *engine, uint64_t *issued_s, uint64_t *before_s);
+
+// Returns the first invariant that is broken, or NULL. It visits every slot, so it is for tests. Not
+// to be called from a callback, or after engine_close().
+const char *engine_check(const struct engine *engine);
 
 void engine_note(struct engine *engine, enum engine_counter counter);
 uint64_t engine_counter(const struct engine *engine, enum engine_counter counter);

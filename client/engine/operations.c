@@ -31,7 +31,7 @@ uint16_t engine_fetch(struct engine *engine, uint64_t now_ns, const char *name,
                        (struct transfer_order){done, context, .is_patient = true});
 }
 
-void engine_give_up_transfer(struct engine *engine, const void *context) {
+void engine_give_up_call(struct engine *engine, const void *context) {
     writes_give_up(&engine->writes, context);
 }
 
@@ -57,6 +57,10 @@ uint16_t engine_lease_close(struct engine *engine, uint64_t now_ns, uint64_t lea
 bool engine_lease_forget(struct engine *engine, uint64_t now_ns, uint64_t lease) {
     requests_advance(&engine->requests, now_ns);
     return lease_forget(&engine->locks, lease);
+}
+
+void engine_tell_losses(struct engine *engine, uint64_t now_ns, bool closes) {
+    if (may_start(engine, now_ns)) lease_tell_losses(&engine->locks, closes);
 }
 
 uint32_t engine_lease_locks(const struct engine *engine, uint64_t lease) {

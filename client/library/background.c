@@ -27,10 +27,28 @@
 
 #define SLEEPER_BUCKETS 256u
 
+#define BLOCKED_NS    (5 * MS_NS) // after this time, losses no longer wait for a callback
+#define NOTIFIERS_MAX 256u
+
 struct sleeper {           // a thread in background_await()
     struct list_link link; // in background.sleepers or .woken
     pthread_t thread;
     pthread_cond_t woken;
+};
+
+// The threads of conclave_report_all_losses(). One of them is always outside on_lost, so that it
+// can report the next loss.
+struct notifiers {
+    bool are_wanted;
+    bool closes;      // the handles are being closed
+    uint32_t count;   // of `threads`
+    uint32_t telling; // of them, report losses
+    uint32_t idle;    // of them, wait for the next callback
+    pthread_t threads[NOTIFIERS_MAX];
+    pthread_cond_t woken;
+    // Counts the rounds of the ring's thread, and the callbacks of tellers. Other callbacks don't
+    // count, because many short ones delay a loss as much as a long one.
+    uint64_t progress;
 };
 
 struct background {
@@ -39,6 +57,7 @@ struct background {
     _Atomic pthread_t user; // holds the mutex; 0: nobody
     uint32_t depth;
     pthread_t caller;           // is in a callback, so the lock is reserved for it; 0: nobody
+    pthread_t teller;           // reports losses, and has taken that reservation over; 0: nobody
     struct background *awaited; // that callback waits for this ring. Guarded by awaited_mutex
     atomic_bool in_fork;        // that callback waits in fork()
     uint32_t waiters; // threads that wait for `processed`, or have left in the middle of a call
@@ -50,7 +69,8 @@ struct background {
     bool running, stopping;
     int wake_fd;
     uint64_t sleeps_until_ns; // 0: the thread is awake, or has been woken
-    struct background *next;  // in `all`
+    struct notifiers notifiers;
+    struct background *next; // in `all`
 };
 
 static pthread_mutex_t all_mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -85,11 +105,15 @@ static bool closes_circle(const struct background *background) {
     return at != NULL;
 }
 
-// With the mutex, as is the next function.
+static struct timespec time_after(uint64_t wait_ns) {
+    uint64_t end_ns = clock_read_ns(CLOCK_MONOTONIC) + wait_ns;
+    return (struct timespec){(time_t)(end_ns / SECOND_NS), (long)(end_ns % SECOND_NS)};
+}
+
+// With the mutex, as are the next two functions.
 static void wait_on(struct background *background, pthread_cond_t *condition, uint64_t wait_ns) {
     POSTPONE_CANCEL();
-    uint64_t end_ns = clock_read_ns(CLOCK_MONOTONIC) + (wait_ns < SECOND_NS ? wait_ns : SECOND_NS);
-    struct timespec end = {(time_t)(end_ns / SECOND_NS), (long)(end_ns % SECOND_NS)};
+    const struct timespec end = time_after(min_u64(wait_ns, SECOND_NS));
     note_awaited(background);
     background->waiters++;
     (void)pthread_cond_timedwait(condition, &background->mutex, &end);
@@ -97,8 +121,16 @@ static void wait_on(struct background *background, pthread_cond_t *condition, ui
     note_awaited(NULL);
 }
 
+// The thread does not count in `waiters`, because background_stop() waits for it anyway.
+static void wait_for_teller(struct background *background) {
+    POSTPONE_CANCEL();
+    while (background->teller != 0 && background->teller != pthread_self())
+        (void)pthread_cond_wait(&background->processed, &background->mutex);
+}
+
 // Nobody tells a callback when a circle closes, so it looks again and again.
 static void wait_for_callback(struct background *background) {
+    if (pthread_getspecific(driven) == background) wait_for_teller(background);
     while (is_reserved(background) && !closes_circle(background))
         wait_on(background, &background->processed,
                 pthread_getspecific(driven) ? CIRCLE_PAUSE_NS : SECOND_NS);
@@ -220,6 +252,8 @@ void background_return(struct background *background, uint32_t depth) {
 
 uint32_t background_begin_callback(struct background *background) {
     background->caller = pthread_self();
+    if (background->teller != 0) background->notifiers.progress++;
+    if (background->notifiers.idle > 0) (void)pthread_cond_broadcast(&background->notifiers.woken);
     uint32_t depth = step_out(background);
     (void)pthread_mutex_unlock(&background->mutex);
     return depth;
@@ -227,6 +261,7 @@ uint32_t background_begin_callback(struct background *background) {
 
 void background_end_callback(struct background *background, uint32_t depth) {
     (void)pthread_mutex_lock(&background->mutex);
+    if (background->teller != 0) wait_for_teller(background);
     background->caller = 0;
     step_in(background, depth);
     // The ring's own thread does this at the end of its round.
@@ -250,24 +285,108 @@ void background_pass_all(void) {
 
 static void init_lock(struct background *background) {
     init_condition(&background->processed);
+    init_condition(&background->notifiers.woken);
     (void)pthread_mutex_init(&background->mutex, NULL);
 }
 
-// ---------------------------------------------------------------- the thread
+// The program's callbacks run on the thread, and musl's default stack has only 128 KiB. The thread
+// blocks all signals, so that they go to the program's own threads.
+static bool start_thread(pthread_t *thread, void *(*run)(void *), struct background *background) {
+    pthread_attr_t attributes;
+    sigset_t everything, before;
+    size_t bytes = 0;
+    int failed = pthread_getattr_default_np(&attributes);
+    if (!failed) {
+        (void)pthread_attr_getstacksize(&attributes, &bytes);
+        if (bytes < STACK_MIN_BYTES) (void)pthread_attr_setstacksize(&attributes, STACK_MIN_BYTES);
+        (void)sigfillset(&everything);
+        (void)pthread_sigmask(SIG_SETMASK, &everything, &before);
+        failed = pthread_create(thread, &attributes, run, background);
+        (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+        (void)pthread_attr_destroy(&attributes);
+    }
+    if (failed) errno = failed;
+    return !failed;
+}
+
+// ---------------------------------------------------------------- losses behind a callback
+
+// With the mutex, which is free during each on_lost. The thread takes the reservation over from the
+// blocked callback, which may itself be an on_lost of another teller, and then gives it back.
+static void tell_losses(struct background *background) {
+    pthread_t blocked = background->caller, earlier_teller = background->teller;
+    background->teller = pthread_self();
+    step_in(background, 1);
+    conclave_t *handle = background->ring;
+    do {
+        bool was_calling_back = handle->calling_back;
+        handle->calling_back = true;
+        if (owner_is_here(&handle->owner))
+            engine_tell_losses(handle->engine, handle_now_ns(), background->notifiers.closes);
+        handle->calling_back = was_calling_back;
+    } while ((handle = handle->next) != background->ring);
+    (void)step_out(background);
+    background->caller = blocked;
+    background->teller = earlier_teller;
+    announce_progress(background);
+}
+
+static void *notify(void *context);
+
+// False: errno says why all notifiers may be inside on_lost.
+static bool keep_spare_notifier(struct background *background) {
+    struct notifiers *notifiers = &background->notifiers;
+    if (notifiers->count > notifiers->telling) return true;
+    errno = EAGAIN;
+    if (notifiers->count == NOTIFIERS_MAX ||
+        !start_thread(&notifiers->threads[notifiers->count], notify, background))
+        return false;
+    notifiers->count++;
+    return true;
+}
+
+static void *notify(void *context) {
+    struct background *background = context;
+    struct notifiers *notifiers = &background->notifiers;
+    (void)pthread_setspecific(driven, background);
+    (void)pthread_setname_np(pthread_self(), "conclave-losses");
+    (void)pthread_mutex_lock(&background->mutex);
+    while (!background->stopping) {
+        uint64_t before = notifiers->progress;
+        const struct timespec end = time_after(BLOCKED_NS);
+        (void)pthread_cond_timedwait(&notifiers->woken, &background->mutex, &end);
+        if (notifiers->progress != before || background->stopping) continue;
+        if (background->caller == 0) {
+            notifiers->idle++;
+            (void)pthread_cond_wait(&notifiers->woken, &background->mutex);
+            notifiers->idle--;
+        } else {
+            notifiers->telling++;
+            (void)keep_spare_notifier(background); // the losses are reported without one, too
+            tell_losses(background);
+            notifiers->telling--;
+        }
+    }
+    (void)pthread_mutex_unlock(&background->mutex);
+    return NULL;
+}
+
+// ---------------------------------------------------------------- the threads
 
 static void *drive(void *context) {
     struct background *background = context;
-    struct pollfd polls[CONCLAVE_GROUPS_MAX + 1];
+    struct pollfd polls[1 + HANDLE_POLLS_MAX];
     (void)pthread_setspecific(driven, background);
     (void)pthread_setname_np(pthread_self(), "conclave");
     background_lock(background);
     while (!background->stopping) {
         background->sleeps_until_ns = 0;
+        background->notifiers.progress++;
         handle_process_ring(background->ring);
         announce_progress(background);
         polls[0] = (struct pollfd){.fd = background->wake_fd, .events = POLLIN};
-        nfds_t count = 1 + handle_ring_polls(background->ring, polls + 1);
         uint64_t due_ns = background->sleeps_until_ns = handle_ring_due_ns(background->ring);
+        nfds_t count = 1 + handle_ring_polls(background->ring, polls + 1, due_ns);
         background_unlock(background);
         eventfd_t wakes;
         (void)handle_sleep(polls, count, due_ns);
@@ -278,35 +397,24 @@ static void *drive(void *context) {
     return NULL;
 }
 
-// The program's callbacks run on this thread, and musl's default stack has only 128 KiB. Returns an errno.
-static int start_thread(struct background *background) {
-    pthread_attr_t attributes;
-    size_t bytes = 0;
-    int failed = pthread_getattr_default_np(&attributes);
-    if (failed) return failed;
-    (void)pthread_attr_getstacksize(&attributes, &bytes);
-    if (bytes < STACK_MIN_BYTES) (void)pthread_attr_setstacksize(&attributes, STACK_MIN_BYTES);
-    failed = pthread_create(&background->thread, &attributes, drive, background);
-    (void)pthread_attr_destroy(&attributes);
-    return failed;
-}
-
-// The thread blocks all signals, so that they go to the program's own threads.
 OUT_OF_LINE static bool start_again(struct background *background) {
     if (background->wake_fd < 0) background->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (background->wake_fd < 0) return false;
     if (background->running) return true;
-    sigset_t everything, before;
-    (void)sigfillset(&everything);
-    (void)pthread_sigmask(SIG_SETMASK, &everything, &before);
-    int failed = start_thread(background);
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (failed) errno = failed;
-    return background->running = !failed;
+    if (background->notifiers.are_wanted && !keep_spare_notifier(background)) return false;
+    return background->running = start_thread(&background->thread, drive, background);
 }
 
 OUT_OF_LINE bool background_revive(struct background *background) {
     return (background->wake_fd >= 0 && background->running) || start_again(background);
+}
+
+enum conclave_status conclave_report_all_losses(conclave_t *handle) {
+    if (!handle->background) return CONCLAVE_BAD_REQUEST;
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
+    if (!keep_spare_notifier(handle->background)) return CONCLAVE_SYSTEM;
+    handle->background->notifiers.are_wanted = true;
+    return CONCLAVE_OK;
 }
 
 // ---------------------------------------------------------------- fork()
@@ -354,6 +462,8 @@ static void forget_other_threads(struct background *background) {
     memset(background->sleepers, 0, sizeof background->sleepers);
     background->woken = (struct list){0};
     background->awaited = NULL;
+    background->notifiers.count = background->notifiers.telling = background->notifiers.idle = 0;
+    background->teller = 0;
     atomic_store(&background->in_fork, false);
     conclave_t *handle = background->ring;
     do {
@@ -421,12 +531,20 @@ static bool is_in_use(const struct background *background) {
 bool background_stop(struct background *background) {
     if (!take_mutex(background)) return false;
     bool in_use = is_in_use(background);
+    bool tells = background->notifiers.are_wanted && background->caller != pthread_self() &&
+                 !pthread_getspecific(driven);
+    background->notifiers.closes |= tells;
+    if (tells) tell_losses(background); // the callback may be waiting for that
     if (!in_use && is_reserved(background)) wait_for_callback(background);
+    if (tells) tell_losses(background); // the rest of its round may have brought grants
     background->stopping = !in_use;
     if (background->running && !in_use) wake_thread(background);
+    (void)pthread_cond_broadcast(&background->notifiers.woken);
     (void)pthread_mutex_unlock(&background->mutex);
     if (in_use) return false;
     if (background->running) (void)pthread_join(background->thread, NULL);
+    for (uint32_t i = 0; i < background->notifiers.count; i++)
+        (void)pthread_join(background->notifiers.threads[i], NULL);
     (void)pthread_mutex_lock(&all_mutex);
     struct background **link = &all;
     while (*link != background) link = &(*link)->next;
@@ -435,6 +553,7 @@ bool background_stop(struct background *background) {
     assign(background->ring, NULL);
     if (background->wake_fd >= 0) (void)close(background->wake_fd);
     (void)pthread_cond_destroy(&background->processed);
+    (void)pthread_cond_destroy(&background->notifiers.woken);
     (void)pthread_mutex_destroy(&background->mutex);
     free(background);
     return true;

@@ -12,6 +12,8 @@
 //
 //   - If callbacks of several rings wait for each other in a circle, one of them goes ahead.
 //   - fork() takes all mutexes, but waits only a moment for callbacks. The child does without their ends.
+//   - After conclave_report_all_losses(), another thread reports losses as if the blocked callback
+//     did so. That callback can't change the handles or return meanwhile.
 #ifndef CONCLAVE_CLIENT_BACKGROUND_H
 #define CONCLAVE_CLIENT_BACKGROUND_H
 

@@ -1,5 +1,5 @@
-// The blocking calls for leases, locks, elections and nodes. Those for keys, decisions and
-// transactions are in blocking_keys.c.
+// The blocking calls for leases, locks, elections and nodes. Those for numbers and decisions are in
+// blocking_keys.c.
 #include "blocking.h"
 
 #include <stdio.h>
@@ -173,13 +173,6 @@ struct engine_result blocking_request(conclave_t *handle, const struct engine_ca
 
 // ---------------------------------------------------------------- leases
 
-enum conclave_status conclave_lease_grant(conclave_t *handle, uint64_t ttl_ms, uint64_t *lease) {
-    struct blocking_waiter waiter = {0};
-    enum conclave_status status = WAIT_FOR(&waiter, conclave_lease_grant_start, handle, ttl_ms);
-    if (status == CONCLAVE_OK) store(lease, waiter.result.lease);
-    return status;
-}
-
 enum conclave_status conclave_lease_grant_with(conclave_t *handle,
                                                const struct conclave_lease_options *options,
                                                uint64_t *lease) {
@@ -275,42 +268,6 @@ static enum conclave_status store_claims(const struct blocking_waiter *waiter,
     return status;
 }
 
-enum conclave_status conclave_lock_acquire(conclave_t *handle, const char *name, uint64_t lease,
-                                           uint64_t wait_ms, uint64_t *token) {
-    struct blocking_waiter waiter = {0};
-    enum conclave_status status =
-        WAIT_FOR(&waiter, conclave_lock_acquire_start, handle, name, lease, wait_ms);
-    return store_token(&waiter, status, token);
-}
-
-enum conclave_status conclave_lock_share(conclave_t *handle, const char *name, uint64_t lease,
-                                         uint64_t wait_ms, uint64_t *token) {
-    struct blocking_waiter waiter = {0};
-    enum conclave_status status =
-        WAIT_FOR(&waiter, conclave_lock_share_start, handle, name, lease, wait_ms);
-    return store_token(&waiter, status, token);
-}
-
-enum conclave_status conclave_semaphore_acquire(conclave_t *handle, const char *name,
-                                                uint32_t permits, uint64_t lease, uint64_t wait_ms,
-                                                uint64_t *token) {
-    struct blocking_waiter waiter = {0};
-    enum conclave_status status =
-        WAIT_FOR(&waiter, conclave_semaphore_acquire_start, handle, name, permits, lease, wait_ms);
-    return store_token(&waiter, status, token);
-}
-
-enum conclave_status conclave_lock_acquire_all(conclave_t *handle, const char *const *names,
-                                               uint32_t count, uint64_t lease, uint64_t wait_ms,
-                                               uint64_t *token, uint32_t *blocking) {
-    struct blocking_waiter waiter = {0};
-    enum conclave_status status =
-        WAIT_FOR(&waiter, conclave_lock_acquire_all_start, handle, names, count, lease, wait_ms);
-    bool blocked = status == CONCLAVE_WOULD_BLOCK || status == CONCLAVE_WAIT_TIMEOUT;
-    if (blocked && blocking) *blocking = (uint32_t)waiter.result.count;
-    return store_token(&waiter, status, token);
-}
-
 enum conclave_status conclave_lock_release(conclave_t *handle, const char *name, uint64_t token) {
     return conclave_lock_release_under(handle, name, token, 0);
 }
@@ -384,15 +341,6 @@ enum conclave_status conclave_election_queue(conclave_t *handle, const char *nam
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_election_queue_start, handle, name, skip);
     return store_claims(&waiter, status, listed, count);
-}
-
-enum conclave_status conclave_campaign(conclave_t *handle, const char *name, uint64_t lease,
-                                       const struct conclave_campaign_options *options,
-                                       uint64_t *token) {
-    struct blocking_waiter waiter = {0};
-    enum conclave_status status =
-        WAIT_FOR(&waiter, conclave_campaign_start, handle, name, lease, options);
-    return store_token(&waiter, status, token);
 }
 
 enum conclave_status conclave_proclaim(conclave_t *handle, const char *name, uint64_t token,

@@ -120,6 +120,19 @@ static enum conclave_status start_release(conclave_t *handle, const struct engin
     return handle_release(handle, call->mode, name, call->token, call->lease, done, context);
 }
 
+static enum conclave_status start_txn(conclave_t *handle, const struct conclave_txn *txn,
+                                      conclave_done_fn done, void *context) {
+    if (txn->status != CONCLAVE_OK) return txn->status;
+    if (txn->length == 0) return CONCLAVE_BAD_REQUEST; // nothing to do
+    uint64_t value[WIRE_VALUE_MAX / 8];
+    memcpy(value, txn->bytes, txn->length);
+    struct wire_txn head = {.compares = txn->compares, .thens = txn->thens, .elses = txn->elses};
+    memcpy(value, &head, sizeof head);
+    struct engine_call call = {
+        .op = WIRE_OP_TXN, .value = value, .value_length = (uint16_t)txn->length};
+    return handle_start(handle, &call, done, context);
+}
+
 static bool has_fields(const struct engine_call *call) {
     return call->mode || call->name_length || call->value_length || call->count || call->lease ||
            call->token || call->amount;
@@ -150,7 +163,7 @@ enum conclave_status conclave_call(conclave_t *handle, const struct conclave_req
         return start_release(handle, &call, done, context);
     case WIRE_OP_TXN:
         return has_fields(&call) ? CONCLAVE_BAD_REQUEST
-                                 : conclave_txn_start(handle, request->txn, done, context);
+                                 : start_txn(handle, request->txn, done, context);
     default:
         return handle_start(handle, &call, done, context);
     }

@@ -12,7 +12,7 @@
 #define RECEIVE_MAX 256u
 // After this time, a child process that could not open a socket tries again.
 #define BORROWED_NS (20 * MS_NS)
-// Sleeping does not count the time in which the machine is suspended, but leases do.
+// Without an alarm, a sleep can be this much too long after a pause or a suspend.
 #define SLEEP_NS_MAX SECOND_NS
 // Waking a thread takes about 10 us, which is a fifth of an acquire on one machine. That matters
 // only if answers come within NEAR_NS. A blocking call then polls for POLL_NS before it sleeps.
@@ -24,6 +24,7 @@ OUT_OF_LINE static void take_over(conclave_t *handle) {
     if (!owner_is_here(&handle->owner)) {
         engine_forked(handle->engine, handle_now_ns(), handle_draw_random(NULL));
         names_end(&handle->endpoints.lookup); // its threads are in the parent
+        alarm_close(&handle->alarm);
         owner_take(&handle->owner);
     }
     // After a failure, the next call tries again.
@@ -84,13 +85,33 @@ int conclave_fd(const conclave_t *handle) {
     return handle->background ? -1 : handle->transport->fd;
 }
 
+static uint64_t planned_ns(const conclave_t *handle) {
+    return handle->planned.function ? handle->planned.time_ns : UINT64_MAX;
+}
+
+void handle_call_at(conclave_t *handle, uint64_t time_ns, void (*function)(void *), void *context) {
+    if (time_ns >= planned_ns(handle)) return;
+    handle->planned.time_ns = time_ns;
+    handle->planned.function = function;
+    handle->planned.context = context;
+}
+
+OUT_OF_LINE static void call_planned(conclave_t *handle) {
+    void (*function)(void *) = handle->planned.function;
+    if (handle->planned.time_ns > handle_now_ns()) return;
+    handle->planned.function = NULL;
+    HANDLE_CALLBACK(handle);
+    function(handle->planned.context);
+}
+
 static uint64_t due_ns(const conclave_t *handle) {
     if (atomic_load(&handle->abandoned)) return handle->closed ? UINT64_MAX : 0;
     if (!owner_is_here(&handle->owner)) return 0;
     if (handle->borrowed) return handle_now_ns() + BORROWED_NS;
     if (handle->transport->fd < 0) return 0; // the transport must be polled
     if (handle->unread || handle->batching) return 0;
-    return min_u64(engine_next_timeout(handle->engine),
+    uint64_t own_ns = min_u64(planned_ns(handle), handle->quorum_check_ns ?: UINT64_MAX);
+    return min_u64(min_u64(engine_next_timeout(handle->engine), own_ns),
                    can_seal(handle) ? sealing_due_ns(handle->sealing) : UINT64_MAX);
 }
 
@@ -131,6 +152,9 @@ static void process(conclave_t *handle) {
     receive_packets(handle, now_ns);
     if (can_seal(handle) && sealing_tick(handle->sealing, now_ns)) handle->refused = true;
     engine_tick(handle->engine, handle_now_ns());
+    if (handle->planned.function) call_planned(handle);
+    if (handle->quorum_check_ns != 0 && handle->quorum_check_ns <= now_ns)
+        handle_check_quorum(handle);
     handle->calling_back = false;
     conclave_batch_end(handle);
 }
@@ -178,15 +202,22 @@ uint64_t handle_ring_due_ns(const conclave_t *handle) {
     return first_ns;
 }
 
-nfds_t handle_ring_polls(const conclave_t *handle, struct pollfd polls[CONCLAVE_GROUPS_MAX]) {
+nfds_t handle_ring_polls(conclave_t *handle, struct pollfd polls[HANDLE_POLLS_MAX],
+                         uint64_t until_ns) {
     nfds_t count = 0;
+    bool has_had_lease = false;
     const conclave_t *each = handle;
     do {
         polls[count++] =
             (struct pollfd){.fd = each->closed ? -1 : each->transport->fd, .events = POLLIN};
+        has_had_lease |= each->has_had_lease;
         each = each->next;
     } while (each != handle);
-    return count;
+    if (!has_had_lease || until_ns == 0) return count;
+    uint64_t now_ns = alarm_now_ns();
+    int fd = alarm_set(&handle->alarm, now_ns, sleep_ns(until_ns));
+    polls[count] = (struct pollfd){.fd = fd, .events = POLLIN};
+    return count + 1;
 }
 
 bool handle_sleep(struct pollfd *polls, nfds_t count, uint64_t until_ns) {
@@ -210,13 +241,13 @@ static void on_cancelled(void *context) {
 
 // Like handle_sleep() for the whole ring; with until_ns 0 it only acts on a cancellation.
 static bool sleep_or_cancel(conclave_t *handle, uint64_t until_ns) {
-    struct pollfd polls[CONCLAVE_GROUPS_MAX];
+    struct pollfd polls[HANDLE_POLLS_MAX];
     volatile bool uninterrupted = true; // pthread_cleanup_push() is a setjmp()
     pthread_cleanup_push(on_cancelled, handle);
     if (until_ns == 0)
         pthread_testcancel();
     else
-        uninterrupted = handle_sleep(polls, handle_ring_polls(handle, polls), until_ns);
+        uninterrupted = handle_sleep(polls, handle_ring_polls(handle, polls, until_ns), until_ns);
     pthread_cleanup_pop(0);
     return uninterrupted;
 }
@@ -264,12 +295,18 @@ void handle_await(conclave_t *handle, uint64_t wait_ns) {
     (void)run_round(handle, wait_ns, background_await);
 }
 
+// The kernel keeps the end of this sleep through a pause. False: a signal came.
+static bool sleep_for(uint64_t ns) {
+    const struct timespec time = {(time_t)(ns / SECOND_NS), (long)(ns % SECOND_NS)};
+    return clock_nanosleep(CLOCK_BOOTTIME, 0, &time, NULL) != EINTR;
+}
+
 void conclave_pump(conclave_t *handle, uint32_t wait_ms) {
     uint64_t end_ns = handle_now_ns() + wait_ms * MS_NS;
     pthread_testcancel();
     if (handle->background) {
         conclave_batch_end(handle);
-        while (handle_now_ns() < end_ns && handle_sleep(NULL, 0, end_ns)) continue;
+        while (handle_now_ns() < end_ns && sleep_for(sleep_ns(end_ns))) continue;
         return;
     }
     HANDLE_USE(handle);

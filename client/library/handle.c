@@ -72,6 +72,12 @@ static void tell_user(void *context, const struct engine_user *user, uint64_t us
         user->on_lost(user->context, &grant, (enum conclave_status)reason);
 }
 
+static struct engine_watchdog read_watchdog(void *context) {
+    const conclave_t *handle = context;
+    uint64_t limit_ns = atomic_load(&handle->watchdog_ms) * MS_NS;
+    return (struct engine_watchdog){limit_ns, atomic_load(&handle->alive_ns)};
+}
+
 uint64_t handle_draw_random(void *context) {
     uint64_t number = 0;
     (void)context;
@@ -98,8 +104,7 @@ struct opening {
 static bool convert_options(conclave_t *handle, const struct opening *opening,
                             const struct conclave_options *from, struct engine_options *to,
                             char *error) {
-    if (!SIZED_FITS(from) || from->reserved != 0 || from->reserved2 != 0)
-        return set_error(error, SIZED_REFUSAL);
+    if (!SIZED_FITS(from) || from->reserved != 0) return set_error(error, SIZED_REFUSAL);
     if (from->timeout_ms > CONCLAVE_TTL_MS_MAX) {
         return set_error(error, "The timeout is too long: use at most 24 hours.");
     }
@@ -127,6 +132,8 @@ static bool convert_options(conclave_t *handle, const struct opening *opening,
         .tell_lost = tell_lost,
         .tell_wanted = tell_wanted,
         .tell_user = tell_user,
+        .note_lease = from->revoke_on_exit ? revoker_note_lease : NULL,
+        .read_watchdog = read_watchdog,
         .context = handle,
         .allocate = malloc,
         .release = free,
@@ -138,7 +145,7 @@ static bool convert_options(conclave_t *handle, const struct opening *opening,
         return set_error(error, "The limit of operations is too high: use at most 4096.");
     }
     if (to->leases > ENGINE_LEASES_MAX) {
-        return set_error(error, "The limit of leases is too high: use at most 4096.");
+        return set_error(error, "The limit of leases is too high: use at most 8192.");
     }
     if (to->locks > ENGINE_LOCKS_MAX) {
         return set_error(error, "The limit of locks is too high: use at most 65536.");
@@ -305,6 +312,8 @@ static enum conclave_status open_handle(const struct opening *opening,
     if (status == CONCLAVE_OK) status = create_engine(handle, &engine_options, error);
     if (status == CONCLAVE_OK && opening->own) learn_nodes(handle, opening->own);
     if (status == CONCLAVE_OK && !opening->own) holder_find_user(handle->user_name); // it can block
+    if (status == CONCLAVE_OK && options->revoke_on_exit)
+        status = revoker_open(handle, engine_options.leases, options->accept_open, error);
     if (status == CONCLAVE_OK && options->background)
         status = handle_start_background(handle, error);
     if (status != CONCLAVE_OK) {
@@ -369,9 +378,11 @@ void conclave_close(conclave_t *handle) {
     handle->next = handle;
     if (handle->engine && !handle->closed) handle_give_back_all(handle);
     handle_end_work(handle);
+    revoker_close(handle->revoker);
     if (handle->sealing) sealing_close(handle->sealing, atomic_load(&handle_openssl_is_gone));
     if (handle->transport) handle->transport->ops->close(handle->transport);
     names_end(&handle->endpoints.lookup);
+    alarm_close(&handle->alarm);
     owner_end(&handle->owner);
     free(handle->calls);
     free(handle->tasks);

@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <pthread.h>
 
+#include "alarm.h"
 #include "background.h"
 #include "base.h"
 #include "cancel.h"
@@ -51,6 +52,8 @@ struct handle_watch {
     bool queued;    // its events go to the queue
     bool held_back; // an agent has paused it
     bool of_keys;   // key_watch.c has opened it, and has chosen its id
+    bool requires_quorum;
+    bool awaits_quorum; // it required one when the open check began
 };
 
 struct conclave {
@@ -62,11 +65,14 @@ struct conclave {
     struct voter_list voters;      // count 0: the cluster runs Raft
     struct sealing *sealing;       // NULL: the handle has no credentials
     struct background *background; // NULL: the program drives the handle
+    struct revoker *revoker;       // NULL: without revoke_on_exit
     _Atomic pthread_t user;        // without `background`: the thread that is in a call; 0: none
     atomic_bool contested;         // a second thread has been refused
     atomic_bool interrupted;       // conclave_interrupt()
     // conclave_close() could not free the handle, because it was in use. The next round ends its work.
     atomic_bool abandoned;
+    _Atomic uint32_t watchdog_ms; // these two: conclave_watchdog()
+    _Atomic uint64_t alive_ns;
     atomic_bool has_kept; // an acquire has had keep_ms
     bool closing; // conclave_close() gives back locks, and callbacks hear only CONCLAVE_CLOSED
     bool closed;
@@ -88,10 +94,18 @@ struct conclave {
     uint64_t start_ns, start_tick; // see handle_start_ns()
     uint64_t polls_until_ns;       // see handle_begin_polling()
     struct yielding yielding;
+    bool has_had_lease; // only then is a sleep worth the descriptor of an alarm
+    struct alarm alarm; // for the sleeps of the whole ring
+    struct {
+        void (*function)(void *context); // NULL: nothing is planned
+        void *context;
+        uint64_t time_ns;
+    } planned; // see handle_call_at()
     uint32_t watch_count;
     struct handle_watch *watches;
     struct key_watch *key_watches; // one for each watch
     uint64_t key_watches_opened;
+    uint64_t quorum_check_ns; // of the next one. 0: no watch needs it; UINT64_MAX: it is open
     void (*on_notice)(void *context, enum conclave_notice notice, uint64_t value);
     void (*on_taken)(void *context, const char *name, uint64_t token, enum conclave_status reason);
     void *context;                      // for both
@@ -171,6 +185,9 @@ enum conclave_status handle_start_background(conclave_t *handle, char *error);
 // the first call makes the handle the child's own: see client/engine/requests/session.c.
 void handle_enter(conclave_t *handle);
 void handle_send(conclave_t *handle); // like handle_flush(), but also in a batch
+// For the agent that owns the handle, during a turn: a round calls the function once, as a
+// callback, at the earliest of the times that were given since.
+void handle_call_at(conclave_t *handle, uint64_t time_ns, void (*function)(void *), void *context);
 // From now on, drives this handle together with `other` and its ring.
 void handle_join(conclave_t *handle, conclave_t *other);
 // Is a callback of this handle running, or of another one in its ring?
@@ -192,7 +209,9 @@ static inline void handle_wake(const conclave_t *handle, pthread_t waiter) {
 #define HANDLE_ROUND_NS (100 * MS_NS)
 // The steps of such a round. A time of 0 means at once, and UINT64_MAX never.
 uint64_t handle_ring_due_ns(const conclave_t *handle);
-nfds_t handle_ring_polls(const conclave_t *handle, struct pollfd polls[CONCLAVE_GROUPS_MAX]);
+#define HANDLE_POLLS_MAX (CONCLAVE_GROUPS_MAX + 1)
+nfds_t handle_ring_polls(conclave_t *handle, struct pollfd polls[HANDLE_POLLS_MAX],
+                         uint64_t until_ns);
 bool handle_sleep(struct pollfd *polls, nfds_t count, uint64_t until_ns); // false: a signal came
 void handle_process_ring(conclave_t *handle);
 
@@ -238,6 +257,14 @@ bool handle_take_name(const char *name, uint32_t *length);      // false: its le
 static inline bool handle_bytes_fit(const void *name, size_t length) { // it may be empty
     return length <= CONCLAVE_NAME_MAX && (name || length == 0);
 }
+
+// ---- keys.c: like handle_start(), for names that are C strings
+enum conclave_status handle_start_key(conclave_t *handle, struct engine_call *call,
+                                      const char *name, const void *value, uint32_t value_length,
+                                      conclave_done_fn done, void *context);
+enum conclave_status handle_start_range(conclave_t *handle, uint8_t mode, const char *prefix,
+                                        const char *after, uint32_t max, conclave_done_fn done,
+                                        void *context);
 
 // ---- key_calls.c: like handle_take_call(), and it fills in the task
 bool handle_take_task(conclave_t *handle, conclave_done_fn done, void *context,
@@ -308,6 +335,18 @@ uint16_t holder_write(const conclave_t *handle, const struct conclave_lease_opti
 // The texts of the result point into `note`, which ends with a zero.
 struct conclave_holder holder_read(const char *note, uint32_t length);
 
+// ---- revoker.c
+// Sets handle->revoker, and starts its process. After a failure, `error` contains a sentence.
+enum conclave_status revoker_open(conclave_t *handle, uint32_t lease_count, bool accepts_open,
+                                  char error[CONCLAVE_ERROR_BYTES]);
+// A child of fork() needs a process of its own. Elsewhere, this does nothing.
+enum conclave_status revoker_start(conclave_t *handle, char error[CONCLAVE_ERROR_BYTES]);
+// For engine_options.note_lease. context: the handle.
+void revoker_note_lease(void *context, uint32_t slot, uint64_t lease, uint64_t deadline_ns);
+void revoker_close(struct revoker *revoker); // NULL is allowed. The process ends within a second
+// For a binding that deletes the library's file after loading it: keeps that file open.
+void conclave_private_keep_code(void);
+
 // ---- results.c
 // Reports the result of an operation to the caller. context: its struct handle_call.
 void handle_tell(void *context, const struct engine_result *from);
@@ -320,6 +359,7 @@ struct handle_watch *handle_find_watch(const conclave_t *handle, uint64_t id); /
 void handle_close_watch(struct handle_watch *watch);                           // without a callback
 // The texts of the event need no zero after them, unless the value is large.
 void handle_tell_event(struct handle_watch *watch, struct conclave_event event);
+void handle_check_quorum(conclave_t *handle); // in a round, if quorum_check_ns has come
 bool handle_watch_is_paused(const struct handle_watch *watch);
 void handle_end_watch(struct handle_watch *watch, uint16_t status,
                       uint64_t revision); // frees the slot

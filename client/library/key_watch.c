@@ -265,8 +265,8 @@ static bool is_sound(const struct conclave_key_watch *wanted) {
            (wanted->buffer || wanted->buffer_bytes == 0);
 }
 
-static enum conclave_status open_watch(conclave_t *handle, const struct conclave_key_watch *wanted,
-                                       bool owns_buffer, uint64_t *id) {
+enum conclave_status key_watch_open(conclave_t *handle, const struct conclave_key_watch *wanted,
+                                    bool owns_buffer, uint64_t *id) {
     if (!is_sound(wanted)) return CONCLAVE_BAD_REQUEST;
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     handle_enter(handle);
@@ -310,17 +310,12 @@ enum conclave_status conclave_keys_watch(conclave_t *handle,
                                               .on_event = options->on_event,
                                               .on_end = options->on_end,
                                               .context = options->context};
-    return open_watch(handle, &wanted, !(options->flags & CONCLAVE_READ_NO_LARGE), id);
-}
-
-enum conclave_status
-conclave_key_watch_open(conclave_t *handle, const struct conclave_key_watch *wanted, uint64_t *id) {
-    return open_watch(handle, wanted, false, id);
+    return key_watch_open(handle, &wanted, !(options->flags & CONCLAVE_READ_NO_LARGE), id);
 }
 
 void key_watch_close(struct key_watch *watch) {
     stop_watching(watch);
     watch->slot->id = watch->asking ? HANDLE_WATCH_CLOSING : 0;
-    if (watch->asking) engine_give_up_transfer(engine_of(watch), watch); // it uses the buffer
+    if (watch->asking) engine_give_up_call(engine_of(watch), watch); // it uses the buffer
     free(take_buffer(watch));
 }

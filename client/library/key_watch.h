@@ -35,6 +35,8 @@ struct key_watch {
     struct key_watch_name name;
 };
 
+enum conclave_status key_watch_open(conclave_t *handle, const struct conclave_key_watch *wanted,
+                                    bool owns_buffer, uint64_t *id);
 void key_watch_close(struct key_watch *watch);
 
 #endif

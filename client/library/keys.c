@@ -1,12 +1,12 @@
-// Numbers, decisions, and the small keys of compat.h. Each call is one request.
+// Numbers, decisions, the time of the cluster, and the ends of ranges.
 #include <string.h>
 
+#include "common/range.h"
 #include "handle.h"
 
-static enum conclave_status start_key_call(conclave_t *handle, struct engine_call *call,
-                                           const char *name, const void *value,
-                                           uint32_t value_length, conclave_done_fn done,
-                                           void *context) {
+enum conclave_status handle_start_key(conclave_t *handle, struct engine_call *call,
+                                      const char *name, const void *value, uint32_t value_length,
+                                      conclave_done_fn done, void *context) {
     uint32_t length;
     if (!handle_take_name(name, &length)) return CONCLAVE_BAD_REQUEST;
     if (value_length > CONCLAVE_VALUE_MAX) return CONCLAVE_TOO_LARGE;
@@ -17,45 +17,19 @@ static enum conclave_status start_key_call(conclave_t *handle, struct engine_cal
     return handle_start(handle, call, done, context);
 }
 
-enum conclave_status conclave_put_start(conclave_t *handle, const char *name, const void *value,
-                                        uint32_t value_length,
-                                        const struct conclave_put_options *options,
-                                        conclave_done_fn done, void *context) {
-    struct engine_call call = {.op = WIRE_OP_PUT};
-    if (options) {
-        if (!SIZED_FITS(options)) return CONCLAVE_BAD_REQUEST;
-        call.mode = (uint8_t)options->how;
-        call.version = options->version;
-        call.lease = options->lease;
-    }
-    return start_key_call(handle, &call, name, value, value_length, done, context);
-}
-
-enum conclave_status conclave_get_start(conclave_t *handle, const char *name, conclave_done_fn done,
-                                        void *context) {
-    struct engine_call call = {.op = WIRE_OP_GET, .mode = WIRE_SPACE_KEY};
-    return start_key_call(handle, &call, name, NULL, 0, done, context);
-}
-
-enum conclave_status conclave_delete_start(conclave_t *handle, const char *name, uint64_t version,
-                                           conclave_done_fn done, void *context) {
-    struct engine_call call = {.op = WIRE_OP_DELETE, .version = version};
-    return start_key_call(handle, &call, name, NULL, 0, done, context);
-}
-
 enum conclave_status conclave_add_start(conclave_t *handle, const char *name, int64_t addend,
                                         conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_ADD, .addend = (uint64_t)addend};
-    return start_key_call(handle, &call, name, NULL, 0, done, context);
+    return handle_start_key(handle, &call, name, NULL, 0, done, context);
 }
 
 enum conclave_status conclave_raise_start(conclave_t *handle, const char *name, int64_t least,
                                           conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_RAISE, .least = (uint64_t)least};
-    return start_key_call(handle, &call, name, NULL, 0, done, context);
+    return handle_start_key(handle, &call, name, NULL, 0, done, context);
 }
 
-static enum conclave_status start_range(conclave_t *handle, uint8_t mode, const char *prefix,
+enum conclave_status handle_start_range(conclave_t *handle, uint8_t mode, const char *prefix,
                                         const char *after, uint32_t max, conclave_done_fn done,
                                         void *context) {
     size_t prefix_length = strnlen(prefix, CONCLAVE_NAME_MAX + 1);
@@ -75,35 +49,40 @@ static enum conclave_status start_range(conclave_t *handle, uint8_t mode, const 
     return handle_start(handle, &call, done, context);
 }
 
-enum conclave_status conclave_range_start(conclave_t *handle, const char *prefix, const char *after,
-                                          uint32_t max, bool names_only, conclave_done_fn done,
-                                          void *context) {
-    uint8_t mode = names_only ? WIRE_RANGE_NAMES : 0;
-    return start_range(handle, mode, prefix, after, max, done, context);
-}
-
 enum conclave_status conclave_decisions_start(conclave_t *handle, const char *prefix,
                                               const char *after, uint32_t max, bool names_only,
                                               conclave_done_fn done, void *context) {
     uint8_t mode = WIRE_RANGE_DECISIONS | (names_only ? WIRE_RANGE_NAMES : 0);
-    return start_range(handle, mode, prefix, after, max, done, context);
+    return handle_start_range(handle, mode, prefix, after, max, done, context);
 }
 
 enum conclave_status conclave_forget_start(conclave_t *handle, const char *name, uint64_t revision,
                                            conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_FORGET, .revision = revision};
-    return start_key_call(handle, &call, name, NULL, 0, done, context);
+    return handle_start_key(handle, &call, name, NULL, 0, done, context);
 }
 
 enum conclave_status conclave_decide_start(conclave_t *handle, const char *name, const void *value,
                                            uint32_t value_length, conclave_done_fn done,
                                            void *context) {
     struct engine_call call = {.op = WIRE_OP_DECIDE};
-    return start_key_call(handle, &call, name, value, value_length, done, context);
+    return handle_start_key(handle, &call, name, value, value_length, done, context);
 }
 
 enum conclave_status conclave_decided_start(conclave_t *handle, const char *name,
                                             conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_GET, .mode = WIRE_SPACE_DECISION};
-    return start_key_call(handle, &call, name, NULL, 0, done, context);
+    return handle_start_key(handle, &call, name, NULL, 0, done, context);
+}
+
+size_t conclave_prefix_end(const void *prefix, size_t length, char end[CONCLAVE_NAME_MAX]) {
+    return range_prefix_end(prefix, length, end);
+}
+
+size_t conclave_name_end(const void *name, size_t length, char end[CONCLAVE_NAME_MAX]) {
+    return range_name_end(name, length, end);
+}
+
+enum conclave_status conclave_time_start(conclave_t *handle, conclave_done_fn done, void *context) {
+    return handle_start(handle, &(struct engine_call){.op = WIRE_OP_BARRIER}, done, context);
 }

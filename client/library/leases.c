@@ -2,12 +2,6 @@
 #include "base.h"
 #include "handle.h"
 
-enum conclave_status conclave_lease_grant_start(conclave_t *handle, uint64_t ttl_ms,
-                                                conclave_done_fn done, void *context) {
-    struct engine_call call = {.op = WIRE_OP_LEASE_GRANT, .ttl_ms = ttl_ms};
-    return handle_start(handle, &call, done, context);
-}
-
 enum conclave_status conclave_lease_grant_with_start(conclave_t *handle,
                                                      const struct conclave_lease_options *options,
                                                      conclave_done_fn done, void *context) {
@@ -57,8 +51,12 @@ static enum conclave_status start_keeping(conclave_t *handle,
                                           const struct engine_lease_options *keep,
                                           conclave_done_fn done, void *context) {
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
+    char error[CONCLAVE_ERROR_BYTES];
+    if (handle->revoker && keep->lease == 0 && revoker_start(handle, error) != CONCLAVE_OK)
+        return CONCLAVE_SYSTEM;
     struct handle_target target;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
+    handle->has_had_lease = true;
     if (target.call) target.call->gain = keep->lease ? QUEUE_GAIN_ADOPTION : QUEUE_GAIN_LEASE;
     return handle_started(
         handle, &target,
@@ -111,6 +109,16 @@ enum conclave_status conclave_lease_forget(conclave_t *handle, uint64_t lease) {
     handle_enter(handle);
     bool kept = engine_lease_forget(handle->engine, handle_now_ns(), lease);
     return kept ? CONCLAVE_OK : CONCLAVE_NO_LEASE;
+}
+
+// It takes no turn, which would wait for a callback.
+void conclave_watchdog(conclave_t *handle, uint32_t limit_ms) {
+    uint64_t now_ns = handle_now_ns();
+    conclave_t *each = handle;
+    do {
+        atomic_store(&each->alive_ns, now_ns);
+        atomic_store(&each->watchdog_ms, limit_ms);
+    } while ((each = each->next) != handle);
 }
 
 uint64_t conclave_lease_remaining_ms(const conclave_t *handle, uint64_t lease) {

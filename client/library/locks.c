@@ -22,14 +22,6 @@ FLATTENED enum conclave_status handle_acquire(conclave_t *handle,
         handle, &target, engine_acquire(handle->engine, now_ns, acquire, target.done, target.call));
 }
 
-static enum conclave_status start_acquire(conclave_t *handle,
-                                          struct engine_acquire_options *acquire, const char *name,
-                                          conclave_done_fn done, void *context) {
-    if (!handle_take_name(name, &acquire->name_length)) return CONCLAVE_BAD_REQUEST;
-    acquire->name = name;
-    return handle_acquire(handle, acquire, done, context);
-}
-
 OUT_OF_LINE static void tell_guard(const char *name, uint64_t token) {
     announce_release(name, token, GUARD_PATIENCE_MS);
 }
@@ -49,25 +41,6 @@ FLATTENED enum conclave_status handle_release(conclave_t *handle, uint8_t space,
         engine_release(handle->engine, handle_now_ns(), &release, target.done, target.call));
 }
 
-static enum conclave_status cancel_wait(conclave_t *handle, uint8_t space, const char *name,
-                                        uint64_t lease) {
-    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
-    uint32_t length;
-    if (!handle_take_name(name, &length)) return CONCLAVE_BAD_REQUEST;
-    handle_enter(handle);
-    uint16_t status = engine_cancel(handle->engine, handle_now_ns(), space, name, length, lease);
-    return (enum conclave_status)status;
-}
-
-static bool is_held(const conclave_t *handle, uint8_t space, const char *name, uint64_t *token) {
-    HANDLE_READ(handle);
-    uint32_t length;
-    if (!handle_take_name(name, &length) || !owner_is_here(&handle->owner)) return false;
-    uint64_t held = engine_held_token(handle->engine, handle_now_ns(), space, name, length);
-    if (token && held) *token = held;
-    return held != 0;
-}
-
 // Starts an operation that is a single request with a name.
 static enum conclave_status start_call(conclave_t *handle, struct engine_call call,
                                        const char *name, conclave_done_fn done, void *context) {
@@ -79,32 +52,6 @@ static enum conclave_status start_call(conclave_t *handle, struct engine_call ca
 }
 
 // ---------------------------------------------------------------- locks
-
-FLATTENED enum conclave_status conclave_lock_acquire_start(conclave_t *handle, const char *name,
-                                                           uint64_t lease, uint64_t wait_ms,
-                                                           conclave_done_fn done, void *context) {
-    struct engine_acquire_options acquire = {
-        .mode = WIRE_MODE_EXCLUSIVE, .lease = lease, .wait_ms = wait_ms};
-    return start_acquire(handle, &acquire, name, done, context);
-}
-
-enum conclave_status conclave_lock_share_start(conclave_t *handle, const char *name, uint64_t lease,
-                                               uint64_t wait_ms, conclave_done_fn done,
-                                               void *context) {
-    struct engine_acquire_options acquire = {
-        .mode = WIRE_MODE_SHARED, .lease = lease, .wait_ms = wait_ms};
-    return start_acquire(handle, &acquire, name, done, context);
-}
-
-enum conclave_status conclave_semaphore_acquire_start(conclave_t *handle, const char *name,
-                                                      uint32_t permits, uint64_t lease,
-                                                      uint64_t wait_ms, conclave_done_fn done,
-                                                      void *context) {
-    struct engine_acquire_options acquire = {
-        .mode = WIRE_MODE_PERMIT, .permits = (uint16_t)permits, .lease = lease, .wait_ms = wait_ms};
-    if (permits > UINT16_MAX) return CONCLAVE_BAD_REQUEST;
-    return start_acquire(handle, &acquire, name, done, context);
-}
 
 enum conclave_status handle_acquire_all(conclave_t *handle, const char *const *names,
                                         uint32_t count, uint64_t lease, uint64_t wait_ms,
@@ -129,17 +76,6 @@ enum conclave_status handle_acquire_all(conclave_t *handle, const char *const *n
     return handle_started(handle, &target,
                           engine_acquire_all(handle->engine, handle_now_ns(), list, bytes, lease,
                                              wait_ms, user, target.done, target.call));
-}
-
-enum conclave_status conclave_lock_acquire_all_start(conclave_t *handle, const char *const *names,
-                                                     uint32_t count, uint64_t lease,
-                                                     uint64_t wait_ms, conclave_done_fn done,
-                                                     void *context) {
-    return handle_acquire_all(handle, names, count, lease, wait_ms, NULL, done, context);
-}
-
-enum conclave_status conclave_lock_cancel(conclave_t *handle, const char *name, uint64_t lease) {
-    return cancel_wait(handle, WIRE_SPACE_LOCK, name, lease);
 }
 
 enum conclave_status conclave_lock_release_start(conclave_t *handle, const char *name,
@@ -180,33 +116,7 @@ enum conclave_status conclave_lock_queue_start(conclave_t *handle, const char *n
     return start_call(handle, call, name, done, context);
 }
 
-bool conclave_lock_held(const conclave_t *handle, const char *name, uint64_t *token) {
-    return is_held(handle, WIRE_SPACE_LOCK, name, token);
-}
-
 // ---------------------------------------------------------------- elections
-
-enum conclave_status conclave_campaign_start(conclave_t *handle, const char *name, uint64_t lease,
-                                             const struct conclave_campaign_options *options,
-                                             conclave_done_fn done, void *context) {
-    if (!SIZED_FITS(options)) return CONCLAVE_BAD_REQUEST;
-    struct engine_acquire_options acquire = {
-        .space = WIRE_SPACE_ELECTION,
-        .mode = (uint8_t)options->policy,
-        .priority = options->priority,
-        .value = options->value,
-        .value_length = (uint16_t)options->value_length,
-        .lease = lease,
-        .wait_ms = options->wait_ms,
-    };
-    if (options->value_length > CONCLAVE_VALUE_MAX) return CONCLAVE_TOO_LARGE;
-    return start_acquire(handle, &acquire, name, done, context);
-}
-
-enum conclave_status conclave_campaign_cancel(conclave_t *handle, const char *name,
-                                              uint64_t lease) {
-    return cancel_wait(handle, WIRE_SPACE_ELECTION, name, lease);
-}
 
 enum conclave_status conclave_proclaim_start(conclave_t *handle, const char *name, uint64_t token,
                                              const void *value, uint32_t value_length,
@@ -230,10 +140,6 @@ enum conclave_status conclave_leader_start(conclave_t *handle, const char *name,
                                            conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_LEADER};
     return start_call(handle, call, name, done, context);
-}
-
-bool conclave_leading(const conclave_t *handle, const char *name, uint64_t *token) {
-    return is_held(handle, WIRE_SPACE_ELECTION, name, token);
 }
 
 enum conclave_status conclave_election_check_start(conclave_t *handle, const char *name,

@@ -95,9 +95,14 @@ enum conclave_status conclave_queue_open(conclave_queue_t **result) {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     (void)pthread_once(&once, set_up);
     errno = setup_error;
-    conclave_queue_t *queue = *result = setup_error ? NULL : malloc(sizeof *queue);
-    if (!queue) return CONCLAVE_SYSTEM;
-    *queue = (conclave_queue_t){.mutex = PTHREAD_MUTEX_INITIALIZER, .fd = -1};
+    // With one chunk in use or spare, a loss gets through although the heap is full.
+    struct chunk *spare = setup_error ? NULL : malloc(sizeof *spare + CHUNK_BYTES);
+    conclave_queue_t *queue = *result = spare ? malloc(sizeof *queue) : NULL;
+    if (!queue) {
+        free(spare);
+        return CONCLAVE_SYSTEM;
+    }
+    *queue = (conclave_queue_t){.mutex = PTHREAD_MUTEX_INITIALIZER, .fd = -1, .spare = spare};
     lock_all();
     queue->next = all;
     all = queue;

@@ -30,6 +30,14 @@ static void flush(struct sealing *sealing) {
     sealing->sent = false;
 }
 
+// The dialer keeps a few frames for a new channel. They may have a change that must not be sent any
+// more. The engine repeats their other requests.
+static void drop_abandoned(struct sealing *sealing) {
+    uint64_t abandoned = engine_counter(sealing->engine, ENGINE_COUNT_CHANGES_ABANDONED);
+    if (abandoned != sealing->abandoned) dialer_drop_frames(sealing->dialer);
+    sealing->abandoned = abandoned;
+}
+
 // ---------------------------------------------------------------- the file
 
 // A file that is missing for a moment has not changed.
@@ -47,6 +55,22 @@ bool sealing_look_at_file(struct sealing *sealing) {
     sealing->grace_ns = sealing->now_ns + GRACE_NS;
     sealing->scheme->file_changed(sealing);
     return true;
+}
+
+static bool is_own_path(const char *path) {
+    static const char *const prefixes[] = {"/dev/fd/", "/dev/stdin", "/proc/self/"};
+    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
+        if (strncmp(path, prefixes[i], strlen(prefixes[i])) == 0) return true;
+    return access(path, F_OK) != 0; // the name of a kept text
+}
+
+const char *sealing_share_credentials(const struct sealing *sealing, int copy) {
+    if (!is_own_path(sealing->path)) return sealing->path;
+    char text[KEY_TEXT_BYTES], error[256];
+    ssize_t length = key_text_read(sealing->path, text, error);
+    if (length > 0) (void)!write(copy, text, (size_t)length); // its reader notices a failure
+    explicit_bzero(text, sizeof text);
+    return NULL;
 }
 
 // ---------------------------------------------------------------- timers
@@ -80,6 +104,7 @@ bool sealing_tick(struct sealing *sealing, uint64_t now_ns) {
         sealing->needed_ns = 0;
         return false;
     }
+    drop_abandoned(sealing);
     sealing->scheme->tick(sealing);
     flush(sealing);
     return false;
@@ -91,6 +116,7 @@ void sealing_send(struct sealing *sealing, uint64_t now_ns,
                   const struct engine_datagram *datagram) {
     struct engine_datagram out = *datagram;
     sealing->now_ns = sealing->needed_ns = now_ns;
+    drop_abandoned(sealing);
     if (now_ns >= sealing->review_ns) sealing->scheme->review(sealing);
     enum dialer_way way = sealing->scheme->seal(sealing, datagram);
     if (way == DIALER_SEALED) out.bytes = sealing->frame;
@@ -106,6 +132,7 @@ uint32_t sealing_receive(struct sealing *sealing, uint64_t now_ns,
     uint32_t kept = 0;
     sealing->now_ns = now_ns;
     sealing->sent = false;
+    drop_abandoned(sealing);
     // A denial must not reach a caller that has replaced the file before its call.
     if (engine_is_revoked(sealing->engine) && sealing_look_at_file(sealing))
         sealing->scheme->review(sealing);

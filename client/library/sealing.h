@@ -35,6 +35,10 @@ bool sealing_unshare(struct sealing *sealing);
 // Tells the nodes that the channels end. The caller flushes the transport.
 void sealing_leave(struct sealing *sealing, uint64_t now_ns);
 
+// For another process: returns the path of the credentials. NULL: only this process can read them,
+// as from a pipe, so it has written their text to the descriptor `copy`.
+const char *sealing_share_credentials(const struct sealing *sealing, int copy);
+
 uint64_t sealing_end_ns(const struct sealing *sealing); // of its tickets. UINT64_MAX: it has none
 const char *sealing_problem(const struct sealing *sealing); // a sentence, or NULL
 const char *sealing_counter_name(uint32_t index);           // NULL after the last one

@@ -61,11 +61,11 @@ static bool is_waiter(pthread_t waiter, pthread_t thread) {
 }
 
 // This may free the slot.
-static void give_up_keys(conclave_t *handle, struct handle_call *call) {
+static void give_up_call(conclave_t *handle, struct handle_call *call) {
     if (call->task)
         engine_give_up_task(call->task);
     else
-        engine_give_up_transfer(handle->engine, call);
+        engine_give_up_call(handle->engine, call);
 }
 
 void handle_drop_blocking(conclave_t *handle, pthread_t thread) {
@@ -74,7 +74,7 @@ void handle_drop_blocking(conclave_t *handle, pthread_t thread) {
         if (!is_waiter(call->waiter, thread)) continue;
         call->done = ignore_result;
         call->context = NULL;
-        give_up_keys(handle, call); // it may use the thread's memory
+        give_up_call(handle, call); // it may use the thread's memory
     }
     for (struct handle_watch *watch = handle->watches;
          watch < handle->watches + handle->watch_count; watch++) {
@@ -104,7 +104,7 @@ static bool abandon_call(conclave_t *handle, struct handle_call *call) {
     call->abandoned = true;
     (void)engine_give_up_claim(handle->engine, handle_now_ns(), call);
     if (call->gain == QUEUE_GAIN_ADOPTION) engine_give_up_lease(handle->engine, call);
-    if (call->done) give_up_keys(handle, call);
+    if (call->done) give_up_call(handle, call);
     return true;
 }
 

@@ -4,6 +4,8 @@
 #include "common/entry.h"
 #include "handle.h"
 
+#define QUORUM_CHECK_NS SECOND_NS
+
 #define SAME(name, wire) static_assert((int)CONCLAVE_##name == (int)WIRE_##wire, #name)
 SAME(SPACE_LOCK, SPACE_LOCK);
 SAME(SPACE_ELECTION, SPACE_ELECTION);
@@ -145,12 +147,57 @@ enum conclave_status conclave_watch_open(conclave_t *handle, const struct concla
     return CONCLAVE_OK;
 }
 
+static struct handle_watch *find_open(const conclave_t *handle, uint64_t id) {
+    return id && id != HANDLE_WATCH_CLOSING ? handle_find_watch(handle, id) : NULL;
+}
+
 enum conclave_status conclave_watch_close(conclave_t *handle, uint64_t id) {
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     handle_enter(handle);
-    struct handle_watch *slot =
-        id && id != HANDLE_WATCH_CLOSING ? handle_find_watch(handle, id) : NULL;
+    struct handle_watch *slot = find_open(handle, id);
     if (!slot) return CONCLAVE_NOT_FOUND;
     handle_close_watch(slot);
+    return CONCLAVE_OK;
+}
+
+// ---------------------------------------------------------------- silent clusters
+
+static bool is_open(const struct handle_watch *watch) {
+    return watch->id != 0 && watch->id != HANDLE_WATCH_CLOSING;
+}
+
+static void on_quorum_checked(void *context, const struct engine_result *answer) {
+    conclave_t *handle = context;
+    handle->quorum_check_ns = handle_now_ns() + QUORUM_CHECK_NS;
+    for (uint32_t i = 0; answer->status == ENGINE_TIMEOUT && i < handle->watch_count; i++) {
+        struct handle_watch *watch = &handle->watches[i];
+        if (!is_open(watch) || !watch->awaits_quorum) continue;
+        handle_close_watch(watch);
+        handle_end_watch(watch, ENGINE_TIMEOUT, 0);
+    }
+}
+
+// The answers to a watch prove nothing, because a node that is cut off gives them too. A read needs
+// a majority, and this one is the shortest.
+void handle_check_quorum(conclave_t *handle) {
+    const struct engine_call read = {.op = WIRE_OP_LEASE_TTL, .spare = true, .lease = 1};
+    bool is_needed = false;
+    for (uint32_t i = 0; i < handle->watch_count; i++) {
+        struct handle_watch *watch = &handle->watches[i];
+        is_needed |= watch->awaits_quorum = is_open(watch) && watch->requires_quorum;
+    }
+    uint64_t now_ns = handle_now_ns();
+    handle->quorum_check_ns = is_needed ? now_ns + QUORUM_CHECK_NS : 0;
+    if (is_needed &&
+        engine_start(handle->engine, now_ns, &read, on_quorum_checked, handle) == WIRE_OK)
+        handle->quorum_check_ns = UINT64_MAX;
+}
+
+enum conclave_status conclave_watch_require_quorum(conclave_t *handle, uint64_t id) {
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
+    struct handle_watch *slot = find_open(handle, id);
+    if (!slot) return CONCLAVE_NOT_FOUND;
+    slot->requires_quorum = true;
+    if (handle->quorum_check_ns == 0) handle->quorum_check_ns = handle_now_ns();
     return CONCLAVE_OK;
 }

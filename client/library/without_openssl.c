@@ -70,6 +70,10 @@ bool sealing_unshare(struct sealing *sealing) {
     return false;
 }
 
+const char *sealing_share_credentials(const struct sealing *sealing, int copy) {
+    return NULL;
+}
+
 uint64_t sealing_end_ns(const struct sealing *sealing) {
     return UINT64_MAX;
 }

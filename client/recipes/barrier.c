@@ -19,21 +19,25 @@
 #include "blocking.h"
 #include "recipe.h"
 
+static enum conclave_status create_key(conclave_t *handle, const char *name, uint64_t lease,
+                                       struct conclave_written *written) {
+    const struct conclave_write_options options = {.how = CONCLAVE_PUT_CREATE, .lease = lease};
+    return conclave_key_put(handle, name, recipe_length(name), NULL, 0, &options, written);
+}
+
 enum conclave_status conclave_barrier_set(conclave_t *handle, const char *name, uint64_t lease) {
-    struct conclave_put_options options = {.how = CONCLAVE_PUT_CREATE, .lease = lease};
-    return conclave_put(handle, name, NULL, 0, &options, NULL, NULL);
+    return create_key(handle, name, lease, NULL);
 }
 
 enum conclave_status conclave_barrier_lift(conclave_t *handle, const char *name) {
-    return conclave_delete(handle, name, 0, NULL);
+    return conclave_key_delete(handle, name, recipe_length(name), NULL, NULL);
 }
 
 static enum conclave_status is_lifted(conclave_t *handle, void *context) {
     const char *const *name = context;
-    struct conclave_key key;
-    char room[CONCLAVE_ROOM_BYTES];
-    enum conclave_status status = conclave_get(handle, *name, &key, room, sizeof room);
-    if (status == CONCLAVE_OK || status == CONCLAVE_TOO_LARGE) return CONCLAVE_QUEUED;
+    enum conclave_status status =
+        conclave_key_get(handle, *name, recipe_length(*name), CONCLAVE_READ_NO_VALUES, NULL);
+    if (status == CONCLAVE_OK) return CONCLAVE_QUEUED;
     return status == CONCLAVE_NOT_FOUND ? CONCLAVE_OK : status;
 }
 
@@ -62,42 +66,57 @@ static void init_barrier(struct barrier *barrier, const char *name, const char *
 // Counts all members, and those that entered before `round`.
 static enum conclave_status count_members(conclave_t *handle, const char *name, uint64_t round,
                                           uint64_t *all, uint64_t *older) {
-    struct conclave_key keys[CONCLAVE_LIST_MAX];
-    char room[CONCLAVE_ROOM_BYTES];
-    char prefix[CONCLAVE_NAME_MAX + 2];
-    char after[CONCLAVE_NAME_MAX + 1] = "";
-    uint32_t listed = 0;
-    uint64_t seen = 0;
+    char prefix[CONCLAVE_NAME_MAX + 2], after[CONCLAVE_NAME_MAX];
     strcpy(prefix, name);
     strcat(prefix, "/");
+    struct conclave_list_options members = {RECIPE_NAMED(prefix), .after = after,
+                                            .flags = CONCLAVE_READ_NO_VALUES};
+    uint32_t listed;
+    uint64_t seen = 0;
     *older = 0;
     do {
-        enum conclave_status status = conclave_range(
-            handle, prefix, after, true, keys, CONCLAVE_LIST_MAX, room, sizeof room, &listed, all);
+        const struct conclave_result *page;
+        enum conclave_status status = conclave_keys_list(handle, &members, &page);
+        listed = status == CONCLAVE_OK ? page->listed : 0;
+        if (status == CONCLAVE_OK) *all = page->count;
+        for (uint32_t i = 0; i < listed; i++) *older += page->entries[i].created < round;
+        if (listed) {
+            members.after_length = page->entries[listed - 1].name_length;
+            memcpy(after, page->entries[listed - 1].name, members.after_length);
+        }
+        conclave_free(page);
         if (status != CONCLAVE_OK) return status;
-        for (uint32_t i = 0; i < listed; i++) *older += keys[i].created < round;
-        if (listed) strcpy(after, keys[listed - 1].name);
         seen += listed;
     } while (listed && seen < *all);
     return CONCLAVE_OK;
 }
 
+// *succeeded: the conditions were true. It may be NULL.
+static enum conclave_status transact(conclave_t *handle, const struct conclave_step *steps,
+                                     size_t count, bool *succeeded) {
+    const struct conclave_result *result;
+    enum conclave_status status = conclave_transact(handle, steps, count, &result);
+    if (succeeded) *succeeded = status == CONCLAVE_OK && result->succeeded;
+    conclave_free(result);
+    return status;
+}
+
 // Ends this round, but not the next one.
 static enum conclave_status end_round(conclave_t *handle, const struct barrier *barrier,
                                       uint64_t round) {
-    struct conclave_txn txn = {0};
-    conclave_txn_if_revision(&txn, barrier->name, CONCLAVE_EQUAL, round);
-    conclave_txn_delete(&txn, barrier->name);
-    conclave_txn_delete(&txn, barrier->opening);
-    return conclave_txn_run(handle, &txn, NULL, NULL, 0, NULL, 0, NULL);
+    const struct conclave_step steps[] = {
+        {CONCLAVE_IF_MODIFIED, RECIPE_NAMED(barrier->name), .revision = round},
+        {CONCLAVE_DO_DELETE, RECIPE_NAMED(barrier->name)},
+        {CONCLAVE_DO_DELETE, RECIPE_NAMED(barrier->opening)},
+    };
+    return transact(handle, steps, sizeof steps / sizeof *steps, NULL);
 }
 
 // The open round. 0: there is none.
 static enum conclave_status find_round(conclave_t *handle, const char *name, uint64_t *round) {
-    struct conclave_key key;
-    char room[CONCLAVE_ROOM_BYTES];
-    enum conclave_status status = conclave_get(handle, name, &key, room, sizeof room);
-    *round = status == CONCLAVE_OK ? key.created : 0;
+    struct conclave_entry key;
+    enum conclave_status status = recipe_look_up(handle, name, &key);
+    *round = key.created;
     return status == CONCLAVE_NOT_FOUND ? CONCLAVE_OK : status;
 }
 
@@ -117,20 +136,19 @@ static enum conclave_status count_is_reached(conclave_t *handle, const struct ba
 }
 
 static enum conclave_status open_round(conclave_t *handle, struct barrier *barrier) {
-    struct conclave_put_options options = {.how = CONCLAVE_PUT_CREATE, .lease = barrier->lease};
-    struct conclave_txn txn = {0};
-    uint64_t opening = 0;
+    struct conclave_written opening = {0};
     bool opened = false;
     enum conclave_status status = count_is_reached(handle, barrier); // before writing anything
     if (status != CONCLAVE_OK) return status;
-    status = conclave_put(handle, barrier->opening, NULL, 0, &options, &opening, NULL);
+    status = create_key(handle, barrier->opening, barrier->lease, &opening);
     if (status != CONCLAVE_OK && status != CONCLAVE_CONFLICT) return status;
     status = count_is_reached(handle, barrier);
     if (status != CONCLAVE_OK) return status;
-    options.lease = 0;
-    conclave_txn_if_revision(&txn, barrier->opening, CONCLAVE_EQUAL, opening);
-    conclave_txn_put(&txn, barrier->name, NULL, 0, &options);
-    status = conclave_txn_run(handle, &txn, &opened, NULL, 0, NULL, 0, NULL);
+    const struct conclave_step steps[] = {
+        {CONCLAVE_IF_MODIFIED, RECIPE_NAMED(barrier->opening), .revision = opening.revision},
+        {CONCLAVE_DO_PUT, .how = CONCLAVE_PUT_CREATE, RECIPE_NAMED(barrier->name)},
+    };
+    status = transact(handle, steps, sizeof steps / sizeof *steps, &opened);
     if (status == CONCLAVE_OK && !opened) return CONCLAVE_QUEUED;      // a member has just given up
     bool there = status == CONCLAVE_OK || status == CONCLAVE_CONFLICT; // another member was faster
     return there ? find_our_round(handle, barrier) : status;
@@ -154,14 +172,13 @@ static enum conclave_status join_round(conclave_t *handle, void *context) {
 
 // Creates this member's key. If the reply was lost, a key under our lease must be this one.
 static enum conclave_status create_member_key(conclave_t *handle, struct barrier *barrier) {
-    struct conclave_put_options options = {.how = CONCLAVE_PUT_CREATE, .lease = barrier->lease};
-    struct conclave_key key;
-    char room[CONCLAVE_ROOM_BYTES];
-    enum conclave_status status =
-        conclave_put(handle, barrier->key, NULL, 0, &options, &barrier->entered, NULL);
+    struct conclave_written written = {0};
+    struct conclave_entry key;
+    enum conclave_status status = create_key(handle, barrier->key, barrier->lease, &written);
+    barrier->entered = written.revision;
     if (status == CONCLAVE_CANCELLED) return CONCLAVE_UNKNOWN;
     if (status != CONCLAVE_UNKNOWN || barrier->lease == 0) return status;
-    status = conclave_get(handle, barrier->key, &key, room, sizeof room);
+    status = recipe_look_up(handle, barrier->key, &key);
     if (status != CONCLAVE_OK || key.lease != barrier->lease) return CONCLAVE_UNKNOWN;
     barrier->entered = key.created;
     return CONCLAVE_OK;
@@ -171,12 +188,14 @@ static enum conclave_status create_member_key(conclave_t *handle, struct barrier
 // started.
 static enum conclave_status give_up(conclave_t *handle, struct barrier *barrier,
                                     enum conclave_status reason) {
-    struct conclave_txn txn = {0};
-    bool left = false;
-    conclave_txn_if_revision(&txn, barrier->name, CONCLAVE_LESS, barrier->entered);
-    conclave_txn_delete(&txn, barrier->key);
-    conclave_txn_delete(&txn, barrier->opening);
-    enum conclave_status status = conclave_txn_run(handle, &txn, &left, NULL, 0, NULL, 0, NULL);
+    const struct conclave_step steps[] = {
+        {CONCLAVE_IF_MODIFIED, .relation = CONCLAVE_LESS, RECIPE_NAMED(barrier->name),
+         .revision = barrier->entered},
+        {CONCLAVE_DO_DELETE, RECIPE_NAMED(barrier->key)},
+        {CONCLAVE_DO_DELETE, RECIPE_NAMED(barrier->opening)},
+    };
+    bool left;
+    enum conclave_status status = transact(handle, steps, sizeof steps / sizeof *steps, &left);
     if (status != CONCLAVE_OK) return CONCLAVE_UNKNOWN;
     if (left) return reason;
     return find_our_round(handle, barrier) == CONCLAVE_OK ? CONCLAVE_OK : CONCLAVE_UNKNOWN;
@@ -184,9 +203,8 @@ static enum conclave_status give_up(conclave_t *handle, struct barrier *barrier,
 
 // The member's key is deleted when its lease ends.
 static enum conclave_status check_member_key(conclave_t *handle, const struct barrier *barrier) {
-    struct conclave_key key;
-    char room[CONCLAVE_ROOM_BYTES];
-    enum conclave_status status = conclave_get(handle, barrier->key, &key, room, sizeof room);
+    struct conclave_entry key;
+    enum conclave_status status = recipe_look_up(handle, barrier->key, &key);
     bool gone =
         status == CONCLAVE_NOT_FOUND || (status == CONCLAVE_OK && key.created != barrier->entered);
     return gone ? CONCLAVE_LEASE_EXPIRED : CONCLAVE_OK;
@@ -231,14 +249,15 @@ enum conclave_status conclave_double_barrier_leave(conclave_t *handle, const cha
     RECIPE_INTERRUPTIBLE(handle);
     char key[CONCLAVE_NAME_MAX + 1];
     struct barrier barrier;
-    struct conclave_txn txn = {0};
     if (!recipe_member(key, name, member)) return blocking_refuse(CONCLAVE_BAD_REQUEST);
     init_barrier(&barrier, name, key);
     barrier.round = round;
     // A newer key belongs to another process, which took this name after our lease had ended.
-    conclave_txn_if_revision(&txn, key, CONCLAVE_LESS, round);
-    conclave_txn_delete(&txn, key);
-    enum conclave_status status = conclave_txn_run(handle, &txn, NULL, NULL, 0, NULL, 0, NULL);
+    const struct conclave_step steps[] = {
+        {CONCLAVE_IF_MODIFIED, .relation = CONCLAVE_LESS, RECIPE_NAMED(key), .revision = round},
+        {CONCLAVE_DO_DELETE, RECIPE_NAMED(key)},
+    };
+    enum conclave_status status = transact(handle, steps, sizeof steps / sizeof *steps, NULL);
     if (status != CONCLAVE_OK) return status == CONCLAVE_CANCELLED ? CONCLAVE_UNKNOWN : status;
     return recipe_wait(handle, name, true, wait_ms, all_have_left, &barrier);
 }

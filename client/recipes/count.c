@@ -7,41 +7,48 @@
 #include "blocking.h"
 #include "recipe.h"
 
-enum conclave_status conclave_count(conclave_t *handle, const char *name, int64_t *value) {
-    struct conclave_key key;
-    char room[CONCLAVE_ROOM_BYTES];
-    enum conclave_status status = conclave_get(handle, name, &key, room, sizeof room);
-    if (status != CONCLAVE_OK) return status == CONCLAVE_TOO_LARGE ? CONCLAVE_MISMATCH : status;
-    const char *text = key.value;
+static bool read_number(const struct conclave_entry *key, int64_t *value) {
+    const char *text = key->value; // NULL: it is large
+    if (!text || key->value_length == 0) return false;
     char *end;
     errno = 0;
     long long number = strtoll(text, &end, 10);
-    if (key.value_length == 0 || end != text + key.value_length || errno) return CONCLAVE_MISMATCH;
+    if (end != text + key->value_length || errno) return false;
     *value = number;
-    return CONCLAVE_OK;
+    return true;
+}
+
+enum conclave_status conclave_count(conclave_t *handle, const char *name, int64_t *value) {
+    const struct conclave_entry *key;
+    enum conclave_status status =
+        conclave_key_get(handle, name, recipe_length(name), CONCLAVE_READ_NO_LARGE, &key);
+    if (status == CONCLAVE_OK && !read_number(key, value)) status = CONCLAVE_MISMATCH;
+    conclave_free(key);
+    return status;
 }
 
 enum conclave_status conclave_latch_set(conclave_t *handle, const char *name, int64_t count) {
     char text[24];
     int length = snprintf(text, sizeof text, "%" PRId64, count);
-    struct conclave_put_options options = {.how = CONCLAVE_PUT_CREATE};
-    return conclave_put(handle, name, text, (uint32_t)length, &options, NULL, NULL);
+    const struct conclave_write_options options = {.how = CONCLAVE_PUT_CREATE};
+    return conclave_key_put(handle, name, recipe_length(name), text, (size_t)length, &options,
+                            NULL);
 }
 
 // If the latch does not exist yet, this must not create it: it would be below 0, and so open.
 enum conclave_status conclave_latch_count_down(conclave_t *handle, const char *name,
                                                int64_t *left) {
-    struct conclave_txn txn = {0};
-    struct conclave_txn_result result = {0};
-    char room[CONCLAVE_ROOM_BYTES];
-    bool counted = false;
-    conclave_txn_if_version(&txn, name, CONCLAVE_GREATER, 0);
-    conclave_txn_add(&txn, name, -1);
+    const struct conclave_step steps[] = {
+        {CONCLAVE_IF_VERSION, .relation = CONCLAVE_GREATER, RECIPE_NAMED(name), .version = 0},
+        {CONCLAVE_DO_ADD, RECIPE_NAMED(name), .addend = -1},
+    };
+    const struct conclave_result *result;
     enum conclave_status status =
-        conclave_txn_run(handle, &txn, &counted, &result, 1, room, sizeof room, NULL);
-    if (status != CONCLAVE_OK) return status;
-    if (counted && left) *left = result.sum;
-    return counted ? CONCLAVE_OK : CONCLAVE_NOT_FOUND;
+        conclave_transact(handle, steps, sizeof steps / sizeof *steps, &result);
+    if (status == CONCLAVE_OK && !result->succeeded) status = CONCLAVE_NOT_FOUND;
+    if (status == CONCLAVE_OK && left) *left = result->results[0].sum;
+    conclave_free(result);
+    return status;
 }
 
 static enum conclave_status latch_is_open(conclave_t *handle, void *context) {

@@ -27,6 +27,7 @@ static enum conclave_status take_page(struct conclave_follower *follower,
     if (follower->revision == 0) follower->revision = page->index;
     for (uint32_t i = 0; i < page->listed && !follower->stopped; i++) {
         const struct conclave_entry *key = &page->entries[i];
+        if (!key->value) return CONCLAVE_TOO_LARGE;
         const struct conclave_event event = entry_present(key, follower->space);
         bool wanted = follower->prefix || key->name_length == strlen(follower->name);
         if (wanted && key->modified <= follower->revision)
@@ -59,7 +60,8 @@ static enum conclave_status read_page(struct conclave_follower *follower) {
     bool decisions = follower->space == CONCLAVE_SPACE_DECISION;
     if (!decisions && !follower->prefix) { // a longer name may have a large value
         enum conclave_status started =
-            conclave_get_start(follower->handle, follower->name, on_page, follower);
+            conclave_key_get_start(follower->handle, follower->name, strlen(follower->name),
+                                   CONCLAVE_READ_NO_LARGE, on_page, follower);
         return started == CONCLAVE_OK ? CONCLAVE_QUEUED : started;
     }
     const struct engine_call call = {.op = WIRE_OP_RANGE,

@@ -7,25 +7,26 @@
 enum conclave_status conclave_group_join(conclave_t *handle, const char *group, const char *member,
                                          const void *value, uint32_t value_length, uint64_t lease) {
     char name[CONCLAVE_NAME_MAX + 1];
-    char room[CONCLAVE_ROOM_BYTES];
     if (!recipe_member(name, group, member) || lease == 0)
         return blocking_refuse(CONCLAVE_BAD_REQUEST);
-    struct conclave_put_options options = {.how = CONCLAVE_PUT_CREATE, .lease = lease};
+    // A large value would end the followers of the group.
+    if (value_length > CONCLAVE_VALUE_MAX) return blocking_refuse(CONCLAVE_TOO_LARGE);
+    struct conclave_write_options options = {.how = CONCLAVE_PUT_CREATE, .lease = lease};
     enum conclave_status status =
-        conclave_put(handle, name, value, value_length, &options, NULL, NULL);
+        conclave_key_put(handle, name, strlen(name), value, value_length, &options, NULL);
     if (status != CONCLAVE_CONFLICT) return status;
-    struct conclave_key key;
-    status = conclave_get(handle, name, &key, room, sizeof room);
+    struct conclave_entry key;
+    status = recipe_look_up(handle, name, &key);
     if (status != CONCLAVE_OK || key.lease != lease) return CONCLAVE_CONFLICT;
-    options = (struct conclave_put_options){.version = key.version, .lease = lease};
-    return conclave_put(handle, name, value, value_length, &options, NULL, NULL);
+    options = (struct conclave_write_options){.version = key.version, .lease = lease};
+    return conclave_key_put(handle, name, strlen(name), value, value_length, &options, NULL);
 }
 
 enum conclave_status conclave_group_leave(conclave_t *handle, const char *group,
                                           const char *member) {
     char name[CONCLAVE_NAME_MAX + 1];
     if (!recipe_member(name, group, member)) return blocking_refuse(CONCLAVE_BAD_REQUEST);
-    return conclave_delete(handle, name, 0, NULL);
+    return conclave_key_delete(handle, name, strlen(name), NULL, NULL);
 }
 
 struct group_wait {
@@ -36,10 +37,12 @@ struct group_wait {
 
 static enum conclave_status group_is_complete(conclave_t *handle, void *context) {
     struct group_wait *wait = context;
-    struct conclave_key key;
-    char room[CONCLAVE_ROOM_BYTES];
-    enum conclave_status status = conclave_range(handle, wait->prefix, "", true, &key, 1, room,
-                                                 sizeof room, NULL, &wait->members);
+    const struct conclave_list_options first = {RECIPE_NAMED(wait->prefix), .max = 1,
+                                                .flags = CONCLAVE_READ_NO_VALUES};
+    const struct conclave_result *page;
+    enum conclave_status status = conclave_keys_list(handle, &first, &page);
+    if (status == CONCLAVE_OK) wait->members = page->count;
+    conclave_free(page);
     return status == CONCLAVE_OK && wait->members < wait->count ? CONCLAVE_QUEUED : status;
 }
 

@@ -65,7 +65,7 @@ static void on_leader(void *context, const struct conclave_result *result) {
     struct conclave_observer *observer = context;
     observer->reading = false;
     if (observer->stopped) return;
-    if (result->status == CONCLAVE_TIMEOUT) { // no majority of nodes at present
+    if (result->status == CONCLAVE_TIMEOUT && !observer->requires_quorum) {
         read_leader(observer);
         return;
     }
@@ -82,6 +82,7 @@ static void on_leader(void *context, const struct conclave_result *result) {
         .context = observer,
     };
     observer->status = conclave_watch_open(observer->handle, &watch, &observer->watch);
+    if (observer->requires_quorum) conclave_observer_require_quorum(observer);
     bool changed = !is_known(observer, result);
     observer->known = true;
     set_leader(observer, result->token, result->lease, result->value, result->value_length);
@@ -113,6 +114,12 @@ conclave_observer_start(conclave_t *handle, const char *name, struct conclave_ob
     enum conclave_status status = conclave_leader_start(handle, name, on_leader, observer);
     observer->reading = status == CONCLAVE_OK;
     return status;
+}
+
+void conclave_observer_require_quorum(struct conclave_observer *observer) {
+    HANDLE_USE(observer->handle);
+    observer->requires_quorum = true;
+    if (observer->watch) (void)conclave_watch_require_quorum(observer->handle, observer->watch);
 }
 
 bool conclave_observer_stop(struct conclave_observer *observer) {

@@ -16,8 +16,10 @@ static void on_cancelled(void *context) {
 
 static enum conclave_status take(const struct permit *permit, const char *name, uint32_t count,
                                  uint64_t wait_ms) {
-    enum conclave_status status =
-        conclave_semaphore_acquire(permit->handle, name, count, permit->lease, wait_ms, NULL);
+    const struct conclave_grant_options options = {
+        .lease = permit->lease, .wait_ms = wait_ms, .kind = CONCLAVE_PERMIT, .permits = count};
+    struct conclave_grant grant; // never released: it ends with the lease
+    enum conclave_status status = conclave_grant_acquire(permit->handle, name, &options, &grant);
     if (status != CONCLAVE_OK) return status;
     // The lease was renewed while this call waited for the permit. The interval begins here.
     return conclave_lease_keepalive(permit->handle, permit->lease, NULL);

@@ -1,8 +1,20 @@
-// What the recipes share: they wait until a condition on some keys holds.
+// What the recipes share: short forms of the calls for keys, and a wait for a condition on keys.
 #ifndef CONCLAVE_RECIPE_H
 #define CONCLAVE_RECIPE_H
 
+#include <string.h>
+
 #include "conclave.h"
+
+// The library refuses the length 0, and so a name that is NULL.
+static inline size_t recipe_length(const char *name) {
+    return name ? strlen(name) : 0;
+}
+#define RECIPE_NAMED(text) .name = (text), .name_length = recipe_length(text)
+
+// Reads the revisions, the version and the lease of a key. They are 0 unless it returns CONCLAVE_OK.
+enum conclave_status recipe_look_up(conclave_t *handle, const char *name,
+                                    struct conclave_entry *key);
 
 // Checks the condition with blocking calls. CONCLAVE_OK: it holds. CONCLAVE_QUEUED: not yet. Any
 // other status ends the wait.

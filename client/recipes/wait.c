@@ -76,6 +76,17 @@ enum conclave_status recipe_wait(conclave_t *handle, const char *name, bool pref
     return status;
 }
 
+enum conclave_status recipe_look_up(conclave_t *handle, const char *name,
+                                    struct conclave_entry *key) {
+    const struct conclave_entry *copy;
+    enum conclave_status status =
+        conclave_key_get(handle, name, recipe_length(name), CONCLAVE_READ_NO_VALUES, &copy);
+    *key = copy ? *copy : (struct conclave_entry){0};
+    key->name = key->value = NULL;
+    conclave_free(copy);
+    return status;
+}
+
 bool recipe_member(char name[CONCLAVE_NAME_MAX + 1], const char *group, const char *member) {
     if (!group || !member || !group[0] || !member[0]) return false;
     int length = snprintf(name, CONCLAVE_NAME_MAX + 1, "%s/%s", group, member);

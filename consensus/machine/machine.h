@@ -268,6 +268,8 @@ uint64_t machine_closed_until(const struct machine *machine);
 // The highest id of a node that has run before a restore or a recovery. 0: there was none. Unlike a retired id,
 // such an id can be added again.
 uint16_t machine_former_nodes(const struct machine *machine);
+// The wire_log_size() of the smallest log of all members, by the last tick. 0: not known.
+uint16_t machine_log_size(const struct machine *machine);
 // For the same purpose: ends all leases, with their locks and keys.
 void machine_drop_leases(struct machine *machine);
 
@@ -332,6 +334,8 @@ uint64_t machine_hash(const struct machine *machine); // rolling hash of all ent
 // A hash of the whole state. It does not depend on slot numbers, which differ between nodes. This
 // is slow, so only tests use it.
 uint64_t machine_digest(const struct machine *machine);
+// For tests, between two entries: walks all locks, claims and leases. Returns what is wrong, or NULL.
+const char *machine_check_locks(const struct machine *machine);
 
 // ---------------------------------------------------------------- snapshots
 //

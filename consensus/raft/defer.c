@@ -1,14 +1,15 @@
 // Deferred followers. A commit needs only a majority, so a lone entry goes at once only to as many
 // followers as that takes: the *needed* ones. The others get their entries in batches. With three
-// nodes, a request then takes four datagrams instead of six.
+// nodes, a request then takes four datagrams instead of six. The same holds for a lone read, which
+// only the needed followers confirm.
 //
 // The needed followers are the voters that would start an election first (raft_turn_after()). So
 // the first candidate after a crash of the leader has the whole log.
 //
 // The leader times their acknowledgements. It defers only after several have come in time. One that
-// is late ends that at once, so a slow or dead follower delays one request by options.late_ns. A
-// read that needs a confirmation ends it too, and so do commands that overlap: they share their
-// datagrams anyway, and a follower that sleeps is slow to wake for each batch.
+// is late ends that at once, so a slow or dead follower delays one request by options.late_ns.
+// Commands that overlap end it too: they share their datagrams anyway, and a follower that sleeps
+// is slow to wake for each batch.
 //
 // A follower is deferred only while its replies allow it. A batch leaves when it is full, and with
 // each heartbeat and commit notice, so it needs no timer. Safety depends on none of this: to Raft,
@@ -30,9 +31,11 @@ void raft_choose_needed(struct raft *raft) {
     }
 }
 
-static bool needed_have(const struct raft *raft, uint64_t index) {
+static bool needed_have(const struct raft *raft, uint64_t index, uint64_t context) {
     for (const struct raft_peer *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++)
-        if (peer->needed && (peer->match & peer->quorum_mask) < index) return false;
+        if (peer->needed &&
+            ((peer->match & peer->quorum_mask) < index || peer->context_acked < context))
+            return false;
     return true;
 }
 
@@ -40,17 +43,19 @@ static bool needed_are_prompt(const struct raft *raft) {
     return raft->deferral.prompt_acks == RAFT_PROMPT_ACKS;
 }
 
-// One entry is timed at a time.
+// One entry or read is timed at a time.
 static void time_acks(struct raft *raft) {
     struct raft_deferral *deferral = &raft->deferral;
     if (deferral->timed != 0) {
         bool late = raft->now_ns >= deferral->late_ns;
         if (late && needed_are_prompt(raft)) RAFT_COUNT(raft, LATE_ACKS);
         if (late) deferral->prompt_acks = 0;
-        if (!needed_have(raft, deferral->timed)) return;
+        if (!needed_have(raft, deferral->timed, deferral->timed_context)) return;
         if (!late && !needed_are_prompt(raft)) deferral->prompt_acks++;
     }
-    deferral->timed = needed_have(raft, raft->log.last) ? 0 : raft->log.last;
+    deferral->timed_context = raft->read_first != raft->read_last ? raft->context_awaited : 0;
+    deferral->timed =
+        needed_have(raft, raft->log.last, deferral->timed_context) ? 0 : raft->log.last;
     deferral->late_ns = raft->now_ns + raft->options.late_ns;
 }
 
@@ -80,7 +85,7 @@ static bool batch_is_full(const struct raft *raft, const struct raft_peer *peer)
 // If the window takes only a part of a batch, the rest follows as soon as it can.
 bool raft_hold_batch(struct raft *raft, struct raft_peer *peer) {
     bool holds = peer->next > peer->released && peer->next <= raft->log.last &&
-                 peer->context_sent == raft->context && raft_defers(raft, peer) &&
+                 peer->context_sent >= raft->context_for_all && raft_defers(raft, peer) &&
                  !batch_is_full(raft, peer);
     if (holds && !peer->held) RAFT_COUNT(raft, BATCHES_DEFERRED);
     if (!holds) peer->released = raft->log.last;

@@ -51,8 +51,9 @@ static bool write_timeout_now(struct raft *raft, uint16_t peer, uint64_t last) {
 }
 
 static void send_timeout_now(struct raft *raft) {
-    if (write_timeout_now(raft, raft->transferee, raft->log.last))
-        raft->timeout_now_due_ns = raft->now_ns + raft->options.heartbeat_ns;
+    if (!write_timeout_now(raft, raft->transferee, raft->log.last)) return;
+    RAFT_COUNT_N(raft, VOTES_RESENT, raft->timeout_now_due_ns != UINT64_MAX);
+    raft->timeout_now_due_ns = raft->now_ns + raft->options.election_ns / RAFT_HURRY_PARTS;
 }
 
 // A leader that hears no majority may still be able to send. Its followers then have no reason to
@@ -84,6 +85,7 @@ void raft_on_timeout_now(struct raft *raft, uint64_t last) {
     bool has_whole_log = raft->log.last == last && raft->durable == last;
     if (raft->recovering || !raft_may_lead(raft) || !raft_hard_ready(raft) || !has_whole_log)
         return;
+    raft_hurry_election(raft);
     raft_start_election(raft);
     raft->timeout_now_received = true;
 }

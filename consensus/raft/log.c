@@ -17,6 +17,7 @@ void raft_log_init(struct raft_log *log, void *memory, uint32_t slot_count, uint
     memset(log, 0, sizeof *log);
     log->slot_count = slot_count;
     log->byte_count = byte_count;
+    log->limit = (struct raft_log_size){slot_count, byte_count};
     log->slots = memory;
     log->bytes = (uint8_t *)memory + slots_bytes(slot_count);
     raft_log_reset(log, 0, 0, 0);
@@ -42,14 +43,13 @@ bool raft_log_has_room(const struct raft_log *log, uint32_t entries, uint32_t by
     uint64_t used = log->last + 1 - log->first;
     // Padding and the gap at the end of the ring can take at most this.
     uint64_t worst = (uint64_t)bytes + 8ull * entries + RAFT_ENTRY_MAX;
-    return used + entries <= log->slot_count && log->head - log->tail + worst <= log->byte_count;
+    return used + entries <= log->limit.entries &&
+           log->head - log->tail + worst <= log->limit.bytes;
 }
 
-bool raft_log_leaves(const struct raft_log *log, uint32_t length, uint32_t entries,
-                     uint32_t bytes) {
+bool raft_log_would_fit(const struct raft_log *log, uint32_t length, struct raft_log_size size) {
     uint64_t end = next_position(log, PADDED(length)) + PADDED(length);
-    return log->last + 2 - log->first + entries <= log->slot_count &&
-           end - log->tail + bytes <= log->byte_count;
+    return log->last + 2 - log->first <= size.entries && end - log->tail <= size.bytes;
 }
 
 bool raft_log_append(struct raft_log *log, const struct raft_entry *entry) {
@@ -109,7 +109,7 @@ uint32_t raft_log_share(const struct raft_log *log, uint64_t after, uint32_t sca
     if (after >= log->last) return 0;
     uint64_t from = after < log->first ? log->first : after + 1;
     uint64_t tail = from == log->first ? log->tail : raft_log_slot_at(log, from)->position;
-    uint64_t by_slots = (log->last + 1 - from) * scale >> __builtin_ctz(log->slot_count);
-    uint64_t by_bytes = (log->head - tail) * scale >> __builtin_ctz(log->byte_count);
-    return (uint32_t)(by_slots > by_bytes ? by_slots : by_bytes);
+    uint64_t by_slots = (log->last + 1 - from) * scale >> __builtin_ctz(log->limit.entries);
+    uint64_t by_bytes = (log->head - tail) * scale >> __builtin_ctz(log->limit.bytes);
+    return (uint32_t)min_u64(max_u64(by_slots, by_bytes), scale);
 }

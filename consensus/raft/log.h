@@ -33,10 +33,11 @@ struct raft_log {
     uint32_t base_commands;
     uint32_t commands; // as in the slot of the last entry
     // Positions only grow. In the ring, they are taken modulo byte_count.
-    uint64_t head;       // end of the newest entry's bytes
-    uint64_t tail;       // start of the oldest entry's bytes
-    uint32_t slot_count; // power of two
-    uint32_t byte_count; // power of two
+    uint64_t head;              // end of the newest entry's bytes
+    uint64_t tail;              // start of the oldest entry's bytes
+    uint32_t slot_count;        // power of two
+    uint32_t byte_count;        // power of two
+    struct raft_log_size limit; // at most these two. Only raft_log_append() may exceed it
     struct raft_log_slot *slots;
     uint8_t *bytes;
 };
@@ -48,14 +49,14 @@ void raft_log_reset(struct raft_log *log, uint64_t index, uint64_t term, uint64_
 // Copies the entry, which must not be in the log itself. False: no room.
 bool raft_log_append(struct raft_log *log, const struct raft_entry *entry);
 bool raft_log_has_room(const struct raft_log *log, uint32_t entries, uint32_t bytes);
-// After an entry of `length`, would there still be room for so many entries and bytes?
-bool raft_log_leaves(const struct raft_log *log, uint32_t length, uint32_t entries, uint32_t bytes);
+// After an entry of `length`, would the log still fit into this size?
+bool raft_log_would_fit(const struct raft_log *log, uint32_t length, struct raft_log_size size);
 void raft_log_truncate(struct raft_log *log, uint64_t from);        // removes [from, last]
 void raft_log_compact(struct raft_log *log, uint64_t upto);         // removes [first, upto]
 uint64_t raft_log_term(const struct raft_log *log, uint64_t index); // 0: not in memory
 uint64_t raft_log_last_term(const struct raft_log *log);
 uint64_t raft_log_last_time_ns(const struct raft_log *log);
-// Part of the memory that the entries after `after` use, from 0 to `scale`.
+// Part of the limit that the entries after `after` use, from 0 to `scale`.
 uint32_t raft_log_share(const struct raft_log *log, uint64_t after, uint32_t scale);
 
 static inline struct raft_log_slot *raft_log_slot_at(const struct raft_log *log, uint64_t index) {

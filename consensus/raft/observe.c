@@ -66,6 +66,10 @@ bool raft_peer_recovering(const struct raft *raft, uint16_t node) {
     const struct raft_peer *peer = find_follower(raft, node);
     return peer != NULL && peer->recovering;
 }
+bool raft_peer_is_lossy(const struct raft *raft, uint16_t node) {
+    const struct raft_peer *peer = find_follower(raft, node);
+    return peer != NULL && raft_loss_is_high(&peer->loss);
+}
 bool raft_peer_has_batch(const struct raft *raft, uint16_t node) {
     const struct raft_peer *peer = find_follower(raft, node);
     return peer != NULL && peer->state == RAFT_PEER_REPLICATE && peer->held;
@@ -111,6 +115,11 @@ bool raft_leader_ready(const struct raft *raft) {
     return raft->role == WIRE_ROLE_LEADER && raft->commit >= raft->noop_index;
 }
 
+bool raft_commit_is_overdue(const struct raft *raft, uint64_t now_ns, uint64_t wait_ns) {
+    return now_ns - raft->commit_awaited_ns > wait_ns && raft->commit < raft->log.last &&
+           raft->role == WIRE_ROLE_LEADER;
+}
+
 bool raft_can_propose(const struct raft *raft, uint32_t entries, uint32_t bytes) {
     if (raft->role != WIRE_ROLE_LEADER || raft->transferee != 0 || bytes > RAFT_ENTRY_MAX * entries)
         return false;
@@ -122,10 +131,14 @@ bool raft_has_room(const struct raft *raft, uint32_t entries, uint32_t bytes) {
                              bytes + raft_noop_bytes(raft));
 }
 
+struct raft_log_size raft_log_limit(const struct raft *raft) {
+    return raft->log.limit;
+}
+
 uint32_t raft_log_usable(const struct raft *raft, uint32_t scale) {
     uint64_t bytes = raft_noop_bytes(raft) + 2 * RAFT_ENTRY_MAX;
-    uint64_t by_slots = (uint64_t)RAFT_NOOP_RESERVE * scale / raft->log.slot_count;
-    uint64_t by_bytes = bytes * scale / raft->log.byte_count;
+    uint64_t by_slots = (uint64_t)RAFT_NOOP_RESERVE * scale / raft->log.limit.entries;
+    uint64_t by_bytes = bytes * scale / raft->log.limit.bytes;
     return scale - (uint32_t)(by_slots > by_bytes ? by_slots : by_bytes);
 }
 
@@ -196,6 +209,10 @@ const char *raft_counter_name(enum raft_counter counter) {
         [RAFT_COUNT_PAUSES] = "pauses",
         [RAFT_COUNT_BATCHES_DEFERRED] = "batches_deferred",
         [RAFT_COUNT_LATE_ACKS] = "late_acks",
+        [RAFT_COUNT_STEPPED_DOWN_COMMIT] = "stepped_down_commit",
+        [RAFT_COUNT_EARLY_HEARTBEATS] = "early_heartbeats",
+        [RAFT_COUNT_MESSAGES_LOST] = "messages_lost",
+        [RAFT_COUNT_VOTES_RESENT] = "votes_resent",
     };
     return names[counter];
 }

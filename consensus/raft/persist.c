@@ -24,8 +24,10 @@ void raft_on_hard_state_durable(struct raft *raft, uint64_t sequence) {
         raft_ask_for_votes(raft);
         raft_count_votes(raft);
     }
-    if (raft->vote_pending != 0 && raft->vote_pending == raft->vote)
+    if (raft->vote_pending != 0 && raft->vote_pending == raft->vote) {
         raft_answer_vote(raft, raft->vote, WIRE_VOTE_GRANTED, raft->term);
+        if (raft->leader == 0) raft_reset_election_deadline(raft); // likewise for the candidate
+    }
     raft->vote_pending = 0;
 }
 

@@ -15,6 +15,13 @@ static bool power_of_two(uint32_t value) {
     return value != 0 && (value & (value - 1)) == 0;
 }
 
+static bool log_size_valid(const struct raft_options *options, struct raft_log_size size) {
+    uint32_t least_entries = 2 * RAFT_NOOP_RESERVE;
+    uint32_t least_bytes = 2 * RAFT_NOOP_RESERVE * (options->noop_length + 8u) + 4 * RAFT_ENTRY_MAX;
+    return power_of_two(size.entries) && power_of_two(size.bytes) &&
+           size.entries >= least_entries && size.bytes >= least_bytes;
+}
+
 static bool options_valid(const struct raft_options *options) {
     bool member = false;
     if (options->node_count < 1 || options->node_count > RAFT_NODES_MAX) return false;
@@ -24,10 +31,9 @@ static bool options_valid(const struct raft_options *options) {
         for (uint32_t j = 0; j < i; j++)
             if (options->nodes[i] == options->nodes[j]) return false;
     }
-    uint32_t least_entries = 2 * RAFT_NOOP_RESERVE;
-    uint32_t least_bytes = 2 * RAFT_NOOP_RESERVE * (options->noop_length + 8u) + 4 * RAFT_ENTRY_MAX;
-    return member && power_of_two(options->log_entries) && power_of_two(options->log_bytes) &&
-           options->log_entries >= least_entries && options->log_bytes >= least_bytes &&
+    return member &&
+           log_size_valid(options,
+                          (struct raft_log_size){options->log_entries, options->log_bytes}) &&
            options->heartbeat_ns > 0 && options->heartbeat_ns <= options->election_ns / 3 &&
            options->window_entries > 0 && options->noop_length <= RAFT_ENTRY_MAX;
 }
@@ -184,6 +190,13 @@ static bool append_proposal(struct raft *raft, const struct raft_event *event, b
     return true;
 }
 
+// A size that no node can have comes from a broken peer.
+static void limit_log(struct raft *raft, struct raft_log_size limit) {
+    if (!log_size_valid(&raft->options, limit)) return;
+    raft->log.limit = (struct raft_log_size){min_u32(limit.entries, raft->log.slot_count),
+                                             min_u32(limit.bytes, raft->log.byte_count)};
+}
+
 static void handle_event(struct raft *raft, const struct raft_event *event, bool *refused) {
     switch (event->type) {
     case RAFT_EVENT_MESSAGE:
@@ -241,17 +254,14 @@ static void handle_event(struct raft *raft, const struct raft_event *event, bool
     case RAFT_EVENT_DEFERRABLE:
         raft_on_deferrable(raft, event->deferrable);
         break;
+    case RAFT_EVENT_LIMIT_LOG:
+        limit_log(raft, event->log_limit);
+        break;
     case RAFT_EVENT_REMOVED:
         raft->removed = true;
         raft_become_follower(raft, raft->term, 0);
         break;
     }
-}
-
-// Without a log writer, entries count as durable at once.
-static void settle_in_memory(struct raft *raft) {
-    raft->durable = raft->log.last;
-    raft->persist_next = raft->log.last + 1;
 }
 
 void raft_step(struct raft *raft, uint64_t now_ns, const struct raft_event *events, uint32_t count,
@@ -283,7 +293,7 @@ void raft_step(struct raft *raft, uint64_t now_ns, const struct raft_event *even
     if (raft->suspicion.gone_term != 0) raft_on_leader_gone(raft);
     raft_tick(raft);
     if (raft->helps_recovery) raft_help_recovery(raft);
-    if (raft->options.memory) settle_in_memory(raft);
+    if (raft->options.memory) raft_settle_in_memory(raft);
     if (raft->floor_index != 0) raft_drop_floor(raft);
     raft_advance_commit(raft);
     raft_read_advance(raft);

@@ -98,6 +98,10 @@ static inline bool raft_log_end_before(struct raft_log_end a, struct raft_log_en
     return a.term != b.term ? a.term < b.term : a.index < b.index;
 }
 
+struct raft_log_size { // powers of two
+    uint32_t entries, bytes;
+};
+
 // ---------------------------------------------------------------- messages
 
 // The fields are those of the messages in conclave_wire.h.
@@ -132,6 +136,7 @@ struct raft_message {
             uint64_t last_index;
             uint64_t last_term;
             uint64_t context;
+            uint64_t offset; // only in replies: so many bytes have arrived
         } snapshot;
     };
 };
@@ -173,6 +178,11 @@ enum raft_event_type {
     RAFT_EVENT_LEADER_GONE,   // the process has ended. Ignored before raft_leader_overdue_ns()
 
     RAFT_EVENT_DEFERRABLE, // whether a leader may send this node its entries late: see defer.c
+
+    // Use no more of the log than this: the size of the smallest one in the cluster. A new leader
+    // commits nothing until a majority holds all its entries that are not known to be committed.
+    // After a restart, that can be its whole log.
+    RAFT_EVENT_LIMIT_LOG,
 };
 
 struct raft_keep {    // for followers that still need compacted entries, see backlog.c
@@ -207,6 +217,7 @@ struct raft_event {
         } snapshot;
         const struct wire_members *members;
         bool deferrable;
+        struct raft_log_size log_limit;
         struct {
             uint16_t peer;
         } transfer;
@@ -271,6 +282,9 @@ struct raft_effects {
 // of its own. It is longer than a client in the same data centre needs to send its next request.
 #define RAFT_NOTICE_DELAY_NS (400 * US_NS)
 
+// A node's resend_ns: a few round trips in a data centre. A longer one is learned.
+#define RAFT_RESEND_NS (100 * US_NS)
+
 // A leader defers followers after so many acknowledgements in a row have come in time (defer.c).
 #define RAFT_PROMPT_ACKS    8u
 #define RAFT_BATCH_COMMANDS 32u // that a deferred follower then gets together
@@ -283,8 +297,9 @@ struct raft_options {
     uint64_t election_ns;  // election timeout (3.4): followers wait one to two times this
     uint64_t heartbeat_ns; // at most a third of election_ns
     uint64_t answer_ns;    // that a leader has to answer a follower's question. 0: none is asked
-    uint64_t pause_ns; // a longer gap between two steps means that the node stood still. 0: never
-    uint64_t late_ns;  // an acknowledgement is late after this time. 0: no follower is deferred
+    uint64_t pause_ns;  // a longer gap between two steps means that the node stood still. 0: never
+    uint64_t late_ns;   // an acknowledgement is late after this time. 0: no follower is deferred
+    uint64_t resend_ns; // the shortest timeout for a follower's reply (loss.c). 0: there is none
     uint32_t log_entries;    // in memory; a power of two
     uint32_t log_bytes;      // in memory; a power of two, at least 4 * RAFT_ENTRY_MAX
     uint32_t window_entries; // commands that a peer may have not acknowledged yet
@@ -361,7 +376,8 @@ struct raft_entry raft_entry_at(const struct raft *raft, uint64_t index); // in 
 uint64_t raft_term_at(const struct raft *raft, uint64_t index);           // 0: not known
 // The commands in the entries after `after`, up to `last`. Compacted entries count as one each.
 uint64_t raft_commands(const struct raft *raft, uint64_t after, uint64_t last);
-// The part of the log's memory that the entries after `after` use, 0 to `scale`. The caller takes a
+struct raft_log_size raft_log_limit(const struct raft *raft); // see RAFT_EVENT_LIMIT_LOG
+// The part of that limit that the entries after `after` use, 0 to `scale`. The caller takes a
 // snapshot when the entries after the last snapshot use too much.
 uint32_t raft_log_used(const struct raft *raft, uint64_t after, uint32_t scale);
 uint32_t raft_log_usable(const struct raft *raft, uint32_t scale); // beyond this, proposals fail
@@ -371,6 +387,8 @@ bool raft_has_room(const struct raft *raft, uint32_t entries, uint32_t bytes);
 bool raft_can_propose(const struct raft *raft, uint32_t entries, uint32_t bytes);
 // Leader: has it committed an entry of its own term? From then on the state machine is current.
 bool raft_leader_ready(const struct raft *raft);
+// Leader: have entries waited for longer than wait_ns, in which nothing was committed?
+bool raft_commit_is_overdue(const struct raft *raft, uint64_t now_ns, uint64_t wait_ns);
 // Leader: the node to which it is transferring leadership; 0: none. Meanwhile it refuses proposals.
 // The transfer ends when another node leads, or after an election timeout.
 uint16_t raft_transferee(const struct raft *raft);
@@ -404,6 +422,8 @@ uint32_t raft_peer_bit(const struct raft *raft, uint16_t node);
 bool raft_peer_answers(const struct raft *raft, uint16_t node, uint64_t now_ns);
 bool raft_peer_works(const struct raft *raft, uint16_t node, uint64_t now_ns);
 
+// Leader: have 1 % or more of its recent messages to this member, or of the replies, been lost?
+bool raft_peer_is_lossy(const struct raft *raft, uint16_t node);
 bool raft_peer_has_batch(const struct raft *raft, uint16_t node); // leader: it holds entries back
 bool raft_is_deferrable(const struct raft *raft); // by the last RAFT_EVENT_DEFERRABLE
 bool raft_is_deferred(const struct raft *raft);   // follower: no commit waits for this node
@@ -444,7 +464,11 @@ enum raft_counter {
     RAFT_COUNT_LEADERS_GONE,
     RAFT_COUNT_PAUSES,
     RAFT_COUNT_BATCHES_DEFERRED,
-    RAFT_COUNT_LATE_ACKS, // that have ended the deferring of followers
+    RAFT_COUNT_LATE_ACKS,           // that have ended the deferring of followers
+    RAFT_COUNT_STEPPED_DOWN_COMMIT, // a majority answered, but stored nothing
+    RAFT_COUNT_EARLY_HEARTBEATS,
+    RAFT_COUNT_MESSAGES_LOST, // to a follower or from it. Several in a row count as one
+    RAFT_COUNT_VOTES_RESENT,  // times that requests for votes, or TimeoutNow, were repeated
     RAFT_COUNTERS
 };
 uint64_t raft_counter(const struct raft *raft, enum raft_counter counter);

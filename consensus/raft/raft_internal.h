@@ -7,6 +7,7 @@
 //   leadership_transfer.c   TimeoutNow                   recovery.c     nodes that have lost data
 //   invariants.c            checks after every step      observe.c      what callers can query
 //   members.c               changes of members           defer.c        followers that get batches
+//   loss.c                  lost messages
 #ifndef CONCLAVE_RAFT_INTERNAL_H
 #define CONCLAVE_RAFT_INTERNAL_H
 
@@ -28,9 +29,15 @@
 // So are terms that are further ahead than this. No node misses so many elections.
 #define RAFT_TERM_JUMP (1ull << 32)
 
-// The disk is stalled if a write makes no progress for this many election timeouts. A leader then
-// steps down. If its followers commit without it, it hands over after one timeout already.
-#define RAFT_DISK_STALL_TIMEOUTS 10u
+// A write or a commit has stalled if it makes no progress for this many election timeouts. A leader
+// then steps down. If its followers commit without its disk, it hands over after one timeout.
+#define RAFT_STALL_TIMEOUTS 10u
+// Another leader would not help if all disks are slow. So a leader waits longer, by this many times
+// the time that a commit is known to take.
+#define RAFT_STALL_COMMITS 4u
+#define RAFT_COMMIT_NS_MAX (15 * SECOND_NS)
+// After it has stepped down for a commit, the other nodes get this many timeouts to elect another.
+#define RAFT_YIELD_TIMEOUTS 4u
 // A node with a stalled disk starts no election for this many election timeouts. After that it may
 // be the only node that can win. And if its log is full, only as leader can it make room.
 #define RAFT_DELAY_TIMEOUTS 10u
@@ -38,6 +45,9 @@
 // Longer election timeouts are not needed. An election includes two synced writes, one after the
 // other. Most take less than a millisecond, but on common disks one in a thousand takes 20 ms.
 #define RAFT_ELECTION_NS_ENOUGH (100 * MS_NS)
+
+// After the loss of a leader, a lost request for a vote costs this part of an election timeout.
+#define RAFT_HURRY_PARTS 64u
 
 // The clocks of two machines run apart by at most one part in 1000 (docs/reference/semantics.md).
 #define RAFT_CLOCK_RATES 1000u
@@ -50,24 +60,39 @@ enum raft_peer_state {
     RAFT_PEER_SNAPSHOT,  // the peer needs entries that this node has compacted
 };
 
+struct raft_loss {          // see loss.c
+    uint64_t due_ns;        // of the next early heartbeat. UINT64_MAX: none
+    uint64_t timeout_ns[2]; // by awaits_disk
+    uint64_t check_context; // a message was lost if the next reply returns this one. 0: none
+    uint64_t sent, lost;    // recently
+    uint8_t backoff;        // the timeout is doubled so many times
+    bool awaits_disk;       // the awaited reply comes only after a write
+    bool suspected;         // of a loss, which is not counted yet
+};
+
 // What a leader knows of another node.
 struct raft_peer {
     uint16_t id;
     uint8_t number; // of its bit in raft_effects
     bool votes;     // otherwise it is a learner
     enum raft_peer_state state;
-    bool probe_sent;    // PROBE: waits for the reply
-    uint64_t next;      // nextIndex: first entry to send
-    uint64_t match;     // matchIndex: the peer has all entries up to here on its disk
-    uint64_t received;  // and up to here in memory, by its last reply
-    uint64_t heard_ns;  // time of its last reply to a new context
-    bool vote_answered; // in the election that this node has started
+    bool probe_sent;          // PROBE: waits for the reply
+    uint64_t next;            // nextIndex: first entry to send
+    uint64_t match;           // matchIndex: the peer has all entries up to here on its disk
+    uint64_t received;        // and up to here in memory, by its last reply
+    uint64_t heard_ns;        // time of its last reply to a new context
+    uint64_t snapshot_offset; // in its last reply to a chunk
+    bool vote_answered;       // in the election that this node has started
     bool vote_granted;
 
     // Contexts number heartbeats and reads; see struct raft.
     uint64_t context_sent;
     uint64_t context_acked;
-    uint64_t match_context; // the leader's own context when the peer last confirmed `match`
+    uint64_t match_context;  // the leader's own context when the peer last confirmed `match`
+    uint64_t resend_context; // first of the messages since `next` has last gone back
+
+    uint32_t window_cut; // commands that losses have taken off its window: see replicate.c
+    struct raft_loss loss;
 
     uint64_t promise_until_ns; // the peer votes for no other node until then, by this node's clock
 
@@ -100,15 +125,16 @@ struct raft_suspicion {      // see suspicion.c
     uint64_t overdue_ns;     // of the leader's answer. 0: it owes none
     uint64_t ask_ns;         // no further question before this time
     uint64_t gone_term;      // of this step's RAFT_EVENT_LEADER_GONE, or 0
-    uint64_t hurry_until_ns; // the leader is gone, so votes are requested more often
+    uint64_t hurry_until_ns; // the leader is lost, so votes are requested more often
 };
 
-struct raft_deferral {    // see defer.c
-    uint64_t timed;       // leader: the entry that the needed followers have to acknowledge, or 0
-    uint64_t late_ns;     // their deadline
-    uint32_t prompt_acks; // in a row, up to RAFT_PROMPT_ACKS
-    bool allowed;         // follower: see RAFT_EVENT_DEFERRABLE
-    bool told;            // the leader's last message had WIRE_APPEND_DEFERRED
+struct raft_deferral {      // see defer.c
+    uint64_t timed;         // leader: the entry that the needed followers have to acknowledge, or 0
+    uint64_t timed_context; // and the context
+    uint64_t late_ns;       // their deadline
+    uint32_t prompt_acks;   // in a row, up to RAFT_PROMPT_ACKS
+    bool allowed;           // follower: see RAFT_EVENT_DEFERRABLE
+    bool told;              // the leader's last message had WIRE_APPEND_DEFERRED
 };
 
 struct raft {
@@ -135,6 +161,7 @@ struct raft {
     uint64_t patient_until_ns;     // see raft_resume()
     uint64_t election_deadline_ns; // followers and candidates start an election then
     uint64_t vote_resend_ns;       // candidates ask again then
+    uint64_t candidate_since_ns;   // when this node last started an election
     uint64_t elections_delayed_ns; // when a stalled disk began to delay elections; 0: it does not
     uint64_t heartbeat_due_ns;
     uint64_t notice_due_ns; // of a commit: see replicate.c
@@ -153,6 +180,7 @@ struct raft {
     uint64_t match_reported; // in the last reply
     uint64_t context_seen;   // the newest in this term; the next reply returns it
     uint64_t prev_seen;      // prev_index of the last append
+    bool leader_lags;        // its last append had a lower commit index than this node
     bool reply_owed;         // reply in this step, even without new durable entries
     uint16_t vote_pending;   // candidate that gets this node's vote when the vote is on disk
 
@@ -171,7 +199,12 @@ struct raft {
     uint64_t time_base_ns; // cluster time at led_since_ns
     uint64_t noop_index;   // the first entry of this leader's term
     uint64_t context;      // counts heartbeats and read batches. Peers return the newest they got
+    uint64_t context_for_all;           // of the newest heartbeat or commit notice
+    uint64_t context_awaited;           // of the newest read batch or commit notice
     uint64_t commit_ns, commit_context; // when the commit index last rose
+    uint64_t commit_awaited_ns;         // that time, or when an entry came to a committed log
+    uint64_t catch_up_ns;               // when a voter that lags behind has last stored more
+    uint64_t commit_takes_ns;           // an estimate, see timers.c
     bool helps_recovery;                // a peer was recovering at some time in this term
     bool lease_disabled; // TimeoutNow was sent, so promises of this term do not hold any more
     struct raft_heartbeat heartbeats[RAFT_HEARTBEATS]; // ring
@@ -229,6 +262,11 @@ raft_majority_value(const struct raft *raft, uint64_t own,
 static inline bool raft_hard_ready(const struct raft *raft) {
     return raft->hard_durable == raft->hard_sequence;
 }
+// Without a log writer, entries count as durable at once.
+static inline void raft_settle_in_memory(struct raft *raft) {
+    raft->durable = raft->log.last;
+    raft->persist_next = raft->log.last + 1;
+}
 static inline uint32_t raft_noop_bytes(const struct raft *raft) { // that RAFT_NOOP_RESERVE needs
     return RAFT_NOOP_RESERVE * (raft->options.noop_length + 8u);
 }
@@ -277,6 +315,7 @@ void raft_become_follower(struct raft *raft, uint64_t term, uint16_t leader);
 void raft_become_leader(struct raft *raft);
 void raft_start_prevote(struct raft *raft);
 void raft_start_election(struct raft *raft);
+void raft_resume_election(struct raft *raft); // a pre-candidate has got a late vote
 // Waits for another election timeout, because another node may be able to lead.
 void raft_postpone_election(struct raft *raft);
 void raft_ask_for_vote(struct raft *raft, uint16_t peer, uint32_t flags);
@@ -290,6 +329,7 @@ void raft_resume(struct raft *raft,
 void raft_tick(struct raft *raft);
 void raft_reset_election_deadline(struct raft *raft);
 void raft_hear_leader(struct raft *raft, uint16_t leader); // the leader has sent a valid message
+void raft_overtake_candidate(struct raft *raft);           // a follower whose leader is silent
 bool raft_disk_stalled(const struct raft *raft);
 bool raft_could_campaign(const struct raft *raft);
 struct raft_turn { // of this node among the voters, in the order of the ids after the leader's
@@ -300,6 +340,7 @@ struct raft_turn raft_turn_after(const struct raft *raft, uint16_t leader);
 // suspicion.c
 void raft_suspect_leader(struct raft *raft, bool tells_others);
 void raft_on_leader_gone(struct raft *raft);
+void raft_hurry_election(struct raft *raft); // the cluster has just lost its leader
 uint64_t raft_vote_interval_ns(const struct raft *raft);
 
 // recv_*.c
@@ -332,6 +373,23 @@ uint64_t raft_ack_deadline_ns(const struct raft *raft);
 bool raft_defers(const struct raft *raft, const struct raft_peer *peer);
 bool raft_hold_batch(struct raft *raft, struct raft_peer *peer); // true: send it nothing now
 void raft_on_deferrable(struct raft *raft, bool deferrable);
+
+// loss.c
+void raft_begin_loss(const struct raft *raft, struct raft_loss *loss);
+void raft_begin_early_heartbeat(struct raft *raft, struct raft_loss *loss); // the caller sends it
+// Call this for each reply to AppendEntries, before it changes the peer's progress.
+void raft_review_reply(struct raft *raft, struct raft_peer *peer, const struct raft_message *reply);
+void raft_age_losses(struct raft *raft); // with each heartbeat
+bool raft_loss_is_high(const struct raft_loss *loss);
+// A request, a read or a watcher waits for the peer's reply. Ordinary heartbeats limit the wait.
+static inline void raft_await_reply(const struct raft *raft, struct raft_loss *loss,
+                                    bool awaits_disk) {
+    uint64_t timeout_ns = loss->timeout_ns[awaits_disk] << loss->backoff;
+    if (timeout_ns >= raft->options.heartbeat_ns || raft->now_ns + timeout_ns >= loss->due_ns)
+        return;
+    loss->due_ns = raft->now_ns + timeout_ns;
+    loss->awaits_disk = awaits_disk;
+}
 
 // read.c
 void raft_read_request(struct raft *raft);

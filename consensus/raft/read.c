@@ -62,6 +62,7 @@ static uint64_t acked_context(const struct raft_peer *peer) {
 
 void raft_read_advance(struct raft *raft) {
     if (raft->role != WIRE_ROLE_LEADER) return;
+    if (raft->reads_waiting == 0 && raft->read_first == raft->read_last) return;
     bool room = raft->read_last - raft->read_first < RAFT_READ_BATCHES;
     bool leased = has_lease(raft);
     uint32_t count = raft->reads_waiting;
@@ -74,7 +75,10 @@ void raft_read_advance(struct raft *raft) {
         batch->count = count;
         raft->reads_waiting = 0;
         if (leased) RAFT_COUNT_N(raft, READS_BY_LEASE, count);
-        if (!leased) raft->deferral.prompt_acks = 0; // all followers stay awake for reads
+        if (!leased) raft->context_awaited = raft->context;
+        // Reads that overlap share their datagrams anyway, as commands do (defer.c).
+        if (!leased && (count > 1 || raft->read_last - raft->read_first > 1))
+            raft->deferral.prompt_acks = 0;
     }
     uint64_t confirmed =
         leased ? raft->context : raft_majority_value(raft, raft->context, acked_context);

@@ -1,8 +1,8 @@
 // A follower receives AppendEntries (thesis 3.5).
 //
-// It sends one reply per step, which acknowledges the entries that are on its disk. A rejection is
-// sent at once, with a hint where the logs may match. Messages may be late, repeated or reordered,
-// so entries are truncated only if they conflict with the leader's.
+// It sends one reply per step and context, which acknowledges the entries that are on its disk. A
+// rejection is sent at once, with a hint where the logs may match. Messages may be late, repeated
+// or reordered, so entries are truncated only if they conflict with the leader's.
 #include "raft_internal.h"
 
 static void reject_append(struct raft *raft, const struct raft_message *message, uint64_t hint) {
@@ -31,12 +31,15 @@ static uint64_t skip_conflicting_term(const struct raft *raft, uint64_t index) {
 //
 // Entries of earlier terms must fit as well, because they precede that no-op. There can be more of
 // them than usual: if the newest snapshot is damaged, a node restores an older one and a longer
-// log. So they may use all but an eighth of the reserve.
+// log. So they may use all but an eighth of the reserve, and ignore RAFT_EVENT_LIMIT_LOG.
 static bool append_entry(struct raft *raft, const struct raft_entry *entry, uint64_t leader_term) {
-    bool noop = entry->type == RAFT_ENTRY_NOOP;
-    uint32_t part = entry->term < leader_term ? 8 : 1;
-    return (noop || raft_log_leaves(&raft->log, entry->length, RAFT_NOOP_RESERVE / part,
-                                    raft_noop_bytes(raft) / part)) &&
+    const struct raft_log *log = &raft->log;
+    struct raft_log_size room = {log->limit.entries - RAFT_NOOP_RESERVE,
+                                 log->limit.bytes - raft_noop_bytes(raft)};
+    if (entry->term < leader_term)
+        room = (struct raft_log_size){log->slot_count - RAFT_NOOP_RESERVE / 8,
+                                      log->byte_count - raft_noop_bytes(raft) / 8};
+    return (entry->type == RAFT_ENTRY_NOOP || raft_log_would_fit(log, entry->length, room)) &&
            raft_append(raft, entry);
 }
 
@@ -102,6 +105,7 @@ static void accept_append(struct raft *raft, const struct raft_message *message)
         raft_end_recovery(raft);
 
     raft->prev_seen = message->append.prev_index;
+    raft->leader_lags = message->append.commit < raft->commit;
     raft->deferral.told = (message->flags & WIRE_APPEND_DEFERRED) != 0;
     // New entries are acknowledged when they are on disk. Reply at once to a new context (heartbeat
     // or read), and to repeated entries, whose first reply was probably lost.
@@ -141,6 +145,11 @@ void raft_recv_append(struct raft *raft, const struct raft_message *message) {
         reject_append(raft, message, skip_conflicting_term(raft, prev));
         return;
     }
+    // The leader takes a reply that is left out for a lost one (loss.c).
+    if (message->append.context > raft->context_seen) {
+        if (raft->options.memory) raft_settle_in_memory(raft);
+        raft_flush_follower(raft);
+    }
     accept_append(raft, message);
 }
 
@@ -160,6 +169,10 @@ void raft_flush_follower(struct raft *raft) {
     reply->append_reply.match = match;
     reply->append_reply.hint = raft->leader_match;
     reply->append_reply.prev = raft->prev_seen;
+    if (raft->leader_lags) {
+        reply->flags |= WIRE_APPEND_COMMITTED;
+        reply->append_reply.prev = raft->commit;
+    }
     reply->append_reply.context = raft->context_seen;
     if (raft->options.lease_reads)
         reply->append_reply.promise_us = (uint32_t)(raft->options.election_ns / 1000);

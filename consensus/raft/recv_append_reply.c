@@ -14,8 +14,9 @@ static void on_rejected(struct raft *raft, struct raft_peer *peer,
     // Only the reply to the newest message shows where to continue. Other replies were overtaken.
     bool current = message->append_reply.prev + 1 == peer->next;
     if (peer->state == RAFT_PEER_REPLICATE)
-        current =
-            message->append_reply.prev >= peer->match && message->append_reply.prev < peer->next;
+        current = message->append_reply.prev >= peer->match &&
+                  message->append_reply.prev < peer->next &&
+                  message->append_reply.context >= peer->resend_context;
     if (peer->state == RAFT_PEER_SNAPSHOT || !current) {
         RAFT_COUNT(raft, STALE_MESSAGES);
         return;
@@ -32,13 +33,18 @@ static void on_rejected(struct raft *raft, struct raft_peer *peer,
             return;
         }
         peer->match = hint;
+        peer->state = RAFT_PEER_PROBE;
         if (!peer->recovering) { // the peer does not know that it has lost data
             RAFT_COUNT(raft, PEERS_OUTDATED);
             raft->effects->outdated_peers |= 1u << peer->number;
         }
     }
     RAFT_COUNT(raft, APPENDS_RESENT);
-    peer->state = RAFT_PEER_PROBE;
+    if (peer->state == RAFT_PEER_REPLICATE) { // a gap: the logs match before it
+        peer->window_cut += (raft->options.window_entries - peer->window_cut) / 2;
+        peer->loss.suspected = true;
+        peer->resend_context = ++raft->context; // more rejections of this gap may be on their way
+    }
     peer->probe_sent = false;
     peer->next = hint + 1;
 }
@@ -63,11 +69,19 @@ void raft_recv_append_reply(struct raft *raft, const struct raft_message *messag
     }
     raft_peer_heard(raft, peer, message->append_reply.context);
     raft_note_promise(raft, peer, message);
+    raft_review_reply(raft, peer, message);
     peer->deferrable = (message->flags & WIRE_APPEND_DEFERRABLE) != 0;
     if (message->flags & WIRE_APPEND_REJECTED) {
         on_rejected(raft, peer, message);
         return;
     }
+    // A leader that has lost its snapshot has also forgotten what was committed. A follower with a
+    // smaller log could then never make room for the no-op.
+    if (message->flags & WIRE_APPEND_COMMITTED && message->append_reply.prev < raft->noop_index)
+        raft->commit = max_u64(raft->commit, message->append_reply.prev);
+    bool lags = peer->match < max_u64(raft->noop_index, raft->commit);
+    if (lags && peer->votes && message->append_reply.match > peer->match)
+        raft->catch_up_ns = raft->now_ns;
     if (message->append_reply.match >= peer->match) {
         peer->match = message->append_reply.match;
         peer->match_context = raft->context;
@@ -75,6 +89,9 @@ void raft_recv_append_reply(struct raft *raft, const struct raft_message *messag
     uint64_t received = message->append_reply.hint;
     if (received > raft->log.last) received = raft->log.last;
     if (received < peer->match) received = peer->match;
+    if (peer->window_cut != 0)
+        peer->window_cut -=
+            (uint32_t)min_u64(peer->window_cut, raft_commands(raft, peer->received, received));
     peer->received = received;
     switch (peer->state) {
     case RAFT_PEER_PROBE:
@@ -84,7 +101,7 @@ void raft_recv_append_reply(struct raft *raft, const struct raft_message *messag
         peer->next = received + 1;
         break;
     case RAFT_PEER_REPLICATE:
-        if (peer->next <= peer->match) peer->next = peer->match + 1;
+        if (peer->next <= received) peer->next = received + 1;
         break;
     case RAFT_PEER_SNAPSHOT:
         // The peer has more entries than expected. If the rest is still in the log, it needs no

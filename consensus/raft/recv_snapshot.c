@@ -44,4 +44,7 @@ void raft_recv_snapshot_reply(struct raft *raft, const struct raft_message *mess
         return;
     }
     raft_peer_heard(raft, peer, message->snapshot.context);
+    if (peer->votes && message->snapshot.offset > peer->snapshot_offset)
+        raft->catch_up_ns = raft->now_ns;
+    peer->snapshot_offset = message->snapshot.offset;
 }

@@ -33,11 +33,13 @@ static bool up_to_date(const struct raft *raft, const struct raft_message *messa
 
 static void recv_prevote(struct raft *raft, const struct raft_message *message) {
     bool granted = message->term > raft->term && !hears_leader(raft) && !raft->recovering &&
-                   up_to_date(raft, message);
+                   raft_hard_ready(raft) && up_to_date(raft, message);
     if (granted)
         raft_answer_vote(raft, message->peer, WIRE_VOTE_PREVOTE | WIRE_VOTE_GRANTED, message->term);
     else
         raft_answer_vote(raft, message->peer, WIRE_VOTE_PREVOTE, raft->term);
+    if (raft->leader != 0 && !hears_leader(raft) && !up_to_date(raft, message))
+        raft_overtake_candidate(raft);
 }
 
 void raft_recv_vote(struct raft *raft, const struct raft_message *message) {

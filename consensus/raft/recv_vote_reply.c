@@ -15,6 +15,9 @@ void raft_recv_vote_reply(struct raft *raft, const struct raft_message *message)
         if (peer->id == raft->leader) raft->suspicion.overdue_ns = 0;
         return;
     }
+    bool late =
+        !prevote && granted && message->term == raft->term && raft->role == WIRE_ROLE_PRECANDIDATE;
+    if (late) raft_resume_election(raft);
     enum wire_role asking = prevote ? WIRE_ROLE_PRECANDIDATE : WIRE_ROLE_CANDIDATE;
     // A granted PreVote has the term of the election that would follow.
     bool current = !granted || message->term == raft->term + (prevote ? 1 : 0);

@@ -4,8 +4,10 @@
 // can be in flight, up to the window. Entries that arrive while the window is full travel together
 // later, so batching needs no timer.
 //
-// Heartbeats detect lost messages. They name the last entry that was sent, and a follower that does
-// not have it says so.
+// Heartbeats detect lost messages (loss.c). They name the last entry that was sent, and a follower
+// that does not have it says so. The leader then sends everything again from the gap on, and halves
+// that follower's window. Each command that arrives widens it by one. So on a full line, the leader
+// sends an entry at most about three times on average.
 //
 // Every message carries the commit index, which followers need for their watchers. When the last
 // entry is committed, no further message may be due until the next heartbeat. The leader then sends
@@ -35,6 +37,7 @@ bool raft_append_own(struct raft *raft, uint8_t type, const void *data, uint16_t
         .type = type,
     };
     if (raft->durable == raft->log.last) raft->disk_progress_ns = raft->now_ns;
+    if (raft->commit == raft->log.last) raft->commit_awaited_ns = raft->now_ns;
     raft->last_entry_ns = raft->now_ns;
     return raft_append(raft, &entry);
 }
@@ -67,7 +70,12 @@ static bool send_append(struct raft *raft, struct raft_peer *peer, uint32_t limi
     message->append.commit = raft->commit;
     message->append.context = raft->context;
     message->append.count = count;
-    peer->context_sent = raft->context;
+    if (peer->context_sent < raft->context) {
+        if (peer->context_acked < peer->context_sent && peer->loss.check_context == 0)
+            peer->loss.check_context = raft->context;
+        peer->context_sent = raft->context;
+    }
+    peer->loss.sent++;
     if (peer->state == RAFT_PEER_REPLICATE) peer->next = index;
     return true;
 }
@@ -90,10 +98,11 @@ static uint64_t window_base(const struct raft *raft, const struct raft_peer *pee
     return needs_noop && peer->received > peer->match ? peer->received : peer->match;
 }
 
+// A window that is cut still fills its last frame. Short frames would hide a narrow path (path.h).
 static void send_new_entries(struct raft *raft, struct raft_peer *peer) {
     for (uint32_t burst = 0; peer->next <= raft->log.last; burst++) {
         uint64_t in_flight = raft_commands(raft, window_base(raft, peer), peer->next - 1);
-        if (in_flight >= raft->options.window_entries) return;
+        if (in_flight + peer->window_cut >= raft->options.window_entries) return;
         if (burst == RAFT_BURST) {
             raft->work_left = true;
             return;
@@ -102,28 +111,59 @@ static void send_new_entries(struct raft *raft, struct raft_peer *peer) {
     }
 }
 
+// For a heartbeat, a commit notice, or a read that needs a confirmation. Any message serves.
+static bool needs_context(const struct raft *raft, const struct raft_peer *peer) {
+    return peer->context_sent < raft->context &&
+           (peer->context_sent < raft->context_for_all ||
+            (peer->context_sent < raft->context_awaited && !raft_defers(raft, peer)));
+}
+
+static void send_early_heartbeat(struct raft *raft, struct raft_peer *peer) {
+    raft_begin_early_heartbeat(raft, &peer->loss);
+    send_append(raft, peer, 0);
+}
+
+// The probe has entries: if the logs match there, as they usually do, no time is lost. It is not
+// repeated, because it may only be waiting in a queue. Heartbeats find the last common entry too.
+static void probe(struct raft *raft, struct raft_peer *peer) {
+    if (!peer->probe_sent)
+        peer->probe_sent = send_append(raft, peer, UINT32_MAX);
+    else if (raft->now_ns >= peer->loss.due_ns)
+        send_early_heartbeat(raft, peer);
+    else if (needs_context(raft, peer))
+        send_append(raft, peer, 0);
+    raft_await_reply(raft, &peer->loss, false);
+}
+
+static void pipeline(struct raft *raft, struct raft_peer *peer) {
+    if (raft->options.late_ns == 0 || !raft_hold_batch(raft, peer)) {
+        send_new_entries(raft, peer);
+        if (needs_context(raft, peer)) send_append(raft, peer, 0);
+    }
+    if (raft->now_ns >= peer->loss.due_ns) send_early_heartbeat(raft, peer);
+    if (peer->context_acked < peer->context_sent && peer->context_acked < raft->context_awaited)
+        raft_await_reply(raft, &peer->loss, false);
+    else if (peer->match + 1 < peer->next)
+        raft_await_reply(raft, &peer->loss, true);
+}
+
 static void replicate_to(struct raft *raft, struct raft_peer *peer) {
     if (peer->state != RAFT_PEER_SNAPSHOT && peer->next < raft->log.first &&
         peer->next < raft_oldest(raft)) {
         peer->state = RAFT_PEER_SNAPSHOT;
         peer->probe_sent = false;
+        peer->loss.due_ns = UINT64_MAX;
     }
-    // A heartbeat, or a read that needs a confirmation. Any message serves.
-    bool new_context = peer->context_sent < raft->context;
     switch (peer->state) {
     case RAFT_PEER_PROBE:
-        // The probe has entries: if the logs match there, as they usually do, no time is lost.
-        if (!peer->probe_sent || new_context)
-            peer->probe_sent = send_append(raft, peer, UINT32_MAX);
+        probe(raft, peer);
         return;
     case RAFT_PEER_REPLICATE:
-        if (raft->options.late_ns != 0 && raft_hold_batch(raft, peer)) return;
-        send_new_entries(raft, peer);
-        if (peer->context_sent < raft->context) send_append(raft, peer, 0);
+        pipeline(raft, peer);
         return;
     case RAFT_PEER_SNAPSHOT:
         raft->effects->snapshot_peers |= 1u << peer->number;
-        if (new_context) send_bare_heartbeat(raft, peer);
+        if (needs_context(raft, peer)) send_bare_heartbeat(raft, peer);
         return;
     }
 }
@@ -131,9 +171,14 @@ static void replicate_to(struct raft *raft, struct raft_peer *peer) {
 // Newer entries, a heartbeat or a read may have carried the commit index meanwhile.
 static void send_commit_notice(struct raft *raft) {
     raft->notice_due_ns = UINT64_MAX;
-    if (raft->commit < raft->log.last || raft->context > raft->commit_context) return;
-    raft->context++; // each peer gets a message for a new context
-    RAFT_COUNT_N(raft, COMMIT_NOTICES, raft->peer_count);
+    if (raft->commit < raft->log.last) return;
+    uint64_t context = raft->commit_context + 1; // each peer gets a message for a new context
+    raft->context = max_u64(raft->context, context);
+    raft->context_awaited = max_u64(raft->context_awaited, context);
+    if (raft->context_for_all >= context) return;
+    raft->context_for_all = context;
+    for (uint32_t i = 0; i < raft->peer_count; i++)
+        RAFT_COUNT_N(raft, COMMIT_NOTICES, raft->peers[i].context_sent < context);
 }
 
 void raft_replicate(struct raft *raft) {
@@ -142,8 +187,9 @@ void raft_replicate(struct raft *raft) {
     // only if it returns new contexts, and old replies do not count.
     if (raft->now_ns >= raft->heartbeat_due_ns) {
         raft->heartbeat_due_ns = raft->now_ns + raft->options.heartbeat_ns;
-        raft->context++;
+        raft->context_for_all = ++raft->context;
         raft_note_heartbeat(raft);
+        raft_age_losses(raft);
         raft->effects->heartbeat = true;
     }
     if (raft->now_ns >= raft->notice_due_ns) send_commit_notice(raft);
@@ -162,7 +208,9 @@ static void commit_up_to(struct raft *raft, uint64_t index) {
     bool more_soon = raft->last_entry_ns < raft->commit_ns + RAFT_NOTICE_DELAY_NS;
     raft->notice_due_ns = raft->now_ns + (more_soon ? RAFT_NOTICE_DELAY_NS : 1);
     raft->commit = index;
-    raft->commit_ns = raft->now_ns;
+    raft->commit_ns = raft->commit_awaited_ns = raft->now_ns;
+    raft->commit_takes_ns = raft->time_base_ns + (raft->now_ns - raft->led_since_ns) -
+                            raft_log_slot_at(&raft->log, index)->time_ns;
     raft->commit_context = raft->context;
 }
 

@@ -46,6 +46,7 @@ static void forget_votes(struct raft *raft) {
 void raft_start_prevote(struct raft *raft) {
     RAFT_COUNT(raft, PREVOTES_STARTED);
     set_role(raft, WIRE_ROLE_PRECANDIDATE);
+    if (raft->leader != 0) raft_hurry_election(raft);
     raft->leader = 0;
     forget_votes(raft);
     raft_reset_election_deadline(raft);
@@ -56,6 +57,7 @@ void raft_start_prevote(struct raft *raft) {
 void raft_start_election(struct raft *raft) {
     RAFT_COUNT(raft, ELECTIONS_STARTED);
     raft->timeout_now_received = false;
+    raft->candidate_since_ns = raft->now_ns;
     set_role(raft, WIRE_ROLE_CANDIDATE);
     raft->leader = 0;
     forget_votes(raft);
@@ -63,6 +65,16 @@ void raft_start_election(struct raft *raft) {
     raft_change_hard_state(raft, raft->term + 1, raft->options.id);
     raft_reset_election_deadline(raft);
     // raft_on_hard_state_durable() asks for votes, once the vote for this node itself is on disk.
+}
+
+// A voter whose disk is slower than the election timeout refuses PreVotes until its vote is on disk.
+// So the candidate is still in the same term when that vote arrives, and the vote counts.
+void raft_resume_election(struct raft *raft) {
+    if (raft->vote != raft->options.id || raft->last_led_term == raft->term) return;
+    set_role(raft, WIRE_ROLE_CANDIDATE);
+    forget_votes(raft);
+    raft_reset_election_deadline(raft);
+    raft_ask_for_votes(raft); // those who have voted already repeat it at once
 }
 
 void raft_postpone_election(struct raft *raft) {
@@ -111,7 +123,9 @@ void raft_begin_progress(struct raft *raft, struct raft_peer *peer) {
     peer->state = RAFT_PEER_PROBE;
     peer->next = raft->log.last + 1;
     peer->match = peer->received = peer->match_context = 0;
-    peer->context_sent = peer->context_acked = 0;
+    peer->context_sent = peer->context_acked = peer->resend_context = 0;
+    peer->window_cut = 0;
+    raft_begin_loss(raft, &peer->loss);
     peer->heard_ns = raft->now_ns;
     peer->promise_until_ns = 0;
     peer->probe_sent = peer->deferrable = false;
@@ -133,6 +147,8 @@ void raft_become_leader(struct raft *raft) {
     raft->read_first = raft->read_last = 0;
     raft->deferral = (struct raft_deferral){.allowed = raft->deferral.allowed};
     raft->disk_progress_ns = raft->now_ns; // a disk that was stalled gets another chance
+    raft->commit_awaited_ns = raft->now_ns;
+    raft->commit_takes_ns = max_u64(raft->commit_takes_ns, raft->now_ns - raft->candidate_since_ns);
     raft->elections_delayed_ns = 0;
     for (uint32_t i = 0; i < raft->peer_count; i++) raft_begin_progress(raft, &raft->peers[i]);
     // An entry of its own term lets the leader commit earlier entries, and answer reads (3.6.2,

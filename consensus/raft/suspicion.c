@@ -40,14 +40,20 @@ void raft_on_leader_gone(struct raft *raft) {
     uint64_t turn_ns = max_u64(raft->now_ns, raft->promise_until_ns) + raft->options.answer_ns / 4 +
                        raft_turn_after(raft, raft->leader).before * raft->options.answer_ns;
     raft->election_deadline_ns = min_u64(raft->election_deadline_ns, turn_ns);
-    raft->suspicion.hurry_until_ns = raft->now_ns + raft->options.election_ns;
+    raft_hurry_election(raft);
     raft->leader = 0;
     raft->effects->leader_lost = true;
 }
 
-// A voter that has refused may get its own proof a moment later.
+void raft_hurry_election(struct raft *raft) {
+    raft->suspicion.hurry_until_ns = raft->now_ns + raft->options.election_ns;
+}
+
+// A request or its answer may be lost, and a voter that has refused may lose its leader a moment
+// later. After one election timeout, the cause is something else.
 uint64_t raft_vote_interval_ns(const struct raft *raft) {
-    return raft->now_ns < raft->suspicion.hurry_until_ns
-               ? min_u64(raft->options.answer_ns / 2, raft->options.heartbeat_ns)
-               : raft->options.heartbeat_ns;
+    const struct raft_options *options = &raft->options;
+    if (raft->now_ns >= raft->suspicion.hurry_until_ns) return options->heartbeat_ns;
+    uint64_t interval_ns = min_u64(options->election_ns / RAFT_HURRY_PARTS, options->heartbeat_ns);
+    return options->answer_ns != 0 ? min_u64(options->answer_ns / 2, interval_ns) : interval_ns;
 }

@@ -10,7 +10,8 @@
 
 // The timeout is random (3.4), between `least_ns` and twice that. Short timeouts detect a dead
 // leader soon. But an election needs disk writes, which sometimes take longer than the timeout. So
-// `least_ns` doubles with each term that had no leader, until it is long enough for any write.
+// `least_ns` doubles with each term that had no leader, until it is long enough for a usual write.
+// For slower ones, see raft_resume_election().
 void raft_reset_election_deadline(struct raft *raft) {
     uint64_t least_ns = raft->options.election_ns;
     for (uint64_t failed = raft->term - raft->last_led_term; failed > 0; failed--) {
@@ -41,6 +42,14 @@ static uint64_t follower_timeout_ns(const struct raft *raft, uint16_t leader) {
     return election_ns + election_ns / 16 + turn.before * election_ns / turn.followers;
 }
 
+// The candidate whose turn it is has missed entries, and may not be able to win. So the nodes that
+// have them don't wait for their own timeouts, but they keep their order.
+void raft_overtake_candidate(struct raft *raft) {
+    uint64_t wait_ns =
+        raft_turn_after(raft, raft->leader).before * raft->options.election_ns / RAFT_HURRY_PARTS;
+    raft->election_deadline_ns = min_u64(raft->election_deadline_ns, raft->now_ns + wait_ns);
+}
+
 void raft_hear_leader(struct raft *raft, uint16_t leader) {
     raft->leader = leader;
     raft->last_led_term = raft->term;
@@ -52,16 +61,40 @@ void raft_hear_leader(struct raft *raft, uint16_t leader) {
     raft->election_deadline_ns = raft->now_ns + follower_timeout_ns(raft, leader);
 }
 
-// ---------------------------------------------------------------- a stalled disk
+// ---------------------------------------------------------------- stalled disks and commits
 
-static uint64_t stall_deadline_ns(const struct raft *raft) {
-    bool idle = raft->durable == raft->log.last;
-    if (idle || raft_is_alone(raft)) return UINT64_MAX; // no other node could lead
-    return raft->disk_progress_ns + raft->options.election_ns * RAFT_DISK_STALL_TIMEOUTS + 1;
+// A leader's estimate of a commit is the time that its last one took. Before its first commit, it is
+// the length of its election, which has needed writes too, or the time for which it has waited in
+// vain when it last led. So slow disks cause a few elections, but no endless series.
+static uint64_t slowness_ns(const struct raft *raft) {
+    return RAFT_STALL_COMMITS * min_u64(raft->commit_takes_ns, RAFT_COMMIT_NS_MAX);
+}
+
+static uint64_t stalled_at_ns(const struct raft *raft, uint64_t progress_ns) {
+    if (raft_is_alone(raft)) return UINT64_MAX; // no other node could lead
+    return progress_ns + raft->options.election_ns * RAFT_STALL_TIMEOUTS + 1 +
+           (raft->role == WIRE_ROLE_LEADER ? slowness_ns(raft) : 0);
+}
+
+static uint64_t disk_deadline_ns(const struct raft *raft) {
+    return raft->durable < raft->log.last ? stalled_at_ns(raft, raft->disk_progress_ns)
+                                          : UINT64_MAX;
+}
+
+// The commit may need a follower that is catching up. A new term would start its snapshot again.
+static uint64_t commit_deadline_ns(const struct raft *raft) {
+    if (raft->commit == raft->log.last) return UINT64_MAX;
+    return stalled_at_ns(raft, max_u64(raft->commit_awaited_ns, raft->catch_up_ns));
 }
 
 bool raft_disk_stalled(const struct raft *raft) {
-    return raft->now_ns >= stall_deadline_ns(raft);
+    return raft->now_ns >= disk_deadline_ns(raft);
+}
+
+static void step_down_after_stall(struct raft *raft) {
+    if (raft->commit < raft->log.last)
+        raft->commit_takes_ns = raft->now_ns - raft->commit_awaited_ns;
+    raft_become_follower(raft, raft->term, 0);
 }
 
 // If the followers commit without the leader's disk, they can also do without the leader. A transfer
@@ -71,7 +104,7 @@ static uint64_t stall_transfer_ns(const struct raft *raft) {
     uint64_t again_ns = raft->transferred_ns + 2 * raft->options.election_ns;
     uint64_t since_ns =
         raft->transferred_ns > raft->disk_progress_ns ? again_ns : raft->disk_progress_ns;
-    return since_ns + raft->options.election_ns;
+    return since_ns + raft->options.election_ns + slowness_ns(raft);
 }
 
 static bool stall_delays_election(struct raft *raft) {
@@ -91,6 +124,8 @@ void raft_resume(struct raft *raft, uint64_t now_ns) {
     raft->patient_until_ns = now_ns + raft->options.election_ns / 2;
     raft->election_deadline_ns = max_u64(raft->election_deadline_ns, raft->patient_until_ns);
     raft->disk_progress_ns += now_ns - raft->now_ns;
+    raft->commit_awaited_ns += now_ns - raft->now_ns;
+    raft->catch_up_ns += now_ns - raft->now_ns;
 }
 
 // ---------------------------------------------------------------- acting
@@ -113,7 +148,12 @@ static void tick_leader(struct raft *raft) {
         raft_become_follower(raft, raft->term, 0);
     } else if (raft_disk_stalled(raft)) {
         RAFT_COUNT(raft, STEPPED_DOWN_DISK);
-        raft_become_follower(raft, raft->term, 0);
+        step_down_after_stall(raft);
+    } else if (raft->now_ns >= commit_deadline_ns(raft)) {
+        // Its log may be too long for the others, and would win the next election again.
+        RAFT_COUNT(raft, STEPPED_DOWN_COMMIT);
+        step_down_after_stall(raft);
+        raft->election_deadline_ns += RAFT_YIELD_TIMEOUTS * raft->options.election_ns;
     } else if (raft->now_ns >= raft->transfer_deadline_ns) {
         raft_fail_transfer(raft);
     } else if (raft->now_ns >= stall_transfer_ns(raft)) {
@@ -137,6 +177,7 @@ void raft_tick(struct raft *raft) {
         else
             raft_postpone_election(raft);
     } else if (raft->now_ns >= raft->vote_resend_ns) {
+        RAFT_COUNT(raft, VOTES_RESENT);
         raft_ask_for_votes(raft);
     }
 }
@@ -146,7 +187,10 @@ uint64_t raft_wake_ns(const struct raft *raft) {
     if (raft->role != WIRE_ROLE_LEADER)
         return min_u64(raft->election_deadline_ns, raft->vote_resend_ns);
     uint64_t wake_ns = min_u64(raft->heartbeat_due_ns, quorum_deadline_ns(raft));
-    wake_ns = min_u64(wake_ns, min_u64(raft->notice_due_ns, stall_deadline_ns(raft)));
+    wake_ns = min_u64(wake_ns, min_u64(raft->notice_due_ns, disk_deadline_ns(raft)));
+    wake_ns = min_u64(wake_ns, commit_deadline_ns(raft));
+    for (const struct raft_peer *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++)
+        wake_ns = min_u64(wake_ns, peer->loss.due_ns);
     wake_ns = min_u64(wake_ns, min_u64(stall_transfer_ns(raft), raft_ack_deadline_ns(raft)));
     return min_u64(wake_ns, min_u64(raft->transfer_deadline_ns, raft->timeout_now_due_ns));
 }

@@ -22,6 +22,7 @@
 #include "in_use.h"
 #include "key_text.h"
 #include "log_output.h"
+#include "number_clock.h"
 #include "placement.h"
 #include "port/dpdk_eal.h"
 #include "standard_files.h"
@@ -216,6 +217,17 @@ static void warn_of_file_limit(void) {
              (uint64_t)limit.rlim_cur);
 }
 
+static uint64_t read_date_ns(void) {
+    return clock_read_ns(CLOCK_REALTIME);
+}
+
+static void warn_of_date(void) {
+    if (number_clock_covers(read_date_ns() / SECOND_NS)) return;
+    log_line(LEVEL_WARNING,
+             "this machine's date is not between 2026 and 2078. Correct it before a new cluster "
+             "starts: its tokens come from the date, and must rise from one cluster to the next");
+}
+
 // Whoever pins the stages wants no page faults either.
 static void lock_memory(const struct config *config) {
     char why[256];
@@ -352,6 +364,7 @@ static int run_node(struct config *config, struct addresses *addresses) {
     dpdk_eal_log_to(log_open_stream(&dpdk));
     log_line(LEVEL_INFO, "conclaved %s", CONCLAVE_VERSION_TEXT);
     warn_of_file_limit();
+    warn_of_date();
     warn_of_lists(&config->node.security);
     if (config_is_secure(config) && !begin_hardening(config, error)) {
         log_line(LEVEL_ERROR, "cannot start: %s", error);
@@ -433,9 +446,9 @@ int main(int argc, char **argv) {
         return EXIT_USAGE;
     }
     config.node.all_new = first_start;
-    // A new cluster counts tokens from here. That is above the tokens of any former cluster that
-    // wrote fewer than 2^20 entries a second, and small enough for a double.
-    config.node.first_number = (uint64_t)time(NULL) << 20;
+    config.node.date_ns = read_date_ns;
+    if (config.tokens_above != 0)
+        config.node.first_number = config.tokens_above + NUMBER_ABOVE_MARGIN;
     if (!check) {
         struct addresses addresses = {0};
         int code = run_node(&config, &addresses);

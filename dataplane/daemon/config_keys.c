@@ -3,6 +3,7 @@
 
 #include "base.h"
 #include "config_internal.h"
+#include "number_clock.h"
 #include "trains.h"
 
 #define GIB (1024ull * MIB)
@@ -91,6 +92,8 @@ static const struct config_key keys[] = {
     {"cluster", "groups", CONFIG_KIND_NUMBER, false, FIELD(groups), .fallback = "1", .min = 1,
      .max = WIRE_GROUPS_MAX},
     {"cluster", "beacons", CONFIG_KIND_BEACONS, false, FIELD(beacons), .max = WIRE_MEMBERS_MAX},
+    {"cluster", "tokens_above", CONFIG_KIND_NUMBER, false, FIELD(tokens_above), .fallback = "0",
+     .min = 0, .max = NUMBER_CLOCK_MAX, .replaceable = true},
 
     {"node", "id", CONFIG_KIND_NUMBER, true, FIELD(node.id), .min = 1, .max = UINT16_MAX},
     {"node", "data_dir", CONFIG_KIND_TEXT, true, FIELD(data_dir), .min = 1,
@@ -165,6 +168,8 @@ static const struct config_key keys[] = {
      .min = 0, .max = SCRUB_MAX},
     {"wal", "submit", CONFIG_KIND_CHOICE, false, FIELD(submit), .fallback = "direct",
      .choices = {"direct", "worker"}, .replaceable = true},
+    {"wal", "write_budget", CONFIG_KIND_NUMBER, false, FIELD(node.write_budget), .fallback = "auto",
+     .min = WRITE_BUDGET_MIN, .max = 1000000, .choices = {"auto", "off"}},
 
     {"snapshot", "at", CONFIG_KIND_PERCENT, false, FIELD(node.snapshot_percent), .fallback = "50",
      .min = 1, .max = SNAPSHOT_MAX},

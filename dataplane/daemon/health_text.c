@@ -37,19 +37,26 @@ static const char *advise_on_keys(const struct node_options *options) {
            "with 'conclave cluster extend', and do not start a new cluster. ";
 }
 
-static void most_are_lost(bool memory, const char *why, char text[HEALTH_TEXT_BYTES]) {
-    if (memory)
-        snprintf(
-            text, HEALTH_TEXT_BYTES,
-            "most nodes have restarted, and with durability = memory this means that the state is "
-            "lost. To start a new cluster, start all nodes with empty data directories");
-    else
-        snprintf(text, HEALTH_TEXT_BYTES,
-                 "most nodes have lost their data%s. The data that is left may be incomplete, so "
-                 "the cluster does not start by itself. Bring back the missing disks. If they are "
-                 "lost forever, stop all nodes and run 'conclave cluster recover DIR' on the "
-                 "newest data directory ('conclave cluster inspect' shows which one it is)",
-                 why);
+static void state_is_lost(const char *how_many, char text[HEALTH_TEXT_BYTES]) {
+    snprintf(text, HEALTH_TEXT_BYTES,
+             "%s nodes have restarted, and with durability = memory this means that the state is "
+             "lost. To start a new cluster, start all nodes with empty data directories",
+             how_many);
+}
+
+static void most_are_lost(const char *why, char text[HEALTH_TEXT_BYTES]) {
+    snprintf(text, HEALTH_TEXT_BYTES,
+             "most nodes have lost their data%s. The data that is left may be incomplete, so "
+             "the cluster does not start by itself. Bring back the missing disks. If they are "
+             "lost forever, stop all nodes and run 'conclave cluster recover DIR' on the "
+             "newest data directory ('conclave cluster inspect' shows which one it is)",
+             why);
+}
+
+static const char *what_it_lacks(const struct node_options *options, uint16_t disk) {
+    if (disk == WIRE_DISK_BLANK) return "its data directory is empty, but other nodes have data";
+    return options->memory ? "it has restarted, and so lost its log"
+                           : "its disk may lack data that this node has acknowledged";
 }
 
 // `silent`: the nodes that do not answer; NULL: all do.
@@ -92,6 +99,11 @@ void health_text_wait(const struct node_options *options, const struct wire_heal
     const char *on = list(options, health->on, nodes);
     if (trouble[0] != 0) snprintf(why, sizeof why, " (%s)", trouble);
     text[0] = 0;
+    if (options->memory &&
+        (health->wait == WIRE_WAIT_OPERATOR || health->wait == WIRE_WAIT_RESTORE)) {
+        state_is_lost(health->wait == WIRE_WAIT_OPERATOR ? "most" : "too many", text);
+        return;
+    }
     switch (health->wait) {
     case WIRE_WAIT_FIRST_START:
         snprintf(text, HEALTH_TEXT_BYTES,
@@ -114,15 +126,12 @@ void health_text_wait(const struct node_options *options, const struct wire_heal
         snprintf(text, HEALTH_TEXT_BYTES,
                  "%s%s. The node votes again when a leader has brought it up to date. This happens "
                  "automatically when %s",
-                 health->state == WIRE_DISK_BLANK
-                     ? "its data directory is empty, but other nodes have data"
-                     : "its disk may lack data that this node has acknowledged",
-                 why,
+                 what_it_lacks(options, health->state), why,
                  options->bft.keys != NULL ? "more than two thirds of all nodes vote"
                                            : "most of the other nodes run");
         break;
     case WIRE_WAIT_OPERATOR:
-        most_are_lost(options->memory, why, text);
+        most_are_lost(why, text);
         break;
     case WIRE_WAIT_ENTRIES:
         entries_are_missing(health->on[0] != 0 ? on : NULL, text);

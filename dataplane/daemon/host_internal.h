@@ -22,6 +22,7 @@ struct host_snapshot { // of the consensus thread, for other threads
     uint64_t former_nodes, unretired_from;
     struct node_misplaced misplaced;
     uint64_t state_bytes;
+    uint64_t number;  // the newest token or revision
     uint64_t damages; // that the scrub has found
     int32_t snapshot_error;
     struct node_lies lies;
@@ -52,9 +53,10 @@ struct host_reported_silence {
 struct host_reported {
     bool any; // whether status is valid
     struct wire_status status;
-    bool spare, disk_full, closed, holds;
+    bool spare, disk_full, closed, holds, low_tokens;
+    uint64_t ahead_number; // in the last warning. 0: the numbers are behind the clock
     uint32_t held_level;
-    uint64_t damages;
+    uint64_t damages, write_budget;
     int32_t snapshot_error;
     struct node_lies lies;
     struct wire_members members;

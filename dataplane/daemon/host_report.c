@@ -12,6 +12,7 @@
 #include "health_text.h"
 #include "host_internal.h"
 #include "members.h"
+#include "number_clock.h"
 #include "trains.h"
 
 // ---------------------------------------------------------------- at start
@@ -209,7 +210,7 @@ static void write_role(const struct host *host, const struct wire_status *now,
     else
         snprintf(text, HOST_REPORT_BYTES,
                  "%s: knows no leader, term %" PRIu64
-                 "; at least %u of the %u nodes must run and reach each other",
+                 "; at least %u of the %u nodes must run, reach each other, and write their logs",
                  host->name, now->term,
                  now->flags & WIRE_STATUS_BFT ? bft_quorum_of(now->nodes) : now->nodes / 2u + 1,
                  now->nodes);
@@ -389,6 +390,27 @@ static enum log_level report_disk(struct host *host, char text[HOST_REPORT_BYTES
     return LEVEL_ERROR;
 }
 
+// A budget that the node has found rises and falls a little all the time, which is no news.
+static enum log_level report_write_budget(struct host *host, char text[HOST_REPORT_BYTES]) {
+    uint64_t now = node_write_budget(host->node), *before = &host->reported.write_budget;
+    uint64_t given = host->config.node.write_budget;
+    if (now == 0 || (now < 2 * *before && 2 * now > *before)) return LEVEL_NONE;
+    *before = now;
+    if (given != WRITE_BUDGET_AUTO) {
+        if (now * wire_group_count(host->config.node.group) <= given) return LEVEL_NONE;
+        snprintf(text, HOST_REPORT_BYTES,
+                 "%s: its share of [wal] write_budget is too low for elections, so it makes up to "
+                 "%" PRIu64 " writes a second. Raise that budget or [raft] election",
+                 host->name, now);
+        return LEVEL_WARNING;
+    }
+    snprintf(text, HOST_REPORT_BYTES,
+             "%s: the disk of %s seems to limit its operations, so this node makes at most "
+             "%" PRIu64 " writes a second for now. See docs/operating/disks.md",
+             host->name, host->config.data_dir, now);
+    return LEVEL_INFO;
+}
+
 // ---------------------------------------------------------------- configurations that differ
 
 static enum log_level report_other_nodes(struct host *host, char text[HOST_REPORT_BYTES]) {
@@ -487,6 +509,42 @@ static enum log_level report_misplaced(struct host *host, char text[HOST_REPORT_
     return LEVEL_WARNING;
 }
 
+// ---------------------------------------------------------------- tokens
+
+// The warning is repeated often enough that its number remains a good value for tokens_above.
+static enum log_level report_ahead(struct host *host, char text[HOST_REPORT_BYTES]) {
+    if (host->config.node.date_ns == NULL) return LEVEL_NONE;
+    uint64_t number = host->seen.number, date_ns = host->config.node.date_ns();
+    uint64_t ahead_s = number_ahead_s(number, date_ns), *told = &host->reported.ahead_number;
+    if (*told != 0 && number <= number_clock(date_ns)) {
+        *told = 0;
+        snprintf(text, HOST_REPORT_BYTES, "%s: the tokens are behind the clock again", host->name);
+        return LEVEL_INFO;
+    }
+    if (ahead_s == 0 || (*told != 0 && number < *told + NUMBER_ABOVE_MARGIN / 2)) return LEVEL_NONE;
+    *told = number;
+    snprintf(text, HOST_REPORT_BYTES,
+             "%s: the tokens are %" PRIu64 " s ahead of this machine's clock. Until it catches up, "
+             "a cluster that replaces this one would have lower tokens: give it %" PRIu64
+             " as [cluster] tokens_above%s",
+             host->name, ahead_s, number,
+             host->config.node.memory ? "" : ", or as --above of a restore or recovery");
+    return LEVEL_WARNING;
+}
+
+static enum log_level report_low_tokens(struct host *host, char text[HOST_REPORT_BYTES]) {
+    const struct host_snapshot *now = &host->seen;
+    if (host->reported.low_tokens || now->health.level < FEATURE_BIRTH || now->status.leader == 0 ||
+        now->status.applied < now->status.commit || now->number >= host->config.tokens_above)
+        return LEVEL_NONE;
+    host->reported.low_tokens = true;
+    snprintf(text, HOST_REPORT_BYTES,
+             "%s: the tokens are at %" PRIu64 ", below [cluster] tokens_above. It counts only for "
+             "a new cluster, and all nodes need it at their first start",
+             host->name, now->number);
+    return LEVEL_WARNING;
+}
+
 // ---------------------------------------------------------------- links
 
 static enum log_level report_links(struct host *host, char text[HOST_REPORT_BYTES]) {
@@ -514,10 +572,11 @@ enum log_level host_report_audit(struct host *host, char text[HOST_REPORT_BYTES]
 
 enum log_level host_report_next(struct host *host, char text[HOST_REPORT_BYTES]) {
     static enum log_level (*const reports[])(struct host *, char[HOST_REPORT_BYTES]) = {
-        host_report_audit, report_wait,        report_repair,  report_limits,
-        report_stranger,   report_misplaced,   report_members, report_other_nodes,
-        report_disk,       report_snapshots,   report_closed,  report_links,
-        host_report_hold,  host_report_beacon, report_lies,    host_report_silent,
+        host_report_audit, report_wait,        report_repair,       report_limits,
+        report_stranger,   report_misplaced,   report_members,      report_other_nodes,
+        report_disk,       report_snapshots,   report_closed,       report_links,
+        host_report_hold,  host_report_beacon, report_lies,         host_report_silent,
+        report_ahead,      report_low_tokens,  report_write_budget,
     };
     enum log_level level = LEVEL_NONE;
     for (size_t i = 0; i < sizeof reports / sizeof *reports && level == LEVEL_NONE; i++)

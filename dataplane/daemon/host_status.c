@@ -13,6 +13,7 @@ void host_publish(struct host *host, uint64_t now_ns) {
     snapshot.unretired_from = node_unretired_from(host->node);
     snapshot.misplaced = node_misplaced(host->node);
     snapshot.state_bytes = node_state_bytes(host->node);
+    snapshot.number = machine_number(node_machine(host->node));
     snapshot.lies = node_lies(host->node);
     snapshot.damages = node_damages(host->node);
     snapshot.snapshot_error = node_snapshot_error(host->node);

@@ -50,8 +50,7 @@ static void list_counters(struct node *node, struct port *port) {
         {"frame", STAGE_PORT_COUNTERS, stage_port_counter_name, read_atomic, node->port.counters},
         {"node", CONSENSUS_COUNTERS, consensus_counter_name, read_atomic, stage->core.counters},
         stage->protocol->core_counters(stage->context),
-        {"wal", STORE_COUNTERS + STAGE_WAL_COUNT_EXTRA, stage_wal_counter_name, read_atomic,
-         node->wal.counters},
+        {"wal", STAGE_WAL_COUNTERS, stage_wal_counter_name, read_atomic, node->wal.counters},
         {"security", GATE_COUNTERS, gate_counter_name, gate_counter, node->port.gate},
     };
     for (uint32_t i = 0; i < sizeof groups / sizeof groups[0]; i++)
@@ -107,6 +106,10 @@ static bool open_store(struct node *node, const struct node_options *o, char err
     }
     node->wal.from_consensus = node->rings[CONSENSUS_TO_WAL];
     node->wal.to_consensus = node->rings[WAL_TO_CONSENSUS];
+    // With fewer writes in an election timeout, the disk would count as stalled.
+    uint32_t least = (uint32_t)(4 * SECOND_NS / o->election_ns) + 1;
+    node->wal.budget = write_budget_of(o->memory ? WRITE_BUDGET_OFF : o->write_budget,
+                                       wire_group_count(o->group), least);
     stage_wal_begin(&node->wal, o->memory);
     return true;
 }
@@ -341,6 +344,10 @@ uint64_t node_damages(const struct node *node) {
     return node->consensus.core.counters[CONSENSUS_COUNT_SCRUB_DAMAGE];
 }
 
+uint64_t node_write_budget(const struct node *node) {
+    return read_atomic(node->wal.counters, WAL_COUNT_WRITE_BUDGET);
+}
+
 int32_t node_snapshot_error(const struct node *node) {
     return snapshots_error(node->consensus.snapshots);
 }
@@ -384,7 +391,8 @@ const struct store_recovered *node_recovered(const struct node *node) {
     return &node->recovered;
 }
 const char *node_broken_invariant(const struct node *node) {
-    return stage_consensus_check(&node->consensus);
+    const char *broken = stage_consensus_check(&node->consensus);
+    return broken != NULL ? broken : store_check(node->wal.store);
 }
 const struct replica *node_replica(const struct node *node) {
     return &node->consensus.core.replica;

@@ -18,6 +18,7 @@
 #include "counters.h"
 #include "handshaker.h"
 #include "machine/journal.h"
+#include "persist/write_budget.h"
 #include "reports/member_reports.h"
 #include "reports/scoped_keys.h"
 #include "store.h"
@@ -97,6 +98,8 @@ struct node_misplaced node_misplaced(const struct node *node);
 uint64_t node_state_bytes(const struct node *node);
 uint64_t node_damages(const struct node *node);       // that the scrub has found
 int32_t node_snapshot_error(const struct node *node); // writer_snapshot_error()
+// Writes per second. 0: there is no budget. Any thread may call it.
+uint64_t node_write_budget(const struct node *node);
 
 struct node_lies node_lies(const struct node *node);
 // Takes the next record for the audit log. Each is returned once. False: there is none. Any thread may
@@ -146,8 +149,8 @@ void node_read_scoped_keys(const struct node *node, struct scoped_keys *copy); /
 const struct timings *node_timings(const struct node *node); // any thread may read them
 // What node_open() found on the disk.
 const struct store_recovered *node_recovered(const struct node *node);
-// For tests, between two polls of consensus: each part checks its own state. Returns what is wrong,
-// or NULL.
+// For tests with one thread, between two polls: each part checks its own state. Returns what is
+// wrong, or NULL. machine_check_locks() takes longer, and is not included.
 const char *node_broken_invariant(const struct node *node);
 // For tests of the wake times: runs a round even if node_poll_consensus() would skip it.
 uint32_t node_force_consensus(struct node *node, uint64_t now_ns);

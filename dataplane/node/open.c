@@ -166,5 +166,6 @@ bool stage_consensus_recover(struct stage_consensus *stage, struct store *store,
     audit_begin(stage->audit, replica_last(&stage->core.replica));
     snapshots_begin(stage->snapshots, found);
     stage->protocol->start(stage->context, store, found);
+    watches_begin(stage->watches);
     return true;
 }

@@ -57,7 +57,5 @@ struct backup_target { // the first node of the new cluster
 // is in use or has data, or the groups differ.
 enum salvage_result backup_restore(const char *path, const struct backup_target *target,
                                    struct backup_summary *restored, char error[SALVAGE_ERROR]);
-// Tokens and revisions of a restored cluster continue above the result.
-uint64_t backup_first_number(uint64_t number, int64_t taken_s, int64_t now_s);
 
 #endif

@@ -6,19 +6,11 @@
 #include <time.h>
 
 #include "backup_reader.h"
+#include "clocks.h"
 #include "disk.h"
 #include "leftovers.h"
 #include "ownership.h"
 #include "salvage_state.h"
-
-// A new cluster counts from the time (conclaved.c), and each restore adds SALVAGE_SKIP. With the time in
-// the result, a second restore also continues above all that the first one has issued.
-uint64_t backup_first_number(uint64_t number, int64_t taken_s, int64_t now_s) {
-    uint64_t then = (uint64_t)taken_s << 20, now = (uint64_t)(now_s > taken_s ? now_s : taken_s)
-                                                   << 20;
-    uint64_t skips = number > then ? (number - then + SALVAGE_SKIP - 1) / SALVAGE_SKIP : 0;
-    return now + (skips + 1) * SALVAGE_SKIP;
-}
 
 // The directory of a node that has only waited for its cluster may be used.
 static enum salvage_result check_unused(const struct backup_target *target, uint32_t group,
@@ -95,12 +87,10 @@ static void note_members(const struct machine *machine, struct backup_summary *s
 
 static bool finish_part(const struct restoring *r, uint32_t group, struct restored_group *part) {
     struct machine *machine = part->state.machine;
-    uint64_t number = machine_number(machine);
     char why[SALVAGE_ERROR];
     if (group == 0) note_members(machine, r->restored);
     if (r->target->drop_leases) machine_drop_leases(machine);
-    salvage_rebuild(&part->state, r->birth, &r->plan,
-                    backup_first_number(number, r->reader->header->taken_s, time(NULL)));
+    salvage_rebuild(&part->state, r->birth, &r->plan);
     salvage_describe(&part->state, &r->restored->group[group]);
     return salvage_finish(&part->state, r->birth, &r->plan, why) || cannot_restore(r, why);
 }
@@ -152,13 +142,14 @@ enum salvage_result backup_restore(const char *path, const struct backup_target 
     for (uint32_t i = 0; i < target->groups && result == SALVAGE_DONE; i++)
         result = check_unused(target, i, error);
     if (result == SALVAGE_DONE) {
-        const struct restoring r = {&reader,
-                                    target,
-                                    {target->nodes, target->node_count, target->closed_ms,
-                                     target->above, .revoked_s = target->revoked_s},
-                                    salvage_new_birth(error),
-                                    restored,
-                                    error};
+        struct restoring r = {&reader,
+                              target,
+                              {target->nodes, target->node_count, target->closed_ms, target->above,
+                               .revoked_s = target->revoked_s},
+                              salvage_new_birth(error),
+                              restored,
+                              error};
+        salvage_set_dates(&r.plan, restored->taken_s, clock_read_ns(CLOCK_REALTIME));
         if (r.birth == 0 || !restore_groups(&r)) result = SALVAGE_FAILED;
     }
     backup_unmap(&reader);

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "clocks.h"
 #include "disk.h"
 #include "members.h"
 #include "ownership.h"
@@ -21,6 +22,26 @@
 static_assert(SALVAGE_NODES_MAX == RAFT_NODES_MAX, "the limits are the same");
 static_assert(SALVAGE_CLOSED_MS_MAX == MACHINE_CLOSED_MS_MAX, "the limits are the same");
 static_assert(SALVAGE_GROUPS_MAX == WIRE_GROUPS_MAX, "the limits are the same");
+
+// ---------------------------------------------------------------- the first number
+
+void salvage_set_dates(struct salvage_plan *plan, int64_t written_s, uint64_t now_ns) {
+    plan->fresh = number_clock(now_ns);
+    plan->written = 0;
+    if (!number_clock_covers((uint64_t)written_s)) return;
+    uint64_t second = number_clock((uint64_t)written_s * SECOND_NS);
+    plan->fresh = max_u64(plan->fresh, second); // this machine's clock may be behind
+    plan->written = min_u64(second + NUMBERS_PER_SECOND, plan->fresh);
+}
+
+// For data that was behind the clock, the result depends only on the date. So it is above that of
+// each earlier restore or recovery of such data. Other data keeps its lead, and adds to it.
+uint64_t salvage_first_number(const struct salvage_plan *plan, uint64_t number) {
+    uint64_t passed = plan->written != 0 ? plan->fresh - plan->written : 0;
+    uint64_t reached = max_u64(number, min_u64(number + passed, NUMBER_CLOCK_MAX));
+    return max_u64(max_u64(plan->fresh, reached) + SALVAGE_SKIP,
+                   plan->above != 0 ? plan->above + NUMBER_ABOVE_MARGIN : 0);
+}
 
 // ---------------------------------------------------------------- open disks
 
@@ -165,6 +186,16 @@ static int64_t newest_write_s(const char *directory) {
     return newest;
 }
 
+static int64_t newest_group_write_s(const char *directory, uint32_t groups) {
+    int64_t newest = 0;
+    for (uint32_t i = 0; i < groups; i++) {
+        char path[SALVAGE_PATH_BYTES];
+        int64_t written_s = newest_write_s(salvage_group_directory(directory, i, path));
+        if (written_s > newest) newest = written_s;
+    }
+    return newest;
+}
+
 static enum salvage_result result_for(int reason) {
     if (reason == EBUSY) return SALVAGE_BUSY;
     return reason == ENOENT || reason == ENOTDIR ? SALVAGE_ABSENT : SALVAGE_FAILED;
@@ -177,11 +208,7 @@ enum salvage_result salvage_inspect(const char *directory, struct salvage *found
     *found = (struct salvage){0};
     if (groups == 0) return result_for(errno);
     enum salvage_result result = salvage_inspect_on(disks, groups, found, error);
-    for (uint32_t i = 0; i < groups; i++) {
-        char path[SALVAGE_PATH_BYTES];
-        int64_t written_s = newest_write_s(salvage_group_directory(directory, i, path));
-        if (written_s > found->written_s) found->written_s = written_s;
-    }
+    found->written_s = newest_group_write_s(directory, groups);
     close_groups(disks, groups);
     return result;
 }
@@ -202,7 +229,8 @@ enum salvage_result salvage_recover(const char *directory, const struct salvage_
     uint32_t groups = open_groups(directory, disk_uring_open, disks, error);
     if (groups == 0) return SALVAGE_FAILED;
     struct salvage_plan dated = *plan;
-    dated.fresh = (uint64_t)began << 20;
+    salvage_set_dates(&dated, newest_group_write_s(directory, groups),
+                      clock_read_ns(CLOCK_REALTIME));
     enum salvage_result result = salvage_recover_on(disks, groups, birth, &dated, error);
     close_groups(disks, groups);
     ownership_spread(directory, groups, began);

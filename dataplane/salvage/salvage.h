@@ -4,7 +4,7 @@
 // The new cluster keeps the cluster id, the state and the indices of log entries. Some numbers
 // change:
 //   birth id               new, so that nodes of the old cluster cannot join
-//   tokens and revisions   2^40 higher, above all numbers that the lost disks may have issued
+//   tokens and revisions   from the date, above all numbers that the lost disks may have issued
 //   lease ids              new, so that clients of the old cluster learn that they have lost their leases
 //   terms                  a million higher, so that no log of the old cluster is newer
 // The other nodes start with empty directories. They follow the recovered node, which reports
@@ -18,16 +18,19 @@
 #include <stdint.h>
 
 #include "conclave_ops.h"
+#include "number_clock.h"
 
 #define SALVAGE_NODES_MAX     9u
 #define SALVAGE_GROUPS_MAX    16u
-#define SALVAGE_SKIP          (1ull << 40)
-#define SALVAGE_ABOVE_MAX     (1ull << 52)
 #define SALVAGE_TERMS         1000000u
 #define SALVAGE_CLOSED_MS_MAX ((24u * 60 + 1) * 60 * 1000)
 #define SALVAGE_ERROR         400u
 
 #define SALVAGE_REVOCATIONS_SHOWN 16u
+
+// The new cluster begins this far ahead of the clock, which is 512 s. Gateways notice a restore by
+// a leap of half as much, and the other half is for clocks that differ.
+#define SALVAGE_SKIP (1ull << 31)
 
 enum salvage_result {
     SALVAGE_DONE,
@@ -75,10 +78,14 @@ struct salvage_plan { // of the new cluster
     const uint16_t *nodes;
     uint16_t node_count;
     uint32_t closed_ms; // it grants no lock for this time. At most SALVAGE_CLOSED_MS_MAX
-    uint64_t above; // its numbers are also SALVAGE_SKIP above this one. At most SALVAGE_ABOVE_MAX
-    uint64_t fresh; // the first number of a cluster that begins now. salvage_recover() sets it
+    uint64_t above;     // a recent token of the old cluster. At most NUMBER_CLOCK_MAX. 0: none
+    // number_clock() now, and when the data was written (0: not known). See salvage_set_dates().
+    uint64_t fresh, written;
     uint64_t revoked_s; // the time now, to revoke all credentials. 0: don't
 };
+void salvage_set_dates(struct salvage_plan *plan, int64_t written_s, uint64_t now_ns);
+// The new cluster continues above the result. `number` is the newest one in the data.
+uint64_t salvage_first_number(const struct salvage_plan *plan, uint64_t number);
 // Starts a new cluster from the directory. Call salvage_inspect() first: it checks
 // that the state can be loaded.
 enum salvage_result salvage_recover(const char *directory, const struct salvage_plan *plan,

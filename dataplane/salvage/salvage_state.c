@@ -302,13 +302,8 @@ static uint64_t highest_term(const struct salvage_state *state) {
     return state->found.floor_term > term ? state->found.floor_term : term;
 }
 
-void salvage_rebuild(struct salvage_state *state, uint64_t birth, const struct salvage_plan *plan,
-                     uint64_t first) {
-    // Such a state is from before the old cluster chose its first number from the time.
-    bool unused =
-        !machine_has(state->machine, FEATURE_BIRTH) && machine_sizes(state->machine).sessions == 0;
-    if (unused && first < plan->fresh + SALVAGE_SKIP) first = plan->fresh + SALVAGE_SKIP;
-    if (first < plan->above + SALVAGE_SKIP) first = plan->above + SALVAGE_SKIP;
+void salvage_rebuild(struct salvage_state *state, uint64_t birth, const struct salvage_plan *plan) {
+    uint64_t first = salvage_first_number(plan, machine_number(state->machine));
     const struct machine_rebuild rebuild = {birth, first - machine_number(state->machine),
                                             plan->closed_ms, plan->revoked_s};
     machine_rebuild_cluster(state->machine, &rebuild);
@@ -318,8 +313,7 @@ bool salvage_finish(struct salvage_state *state, uint64_t birth, const struct sa
                     char error[SALVAGE_ERROR]) {
     uint64_t term = highest_term(state) + SALVAGE_TERMS;
     // After an interruption, this step must not run a second time.
-    if (machine_birth(state->machine) != birth)
-        salvage_rebuild(state, birth, plan, machine_number(state->machine) + SALVAGE_SKIP);
+    if (machine_birth(state->machine) != birth) salvage_rebuild(state, birth, plan);
     // A node whose snapshot is damaged falls back to the previous one. That must not be the old
     // cluster's, so a second copy takes its place.
     if (state->found.snapshot_index > 0 && !write_state(state, term, error)) return false;

@@ -34,10 +34,8 @@ bool salvage_open_store(struct salvage_state *state, struct disk *disk, char err
 void salvage_unload(struct salvage_state *state);
 void salvage_describe(const struct salvage_state *state,
                       struct salvage_group *group); // its machine
-// Makes the state that of the new cluster, whose numbers continue above `first`, and as the plan says.
-// Without this call, salvage_finish() does it.
-void salvage_rebuild(struct salvage_state *state, uint64_t birth, const struct salvage_plan *plan,
-                     uint64_t first);
+// Makes the state that of the new cluster. Without this call, salvage_finish() does it.
+void salvage_rebuild(struct salvage_state *state, uint64_t birth, const struct salvage_plan *plan);
 // Call both, in this order. See store_rebuild_begin().
 bool salvage_begin(struct salvage_state *state, uint64_t birth, const struct salvage_plan *plan,
                    char error[SALVAGE_ERROR]);

@@ -87,7 +87,9 @@ int main(int argc, char **argv) {
     std::setvbuf(stdout, nullptr, _IOLBF, 0);
     if (!connect_to_venue(argv[2])) return std::perror(argv[2]), 1;
 
-    auto client = Conclave::Client::open();
+    Conclave::ClientOptions options;
+    options.revoke_on_exit = true; // after a crash, the standby need not wait for the TTL
+    auto client = Conclave::Client::open(options);
     if (!client) return stop(client.error().message());
     std::printf("%s stands by\n", name);
     const std::chrono::milliseconds ttl(std::atol(argv[4]));

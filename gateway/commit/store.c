@@ -157,6 +157,7 @@ bool store_has_tokens(const struct key_store *store) {
 static void begin_change(struct key_store *store, struct key_slot *slot) {
     store_require(store, WIRE_MAY_WRITE, *slot->name);
     slot->now.writes++;
+    slot->now.takes_over = true;
     if (content_is_changed(&slot->now)) return;
     if (++store->totals.actions > CONCLAVE_RANGE_KEYS_MAX + CONCLAVE_LONG_STEPS_MAX)
         store_fail(store, STORE_TOO_MANY_CHANGES);
@@ -230,6 +231,31 @@ void store_rank(struct key_store *store, struct key_slot *slot) {
 
 void store_sweep(struct key_store *store) {
     g_ptr_array_set_size(store->garbage, 0);
+}
+
+// ---------------------------------------------------------------- keeping owners
+
+void store_amend(struct key_store *store, struct key_slot *slot, struct bytes value) {
+    bool takes_over = slot->now.takes_over;
+    store_put(store, slot, value, 0);
+    slot->now.takes_over = takes_over;
+}
+
+void store_touch(struct key_store *store, struct key_slot *slot) {
+    bool takes_over = slot->now.takes_over;
+    store_set_ttl(store, slot, 0);
+    slot->now.takes_over = takes_over;
+}
+
+void store_put_companion(struct key_store *store, struct key_slot *slot, uint64_t ttl_ms,
+                         struct key_slot *of) {
+    store_put(store, slot, (struct bytes){0}, 0);
+    store_set_ttl(store, slot, ttl_ms);
+    if (store->failure != STORE_GOOD || !store->is_of_gateway) return;
+    g_assert(slot->is_internal && of->is_internal && content_is_changed(&of->now));
+    slot->now.takes_over = false;
+    slot->now.is_companion = true;
+    of->now.companion = slot;
 }
 
 // ---------------------------------------------------------------- ranges

@@ -45,6 +45,9 @@ struct content {  // of a key
     bool exists;
     bool is_guarded, was_deleted;
     bool has_new_value, has_new_ttl; // a deletion sets both
+    bool takes_over;                 // a change makes the key count for the store's identity
+    bool is_companion;               // of another slot, which plans it
+    struct key_slot *companion;      // see store_put_companion(). NULL: none
     uint32_t flips;                  // how often the key was created or deleted
     uint32_t writes, value_writes;   // how often it was changed, and how often its value was
     uint32_t rank;                   // see store_rank()
@@ -96,9 +99,10 @@ struct store_range {
     bool is_deleted; // or else it was read
 };
 
-// A protocol may set `wants_barrier`, and add the steps that it plans by itself to `totals`.
+// A protocol may set the first two, and add the steps that it plans by itself to `totals`.
 struct key_store {
     bool wants_barrier; // a reply depends on something that no guard covers
+    bool is_of_gateway; // the nodes know its identity as a gateway's, and deny its plan otherwise
     enum store_failure failure;
     struct upstream *upstream;
     const struct store_forms *forms; // NULL: all values are plain
@@ -163,6 +167,16 @@ void store_delete(struct key_store *store, struct key_slot *slot);
 // this, deletions come first.
 void store_rank(struct key_store *store, struct key_slot *slot);
 void store_sweep(struct key_store *store);
+
+// For cleaning up after others. Unless another change takes the key over, it stays with its owner
+// and needs no quota, within the rules of WIRE_STEP_KEEP_OWNER. The key must have been read.
+void store_amend(struct key_store *store, struct key_slot *slot, struct bytes value);
+// It gets a new revision and loses its TTL or lease. The cluster keeps its value.
+void store_touch(struct key_store *store, struct key_slot *slot);
+// Puts an empty internal key, which counts for the owner of `of`. That must be internal too, and
+// the store must have changed it.
+void store_put_companion(struct key_store *store, struct key_slot *slot, uint64_t ttl_ms,
+                         struct key_slot *of);
 
 void store_read_range(struct key_store *store, struct range range); // only guards it
 void store_delete_range(struct key_store *store, struct range range);

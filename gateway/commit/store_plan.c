@@ -165,7 +165,16 @@ static void plan_slot_guard(const struct key_slot *slot, struct plan *plan) {
     plan_guard_internal(plan, stored_bytes(&stored), slot->base);
 }
 
-static void plan_change(const struct key_store *store, struct key_slot *slot, struct plan *plan) {
+// Only a gateway may change how long another identity's key lives.
+static uint8_t flags_for_owner(const struct key_store *store, const struct key_slot *slot) {
+    const struct content *now = &slot->now;
+    if (now->takes_over || store->upstream->keyspace->barrier.level < FEATURE_KEEP_OWNER) return 0;
+    bool can_expire = now->ttl_ms != 0 || (slot->base != NULL && slot->base->lease != 0);
+    if (!now->has_new_ttl || !can_expire) return WIRE_STEP_KEEP_OWNER | CONCLAVE_STEP_KEEP_LEASE;
+    return store->is_of_gateway ? WIRE_STEP_KEEP_OWNER : 0;
+}
+
+static void plan_action(const struct key_store *store, struct key_slot *slot, struct plan *plan) {
     const struct content *now = &slot->now;
     struct stored_name stored;
     struct bytes name = *slot->name;
@@ -184,12 +193,19 @@ static void plan_change(const struct key_store *store, struct key_slot *slot, st
         .flags = (now->has_new_value ? 0 : CONCLAVE_STEP_KEEP_VALUE) |
                  (now->has_new_ttl ? 0 : CONCLAVE_STEP_KEEP_LEASE) |
                  (now->was_deleted && store_has_tokens(store) ? CONCLAVE_STEP_ANEW : 0) |
-                 (slot->is_internal ? CONCLAVE_STEP_INTERNAL : 0),
+                 (slot->is_internal ? CONCLAVE_STEP_INTERNAL : 0) | flags_for_owner(store, slot),
         .tag = now->has_new_value && store->forms != NULL ? store->forms->tag_of(now->type) : 0,
         .lease = now->lease,
         .ttl_ms = now->ttl_ms};
     plan_put_as(plan, name, now->has_new_value ? store_value(store, slot) : (struct bytes){0},
                 step);
+}
+
+// A companion gets its owner from the action before it.
+static void plan_change(const struct key_store *store, struct key_slot *slot, struct plan *plan) {
+    if (slot->now.is_companion) return;
+    plan_action(store, slot, plan);
+    if (slot->now.companion != NULL) plan_action(store, slot->now.companion, plan);
 }
 
 static void plan_guards(const struct key_store *store, struct plan *plan) {

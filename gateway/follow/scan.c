@@ -224,5 +224,5 @@ void scan_abandon(struct scan **handle) {
     scan->handle = NULL;
     // The last of these calls can free the scan.
     for (guint left = scan->fetching.length; left > 0; left--)
-        engine_give_up_transfer(scan->upstream->engine, g_queue_peek_head(&scan->fetching));
+        engine_give_up_call(scan->upstream->engine, g_queue_peek_head(&scan->fetching));
 }

@@ -233,6 +233,6 @@ void stream_release(struct stream *stream) {
 void stream_close(struct stream *stream) {
     if (stream->watch != 0) (void)engine_watch_close(stream->upstream->engine, stream->watch);
     stream->hooks = NULL;
-    if (stream->fetching) engine_give_up_transfer(stream->upstream->engine, stream);
+    if (stream->fetching) engine_give_up_call(stream->upstream->engine, stream);
     let_go(stream);
 }

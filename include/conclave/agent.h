@@ -55,11 +55,11 @@ struct conclave_agent_options {
     uint32_t accept_open;
     uint32_t
         operations;   // calls in flight; default 512. See conclave_agent_start() for further ones
-    uint32_t waits;   // open acquires and upgrades; default 1,024
-    uint32_t locks;   // locks held or waited for; default 4,096. Also leases, up to 4,096
+    uint32_t waits;   // the same for acquires, upgrades and leases that open; default 1,024
+    uint32_t locks;   // locks held or asked for; default 8,192. Also leases, up to 8,192
     uint32_t watches; // default 1,024
     uint32_t polled;
-    uint32_t reserved;
+    uint32_t revoke_on_exit; // as in struct conclave_options
     // Only for a polled agent: gets all completions, inside conclave_agent_poll() and _close(). It
     // may call every function except _poll() and _free(). NULL: they go to conclave_agent_take().
     conclave_agent_fn deliver;
@@ -121,9 +121,13 @@ enum conclave_agent_operation {
     CONCLAVE_AGENT_COMMIT = 15,
     CONCLAVE_AGENT_DECIDE = 16,    // name [value]: value, ours, revision (conclave_decide)
     CONCLAVE_AGENT_DECIDED = 17,   // name: value, revision (conclave_decided)
-    // space, name [PREFIX; revision (the first one to report) or, for keys, PRESENT]. It has no
-    // result (conclave_keys_watch, conclave_watch_open).
+    // space, name [PREFIX, REQUIRE_QUORUM; revision (the first one to report) or, for keys,
+    // PRESENT]. It has no result (conclave_keys_watch, conclave_watch_open).
     CONCLAVE_AGENT_WATCH = 18,
+    // name [REQUIRE_QUORUM]. A watch whose events are the states of an election, beginning with the
+    // present one: CONCLAVE_GRANTED with the leader's token, lease and value, or CONCLAVE_RELEASED
+    // with token 0 if nobody leads. They have no revision (conclave_observer_start).
+    CONCLAVE_AGENT_OBSERVE = 19,
 };
 // clang-format on
 
@@ -136,6 +140,7 @@ enum conclave_agent_flag {
     CONCLAVE_AGENT_SEQUENTIAL = 32,
     CONCLAVE_AGENT_PREFIX = 64,
     CONCLAVE_AGENT_PRESENT = 128,
+    CONCLAVE_AGENT_REQUIRE_QUORUM = 256, // see conclave_watch_require_quorum()
 };
 
 // The name of a key, and a value, may have any bytes. Other names and notes are UTF-8 without a
@@ -199,9 +204,10 @@ struct conclave_receipt {
 };
 
 // Starts a call, and copies all that it points to. It never waits for the cluster. After any status
-// but CONCLAVE_OK, no completion follows. Beyond `operations`, a polled agent returns
-// CONCLAVE_LIMIT. A shared one lets up to a million calls, or 256 MiB, wait in their order. If the
-// cluster is silent, they end with CONCLAVE_TIMEOUT after at most twice the timeout.
+// but CONCLAVE_OK, no completion follows. Beyond `operations` or `waits`, a polled agent returns
+// CONCLAVE_LIMIT. A shared one lets up to a million calls, or 256 MiB, wait in their order. An
+// acquire waits only behind those of the same name. If the cluster is silent, calls end with
+// CONCLAVE_TIMEOUT at most twice the timeout after their wait_ms.
 enum conclave_status conclave_agent_start(conclave_agent_t *agent,
                                           const struct conclave_agent_call *call,
                                           struct conclave_receipt *receipt)
@@ -237,9 +243,25 @@ void conclave_agent_give_back(conclave_agent_t *agent, uint64_t item);
 // the `bytes` of those completions when the program has got them. You may add up to 64 KiB first.
 void conclave_agent_read(conclave_agent_t *agent, uint64_t item, size_t bytes);
 
+// ---------------------------------------------------------------- the watchdog
+
+// Leases are renewed only for limit_ms after the last sign of life, as with conclave_watchdog().
+// At first, each conclave_agent_take() is such a sign, and it returns NULL after a quarter of the
+// limit. So take from the binding's language, and call this function before. CONCLAVE_OK (also for
+// 0: no watchdog), _BAD_REQUEST (the limit is 10 ms to 24 hours), _CLOSED.
+enum conclave_status conclave_agent_use_watchdog(conclave_agent_t *agent, uint64_t limit_ms);
+// A sign of life from the program. From the first one on, no other signs count. It never waits, and
+// does nothing without a watchdog.
+void conclave_agent_alive(conclave_agent_t *agent);
+
 // ---------------------------------------------------------------- completions
 
 // As conclave_queue_take() and _post(), and also after the close. Not for an agent with `deliver`.
+// A binding keeps the contract in docs/reference/clients.md#the-notice-of-a-loss like this:
+//   - The thread that takes runs no code of the program, and never waits for such code.
+//   - A completion is valid until the next take. So if memory or a thread is lacking, the binding
+//     pauses, and delivers the same completion again.
+//   - The program's code for a loss gets a thread that runs nothing else meanwhile.
 const struct conclave_completion *conclave_agent_take(conclave_agent_t *agent, uint64_t wait_ms);
 void conclave_agent_post(conclave_agent_t *agent, void *context);
 

@@ -1,5 +1,6 @@
-// One function for most operations, for bindings and gateways. Its names have lengths, so they need no
-// terminating zero.
+// One function for most single requests, by their numbers. Its names have lengths, so they need no
+// terminating zero. Programs in C rarely need it: they begin with conclave.h. A client for another
+// language is built on agent.h.
 //
 //     struct conclave_request put = {.operation = CONCLAVE_OP_PUT, .name = key, .name_length = 4,
 //                                    .value = "green", .value_length = 5};

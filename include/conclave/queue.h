@@ -8,7 +8,8 @@
 //
 // The queue copies all that it gets, keeps the order, and drops nothing. While it has more than
 // CONCLAVE_QUEUE_BYTES, the watches that fill it pause. If they fall too far behind, they end with
-// CONCLAVE_COMPACTED. It allocates memory only when it grows, and for large values.
+// CONCLAVE_COMPACTED. It allocates memory only when it grows, and for large values. Without memory,
+// it waits until you have taken the earlier completions.
 //
 // What is in the queue stays there. So a loss or an event can still arrive after you have released
 // or abandoned its grant, or closed its lease, watch or handle. Use numbers as contexts, and ignore

@@ -153,6 +153,7 @@ struct conclave_observer { // your memory; keep it until the observer is stopped
     char name[CONCLAVE_NAME_MAX + 1];
     bool reading;
     bool stopped;
+    bool requires_quorum; // it takes the place of padding, so the struct keeps its size
 };
 // Starts an observer. on_change runs once it is known who leads, or that there is no leader. It
 // then runs at each change of the leader or its value.
@@ -160,6 +161,8 @@ enum conclave_status
 conclave_observer_start(conclave_t *handle, const char *name, struct conclave_observer *observer,
                         void (*on_change)(void *context, const struct conclave_observer *),
                         void *context);
+// As conclave_watch_require_quorum(): a silent cluster ends the observer with CONCLAVE_TIMEOUT.
+void conclave_observer_require_quorum(struct conclave_observer *observer);
 // Stops an observer: on_change does not run again. True: you may free its memory. False: an answer
 // is still expected, so keep the memory until observer->reading is false.
 bool conclave_observer_stop(struct conclave_observer *observer);

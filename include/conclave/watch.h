@@ -59,8 +59,7 @@ struct conclave_watch {
     const char *name; // if prefix is true, "" selects all names
     bool prefix;      // watch all names that begin with `name`
     // The first revision to report. 0: report everything that happens after the start of this call,
-    // and perhaps an event from just before it. If no leader answers within a minute, the watch
-    // starts with the first answer instead. A slow leader can delay the start by half a round trip.
+    // and perhaps events from before it, for as long as the cluster took to answer.
     uint64_t from;
     void (*on_event)(void *context, const struct conclave_event *event);
     // The watch has ended, and its id is no longer valid. May be NULL. It does not run after
@@ -70,8 +69,8 @@ struct conclave_watch {
     //                         next one. In all cases, read the current state and open a new watch
     //                         from result.index + 1 of that read.
     //   CONCLAVE_CLOSED       the handle was closed.
-    //   CONCLAVE_TIMEOUT      the nodes now belong to another cluster: open a new handle. A cluster
-    //                         that does not answer never ends a watch.
+    //   CONCLAVE_TIMEOUT      the nodes now belong to another cluster: open a new handle. Silence
+    //                         ends a watch only after conclave_watch_require_quorum().
     //   CONCLAVE_TOO_LARGE    a key got a large value in `revision`. To follow such keys, use
     //                         conclave_keys_watch() of conclave/keys.h.
     //   CONCLAVE_BAD_REQUEST  the cluster refused the watch.
@@ -89,6 +88,10 @@ enum conclave_status conclave_watch_open(conclave_t *handle, const struct concla
 // Ends a watch; no event arrives after this call. CONCLAVE_OK, _NOT_FOUND. You may call it from
 // callbacks.
 enum conclave_status conclave_watch_close(conclave_t *handle, uint64_t id);
+// Lets a watch tell a silent cluster from a quiet name. The handle then asks a majority of the
+// nodes once a second. If no answer comes within its timeout, the watch ends with CONCLAVE_TIMEOUT.
+// CONCLAVE_OK, _NOT_FOUND.
+enum conclave_status conclave_watch_require_quorum(conclave_t *handle, uint64_t id);
 
 // ---------------------------------------------------------------- follower of keys
 //

@@ -96,7 +96,9 @@ static void judge_group(struct judge *judge) {
     if (!judge->cluster->thorough) return;
     judge_progress(judge);
     if (judge->group != judge->cluster->groups) judge_further_silence(judge);
+    judge_losses(judge);
     judge_tables(judge);
+    judge_tokens(judge);
 }
 
 // All groups of a node run in one process, so the first group stands for them.

@@ -53,12 +53,14 @@ void judge_liars(struct judge *judge);
 void judge_waiting(struct judge *judge);
 void judge_leader(struct judge *judge);
 void judge_progress(struct judge *judge);
+void judge_losses(struct judge *judge);
 void judge_silence(struct judge *judge);
 void judge_further_silence(struct judge *judge); // in the groups after the first
 void judge_handshakes(struct judge *judge);
 void judge_settings(struct judge *judge);
 void judge_disks(struct judge *judge);
 void judge_tables(struct judge *judge);
+void judge_tokens(struct judge *judge);
 void judge_links(struct judge *judge);
 void judge_security(struct judge *judge);
 void judge_trust(struct judge *judge);

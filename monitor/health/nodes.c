@@ -3,8 +3,20 @@
 
 #include "judge.h"
 
-#define BEHIND_ADVICE "If that lasts, check its disk and its network."
-#define STUCK_MS      5000u
+#define STUCK_MS 5000u
+
+// All nodes have the same durability, so any of them can tell.
+static bool is_in_memory(const struct health_group *group) {
+    EACH_NODE(group, node) {
+        if (node->report.status.flags & WIRE_STATUS_MEMORY) return true;
+    }
+    return false;
+}
+
+static const char *behind_advice(const struct health_group *group) {
+    return is_in_memory(group) ? "If that lasts, check its CPUs and its network."
+                               : "If that lasts, check its disk and its network.";
+}
 
 // ---------------------------------------------------------------- contradictions
 
@@ -92,12 +104,26 @@ static const char *const reasons[] = {
 static_assert(HEALTH_QUORUM_LOST - HEALTH_FIRST_START == WIRE_WAIT_RESTORE - WIRE_WAIT_FIRST_START,
               "a kind for each reason");
 
+// With durability = memory, no disk has the state, and `cluster recover` refuses.
+static const char *reason_in_memory(uint16_t wait) {
+    if (wait == WIRE_WAIT_LEADER)
+        return "It has restarted, and so lost its log. It votes again when a leader has brought it "
+               "up to date, which needs ";
+    if (wait == WIRE_WAIT_OPERATOR || wait == WIRE_WAIT_RESTORE)
+        return "Too many nodes have restarted, and with durability = memory this means that the "
+               "state is lost. To start a new cluster, start all nodes with empty data "
+               "directories.";
+    return reasons[wait];
+}
+
 static void tell_waiting(struct judge *judge, const struct health_node *node) {
     const struct wire_health *health = &node->report.health;
     uint16_t wait = health->wait <= WIRE_WAIT_RESTORE ? health->wait : WIRE_WAIT_LEADER;
     bool is_byzantine = node->report.status.flags & WIRE_STATUS_BFT;
     char ids[96], why[400];
-    (void)snprintf(why, sizeof why, reasons[wait], node_list_text(health->on, ids));
+    bool memory = node->report.status.flags & WIRE_STATUS_MEMORY;
+    (void)snprintf(why, sizeof why, memory ? reason_in_memory(wait) : reasons[wait],
+                   node_list_text(health->on, ids));
     if (wait == WIRE_WAIT_FIRST_START && !is_byzantine)
         (void)sprintf(strchr(why, 0), " To start a new cluster without them, restart this node "
                                       "with conclaved --first-start.");
@@ -131,7 +157,7 @@ void judge_leader(struct judge *judge) {
     if (any && !led)
         judge_find(judge, HEALTH_NO_LEADER, 0,
                    "No node that answered knows a leader: an election is in progress, or too few "
-                   "nodes can reach each other. More than %s are needed.",
+                   "nodes can reach each other and write their logs. More than %s are needed.",
                    health_faults(judge->group) > 0 ? "two thirds" : "half");
     if (led && judge->cluster->leader_silent && judge->group == judge->cluster->groups)
         judge_find(judge, HEALTH_NO_LEADER, 0, "The nodes know a leader, but %s.",
@@ -147,8 +173,9 @@ void judge_progress(struct judge *judge) {
     if (leader != NULL && leader->report.uncommitted_ms >= STUCK_MS)
         judge_find(judge, HEALTH_WRITES_STUCK, 0,
                    "Node %u leads, but a write has been waiting for %u s: most nodes cannot store "
-                   "it. Check their disks.",
-                   leader->id, leader->report.uncommitted_ms / 1000);
+                   "it. Check their %s.",
+                   leader->id, leader->report.uncommitted_ms / 1000,
+                   is_in_memory(group) ? "CPUs, their network and their logs" : "disks");
     EACH_NODE(group, node) {
         const struct wire_status *status = &node->report.status;
         if (!health_find_led(group) || !health_lags(node, group->due) ||
@@ -159,12 +186,24 @@ void judge_progress(struct judge *judge) {
                        "Node %u knows no leader, but others do: check its network%s.", node->id,
                        health_faults(group) > 0 ? ", and the room on its disk" : "");
         else if (status->applied < group->due)
-            judge_find(judge, HEALTH_BEHIND, node->id,
-                       "Node %u is %ju entries behind. " BEHIND_ADVICE, node->id,
-                       (uintmax_t)(group->due - status->applied));
+            judge_find(judge, HEALTH_BEHIND, node->id, "Node %u is %ju entries behind. %s",
+                       node->id, (uintmax_t)(group->due - status->applied), behind_advice(group));
         else
             judge_find(judge, HEALTH_BEHIND, node->id,
                        "Node %u does not vote yet, because it is still recovering.", node->id);
+    }
+}
+
+void judge_losses(struct judge *judge) {
+    const struct health_node *leader = health_leader(judge->group);
+    for (uint32_t i = 0; leader != NULL && i < leader->report.members.count; i++) {
+        uint16_t id = leader->report.members.list[i].id;
+        if (leader->report.lossy >> i & 1)
+            judge_find(judge, HEALTH_LINK_LOSSY, id,
+                       "The link between nodes %u and %u loses or reorders 1 %% of its packets or "
+                       "more: check its cables, the error counters of its cards and switches, and "
+                       "whether it is full.",
+                       leader->id, id);
     }
 }
 
@@ -197,8 +236,8 @@ static void judge_member(struct judge *judge, uint16_t id) {
     else if (answer >= HEALTH_STATUS)
         return;
     else if (seen != NULL && seen->progress.state == WIRE_PROGRESS_CATCHES_UP)
-        judge_find(judge, HEALTH_BEHIND, id, "Node %u (%s) is %u entries behind. " BEHIND_ADVICE,
-                   id, endpoint, seen->progress.behind);
+        judge_find(judge, HEALTH_BEHIND, id, "Node %u (%s) is %u entries behind. %s", id, endpoint,
+                   seen->progress.behind, behind_advice(judge->group));
     else if (node != NULL && answer == HEALTH_SILENT && !health_find_led(judge->group))
         judge_find(judge, HEALTH_DOWN, id,
                    "Node %u (%s) does not answer: check that it runs, and its network.", id,

@@ -98,6 +98,23 @@ static void judge_clocks(struct judge *judge) {
                       judge_skew_text(own_s - usual_s, text));
 }
 
+void judge_tokens(struct judge *judge) {
+    const struct health_node *newest = NULL;
+    EACH_NODE(judge->group, node) {
+        if (node->report.ahead_number > (newest != NULL ? newest->report.ahead_number : 0))
+            newest = node;
+    }
+    if (newest == NULL) return;
+    judge_find(judge, HEALTH_TOKENS_AHEAD, 0,
+               "The tokens are ahead of the clock of node %u. Until it catches up, a cluster that "
+               "replaces this one would have lower tokens: give it %ju as [cluster] "
+               "tokens_above%s.",
+               newest->id, (uintmax_t)newest->report.ahead_number,
+               newest->report.status.flags & WIRE_STATUS_MEMORY
+                   ? ""
+                   : ", or as --above of a restore or recovery");
+}
+
 void judge_trust(struct judge *judge) {
     EACH_NODE(judge->group, node) {
         if (node->report.trust.flags & WIRE_TRUST_BAD_FILE)

@@ -58,15 +58,18 @@ groups:
           summary: "{{ $labels.instance }} knows no leader"
           description: >-
             If all nodes report it, the cluster serves nobody: start the nodes that are down, until more than half reach
-            each other. The Byzantine mode needs more than two thirds, with disks that work. Otherwise check that node's
-            network. (docs/operating/troubleshooting.md)
+            each other. The Byzantine mode needs more than two thirds, with disks that work. With durability = memory,
+            'conclave status --check' says whether the state is lost. If one node reports it, check its network.
+            (docs/operating/troubleshooting.md)
       - alert: ConclaveWritesStuck
         expr: conclave:troubles{kind="writes_stuck"}
         for: 15s
         labels: {severity: critical}
         annotations:
           summary: "The cluster has a leader, but commits no write"
-          description: "The disks of most nodes hang. Read the logs of their kernels. (docs/operating/disks.md)"
+          description: >-
+            The disks of most nodes hang. Read the logs of their kernels. With durability = memory, check their CPUs and
+            their network instead. (docs/operating/disks.md)
       - alert: ConclaveMemberDown
         expr: conclave:troubles{kind="down"}
         for: 1m
@@ -83,7 +86,8 @@ groups:
         annotations:
           summary: "Node {{ $labels.member }} is behind the others"
           description: >-
-            Check its disk and its network. A new node needs time to receive a large state. (docs/operating/slow.md)
+            Check its disk, its CPUs and its network. A new node needs time to receive a large state.
+            (docs/operating/slow.md)
       - alert: ConclaveMemberDoesNotVote
         expr: >-
           conclave:troubles{kind=~"first_start|copied_disk|needs_leader|most_disks_lost|other_nodes|other_cluster|not_added|removed|other_address|damaged_entries|release_too_old|quorum_lost|other_log_size"}
@@ -242,6 +246,13 @@ groups:
         annotations:
           summary: "A link of node {{ $labels.member }} is not up ({{ $labels.kind }})"
           description: "'conclave status' names the link. (docs/reference/dpdk-ports.md)"
+      - alert: ConclaveLinkLossy
+        expr: conclave:troubles{kind="link_lossy"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The link between node {{ $labels.member }} and its leader loses packets"
+          description: "Check its cables, the error counters of its cards and switches, and whether it is full."
       - alert: ConclaveSettingsDiffer
         expr: conclave:troubles{kind="settings_differ"}
         for: 30m
@@ -319,6 +330,15 @@ groups:
         annotations:
           summary: "The cluster was restored, and grants no locks yet"
           description: "Wait for the end of the restore's --lock-delay."
+      - alert: ConclaveTokensAhead
+        expr: conclave:troubles{kind="tokens_ahead"}
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The tokens are ahead of the clock, so a cluster that replaces this one would have lower ones"
+          description: >-
+            Check the nodes' dates. If they are right, keep the token that 'conclave status --check' prints for the next
+            restore or new cluster. (docs/reference/backups.md)
       - alert: ConclaveBackupOld
         expr: >-
           time() - max by (job, namespace, group) (max_over_time(conclave_last_backup_timestamp_seconds[7d])) > 2 *

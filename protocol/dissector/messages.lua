@@ -21,7 +21,7 @@ local FLAGS = {
     append = {{C.WIRE_APPEND_RECOVERED, "recovered"}, {C.WIRE_APPEND_TIMEOUT_NOW, "timeout_now"},
         {C.WIRE_APPEND_DEFERRED, "deferred"}},
     append_reply = {{C.WIRE_APPEND_REJECTED, "rejected"}, {C.WIRE_APPEND_RECOVERING, "recovering"},
-        {C.WIRE_APPEND_DEFERRABLE, "deferrable"}},
+        {C.WIRE_APPEND_DEFERRABLE, "deferrable"}, {C.WIRE_APPEND_COMMITTED, "committed"}},
     hello = {{C.WIRE_HELLO_ANSWER, "answer"}, {C.WIRE_HELLO_FOUNDER, "founder"}},
     mend = {{C.WIRE_MEND_ANSWER, "answer"}},
     members = {{C.WIRE_MEMBERS_COMMITTED, "committed"}},

@@ -9,7 +9,7 @@
 // steps have run or failed, when its client drops it, or after WIRE_UPLOAD_IDLE_MS without use. The values
 // of a refused commit stay, so that another commit can use them.
 //
-// What is marked (13) needs that feature level. Below it, and on older nodes, each request that
+// What is marked (13) or (14) needs that level. Below it, and on older nodes, each request that
 // contains such a thing gets BAD_REQUEST with the index 0: it is not in the log. That request can
 // be a part of the steps, or the commit. BAD_REQUEST with another index means malformed steps.
 #ifndef CONCLAVE_WIRE_COMMIT_H
@@ -59,6 +59,9 @@ static inline uint32_t wire_large_parts(uint32_t length) {
 //   - A command may need their room in a table or on the disks.
 //   - There are more than WIRE_RETIRED_MAX of them.
 //   - They take more than WIRE_RETIRED_BYTES. This spares a value for 30 s after a GET.
+//
+// (14) A value is *pinned* while a client is to read it, see WIRE_COMMIT_PINNED. It then counts as
+// used, and is retired only afterwards.
 #define WIRE_RETIRED_MAX   4096u
 #define WIRE_RETIRED_BYTES (32u << 20)
 static inline uint32_t wire_retired_ms(uint32_t length) { // 5 s, and 1 s for each 64 KiB
@@ -100,8 +103,13 @@ enum wire_upload { // the `mode` of UPLOAD
     // (13) Like WIRE_UPLOAD_VALUE, but for WIRE_GUARD_VALUE. It needs `read` instead of `write`,
     // and the feed does not report it.
     WIRE_UPLOAD_OPERAND = 3,
+    WIRE_UPLOAD_UNPIN = 4, // (14) ends one pin of a large value. It needs only the id
     WIRE_UPLOADS
 };
+
+static inline int wire_upload_only_frees(uint8_t mode) {
+    return mode == WIRE_UPLOAD_DROP || mode == WIRE_UPLOAD_UNPIN;
+}
 
 // EXPIRE_KEYS: has no effect unless the deadline has passed. The space of an upload is WIRE_SPACE_UPLOAD.
 struct wire_key_expiry { // followed by the name, no padding
@@ -137,6 +145,15 @@ enum wire_step_kind {
 #define WIRE_STEP_ANEW       8u // PUT: this revision creates the key, even if it exists
 // (13) The action belongs to the `else` branch. Only with WIRE_COMMIT_RESULTS.
 #define WIRE_STEP_ELSE 16u
+// (14) PUT, which names no lease: in two cases the key counts for another identity than the writer,
+// and no quota can refuse it. In all others the flag has no effect.
+//   - The key exists, and its value does not get longer. It stays with its owner.
+//   - The key is new, internal and empty, and has a TTL. It goes to the owner of the key that the
+//     action before it replaces or deletes. An identity that has such a key and is above a quota
+//     gets no further key, not even in exchange for one that it deletes.
+// With a TTL or without WIRE_STEP_KEEP_LEASE, the owner may have to pay for more keys or for a
+// longer time. So only gateways ([security] gateways) and administrators may send such a step.
+#define WIRE_STEP_KEEP_OWNER 128u
 
 // The guards come first, then the actions without WIRE_STEP_ELSE, and then those with it. Each of
 // the three lists may be empty. Actions run in their order. No two PUT, DELETE or ADD of a branch
@@ -204,6 +221,9 @@ enum wire_commit { // the `mode` of COMMIT
     // for the results, the answer is FULL, and `blocking` is the number of steps. It is TOO_LARGE
     // if they could be longer than WIRE_RESULTS_MAX, which takes a long commit.
     WIRE_COMMIT_RESULTS = 1,
+    // (14) The same. If the branch has any action but GET, the client cannot repeat it. So each GET
+    // of a large value pins that value, until WIRE_UPLOAD_UNPIN or for WIRE_UPLOAD_IDLE_MS.
+    WIRE_COMMIT_PINNED = 2,
     WIRE_COMMITS
 };
 

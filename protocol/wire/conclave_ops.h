@@ -141,6 +141,7 @@ enum wire_put {
         uint64_t applied;     /* TICK */                                                           \
         uint64_t before_s;    /* ACCESS_CHANGE */                                                  \
         uint64_t issued_s;    /* NOTE_EARLY */                                                     \
+        uint64_t patience_us; /* SUBSCRIBE */                                                      \
         uint64_t level;       /* RAISE_LEVEL */                                                    \
     }
 
@@ -214,6 +215,7 @@ enum wire_status_code {
         uint64_t next_page;    /* LEASE_LIST, PLACES */                                            \
         uint64_t renewed;      /* KEEPALIVE_MANY: one bit for each of the first 64 leases */       \
         uint64_t dates;        /* with WIRE_DENIED_REVOKED: 0, or see wire_dates_pack() */         \
+        uint64_t term;         /* SUBSCRIBE */                                                     \
         uint64_t leader;       /* with WIRE_NOT_LEADER: its node id */                             \
     };                                                                                             \
     union {                                                                                        \
@@ -277,8 +279,8 @@ enum wire_table {
 #define WIRE_LEASE_CLAIMS_MAX 65536u // locks held, waits and candidacies
 #define WIRE_LEASE_KEYS_MAX   65536u
 
-// Notifies a client that the state of its claim has changed. The node sends it once, to the address
-// of the last request for this claim. It may be lost, so clients also ask with WIRE_OP_CLAIM. A
+// Notifies a client that the state of its claim has changed. The node sends it to the address of
+// the last request for this claim. It may be lost: see WIRE_OP_SUBSCRIBE and WIRE_OP_CLAIM. A
 // waiter gets WIRE_OK (granted), WIRE_WAIT_TIMEOUT, WIRE_CANCELLED, WIRE_FORCED, WIRE_LEASE_EXPIRED
 // or WIRE_NO_LEASE (revoked). A holder gets WIRE_PREEMPTED, WIRE_FORCED, or WIRE_NOT_HOLDER (another
 // client has released the grant with its token). With WIRE_WISH_LISTEN it also gets WIRE_WANTED, perhaps
@@ -292,7 +294,7 @@ enum wire_table {
 //                       to the holder itself.
 // The first two end all grants of the lease. An address may get the event for only one of them.
 //
-// If the node has no address for a holder's claim, it uses the one from which the lease was last
+// If the node has no address for a claim, it uses the one from which the lease was last
 // granted or renewed with LEASE_KEEPALIVE.
 #define WIRE_WANTED 63u // only in events
 struct wire_event {
@@ -303,7 +305,7 @@ struct wire_event {
     uint64_t token; // of the grant; 0: none
     uint16_t status;
     uint16_t reserved16;
-    uint32_t reserved;
+    uint32_t id; // for WIRE_OP_ACKNOWLEDGE. 0 unless the client has subscribed
     uint64_t index;
 };
 static_assert(sizeof(struct wire_event) == 56, "event is 56 bytes");

@@ -151,6 +151,21 @@ static_assert(sizeof(struct wire_entry) == 24, "entry is 24 bytes");
 #define WIRE_APPEND_REJECTED   1u // flags: prev_index/prev_term did not match, see `hint`
 #define WIRE_APPEND_RECOVERING 2u // flags: this node is recovering and does not vote
 #define WIRE_APPEND_DEFERRABLE 4u // flags, from level 13 on: this node may get its entries late
+#define WIRE_APPEND_COMMITTED                                                                      \
+    8u // flags, from level 14 on: this node knows that `prev` is committed
+// From level 14 on, the upper half of the flags is the wire_log_size() of this node. 0: not told.
+#define WIRE_APPEND_LOG_SIZE_SHIFT 16u
+
+// The size of a log in memory: the exponents of its entries and of its bytes, in a byte each.
+static inline uint16_t wire_log_size(uint32_t entries, uint32_t bytes) {
+    return (uint16_t)(__builtin_ctz(entries) << 8 | __builtin_ctz(bytes));
+}
+static inline uint32_t wire_log_entries(uint16_t size) {
+    return 1u << (size >> 8) % 32;
+}
+static inline uint32_t wire_log_bytes(uint16_t size) {
+    return 1u << size % 32;
+}
 
 struct wire_append_reply {
     struct wire_head head;

@@ -69,8 +69,12 @@ enum feature {
     FEATURE_SNAPSHOT_EDITIONS = 13, // chunks have wire_snapshot.edition
     FEATURE_BFT_STATE_LIMIT = 13,   // the Byzantine mode has FEATURE_STATE_LIMIT too
     FEATURE_VOTED_CHECKPOINTS = 13, // backups refuse an early BFT_ENTRY_CHECKPOINT; none is ignored
+
+    FEATURE_PINNED_VALUES = 14, // a transaction can return each value that it removes
+    FEATURE_KEEP_OWNER = 14,    // WIRE_STEP_KEEP_OWNER
+    FEATURE_LOG_SIZES = 14,     // followers tell their leader how much their logs can hold
 };
 
-#define FEATURE_LEVEL_NEWEST 13u // the highest level that this release supports
+#define FEATURE_LEVEL_NEWEST 14u // the highest level that this release supports
 
 #endif

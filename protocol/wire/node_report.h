@@ -63,7 +63,8 @@ struct wire_report {
     struct wire_certificate certificate; // zeros: it has none
     struct wire_release release;
     uint64_t state_bytes;
-    uint32_t refusing; // a bit for each wire_fill_table that has had no room in the last minute
+    uint16_t refusing; // a bit for each wire_fill_table that has had no room in the last minute
+    uint16_t lossy;    // leader: bit i, its link to members.list[i] loses packets
     uint32_t uncommitted_ms; // leader: the age of its oldest entry that is not committed
     struct wire_fill fills[WIRE_FILLS];
     struct wire_pace pace;
@@ -73,8 +74,10 @@ struct wire_report {
     struct wire_trust trust;
     struct wire_fill records;
     uint64_t backup_age_ms; // since it has sent the end of a backup. 0: not since its start
+    // The reports of release 0.7.0 end here.
+    uint64_t ahead_number; // its newest one, if that is ahead of its clock (number_clock.h). Or 0
 };
-static_assert(sizeof(struct wire_report) == 1016, "no padding, and it fits a value");
+static_assert(sizeof(struct wire_report) == 1024, "no padding, and it fits a value");
 #define WIRE_REPORT_BYTES_MIN 976u
 static_assert(offsetof(struct wire_report, trust) == WIRE_REPORT_BYTES_MIN, "as in release 0.6.0");
 

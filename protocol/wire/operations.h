@@ -107,7 +107,7 @@ enum wire_names {          // what a request refers to
 enum wire_urgency {
     WIRE_ORDINARY = 1,
     WIRE_VITAL,   // it has room of its own when a node refuses other requests
-    WIRE_RENEWAL, // vital, and it need not wait if the queue for a slow snapshot is full
+    WIRE_RENEWAL, // vital, with a budget of its own, and it never waits for a slow snapshot
 };
 
 enum wire_audit {

@@ -11,7 +11,8 @@ static bool large_fits(const struct wire_step *step, const uint8_t *value) {
 
 static bool put_fits(const struct wire_step *step, const uint8_t *value) {
     if (step->flags & ~(WIRE_STEP_INTERNAL | WIRE_STEP_KEEP_VALUE | WIRE_STEP_KEEP_LEASE |
-                        WIRE_STEP_ANEW | WIRE_STEP_ELSE) ||
+                        WIRE_STEP_ANEW | WIRE_STEP_ELSE | WIRE_STEP_KEEP_OWNER) ||
+        (step->flags & WIRE_STEP_KEEP_OWNER && step->number != 0) ||
         step->form & ~(WIRE_FORM_TAG | WIRE_FORM_LARGE) || step->relation != 0 ||
         step->mode > WIRE_PUT_REPLACE || (step->number != 0 && step->amount != 0) ||
         step->amount > WIRE_LONG_TTL_MS_MAX)
@@ -75,10 +76,11 @@ uint32_t wire_steps_level(const uint8_t *value, uint32_t length) {
     struct wire_step step;
     for (uint32_t at = 0; at < length; at += wire_step_length(&step)) {
         memcpy(&step, value + at, sizeof step);
+        if (step.flags & WIRE_STEP_KEEP_OWNER) return FEATURE_KEEP_OWNER;
         if (step.kind >= WIRE_GUARD_EXCLUSIVE || step.flags & WIRE_STEP_ELSE ||
             (step.relation | step.mode) != 0)
-            return FEATURE_COMMIT_RESULTS;
-        if (step.flags & WIRE_STEP_ANEW) level = FEATURE_PUT_ANEW;
+            level = FEATURE_COMMIT_RESULTS;
+        if (step.flags & WIRE_STEP_ANEW) level = max_u32(level, FEATURE_PUT_ANEW);
     }
     return level;
 }

@@ -211,7 +211,7 @@ static bool reply_is_sound(const struct wire_reply *reply) {
 }
 
 static bool event_is_sound(const struct wire_event *event) {
-    return event->head.length == sizeof *event && event->reserved16 == 0 && event->reserved == 0;
+    return event->head.length == sizeof *event && event->reserved16 == 0;
 }
 
 static enum wire_verdict verdict_of(const struct wire_head *head, bool sound, uint32_t flags) {
@@ -237,7 +237,8 @@ static enum wire_verdict check_message(const struct wire_head *head, uint32_t st
                           WIRE_APPEND_RECOVERED | WIRE_APPEND_TIMEOUT_NOW | WIRE_APPEND_DEFERRED);
     case WIRE_APPEND_REPLY:
         return verdict_of(head, append_reply_is_sound(message),
-                          WIRE_APPEND_REJECTED | WIRE_APPEND_RECOVERING | WIRE_APPEND_DEFERRABLE);
+                          WIRE_APPEND_REJECTED | WIRE_APPEND_RECOVERING | WIRE_APPEND_DEFERRABLE |
+                              WIRE_APPEND_COMMITTED | UINT32_MAX << WIRE_APPEND_LOG_SIZE_SHIFT);
     case WIRE_SNAPSHOT:
         return verdict_of(head, snapshot_is_sound(message), 0);
     case WIRE_SNAPSHOT_REPLY:

@@ -1,17 +1,18 @@
 """Rules that need the folder `build`."""
-import json
 import re
 import subprocess
 
+import changed
+import selection
+
+from .exempt import matches
+
 # The compiler adds calls of these, or they only read and write the caller's memory.
 PURE = r"mem(cpy|set|cmp|move)|strcmp|__mem(cpy|set|move)_chk|__assert_fail|__stack_chk_fail|_GLOBAL_OFFSET_TABLE_"
-BUILD_FIRST = "build first (./scripts/test --quick)"
-
-
-def described(tree, what):
-    """Meson's description of all targets or tests."""
-    path = tree.build / "meson-info" / f"intro-{what}.json"
-    return json.loads(path.read_text()) if path.exists() else []
+# docs/internals/verification.md describes them. `threads` and `split` are for tests/sanitized.ini.
+SUITES = """unit sim exhaustive fuzz capacity transcript cluster trial clients upgrade python conformance install
+    instructions manual dissector scripts threads split ci release""".split()
+BUILD_FIRST = "build first (./scripts/test)"
 
 
 def symbols(option, libraries):
@@ -22,7 +23,8 @@ def symbols(option, libraries):
 
 def purity(tree):
     """The libraries of consensus/, and the table of operations that they use, call only each other."""
-    files = [tree.build / name for target in described(tree, "targets") for name in target["filename"]]
+    targets = selection.described(tree.build, "targets")
+    files = [tree.build / name for target in targets for name in target["filename"]]
     pure = [file for file in files if file.suffix == ".a" and (tree.build / "consensus").resolve() in file.parents]
     libraries = pure + [file for file in files if file.name == "libconclave_operations.a"]
     if not pure or not all(library.exists() for library in libraries):
@@ -36,15 +38,33 @@ def purity(tree):
 
 
 def upgrades(tree):
-    """Each release of docs/versions.md has a rolling upgrade, and that from the newest one runs by default."""
+    """Each release of docs/versions.md has a rolling upgrade, and that from the newest one runs in CI."""
     commits = re.findall(r"^\|.*\bcommit `?([0-9a-f]{12})\b", tree.text("docs/versions.md"), re.M)
-    tests = [test for test in described(tree, "tests") if any(word.endswith("/rolling.sh") for word in test["cmd"])]
+    tests = selection.read_tests(tree.build, tree.root)
+    tests = [test for test in tests if any(word.endswith("/rolling.sh") for word in test.meson["cmd"])]
     if not commits or not tests:
         yield f"there are no upgrade tests: {BUILD_FIRST}" if commits else "docs/versions.md names no commit"
         return
     for commit in commits:
-        suites = [test["suite"] for test in tests if test["env"].get("UPGRADE_FROM") == commit]
-        if not suites:
+        tiers = {test.tier for test in tests if test.meson["env"].get("UPGRADE_FROM") == commit}
+        if not tiers:
             yield f"tests/upgrade/meson.build has no rolling upgrade from {commit}"
-        elif commit == commits[0] and all("conclave:full" in names for names in suites):
-            yield f"the rolling upgrade from the last release, {commit}, must not be in the suite full"
+        elif commit == commits[0] and tiers == {"release"}:
+            yield f"the rolling upgrade from the last release, {commit}, must have the tier ci"
+
+
+def lists_of_tests(tree):
+    """A test that is renamed would drop out of these lists without a word. A misspelt tier would be the default."""
+    tests, table = selection.read_tests(tree.build, tree.root), changed.read_table(tree.root)
+    if not tests:
+        yield f"there are no tests: {BUILD_FIRST}"
+        return
+    for test in tests:
+        for suite in {suite.partition(":")[2] for suite in test.meson["suite"]} - set(SUITES):
+            yield f"the test {test.name} has the suite '{suite}', which scripts/rules/built.py does not list"
+    for name, entries in ("sanitized", selection.sanitized_patterns(tree.root)), ("changed", table):
+        for pattern in selection.unused(tests, sum(entries.values(), [])):
+            yield f"tests/{name}.ini: {pattern} matches no test"
+    for pattern in " ".join(table).split():
+        if not any(matches(path, [pattern]) for path in tree.paths):
+            yield f"tests/changed.ini: {pattern} matches no file"

@@ -1,8 +1,6 @@
-"""Reads scripts/exempt.ini. As a program, it prints the patterns of the sections that it is given."""
+"""Reads scripts/exempt.ini."""
 import configparser
-import sys
 from fnmatch import fnmatchcase
-from pathlib import Path
 
 
 class Exempt:
@@ -22,8 +20,3 @@ class Exempt:
 
 def matches(path, patterns):
     return any(fnmatchcase(path, pattern) for pattern in patterns)
-
-
-if __name__ == "__main__":
-    exempt = Exempt(Path(__file__).resolve().parents[2])
-    print(*(pattern for check in sys.argv[1:] for pattern in exempt.patterns(check)))

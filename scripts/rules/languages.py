@@ -1,4 +1,4 @@
-"""The rules for C++, Rust, Java and Go. tests/conformance/LANGUAGE/lint.sh runs the usual tools of each."""
+"""The rules for C++, Rust, Java and Go. tests/bindings/LANGUAGE/lint.sh runs the usual tools of each."""
 import hashlib
 import subprocess
 from pathlib import PurePosixPath
@@ -8,13 +8,13 @@ from .tools import version_of
 from .tree import Skipped
 
 SKIPPED = 77  # the exit status of lint.sh if a tool is missing
-FOLDERS = "bindings/", "tests/conformance/", "bench/languages/", "examples/"  # the scripts also cover the root
+FOLDERS = "bindings/", "tests/bindings/", "bench/languages/", "examples/"  # the scripts also cover the root
 ENDINGS = {"cpp": (".cpp", ".hpp"), "rust": (".rs",), "java": (".java",), "go": (".go",)}
 # Without the variable, an older Go would fetch the one that go.mod names.
 VERSIONS = {"cpp": ["c++"], "rust": ["cargo"], "java": ["javac"], "go": ["env", "GOTOOLCHAIN=local", "go", "version"]}
 # What the tools read beside the language's own files. {} is its name.
-INPUTS = """bindings/{}/* tests/conformance/{}/* bench/languages/{}/* examples/{}/* docs/guides/{}.md
-    bindings/c/* include/* tests/conformance/*.sh""".split()
+INPUTS = """bindings/{}/* tests/bindings/{}/* bench/languages/{}/* examples/{}/* docs/guides/{}.md
+    bindings/c/* include/* tests/bindings/*.sh""".split()
 
 
 def is_linted(path, language):
@@ -24,7 +24,7 @@ def is_linted(path, language):
 def inputs_of(tree, language):
     """The root has settings, such as go.mod. Scripts of other languages don't count."""
     patterns = [pattern.format(language) for pattern in INPUTS]
-    foreign = tuple(f"tests/conformance/{other}/" for other in ENDINGS if other != language)
+    foreign = tuple(f"tests/bindings/{other}/" for other in ENDINGS if other != language)
     for path in tree.paths:
         is_setting = "/" not in path and PurePosixPath(path).suffix != ".md"
         if is_setting or is_linted(path, language) or (matches(path, patterns) and not path.startswith(foreign)):
@@ -35,7 +35,7 @@ def lint(language, tree):
     """Runs lint.sh, unless it has passed with the same inputs and the same compiler."""
     if not any(is_linted(path, language) for path in tree.chosen):
         return []
-    script = f"tests/conformance/{language}/lint.sh"
+    script = f"tests/bindings/{language}/lint.sh"
     if script not in tree.paths:
         return [f"{script} is missing: write it, so that it runs the formatter and the linter of this language"]
     inputs = [(path, tree.text(path)) for path in sorted(inputs_of(tree, language))]

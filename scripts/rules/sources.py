@@ -1,4 +1,4 @@
-"""Rules on the text of the sources: lengths, the headers of libraries, and who may print."""
+"""Rules on the text of the sources: lengths, the headers of libraries, replaced calls, and who may print."""
 import re
 import subprocess
 
@@ -8,6 +8,7 @@ from .tree import Skipped
 FILE_LINES, FUNCTION_LINES, COLUMNS = 1000, 70, 100
 COLUMNS_SINCE = "1d3f1e13cb68"  # release 0.6.0; its files may keep their longer comments
 PURE_HEADERS = "assert|limits|stdbool|stddef|stdint|string|xxhash"
+COMPAT_HEADER = "include/conclave/compat.h"
 PRINTS = (
     r"\b(?:stderr|stdout|STD(?:ERR|OUT)_FILENO)\b|\b(?:v?d?printf|puts|putchar|perror|v?syslog|g_print\w*)\("
     r"|<err\.h>"  # warn() and err() by their header, because a file may have a function of that name
@@ -39,6 +40,15 @@ def libraries(tree):
 
 def printing(tree):
     return lines_with(tree, tree.files("c", check="printing"), PRINTS, "call log_line() of base/logging.h")
+
+
+def replaced_calls(tree):
+    """The Python client names a function in a string, without the prefix."""
+    declarations = re.sub(r"//.*", "", tree.text(COMPAT_HEADER))
+    names = "|".join(re.findall(r"\bconclave_(\w+)\(", declarations))
+    pattern = rf'(?<!enum )\bconclave_(?:{names})(?:_v\d)?\b|\b_(?:start|function)\(\s*"(?:{names})(?:_v\d)?"'
+    paths = tree.files("c", "other", "python", check="replaced-calls")
+    return lines_with(tree, paths, pattern, f"call its successor, which {COMPAT_HEADER} names")
 
 
 def file_lengths(tree):
@@ -80,6 +90,6 @@ def columns(tree, since=COLUMNS_SINCE):
 def exemptions(tree):
     """A pattern that has outlived its file would exempt the next file of that name."""
     for check in tree.exempt.sections.sections():
-        for pattern in [] if check.startswith("sanitizers") else tree.exempt.patterns(check):
+        for pattern in tree.exempt.patterns(check):
             if not any(matches(path, [pattern.lstrip("!")]) for path in tree.paths):
                 yield f"scripts/exempt.ini: [{check}] {pattern} matches no file: remove it"

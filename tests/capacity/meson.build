@@ -2,13 +2,13 @@
 if get_option('b_sanitize') == 'none'
   test('machine_memory',
     executable('test_machine_memory', 'test_machine_memory.c', dependencies: [machine_dep, cmocka]),
-    suite: ['capacity', 'full'], timeout: 300)
+    suite: ['capacity', 'release'], timeout: 300)
   test('million',
     executable('test_million', 'test_million.c', 'crowd.c',
       dependencies: [fakes_dep, node_dep, cmocka]),
-    suite: ['capacity', 'full'], timeout: 600, priority: 30)
+    suite: ['capacity', 'release'], timeout: 600, priority: 30)
   test('growth_counts', files('growth.py'),
     args: executable('growth', 'growth.c', '../../bench/micro/burst.c',
       include_directories: include_directories('../../bench/micro'), dependencies: machine_dep),
-    suite: ['capacity', 'full'], timeout: 600, priority: 30)
+    suite: ['capacity', 'release'], timeout: 600, priority: 30)
 endif

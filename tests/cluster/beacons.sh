@@ -3,29 +3,24 @@
 # firewall or a forged packet reports its port as closed.
 #
 #   tests/cluster/beacons.sh BUILD udp|dpdk
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 needs_root "a firewall"
-command -v nft > /dev/null || skip "nft is not installed"
+needs_programs nft
 # Its timeouts leave enough time on a busy machine.
 export CLUSTER_PROFILE=wide-area
 [ "$2" != dpdk ] || export CLUSTER_BEACONS='1@127.0.0.1:7201, 2@127.0.0.1:7202, 3@[::1]:7203'
 cluster_test_begin "$@"
 
-sum_of() { # COUNTER
-    local node sum=0
-    for node in "${!CLUSTER_PID[@]}"; do sum=$((sum + $(counter "$node" "$1"))); done
-    echo $sum
-}
 pause_leader() {
     leader=$(a_leader)
     cluster_signal STOP "$leader"
     sleep "${PAUSE:-0.8}"
     cluster_signal CONT "$leader"
     wait_commits 20
-    [ "$(sum_of raft.leaders_gone)" = 0 ] || die "a leader that still runs was given up"
+    [ "$(counter_sum raft.leaders_gone)" = 0 ] || die "a leader that still runs was given up"
 }
 pause_until() { pause_leader && "$@"; } # COMMAND...
-has_asked() { [ "$(sum_of raft.leader_questions)" -gt "$1" ]; } # MORE-OFTEN-THAN
+has_asked() { [ "$(counter_sum raft.leader_questions)" -gt "$1" ]; } # MORE-OFTEN-THAN
 has_warned() { grep -q 'was reported as closed' "$CLUSTER_DIR"/node?.log; }
 has_two_knockers() { [ "$(in_net ss -Hun dport = "$1" | wc -l)" -ge 2 ]; } # PORT
 change_leader() {
@@ -44,7 +39,7 @@ eventually "a question to the leader" pause_until has_asked 0
 if [ "$2" = udp ]; then
     say "forged refusals arrive, while the leader answers the followers' questions"
     change_leader
-    term=$(leader_field term) questions=$(sum_of raft.leader_questions)
+    term=$(leader_field term) questions=$(counter_sum raft.leader_questions)
     python3 tests/cluster/forge_refusals.py "$ENDPOINTS" $CLUSTER_PATIENCE > "$CLUSTER_DIR/forger.log" &
     forger=$!
     # A first refusal that came during a long pause would look like a true one.
@@ -72,7 +67,7 @@ if [ "$2" = dpdk ]; then
     done
     change_leader
     eventually "a warning" grep -q "cannot send to the leader's beacon" "$CLUSTER_DIR"/node?.log
-    [ "$(sum_of node.beacon_unreachable)" -gt 0 ] || die "the attempts were not counted"
+    [ "$(counter_sum node.beacon_unreachable)" -gt 0 ] || die "the attempts were not counted"
     for family in -4 -6; do in_net ip $family rule delete priority 1; done
     eventually "both followers to reach the beacon" has_two_knockers "720$(a_leader)"
 else
@@ -82,7 +77,7 @@ fi
 say "the next leader is killed"
 cluster_kill "$(a_leader)"
 wait_commits 200
-[ "$(sum_of raft.leaders_gone)" -gt 0 ] || die "the followers have waited for their timeouts"
+[ "$(counter_sum raft.leaders_gone)" -gt 0 ] || die "the followers have waited for their timeouts"
 kill "$LEDGER"
 wait "$LEDGER" || die "the client has failed: $(cat "$CLUSTER_DIR/witness.log")"
 LEDGER=''

@@ -2,8 +2,9 @@
 # All commands that `conclave dev --protocol bft` prints work, also those for its gateway.
 #
 #   tests/cluster/bft_dev.sh BUILD
-. "$(dirname "$0")/bft_lib.sh"
-type etcdctl redis-cli > /dev/null || skip "etcdctl or redis-cli is missing"
+export CLUSTER_BFT=1 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
+. "$(dirname "$0")/../harness/lib.sh"
+needs_programs etcdctl redis-cli
 cluster_test_prepare "$1" udp
 first=$(endpoint 1)
 port=${first##*:}

@@ -3,7 +3,8 @@
 # afterwards. Nothing that was acknowledged may be lost.
 #
 #   tests/cluster/bft_kills.sh BUILD udp|dpdk
-. "$(dirname "$0")/bft_lib.sh"
+export CLUSTER_BFT=1 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_prepare "$@"
 for node in 1 2 3 4; do # each takes its first number from the clock
     cluster_start $node
@@ -34,5 +35,5 @@ witness_works
 cluster_start 1
 witness_stop
 await_health
-for node in 1 2 3 4; do [ "$(counter $node order.diverged)" = 0 ] || die "node $node has had another state"; done
+for node in 1 2 3 4; do counter_is $node order.diverged 0 || die "node $node has had another state"; done
 cluster_test_end

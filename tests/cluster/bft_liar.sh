@@ -2,7 +2,8 @@
 # The examples run unchanged beside a node that lies to clients and nodes. It is caught and named.
 #
 #   tests/cluster/bft_liar.sh BUILD
-. "$(dirname "$0")/bft_lib.sh"
+export CLUSTER_BFT=1 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_prepare "$1" udp
 port=$(endpoint 1)
 printf '\n[status]\nlisten = %s\n' "$port" >> "$CLUSTER_DIR/node1.ini"
@@ -14,14 +15,14 @@ eventually "status to name the liar" ends_with 15 'Node 2 was caught lying by no
 eventually "the list of members to name it" ends_with 0 '^2 .* state=accused' conclave member list
 metrics_name_it() { curl -sf "http://$port/metrics" | grep 'kind="lies"' | grep -q '"2"'; }
 eventually "the metrics to name it" metrics_name_it
-diff <(conclave counters --explain | awk '/^(bft|order)[.]/ { print $2 }' | sort) \
-    <(curl -sf "http://$port/metrics" | awk '/^# TYPE conclave_(bft|order)_/ { print $3 }' | sort) || die "other counters are described"
-eventually "a line in the log" grep -q 'has caught node 2 lying' "$CLUSTER_DIR/node1.log"
+equal "$(conclave counters --explain | awk '/^(bft|order)[.]/ { print $2 }' | sort)" \
+    "$(curl -sf "http://$port/metrics" | awk '/^# TYPE conclave_(bft|order)_/ { print $3 }' | sort)" "the described counters"
+logs 1 'has caught node 2 lying'
 
 for page in docs/guides/recipes.md docs/reference/recipes.md; do
     say "$page"
     OWN_NETWORK=1 TRANSCRIPT_ENDPOINTS=$ENDPOINTS TRANSCRIPT_CREDENTIALS=$CONCLAVE_CREDENTIALS PATH=$BIN/examples:$PWD/examples:$PATH \
-        tests/transcript/run.py "$BIN/client/conclave" $page
+        tests/cli/run.py "$BIN/client/conclave" $page
 done
 
 say "a proof"
@@ -37,5 +38,7 @@ expect 8 verify --name disl -- "${proof/6469736b/6469736c}"
 expect 5 conclave proof get disk "$token"
 
 say "released programs have no lies"
-if nm "$BIN/dataplane/conclaved" "$BIN/client/conclave" | grep -E ' (liar_of|lie_names)$'; then die "they have"; fi
+nm "$BIN/dataplane/conclaved" "$BIN/client/conclave" > "$CLUSTER_DIR/symbols"
+nm "$BIN/tests/liar/lying_conclaved" | grep -E ' (liar_of|lie_names)$' > /dev/null || die "the liar's symbols have other names"
+lacks -E ' (liar_of|lie_names)$' "$CLUSTER_DIR/symbols" || die "they have"
 cluster_test_end

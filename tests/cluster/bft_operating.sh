@@ -2,7 +2,8 @@
 # What operators do in the Byzantine mode: identities, revocation, backup, restore and recovery, and all that is refused.
 #
 #   tests/cluster/bft_operating.sh BUILD
-. "$(dirname "$0")/bft_lib.sh"
+export CLUSTER_BFT=1 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_begin "$1" udp
 cd "$CLUSTER_DIR" || exit
 refuses() { # TEXT COMMAND...
@@ -87,7 +88,7 @@ keys=$(keys_of_4)
 [ "$keys" != '[]' ] || die "inspect shows nothing"
 cluster_start 4
 eventually "status to say so" ends_with 15 'Node 4 .* another cluster than that of nodes 1, 2 and 3' conclave status --check
-! grep lying said || die "a correct node is accused"
+lacks lying said || die "a correct node is accused"
 has_data
 cluster_stop 4
 [ "$(keys_of_4)" = "$keys" ] || die "the directory has changed from $keys to $(keys_of_4)"

@@ -6,9 +6,9 @@
 # shellcheck disable=SC2034 # for cluster_init
 CLUSTER_GROUPS=2
 [ "$3" = open ] || CLUSTER_SEALED=1
-. "$(dirname "$0")/lib.sh"
-type tshark > /dev/null 2>&1 || skip "tshark is missing"
-tshark=$PWD/tests/wire/tshark.sh
+. "$(dirname "$0")/../harness/lib.sh"
+needs_programs tshark
+tshark=$PWD/tests/dissector/tshark.sh
 cluster_test_begin "$1" "$2"
 cd "$CLUSTER_DIR" || exit
 
@@ -49,7 +49,7 @@ cat {1,2,3}.pcapng > all.pcapng
 show all.pcapng -o udp.check_checksum:TRUE -o ip.check_checksum:TRUE -T fields -E separator='|' -e frame.interface_name \
     -e frame.packet_flags_direction -e ip.src -e udp.srcport -e ip.dst -e udp.dstport -e _ws.col.Info -e _ws.malformed > shown
 [ "$(wc -l < shown)" = "$(jq -s 'map(.frames) | add' {1,2,3}.pcapng.json)" ] || die "tshark counts other frames"
-! grep -v '|$' shown || die "these frames are malformed"
+lacks -v '|$' shown || die "these frames are malformed"
 first=$(endpoint 1)
 for port in "${first#*:}" $((${first#*:} + 1)); do
     has_line "^[a-z_]+0?\|0x0*1\|[0-9.]+\|[0-9]+\|${first%:*}\|$port\|"
@@ -62,7 +62,7 @@ if [ "$3" = open ]; then
     has_line '\|0x0*2\|.*reply acquire "nightly-backup": ok token='
 else
     has_line 'sealed inward'
-    ! grep -qa nightly-backup all.pcapng || die "the capture of a secure cluster has the lock's name"
+    lacks -qa nightly-backup all.pcapng || die "the capture of a secure cluster has the lock's name"
 fi
 
 say "limits of time and size"
@@ -80,12 +80,12 @@ bytes=$(stat -c %s sized.pcapng)
 [ "$(show sized.pcapng --disable-protocol udp | wc -l)" = "$(jq .frames sized.pcapng.json)" ] || die "tshark counts other frames"
 
 say "readers that stop, leave or are killed"
-begin_capture 1 paused.pcapng
+begin_capture 1 paused.pcapng --strict
 kill -STOP $capture
 eventually "frames to be left out" counter_above 1 port.capture_drops 0
 kill -CONT $capture
 kill -TERM $capture
-wait $capture
+! wait $capture || die "a strict capture with a gap has succeeded"
 grep -q 'lacks [1-9][0-9]* frames\|may lack frames' paused.pcapng.log || die "no warning: $(cat paused.pcapng.{json,log})"
 conclave capture data1 - --duration 10m | head -c 100 > /dev/null
 expect 1 conclave capture data1 /dev/full

@@ -2,7 +2,7 @@
 # Nodes and clients get new certificates, and then a new authority. Nothing is restarted, and a client keeps its lock.
 #
 #   tests/cluster/certificates.sh BUILD udp [grace]
-. "$(dirname "$0")/lib_keys.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 keys_prepare "$1" "$2"
 start_all
 witness_start

@@ -4,10 +4,10 @@
 #   tests/cluster/credentials.sh BUILD udp
 # shellcheck disable=SC2034 # for cluster_init
 CLUSTER_SEALED=1 CLUSTER_GROUPS=2 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_begin "$@"
 keys=$CLUSTER_DIR/keys
-says() { eventually "exit status $1 and '$2'" ends_with "$1" "$2" conclave status "${@:3}"; } # STATUS TEXT [OPTION...]
+status_says() { eventually "exit status $1 and '$2'" ends_with "$1" "$2" conclave status "${@:3}"; } # STATUS TEXT [OPTION...]
 certify_alice() {
     conclave credentials new alice --authority "$keys/authority" --out "$keys/next.pem" > /dev/null
     mv "$keys/next.pem" "$keys/alice.pem"
@@ -36,19 +36,19 @@ conclave identity revoke alice
 grep -q revoked "$CLUSTER_DIR/held.log" || die "it says: $(cat "$CLUSTER_DIR/held.log")"
 
 headline "warnings fail only a strict check"
-says 0 healthy --strict
+status_says 0 healthy --strict
 sed -i 's/^administrators = .*/&, carol/' "$CLUSTER_DIR/node3.ini"
 in_bft || sed -i '/^administrators/a accept = both' "$CLUSTER_DIR/node3.ini"
 restart_with 3 1h
-says 0 'certificate of node 3 expires' --check
-says 0 'administrators is admin,carol on node 3' --check
-in_bft || says 0 'Node 3 has .* accept = both' --check
-says 0 '"warnings"' --check -w json
-says 15 'certificate of node 3 expires' --strict
+status_says 0 'certificate of node 3 expires' --check
+status_says 0 'administrators is admin,carol on node 3' --check
+in_bft || status_says 0 'Node 3 has .* accept = both' --check
+status_says 0 '"warnings"' --check -w json
+status_says 15 'certificate of node 3 expires' --strict
 
 headline "a node whose certificate has expired is named, and fails no client"
 restart_with 3 4s
-says 15 "$(endpoint 3) has failed: the certificate of the node.* has expired" --check
-says 0 "$(endpoint 3) has failed"
+status_says 15 "$(endpoint 3) has failed: the certificate of the node.* has expired" --check
+status_says 0 "$(endpoint 3) has failed"
 conclave put x 1 -e "$(endpoint 3),$(cut -d, -f1,2,4- <<< "$ENDPOINTS")" > /dev/null
 cluster_test_end

@@ -4,11 +4,13 @@
 # votes again. No acknowledged change may be lost.
 #
 #   tests/cluster/damage.sh BUILD udp|dpdk [DRIVER]
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_begin "$@"
 
+damages=0
 overwrite() { # FILE OFFSET BYTES
-    dd if=/dev/urandom of="$1" bs=1 seek="$2" count="$3" conv=notrunc status=none
+    damages=$((damages + 1))
+    noise "$3" $damages | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
 }
 # The offset of the last 4 KiB block that contains data.
 last_block() {
@@ -69,6 +71,7 @@ cluster_wait_leader
 kill -CONT "$LEDGER"
 wait_caught_up "$node"
 
+any_logs 'DAMAGED\|dropped [0-9]* bytes of an unfinished write'
 ledger_stop
 states_equal
 cluster_test_end

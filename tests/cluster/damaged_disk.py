@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Damages files in the data directory of one node while another node is down, and checks that the cluster
 neither loses data nor gives wrong advice. disks/trial.py describes a trial.
 
-    tests/cluster/damaged_disk.py BUILD [--trials N] [--seed S] [--jobs J] [--only TEXT] [--json FILE]
+    tests/harness/run.sh BUILD tests/cluster/damaged_disk.py [--trials N] [--seed S] [--jobs J] [--only TEXT] [--json FILE]
 
 The seed determines all trials. --first N starts with trial N. The table has a row for each kind of file and
 damage, with the number of trials in which
@@ -27,9 +26,8 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "disks"))
-from damage import ALL  # noqa: E402
-from trial import Trial  # noqa: E402
+from disks.damage import ALL
+from disks.trial import Trial
 
 COLUMNS = ("kind", "damage", "trials", "served", "waited", "repaired", "refused", "slowest", "wrong")
 
@@ -43,9 +41,9 @@ def plan(seed, first, count, only):
         yield number, *order[number % len(chosen)]
 
 
-def run_one(build, scratch, seed, number, kind, how):
+def run_one(scratch, seed, number, kind, how):
     directory = tempfile.mkdtemp(prefix=f"disk{number}-", dir=scratch)
-    result = Trial(build, directory, f"{seed}/{number}", kind, how).run()
+    result = Trial(directory, f"{seed}/{number}", kind, how).run()
     result["number"] = number
     shutil.rmtree(directory, ignore_errors=True)
     return result
@@ -81,7 +79,6 @@ def bad(result):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("build")
     parser.add_argument("--trials", type=int, default=12)
     parser.add_argument("--first", type=int, default=0)
     parser.add_argument("--seed", type=int, default=1)
@@ -90,12 +87,12 @@ def main():
     parser.add_argument("--json", help="write all results to this file; -: to standard output, instead of the table")
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    build = os.path.abspath(options.build)
+    build = os.environ["TEST_BUILD"]
     started = time.monotonic()
     results = []
     with tempfile.TemporaryDirectory(prefix="disks-", dir=build, ignore_cleanup_errors=True) as scratch, \
             concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
-        jobs = [pool.submit(run_one, build, scratch, options.seed, *one)
+        jobs = [pool.submit(run_one, scratch, options.seed, *one)
                 for one in plan(options.seed, options.first, options.trials, options.only)]
         try:
             for job in concurrent.futures.as_completed(jobs):

@@ -6,7 +6,7 @@
 #   tests/cluster/disk_full.sh BUILD udp|dpdk [DRIVER]
 # shellcheck disable=SC2034 # read by cluster_config
 CLUSTER_SEGMENT=1MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 needs_root "a small file system"
 cluster_test_prepare "$@"
 
@@ -29,8 +29,7 @@ fill_disk 3
 put_values 8000 > /dev/null
 say "with 8,000 values, snapshots need more space than node 3 could reserve"
 ledger_start
-failed_snapshots() { [ "$(counter 3 node.snapshots_failed)" -gt 0 ]; }
-eventually "a failed snapshot on node 3" failed_snapshots
+eventually "a failed snapshot on node 3" counter_above 3 node.snapshots_failed 0
 running 3 || die "node 3 stopped"
 say "snapshots fail on node 3 ($(counter 3 wal.snapshots_failed) so far), and the cluster continues to work"
 reports_failure() { # true|false
@@ -39,8 +38,7 @@ reports_failure() { # true|false
 reports_failure false || die "a full disk is reported as another failure"
 rm "$CLUSTER_DIR/data3/filler"
 before=$(counter 3 node.snapshots)
-more_snapshots() { [ "$(counter 3 node.snapshots)" -gt "$before" ]; }
-eventually "a snapshot on node 3" more_snapshots
+eventually "a snapshot on node 3" counter_above 3 node.snapshots "$before"
 say "after the filler was removed, node 3 has taken $(($(counter 3 node.snapshots) - before)) snapshots"
 
 say "node 3 has space, but may not write its snapshot files"
@@ -57,10 +55,10 @@ wait_caught_up 3
 eventually "node 3 to finish its snapshot" writes_no_snapshot
 chattr +i "$CLUSTER_DIR"/data3/snapshot-?
 ledger_start
-eventually "the error in the log" grep -q 'cannot write a snapshot to .*data3 (Operation not permitted)' "$CLUSTER_DIR/node3.log"
+logs 3 'cannot write a snapshot to .*data3 (Operation not permitted)'
 eventually "a finding about node 3" reports_failure true
 chattr -i "$CLUSTER_DIR"/data3/snapshot-?
-eventually "the end of the error" grep -q 'has no more failed snapshots' "$CLUSTER_DIR/node3.log"
+logs 3 'has no more failed snapshots'
 reports_failure false || die "the finding stays after a snapshot has succeeded"
 wait_caught_up 3
 ledger_stop

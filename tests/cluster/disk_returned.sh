@@ -4,7 +4,7 @@
 #   tests/cluster/disk_returned.sh BUILD udp
 # shellcheck disable=SC2034 # read by cluster_config
 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=4MiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_begin "$@"
 
 taken() { du -mc "$CLUSTER_DIR/data$1"/snapshot-? | awk 'END { print $1 }'; } # NODE

@@ -5,7 +5,7 @@
 #   tests/cluster/disk_space.sh BUILD udp
 # shellcheck disable=SC2034 # read by cluster_config
 CLUSTER_NODES=1 CLUSTER_SEGMENT=1MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_prepare "$@"
 cluster_start 1
 cluster_wait_leader

@@ -5,7 +5,7 @@
 #   tests/cluster/disks_full.sh BUILD udp
 # shellcheck disable=SC2034 # read by cluster_config
 CLUSTER_SEGMENT=1MiB CLUSTER_LOG=256KiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 renewals=3000 # they use the log several times
 # That mode writes the whole state after each quarter of its log, and each renewal here needs four handshakes.
 # shellcheck disable=SC2034 # read by cluster_config
@@ -27,7 +27,7 @@ grep -v version= "$CLUSTER_DIR/puts" | grep -i disk > /dev/null || die "no refus
 names_all_disks() { [ "$(conclave status 2>&1 | grep -c 'The disk of node . is full')" = "$CLUSTER_NODES" ]; }
 eventually "status to name the disks" names_all_disks
 eventually "status --check to report a problem" ends_with 15 'is full' conclave status --check
-eventually "the log to name the disk" grep -q 'the disk of .* is full' "$CLUSTER_DIR/node1.log"
+logs 1 'the disk of .* is full'
 full_since=$SECONDS
 
 say "$renewals renewals, each with a write of its own"
@@ -43,7 +43,7 @@ for i in "${ALL_NODES[@]}"; do [ "$(counter "$i" node.snapshots_failed)" = 0 ] |
 while [ $((SECONDS - full_since)) -le 10 ]; do sleep 0.5; done # only renewals keep the lock for longer
 kill $holder || die "the lock is lost: $(cat "$CLUSTER_DIR/holder.log")"
 wait $holder || true
-[ "$(holder_token job)" = 0 ] || die "the lock was not released"
+lock_is_free job || die "the lock was not released"
 
 rm "$CLUSTER_DIR"/data?/filler
 eventually "a new key" eval 'conclave put after 1 > /dev/null 2>&1'

@@ -4,19 +4,17 @@
 #
 #   dpdk_client.sh BUILD
 export CLUSTER_GROUPS=2
-# shellcheck source=tests/cluster/lib.sh
-. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/harness/lib.sh
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_begin "$1" dpdk
 
 eal="--no-huge -m 96 --no-shconf --no-pci --no-telemetry --vdev net_af_packet0,iface=d4"
 client=("$BIN/client/conclave" --timeout "${CLUSTER_PATIENCE}s" --eal "$eal" --address 10.77.0.100)
 out=$CLUSTER_DIR/client.log
 over_dpdk() { in_net "${client[@]}" "$@"; }
-same() { [ "$2" = "$3" ] || die "$1: '$3' instead of '$2'"; } # WHAT EXPECTED FOUND
-is_free() { [ "$(holder_token "$1")" = 0 ]; }
 
 say "wrong arguments for DPDK"
-same "output" "" "$(conclave get a --eal "--no-pci --wrong" --address 10.77.0.100 2> "$out")"
+[ -z "$(conclave get a --eal "--no-pci --wrong" --address 10.77.0.100 2> "$out")" ] || die "it has printed a value"
 grep -q "DPDK refused its arguments" "$out" || die "the error is not explained"
 
 for option in --vlan=4095 --dscp=64 --vlan=x; do expect 2 over_dpdk get a $option; done
@@ -28,28 +26,35 @@ done
 say "keys, and the status of all groups"
 for name in a b c d; do conclave put "key/$name" "$name" > "$out"; done
 over_dpdk --device net_af_packet0 put key/e e > "$out"
-same "keys" 5 "$(over_dpdk get --prefix key/ | grep -c key/)"
-same "nodes that answer" 6 "$(over_dpdk status -w json | jq '[.. | objects | select(.role?)] | length')"
+equal "$(over_dpdk get --prefix key/ | grep -c key/)" 5 "keys"
+equal "$(over_dpdk status -w json | jq '[.. | objects | select(.role?)] | length')" 6 "nodes that answer"
 
 say "a command under a lock inherits the caller's descriptors, and none of DPDK"
-same "descriptors" "$(conclave lock job -- ls /proc/self/fd 7< /dev/null)" \
-    "$(over_dpdk lock job -- ls /proc/self/fd 7< /dev/null)"
+equal "$(over_dpdk lock job -- ls /proc/self/fd 7< /dev/null)" \
+    "$(conclave lock job -- ls /proc/self/fd 7< /dev/null)" "descriptors"
 
 say "a signal releases the lock; it does not end the process in a thread of DPDK"
 : > "$out"
 start_in_net "${client[@]}" lock held --ttl 10m > "$out"
 holder=$!
 eventually "the lock" grep -q '^[0-9]' "$out"
-kill -TERM $holder
-wait $holder || true
-eventually "the release" is_free held
+stop_process $holder
+eventually "the release" lock_is_free held
+
+say "with --revoke-on-exit, the lock of a killed holder moves"
+: > "$out"
+start_in_net "${client[@]}" lock held --ttl 10m --revoke-on-exit > "$out"
+holder=$!
+eventually "the lock" grep -q '^[0-9]' "$out"
+{ kill -KILL $holder && wait $holder; } 2> /dev/null || :
+eventually "the revocation" lock_is_free held
 
 say "the examples"
 # shellcheck disable=SC2086 # several arguments
 in_net "$BIN/examples/dpdk_queue" $eal --log-level=warning -- 10.77.0.101 > "$out"
 grep -q '^holding orders' "$out" || die "the example did not get its lock"
 in_net "$BIN/examples/dpdk_port" 10.77.0.102 "$eal"
-same "the key that the other example has written" blue "$(conclave get mode)"
+equal "$(conclave get mode)" blue "the key that the other example has written"
 
 say "a watch continues after a node has been killed"
 start_in_net "${client[@]}" watch news > "$out"
@@ -58,8 +63,7 @@ is_told() { conclave put news "$1" > /dev/null && grep -q "$1" "$out"; }
 eventually "the first event" is_told before
 cluster_kill "$(a_leader)"
 eventually "the second event" is_told after
-kill -TERM $watcher
-wait $watcher || true
+stop_process $watcher
 
 say "nodes in a VLAN, and a client that marks its packets"
 cluster_kill 1 2 3
@@ -78,6 +82,11 @@ listener=$!
 eventually "the listener" grep -q listening "$out"
 over_dpdk --vlan 7 --dscp 46 put tagged 1 > /dev/null
 ends_with 7 "ARP.*--vlan" over_dpdk --vlan 8 --timeout 200ms get tagged || die "a wrong VLAN: $(cat "$CLUSTER_DIR/said")"
+for command in "" "-- true"; do # the kernel is not in the VLAN
+    # shellcheck disable=SC2086 # several arguments
+    ! over_dpdk --vlan 7 --timeout 200ms lock held --revoke-on-exit $command 2> "$CLUSTER_DIR/said" &&
+        grep -q "kernel's network" "$CLUSTER_DIR/said" || die "without a route: $(cat "$CLUSTER_DIR/said")"
+done
 wait $listener
-same "the mark" "dscp 46" "$(tail -n 1 "$out")"
+equal "$(tail -n 1 "$out")" "dscp 46" "the mark"
 cluster_test_end

@@ -49,7 +49,7 @@ struct program {
     uint64_t lease;
     enum way way;
     uint32_t room; // the first one; with BOTH, all locks
-    uint64_t token;
+    struct conclave_grant grant;
 };
 
 // ---------------------------------------------------------------- the network
@@ -92,7 +92,7 @@ static void check_room(const struct program *p, uint32_t room, int others) {
     if (others <= 0) return;
     atomic_fetch_add(&p->board->conflicts, 1);
     fprintf(stderr, "exclusion: conflict in %s (%s, token %" PRIu64 "): %d others hold it\n",
-            names[room], way_names[p->way], p->token, others);
+            names[room], way_names[p->way], p->grant.token, others);
 }
 
 static void enter(const struct program *p, uint32_t room) {
@@ -117,46 +117,20 @@ static void leave(const struct program *p, uint32_t room) {
 // ---------------------------------------------------------------- acquiring and releasing
 
 static enum conclave_status acquire_way(struct program *p) {
-    const char *name = names[p->room];
-    uint32_t in_way;
-    struct conclave_campaign_options campaign = {.policy = CONCLAVE_PRIORITY,
-                                                 .priority = (uint32_t)rand() % 4,
-                                                 .value = "x",
-                                                 .value_length = 1,
-                                                 .wait_ms = WAIT_MS};
-    switch (p->way) {
-    case ALONE:
-        return conclave_lock_acquire(p->handle, name, p->lease, WAIT_MS, &p->token);
-    case TOGETHER:
-        return conclave_lock_share(p->handle, name, p->lease, WAIT_MS, &p->token);
-    case PERMIT:
-        return conclave_semaphore_acquire(p->handle, name, PERMITS, p->lease, WAIT_MS, &p->token);
-    case BOTH:
-        return conclave_lock_acquire_all(p->handle, names, LOCKS, p->lease, WAIT_MS, &p->token,
-                                         &in_way);
-    default:
-        return conclave_campaign(p->handle, name, p->lease, &campaign, &p->token);
-    }
-}
-
-static bool believes(const struct program *p, uint32_t room) {
-    uint64_t token;
-    bool held = p->way == LEADER ? conclave_leading(p->handle, names[room], &token)
-                                 : conclave_lock_held(p->handle, names[room], &token);
-    return held && token == p->token;
-}
-
-static void release_way(const struct program *p, uint32_t room) {
-    bool waits = rand() % 2 == 0;
-    const char *name = names[room];
-    if (p->way == LEADER && waits)
-        (void)conclave_resign(p->handle, name, p->token);
-    else if (p->way == LEADER)
-        (void)conclave_resign_start(p->handle, name, p->token, NULL, NULL);
-    else if (waits)
-        (void)conclave_lock_release_under(p->handle, name, p->token, p->lease);
-    else
-        (void)conclave_lock_release_under_start(p->handle, name, p->token, p->lease, NULL, NULL);
+    static const struct conclave_grant_options ways[WAYS] = {
+        [TOGETHER] = {.kind = CONCLAVE_SHARED},
+        [PERMIT] = {.kind = CONCLAVE_PERMIT, .permits = PERMITS},
+        [BOTH] = {.more_names = names + 1, .more_count = LOCKS - 1},
+        [LEADER] = {.kind = CONCLAVE_LEADERSHIP,
+                    .policy = CONCLAVE_PRIORITY,
+                    .value = "x",
+                    .value_length = 1},
+    };
+    struct conclave_grant_options options = ways[p->way];
+    options.lease = p->lease;
+    options.wait_ms = WAIT_MS;
+    if (p->way == LEADER) options.priority = (uint32_t)rand() % 4;
+    return conclave_grant_acquire(p->handle, names[p->room], &options, &p->grant);
 }
 
 static void hold_once(struct program *p) {
@@ -168,15 +142,15 @@ static void hold_once(struct program *p) {
     enum conclave_status status = acquire_way(p);
     if (status == CONCLAVE_UNKNOWN) atomic_fetch_add(&p->board->unknown, 1);
     if (status != CONCLAVE_OK) return;
-    for (uint32_t room = p->room; room < end; room++)
-        if (!believes(p, room)) return; // the lease has ended, and the grant with it
+    if (!conclave_grant_held(&p->grant)) return; // the lease has ended, and the grant with it
     for (uint32_t room = p->room; room < end; room++) enter(p, room);
     atomic_fetch_add(&p->board->grants[p->way], 1);
     (void)conclave_pump(p->handle, rand() % STAY_MS);
-    for (uint32_t room = p->room; room < end; room++) {
-        leave(p, room);
-        release_way(p, room);
-    }
+    for (uint32_t room = p->room; room < end; room++) leave(p, room);
+    if (rand() % 2 == 0)
+        (void)conclave_grant_release(&p->grant);
+    else
+        (void)conclave_grant_release_start(&p->grant, NULL, NULL);
 }
 
 static bool has_every_kind(struct board *board) {

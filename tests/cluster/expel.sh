@@ -3,7 +3,7 @@
 # until the tickets from before the removal have ended.
 #
 #   tests/cluster/expel.sh BUILD udp|dpdk [grace]
-. "$(dirname "$0")/lib_keys.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 keys_prepare "$1" "$2"
 start_all
 witness_start
@@ -23,7 +23,8 @@ copy_is_refused() { # NODE OTHER-NODE...
     conclave put "after-$1" "secret-of-$1" > /dev/null
     witness_works
     cluster_stop "$1"
-    ! grep -rq "secret-of-$1" "data$1" || die "node $1 has got new data"
+    eventually "node $2 to store the value" grep -rq "secret-of-$1" "data$2"
+    lacks -rq "secret-of-$1" "data$1" || die "node $1 has got new data"
     is_refused "keys/node-$1/node.pem" 'does not accept this certificate'
 }
 
@@ -33,7 +34,7 @@ cluster_stop 3
 cp -a data3 copy3
 cluster_start 4
 expect 0 conclave member replace 3 --with "4@$(endpoint 4)" --wait 90s
-! grep -q secret said || die "it warns without a reason: $(cat said)"
+lacks -q secret said || die "it warns without a reason: $(cat said)"
 forget_endpoint 3
 copy_is_refused 3 1 2 4
 

@@ -2,7 +2,7 @@
 # A removed node stays shut out after a restore and after a recovery, until the operator adds its id again.
 #
 #   tests/cluster/expel_restore.sh BUILD udp
-. "$(dirname "$0")/lib_keys.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 keys_prepare "$1" "$2"
 start_all
 conclave identity revoke conclave://0xc0c1/node/3 --file keys/node-3/node.pem 2> said
@@ -19,7 +19,7 @@ is_shut_out() {
     conclave put again 1 > /dev/null
     cluster_start 3
     logs 1 'refused the handshake of node 3 .*from before a restore'
-    ! grep 'accepted the handshake of node 3' node?.log || die "node 3 has got a ticket"
+    lacks 'accepted the handshake of node 3' node?.log || die "node 3 has got a ticket"
 }
 
 headline "after a recovery"

@@ -4,7 +4,7 @@
 #   tests/cluster/file_systems.sh BUILD tmpfs|xfs|btrfs
 # shellcheck disable=SC2034 # for cluster_init
 CLUSTER_NODES=1 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 needs_root "mounts"
 cluster_test_prepare "$1" udp
 data=$CLUSTER_DIR/data1 log=$CLUSTER_DIR/node1.log
@@ -25,7 +25,7 @@ start_again() {
     eventually "the node to lead" grep -q ': leader, term' "$log"
 }
 logged() { grep -q -- "$1" "$log" || die "the node has not logged '$1'"; }
-no_warning() { ! grep -E 'warning .*(data1|COPIED|DAMAGED)' "$log" || die "the node warns without reason"; }
+no_warning() { lacks -E 'warning .*(data1|COPIED|DAMAGED)' "$log" || die "the node warns without reason"; }
 copy_files() { mkdir -p "$data/$1" && cp -a --reflink=always "$data"/{wal-*,snapshot-*,log-end,hard-state} "$data/$1"; }
 fill_up() {
     local size
@@ -80,6 +80,7 @@ xfs)
     }
     eventually "the node to stop" has_stopped
     logged 'because the disk is full'
+    cluster_discard 1
     rm "$data"/filler*
     start_again
     no_warning

@@ -5,22 +5,19 @@
 #   tests/cluster/first_start.sh BUILD udp|dpdk [DRIVER]
 # shellcheck disable=SC2034 # read by cluster_config
 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_prepare "$@"
 
-log_contains() { # NODE PATTERN
-    grep -qE "$2" "$CLUSTER_DIR/node$1.log"
-}
 nobody_leads() { # WHY
     give_time_to_elect 1 2
-    [ -z "$(cluster_leader)" ] || die "node $(cluster_leader) leads: $1"
+    for node in 1 2; do [ "$(status_field $node role)" != leader ] || die "node $node leads: $1"; done
 }
 
 headline "Two of three new nodes run"
 cluster_start 1 2
 nobody_leads "node 3 was never there"
 for node in 1 2; do
-    eventually "a message about node 3 in the log of node $node" log_contains "$node" 'aiting for node 3 '
+    logs "$node" 'aiting for node 3 '
     say "node $node: $(grep -E 'aiting for node 3 ' "$CLUSTER_DIR/node$node.log" | tail -n 1)"
 done
 cluster_start 3
@@ -51,6 +48,6 @@ got=$(conclave get paid --timeout 1s 2> "$CLUSTER_DIR/error") || status=$?
 [ $status = 7 ] || [ "$got" = yes ] || die "the key should be 'yes': '$got', exit status $status"
 for node in 1 2 3; do running "$node" || die "node $node has stopped"; done
 say "node 3, with the only copy: $(tail -n 1 "$CLUSTER_DIR/node3.log")"
-! grep -hiE '(remove|delete|empty) (it|its|this|the).*directory' "$CLUSTER_DIR"/node*.log ||
+lacks -hiE '(remove|delete|empty) (it|its|this|the).*directory' "$CLUSTER_DIR"/node*.log ||
     die "following this advice would remove the last copy of the data"
 cluster_test_end

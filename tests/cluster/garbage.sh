@@ -3,7 +3,7 @@
 # client. No node may stop, the state must not change, and each kind of bad packet must have a counter.
 #
 #   tests/cluster/garbage.sh BUILD udp|dpdk [DRIVER]
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_begin "$@"
 
 ledger_start
@@ -13,6 +13,7 @@ ledger_stop
 has_counted() { # NODE COUNTER...: at least one of them is above 0
     local name
     for name in "${@:2}"; do counter_above "$1" "$name" 0 && return; done
+    return 1
 }
 for node in 1 2 3; do
     for name in frame.bad_magic frame.bad_version frame.bad_length frame.bad_checksum \

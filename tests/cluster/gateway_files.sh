@@ -1,25 +1,24 @@
 #!/usr/bin/env bash
 # A running cluster gets its first gateway, without a restart and without an entry in [security] gateways.
-# tests/transcript/key_files.txt checks the files themselves, and operating.sh rotates them.
+# tests/cli/key_files.txt checks the files themselves, and operating.sh rotates them.
 #
 #   tests/cluster/gateway_files.sh BUILD
 # shellcheck disable=SC2034 # for cluster_init
 CLUSTER_NODES=1 CLUSTER_GROUPS=2
-. "$(dirname "$0")/lib_keys.sh"
-. tests/cluster/lib_gateways.sh
-TESTS=$PWD/tests
+. "$(dirname "$0")/../harness/lib.sh"
 needs_gateways "$1"
 keys_prepare "$1" udp
 rm keys/*.crt keys/authority/listeners.pem # as in a directory of release 0.6.0
 start_all
-! grep -q gateways keys/node-1/node.ini || die "the node lists gateways"
+lacks -q gateways keys/node-1/node.ini || die "the node lists gateways"
 serial() { openssl s_client -connect 127.0.0.1:2379 < /dev/null 2> /dev/null | openssl x509 -noout -serial; }
 zookeeper_serves() {
-    PYTHONPATH=$TESTS/zookeeper python3 -B - << END
-import ssl, protocol
+    python3 - << END
+import ssl
+from harness.clients import zookeeper
 tls = ssl.create_default_context(cafile="shop/ca.crt")
 tls.load_cert_chain("shop/tls.crt", "shop/tls.key")
-assert protocol.Client(2181, tls=tls)("create", "/shop") == "/shop"
+assert zookeeper.Client(2181, tls=tls)("create", "/shop") == "/shop"
 END
 }
 consul_put() { curl -sS -X PUT --cacert shop/ca.crt --cert shop/tls.crt --key shop/tls.key "https://localhost:8500/v1/$1"; }
@@ -42,7 +41,7 @@ $grant > /dev/null
 conclave role set team-a "read,write:$(with_groups '{etcd}/')"{team-a,zookeeper,consul}/ > /dev/null
 conclave identity set shop team-a > /dev/null
 conclave credentials new shop --split --authority keys/authority > /dev/null
-gateway_start keys/gateway-1/gateway.ini
+gateway_start 1 --config keys/gateway-1/gateway.ini
 gateway_serves localhost shop || die "the gateway does not serve"
 [ "$(redis-cli --tls --cacert shop/ca.crt PING 2>&1)" != PONG ] || die "it serves a client without a certificate"
 zookeeper_serves || die "it does not serve ZooKeeper's clients"
@@ -50,12 +49,12 @@ consul_serves || die "it does not serve Consul's clients"
 ends_with 0 'zookeeper=zks://127.0.0.1:2181 consul=https://127.0.0.1:8500' conclave gateway list ||
     die "it is not listed: $(cat "$CLUSTER_DIR/said")"
 [ "$(curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:2381/livez)" = 200 ] || die "it has no status port"
-! grep -E 'warning.*\.(pem|crt)' gateway0.log || die "the gateway objects to its files"
+lacks -E 'warning.*\.(pem|crt)' gateway1.log || die "the gateway objects to its files"
 
 headline "renewed files work without a restart"
 expect 0 conclave credentials renew keys/gateway-1 shop --authority keys/authority
 gateway_serves 127.0.0.1 shop || die "the gateway does not serve with the new files"
-[ "$(serial || true)" = "$(openssl x509 -in keys/gateway-1/listener.pem -noout -serial)" ] || die "it shows the old certificate"
+equal "$(serial || true)" "$(openssl x509 -in keys/gateway-1/listener.pem -noout -serial)" "its certificate"
 
 headline "the built-in identity can be revoked"
 expect 0 conclave identity revoke conclave://gateway

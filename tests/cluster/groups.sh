@@ -4,7 +4,7 @@
 #
 #   tests/cluster/groups.sh BUILD udp|dpdk [DRIVER]
 export CLUSTER_GROUPS=2
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_begin "$@"
 
 both_commit() { wait_commits 100 0; wait_commits 100 1; }

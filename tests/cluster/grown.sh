@@ -5,7 +5,7 @@
 #   tests/cluster/grown.sh BUILD udp|dpdk [DRIVER]
 # shellcheck disable=SC2034 # read by cluster_config
 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_prepare "$@"
 
 all=$(grep '^nodes = ' "$CLUSTER_DIR/node1.ini")

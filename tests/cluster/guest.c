@@ -28,7 +28,7 @@ int main(int argc, char **argv) {
         puts(error);
         return 3;
     }
-    enum conclave_status status = conclave_put(handle, "x", "1", 1, NULL, NULL, NULL);
+    enum conclave_status status = conclave_key_put(handle, "x", 1, "1", 1, NULL, NULL);
     puts(conclave_status_name(status));
     conclave_close(handle);
     return status != CONCLAVE_OK;

@@ -7,7 +7,7 @@
 # A real-time thread cannot yield to the kernel's workers. It must sleep while the wal stage waits for the disk.
 # shellcheck disable=SC2034 # for cluster_init
 CLUSTER_PIN='split' CLUSTER_IDLE=$2 CLUSTER_NODES=${CLUSTER_NODES:-1} CLUSTER_PROFILE=wide-area
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 [ -z "${3:-}" ] || chrt --fifo --pid 1 $$ || skip "needs a real-time priority"
 cluster_test_begin "$1" dpdk
 chrt --other --pid 0 $$
@@ -21,7 +21,7 @@ each_thread() { # COUNTER: prints three numbers
     before=$(grep -c log.dropped node1.log || true)
     cluster_signal USR1 1
     eventually "the counters" has_reported "$before"
-    awk -v name="$1" '$(NF - 1) ~ "^lcore.[.]" name "$" { print $NF }' node1.log | tail -n 3
+    awk -v name="$1" '$(NF - 1) ~ "^lcore.[.]" name "$" { print $NF }' node1.log | tail -n 3 | grep . || die "no thread has logged $1"
 }
 all_avoid_yields() { [ "$(each_thread avoided_yields | sort -n | head -n 1)" -gt "$1" ]; }
 

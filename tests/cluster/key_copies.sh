@@ -5,7 +5,7 @@
 # shellcheck disable=SC2034 # for cluster_init
 CLUSTER_NODES=1
 copy_key=$(realpath "$(dirname "$0")/../../packaging/systemd/copy-key")
-. "$(dirname "$0")/lib_keys.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 keys_prepare "$1" udp
 mkdir etc copies credentials
 cp keys/node-1/{node.pem,cluster.secret} credentials

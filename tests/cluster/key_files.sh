@@ -4,7 +4,7 @@
 #   tests/cluster/key_files.sh BUILD
 # shellcheck disable=SC2034 # for cluster_init
 CLUSTER_SEALED=1 CLUSTER_NODES=1 CLUSTER_GROUPS=2 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_prepare "$1" udp
 keys=$CLUSTER_DIR/keys/node-1 config=$CLUSTER_DIR/node1.ini admin=$CONCLAVE_CREDENTIALS
 

@@ -4,10 +4,10 @@
 # have the same state.
 #
 #   tests/cluster/kills.sh BUILD udp|dpdk [DRIVER]
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_begin "$@"
 
-restart() { # NODE...: the ledger works again when this returns
+start_again() { # NODE...: the ledger works again when this returns
     local node
     cluster_start "$@"
     for node in "$@"; do wait_caught_up "$node"; done
@@ -19,17 +19,17 @@ leader=$(a_leader)
 say "killing the leader, node $leader"
 cluster_kill "$leader"
 wait_commits 200
-restart "$leader"
+start_again "$leader"
 
 follower=$(a_follower)
 say "killing a follower, node $follower"
 cluster_kill "$follower"
 wait_commits 200
-restart "$follower"
+start_again "$follower"
 
 say "killing all nodes"
 cluster_kill "${ALL_NODES[@]}"
-restart "${ALL_NODES[@]}"
+start_again "${ALL_NODES[@]}"
 
 say "killing two nodes at once, twice"
 leader=$(a_leader)
@@ -39,7 +39,7 @@ cluster_start "$leader" "$other"
 leader=$(a_leader) # the second time comes right after the election
 other=$(node_after "$leader")
 cluster_kill "$leader" "$other"
-restart "$leader" "$other"
+start_again "$leader" "$other"
 
 ledger_stop
 states_equal

@@ -5,8 +5,8 @@
 #   links.sh BUILD open|sealed
 if [ "$2" = sealed ]; then export CLUSTER_SEALED=1 CLUSTER_GROUPS=2; fi
 export CLUSTER_LINKS=switches
-# shellcheck source=tests/cluster/lib.sh
-. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/harness/lib.sh
+. "$(dirname "$0")/../harness/lib.sh"
 
 cluster_switches() {
     local i switch number=3
@@ -26,18 +26,17 @@ links_are() { # A B
 }
 # An entry in the table of neighbours is 30 s old before it is checked, so this limit leaves room for a busy machine.
 writes() { for key in a b c d; do expect 0 conclave put $key 1 --timeout 5s; done; }
-logged() { eventually "the line '$1'" grep -q "$1" "$CLUSTER_DIR/node1.log"; }
 
 cluster_test_begin "$1" dpdk
-logged "link  *net_af_packet1: net_af_packet, .*; queues: $CLUSTER_GROUPS rx .*; checksum offloads: none; steering: "
-[ "$CLUSTER_GROUPS" = 1 ] || logged "steering: in software, because the flow rule for group 1 failed"
+logs 1 "link  *net_af_packet1: net_af_packet, .*; queues: $CLUSTER_GROUPS rx .*; checksum offloads: none; steering: "
+[ "$CLUSTER_GROUPS" = 1 ] || logs 1 "steering: in software, because the flow rule for group 1 failed"
 
 say "switch B loses its carrier, and comes back"
 cables B down
 writes
 eventually "status to show it" links_are up down
 eventually "status to name the link" ends_with 0 "Link net_af_packet2 of node 1 has no carrier" conclave status
-logged "link net_af_packet2 is down"
+logs 1 "link net_af_packet2 is down"
 cables B up
 eventually "status to show it" links_are up up
 
@@ -45,21 +44,21 @@ say "switch A, which is now in use, stops forwarding"
 cables A nomaster
 writes
 eventually "status to show it" links_are silent up
-warns() { conclave status -w json | jq -e '.warnings | tostring | test("link_silent.*net_af_packet1")' > /dev/null; }
+warns() { conclave status -w json | json_is '.warnings | tostring | test("link_silent.*net_af_packet1")'; }
 eventually "a warning in JSON" warns
-logged "link net_af_packet1 is silent"
+logs 1 "link net_af_packet1 is silent"
 
 say "A comes back, and B, which is now in use, loses its carrier"
 cables A master A
 eventually "status to show it" links_are up up
-logged "link net_af_packet1 works again"
+logs 1 "link net_af_packet1 works again"
 cables B down
 writes
 states_equal
 
 say "node 1 goes on without one of its interfaces, and ends without all"
 in_net ip link del B1
-logged "link net_af_packet2 has failed: the card was removed"
+logs 1 "link net_af_packet2 has failed: the card was removed"
 writes
 kill -0 "${CLUSTER_PID[1]}" || die "node 1 has stopped although it has other links"
 in_net ip link del A1

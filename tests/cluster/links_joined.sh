@@ -5,8 +5,8 @@
 #   links_joined.sh BUILD
 export CLUSTER_LINKS=joined
 export TEST_DURABILITY=memory # a slow disk must not use up the time for a write
-# shellcheck source=tests/cluster/lib.sh
-. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/harness/lib.sh
+. "$(dirname "$0")/../harness/lib.sh"
 
 cluster_joined() {
     local cable number=0
@@ -40,5 +40,5 @@ for turn in B:A A:B; do
     # A link counts as silent only after 4 s, and the kernel takes longer to ask again.
     expect 0 conclave put a 1 --timeout 3s
 done
-! grep -q "another machine" "$CLUSTER_DIR"/node?.log || die "a node takes its other link for another machine"
+lacks -q "another machine" "$CLUSTER_DIR"/node?.log || die "a node takes its other link for another machine"
 cluster_test_end

@@ -6,7 +6,7 @@
 #   tests/cluster/lost_disk.sh BUILD udp|dpdk [DRIVER]
 # shellcheck disable=SC2034 # read by cluster_config
 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_begin "$@"
 
 acknowledge() { # WORD

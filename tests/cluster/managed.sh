@@ -4,8 +4,8 @@
 #
 #   managed.sh BUILD 4|6
 export CLUSTER_GROUPS=2
-# shellcheck source=tests/cluster/lib.sh
-. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/harness/lib.sh
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_prepare "$1" dpdk
 if [ "$2" = 6 ]; then
     net=fd00:1:: far=fd00:2:: bits=64 gateway=fe80::1 at='[fd00:1::\1]' flags=(nodad)
@@ -57,5 +57,5 @@ say "another machine has the address of a node that starts"
 cluster_stop 1
 in_net ip addr add "${net}1/$bits" dev br0 "${flags[@]}"
 cluster_start 1
-eventually "the conflict" grep -q "link net_af_packet0: another machine (.*) has this node's address" "$CLUSTER_DIR/node1.log"
+logs 1 "link net_af_packet0: another machine (.*) has this node's address"
 cluster_test_end

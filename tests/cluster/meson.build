@@ -7,34 +7,32 @@ exclusion = executable('exclusion', 'exclusion.c', dependencies: client_dep,
   link_args: '-Wl,--wrap=sendto')
 witness = executable('witness', 'witness.c', dependencies: client_dep)
 # Each test starts a cluster of real processes and removes it. The tests run side by side (isolate.sh). The number
-# beside a test is about its duration in seconds, so that long tests start first. Only `./scripts/test --full` runs
-# the suite 'full'.
+# beside a test is about its duration in seconds.
 cluster_timeout = 600
 cluster_programs = [conclaved, conclave_cli, ledger, exclusion, witness]
-isolated = find_program('run_isolated.sh')
 
 # These run over kernel UDP, and over DPDK on veth.
 foreach name, seconds : {'kills': 10, 'groups': 10, 'pause': 8, 'exclusion': 11, 'garbage': 4, 'damage': 7,
     'recover': 22, 'disk_full': 5, 'security': 20, 'beacons': 8}
   test(name + '_udp', find_program(name + '.sh'), args: [meson.project_build_root(), 'udp'],
-    depends: cluster_programs, suite: name in ['groups', 'damage', 'recover', 'beacons'] ? ['cluster', 'full'] : 'cluster',
+    depends: cluster_programs, suite: ['cluster', {'kills': [], 'beacons': 'release', 'groups': 'release'}.get(name, 'ci')],
     timeout: cluster_timeout, priority: seconds)
   # Only one test uses hugepages, because such tests must wait for each other.
   test(name + '_dpdk', find_program(name + '.sh'), args: [meson.project_build_root(), 'dpdk'],
     env: {'CLUSTER_HUGEPAGES': name == 'kills' ? '1' : '0'}, depends: cluster_programs,
-    suite: name in ['kills', 'garbage'] ? 'cluster' : ['cluster', 'full'],
+    suite: ['cluster', {'kills': [], 'garbage': 'ci'}.get(name, 'release')],
     timeout: cluster_timeout, priority: seconds + 2)
 endforeach
 # The same test with the other driver, and a link between every two nodes instead of a switch.
 test('kills_af_xdp_mesh', find_program('kills.sh'),
   args: [meson.project_build_root(), 'dpdk', 'net_af_xdp'], env: {'CLUSTER_LINKS': 'mesh'},
-  depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 12)
+  depends: cluster_programs, suite: ['cluster', 'release'], timeout: cluster_timeout, priority: 12)
 # The DPDK port against the kernel's switches, routers and stack.
 foreach name, how : {'links': [18, 'links', 'open'], 'links_sealed': [21, 'links', 'sealed'],
     'links_joined': [8, 'links_joined', 'dpdk'],
     'managed_ipv4': [6, 'managed', '4'], 'managed_ipv6': [6, 'managed', '6'], 'xdp_restart': [8, 'xdp_restart', 'dpdk']}
   test(name, find_program(how[1] + '.sh'), args: [meson.project_build_root(), how[2]], depends: cluster_programs,
-    suite: name in ['links_joined', 'managed_ipv4'] ? 'cluster' : ['cluster', 'full'], timeout: cluster_timeout,
+    suite: ['cluster', name in ['links_joined', 'managed_ipv4'] ? 'ci' : 'release'], timeout: cluster_timeout,
     priority: how[0])
 endforeach
 
@@ -43,36 +41,36 @@ foreach name, seconds : {'lost_disk': 11, 'first_start': 11, 'grown': 11, 'disks
     'disk_space': 19, 'networks': 40, 'health': 16, 'mistakes': 4,
     'owners': 4, 'removal_in_groups': 4, 'gauges': 2}
   test(name, find_program(name + '.sh'), args: [meson.project_build_root(), 'udp'], depends: cluster_programs,
-    suite: name in ['disk_space', 'disks_full', 'networks', 'gauges', 'grown', 'health', 'scrub', 'lost_disk',
-      'first_start'] ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: seconds)
+    suite: ['cluster', name in ['lost_disk', 'mistakes', 'owners', 'removal_in_groups'] ? 'ci' : 'release'],
+    timeout: cluster_timeout, priority: seconds)
 endforeach
 test('packs', find_program('packs.sh'), args: [meson.project_build_root(), 'udp'],
-  depends: [cluster_programs, conclave_bench], suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 5)
+  depends: [cluster_programs, conclave_bench], suite: ['cluster', 'release'], timeout: cluster_timeout, priority: 5)
 test('restore_as_root', find_program('restore_as_root.sh'), args: [meson.project_build_root(), 'udp'],
-  depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 2)
+  depends: cluster_programs, suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 2)
 test('expiry', find_program('expiry.sh'), args: [meson.project_build_root(), 'udp'],
-  depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 8)
+  depends: cluster_programs, suite: ['cluster', 'release'], timeout: cluster_timeout, priority: 8)
 foreach name, options : {'extend': [], 'extend_pre_shared': ['--pre-shared']}
   test(name, find_program('extend.sh'), args: [meson.project_build_root(), 'udp', options],
-    depends: cluster_programs, suite: options == [] ? 'cluster' : ['cluster', 'full'], timeout: cluster_timeout, priority: 4)
+    depends: cluster_programs, suite: ['cluster', options == [] ? 'ci' : 'release'], timeout: cluster_timeout, priority: 4)
 endforeach
 test('disk_returned', find_program('disk_returned.sh'), args: [meson.project_build_root(), 'udp'],
-  depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 15)
+  depends: cluster_programs, suite: ['cluster', 'release'], timeout: cluster_timeout, priority: 15)
 foreach how : ['open', 'secure']
   test('second_address_' + how, find_program('second_address.sh'), args: [meson.project_build_root(), how],
-    depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 4)
+    depends: cluster_programs, suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 4)
 endforeach
-test('xdp_queues', find_program('xdp_queues.sh'), suite: 'cluster')
+test('xdp_queues', find_program('xdp_queues.sh'), suite: ['cluster', 'ci'])
 test('small_buffer', find_program('small_buffer.sh'), args: meson.project_build_root(),
-  depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 1)
+  depends: cluster_programs, suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 1)
 test('trains', find_program('trains.sh'), args: [meson.project_build_root(), 'udp'],
-  depends: [cluster_programs, accelerator_imitations], suite: 'cluster', timeout: cluster_timeout, priority: 3)
+  depends: [cluster_programs, accelerator_imitations], suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 3)
 test('silent_names', find_program('silent_names.sh'), args: meson.project_build_root(),
-  depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 12)
+  depends: cluster_programs, suite: ['cluster', 'release'], timeout: cluster_timeout, priority: 12)
 test('revocation', find_program('revocation.sh'), args: [meson.project_build_root(), 'udp'],
-  depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 20)
+  depends: cluster_programs, suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 20)
 test('credentials', find_program('credentials.sh'), args: [meson.project_build_root(), 'udp'],
-  depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 22)
+  depends: cluster_programs, suite: ['cluster', 'release'], timeout: cluster_timeout, priority: 22)
 # Secure clusters from `conclave cluster new`. Tests with `grace` wait for the 60 s in which withdrawn tickets still work.
 rush = executable('rush', 'rush.c', dependencies: security_dep)
 foreach name, how : {
@@ -88,109 +86,115 @@ foreach name, how : {
     arguments += how[i]
   endforeach
   test(name, find_program(how[1] + '.sh'), args: arguments, depends: [cluster_programs, rush],
-    suite: how[0] > 20 ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: how[0])
+    suite: ['cluster', name in ['expel_restore', 'expel_groups', 'own_authority', 'rush'] ? 'ci' : 'release'],
+    timeout: cluster_timeout, priority: how[0])
 endforeach
 foreach page, seconds : {'addresses': 1, 'backup': 3, 'disks': 2, 'members': 4, 'recovering': 3, 'upgrading': 2,
     'open-to-secure': 3, 'roles': 3, 'revoking': 6}
   test('operating_' + page.underscorify(), find_program('operating.sh'), args: [meson.project_build_root(), page], depends: cluster_programs,
-    suite: page in ['open-to-secure', 'revoking'] ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: seconds)
+    suite: ['cluster', page in ['open-to-secure', 'revoking'] ? 'release' : 'ci'], timeout: cluster_timeout, priority: seconds)
 endforeach
 # These also run gateways, and are skipped in a build without them.
 with_gateway = cluster_programs + (gateway ? [conclave_gateway] : [])
 foreach page, seconds : {'rotating': 30, 'gateway-users': 6, 'first-cluster': 20}
   test('operating_' + page.underscorify(), find_program('operating.sh'), args: [meson.project_build_root(), page],
-    depends: with_gateway, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: seconds)
+    depends: with_gateway, suite: ['cluster', 'release'], timeout: cluster_timeout, priority: seconds)
 endforeach
 test('gateway_files', find_program('gateway_files.sh'), args: meson.project_build_root(), depends: with_gateway,
-  suite: 'cluster', timeout: cluster_timeout, priority: 3)
-test('damaged_disk', isolated,
-  args: [files('damaged_disk.py'), meson.project_build_root(), '--trials', '12', '--jobs', '2'],
-  depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 16)
+  suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 3)
+test('damaged_disk', python_test,
+  args: [meson.project_build_root(), files('damaged_disk.py'), '--trials', '12', '--jobs', '2'],
+  depends: cluster_programs, suite: ['cluster', 'release'], timeout: cluster_timeout, priority: 16)
+test('tokens', python_test, args: [meson.project_build_root(), files('test_tokens.py')],
+  depends: [conclaved, conclave_cli], suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 8)
+test('write_budget_nodes', python_test, args: [meson.project_build_root(), files('test_write_budget.py')],
+  depends: [conclaved, conclave_cli, conclave_bench], suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 3)
 test('new_certificate', find_program('key_copies.sh'), args: meson.project_build_root(), depends: cluster_programs,
-  suite: 'cluster', timeout: cluster_timeout, priority: 5)
+  suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 5)
 test('key_files', find_program('key_files.sh'), args: meson.project_build_root(), depends: cluster_programs,
-  suite: 'cluster', timeout: cluster_timeout, priority: 2)
+  suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 2)
 foreach port : ['udp', 'dpdk']
   test('user_' + port, find_program('user.sh'), args: [meson.project_build_root(), port], depends: cluster_programs,
-    suite: port == 'dpdk' ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: 3)
+    suite: ['cluster', port == 'dpdk' ? 'release' : 'ci'], timeout: cluster_timeout, priority: 3)
 endforeach
 foreach way, seconds : {'load': 2, 'link': 15}
   test('programs_' + way, find_program('programs.sh'), args: [meson.project_build_root(), way],
     depends: [cluster_programs, libconclave_shared, libconclave_static],
-    suite: way == 'link' ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout, priority: seconds)
+    suite: ['cluster', way == 'link' ? 'release' : 'ci'], timeout: cluster_timeout, priority: seconds,
+    is_parallel: false)
 endforeach
-# Hosts. With --full, the suite `split` also runs under ThreadSanitizer.
+# Hosts. The suite `split` also runs under ThreadSanitizer.
 foreach port : ['udp', 'dpdk']
   foreach kind : ['open', 'secure']
     test('split_@0@_@1@'.format(port, kind), find_program('split.sh'), args: [meson.project_build_root(), port, kind],
       env: sanitized ? {'CLUSTER_PROFILE': 'wide-area', 'CLUSTER_STATUS_MS': '4000'} : {'CLUSTER_PROFILE': 'default'},
-      depends: cluster_programs, suite: ['cluster', 'split'] + (port == 'dpdk' and kind == 'secure' ? [] : ['full']),
+      depends: cluster_programs, suite: ['cluster', 'split', port == 'dpdk' and kind == 'secure' ? 'ci' : 'release'],
       timeout: cluster_timeout, priority: 10)
   endforeach
   test('placement_' + port, find_program('placement.sh'), args: [meson.project_build_root(), port],
-    depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 3)
+    depends: cluster_programs, suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 3)
 endforeach
 foreach name : ['tmpfs', 'xfs', 'btrfs']
   test('file_system_' + name, find_program('file_systems.sh'), args: [meson.project_build_root(), name],
-    depends: cluster_programs, suite: name == 'tmpfs' ? 'cluster' : ['cluster', 'full'], timeout: cluster_timeout, priority: 6)
+    depends: cluster_programs, suite: ['cluster', name == 'tmpfs' ? 'ci' : 'release'], timeout: cluster_timeout, priority: 6)
 endforeach
 foreach way : ['worker', 'separate']
   test('stalled_disk_' + way, find_program('stalled_disk.sh'), args: [meson.project_build_root(), way],
-    depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 3)
+    depends: cluster_programs, suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 3)
 endforeach
 torrent = executable('torrent', 'torrent.c', include_directories: inc_wire, dependencies: client_dep)
 foreach how : [['udp', 'open'], ['udp', 'secure'], ['dpdk', 'open']]
   test('torrent_' + '_'.join(how), find_program('torrent.sh'), args: [meson.project_build_root(), how],
-    depends: [cluster_programs, torrent], suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 20)
+    depends: [cluster_programs, torrent], suite: ['cluster', 'release'], timeout: cluster_timeout, priority: 20)
 endforeach
 # The Byzantine mode. examples/meson.build has the test with a liar.
 foreach name, words : {'bft_kills_udp': ['bft_kills', 'udp'], 'bft_kills_dpdk': ['bft_kills', 'dpdk'], 'bft_operating': ['bft_operating', 'udp']}
   test(name, find_program(words[0] + '.sh'), args: [meson.project_build_root(), words[1]], depends: cluster_programs,
-    suite: name == 'bft_kills_udp' ? 'cluster' : ['cluster', 'full'], timeout: cluster_timeout, priority: 12)
+    suite: ['cluster', words[1] == 'udp' ? 'ci' : 'release'], timeout: cluster_timeout, priority: 12)
 endforeach
 # The operating tests in that mode. docs/internals/byzantine-design.md says why the others are left out.
 foreach name, seconds : {'kills': 20, 'pause': 10, 'exclusion': 12, 'damage': 12, 'disk_full': 12, 'disks_full': 40,
     'scrub': 20, 'gauges': 5, 'security': 25, 'owners': 5, 'credentials': 22, 'expiry': 8, 'revocation': 20,
     'certificates': 21, 'own_authority': 5, 'rush': 4, 'split': 15, 'gateway_files': 5}
   test(name + '_bft', find_program(name + '.sh'), args: [meson.project_build_root(), 'udp', name == 'split' ? 'secure' : []],
-    env: {'CLUSTER_BFT': '1'}, depends: [with_gateway, rush], suite: ['cluster', 'full'], timeout: cluster_timeout,
+    env: {'CLUSTER_BFT': '1'}, depends: [with_gateway, rush], suite: ['cluster', 'release'], timeout: cluster_timeout,
     priority: seconds)
 endforeach
 # The idle policies, and captures of the ports.
 foreach policy : ['auto', 'spin', 'yield', 'sleep']
   test('idle_' + policy, find_program('idle.sh'), args: [meson.project_build_root(), policy], depends: cluster_programs,
-    suite: policy == 'spin' ? 'cluster' : ['cluster', 'full'], timeout: cluster_timeout, priority: 4)
+    suite: ['cluster', policy == 'spin' ? 'ci' : 'release'], timeout: cluster_timeout, priority: 4)
   test('idle_three_' + policy, find_program('idle.sh'), args: [meson.project_build_root(), policy],
-    env: {'CLUSTER_NODES': '3'}, depends: cluster_programs, suite: ['cluster', 'full'], timeout: cluster_timeout, priority: 8)
+    env: {'CLUSTER_NODES': '3'}, depends: cluster_programs, suite: ['cluster', 'release'], timeout: cluster_timeout, priority: 8)
 endforeach
 test('idle_real_time', find_program('idle.sh'), args: [meson.project_build_root(), 'sleep', 'real-time'],
-  depends: cluster_programs, suite: 'cluster', timeout: cluster_timeout, priority: 2)
-foreach name, suites : {'dpdk_open': ['full'], 'dpdk_secure': ['full'], 'udp_open': ['full', 'split'], 'udp_secure': ['full']}
+  depends: cluster_programs, suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 2)
+foreach name, suites : {'dpdk_open': ['release'], 'dpdk_secure': ['release'], 'udp_open': ['release', 'split'], 'udp_secure': ['release']}
   test('capture_' + name, find_program('capture.sh'), args: [meson.project_build_root(), name.split('_')],
     depends: [cluster_programs, dissector], suite: ['cluster'] + suites, timeout: cluster_timeout, priority: 8)
 endforeach
-# `conclave qualify`. Each entry has the script, the port and the case. Those with `true` are in the default suite.
-foreach how : [['qualify', 'udp', 'plain'], ['qualify', 'udp', 'refusals', true],
+# `conclave qualify`. Each entry has the script, the port and the case. Those with `true` run in CI.
+foreach how : [['qualify', 'udp', 'plain', true], ['qualify', 'udp', 'refusals', true],
     ['qualify', 'net_af_xdp', 'plain'], ['qualify', 'net_af_xdp', 'refusals'], ['qualify', 'net_af_packet', 'refusals'],
     ['qualify', 'udp6', 'secure'], ['qualify', 'udp', 'secure'], ['qualify', 'udp', 'alone'], ['qualify', 'udp', 'nine'],
     ['qualify', 'udp', 'split'], ['qualify', 'net_af_packet', 'split'], ['qualify', 'udp', 'byzantine'],
     ['qualify', 'udp', 'late'], ['qualify_faults', 'udp', 'own_mtu'], ['qualify_faults', 'udp', 'frozen'],
     ['qualify_faults', 'udp', 'one_way'], ['qualify_faults', 'udp', 'node'], ['qualify_faults', 'udp', 'settings'],
-    ['qualify_faults', 'udp', 'killed'], ['qualify_faults', 'udp', 'killed_early'],
+    ['qualify_faults', 'udp', 'killed', true], ['qualify_faults', 'udp', 'killed_early'],
     ['qualify_faults', 'net_af_xdp', 'interrupted']]
   test('qualify_@0@_@1@'.format(how[2], how[1]), find_program(how[0] + '.sh'),
     args: [meson.project_build_root(), how[1], how[2]], depends: [conclaved, conclave_cli],
-    suite: how.length() > 3 ? 'cluster' : ['cluster', 'full'], timeout: cluster_timeout, priority: how[2] == 'late' ? 95 : 7)
+    suite: ['cluster', how.length() > 3 ? 'ci' : 'release'], timeout: cluster_timeout, priority: how[2] == 'late' ? 95 : 7)
 endforeach
 foreach port : ['udp', 'net_af_xdp']
   test('qualify_bench_' + port, find_program('qualify.sh'), args: [meson.project_build_root(), port, 'bench'],
-    depends: [conclaved, conclave_cli, conclave_bench], suite: ['cluster', 'full'], timeout: cluster_timeout,
+    depends: [conclaved, conclave_cli, conclave_bench], suite: ['cluster', 'release'], timeout: cluster_timeout,
     is_parallel: false)
 endforeach
 foreach fault : ['loss', 'mtu', 'disk', 'cpu', 'silent']
   foreach port : ['udp', 'net_af_xdp']
     test('qualify_@0@_@1@'.format(fault, port), find_program('qualify_faults.sh'),
-      args: [meson.project_build_root(), port, fault], depends: conclave_cli, suite: ['cluster', 'full'],
+      args: [meson.project_build_root(), port, fault], depends: conclave_cli, suite: ['cluster', 'release'],
       timeout: cluster_timeout, priority: 12)
   endforeach
 endforeach

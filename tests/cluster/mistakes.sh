@@ -4,22 +4,20 @@
 #   tests/cluster/mistakes.sh BUILD udp
 # shellcheck disable=SC2034 # cluster_config reads them
 CLUSTER_SEGMENT=1MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_begin "$@"
-says() { grep -q "$1" "$CLUSTER_DIR/said" || die "no '$1' in: $(cat "$CLUSTER_DIR/said")"; }
-omits() { ! grep -q "$1" "$CLUSTER_DIR/said" || die "'$1' in: $(cat "$CLUSTER_DIR/said")"; }
+omits() { lacks -q "$1" "$CLUSTER_DIR/said" || die "'$1' in: $(cat "$CLUSTER_DIR/said")"; }
 check_says() { conclave status --check > "$CLUSTER_DIR/said" 2>&1 || true; grep -q "$1" "$CLUSTER_DIR/said"; }
-at_level_7() { [ "$(status_field "$1" level)" -ge 7 ]; }
 unused=127.7.7.8:$(endpoint 1 | cut -d: -f2)
-for node in 1 2 3; do eventually "feature level 7" at_level_7 $node; done
-eventually "a healthy cluster" check_says healthy
+await_level 7
+await_health
 
 say "the wrong node is being replaced"
 expect 4 conclave member replace 1 --with 66@"$unused" --wait 1ms
 expect 8 conclave member replace 3 --with 66@"$unused"
-says "Node 66 is already replacing node 1.*conclave member remove 66"
+said "Node 66 is already replacing node 1.*conclave member remove 66"
 expect 8 conclave member replace 1 --with 66@"127.7.7.9:${unused#*:}"
-says "conclave member move"
+said "conclave member move"
 expect 0 conclave member remove 66 --wait 90s
 
 say "an id that was never a member"
@@ -45,11 +43,11 @@ has_key() { [ "$(CONCLAVE_ENDPOINTS=$learner status_field 4 keys)" = 1 ]; }
 eventually "the learner to catch up" has_key
 cluster_stop 4
 expect 2 conclave cluster recover "$CLUSTER_DIR/data4" --dry-run
-says "node 4, which was not a voter"
+said "node 4, which was not a voter"
 expect 0 conclave member remove 4 --wait 90s
 
 say "a removed node has no trouble with its network"
 change_members conclave member remove 3 --wait 90s
 eventually "node 3 to learn of its removal" check_says "has been removed"
 omits "Node 3 .*network"
-say "passed"
+cluster_test_end

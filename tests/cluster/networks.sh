@@ -5,7 +5,7 @@
 #   tests/cluster/networks.sh BUILD
 # shellcheck disable=SC2034 # read by cluster_config
 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 needs_root "addresses and packet filters"
 cluster_test_prepare "$1" udp
 
@@ -27,7 +27,7 @@ CONCLAVE_ENDPOINTS=node-1:7100,node-2:7100,node-3:7100,unknown:7100
 
 say "node 3 gets its address late"
 cluster_start 1 2 3
-eventually "node 3 to say that it waits" grep -q 'waiting up to 60 s.*10.9.0.3' "$CLUSTER_DIR/node3.log"
+logs 3 'waiting up to 60 s.*10.9.0.3'
 ip addr add 10.9.0.3/32 dev lo
 cluster_wait_leader
 all_answer() { conclave status 2>&1 | grep -c 'reachable=yes' | grep -qx 3; }
@@ -98,9 +98,9 @@ kill $holder
 eventually "the waiter to get the lock" test -e "$CLUSTER_DIR/ran"
 
 say "the watch says when it has lost the cluster"
-said() { [ "$(tail -n 1 "$CLUSTER_DIR/watch.out" | grep -c "$1")" = 1 ]; }
+watch_ends_with() { [ "$(tail -n 1 "$CLUSTER_DIR/watch.out" | grep -c "$1")" = 1 ]; }
 cluster_stop 1 2 3
-eventually "the watch to say that it has lost the cluster" said 'lost contact'
+eventually "the watch to say that it has lost the cluster" watch_ends_with 'lost contact'
 cluster_start 1 2 3
-eventually "the watch to say that the cluster is back" said 'answers again'
+eventually "the watch to say that the cluster is back" watch_ends_with 'answers again'
 cluster_test_end

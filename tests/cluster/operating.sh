@@ -9,8 +9,7 @@
 #   tests/cluster/operating.sh BUILD PAGE
 # shellcheck disable=SC2034,SC2317 # cluster_config reads the variables, and the page calls the functions
 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/lib.sh"
-. "$(dirname "$0")/lib_gateways.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 [[ ! $2 =~ ^(rotating|gateway-users|first-cluster)$ ]] || needs_gateways "$1"
 cluster_test_prepare "$1" udp
 STATUS_PATIENCE=10 # the pages ask only once
@@ -33,6 +32,7 @@ scp() {
     cp "${@:1:$#-1}" "$(on_host "$host" "${target#*:}")"
     [ "$host" -gt 10 ] || sed -i "s|/var/lib/conclave/|$CLUSTER_DIR/host$host/|" "$(cluster_config_file "$host")"
 }
+etcdctl() { patient_etcdctl "$@"; }
 apt-get() { mkdir -p "$CLUSTER_DIR/host$HOST"; } # install -y PACKAGE
 chgrp() { command chgrp "$(id -g)" "${@:2}"; }
 chown() { command chown "$(id -u)" "${@:2}"; }
@@ -43,7 +43,7 @@ start_witness() {
     eventually "the witness" [ -s "$CLUSTER_DIR/witness.out" ]
 }
 systemctl() { # VERB conclave. As with Type=notify, a start returns when the node answers.
-    [ "${*: -1}" != conclave-gateway ] || { CONCLAVE_KEY_ACCESS=group gateway_start "host$HOST/gateway.ini" && return; }
+    [ "${*: -1}" != conclave-gateway ] || { CONCLAVE_KEY_ACCESS=group gateway_start "$HOST" --config "host$HOST/gateway.ini" && return; }
     [[ $1 != restart || $page != */open-to-secure.md || -n $LEDGER ]] || start_witness
     [ "$1" = start ] || cluster_stop "$HOST"
     [ "$1" != stop ] || return 0
@@ -51,7 +51,7 @@ systemctl() { # VERB conclave. As with Type=notify, a start returns when the nod
     eventually "node $HOST" answers "$(grep -oE "\b$HOST@[^, ]+" "$(cluster_config_file "$HOST")" | cut -d@ -f2)"
 }
 answers() { conclave status -e "$1" --timeout 500ms > /dev/null 2>&1 || [ $? = 8 ]; } # 8: it needs credentials
-members_work() { conclave member list -w json | jq -e '.members | length == 3 and all(.role == "voter" and (.state == "works" or .state == "leads"))' > /dev/null; }
+members_work() { conclave member list -w json | json_is '.members | length == 3 and all(.role == "voter" and (.state == "works" or .state == "leads"))'; }
 
 founders="1@${net}1:7100, 2@${net}2:7100, 3@${net}3:7100"
 for host in 1 2 3 4 5 6; do
@@ -66,7 +66,7 @@ if [[ ! $2 =~ ^(rotating|roles|revoking|gateway-users|first-cluster)$ ]]; then #
     eventually "all nodes to have the same log" logs_are_equal
 fi
 
-commands_of() { sed -n '/^```sh$/,/^```$/ { /^```/d; p }'; }
+commands_of() { sed -n '/^```sh$/,/^```$/ { /^```/d; p }' | grep '' || die "a page or a section has no commands"; }
 first_commands_of() { sed '/^```$/q' "docs/operating/$1.md" | commands_of; }
 commands_below() { sed -n "/^## $2\$/,/^## /p" "docs/operating/$1.md" | commands_of; } # PAGE HEADING
 allow_late_nodes() { # these commands fail while a node is late
@@ -103,7 +103,6 @@ rotation_under_load() {
     echo 'touch enough; for pid in "${LOAD[@]}"; do wait $pid || die "a client of a gateway has failed"; done'
     echo 'cp shop4/ca.crt shop0; ! gateway_serves "${net}1" shop0 || die "the old certificate is still good"'
 }
-[ -n "$(commands_of < "$page")" ] || die "$page has no commands"
 {
     [[ $2 != roles && $2 != revoking ]] || { first_commands_of security && echo start_witness; }
     [ "$2" != revoking ] || first_commands_of roles
@@ -134,6 +133,7 @@ cd "$CLUSTER_DIR" || exit
 # shellcheck disable=SC1091
 . ./commands
 
+[[ -n $LEDGER || ! $2 =~ ^(rotating|roles|revoking|gateway-users|first-cluster|open-to-secure)$ ]] || die "no witness has run"
 [ -z "$LEDGER" ] || { kill -TERM "$LEDGER" && wait "$LEDGER" && cat witness.log; } || die "the witness: $(cat witness.log)"
 [ "$(conclave get before)" = 1 ] || die "the key is lost"
 eventually "three voters that work" members_work

@@ -2,7 +2,7 @@
 # A company's authority signs for other services too. Nodes trust only one intermediate, and only one prefix of URIs.
 #
 #   tests/cluster/own_authority.sh BUILD udp
-. "$(dirname "$0")/lib_keys.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 keys_prepare "$1" "$2"
 certify() { # NAME SIGNER EXTENSION...
     local more=() one
@@ -53,6 +53,7 @@ logs 1 'goes on with its old certificate'
 cp marked.pem keys/node-1/node.pem
 logs 1 'has read its certificate again'
 conclave status -e "$(endpoint 1)" --timeout "${CLUSTER_PATIENCE}s" > /dev/null
+says 'does not accept this certificate' as laptop.pem status -e "$(endpoint 1)" --timeout 10s
 ! as laptop.pem status -e "$(endpoint 1)" &> /dev/null || die "the other intermediate is trusted too"
 
 headline "a node does not start with a certificate that its own authorities refuse"

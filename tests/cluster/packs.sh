@@ -2,7 +2,7 @@
 # Under load, the leader writes packs. They must survive a crash of all nodes, and the offline tools must read them.
 #
 #   tests/cluster/packs.sh BUILD udp|dpdk [DRIVER]
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_begin "$@"
 
 has_packs() {
@@ -19,7 +19,7 @@ cluster_kill 1 2 3
 say "wal inspect lists each command, and cluster inspect executes them"
 for file in "$CLUSTER_DIR"/data1/wal-*.seg; do conclave wal inspect "$file" --entries -w json || true; done \
     > "$CLUSTER_DIR/entries" 2> /dev/null
-jq -se 'all(.operation != "unknown") and any(group_by(.index)[]; length > 1)' "$CLUSTER_DIR/entries" > /dev/null ||
+json_is 'all(.operation != "unknown") and any(group_by(.index)[]; length > 1)' -s "$CLUSTER_DIR/entries" ||
     die "wal inspect does not show the commands of packs"
 expect 0 "$BIN/client/conclave" cluster inspect "$CLUSTER_DIR/data1"
 

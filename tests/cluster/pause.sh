@@ -3,7 +3,7 @@
 # leader continues, it must not act as the leader, and must not end leases that were renewed in the meantime.
 #
 #   tests/cluster/pause.sh BUILD udp|dpdk [DRIVER]
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_begin "$@"
 
 ledger_start

@@ -4,7 +4,7 @@
 #   tests/cluster/placement.sh BUILD udp|dpdk
 # shellcheck disable=SC2034 # for cluster_init
 CLUSTER_NODES=1 CLUSTER_GROUPS=2 CLUSTER_IDLE=auto CLUSTER_SUBMIT=worker
-. "$(dirname "$0")/lib_keys.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 needs_root "limits and mounts"
 [ "$(nproc)" -ge 2 ] || skip "needs two CPUs"
 keys_prepare "$1" "$2"

@@ -8,7 +8,7 @@
 # Needs root for namespaces and devices; otherwise exits with status 77, which means "skipped" to meson. Creates its
 # own namespaces and removes them. Uses hugepages if 64 of 2 MiB are free, but does not reserve any.
 set -u
-. "$(dirname "$0")/isolate.sh"
+. "$(dirname "$0")/../harness/isolate.sh"
 needs_root "raw devices"
 pingpong=${1:?usage: port_veth.sh BUILD/bench/pingpong}
 rounds=${ROUNDS:-3000}
@@ -102,7 +102,8 @@ knows_mac() { # the kernel has learned the node's MAC address by ARP
 }
 
 no_checksum_drops() {
-  [ -z "$(counter rx_drop_checksum)" ] && [ -n "$(counter icmp_echo)" ] &&
+  grep -q rx_drop_checksum "$pingpong" && # it prints only the counters that are not zero
+    [ -z "$(counter rx_drop_checksum)" ] && [ -n "$(counter icmp_echo)" ] &&
     [ -n "$(counter arp_requests)" ] && echo "icmp $(counter icmp_echo) arp $(counter arp_requests)"
 }
 

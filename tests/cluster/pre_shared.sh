@@ -3,7 +3,7 @@
 # and a client keeps its lock.
 #
 #   tests/cluster/pre_shared.sh BUILD udp
-. "$(dirname "$0")/lib_keys.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 keys_prepare "$1" "$2" --pre-shared
 start_all
 witness_start

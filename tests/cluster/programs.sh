@@ -4,14 +4,14 @@
 #   tests/cluster/programs.sh BUILD load|link      link: builds the library again, with -Dopenssl=link
 # shellcheck disable=SC2034 # for cluster_init
 CLUSTER_SEALED=1 CLUSTER_NODES=1 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_begin "$1" udp
 library=$BIN/client guest=$CLUSTER_DIR/guest
 link() { expect 0 cc tests/cluster/guest.c -Iinclude -o "$guest" "$@" -pthread; }
 link_shared() { link -L"$library" -lconclave -rdynamic "$@"; }
 run() { in_net env CONCLAVE_ENDPOINTS="$ENDPOINTS" LD_LIBRARY_PATH="$library" "$@"; }
 works() { expect 0 run "$@"; }
-is_refused() { ends_with 3 "$1.*-Dopenssl=link" run "${@:2}" || die "no refusal: $(cat "$CLUSTER_DIR/said")"; }
+is_rejected() { ends_with 3 "$1.*-Dopenssl=link" run "${@:2}" || die "no refusal: $(cat "$CLUSTER_DIR/said")"; }
 libssl=$(realpath "$(pkg-config --variable libdir libssl)/libssl.so")
 
 if [ "$2" = link ]; then
@@ -36,7 +36,7 @@ fi
 
 headline "a static program"
 link -static "$library/libconclave.a"
-is_refused "static program" "$guest"
+is_rejected "static program" "$guest"
 
 headline "a program that exports a whole OpenSSL, as Node.js does"
 link_shared -Wl,--whole-archive -l:libssl.a -l:libcrypto.a -Wl,--no-whole-archive
@@ -51,13 +51,13 @@ works LD_PRELOAD="$(pkg-config --variable libdir jemalloc)/libjemalloc.so" "$gue
 headline "a program that exports another library with the same names"
 link_shared -DFOREIGN
 works "$guest"
-is_refused "another copy" "$guest" "$libssl"
+is_rejected "another copy" "$guest" "$libssl"
 
 if cc -fsanitize=address -x c -o /dev/null - <<< 'int main(void) {}' 2> /dev/null; then
     headline "programs with a sanitizer"
     link_shared -fsanitize=address -Wl,--no-as-needed -lcrypto
     works ASAN_OPTIONS=detect_leaks=0 "$guest"
     link_shared -fsanitize=address -DFOREIGN
-    is_refused "another copy" ASAN_OPTIONS=detect_leaks=0 "$guest"
+    is_rejected "another copy" ASAN_OPTIONS=detect_leaks=0 "$guest"
 fi
 cluster_test_end

@@ -104,7 +104,7 @@ case_secure() {
     mkdir "$CLUSTER_DIR/tmp"
     TMPDIR=$CLUSTER_DIR/tmp qualify_all '0|15' && all_are_sound
     [ -z "$(ls -A "$CLUSTER_DIR/tmp")" ] || die "temporary keys were left behind"
-    ! grep -v ' step ' "$CLUSTER_DIR"/?.log || die "there were warnings"
+    lacks -v ' step ' "$CLUSTER_DIR"/?.log || die "there were warnings"
 }
 
 case_byzantine() {
@@ -125,6 +125,7 @@ case_late() {
     python3 - << 'PYTHON' &
 import random, socket, time
 out = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+random.seed(1)
 for _ in range(30000):
     magic = random.choice([b"CNCQ", b"CNC>", b"CNC<", b"CNCL", b""])
     out.sendto(magic + random.randbytes(random.randrange(1600)), (f"10.78.0.{random.randint(1, 3)}", 7100))
@@ -136,7 +137,7 @@ PYTHON
     expect 7 "$CONCLAVE" status -e "$(address_of 1),$(address_of 2),$(address_of 3)" --timeout 1s
     qualify_ends '0|15' 1 2 3
     [ $((SECONDS - began)) -lt 120 ] || die "it took $((SECONDS - began)) s"
-    reports 1 "the garbage was counted" 'all(.hosts[]; .drops | test("not_for_qualify"))'
+    reports 1 "the garbage was counted" '.hosts | length == 3 and all(.drops | test("not_for_qualify"))'
     all_are_sound
 }
 

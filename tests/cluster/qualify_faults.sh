@@ -16,7 +16,8 @@ fault_loss() {
     qualify_all 15
     names 1 network.loss 2 'to node 2 loses [0-9.]+ % of'
     finds_no 1 'network.mtu|host'
-    reports 1 "only one direction loses" 'all(.figures[] | select(.what == "short"); (.lost > .sent / 50) == (.peer == 2))'
+    reports 1 "only one direction loses" \
+        '[.figures[] | select(.what == "short")] | any(.peer == 2) and all((.lost > .sent / 50) == (.peer == 2))'
 }
 
 fault_mtu() {
@@ -54,6 +55,7 @@ fault_disk() {
     limit_writes "${QUALIFY_PID[2]}" "$CLUSTER_DIR/data2" 100 2> /dev/null || skip "cannot limit the writes of a cgroup"
     qualify_start 1 3 && qualify_ends '0|15' 1 2 3
     names 1 disk.slow 2 'data2 takes [0-9.]+ ms'
+    names 1 disk.limited 2 'data2 stall at even intervals'
     has_locks 1
 }
 
@@ -76,7 +78,7 @@ fault_cpu() {
     configure_host 2 "[topology]\nport = $cpu\nconsensus = $cpu\nwal = $cpu"
     taskset -c "$cpu" timeout 100 sh -c 'while :; do :; done' &
     local busy=$!
-    qualify_all '0|15' || true
+    qualify_all '0|15'
     kill $busy
     names 1 cpu.disturbed 2 "CPU $cpu was paused for [2-9][0-9]"
     reports 1 "other threads are the cause" 'any(.findings[]; .node == 2 and (.advice | test("Other threads run")))'

@@ -1,29 +1,27 @@
 # Hosts for the tests of `conclave qualify`: a network namespace for each, and a switch; sourced by them.
 # shellcheck shell=bash
-# shellcheck source=tests/cluster/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+# shellcheck source=tests/harness/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../harness/lib.sh"
 needs_root "network namespaces"
 
 declare -A QUALIFY_PID
 OPTIONS=(--time 1500ms --wait 60s)
 MORE='' # lines for all configurations
-HELPERS='' MOUNTS='' CGROUP=''
+HELPERS='' CGROUP=''
 
-hosts_clean() {
-    local status=$? directory
-    [ -z "${FROZEN:-}" ] || fsfreeze -u "$FROZEN" 2> /dev/null || true
+hosts_clean() { # STATUS
+    thaw
     # shellcheck disable=SC2086 # a list
     kill -KILL "${QUALIFY_PID[@]}" $HELPERS 2> /dev/null || true
     wait 2> /dev/null
-    if [ $status != 0 ] && [ $status != 77 ]; then
+    if [ "$1" != 0 ] && [ "$1" != 77 ]; then
         tail -n 12 "$CLUSTER_DIR"/*.log >&2 || true
         jq -r '.findings[]? | select(.grade == "broken" or (input_filename | endswith("1.json"))) |
             "\(input_filename): \(.grade) \(.check): \(.text)"' "$CLUSTER_DIR"/*.json >&2 || true
     fi
-    for directory in $MOUNTS; do unmount "$directory"; done
+    unmount_all
     [ -z "$CGROUP" ] || rmdir "$CGROUP"
     rm -rf "$CLUSTER_DIR"
-    return $status
 }
 
 # hosts_create BUILD udp|udp6|net_af_packet|net_af_xdp COUNT. With DPDK, no kernel has the addresses.
@@ -35,7 +33,7 @@ hosts_create() {
     export LIBXDP_SKIP_DISPATCHER=1
     # That driver of DPDK does not free all of its memory.
     [ "$PORT" != net_af_xdp ] || export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}detect_leaks=0
-    trap hosts_clean EXIT
+    at_exit hosts_clean
     ip link add br0 type bridge stp_state 0 forward_delay 0 mcast_snooping 0
     ip link set br0 up
     for i in $(seq "$HOSTS"); do
@@ -92,7 +90,7 @@ qualify_all() { # STATUSES
 await_step() { eventually "host $1 to be $2" grep -qs "$2" "$CLUSTER_DIR/$1.log"; } # HOST WORDS
 
 reports() { # HOST DESCRIPTION JQ-CONDITION
-    jq -e "$3" "$CLUSTER_DIR/$1.json" > /dev/null || die "the report of host $1 does not show that $2"
+    json_is "$3" "$CLUSTER_DIR/$1.json" || die "the report of host $1 does not show that $2"
 }
 names() { # HOST CHECK NODE PATTERN: the report has this finding
     reports "$1" "$2 has found '$4' at node $3" \

@@ -3,7 +3,7 @@
 # must be there, and new tokens must be higher than any that the lost disks may have issued.
 #
 #   tests/cluster/recover.sh BUILD udp|dpdk [DRIVER]
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_begin "$@"
 
 keys_there() { [ "$(conclave get key --prefix --keys-only | wc -l)" = 50 ]; }
@@ -13,8 +13,7 @@ for i in $(seq 50); do conclave put "key$i" "value $i" > /dev/null; done
 conclave decide who me > /dev/null
 conclave lock held --ttl 10s -- sleep 600 > "$CLUSTER_DIR/holder.log" 2>&1 &
 holder=$!
-is_held() { [ "$(holder_token held)" != 0 ]; }
-eventually "the lock" is_held
+eventually "the lock" lock_is_held held
 token=$(conclave lock other -- sh -c 'echo $CONCLAVE_TOKEN')
 eventually "all nodes to have the same log" logs_are_equal
 kept=$(a_follower)
@@ -43,7 +42,7 @@ eventually "the keys" keys_there
 [ "$(conclave get key50)" = "value 50" ] || die "key50 has another value"
 [ "$(conclave decided who)" = me ] || die "the decision is missing"
 now=$(conclave lock other -- sh -c 'echo $CONCLAVE_TOKEN')
-[ "$now" -gt $((token + (1 << 40))) ] || die "token $now is not far above $token"
+[ "$now" -gt $((token + (1 << 31))) ] || die "token $now is not far above $token"
 states_equal
 
 say "the old holder loses its lock, and the next one gets it only afterwards"
@@ -77,6 +76,6 @@ conclave lock other --try -- true 2> "$CLUSTER_DIR/said" && die "a lock was gran
 grep -q 'closed after a restore' "$CLUSTER_DIR/said" || die "the refusal names no cause: $(cat "$CLUSTER_DIR/said")"
 expect 4 conclave lock other --wait 2s -- true
 grep -q 'closed after a restore' "$CLUSTER_DIR/said" || die "the end of the wait names no cause: $(cat "$CLUSTER_DIR/said")"
-shows_delay() { conclave status -w json | jq -e 'any(.problems[]; .kind == "locks_closed")' > /dev/null; }
+shows_delay() { conclave status -w json | json_is 'any(.problems[]; .kind == "locks_closed")'; }
 eventually "status to show the lock-delay" shows_delay
 cluster_test_end

@@ -4,7 +4,7 @@
 #   tests/cluster/restore_as_root.sh BUILD udp
 # shellcheck disable=SC2034 # for cluster_init
 CLUSTER_GROUPS=2 CLUSTER_SEGMENT=1MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 needs_root "other owners"
 cluster_test_begin "$@"
 cd "$CLUSTER_DIR" || exit

@@ -5,19 +5,17 @@
 #   tests/cluster/revocation.sh BUILD udp
 # shellcheck disable=SC2034 # for cluster_init
 CLUSTER_SEALED=1 CLUSTER_GROUPS=2 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_begin "$1" "$2"
 keys=$CLUSTER_DIR/keys
-as() { CONCLAVE_CREDENTIALS=$keys/$1.pem conclave "${@:2}"; }
 spawn_as() { CONCLAVE_CREDENTIALS=$keys/$1.pem start_in_net "$BIN/client/conclave" "${@:2}"; }
-said() { grep -q -- "$1" "$CLUSTER_DIR/said" || die "expected '$1' in: $(cat "$CLUSTER_DIR/said")"; }
 audited() { cat "$CLUSTER_DIR"/node*.log | grep -q -- "audit: $1"; }
 issue() { conclave credentials new "$1" --authority "$keys/authority" --out "$keys/$2.pem" "${@:3}" > /dev/null; } # NAME FILE
 fingerprint() { conclave credentials show "$keys/$1.pem" -w json | jq -r .fingerprint; }
-works() { for group in $(seq 0 $((CLUSTER_GROUPS - 1))); do expect 0 as "$1" get --prefix app/ --group $group; done; }
+works() { for group in $(seq 0 $((CLUSTER_GROUPS - 1))); do expect 0 as_client "$1" get --prefix app/ --group $group; done; }
 revoked() {
     for group in $(seq 0 $((CLUSTER_GROUPS - 1))); do
-        expect 8 as "$1" get --prefix app/ --group $group
+        expect 8 as_client "$1" get --prefix app/ --group $group
         said revoked
     done
 }
@@ -30,8 +28,8 @@ issue_at() ( # NAME FILE DATE
     sed -n '/BEGIN CERT/,/END CERT/p' authority/authority.pem | cat "$2.key" "$2.crt" - > "$2.pem"
     add_voters "$2.pem"
 )
-has_level() { conclave identity revoke nobody --fingerprint 0000000000000001 2> /dev/null; }
-eventually "the newest feature level" has_level
+takes_fingerprints() { conclave identity revoke nobody --fingerprint 0000000000000001 2> /dev/null; }
+eventually "the newest feature level" takes_fingerprints
 conclave role set app read,write,lock:app/
 for name in app fast slow gone; do conclave identity set $name app; done
 for number in 1 2 3 4; do conclave put app/$number x > /dev/null; done
@@ -95,7 +93,7 @@ early_credentials() {
     issue_at fast used '+2 minutes'
     issue_at slow unused '+2 minutes'
     from=$(conclave put app/watched 4 -w json | jq .revision)
-    expect 0 as used watch app/watched --from "$from" --count 1 # in one group only, and perhaps at a follower
+    expect 0 as_client used watch app/watched --from "$from" --count 1 # in one group only, and perhaps at a follower
     expect 0 conclave identity revoke fast
     said "work only if they are made at least"
     revoked used
@@ -118,11 +116,11 @@ said "dated $(conclave credentials show "$keys/backdated.pem" -w json | jq -r .v
 
 headline "a removal ends the leases"
 issue gone gone
-for number in 1 2 3 4; do as gone lock app/lock$number --detach --ttl 24h > /dev/null; done
-as kept lock app/stays --detach --ttl 24h > /dev/null
+for number in 1 2 3 4; do as_client gone lock app/lock$number --detach --ttl 24h > /dev/null; done
+as_client kept lock app/stays --detach --ttl 24h > /dev/null
 conclave identity remove gone --end-leases
 for number in 1 2 3 4; do conclave lock app/lock$number --try -- true; done
-[ "$(holder_token app/stays)" != 0 ] || die "the lease of another identity has ended"
+lock_is_held app/stays || die "the lease of another identity has ended"
 
 headline "a restore says what it undoes"
 conclave snapshot save "$CLUSTER_DIR/backup" > /dev/null

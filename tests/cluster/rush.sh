@@ -4,7 +4,7 @@
 #   tests/cluster/rush.sh BUILD udp
 # shellcheck disable=SC2034 # for cluster_init
 CLUSTER_NODES=1
-. "$(dirname "$0")/lib_keys.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 keys_prepare "$1" "$2"
 start_all
 drops=$(counter 1 security.drop_handshake)

@@ -5,15 +5,14 @@
 #   tests/cluster/scrub.sh BUILD udp
 # shellcheck disable=SC2034 # read by cluster_config
 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_prepare "$@"
 data=$CLUSTER_DIR/data3
 sed -i '/^segments/a scrub = 200ms' "$CLUSTER_DIR/node3.ini"
 cluster_start "${ALL_NODES[@]}"
 cluster_wait_leader
 
-damage() { head -c 4096 /dev/urandom | dd of="$1" bs=4096 seek="$2" conv=notrunc,fsync status=none; }
-says() { grep -q "$1" "$CLUSTER_DIR/said" || die "'$1' is missing in: $(cat "$CLUSTER_DIR/said")"; }
+damage() { noise 4096 "$2" | dd of="$1" iflag=fullblock bs=4096 seek="$2" conv=notrunc,fsync status=none; }
 # The node may write a snapshot while the damage is done, so only a whole pass without damage proves the repair. Of
 # three passes, the first may have begun earlier, and a new snapshot may cut one short.
 is_clean() {
@@ -66,11 +65,11 @@ damage_log
 cluster_stop 3
 before=$(bytes_of "$data")
 expect 14 conclave doctor "$data"
-says 'the other nodes can repair it'
+said 'the other nodes can repair it'
 expect 14 conclave wal inspect "$damaged"
-says '^damaged'
+said '^damaged'
 expect 14 conclave wal inspect "$damaged" --entries
-says 'operation=put name=late'
+said 'operation=put name=late'
 expect 10 conclave wal inspect "$data/members"
 expect 10 conclave doctor "$CLUSTER_DIR"
 [ "$(bytes_of "$data")" = "$before" ] || die "the directory has changed"
@@ -93,14 +92,14 @@ for file in "$backup.short" "$backup.damaged" "$data/members" /dev/null; do expe
 expect 8 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini" # its node runs
 cluster_stop "${ALL_NODES[@]}"
 expect 8 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini"
-says 'has the data of a node'
+said 'has the data of a node'
 
 say "a restore without leases ends a running watch"
 rm -r "$CLUSTER_DIR"/data?
 expect 14 conclave snapshot restore "$backup.damaged" --config "$CLUSTER_DIR/node1.ini"
 expect 0 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini" --drop-leases
 cluster_start "${ALL_NODES[@]}"
-[ "$(conclave get late)" = 20 ] && [ "$(holder_token door)" = 0 ] || die "the key is missing, or the lock is there"
+[ "$(conclave get late)" = 20 ] && lock_is_free door || die "the key is missing, or the lock is there"
 eventually "the watch to end" eval "! kill -0 $watcher 2> /dev/null"
 expect 12 wait $watcher
 states_equal

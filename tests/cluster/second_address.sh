@@ -5,7 +5,7 @@
 # shellcheck disable=SC2034 # read by cluster_config
 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
 [ "$2" = open ] || CLUSTER_SEALED=1
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 needs_root "addresses and routes"
 cluster_test_prepare "$1" udp
 
@@ -44,4 +44,4 @@ sysctl -qw net.ipv6.conf.lo.disable_ipv6=0
 add_addresses fd00:: nodad
 rm -r "${CLUSTER_DIR:?}"/data? # or the members would keep their IPv4 addresses, which still answer
 serves '[::]' '[fd00::2]' '[fd00::3]'
-say "passed"
+cluster_test_end

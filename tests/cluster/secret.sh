@@ -2,7 +2,7 @@
 # A cluster that has only a secret. `member remove` warns, and a rotation shuts out the old secret.
 #
 #   tests/cluster/secret.sh BUILD udp
-. "$(dirname "$0")/lib_keys.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 keys_prepare "$1" "$2" --pre-shared
 start_all
 witness_start

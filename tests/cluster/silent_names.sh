@@ -5,7 +5,7 @@
 #   tests/cluster/silent_names.sh BUILD
 # shellcheck disable=SC2034 # read by cluster_config
 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB CLUSTER_SEALED=1
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 needs_root "a name server of its own"
 cluster_test_prepare "$1" udp
 
@@ -38,7 +38,7 @@ for i in 1 2; do
 done
 export CONCLAVE_ENDPOINTS=silent.test:7103,127.0.0.1:7101,127.0.0.1:7102
 expect 0 soon put a 1 --timeout 60s
-! grep 'keep their capabilities' "$CLUSTER_DIR"/node?.log || die "the threads that wait for names are not hardened"
+lacks 'keep their capabilities' "$CLUSTER_DIR"/node?.log || die "the threads that wait for names are not hardened"
 
 say "clients keep their deadlines"
 expect 0 soon get a -e silent.test:7103,127.0.0.1:7109,slow.test:7101,slow.test:7102 --timeout 60s
@@ -54,4 +54,4 @@ python3 -c 'import socket, time; s = socket.socket(type=socket.SOCK_DGRAM); s.bi
 CLUSTER_PID[8]=$!
 printf 'nameserver 127.0.0.2\nnameserver 127.0.0.1\n' > "$CLUSTER_DIR/resolv.conf"
 expect 0 soon get a -e slow.test:7101,slow.test:7102
-say "passed"
+cluster_test_end

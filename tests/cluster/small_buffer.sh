@@ -4,7 +4,7 @@
 #   tests/cluster/small_buffer.sh BUILD
 # shellcheck disable=SC2034 # read by cluster_config
 CLUSTER_NODES=1 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 [ "$(sysctl -n net.core.rmem_max 2> /dev/null || echo 0)" -lt $((1 << 29)) ] || skip "net.core.rmem_max is very large"
 cluster_test_prepare "$1" udp
 unprivileged=()

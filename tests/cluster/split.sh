@@ -5,8 +5,8 @@
 #
 #   tests/cluster/split.sh BUILD udp|dpdk open|secure
 # shellcheck disable=SC2034 # for cluster_init
-CLUSTER_PIN='split'
-. "$(dirname "$0")/lib_keys.sh"
+CLUSTER_PIN='split' CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
+. "$(dirname "$0")/../harness/lib.sh"
 if [ "$3" = secure ]; then
     keys_prepare "$1" "$2"
     start_all
@@ -35,8 +35,7 @@ kill_during_exclusion() { # SIGNAL NODE...
     start_in_net "$BIN/tests/cluster/exclusion" "$ENDPOINTS" 2 $CLUSTER_PATIENCE
     programs=$!
     wait_work $programs
-    cluster_signal "$@"
-    cluster_reap "${@:2}"
+    end_nodes "$@"
     [ $# -gt 2 ] || wait_commits 20
     cluster_start "${@:2}"
     for node in "${@:2}"; do wait_caught_up "$node"; done
@@ -62,4 +61,4 @@ kill_during_exclusion KILL "${ALL_NODES[@]}"
 states_equal
 cluster_test_end
 cluster_stop "${ALL_NODES[@]}"
-! grep -h -A 60 ThreadSanitizer node*.log || die "ThreadSanitizer has found something"
+lacks -h -A 60 ThreadSanitizer node*.log || die "ThreadSanitizer has found something"

@@ -7,7 +7,7 @@
 CLUSTER_NODES=1 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
 [ "$2" != worker ] || CLUSTER_SUBMIT=worker
 [ "$2" != separate ] || CLUSTER_PIN='split'
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 needs_root "mounts"
 cluster_test_prepare "$1" udp
 
@@ -29,7 +29,8 @@ fsfreeze -f "$outer"
 sync "$data/wal-00.seg" &
 commit=$!
 sleep 0.2
-! conclave put during 1 --timeout 500ms > /dev/null 2>&1 || die "the disk does not stall"
+conclave put during 1 --timeout 500ms > /dev/null 2>&1 && die "the disk does not stall"
+[[ $? == [67] ]] || die "the put has failed for another reason than a timeout"
 wait_for 20 "the node to answer while its disk stalls" answers_status 1
 fsfreeze -u "$outer"
 wait $commit

@@ -4,7 +4,7 @@
 #   tests/cluster/ticket_keys.sh BUILD udp|dpdk NODES GROUPS
 # shellcheck disable=SC2034 # for cluster_init
 CLUSTER_NODES=$3 CLUSTER_GROUPS=$4
-. "$(dirname "$0")/lib_keys.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 keys_prepare "$1" "$2"
 start_all
 crash_all() { # [COMMAND...] runs while the nodes are down
@@ -23,13 +23,12 @@ files_are_complete() {
     done
     [ $count = $((CLUSTER_NODES * CLUSTER_GROUPS)) ]
 }
-refused_tickets() { conclave counters --timeout 90s | awk '$2 == "security.bad_ticket" { sum += $3 } END { print sum + 0 }'; }
 
 headline "no client brings a ticket to a group that can't open it"
 eventually "each group of each node to store its keys" files_are_complete
-before=$(refused_tickets)
+before=$(counter_sum security.bad_ticket)
 for name in a b c d e f; do conclave put $name 1 > /dev/null; done
-[ "$(refused_tickets)" = "$before" ] || die "a valid client was refused"
+[ "$(counter_sum security.bad_ticket)" = "$before" ] || die "a valid client was refused"
 
 headline "after a crash of all nodes, a client needs no handshake"
 witness_start
@@ -37,7 +36,7 @@ mv witness.pem kept.pem # so it can't make one
 for round in 1 2; do
     crash_all
     eventually "all nodes to answer in round $round" all_agree_on group
-    [ "$(refused_tickets)" = 0 ] || die "a node has refused a ticket"
+    [ "$(counter_sum security.bad_ticket)" = 0 ] || die "a node has refused a ticket"
 done
 mv kept.pem witness.pem
 
@@ -46,8 +45,9 @@ headline "the keys are encrypted, and no backup has them"
 # Most places for keys are empty, so plain ones would be easy to compress.
 [ "$(tail -c +$((KEYS_AT + 1)) data1/ticket-keys | head -c $KEYS_BYTES | gzip | wc -c)" -gt $KEYS_BYTES ] || die "the keys are plain"
 conclave snapshot save backup > /dev/null
-! grep -q CNLKEYS1 backup || die "the backup has the file"
-! grep -E '[0-9a-fA-F]{32}|[0-9a-zA-Z+=]{40}' node*.log || die "this looks like a key"
+grep -q CNLKEYS1 data1/ticket-keys || die "the file begins with another word"
+lacks -q CNLKEYS1 backup || die "the backup has the file"
+lacks -E '[0-9a-fA-F]{32}|[0-9a-zA-Z+=]{40}' node*.log || die "this looks like a key"
 
 headline "a file that is damaged, missing or another node's costs only handshakes"
 UNUSABLE='cannot use its file ticket-keys'
@@ -84,7 +84,7 @@ before=$(size_of shell.log)
 echo "get shell" >&"$SHELL_INPUT"
 eventually "the shell to read" has_grown shell.log "$before"
 shell_writes || die "after the restore: $(cat shell.log)"
-! has_logged 1 "$UNUSABLE" || die "node 1 warns of its file"
+lacks "$UNUSABLE" node1.log || die "node 1 warns of its file"
 eventually "new files" files_are_complete
 states_equal
 cluster_test_end

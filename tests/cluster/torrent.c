@@ -61,7 +61,9 @@ static void start_put(void) {
     if (started == total) return;
     snprintf(name, sizeof name, "%s%u", prefix, started++ % KEYS);
     value[0] = now_ns();
-    require(conclave_put_start(handle, name, value, value_bytes, NULL, on_put, NULL), "start");
+    require(
+        conclave_key_put_start(handle, name, strlen(name), value, value_bytes, NULL, on_put, NULL),
+        "start");
 }
 
 static void write_all(void) {

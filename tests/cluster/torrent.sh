@@ -5,7 +5,7 @@
 #   tests/cluster/torrent.sh BUILD udp|dpdk open|secure
 # shellcheck disable=SC2034 # for cluster_init
 CLUSTER_GROUPS=${CLUSTER_GROUPS:-2}
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_prepare "$1" "$2"
 if [ "$3" = secure ]; then
     cluster_secure "$BIN" --id 0xc0c1

@@ -4,7 +4,7 @@
 #   tests/cluster/trains.sh BUILD udp
 # shellcheck disable=SC2034 # read by cluster_config
 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_prepare "$1" udp
 accelerated() { ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 LD_PRELOAD=$BIN/tests/unit/port/libvma.so "$@"; }
 put_large() { accelerated conclave put large "$(head -c 100000 /dev/zero | tr '\0' x)" "$@" > "$CLUSTER_DIR/said" 2>&1; }
@@ -31,4 +31,4 @@ accelerated cluster_start 1 2 3
 states_equal
 eventually "a lost train" has_lost
 grep -q "warning .* VMA or XLIO is loaded, and loses trains" "$CLUSTER_DIR/node1.log" || die "the log does not warn"
-say "passed"
+cluster_test_end

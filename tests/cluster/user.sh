@@ -4,7 +4,7 @@
 #   tests/cluster/user.sh BUILD udp|dpdk [DRIVER]
 # shellcheck disable=SC2034 # for cluster_init
 CLUSTER_SEALED=1 CLUSTER_NODES=1 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 build=$(cd "$1" && pwd)
 setpriv --reuid nobody test -x "$build/dataplane/conclaved" 2> /dev/null || skip "needs root, and a build that other users can read"
 cluster_test_prepare "$@"
@@ -40,5 +40,5 @@ is_hardened() {
 }
 eventually "the node to be hardened" is_hardened
 stop
-if grep -E "runs as root|not fully hardened" "$log"; then die "it warns"; fi
+lacks -E "runs as root|not fully hardened" "$log" || die "it warns"
 cluster_test_end

@@ -82,23 +82,26 @@ static uint64_t work(conclave_t *handle) {
 int main(int argc, char **argv) {
     char error[CONCLAVE_ERROR_BYTES];
     conclave_t *handle;
-    uint64_t lease = 0, token = 0, held = 0, watch = 0;
+    uint64_t watch = 0;
+    struct conclave_grant_options lock = {0};
+    struct conclave_grant grant = {0};
     if (argc != 3) return fprintf(stderr, "usage: witness ENDPOINTS {PREFIX}\n"), 2;
     const struct conclave_options options = {
         .endpoints = argv[1], .name = argv[2], .timeout_ms = 30000};
     const struct conclave_lease_options keep = {.ttl_ms = 20000, .on_lost = on_lost};
     require(conclave_open(&options, &handle, error) == CONCLAVE_OK, error, 0);
-    require(conclave_lease_open(handle, &keep, &lease) == CONCLAVE_OK &&
-                conclave_lock_acquire(handle, argv[2], lease, 0, &token) == CONCLAVE_OK,
+    require(conclave_lease_open(handle, &keep, &lock.lease) == CONCLAVE_OK &&
+                conclave_grant_acquire(handle, argv[2], &lock, &grant) == CONCLAVE_OK,
             "no lock", 0);
-    const struct conclave_watch all = {CONCLAVE_SPACE_KEY, argv[2], true, token, on_event, on_end};
+    const struct conclave_watch all = {CONCLAVE_SPACE_KEY, argv[2],  true,
+                                       grant.token,        on_event, on_end};
     require(conclave_watch_open(handle, &all, &watch) == CONCLAVE_OK, "no watch", 0);
     for (int i = 0; i < COUNTERS; i++) snprintf(names[i], sizeof names[i], "%.20s%02d", argv[2], i);
     signal(SIGTERM, on_signal);
     uint64_t longest_ms = work(handle);
-    require(conclave_lock_held(handle, argv[2], &held) && held == token, "the lock is lost", held);
-    require(conclave_lock_release(handle, argv[2], token) == CONCLAVE_OK,
-            "the cluster has lost the lock", token);
+    require(conclave_grant_held(&grant), "the lock is lost", grant.token);
+    require(conclave_grant_release(&grant) == CONCLAVE_OK, "the cluster has lost the lock",
+            grant.token);
     fprintf(stderr, "{\"group\": %u, \"additions\": %" PRIu64 ", \"longest_ms\": %" PRIu64 "}\n",
             conclave_group(handle), added, longest_ms);
     (void)conclave_watch_close(handle, watch);

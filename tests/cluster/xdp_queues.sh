@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # The drop-in for af_xdp in docs/operating/dpdk.md leaves one queue also where the driver has no combined ones.
 # If the driver cannot change them at all, systemd must start the node anyway.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 needs_root "an interface"
-command -v ethtool > /dev/null || skip "ethtool is not installed"
+needs_programs ethtool
 ip link add eth1 numrxqueues 4 numtxqueues 4 type veth peer name other numrxqueues 4 numtxqueues 4
 line=$(interface=eth1 bash -c "$(grep -E '^one_queue=' docs/operating/dpdk.md)
     cat << END

@@ -3,8 +3,8 @@
 #
 #   xdp_restart.sh BUILD
 export CLUSTER_NODES=1 CLUSTER_SEALED=1
-# shellcheck source=tests/cluster/lib.sh
-. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/harness/lib.sh
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_prepare "$1" dpdk net_af_xdp
 # `ip netns exec` would hide the BPF file system, which a host with systemd has, and in which libxdp keeps its state.
 mount -t bpf none /sys/fs/bpf || skip "the kernel has no BPF file system"

@@ -354,7 +354,7 @@ static void add_raft(struct digest *d, const struct raft *raft) {
         if (!leads) continue; // all below is set anew by an election
         add(d, p->next << 32 | p->match << 8 | (uint64_t)p->state << 1 | p->probe_sent);
         add(d, p->context_sent << 32 | p->context_acked);
-        add(d, p->match_context);
+        add(d, p->match_context << 32 | p->resend_context << 16 | p->window_cut);
         if (raft->noop_index > raft->options.window_entries) add(d, p->received); // else unused
         add(d, p->heard_ns);
     }

@@ -2,12 +2,14 @@
 # The stored directories, voters' keys and backup of a cluster in the Byzantine mode still open. With `write`, this makes them.
 #
 #   tests/formats/bft.sh BUILD FORMAT [write]
-. "$(dirname "$0")/../cluster/bft_lib.sh"
+export CLUSTER_BFT=1 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
+. "$(dirname "$0")/../harness/lib.sh"
 stored=$PWD/tests/formats/bft/$2.tar.xz
+umask 077
 cluster_test_prepare "$1" udp
 cd "$CLUSTER_DIR" || exit
 content() { conclave get early && conclave get late && conclave holders held -w json | jq -c '[.. | .token? // empty]'; }
-has_highest_level() { conclave upgrade status -w json | jq -e 'all(.nodes[]; .level == .supports)' > /dev/null; }
+has_highest_level() { conclave upgrade status -w json | json_is '.nodes[] | .level > 0 and .level == .supports'; }
 
 if [ "${3:-}" = write ]; then
     cluster_start 1 2 3 4

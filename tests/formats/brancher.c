@@ -1,4 +1,4 @@
-// Sends the requests of feature level 13 as they are, without the library's fall-backs.
+// Sends the requests of the feature levels 13 and 14 as they are, without the library's fall-backs.
 //
 //     brancher refused       each of them must be refused before the log
 //     brancher begin KEY     takes this large key with a commit, and leaves all that such commits
@@ -6,6 +6,9 @@
 //                            Prints the id of the results
 //     brancher patient       grants a patient lease of an hour
 //     brancher finish KEY ID reads the results and the value, and runs the steps: KEY becomes 42
+//     brancher pin KEY       takes this large key, leaves its value pinned, and prints its id
+//     brancher unpin KEY ID  reads that value, and ends the pin
+//     brancher empty KEY     empties this key, which stays with its owner
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -45,6 +48,8 @@ static void be_refused(void) {
     const struct engine_call calls[] = {
         {.op = WIRE_OP_COMMIT},
         {.op = WIRE_OP_COMMIT, .mode = WIRE_COMMIT_RESULTS},
+        {.op = WIRE_OP_COMMIT, .mode = WIRE_COMMIT_PINNED},
+        {.op = WIRE_OP_UPLOAD, .mode = WIRE_UPLOAD_UNPIN, .upload = 1},
         {.op = WIRE_OP_COMMIT, .upload = 1, .count = 2},
         {.op = WIRE_OP_LEASE_GRANT, .mode = WIRE_LEASE_PATIENT, .ttl_ms = 1000},
         {.op = WIRE_OP_LEASE_KEEPALIVE, .mode = WIRE_LEASE_PATIENT, .lease = 1},
@@ -76,16 +81,43 @@ static void begin(void) {
     (void)printf("%" PRIu64 "\n", outcome.upload);
 }
 
-static void finish(uint64_t results) {
+// Of the value that the first of these results names.
+static uint64_t value_id(const uint8_t *results) {
     struct wire_large large;
-    expect(WIRE_OK, (struct engine_call){.op = WIRE_OP_READ_RESULTS, .upload = results});
-    memcpy(&large, answer + sizeof(struct wire_result) + sizeof(struct wire_key), sizeof large);
+    memcpy(&large, results + sizeof(struct wire_result) + sizeof(struct wire_key), sizeof large);
+    return large.upload;
+}
+
+static void read_value(uint64_t id) {
     expect(WIRE_OK, (struct engine_call){.op = WIRE_OP_READ_PART,
-                                         .upload = large.upload,
+                                         .upload = id,
                                          .count = 1,
                                          .name = key,
                                          .name_length = (uint8_t)strlen(key)});
+}
+
+static void finish(uint64_t results) {
+    expect(WIRE_OK, (struct engine_call){.op = WIRE_OP_READ_RESULTS, .upload = results});
+    read_value(value_id(answer));
     expect(WIRE_OK, (struct engine_call){.op = WIRE_OP_COMMIT, .upload = ~results});
+}
+
+static void pin(void) {
+    add_step((struct wire_step){WIRE_ACTION_GET});
+    add_step((struct wire_step){WIRE_ACTION_DELETE});
+    expect(WIRE_OK, (struct engine_call){.op = WIRE_OP_COMMIT, .mode = WIRE_COMMIT_PINNED});
+    (void)printf("%" PRIu64 "\n", value_id(answer + sizeof(struct wire_outcome)));
+}
+
+static void unpin(uint64_t id) {
+    read_value(id);
+    expect(WIRE_OK,
+           (struct engine_call){.op = WIRE_OP_UPLOAD, .mode = WIRE_UPLOAD_UNPIN, .upload = id});
+}
+
+static void empty_for_owner(void) {
+    add_step((struct wire_step){WIRE_ACTION_PUT, WIRE_STEP_KEEP_OWNER | WIRE_STEP_KEEP_LEASE});
+    expect(WIRE_OK, (struct engine_call){.op = WIRE_OP_COMMIT});
 }
 
 int main(int argc, char **argv) {
@@ -98,8 +130,12 @@ int main(int argc, char **argv) {
         expect(WIRE_OK, (struct engine_call){.op = WIRE_OP_LEASE_GRANT,
                                              .mode = WIRE_LEASE_PATIENT,
                                              .ttl_ms = 3600000});
-    if (argc == 3) begin();
-    if (argc == 4) finish(strtoull(argv[3], NULL, 10));
+    uint64_t id = argc > 3 ? strtoull(argv[3], NULL, 10) : 0;
+    if (strcmp(argv[1], "begin") == 0) begin();
+    if (strcmp(argv[1], "finish") == 0) finish(id);
+    if (strcmp(argv[1], "pin") == 0) pin();
+    if (strcmp(argv[1], "unpin") == 0) unpin(id);
+    if (strcmp(argv[1], "empty") == 0) empty_for_owner();
     (void)fflush(stdout);
     _Exit(0); // closing would end the session, which has the outcome
 }

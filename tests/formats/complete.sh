@@ -16,8 +16,7 @@ while read -r format commit; do
 done < <(documented_formats)
 
 cluster_test_begin "$1" udp
-has_level() { [ "$(status_field 1 level)" -gt 0 ]; }
-eventually "the feature level" has_level
+await_level 1
 conclave put after 1 > /dev/null
 level=$(status_field 1 level)
 [ "$level" = "$(jq .level "tests/formats/${*: -1}/origin.json")" ] || die "no directory has feature level $level: $advice"

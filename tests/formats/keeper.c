@@ -16,12 +16,15 @@ static void must(enum conclave_status status) {
     exit(1);
 }
 
-static uint64_t take(const char *suffix, uint64_t lease, bool shared) {
-    struct conclave_lock_options options = {.keep_ms = CONCLAVE_KEEP_FOREVER, .shared = shared};
-    uint64_t token;
+// The grant is valid until the next call.
+static struct conclave_grant *take(const char *suffix, uint64_t lease,
+                                   enum conclave_grant_kind kind) {
+    static struct conclave_grant grant;
+    const struct conclave_grant_options options = {
+        .lease = lease, .kind = kind, .keep_ms = CONCLAVE_KEEP_FOREVER};
     (void)snprintf(name, sizeof name, "%s/%s", prefix, suffix);
-    must(conclave_lock_acquire_with(c, name, lease, &options, &token));
-    return token;
+    must(conclave_grant_acquire(c, name, &options, &grant));
+    return &grant;
 }
 
 int main(int argc, char **argv) {
@@ -32,12 +35,12 @@ int main(int argc, char **argv) {
     uint64_t one, other, waiting = 0;
     must(conclave_lease_open(c, &(struct conclave_lease_options){.ttl_ms = 86400000}, &one));
     must(conclave_lease_open(c, &(struct conclave_lease_options){.ttl_ms = 86400000}, &other));
-    must(conclave_lock_release(c, name, take("unused", one, false)));
-    must(conclave_lock_release(c, name, take("shared", one, true)));
-    must(conclave_lock_upgrade(c, name, one, take("used", one, true), 0, NULL));
-    must(conclave_lock_downgrade(c, name, one, take("converting", one, false)));
-    must(conclave_lock_upgrade_start(c, name, other, take("converting", other, true),
-                                     CONCLAVE_WAIT_FOREVER, NULL, NULL));
+    must(conclave_grant_release(take("unused", one, CONCLAVE_EXCLUSIVE)));
+    must(conclave_grant_release(take("shared", one, CONCLAVE_SHARED)));
+    must(conclave_grant_upgrade(take("used", one, CONCLAVE_SHARED), 0));
+    must(conclave_grant_downgrade(take("converting", one, CONCLAVE_EXCLUSIVE)));
+    must(conclave_grant_upgrade_start(take("converting", other, CONCLAVE_SHARED),
+                                      CONCLAVE_WAIT_FOREVER, NULL, NULL));
     while (waiting == 0) must(conclave_lock_queue(c, name, 0, NULL, 0, NULL, &waiting));
     puts("ready");
     (void)fflush(stdout);

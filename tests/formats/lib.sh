@@ -4,7 +4,7 @@ CLUSTER_NODES=1 CLUSTER_SEGMENT=1MiB CLUSTER_LOG=64KiB
 [ "$FORMAT" -lt 12 ] || CLUSTER_LOG=128KiB # the late records must fit into half of it
 # Objects have an owner only in a secure cluster. Each run makes new keys, so none are stored.
 [ "$FORMAT" -lt 5 ] || CLUSTER_SEALED=1
-. "$(dirname "${BASH_SOURCE[0]}")/../cluster/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../harness/lib.sh"
 
 STORED=tests/formats/$FORMAT
 

@@ -1,9 +1,9 @@
 # Stored data of every format, written by the commit that introduced it (docs/reference/upgrading.md).
-formats = ['1', '2', '3', '4', '5', '6', '7', '8', '9', '10', '11', '12']
+formats = ['1', '2', '3', '4', '5', '6', '7', '8', '9', '10', '11', '12', '13']
 foreach format : formats
   test('format_' + format, find_program('opens.sh'), args: [meson.project_build_root(), format],
     depends: [conclaved, conclave_cli], timeout: 600,
-    suite: format in [formats[0], formats[-2], formats[-1]] ? 'upgrade' : ['upgrade', 'full'],
+    suite: ['upgrade'] + (format in [formats[-2], formats[-1]] ? [] : ['ci']),
     priority: format.to_int() < 5 ? 4 : 10)
 endforeach
 foreach format : ['11', '12']
@@ -12,12 +12,12 @@ foreach format : ['11', '12']
 endforeach
 test('formats_complete', find_program('complete.sh'), args: [meson.project_build_root()] + formats,
   depends: [conclaved, conclave_cli], suite: 'upgrade', timeout: 600)
-executable('keeper', 'keeper.c', dependencies: client_dep) # for write.sh and tests/upgrade
+keeper = executable('keeper', 'keeper.c', dependencies: client_dep) # for write.sh and tests/upgrade
 packer = executable('packer', 'packer.c', dependencies: client_dep) # likewise
 brancher = executable('brancher', 'brancher.c', link_with: conclave_whole, # likewise
   dependencies: [engine_dep, threads, openssl_linked],
   include_directories: [inc_security, include_directories('../../client/library', '../../protocol/names')])
 if gateway
-  test('format_protocols', find_program('../own_network.sh'), args: [serve_python.full_path(), files('protocols.py')],
-    env: redis_environment, depends: redis_programs, suite: 'upgrade', timeout: 300)
+  test('format_protocols', python_test, args: [meson.project_build_root(), files('protocols.py')],
+    depends: redis_programs, suite: 'upgrade', timeout: 300)
 endif

@@ -13,6 +13,7 @@ xz -dc "$STORED/content.json.xz" | jq 'del(.[].answer |
 
 # Answers may have new fields. Everything else must be equal.
 check_content() { # WHEN
+    json_is 'length > 0' "$expected" || die "there is nothing to compare $1"
     jq -r '.[].ask' "$expected" | answers > "$CLUSTER_DIR/found.json"
     jq -rs --slurpfile expected "$expected" '
         def differences($old; $at):
@@ -57,8 +58,7 @@ expect_only 'map(select(.ask != "member list"))'
 # From level 8 on, the notes of an identity's leases count as its bytes.
 [ "$FORMAT" -ge 7 ] || expect_only 'del(.[].answer.identities[]? | select(.leases > 0) | .bytes)'
 newest_level=$(jq -s 'map(.level) | max' tests/formats/*/origin.json)
-has_newest_level() { [ "$(status_field 1 level)" -ge "$newest_level" ]; }
-eventually "feature level $newest_level" has_newest_level
+await_level "$newest_level"
 
 conclave put new/key written > /dev/null
 cluster_kill 1

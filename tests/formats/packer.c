@@ -5,6 +5,7 @@
 #include <err.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { NAMES = 3 };
 
@@ -15,9 +16,9 @@ static void must(enum conclave_status status) {
     if (status != CONCLAVE_OK) errx(1, "%s", conclave_status_sentence(status));
 }
 
-static void on_result(void *token, const struct conclave_result *result) {
+static void on_result(void *grant, const struct conclave_result *result) {
     must(result->status);
-    if (token != NULL) *(uint64_t *)token = result->token;
+    if (grant != NULL) *(struct conclave_grant *)grant = result->grant;
     open_calls--;
 }
 
@@ -32,18 +33,20 @@ int main(int argc, char **argv) {
                                        .timeout_ms = 30000};
     if (argc != 2 || conclave_open(&options, &c, NULL) != CONCLAVE_OK) return 2;
     char names[NAMES][CONCLAVE_NAME_MAX + 1];
-    uint64_t lease, tokens[NAMES];
-    must(conclave_lease_grant(c, 86400000, &lease));
+    struct conclave_grant_options lock = {0};
+    struct conclave_grant grants[NAMES];
+    must(conclave_lease_open(c, &(struct conclave_lease_options){.ttl_ms = 86400000}, &lock.lease));
     conclave_batch_begin(c);
     for (int i = 0; i < NAMES; i++) {
         (void)snprintf(names[i], sizeof names[i], "%s/%d", argv[1], i);
-        must(conclave_lock_acquire_start(c, names[i], lease, 0, on_result, &tokens[i]));
-        must(conclave_put_start(c, names[i], "first", 5, NULL, on_result, NULL));
+        must(conclave_grant_acquire_start(c, names[i], &lock, on_result, &grants[i]));
+        must(conclave_key_put_start(c, names[i], strlen(names[i]), "first", 5, NULL, on_result,
+                                    NULL));
     }
     finish_batch(2 * NAMES);
     conclave_batch_begin(c);
-    must(conclave_lock_release_start(c, names[0], tokens[0], on_result, NULL));
-    must(conclave_put_start(c, names[0], "second", 6, NULL, on_result, NULL));
+    must(conclave_grant_release_start(&grants[0], on_result, NULL));
+    must(conclave_key_put_start(c, names[0], strlen(names[0]), "second", 6, NULL, on_result, NULL));
     finish_batch(2);
     return 0;
 }

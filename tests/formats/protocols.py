@@ -3,48 +3,40 @@
     protocols.py            opens tests/formats/protocols, compares all answers, and changes the data
     protocols.py --write    writes that folder. Never do that again after a release
 
-The variables CONCLAVE and GATEWAY name the programs. Run it through tests/own_network.sh.
+Run it through tests/harness/run.sh.
 """
 import json
 import lzma
-import os
 import subprocess
 import sys
 import tempfile
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from pathlib import Path
 
+from harness import runner
+from harness.clients import zookeeper as zk
+from harness.cluster import Dev
+from harness.gateway import Gateway
+from harness.network import SHARED_NETWORK, has_own_network
+
 HERE = Path(__file__).resolve().parent
-sys.path += [str(HERE.parent / folder) for folder in ("gateway", "zookeeper", "consul")]
-
-import api as consul  # noqa: E402
-import protocol as zk  # noqa: E402
-from processes import PATIENCE_S, GatewayProcess, has_own_network, start  # noqa: E402
-
 STORED = HERE / "protocols"
 LONG = "long/" + "n" * 600
 PASSWORD = "reader:sample"
-SETTINGS = "max_timeout = 600s\n[consul]\nlisten = 127.0.0.1:0\nnode = sample\n[etcd]\nname = sample"
-
-
-class Gateway(GatewayProcess):
-    section, title, scheme = "zookeeper", "Consul", "(?:zk|Consul clients at http)"
+SETTINGS = "max_timeout = 600s\n[consul]\nnode = sample\n[etcd]\nname = sample"
 
 
 @contextmanager
 def clients(folder, session=None):
     """Their sessions outlast the servers."""
     options = *"--nodes 1 --etcd-port 0 --status-port 0 --data".split(), f"{folder}/data"
-    with ExitStack() as stack:
-        dev = stack.enter_context(start(os.environ["CONCLAVE"], "dev", *options, stdout=subprocess.PIPE))
-        stack.callback(dev.kill)
-        assert any("Ctrl-C" in line for line in dev.stdout), "the node has not started"
-        gateway = Gateway(folder, SETTINGS)
-        stack.callback(gateway.stop)
-        nodes = zk.Client(gateway.ports[0], session=session, patience_s=PATIENCE_S)
+    with Dev(*options, usual_ports=True) as dev, Gateway(dev, "zookeeper", "consul", settings=SETTINGS) as gateway:
+        nodes = gateway.connect(session=session)
         assert nodes.timeout_ms > 0, "ZooKeeper's session has ended"
         nodes("auth", 0, "digest", PASSWORD.encode())
-        yield nodes, consul.Client(gateway.ports[1], patience_s=PATIENCE_S)
+        yield nodes, gateway.connect(protocol="consul")
+        gateway.stop()
+        dev.kill()
 
 
 def write_nodes(client):
@@ -119,7 +111,6 @@ def check(folder):
 
 if __name__ == "__main__":
     if not has_own_network():
-        print("SKIPPED: the usual ports may belong to others")
-        sys.exit(77)
+        runner.skip(SHARED_NETWORK)
     with tempfile.TemporaryDirectory() as scratch:
         (write if sys.argv[1:] == ["--write"] else check)(scratch)

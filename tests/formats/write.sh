@@ -39,8 +39,7 @@ claim() { # COUNT ARGUMENT...
     claims=$(node_says claims)
     start_in_net "$BIN/client/conclave" "${@:2}" --ttl 24h > /dev/null 2>&1
     eventually "the claim of '${*:2}'" has_claims $((claims + $1))
-    kill -KILL $!
-    wait $! 2> /dev/null || true
+    kill_process $!
 }
 
 write_records() { # PREFIX
@@ -112,14 +111,18 @@ write_records() { # PREFIX
     since 11 || return 0
     start_in_net build/tests/formats/keeper "$p/kept" > "$CLUSTER_DIR/$p.keeper"
     eventually "the kept locks" grep -q ready "$CLUSTER_DIR/$p.keeper"
-    kill -KILL $!
-    wait $! 2> /dev/null || true
+    kill_process $!
     since 12 || return 0
     conclave put "$p/taken" "$(seq -s, 400)"
     in_net build/tests/formats/brancher begin "$p/taken"
     packs=$(counter 1 node.packs)
     in_net build/tests/formats/packer "$p/packed"
     counter_above 1 node.packs "$packs" || die "the commands were not packed"
+    since 13 || return 0
+    conclave put "$p/pinned" "$(seq -s, 400)"
+    in_net build/tests/formats/brancher pin "$p/pinned"
+    CONCLAVE_CREDENTIALS=$CLUSTER_DIR/$p.pem conclave put "$p/emptied" mine
+    in_net build/tests/formats/brancher empty "$p/emptied"
 }
 
 questions() {
@@ -139,13 +142,11 @@ questions() {
 # shellcheck disable=SC2034 # read by cluster_init
 CLUSTER_KEY=0
 cluster_test_begin "$build" udp
-has_level() { [ "$(node_says level)" -gt "$FORMAT" ]; }
-! since 2 || eventually "the feature level" has_level
+has_own_level() { [ "$(node_says level)" -gt "$FORMAT" ]; }
+! since 2 || eventually "the feature level" has_own_level
 if since 10; then
     printf '[security]\ncredentials = %s\n[users]\nidentity = gateway\n' "$CONCLAVE_CREDENTIALS" > "$CLUSTER_DIR/gateway.ini"
-    start_in_net "$BIN/gateway/program/conclave-gateway" --config "$CLUSTER_DIR/gateway.ini" --endpoints "$ENDPOINTS" \
-        --listen off --redis-listen 127.0.0.1:6379 2> "$CLUSTER_DIR/gateway.log"
-    gateway=$!
+    gateway_start 1 --config "$CLUSTER_DIR/gateway.ini" --endpoints "$ENDPOINTS" --listen off --redis-listen 127.0.0.1:6379
     eventually "the gateway" ends_with 0 PONG redis-cli ping
 fi
 member=0
@@ -165,8 +166,8 @@ snapshot=$(node_says snapshot)
 write_records late > /dev/null
 conclave del filler/0 > /dev/null
 # A gateway has a short lease, which would expire while a test compares the content.
-has_only_long_leases() { conclave lease list -w json | jq -e 'all(.leases[]; .ttl_ms >= 3600000)' > /dev/null; }
-! since 10 || kill -TERM "$gateway"
+has_only_long_leases() { conclave lease list -w json | json_is 'all(.leases[]; .ttl_ms >= 3600000)'; }
+! since 10 || gateway_stop 1
 eventually "the end of short leases" has_only_long_leases
 [ "$(node_says snapshot)" = "$snapshot" ] || die "the late records are in the snapshot too"
 

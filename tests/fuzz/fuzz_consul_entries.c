@@ -36,6 +36,19 @@ static void check_json(const struct fuzz_consul *world, struct buffer *text) {
 
 // ---------------------------------------------------------------- a cluster
 
+// The caller frees the result after it has applied the record.
+static uint8_t *keep_value(const struct version *old, struct record *record) {
+    MUST(old != NULL);
+    const struct bytes value = version_value(old), no_prefix = {0};
+    size_t length = value.length;
+    bool is_long = names_is_long(no_prefix, old->key->name);
+    uint8_t *stored = is_long ? names_add_header(no_prefix, old->key->name, value, &length)
+                              : g_memdup2(value.data, length);
+    record->value = (struct bytes){stored, length};
+    record->form = is_long ? NAMES_TAG_LONG : 0;
+    return stored;
+}
+
 static void apply(struct fuzz_consul *world, const struct conclave_step *step) {
     struct record record = {{step->name, step->name_length},
                             .modified = world->revision,
@@ -54,6 +67,8 @@ static void apply(struct fuzz_consul *world, const struct conclave_step *step) {
         record.lease = step->lease;
         record.form = step->tag;
     }
+    G_GNUC_UNUSED g_autofree uint8_t *kept =
+        step->flags & CONCLAVE_STEP_KEEP_VALUE ? keep_value(old, &record) : NULL;
     if (old != NULL || record.number != 0) mirror_apply(world->mirror, &record);
 }
 
@@ -197,7 +212,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         "012345678901234567890123456789012345678901234567890123456789012/";
     if (size == 0) return 0;
     struct mirror *mirror = mirror_create((struct bytes){0}, MIB);
-    struct keyspace keyspace = {mirror, .barrier.flags = WIRE_BARRIER_ANEW};
+    struct keyspace keyspace = {
+        mirror, .barrier = {.flags = WIRE_BARRIER_ANEW, .level = FEATURE_LEVEL_NEWEST}};
     struct fuzz_consul world = {
         mirror, {&keyspace}, {mirror, bytes_of_text(data[0] & 1 ? letters : "c/")}, .revision = 2};
     mirror_open(mirror, 1, 1);

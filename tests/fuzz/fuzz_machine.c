@@ -101,6 +101,7 @@ static void apply_entry(struct node *node, uint64_t index) {
     machine_apply(node->machine, index, entry->term, entry->time_ns, entry->type,
                   entry->command.bytes, entry->length, &node->reply);
     MUST(machine_fault(node->machine) == MACHINE_FAULT_NONE);
+    MUST(machine_check_locks(node->machine) == NULL);
     MUST(node->reply.value_length <= WIRE_VALUE_MAX);
     MUST(node->reply.status < WIRE_STATUS_COUNT);
     if (node->reply.value_length > 0)

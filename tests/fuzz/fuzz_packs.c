@@ -172,6 +172,7 @@ static void end_pack(void) {
         compare_results(f.results[0], apply_to_both(RAFT_ENTRY_COMMAND, f.commands,
                                                     f.commands->request.head.length));
     compare_events();
+    MUST(machine_check_locks(f.packed.machine) == NULL);
     MUST(machine_number(f.single.machine) == machine_number(f.packed.machine));
     MUST(digest_of(f.single.machine) == digest_of(f.packed.machine));
     wire_pack_begin(&f.writer, f.pack);

@@ -146,6 +146,7 @@ static void settle(void) {
     struct store_request *done[8];
     for (uint32_t quiet = 0; quiet < 3;) {
         uint32_t count = store_poll(f.store, done, 8);
+        MUST(store_check(f.store) == NULL);
         quiet = count + disk_memory_pending(f.disk) > 0 ? 0 : quiet + 1;
         disk_memory_land_all(f.disk);
     }

@@ -41,11 +41,11 @@ foreach name, dependency : fuzz_targets
   corpus = meson.current_source_dir() / 'corpus' / name
   replay = executable((get_option('fuzz') ? 'replay_' : 'fuzz_') + name, 'fuzz_' + name + '.c', 'replay.c',
     dependencies: dependency)
-  # Handshakes, whole clusters and whole logs are expensive, so only --full changes their inputs.
+  # Handshakes, whole clusters and whole logs are expensive, so only a release changes their inputs.
   expensive = name in ['handshake', 'chain', 'bft', 'wal']
-  test('fuzz_' + name, replay, args: corpus, suite: expensive ? ['fuzz', 'full'] : 'fuzz', timeout: 480)
+  test('fuzz_' + name, replay, args: corpus, suite: ['fuzz', expensive ? 'release' : 'ci'], timeout: 480)
   if expensive
-    test('fuzz_' + name + '_unchanged', replay, args: ['--unchanged', corpus], suite: 'fuzz')
+    test('fuzz_' + name + '_unchanged', replay, args: ['--unchanged', corpus], suite: ['fuzz', 'ci'])
   endif
   if get_option('fuzz')
     executable('fuzz_' + name, 'fuzz_' + name + '.c', dependencies: dependency, link_args: '-fsanitize=fuzzer')

@@ -1,10 +1,11 @@
-# Gateways in front of real nodes, where they meet the other features. The numbers are about the seconds that each takes.
-foreach name, seconds : {'pair': 6, 'queues': 4, 'restore': 8, 'groups': 3, 'full': 4, 'stale': 4,
-    'large_values': 12, 'outage': 14, 'large_ranges': 20, 'large_reads': 30, 'busy_key': 11}
-  test('gateway_' + name, find_program(name + '.sh'), args: meson.project_build_root(),
-    depends: [conclaved, conclave_cli, conclave_gateway],
-    suite: ['cluster'] + (seconds > 10 ? ['full'] : []) + (name in ['queues', 'stale'] ? ['mutants'] : []),
-    timeout: cluster_timeout, priority: seconds)
-endforeach
-test('bft_dev', find_program('../cluster/bft_dev.sh'), args: meson.project_build_root(), depends: [conclave_cli, conclave_gateway],
-  suite: 'cluster', timeout: cluster_timeout)
+subdir('serve')
+subdir('users')
+subdir('etcd')
+subdir('redis')
+subdir('redis_compare')
+subdir('zookeeper')
+subdir('consul')
+subdir('clients')
+subdir('trial')
+subdir('several')
+subdir('import')

@@ -1,25 +1,17 @@
-#!/usr/bin/python3
-"""Proves docs/reference/wire*.md: a client that follows only these pages works with real nodes.
-
-    tests/manual/test_wire.py CONCLAVE CONCLAVED
-"""
+"""Proves docs/reference/wire*.md: a client that follows only these pages works with real nodes."""
 import importlib.util
-import random
+import itertools
 import re
-import socket
-import subprocess
-import sys
-import tempfile
 import unittest
 from pathlib import Path
 
 import wire_client as wire
+from harness.cluster import Cluster
+from harness.waiting import eventually
 
 PAGES = Path(__file__).resolve().parents[2] / "docs/reference"
-CONCLAVE, CONCLAVED = (Path(program).resolve() for program in sys.argv[1:3])
-SMALL = """
-[topology]
-idle = sleep
+SMALL = """[node]
+durability = memory
 [raft]
 log_entries = 1024
 log_size = 1MiB
@@ -37,50 +29,15 @@ NOT_HOLDER, WOULD_BLOCK, TOO_LARGE, BAD_REQUEST, STALE_SEQUENCE, CONFLICT, OTHER
 WAS_PUT = 7
 
 
-def free_nodes(count):
-    """Addresses whose port and the next one are free, for two groups."""
-    nodes, probes = [], []
-    while len(nodes) < count:
-        probes += [socket.socket(type=socket.SOCK_DGRAM) for _ in range(2)]
-        # Below 32768, or a client could get the port before its node has started.
-        host, port = "127.0.0.1", random.randrange(20000, 32000)
-        try:
-            probes[-2].bind((host, port))
-            probes[-1].bind((host, port + 1))
-            nodes.append((host, port))
-        except OSError:
-            pass
-    for probe in probes:
-        probe.close()
-    return nodes
-
-
-class Cluster(unittest.TestCase):
-    @classmethod
-    def begin(cls, count):
-        folder = tempfile.TemporaryDirectory()
-        cls.addClassCleanup(folder.cleanup)
-        cls.folder, cls.nodes = Path(folder.name), free_nodes(count)
-        cls.members = ",".join(f"{number}@{host}:{port}" for number, (host, port) in enumerate(cls.nodes, 1))
-
-    @classmethod
-    def start_node(cls, number, cluster, more=""):
-        config = cls.folder / f"{number}.ini"
-        config.write_text(
-            f"[cluster]\nid = {cluster}\ngroups = 2\nnodes = {cls.members}\n"
-            f"[node]\nid = {number}\ndata_dir = {cls.folder}/{number}\ndurability = memory\n{SMALL}{more}"
-        )
-        node = subprocess.Popen([CONCLAVED, "--config", config])
-        cls.addClassCleanup(node.wait)
-        cls.addClassCleanup(node.kill)
-
+class WithNodes(unittest.TestCase):
     def client(self, like=LOCK, first=0, credentials=None):
-        client = wire.Client(self.nodes[first:] + self.nodes[:first], like, credentials)
+        nodes = [("127.0.0.1", port) for port in self.cluster.ports.values()]
+        client = wire.Client(nodes[first:] + nodes[:first], like, credentials)
         self.addCleanup(client.close)
         client.lease = client.change(wire.LEASE_GRANT, amount=600_000).first
         return client
 
-    def lock_write_and_read(self, client, *options):
+    def lock_write_and_read(self, client):
         grant = client.change(wire.ACQUIRE, name=LOCK, lease=client.lease)
         self.assertEqual(grant.status, wire.OK)
         self.assertTrue(client.fenced_put(LOCK, grant.first, KEY, b"fenced"))
@@ -88,16 +45,13 @@ class Cluster(unittest.TestCase):
         self.assertEqual(client.change(wire.RELEASE, name=LOCK, token=grant.first).status, wire.OK)
         self.assertEqual(client.change(wire.RELEASE, name=LOCK, token=grant.first).status, NOT_HOLDER)
         self.assertFalse(client.fenced_put(LOCK, grant.first, KEY, b"too late"))
-        get = [CONCLAVE, "get", KEY, "--timeout", "90s", "-e", "%s:%d" % self.nodes[0], *options]
-        self.assertEqual(subprocess.check_output(get), b"fenced\n")
+        self.assertEqual(self.cluster.run("get", KEY.decode()).stdout, "fenced\n")
 
 
-class Open(Cluster):
+class Open(WithNodes):
     @classmethod
     def setUpClass(cls):
-        cls.begin(3)
-        for number in 1, 2, 3:
-            cls.start_node(number, 49)
+        cls.cluster = cls.enterClassContext(Cluster(3, SMALL, groups=2))
 
     def test_a_fenced_write(self):
         self.lock_write_and_read(self.client())
@@ -127,7 +81,11 @@ class Open(Cluster):
             self.assertEqual((refusal.status, refusal.index), (BAD_REQUEST, 0))
 
     def test_a_waiter_gets_the_lock(self):
-        holder, waiter, name = self.client(), self.client(), b"{job}/busy"
+        names = (b"{job}/busy%d" % number for number in itertools.count())
+        eventually(lambda: self.hand_over(next(names)), "the event of a grant")  # a change of leader can lose it
+
+    def hand_over(self, name):
+        holder, waiter = self.client(), self.client()
         token = holder.change(wire.ACQUIRE, name=name, lease=holder.lease).first
         refusal = waiter.change(wire.ACQUIRE, name=name, lease=waiter.lease)
         self.assertEqual((refusal.status, refusal.first), (WOULD_BLOCK, token))
@@ -135,8 +93,9 @@ class Open(Cluster):
         self.assertEqual(queued.status, wire.QUEUED)
         released = holder.change(wire.RELEASE, name=name, token=token, lease=holder.lease)
         self.assertEqual(waiter.await_grant(name, waiter.lease, queued.first), released.index)
-        for event in waiter.events:  # a change of leader can lose it
+        for event in waiter.events:
             self.assertEqual(event, (waiter.session, queued.first, waiter.lease, released.index, wire.OK))
+        return waiter.events
 
     def test_a_large_value(self):
         client, name, value = self.client(), b"{job}/large", bytes(range(251)) * 10
@@ -163,17 +122,9 @@ class Open(Cluster):
 
 
 @unittest.skipUnless(importlib.util.find_spec("OpenSSL"), "python3-openssl is missing: run ./scripts/setup")
-class Secure(Cluster):
+class Secure(WithNodes):
     def test_a_fenced_write(self):
-        self.begin(1)
-        new = [CONCLAVE, "cluster", "new", "--id", "49", "--nodes", self.members]
-        subprocess.run(new, cwd=self.folder, capture_output=True, check=True)
-        (node,), (admin,) = (self.folder.glob(f"cluster/{name}*/*.pem") for name in ("node", "admin"))
-        self.start_node(1, 49, f"[security]\ncredentials = {node}\npre_shared = off\nadministrators = admin\n")
+        self.cluster = self.enterContext(Cluster(1, SMALL, groups=2, secure=True))
         with self.assertRaisesRegex(ConnectionRefusedError, str(wire.UNAUTHENTICATED)):
             self.client()
-        self.lock_write_and_read(self.client(credentials=admin), "--credentials", admin)
-
-
-if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1] + sys.argv[3:])
+        self.lock_write_and_read(self.client(credentials=self.cluster.credentials))

@@ -374,7 +374,7 @@ static struct model_answer run(struct model *m, const struct history_request *r,
     if (c == NULL) abort();
     c->count = c->step_bytes = c->result_bytes = 0;
     c->most = r->count != 0 ? WIRE_LONG_STEPS_MAX : WIRE_STEPS_MAX;
-    c->has_results = r->mode == WIRE_COMMIT_RESULTS;
+    c->has_results = r->mode != WIRE_COMMIT_PLAIN;
     c->in_ranges[0] = c->in_ranges[1] = 0;
     c->keys = c->bytes = 0;
     uint16_t status = read_all_steps(m, c, r);

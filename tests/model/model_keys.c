@@ -357,6 +357,19 @@ static void release_uploads_after_txn(struct model *m) {
     }
 }
 
+// From level 14 on, no action changes a key whose value an earlier GET could not return.
+static bool would_lose_value(const struct model *m, const struct history_part *first,
+                             const struct history_part *part, const struct model_answer *answer) {
+    const struct model_result *result = &m->results[answer->first_result];
+    for (const struct history_part *p = first; p < part; p++) {
+        if (p->more == answer->succeeded) continue;
+        if (result++->status == WIRE_TOO_LARGE &&
+            model_compare(model_name(m, p->name), model_name(m, part->name)) == 0)
+            return m->level >= 14 && part->what != WIRE_OP_GET;
+    }
+    return false;
+}
+
 struct model_answer model_txn(struct model *m, const struct history_request *r) {
     const struct history_part *part = &m->history->parts[r->list.first],
                               *end = part + r->list.count;
@@ -370,11 +383,13 @@ struct model_answer model_txn(struct model *m, const struct history_request *r) 
         if (p->more != answer.succeeded) room -= sizeof(struct wire_result);
     copy_keys(&m->before, &m->keys); // all of a branch happens, or nothing
     struct model_answer failed = {0};
-    for (; part < end; part++) {
+    for (const struct history_part *first = part; part < end; part++) {
         if (part->more == answer.succeeded) continue; // of the other branch
         m->action = answer.result_count;
         m->in_txn = true;
-        struct model_answer one = act(m, part, &room);
+        struct model_answer one = would_lose_value(m, first, part, &answer)
+                                      ? model_refusal(WIRE_TOO_LARGE)
+                                      : act(m, part, &room);
         m->in_txn = false;
         // To read or delete a key that does not exist is no failure, nor is a value too long to
         // tell.

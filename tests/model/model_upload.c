@@ -91,6 +91,7 @@ struct model_answer model_upload(struct model *m, const struct history_request *
     struct model_upload *upload = model_find_upload(m, r->upload);
     struct model_text name = model_name(m, r->name), bytes = model_text(m, r->value);
     if (r->mode == WIRE_UPLOAD_DROP) return drop(m, upload);
+    if (r->mode == WIRE_UPLOAD_UNPIN) return model_refusal(WIRE_OK); // no answer depends on pins
     if (upload != NULL && (!is_open(upload) || upload->kind != r->mode ||
                            upload->total != r->total || model_compare(upload->name, name) != 0))
         return model_refusal(WIRE_CONFLICT);

@@ -159,6 +159,14 @@ tests:
   - interval: 1m
     input_series:
       - *scraped
+      - {series: 'conclave_findings{instance="a",kind="link_lossy",level="warning",member="3"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveLinkLossy"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
       - {series: 'conclave_findings{instance="a",kind="settings_differ",level="problem",member="3"}', values: 1x1500}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -196,6 +204,17 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: [{labels: '{alertname="ConclaveLocksClosed"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_findings{instance="a",kind="tokens_ahead",level="note",member="0"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m # each restore is ahead for less than this
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveTokensAhead"}', value: 1}]
   - interval: 1m
     input_series:
       - *scraped

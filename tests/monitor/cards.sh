@@ -4,7 +4,7 @@
 #
 #   tests/monitor/cards.sh BUILD dpdk
 export CLUSTER_SEALED=1 CLUSTER_LINKS=bridge
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_prepare "$1" dpdk
 in_net ip address add 10.77.0.3/24 dev br0
 sed -i '/^\[port\]/,$d' "$CLUSTER_DIR/node3.ini"
@@ -14,26 +14,26 @@ with_driver cluster_start 1
 cluster_start 2 3
 cluster_wait_leader
 
-shows() { conclave status "${@:2}" > "$CLUSTER_DIR/said" 2>&1 && grep -Eq -- "$1" "$CLUSTER_DIR/said"; } # PATTERN OPTION...
-json_is() { conclave status -w json "${@:2}" 2> /dev/null | jq -e "$1" > /dev/null; } # FILTER OPTION...
+status_shows() { conclave status "${@:2}" > "$CLUSTER_DIR/said" 2>&1 && grep -Eq -- "$1" "$CLUSTER_DIR/said"; } # PATTERN OPTION...
+status_is() { conclave status -w json "${@:2}" 2> /dev/null | json_is "$1"; } # FILTER OPTION...
 
 say "status shows what each driver knows, as text"
-eventually "the facts" shows '^10.77.0.1:7100 .* speed=10G firmware=1\.2 "a\\+b"\?\?\[2J\?$'
-eventually "the kernel's speed" shows '^10.77.0.2:7100 .* speed=10G$'
-eventually "nothing for UDP" shows '^10.77.0.3:7100 .* version=[0-9.]+$'
-eventually "a table" shows 'VERSION +SPEED +FIRMWARE$' -w table
-eventually "JSON" json_is '.cards[1] == {node: 2, link: "net_af_packet0", driver: "net_af_packet", speed_mbps: 10000,
+eventually "the facts" status_shows '^10.77.0.1:7100 .* speed=10G firmware=1\.2 "a\\+b"\?\?\[2J\?$'
+eventually "the kernel's speed" status_shows '^10.77.0.2:7100 .* speed=10G$'
+eventually "nothing for UDP" status_shows '^10.77.0.3:7100 .* version=[0-9.]+$'
+eventually "a table" status_shows 'VERSION +SPEED +FIRMWARE$' -w table
+eventually "JSON" status_is '.cards[1] == {node: 2, link: "net_af_packet0", driver: "net_af_packet", speed_mbps: 10000,
     fec: null, pause: null, firmware: null} and (.cards | length) == 2 and (.nodes[0] | has("speed") or has("group") | not)'
 
 say "--cards adds the counters"
-eventually "the last counter" shows '^10.77.0.1:7100 net_af_packet0 counter_29 29$' --cards
-eventually "a real counter" shows '^10.77.0.2:7100 net_af_packet0 rx_good_packets [1-9]' --cards
-eventually "the note" shows '10.77.0.3:7100 does not tell about its cards: it has no DPDK port' --cards
-if grep -q counter_0 "$CLUSTER_DIR/said"; then die "a counter that is zero is shown"; fi
-eventually "all counters" json_is '.cards[0].counters | length == 30 and .counter_0 == 0 and .["\"} 1?"] == 1' --cards
+eventually "the last counter" status_shows '^10.77.0.1:7100 net_af_packet0 counter_29 29$' --cards
+eventually "a real counter" status_shows '^10.77.0.2:7100 net_af_packet0 rx_good_packets [1-9]' --cards
+eventually "the note" status_shows '10.77.0.3:7100 does not tell about its cards: it has no DPDK port' --cards
+lacks -q counter_0 "$CLUSTER_DIR/said" || die "a counter that is zero is shown"
+eventually "all counters" status_is '.cards[0].counters | length == 30 and .counter_0 == 0 and .["\"} 1?"] == 1' --cards
 
 say "the metrics have the same"
-answers 1 /metrics 200 '^conclave_card_statistic\{link="net_af_packet0",name="counter_29"\} 29$'
+port_answers 1 /metrics 200 '^conclave_card_statistic\{link="net_af_packet0",name="counter_29"\} 29$'
 for line in 'conclave_card_speed_bytes{link="net_af_packet0"} 1250000000' \
     'conclave_card_statistic{link="net_af_packet0",name="\"} 1?"} 1' \
     'conclave_card_info{link="net_af_packet0",driver="net_af_packet",firmware="1.2 \"a\\b\"??[2J?",fec="",pause=""} 1'; do
@@ -46,18 +46,18 @@ conclave credentials new guest --authority "$CLUSTER_DIR/keys/authority" --out "
 conclave role set reader read:a > /dev/null
 conclave identity set guest reader > /dev/null
 export CONCLAVE_CREDENTIALS=$CLUSTER_DIR/guest.pem
-eventually "the refusal" shows '10.77.0.1:7100 does not tell about its cards: that needs the permission monitor' --cards
-eventually "a status without cards" json_is '(has("cards") | not) and all(.nodes[]; .reachable)'
+eventually "the refusal" status_shows '10.77.0.1:7100 does not tell about its cards: that needs the permission monitor' --cards
+eventually "a status without cards" status_is '(has("cards") | not) and all(.nodes[]; .reachable)'
 
 say "a card that the host uses needs take_over, and a longer queue than the default"
 eal="--no-huge -m 96 --no-shconf --no-pci --no-telemetry --vdev net_ring0"
 with_driver ends_with 1 "The host uses net_ring0 .* turn on --take-over.$" conclave get a --eal "$eal" --address 10.77.0.9
 cluster_stop 1 2 3
-! grep "was denied" "$CLUSTER_DIR"/node?.log || die "status has filled the audit trail"
-! grep "default receive queue" "$CLUSTER_DIR/node2.log" || die "a virtual device has no queue to lengthen"
+lacks "was denied" "$CLUSTER_DIR"/node?.log || die "status has filled the audit trail"
+lacks "default receive queue" "$CLUSTER_DIR/node2.log" || die "a virtual device has no queue to lengthen"
 sed -i "/^device = /d; s/^eal = .*/eal = $eal/" "$CLUSTER_DIR/node2.ini"
 with_driver ends_with 1 'the host uses net_ring0 .*\[port\] take_over' in_net "$BIN/dataplane/conclaved" --config "$CLUSTER_DIR/node2.ini"
 echo 'take_over = on' >> "$CLUSTER_DIR/node2.ini"
 with_driver cluster_start 2
-eventually "the warning" grep -q "warning .* Set .port. rx_descriptors = 2048" "$CLUSTER_DIR/node2.log"
+logs 2 "warning .* Set .port. rx_descriptors = 2048"
 cluster_test_end

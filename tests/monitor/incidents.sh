@@ -5,13 +5,12 @@
 #   tests/monitor/incidents.sh BUILD
 # shellcheck disable=SC2034 # read by cluster_config
 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=1MiB
-. "$(dirname "$0")/../users/lib.sh"
+. "$(dirname "$0")/../gateway/users/lib.sh"
 . tests/monitor/lib_prometheus.sh
 needs_root "a firewall and a small disk"
-for program in prometheus nft setpriv; do command -v $program > /dev/null || skip "$program is not installed"; done
+needs_programs prometheus nft setpriv
 
 status_address() { echo "127.0.0.1:$((9100 + $1))"; } # NODE. 0 is Prometheus, and 4 the gateway
-fetch() { curl -s --max-time 20 "http://$(status_address "$1")$2" "${@:3}"; }
 alert_has() { # ALERT PATTERN
     fetch 0 /api/v1/alerts | jq -r --arg name "$1" '.data.alerts[] | select(.labels.alertname == $name) |
         .annotations | "\(.summary). \(.description)"' > said && grep -- "$2" said > found
@@ -33,11 +32,10 @@ small_disk 3 80 # the log and the snapshots of the last incident take 44 MiB
 users_start
 make_user team read,write:team/
 cp gateway.pem own.pem
-OWN=own.pem gateway_start 1 "[etcd]\nname = first\n[status]\nlisten = $(status_address 4)"
+OWN=own.pem secure_gateway_start 1 "[etcd]\nname = first\n[status]\nlisten = $(status_address 4)"
 gateway_stop 1
 # The firewall knows it by its group.
-setpriv --regid 4242 --clear-groups "$BIN/gateway/program/conclave-gateway" --config gateway1.ini 2> gateway1.log &
-GATEWAY_PID[1]=$!
+gateway_spawn 1 setpriv --regid 4242 --clear-groups "$BIN/gateway/program/conclave-gateway" --config gateway1.ini
 prometheus_start "'$(status_address 4)'"
 
 headline "the rules and the dashboard use only metrics that exist, and a healthy cluster fires no alert"
@@ -102,7 +100,7 @@ alert_says ConclaveMemberDown "Node $follower does not answer.*Start the node"
 any_logs "node $follower has not answered for 5 s"
 
 headline "it comes back with a clock that is two hours ahead"
-ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 CLOCK_AHEAD_S=7200 LD_PRELOAD=$BIN/tests/doors/libwrong_clock.so \
+ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 CLOCK_AHEAD_S=7200 LD_PRELOAD=$BIN/tests/gateway/trial/libwrong_clock.so \
     cluster_start "$follower"
 alert_says ConclaveClockDiffers "clock of node $follower differs.*conclave status --check"
 check_says "clock of node $follower is 2.0 h ahead"

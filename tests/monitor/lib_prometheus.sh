@@ -1,4 +1,4 @@
-# Functions for tests with a real Prometheus; sourced from the root of the project, after tests/cluster/lib.sh.
+# Functions for tests with a real Prometheus; sourced from the root of the project, after tests/harness/lib.sh.
 # shellcheck shell=bash
 RULES=$PWD/monitor/prometheus/alerts.yml DASHBOARD=$PWD/monitor/grafana/dashboard.json
 
@@ -20,7 +20,7 @@ YAML
     CLUSTER_PID[0]=$!
 }
 query() { fetch 0 /api/v1/query --data-urlencode "query=$1" | tee "$CLUSTER_DIR/said"; }
-has_result() { query "$1" | jq -e '.data.result | length > 0' > /dev/null 2>&1; }
+has_result() { query "$1" | json_is '.data.result | length > 0' 2> /dev/null; }
 finds() { eventually "a result for $1" has_result "$1"; }
 fires() { finds "ALERTS{alertname=\"$1\",alertstate=\"firing\"${2:+,$2}}"; } # ALERT [LABEL]
 dashboard_queries() {

@@ -7,12 +7,12 @@ foreach name, how : {
     'prometheus': [40, 'prometheus', 'udp', {}],
     'status_page': [25, 'page', 'udp', {}]}
   test(name, find_program(how[1] + '.sh'), args: [meson.project_build_root(), how[2]], env: how[3],
-    depends: cluster_programs, suite: how[0] > 20 ? ['cluster', 'full'] : 'cluster', timeout: cluster_timeout,
+    depends: cluster_programs, suite: ['cluster', name in ['status_port', 'prometheus'] ? 'ci' : 'release'], timeout: cluster_timeout,
     priority: how[0])
 endforeach
 test('monitor_byzantine', find_program('byzantine.sh'), args: [meson.project_build_root(), 'udp'],
-  depends: cluster_programs, suite: ['cluster', 'mutants'], timeout: cluster_timeout, priority: 6)
+  depends: cluster_programs, suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 6)
 talkative_driver = shared_module('talkative_driver', 'talkative_driver.c',
   dependencies: dpdk_dep.partial_dependency(compile_args: true, includes: true), override_options: ['b_sanitize=none'])
 test('status_cards', find_program('cards.sh'), args: [meson.project_build_root(), 'dpdk'],
-  depends: [cluster_programs, talkative_driver], suite: 'cluster', timeout: cluster_timeout, priority: 4)
+  depends: [cluster_programs, talkative_driver], suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 4)

@@ -8,8 +8,9 @@ import os
 import signal
 import subprocess
 import sys
-import time
 from pathlib import Path
+
+from harness.waiting import eventually
 
 URL, PICTURES, PROFILE, OTHER_NODE, OWN_NODE = sys.argv[1:]
 
@@ -45,10 +46,10 @@ class Browser:
         return self.call("Runtime.evaluate", expression=expression, returnByValue=True)["result"].get("value")
 
     def await_text(self, selector, text):
-        until = time.monotonic() + 90
-        while text not in (shown := self.value(f"document.querySelector('{selector}')?.innerText") or ""):
-            assert time.monotonic() < until, f"{selector} shows {shown!r} instead of {text!r}"
-            time.sleep(0.2)
+        def shown():
+            return self.value(f"document.querySelector('{selector}')?.innerText") or ""
+
+        eventually(lambda: text in shown(), lambda: f"{selector} to show {text!r} instead of {shown()!r}", 90, 0.2)
 
     def show(self, width, scheme):
         self.call("Emulation.setDeviceMetricsOverride", width=width, height=844, deviceScaleFactor=1, mobile=False)
@@ -90,6 +91,7 @@ def check_page(browser):
     os.kill(int(OWN_NODE), signal.SIGKILL)
     browser.await_text("#verdict", "This node does not answer")
     browser.photograph("silent")
+    assert any(event["method"] == "Network.requestWillBeSent" for event in browser.events), "no request was seen"
     for event in browser.events:
         assert event["method"] != "Runtime.exceptionThrown", event
         if event["method"] == "Network.requestWillBeSent":

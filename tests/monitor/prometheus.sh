@@ -3,17 +3,17 @@
 # incidents.sh does so for a secure cluster with gateways, and byzantine.sh covers the metrics of that mode.
 #
 #   tests/monitor/prometheus.sh BUILD udp
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 . tests/monitor/lib_prometheus.sh
 
 say "each alert has a test of its rule, and the manual says what to do"
 promtool check rules --lint-fatal "$RULES" > /dev/null
 promtool test rules tests/monitor/alerts_test.yml > /dev/null
-sed -n 's/.*- alert: //p' "$RULES" | while read -r alert; do
+sed -n 's/.*- alert: //p' "$RULES" | grep . | while read -r alert; do
     grep -q "alertname=\"$alert\"" tests/monitor/alerts_test.yml || die "$alert has no test"
     grep -q "^| \`$alert\` |" docs/reference/alerts.md || die "the manual lacks $alert"
 done
-sed -n 's/^HEALTH_KIND([A-Z_]*, "\([a-z_]*\)".*/\1/p' monitor/health/kinds.def | while read -r kind; do
+sed -n 's/^HEALTH_KIND([A-Z_]*, "\([a-z_]*\)".*/\1/p' monitor/health/kinds.def | grep . | while read -r kind; do
     grep -q "\`$kind\`" docs/reference/health.md || die "the manual lacks $kind"
     [[ $kind =~ unchecked|names_joined|handshake|no_leader ]] || grep -q "[\"|]${kind}[\"|]" "$RULES" || die "no alert covers $kind"
 done

@@ -5,7 +5,7 @@
 #   tests/monitor/scrape_cost.sh BUILD [ROUNDS]
 # shellcheck disable=SC2034 # read by cluster_config
 CLUSTER_IDLE=yield
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../harness/lib.sh"
 cluster_test_prepare "$1" udp
 sed -i 's/^durability = .*/durability = memory/' "$CLUSTER_DIR"/node?.ini
 
@@ -28,7 +28,7 @@ measure() { # ROUND off|on|scraped
     done
     cluster_wait_leader
     if [ "$2" = scraped ]; then
-        for node in 1 2 3; do answers $node /livez 200 ok; done
+        for node in 1 2 3; do port_answers $node /livez 200 ok; done
         scrape &
         CLUSTER_PID[0]=$!
     fi

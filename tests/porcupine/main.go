@@ -12,7 +12,7 @@
 //	porcupine FILE...        one line for each file: linearizable, not_linearizable or undecided
 //
 // Exit status: 0 if each verdict agrees with the second line of its file ("# refused by: ... porcupine
-// ..."; without that line: linearizable), 1 if not, 2 if a file cannot be read.
+// ..."; without that line: linearizable), 1 if not or if none is decided, 2 if a file cannot be read.
 package main
 
 import (
@@ -322,7 +322,7 @@ func main() {
 		fmt.Println(path, verdict)
 	}
 	fmt.Printf("%d histories, %d undecided, %d judged otherwise\n", len(os.Args)-1, undecided, wrong)
-	if wrong > 0 {
+	if wrong > 0 || undecided == len(os.Args)-1 {
 		os.Exit(1)
 	}
 }

@@ -25,10 +25,12 @@ PKG_CONFIG_LIBDIR=$work/pc pip install "git+file://$work/repository"
 
 others=$("$work/venv/bin/pip" show --files conclave-client | sed '1,/^Files:/d' | grep -vE '^  conclave(/|_client-)' || true)
 [ -z "$others" ] || { echo "more than the package was installed: $others"; exit 1; }
-if ldd "$work"/venv/lib/*/site-packages/conclave/_conclave.so | grep -E 'rte_|uring|isal|jemalloc|ssl'; then
+libraries=$(ldd "$work"/venv/lib/*/site-packages/conclave/_conclave.so)
+if grep -E 'rte_|uring|isal|jemalloc|ssl' <<< "$libraries"; then
     echo "the package needs these libraries"
     exit 1
 fi
-cd "$source/tests/python"
-CONCLAVE_CLI=$build/client/conclave "$source/tests/own_network.sh" "$work/venv/bin/python" -B -m unittest \
-    test_manual test_package.Secure test_operations.Keys.test_version
+run() { TEST_PYTHON=$work/venv/bin/python "$source/tests/harness/run.sh" "$build" "$source/tests/python/$1" "${@:2}"; }
+run test_manual.py
+run test_package.py Secure
+run test_operations.py Keys.test_version

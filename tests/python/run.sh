@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# run.sh BUILD [--from COMMIT] [TEST...]: builds the wheel, installs it into a virtual environment, and tests it there.
+# run.sh BUILD FILE [TEST...]|--from COMMIT: builds the wheel, installs it into a virtual environment, and tests it there.
 # With --from, the tests and the manual's examples are those of an earlier release, from the repository's history.
 set -euo pipefail
 source=$(cd "$(dirname "$0")/../.." && pwd)
@@ -8,7 +8,6 @@ shift
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$source"
-tests=$source/tests/python
 if [ "${1:-}" = --from ]; then
     git cat-file -e "$2^{commit}" 2> /dev/null || { echo "SKIPPED: this repository does not contain commit $2"; exit 77; }
     git archive "$2" tests/python docs | tar -x -C "$work"
@@ -18,7 +17,7 @@ if [ "${1:-}" = --from ]; then
     for name in test_a_commit_is_long_and_atomic test_values_that_do_not_fit_into_one_answer; do
         sed -i "/^    def $name(/i\\    @unittest.skip('it asserts a limit that transactions no longer have')" "$tests"/*.py
     done
-    shift 2
+    export CONCLAVE_CLI=$build/client/conclave
 fi
 
 # Tests that run side by side share the environment. The first one after a change makes it anew.
@@ -32,7 +31,10 @@ venv=$build/python/venv
     cp "$work/sums" "$venv"
 ) 9> "$venv.lock"
 
-cd "$tests"
 # Python ignores SIGINT if its parent does, and one test needs it.
-CONCLAVE_CLI=$build/client/conclave env --default-signal=INT "$source/tests/own_network.sh" \
-    "$venv/bin/python" -B -m unittest "$@"
+if [ "$1" = --from ]; then
+    env --chdir "$tests" --default-signal=INT "$source/tests/harness/own_network.sh" "$venv/bin/python" -B -m unittest
+else
+    # The patience is shorter than the TTLs whose end a test must not mistake for a release.
+    TEST_PYTHON=$venv/bin/python PATIENCE_S=${PATIENCE_S:-30} env --default-signal=INT tests/harness/run.sh "$build" "$@"
+fi

@@ -7,9 +7,10 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from support import frozen_cluster, run_program, soon
-
 import conclave
+from harness.faults import paused
+from harness.waiting import eventually
+from support import cluster, run_program
 
 
 class Cache(unittest.IsolatedAsyncioTestCase):
@@ -21,7 +22,7 @@ class Cache(unittest.IsolatedAsyncioTestCase):
         self.client.put_cached(self.name, "old")
 
     def test_a_silent_cluster_is_reported_with_the_time_that_was_passed(self):
-        with frozen_cluster():
+        with paused(cluster):
             for call in (self.client.get_cached, functools.partial(self.client.put_cached, value="new")):
                 with self.assertRaisesRegex(conclave.Unavailable, r"within wait=0\.1\. "):
                     call(self.name + "/missed", wait=0.1)
@@ -113,9 +114,9 @@ class Cache(unittest.IsolatedAsyncioTestCase):
         with writer:
             readers = asyncio.gather(*(self.tasks.get_cached(self.name) for _ in range(600)))
             await asyncio.sleep(0)
-            self.assertTrue(soon(lambda: self.client.waiters(self.name)))
+            eventually(lambda: self.client.waiters(self.name))
             following = asyncio.get_running_loop().run_in_executor(None, writer.acquire)
-            self.assertTrue(soon(lambda: len(self.client.waiters(self.name)) == 2))
+            eventually(lambda: len(self.client.waiters(self.name)) == 2)
         await asyncio.wait_for(asyncio.gather(readers, following), 20)
         writer.release()
 
@@ -133,4 +134,4 @@ class Cache(unittest.IsolatedAsyncioTestCase):
         with self.client.lock(self.name):
             with self.assertRaises(asyncio.TimeoutError):
                 await asyncio.wait_for(self.tasks.get_cached(self.name), 0.05)
-            self.assertTrue(soon(lambda: not self.client.waiters(self.name)))
+            eventually(lambda: not self.client.waiters(self.name))

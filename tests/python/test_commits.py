@@ -7,7 +7,8 @@ import unittest
 import conclave
 from conclave import _native, txn
 from conclave._transactions import result_of
-from support import soon
+import support  # noqa: F401  (it starts the cluster)
+from harness.waiting import eventually
 
 LONGEST = random.Random(1).randbytes(1536 * 1024)
 LARGE = LONGEST[:70000]
@@ -125,7 +126,7 @@ class Commits(unittest.TestCase):
         c.commit([], [txn.touch("expires")])
         self.assertEqual((c.key_remaining("expires"), c.get("expires").value), (None, b"new"))
         c.commit([], [txn.touch("expires", ttl=0.001)])
-        self.assertTrue(soon(lambda: c.get("expires") is None))
+        eventually(lambda: c.get("expires") is None)
         self.assertGreater(c.lease_remaining(c.grant_lease("expires", ttl=400 * 86400)), 399 * 86400)
 
     def test_names_can_have_any_bytes(self):

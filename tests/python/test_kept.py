@@ -5,9 +5,9 @@ import queue
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from support import run_program, soon
-
 import conclave
+from harness.waiting import eventually
+from support import run_program
 
 
 class Kept(unittest.TestCase):
@@ -33,7 +33,7 @@ class Kept(unittest.TestCase):
     def test_lock_and_lease_end_after_the_time(self):
         with self.kept(self.a, keep=0.01) as token:
             lease = token.lease.id
-        self.assertTrue(soon(lambda: self.b.lease_remaining(lease) is None))
+        eventually(lambda: self.b.lease_remaining(lease) is None)
         self.assertGreater(self.use(self.a), token)
 
     def test_close_and_exit_give_back(self):
@@ -65,7 +65,7 @@ class Kept(unittest.TestCase):
                     for _ in range(3):
                         with self.assertRaises(asyncio.TimeoutError):
                             await asyncio.wait_for(self.kept(client).acquire(), 0.05)
-                    self.assertTrue(soon(lambda: not self.b.waiters(self.name)))
+                    eventually(lambda: not self.b.waiters(self.name))
                 async with self.kept(client) as token:
                     self.assertTrue(token.held)
 
@@ -88,7 +88,7 @@ class Kept(unittest.TestCase):
                 with self.kept(self.b, keep=keep, shared=True) as other:
                     self.assertRaises(conclave.Busy, self.a.upgrade, own, wait=0)
                     upgrade = self.pool.submit(self.a.upgrade, own)
-                    self.assertTrue(soon(lambda: self.b.waiters(self.name)))
+                    eventually(lambda: self.b.waiters(self.name))
                     self.assertRaises(conclave.Conflict, self.b.upgrade, other)
                 self.assertGreater(upgrade.result(), other)
                 self.a.put(self.name, "new", if_token=upgrade.result())
@@ -99,7 +99,7 @@ class Kept(unittest.TestCase):
             with self.kept(self.b, shared=True):
                 with self.kept(self.a, keep=keep, shared=True) as own:
                     upgrade = self.pool.submit(self.a.upgrade, own)
-                    self.assertTrue(soon(lambda: self.b.waiters(self.name)))
+                    eventually(lambda: self.b.waiters(self.name))
                 self.assertRaises(conclave.Error, upgrade.result)
             self.use(self.b)
 
@@ -140,14 +140,14 @@ class Kept(unittest.TestCase):
     def test_another_thread_wants_it(self):
         with self.kept(self.a) as token:
             sibling = self.pool.submit(self.use, self.a)
-            self.assertTrue(soon(lambda: token.wanted))
+            eventually(lambda: token.wanted)
         self.assertEqual(sibling.result(), token)
 
     def test_an_upgrade_that_is_left_does_not_take_another_readers_share(self):
         with self.kept(self.a, shared=True) as reader:
             with self.kept(self.a, shared=True) as own:
                 upgrade = self.pool.submit(self.a.upgrade, own)
-                self.assertTrue(soon(lambda: reader.wanted))
+                eventually(lambda: reader.wanted)
             self.assertRaises(conclave.Error, upgrade.result)
             self.assertTrue(self.b.check_token(self.name, reader))
         self.use(self.b)

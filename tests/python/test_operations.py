@@ -13,7 +13,9 @@ from unittest import mock
 
 import conclave
 from conclave import _connection, _native, _reading, txn
-from support import cli, frozen_cluster, soon
+from harness.faults import paused
+from harness.waiting import eventually
+from support import cluster
 
 
 class WithClient(unittest.TestCase):
@@ -83,7 +85,7 @@ class Fencing(WithClient):
                 self.assertFalse(c.transaction([old]))
                 self.assertRaisesRegex(conclave.LockLost, taken, c.put, "{two}/k", "", if_token=old)
                 self.assertTrue(c.check_token(kept, old))
-            self.assertTrue(soon(lambda: not c.holders(kept)))
+            eventually(lambda: not c.holders(kept))
         with self.assertRaisesRegex(conclave.LockLost, "/b"), c.lock(["{two}/a", "{two}/b"], ttl=600):
             c.force_release("{two}/b")
 
@@ -109,12 +111,12 @@ class Fencing(WithClient):
         c.put("{gone}/k", "", lease=token)
         c.resign("{gone}", int(token))
         self.assertRegex(str(token.wait_lost(10)), "another client")
-        self.assertTrue(soon(lambda: not c.get("{gone}/k")))
+        eventually(lambda: not c.get("{gone}/k"))
         self.assertRaisesRegex(conclave.LockLost, "nothing was changed", c.proclaim, "{gone}", token, "")
         token = c.lock(["{gone}/a", "{gone}/b"], ttl=3).acquire()
         c.put("{gone}/k", "", lease=token)
         c.force_release("{gone}/b")
-        self.assertTrue(soon(lambda: not c.get("{gone}/k") and not c.holders("{gone}/a")))
+        eventually(lambda: not c.get("{gone}/k") and not c.holders("{gone}/a"))
 
     def test_a_token_as_lease_is_a_fence(self):
         c = self.client
@@ -198,14 +200,14 @@ class Locks(WithClient):
 
     def test_a_silent_cluster_is_unavailable_to_those_who_wait(self):
         with conclave.Client(timeout=2) as c:
-            soon(lambda: c.put("silence", ""))
+            eventually(lambda: c.put("silence", ""))
             calls = [
                 lambda: c.lock("silence").acquire(timeout=0.1),
                 lambda: c.lock("silence").acquire(blocking=False),
                 lambda: c.elect("silence", wait=0.1).acquire(),
                 lambda: c.take_rate("silence", 1, 1, wait=0.1),
             ]
-            with frozen_cluster(), ThreadPoolExecutor(len(calls)) as pool:
+            with paused(cluster), ThreadPoolExecutor(len(calls)) as pool:
                 errors = [each.exception() for each in list(map(pool.submit, calls))]
         for error in errors:
             self.assertIsInstance(error, conclave.Unavailable)
@@ -227,7 +229,9 @@ class Locks(WithClient):
     def test_a_command_that_gives_up_its_grant_runs_on(self):
         for words, method in (["elect", "{cmd}/b", "v"], "resign"), (["lock", "{cmd}/a", "{cmd}/b"], "release"):
             program = f"import conclave, os; conclave.Client().{method}('{{cmd}}/b', int(os.environ['CONCLAVE_TOKEN']))"
-            done = cli(*words, "--", "sh", "-c", '"$0" -c "$1" && sleep 0.5 && echo on', sys.executable, program)
+            done = cluster.run(
+                *words, "--", "sh", "-c", '"$0" -c "$1" && sleep 0.5 && echo on', sys.executable, program
+            )
             self.assertEqual((done.returncode, done.stdout, done.stderr), (0, "on\n", ""))
 
     def test_giving_up_one_name_does_not_excuse_the_loss_of_another(self):
@@ -236,7 +240,7 @@ class Locks(WithClient):
             conclave.Client().release("{half}/a", int(os.environ["CONCLAVE_TOKEN"]))
             time.sleep(30)"""
         with ThreadPoolExecutor() as pool, self.client.watch("{half}/a", space="lock") as events:
-            running = pool.submit(cli, "lock", "{half}/a", "{half}/b", "--", sys.executable, "-c", program)
+            running = pool.submit(cluster.run, "lock", "{half}/a", "{half}/b", "--", sys.executable, "-c", program)
             token = events.next(10).token
             self.assertEqual(events.next(10).what, "released")
             self.client.release("{half}/b", token)
@@ -273,8 +277,8 @@ class Locks(WithClient):
         c = self.client
         with ThreadPoolExecutor() as pool, c.lock("who", note="first") as token:
             second = c.lock("who", note="second")
-            pool.submit(lambda: (second.acquire(), second.release()))
-            self.assertTrue(soon(lambda: c.waiters("who")))
+            waiter = pool.submit(lambda: (second.acquire(), second.release()))
+            eventually(lambda: c.waiters("who"))
             claims = c.holders("who") + c.waiters("who")
             for found in (claims, c.locks("who")):
                 self.assertEqual(
@@ -288,6 +292,7 @@ class Locks(WithClient):
         self.assertEqual([claim.token for claim in c.holders("crowd")], tokens)
         for _ in tokens:
             shared.release()
+        waiter.result()
 
     def test_observe(self):
         c = self.client
@@ -301,6 +306,8 @@ class Locks(WithClient):
                     [claim.mode for claim in c.elections("seen") + c.holders("seen", election=True)], ["fifo"] * 2
                 )
             self.assertEqual([next(leaders) for _ in range(3)], [(b"a", token), (b"b", token), None])
+            self.assertRaises(conclave.Busy, leaders.next, 0.01)
+        self.assertRaisesRegex(conclave.Error, "closed", leaders.next)
 
 
 class Keys(WithClient):
@@ -324,7 +331,7 @@ class Keys(WithClient):
 
         def change_once(item, group):
             if changes:
-                cli(*changes.pop())
+                cluster.conclave(*changes.pop())
             return key(item, group)
 
         return mock.patch.object(_reading, "_key", change_once)
@@ -376,7 +383,7 @@ class Keys(WithClient):
         self.assertEqual([c.get("lent/0"), c.lease_remaining(first)], [None, None])
 
     def test_version(self):
-        self.assertIn(conclave.__version__, cli("--version").stdout)
+        self.assertIn(conclave.__version__, cluster.conclave("--version"))
         self.assertEqual(importlib.metadata.version("conclave-client"), conclave.__version__)
 
 
@@ -429,7 +436,7 @@ class Recipes(WithClient):
         for _ in range(2):
             c.take_rate("quick", 1, 0.3, wait=30)
         self.assertGreater(time.monotonic() - began, 0.3)
-        self.assertTrue(soon(lambda: not c.holders("quick")))
+        eventually(lambda: not c.holders("quick"))
         guard = conclave.Guard(5)
         self.assertEqual(
             [guard.admit(token) for token in (4, 5, 7, 6)] + [guard.highest], [False, True, True, False, 7]

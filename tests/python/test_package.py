@@ -5,20 +5,21 @@ import inspect
 import multiprocessing
 import os
 import pickle
-import random
 import signal
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import conclave
 from conclave import _events
-from support import CLI, cli, frozen_cluster, soon
+from harness.cluster import Cluster
+from harness.faults import paused
+from harness.programs import CONCLAVE, program
+from harness.waiting import eventually
+from support import cluster
 
 
 def in_child(token):
@@ -39,15 +40,17 @@ class Locks(unittest.TestCase):
 
     def test_a_lock_stays_held_while_python_holds_the_gil(self):
         with conclave.watch("noise") as events, conclave.lock("busy", ttl=3.1, note="at work") as token:
-            writer = subprocess.Popen(["sh", "-c", f"sleep 0.3; {CLI} put noise 1"], stdout=subprocess.DEVNULL)
+            writer = subprocess.Popen(
+                ["sh", "-c", f"sleep 0.3; {program(CONCLAVE)} put noise 1"], stdout=subprocess.DEVNULL
+            )
             ctypes.PyDLL(None).sleep(4)
             self.assertTrue(token.held)
-            self.assertRegex(cli("holders", "busy").stdout, f"token={token} .* pid={os.getpid()} .* note=at work")
+            self.assertRegex(cluster.conclave("holders", "busy"), f"token={token} .* pid={os.getpid()} .* note=at work")
             self.assertEqual(next(events).value, b"1")
-            writer.wait()
-            self.assertIn(" ttl=3.1s ", cli("lease", "list").stdout)
+            self.assertEqual(writer.wait(), 0)
+            self.assertIn(" ttl=3.1s ", cluster.conclave("lease", "list"))
         self.assertFalse(token.held)
-        self.assertNotIn(" ttl=3.1s ", cli("lease", "list").stdout)
+        self.assertNotIn(" ttl=3.1s ", cluster.conclave("lease", "list"))
 
     def test_threads_exclude_each_other_even_with_one_object(self):
         lock, inside, tokens = conclave.lock("threads"), [], []
@@ -73,36 +76,40 @@ class Locks(unittest.TestCase):
 
     def test_ctrl_c_gives_up_the_place_in_the_queue(self):
         def interrupt():
-            soon(lambda: cli("queue", "queue").stdout)
-            os.kill(os.getpid(), signal.SIGINT)
+            try:
+                queued.append(eventually(lambda: cluster.conclave("queue", "queue")))
+            finally:
+                os.kill(os.getpid(), signal.SIGINT)
 
+        queued = []
         with conclave.lock("queue"):
             threading.Thread(target=interrupt).start()
             with self.assertRaises(KeyboardInterrupt), conclave.lock("queue"):
                 pass
-            self.assertTrue(soon(lambda: cli("queue", "queue").stdout == ""))
+            self.assertTrue(queued)
+            eventually(lambda: cluster.conclave("queue", "queue") == "")
 
     def test_a_loss_is_reported(self):
         told = []
         with self.assertRaises(conclave.LockLost) as raised:
             with conclave.lock("taken", ttl=3, on_lost=told.append) as token:
-                cli("force-release", "taken", "--yes")
-                self.assertTrue(soon(lambda: told))
+                cluster.conclave("force-release", "taken", "--yes")
+                eventually(lambda: told)
                 self.assertFalse(token.held)
                 self.assertRaises(conclave.LockLost, token.check)
         self.assertEqual([error.status for error in told + [raised.exception]], ["forced", "forced"])
 
     def test_a_loss_just_before_the_end_is_reported(self):
         with self.assertRaises(conclave.LockLost), conclave.lock("late", ttl=600):
-            cli("force-release", "late", "--yes")
+            cluster.conclave("force-release", "late", "--yes")
 
     def test_a_silent_cluster(self):
         with conclave.Client(timeout=2) as client:
             with self.assertRaises(conclave.LockLost), client.lock("silent", ttl=3) as token:
-                with frozen_cluster():
+                with paused(cluster):
                     self.assertRaises(conclave.UnknownOutcome, client.put, "silent", "x")
                     self.assertRaises(conclave.Unavailable, client.get, "silent")
-                    self.assertTrue(soon(lambda: not token.held))
+                    eventually(lambda: not token.held)
             with client.lock("silent"):
                 pass
 
@@ -116,7 +123,7 @@ class Locks(unittest.TestCase):
                     hold.__exit__(None)
                     os._exit(inner.held)
                 self.assertEqual(os.waitpid(child, 0)[1], 0)
-                self.assertEqual(cli("check-token", "left by the child", str(inner)).returncode, 0)
+                self.assertEqual(cluster.run("check-token", "left by the child", str(inner)).returncode, 0)
 
     def test_a_server_forks_without_the_hooks_of_python(self):
         program = """if True:
@@ -141,7 +148,7 @@ class Locks(unittest.TestCase):
                 client.proclaim("vote", low, "b")
                 self.assertEqual(client.leader("vote"), (b"b", low))
                 with client.elect("vote", "c", policy="preempt", priority=1):
-                    self.assertTrue(soon(lambda: not low.held))
+                    eventually(lambda: not low.held)
             self.assertEqual(raised.exception.status, "preempted")
 
 
@@ -221,26 +228,18 @@ class Asyncio(unittest.IsolatedAsyncioTestCase):
                 await asyncio.gather(*tasks, return_exceptions=True)
                 async with client.lock("tasks", wait=30):
                     pass
-            self.assertTrue(soon(lambda: cli("locks", "tasks").stdout == ""))
+            eventually(lambda: cluster.conclave("locks", "tasks") == "")
 
 
 class Secure(unittest.TestCase):
     def test_credentials(self):
-        endpoint = f"127.0.0.2:{random.randrange(20000, 32000)}"
-        with tempfile.TemporaryDirectory() as work:
-            cli("cluster", "new", "--nodes", f"1@{endpoint}", "--dir", f"{work}/c")
-            cli("credentials", "new", "app", "--authority", f"{work}/c/authority", "--out", f"{work}/app.pem")
-            server = Path(CLI).parents[1] / "dataplane/conclaved"
-            node = subprocess.Popen([server, "--config", f"{work}/c/node-1/node.ini"], stderr=subprocess.DEVNULL)
-            try:
-                with conclave.Client(endpoint, timeout=30, credentials=f"{work}/c/admin/admin.pem") as client:
-                    client.put("a", "1")
-                with self.assertRaisesRegex(conclave.Denied, "identity"):
-                    with conclave.Client(endpoint, credentials=f"{work}/app.pem") as client:
-                        client.get("a")
-                with self.assertRaisesRegex(conclave.Denied, "CONCLAVE_CREDENTIALS"):
-                    with conclave.Client(endpoint) as client:
-                        client.get("a")
-            finally:
-                node.terminate()
-                node.wait()
+        with Cluster(secure=True) as secure:
+            secure.conclave("credentials", "new", "app", "--out", "app.pem", cwd=secure.folder)
+            with conclave.Client(secure.endpoints, timeout=30, credentials=str(secure.credentials)) as client:
+                client.put("a", "1")
+            with self.assertRaisesRegex(conclave.Denied, "identity"):
+                with conclave.Client(secure.endpoints, credentials=f"{secure.folder}/app.pem") as client:
+                    client.get("a")
+            with self.assertRaisesRegex(conclave.Denied, "CONCLAVE_CREDENTIALS"):
+                with conclave.Client(secure.endpoints) as client:
+                    client.get("a")

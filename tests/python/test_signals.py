@@ -8,7 +8,8 @@ from unittest import mock
 
 import conclave
 from conclave import _connection
-from support import soon
+import support  # noqa: F401  (it starts the cluster)
+from harness.waiting import eventually
 
 PACKAGE = os.path.dirname(conclave.__file__)
 
@@ -68,7 +69,7 @@ class Signals(unittest.TestCase):
             with self.client.lock("job", wait=10):
                 pass
         self.assertGreater(count, 100)
-        self.assertTrue(soon(lambda: not [lease for lease in self.client.leases() if lease.ttl == 600]))
+        eventually(lambda: not [lease for lease in self.client.leases() if lease.ttl == 600])
 
     def test_an_exception_at_any_step_leaves_no_lock_behind(self):
         self.assert_nothing_stays(at_each_step(self.work, interrupt))
@@ -88,12 +89,14 @@ class Signals(unittest.TestCase):
 
         self.assert_nothing_stays(at_each_step(self.work, handler))
 
-    @mock.patch.multiple(_connection, LEASES_MAX=8, IN_FLIGHT_MAX=8)  # small handles open faster
+    @mock.patch.multiple(_connection, LEASES_MAX=8, WAITS_MAX=8, IN_FLIGHT_MAX=8)  # small handles open faster
     def test_a_handler_can_close_the_client_at_any_step(self):
         def work():
             self.client = conclave.Client()
             with contextlib.suppress(conclave.Error), self.client:
                 self.client.get("a")
 
-        for _ in at_each_step(work, lambda: self.client.close()):
+        count = 0
+        for count, _ in enumerate(at_each_step(work, lambda: self.client.close())):
             self.assertRaisesRegex(conclave.Error, "closed", self.client.get, "a")
+        self.assertGreater(count, 10)

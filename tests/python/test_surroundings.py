@@ -9,7 +9,9 @@ from unittest import mock
 
 import conclave
 from conclave import _native
-from support import cli, frozen_cluster, run_program, soon
+from harness.faults import paused
+from harness.waiting import eventually
+from support import cluster, run_program
 
 
 class Destructors(unittest.TestCase):
@@ -126,12 +128,12 @@ class Limits(unittest.TestCase):
     def test_wait_counts_while_the_cluster_is_silent(self):
         with conclave.Client(timeout=60) as connected, conclave.Client(timeout=60) as new:
             connected.get("a")
-            with frozen_cluster():
+            with paused(cluster):
                 self.assert_unavailable_within(20, connected.lock("silent/1", wait=0.2, ttl=77).acquire)
                 self.assert_unavailable_within(20, new.elect("silent/2", wait=0.2).acquire)
                 self.assert_unavailable_within(20, lambda: connected.wait_barrier("silent/3", wait=0.2))
             with connected.lock("silent/1", wait=30):  # the lease that arrives late is closed
-                self.assertTrue(soon(lambda: not [lease for lease in connected.leases() if lease.ttl == 77]))
+                eventually(lambda: not [lease for lease in connected.leases() if lease.ttl == 77])
 
     def test_the_timeout_counts_while_a_name_server_is_silent(self):
         answers = queue.Queue()
@@ -144,7 +146,7 @@ class Limits(unittest.TestCase):
             async with conclave.aio.Client(timeout=0.5) as client:
                 while isinstance((await asyncio.gather(client.get("a"), return_exceptions=True))[0], Exception):
                     pass
-                with frozen_cluster(), mock.patch("conclave._connection.IN_FLIGHT_MAX", 1):
+                with paused(cluster), mock.patch("conclave._connection.IN_FLIGHT_MAX", 1):
                     requests = asyncio.gather(*(client.get("a") for _ in range(200)), return_exceptions=True)
                     return await asyncio.wait_for(requests, 20)  # one after the other, they would take 100 s
 
@@ -158,7 +160,7 @@ class Limits(unittest.TestCase):
             told.put(error.status)
 
         with self.assertRaises(conclave.LockLost), conclave.lock("no loop", ttl=3, on_lost=on_lost):
-            cli("force-release", "no loop", "--yes")
+            cluster.conclave("force-release", "no loop", "--yes")
             self.assertEqual(told.get(timeout=30), "forced")
 
 

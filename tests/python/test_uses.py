@@ -8,11 +8,12 @@ import threading
 import unittest
 from unittest import mock
 
-from support import cli, frozen_cluster, soon
-
 import conclave
-from conclave import _connection, _kept, txn
+from conclave import _connection, txn
 from conclave._worker import worker
+from harness.faults import paused
+from harness.waiting import eventually
+from support import cluster
 
 
 class Uses(unittest.IsolatedAsyncioTestCase):
@@ -41,21 +42,26 @@ class Uses(unittest.IsolatedAsyncioTestCase):
             self.assertEqual(self.a.put(self.name, "", if_token=token).version, 1)
         self.assertEqual(self.use(self.a), token)
 
-    def test_a_child_cannot_write_during_the_next_block(self):
-        reader, writer = os.pipe()
-        self.addCleanup(os.close, reader)
-        with self.kept(self.a) as token:
-            if (child := os.fork()) == 0:
-                try:
-                    os.close(writer)
-                    os.read(reader, 1)
-                    self.a.put(self.name, "late", if_token=token)
-                finally:
-                    os._exit(0 if sys.exc_info()[0] is conclave.LockLost else 1)
-        with self.kept(self.a) as later:
-            os.close(writer)
-            self.assertEqual(os.waitpid(child, 0)[1], 0)
-        self.assertEqual(self.use(self.a), later)
+    def assert_refused_in_child(self, token, fence, *endings):
+        if (child := os.fork()) == 0:
+            try:
+                for each in token, fence(self.name, token):
+                    self.assertRaises(conclave.LockLost, self.a.put, self.name, "inherited", if_token=each)
+                    self.assertFalse(self.a.transaction([each]))
+                for ending in endings:
+                    self.assertRaisesRegex(conclave.LockLost, "parent process", ending, self.name, token)
+                self.a.put(self.name, "by number", if_token=fence(self.name, int(token)))
+            finally:
+                os._exit(sys.exc_info()[0] is not None)
+        self.assertEqual(os.waitpid(child, 0)[1], 0)
+
+    def test_an_inherited_token_changes_nothing(self):
+        for keep in 0, math.inf:
+            with self.kept(self.a, keep=keep) as token:
+                self.assert_refused_in_child(token, txn.holds, self.a.release, self.a.force_release)
+        self.assertEqual(self.use(self.a), token)  # the fork has not made it go back
+        with self.a.elect(self.name, ttl=600) as token:
+            self.assert_refused_in_child(token, txn.leads, self.a.resign, lambda *both: self.a.proclaim(*both, ""))
 
     def test_a_stale_token_ends_nothing(self):
         stale = self.use(self.a)
@@ -66,19 +72,6 @@ class Uses(unittest.IsolatedAsyncioTestCase):
                     client.force_release(self.name, stale)
             self.assertTrue(token.held and self.b.check_token(self.name, token))
         self.assertEqual(self.b.force_release(self.name, token), 1)  # the lock is only kept
-
-    def test_a_stale_token_ends_nothing_in_a_child(self):
-        stale = self.use(self.a)
-        with self.kept(self.a) as token:
-            if (child := os.fork()) == 0:
-                try:
-                    with contextlib.suppress(conclave.LockLost):
-                        self.a.force_release(self.name, stale)
-                    self.a.release(self.name, stale)
-                finally:
-                    os._exit(0 if sys.exc_info()[0] is conclave.LockLost else 1)
-            self.assertEqual(os.waitpid(child, 0)[1], 0)
-            self.assertTrue(self.b.check_token(self.name, token))
 
     def test_a_token_releases_its_own_use_and_a_number_all_uses(self):
         with self.assertRaises(conclave.LockLost), self.kept(self.a, shared=True) as other:
@@ -119,8 +112,9 @@ class Uses(unittest.IsolatedAsyncioTestCase):
         for holder in (self.tasks, self.a):
             for cancels in (False, True):
                 self.use(holder)
-                with frozen_cluster(), self.kept(holder) as token:
-                    write = asyncio.create_task(self.tasks.put(self.name, bytes(100000), if_token=token))
+                with paused(cluster), self.kept(holder) as token:
+                    value = bytes(10 if cancels else 100000)  # a cancelled upload is never committed
+                    write = asyncio.create_task(self.tasks.put(self.name, value, if_token=token))
                     await asyncio.sleep(0)
                     if cancels:
                         write.cancel()
@@ -131,7 +125,7 @@ class Uses(unittest.IsolatedAsyncioTestCase):
     async def downgrade_overtakes_write(self, holder, writer, keep):
         async with self.kept(holder, keep=keep) as token:
             token.give_back()
-            with frozen_cluster():
+            with paused(cluster):
                 write = asyncio.create_task(writer.put(self.name, bytes(1536 * 1024), if_token=token))
                 downgrade = asyncio.create_task(holder.downgrade(token))
                 await asyncio.sleep(0)
@@ -178,16 +172,23 @@ class Uses(unittest.IsolatedAsyncioTestCase):
         with self.kept(self.a, keep=0):
             readers = asyncio.gather(*(read() for _ in range(40)))
             await asyncio.sleep(0)
-            self.assertTrue(soon(lambda: self.b.waiters(self.name)))
+            eventually(lambda: self.b.waiters(self.name))
             writer = asyncio.get_running_loop().run_in_executor(None, self.use, self.b)
-            self.assertTrue(soon(lambda: len(self.b.waiters(self.name)) == 2))
+            eventually(lambda: len(self.b.waiters(self.name)) == 2)
         self.assertLess(max(await readers), await writer)
 
     def test_the_end_of_a_block_asks_the_library(self):
         with mock.patch.object(_connection.Link, "tell_taken"), conclave.Client() as deaf:
             with self.assertRaises(conclave.LockLost), self.kept(deaf):
                 self.b.force_release(self.name)
-                self.assertTrue(soon(lambda: deaf.counters()["taken"]))
+                eventually(lambda: deaf.counters()["taken"])
+
+    def test_a_wait_for_a_loss_asks_the_clock(self):
+        with self.assertRaises(conclave.LockLost), self.kept(self.a, keep=0) as token:
+            with mock.patch.object(_connection.Link, "remaining_ms", return_value=0):
+                loss = token.wait_lost(0)
+            self.b.force_release(self.name)
+        self.assertEqual(loss.status, "lease_expired")
 
     async def test_a_token_stands_for_the_upgrade_that_nobody_has_awaited(self):
         gate = threading.Lock()
@@ -195,20 +196,20 @@ class Uses(unittest.IsolatedAsyncioTestCase):
         async with self.kept(self.tasks, shared=True) as token:
             upgrade = asyncio.create_task(self.tasks.upgrade(token))
             await asyncio.sleep(0)
-            self.assertTrue(soon(lambda: self.a.waiters(self.name)))
+            eventually(lambda: self.a.waiters(self.name))
             with gate:  # the worker gets the cancellation when the upgrade has succeeded
                 worker.post(gate.acquire)
                 upgrade.cancel()
                 await asyncio.wait([upgrade])
-                cli("force-release", self.name, "--token", str(reader), "--yes")
-                self.assertTrue(soon(lambda: token.lease._token_of(0) > token))
+                cluster.conclave("force-release", self.name, "--token", str(reader), "--yes")
+                eventually(lambda: token.lease._token_of(0) > token)
             await self.tasks.put(self.name, "", if_token=token)
 
     def test_a_changing_note_leaves_no_leases_behind(self):
         for job in range(40):
             self.use(self.a, note=f"job {job}", ttl=601)
         self.assertLess(len([lease for lease in self.a.leases() if lease.ttl == 601]), 10)
-        self.assertTrue(soon(lambda: len([lease for lease in self.a.leases() if lease.ttl == 601]) == 1))
+        eventually(lambda: len([lease for lease in self.a.leases() if lease.ttl == 601]) == 1)
 
     def test_leases_of_unused_locks_make_room(self):
         with mock.patch.object(_connection, "LEASES_MAX", 8), conclave.Client() as client:
@@ -220,12 +221,3 @@ class Uses(unittest.IsolatedAsyncioTestCase):
                     f"{self.name}/19", keep=600, note="job 19"
                 ) as again:
                     self.assertEqual((busy.held, again), (True, last))
-
-    def test_blocks_of_kept_locks_have_a_limit_of_their_own(self):
-        with mock.patch.object(_kept, "LEASES_MAX", 3), contextlib.ExitStack() as blocks:
-            for note in "abc":
-                blocks.enter_context(self.kept(self.a, shared=True, note=note))
-            self.assertRaises(conclave.Full, self.use, self.a, shared=True)
-            self.assertIsNone(self.a.get_cached(self.name))
-            self.use(self.a, keep=0, shared=True)
-        self.use(self.a)

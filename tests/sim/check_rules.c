@@ -95,14 +95,14 @@ static void add_holders(struct rules *r, const struct history_operation *o) {
 }
 
 static void add_all(struct rules *r, const struct history_operation *o) {
+    uint64_t claim = o->token == o->index ? o->token : 0; // else an earlier request has made it
     for (uint32_t i = 0; i < o->asked.list.count; i++) {
         const struct history_part *part = &r->h->parts[o->asked.list.first + i];
         r->grants[r->grant_count++] = (struct grant){
-            o->token, o->token, o->asked.lease, o->returned_ns, NULL, part->name, o->client};
-        r->ways[r->way_count++] = (struct way){.claim = o->token,
-                                               .limit = (uint16_t)part->count,
-                                               .name = part->name,
-                                               .mode = part->what};
+            o->token, claim, o->asked.lease, o->returned_ns, NULL, part->name, o->client};
+        if (claim == 0) continue;
+        r->ways[r->way_count++] = (struct way){
+            .claim = claim, .limit = (uint16_t)part->count, .name = part->name, .mode = part->what};
     }
 }
 

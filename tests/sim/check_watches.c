@@ -95,21 +95,22 @@ static bool in_order(const struct history *h, uint32_t watch, struct facts *mine
     return true;
 }
 
-// A watch for new events begins before all requests that its client sends after opening it.
+// A watch for new events begins before all requests that anybody sends after it was opened. If a
+// node's clock has jumped, that holds only for its own client.
 static bool begins_in_time(const struct history *h, uint32_t number, struct verdict *verdict) {
     const struct history_watch *watch = &h->watches[number];
     struct fact fact;
     for (uint32_t i = 0; i < h->operation_count && watch->now && watch->from != 0; i++) {
         const struct history_operation *o = &h->operations[i];
-        if (o->client != watch->client || o->invoked_ns <= watch->opened_ns) continue;
+        if ((h->early && o->client != watch->client) || o->invoked_ns <= watch->opened_ns) continue;
         if (!done_fact(o, &fact) || fact.revision >= watch->from ||
             !is_watched(h, watch, fact.name))
             continue;
         return verdict_refuse(
             verdict,
-            "watch %u of client %u began at revision %lu, too late for what the same "
-            "client asked for later, at %lu",
-            number, watch->client, U(watch->from), U(fact.revision));
+            "watch %u of client %u began at revision %lu, too late for what client %u "
+            "asked for later, at %lu",
+            number, watch->client, U(watch->from), o->client, U(fact.revision));
     }
     return true;
 }

@@ -263,6 +263,10 @@ int main(int argc, char **argv) {
         run_one(&plan.options, &sum);
     else
         sim_run_all(&plan, &sum);
+    if (sum.lives == 0 && sum.broken == 0) {
+        fputs("no life has run: check --seeds\n", stderr);
+        return 2;
+    }
     if (plan.hashes) return sum.broken != 0;
     print_summary(&sum.stats, sum.lives, (double)sum.simulated_ns / 1e9, seconds_now() - began,
                   seconds_busy());

@@ -7,7 +7,7 @@
 //   scenario.c         the list, and running them
 //   scenario_world.c   time, nodes, links, held messages, disks
 //   scenario_caller.c  clients that send exactly the given requests
-//   scenario_engine.c  the client engine, with delayed packets
+//   scenario_program.h a client with the engine, whose packets can be delayed or lost
 //   scenario_*.c       the scenarios, listed in scenarios.h
 #ifndef CONCLAVE_SIM_SCENARIO_H
 #define CONCLAVE_SIM_SCENARIO_H

@@ -39,6 +39,23 @@ void play_needed_follower_pauses(struct scenario *s) {
     scenario_settle(s);
 }
 
+void play_lone_read_asks_one_follower(struct scenario *s) {
+    struct caller *c = defer_third(s);
+    const struct ask get = {WIRE_OP_GET, WIRE_SPACE_KEY, .name = "k"};
+    uint64_t datagrams = s->sim->stats.datagrams, began_ns = s->sim->now_ns;
+    for (uint32_t i = 0; i < 100; i++) GIVEN(s, caller_call(c, &get)->status == WIRE_OK);
+    datagrams = s->sim->stats.datagrams - datagrams;
+    MUST(s, datagrams < 420, "100 reads take %lu datagrams", (unsigned long)datagrams);
+    uint64_t reads_ns = s->sim->now_ns - began_ns;
+    for (uint32_t i = 0; i < 100; i++) put(c);
+    MUST(s, 2 * reads_ns <= s->sim->now_ns - began_ns, "reads take longer than writes");
+    s->paused[2] = true;
+    began_ns = s->sim->now_ns;
+    for (uint32_t i = 0; i < 4; i++) GIVEN(s, caller_call(c, &get)->status == WIRE_OK);
+    MUST(s, s->sim->now_ns - began_ns < 2 * SIM_LATE_NS, "several reads wait for a silent node");
+    scenario_settle(s);
+}
+
 void play_watch_at_deferred_follower(struct scenario *s) {
     struct caller *c = defer_third(s), *watcher = caller_create(s);
     const struct ask watch = {

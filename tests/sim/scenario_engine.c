@@ -3,96 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine.h"
+#include "scenario_program.h"
 #include "scenarios.h"
-
-#define ADDRESS    0x0a000201u
-#define KEPT_MOST  16u
-#define TIMEOUT_MS 2000u
-
-struct program {
-    struct scenario *scenario;
-    struct engine *engine;
-    uint64_t endpoint;
-    uint16_t keeps; // holds back packets with this operation; 0: none
-    struct kept kept[KEPT_MOST];
-    uint32_t kept_count;
-    bool only_asks_for_id;       // all other packets are lost
-    struct engine_result result; // newest
-    uint32_t results;
-};
-
-static void open_program(struct program *e, struct scenario *s) {
-    struct engine_options options = {.endpoint_count = s->sim->node_count,
-                                     .seed = 1,
-                                     .nonce = 1,
-                                     .timeout_ns = TIMEOUT_MS * SIM_MS,
-                                     .operations = 8,
-                                     .leases = 2,
-                                     .locks = 4,
-                                     .watches = 1};
-    for (uint32_t i = 0; i < s->sim->node_count; i++)
-        options.endpoints[i] = s->sim->machines[i].endpoint;
-    size_t bytes = (engine_bytes(&options) + 63u) & ~(size_t)63u;
-    void *memory = aligned_alloc(64, bytes);
-    memset(memory, 0, bytes);
-    *e = (struct program){.scenario = s, .endpoint = wire_endpoint_pack(ADDRESS, 999)};
-    e->engine = engine_create(memory, &options, s->sim->now_ns);
-    sim_net_port(s->sim->net, e->endpoint, SIM_ACTORS);
-}
-
-static bool asks_for(const void *bytes, uint16_t op) {
-    uint32_t offset = 0;
-    for (const struct wire_head *head; (head = wire_next(bytes, &offset)) != NULL;)
-        if (head->type == WIRE_REQUEST && ((const struct wire_request *)head)->op == op)
-            return true;
-    return false;
-}
-
-static void send_datagram(struct program *e, const struct engine_datagram *datagram) {
-    if (e->only_asks_for_id && ((const struct wire_frame *)datagram->bytes)->cluster != 0) return;
-    if (e->keeps == 0 || !asks_for(datagram->bytes, e->keeps)) {
-        sim_net_send(e->scenario->sim->net, e->endpoint, datagram->endpoint, datagram->bytes,
-                     datagram->length);
-        return;
-    }
-    if (e->kept_count == KEPT_MOST) return; // lost
-    struct kept *kept = &e->kept[e->kept_count++];
-    *kept = (struct kept){
-        .to = datagram->endpoint, .length = datagram->length, .bytes = malloc(datagram->length)};
-    memcpy(kept->bytes, datagram->bytes, datagram->length);
-}
-
-static void deliver_kept(struct program *e) {
-    e->keeps = 0;
-    for (uint32_t i = 0; i < e->kept_count; i++) {
-        struct kept *kept = &e->kept[i];
-        sim_net_send(e->scenario->sim->net, e->endpoint, kept->to, kept->bytes, kept->length);
-        free(kept->bytes);
-    }
-    e->kept_count = 0;
-}
-
-static void run_program(struct program *e, uint32_t ms) {
-    struct sim *sim = e->scenario->sim;
-    for (uint64_t until_ns = sim->now_ns + ms * SIM_MS; sim->now_ns < until_ns;) {
-        _Alignas(8) uint8_t bytes[WIRE_FRAME_MAX];
-        uint64_t from;
-        scenario_step(e->scenario);
-        for (uint32_t length;
-             (length = sim_net_receive(sim->net, e->endpoint, &from, bytes, sizeof bytes)) > 0;)
-            engine_receive(e->engine, sim->now_ns, from, bytes, length);
-        engine_tick(e->engine, sim->now_ns);
-        for (struct engine_datagram datagram; engine_send(e->engine, sim->now_ns, &datagram);)
-            send_datagram(e, &datagram);
-    }
-}
-
-static void answered(void *context, const struct engine_result *result) {
-    struct program *e = context;
-    e->result = *result;
-    e->results++;
-}
 
 // ---------------------------------------------------------------- paths and addresses
 
@@ -100,8 +12,8 @@ static void answered(void *context, const struct engine_result *result) {
 static uint32_t write_ms(struct program *e) {
     const struct engine_call put = {.op = WIRE_OP_PUT, .name = "k", .name_length = 1};
     uint32_t results = e->results, ms = 0;
-    (void)engine_start(e->engine, e->scenario->sim->now_ns, &put, answered, e);
-    for (; e->results == results; ms++) run_program(e, 1);
+    (void)engine_start(e->engine, e->scenario->sim->now_ns, &put, program_answered, e);
+    for (; e->results == results; ms++) program_run(e, 1);
     return ms;
 }
 
@@ -111,7 +23,7 @@ void play_relay_begins_late(struct scenario *s) {
     scenario_begin(s, 5, LARGE_LOGS);
     scenario_elect(s, 1);
     scenario_run(s, 50);
-    open_program(&e, s);
+    program_open(&e, s);
     for (uint32_t lost = 1; lost <= 3; lost++) {
         (void)write_ms(&e);
         for (uint32_t i = 0; i < lost; i++)
@@ -122,7 +34,7 @@ void play_relay_begins_late(struct scenario *s) {
              "a write through a follower takes %u ms, with %u nodes out of reach", ms, lost);
         scenario_heal(s);
         for (uint32_t i = 0; i < 25; i++) { // until it writes directly again
-            run_program(&e, 100);
+            program_run(&e, 100);
             (void)write_ms(&e);
         }
     }
@@ -143,7 +55,7 @@ static void move_node(struct program *e, uint16_t id, uint32_t pause_ms) {
     machine->resolves_to = ++machine->endpoint;
     machine->listed_count = 0;
     scenario_restart(s, id);
-    run_program(e, pause_ms);
+    program_run(e, pause_ms);
 }
 
 // All nodes move, one after the other, while a client that knows only their first addresses is idle. It has
@@ -157,15 +69,15 @@ void play_idle_client_loses_cluster(struct scenario *s) {
             .space = WIRE_SPACE_KEY, .prefix = true, .on_event = on_event, .context = &e};
         struct engine_lease_options keep = {.ttl_ms = 60000};
         uint64_t id;
-        open_program(&e, s);
+        program_open(&e, s);
         GIVEN(s, (round % 4 == 3
-                      ? engine_lease_keep(e.engine, s->sim->now_ns, &keep, answered, &e)
+                      ? engine_lease_keep(e.engine, s->sim->now_ns, &keep, program_answered, &e)
                       : engine_watch_open(e.engine, s->sim->now_ns, &watch, &id)) == WIRE_OK);
-        run_program(&e, 100 + 330 * round);
+        program_run(&e, 100 + 330 * round);
         for (uint32_t i = 0; i < 3; i++) move_node(&e, (uint16_t)(1 + (round + i) % 3), 800);
         GIVEN(s, caller_call(writer, &put)->status == WIRE_OK);
         if (round % 4 == 3) (void)write_ms(&e);
-        for (uint32_t i = 0; i < 60 && e.results == 0; i++) run_program(&e, 100);
+        for (uint32_t i = 0; i < 60 && e.results == 0; i++) program_run(&e, 100);
         MUST(s, e.results > 0 && e.result.status == WIRE_OK,
              "in round %u, an idle client does not find the nodes again", round);
         free(e.engine);
@@ -180,16 +92,16 @@ void play_watch_stays_with_one_node(struct scenario *s) {
     struct engine_watch_options watch = {
         .space = WIRE_SPACE_KEY, .prefix = true, .on_event = on_event, .context = &e};
     uint64_t id;
-    open_program(&e, s);
+    program_open(&e, s);
     GIVEN(s, engine_watch_open(e.engine, s->sim->now_ns, &watch, &id) == WIRE_OK);
-    run_program(&e, 1500);
+    program_run(&e, 1500);
     for (uint16_t node = 1; node <= 2; node++)
         sim_net_cut(s->sim->net, e.endpoint, scenario_machine(s, node)->endpoint, true);
-    run_program(&e, 8000);
+    program_run(&e, 8000);
     scenario_heal(s);
     scenario_isolate(s, 3);
     GIVEN(s, caller_call(writer, &(struct ask){.op = WIRE_OP_PUT, .name = "k"})->status == WIRE_OK);
-    for (uint32_t i = 0; i < 80 && e.results == 0; i++) run_program(&e, 100);
+    for (uint32_t i = 0; i < 80 && e.results == 0; i++) program_run(&e, 100);
     MUST(s, e.results == 1, "a node that is cut off hides an event from a watch");
     free(e.engine);
     scenario_settle(s);
@@ -200,8 +112,8 @@ void play_watch_stays_with_one_node(struct scenario *s) {
 void play_emptied_node_tells_level(struct scenario *s) {
     struct program e;
     (void)scenario_cluster(s, 3, LARGE_LOGS, 1);
-    open_program(&e, s);
-    for (uint32_t i = 0; i < 3; i++, run_program(&e, 500)) (void)write_ms(&e);
+    program_open(&e, s);
+    for (uint32_t i = 0; i < 3; i++, program_run(&e, 500)) (void)write_ms(&e);
     GIVEN(s, engine_counter(e.engine, ENGINE_COUNT_MEMBERS_LEARNED) > 0);
     for (uint16_t node = 1; node <= 2; node++)
         sim_net_cut(s->sim->net, e.endpoint, scenario_machine(s, node)->endpoint, true);
@@ -214,7 +126,7 @@ void play_emptied_node_tells_level(struct scenario *s) {
     e.only_asks_for_id = false;
     scenario_heal(s);
     uint64_t learned = engine_counter(e.engine, ENGINE_COUNT_MEMBERS_LEARNED);
-    for (uint32_t i = 0; i < 6; i++, run_program(&e, 500)) (void)write_ms(&e);
+    for (uint32_t i = 0; i < 6; i++, program_run(&e, 500)) (void)write_ms(&e);
     MUST(s, engine_counter(e.engine, ENGINE_COUNT_MEMBERS_LEARNED) >= learned + 2,
          "the client no longer asks for the members every second");
     free(e.engine);
@@ -223,15 +135,6 @@ void play_emptied_node_tells_level(struct scenario *s) {
 
 // ---------------------------------------------------------------- locks
 
-static uint64_t open_with_lease(struct program *e, struct scenario *s) {
-    open_program(e, s);
-    struct engine_lease_options keep = {.ttl_ms = 60000};
-    GIVEN(s, engine_lease_keep(e->engine, s->sim->now_ns, &keep, answered, e) == WIRE_OK);
-    run_program(e, 50);
-    GIVEN(s, e->results == 1 && e->result.status == WIRE_OK);
-    return e->result.lease;
-}
-
 // The release is on its way, and its owner acquires the lock again under the same lease.
 void play_release_overtaken(struct scenario *s) {
     struct program e;
@@ -239,20 +142,20 @@ void play_release_overtaken(struct scenario *s) {
     scenario_elect(s, 1);
     scenario_run(s, 50);
     struct caller *other = caller_join(s, 0);
-    uint64_t lease = open_with_lease(&e, s);
-    (void)engine_lock_acquire(e.engine, s->sim->now_ns, "l", 1, lease, 0, answered, &e);
-    run_program(&e, 50);
+    uint64_t lease = program_open_with_lease(&e, s);
+    (void)engine_lock_acquire(e.engine, s->sim->now_ns, "l", 1, lease, 0, program_answered, &e);
+    program_run(&e, 50);
     GIVEN(s, e.results == 2 && e.result.status == WIRE_OK);
     uint64_t token = e.result.token;
     e.keeps = WIRE_OP_RELEASE;
     (void)engine_lock_release(e.engine, s->sim->now_ns, "l", 1, token, NULL, NULL);
-    run_program(&e, 1);
-    (void)engine_lock_acquire(e.engine, s->sim->now_ns, "l", 1, lease, WIRE_WAIT_FOREVER, answered,
-                              &e);
-    run_program(&e, 50);
+    program_run(&e, 1);
+    (void)engine_lock_acquire(e.engine, s->sim->now_ns, "l", 1, lease, WIRE_WAIT_FOREVER,
+                              program_answered, &e);
+    program_run(&e, 50);
     GIVEN(s, e.kept_count > 0);
-    deliver_kept(&e);
-    run_program(&e, 500);
+    program_deliver_kept(&e);
+    program_run(&e, 500);
     GIVEN(s, e.results == 3 && e.result.status == WIRE_OK);
     uint64_t believed = engine_lock_held(e.engine, s->sim->now_ns, "l", 1),
              held = caller_holder(other, "l");
@@ -268,10 +171,10 @@ static void delay_acquire(struct program *e, const char *name, uint64_t lease) {
     uint32_t results = e->results;
     e->keeps = WIRE_OP_LOCK_ACQUIRE;
     (void)engine_lock_acquire(e->engine, e->scenario->sim->now_ns, name, (uint32_t)strlen(name),
-                              lease, 0, answered, e);
-    run_program(e, TIMEOUT_MS - 1);
-    e->keeps = WIRE_OP_CANCEL; // the engine's next request
-    run_program(e, 2);
+                              lease, 0, program_answered, e);
+    program_run(e, PROGRAM_TIMEOUT_MS - 1);
+    e->keeps = WIRE_OP_LEASE_KEEPALIVE; // with which the engine moves its window
+    program_run(e, 2);
     GIVEN(e->scenario, e->results == results + 1 && e->result.status == WIRE_UNKNOWN);
 }
 
@@ -283,24 +186,24 @@ void play_late_grant(struct scenario *s) {
     scenario_elect(s, 1);
     scenario_run(s, 50);
     struct caller *other = caller_join(s, 60000);
-    uint64_t lease = open_with_lease(&e, s);
+    uint64_t lease = program_open_with_lease(&e, s);
 
     delay_acquire(&e, "early", lease);
-    deliver_kept(&e);
-    run_program(&e, 2000);
+    program_deliver_kept(&e);
+    program_run(&e, 2000);
     MUST(s, caller_holder(other, "early") == 0, "a lock stays held after its acquire has ended");
     GIVEN(s, engine_counter(e.engine, ENGINE_COUNT_ORPHANS_GRANTED) == 1);
 
     uint64_t token = caller_acquire(other, "late");
     delay_acquire(&e, "late", lease);
     e.keeps = 0;
-    (void)engine_lock_acquire(e.engine, s->sim->now_ns, "late", 4, lease, 0, answered, &e);
-    run_program(&e, 500);
+    (void)engine_lock_acquire(e.engine, s->sim->now_ns, "late", 4, lease, 0, program_answered, &e);
+    program_run(&e, 500);
     GIVEN(s, e.results == 4 && e.result.status == WIRE_WOULD_BLOCK);
     struct ask release = {.op = WIRE_OP_RELEASE, .name = "late", .token = token};
     GIVEN(s, caller_call(other, &release)->status == WIRE_OK);
-    deliver_kept(&e);
-    run_program(&e, 500);
+    program_deliver_kept(&e);
+    program_run(&e, 500);
     MUST(s, caller_holder(other, "late") == 0, "a delayed acquire got a lock after a refused try");
     GIVEN(s, engine_lease_remaining_ns(e.engine, s->sim->now_ns, lease) > 0);
     free(e.engine);

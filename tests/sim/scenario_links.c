@@ -60,8 +60,8 @@ void play_quorumless_leader(struct scenario *s) {
     scenario_settle(s);
 }
 
-// The followers reject a short append that comes after lost ones. From then on, each heartbeat
-// carries the missing entries, and is lost with them.
+// The followers reject a short append that comes after lost ones. From then on, the leader
+// sends the missing entries again and again, and they are lost each time.
 void play_narrow_path_deposes_leader(struct scenario *s) {
     struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
     const struct raft *raft = scenario_raft(s, 1);

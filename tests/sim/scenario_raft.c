@@ -121,13 +121,9 @@ void play_commit_beyond_append(struct scenario *s) {
     scenario_elect(s, 2);
     AWAIT(s, 200, raft_commit(scenario_raft(s, 2)) == base + 9);
     GIVEN(s, raft_commit(scenario_raft(s, 3)) == base && last_index(s, 3) == base + 8);
-    // The refused probe, the first frame of the missing entries, and nothing more for a while.
-    scenario_rule(s, (struct scenario_rule){.from = 2,
-                                            .to = 3,
-                                            .type = WIRE_APPEND,
-                                            .what = WITH_ENTRIES,
-                                            .action = LET_PASS,
-                                            .times = 2});
+    // The refused heartbeat, the first frame of the missing entries, and nothing more for a while.
+    scenario_rule(s, (struct scenario_rule){
+                         .from = 2, .to = 3, .type = WIRE_APPEND, .action = LET_PASS, .times = 2});
     scenario_rule(s,
                   (struct scenario_rule){.from = 2, .to = 3, .type = WIRE_APPEND, .action = DROP});
     scenario_heal(s);

@@ -151,6 +151,71 @@ void play_patient_lease(struct scenario *s) {
     scenario_settle(s);
 }
 
+// Node 1 gets a larger log, leads, and is flooded while it is cut off. After a restart, it is the
+// only node that can be elected, and it needs node 2.
+void play_unequal_logs(struct scenario *s) {
+    struct caller *c = scenario_cluster(s, 3, SMALL_LOGS, 2);
+    uint32_t small = raft_log_limit(scenario_raft(s, 1)).bytes;
+    scenario_run(s, 300);
+    scenario_machine(s, 1)->unequal = true;
+    scenario_crash(s, 1, ALL_LANDS);
+    scenario_restart(s, 1);
+    scenario_run(s, 100);
+    scenario_crash(s, 2, ALL_LANDS);
+    scenario_elect(s, 1);
+    scenario_crash(s, 3, ALL_LANDS);
+    for (uint32_t i = 0; i < 20; i++) {
+        caller_fill(c, 1, 20);
+        scenario_run(s, 2);
+    }
+    scenario_crash(s, 1, ALL_LANDS);
+    scenario_restart(s, 1);
+    scenario_restart(s, 2);
+    AWAIT(s, 1000, scenario_leader(s) == 1);
+    scenario_run(s, 50);
+
+    // The cluster uses the larger size when all nodes have it.
+    for (uint16_t id = 2; id <= 3; id++) {
+        MUST(s, raft_log_limit(scenario_raft(s, 1)).bytes == small, "a log is used too early");
+        scenario_machine(s, id)->unequal = true;
+        if (id == 2) scenario_crash(s, id, ALL_LANDS);
+        scenario_restart(s, id);
+        scenario_run(s, 1500);
+    }
+    MUST(s, raft_log_limit(scenario_raft(s, 1)).bytes > small, "the larger logs are not used");
+    scenario_settle(s);
+}
+
+// The patient client waits for the answer to its renewal, while another one keeps the log growing.
+static void outlasts_stall(struct scenario *s, uint32_t nodes, uint16_t first_stalled) {
+    struct caller *busy = scenario_cluster(s, nodes, LARGE_LOGS, 1), *patient = caller_join(s, 0);
+    const struct ask grant = {WIRE_OP_LEASE_GRANT, WIRE_LEASE_PATIENT, .amount = 400};
+    const struct ask renewal = {WIRE_OP_LEASE_KEEPALIVE};
+    patient->lease = caller_call(patient, &grant)->token;
+    uint64_t token = caller_acquire(patient, "l");
+    for (uint16_t id = first_stalled; id <= nodes; id++)
+        sim_disk_stall(scenario_machine(s, id)->disk, s->sim->now_ns + 3000 * SIM_MS);
+    for (uint32_t i = 0; i < 30; i++) {
+        (void)caller_send(busy, 1, &renewal);
+        scenario_run(s, 100);
+    }
+    AWAIT(s, 1000, scenario_leader(s) != 0);
+    scenario_run(s, 200);
+    MUST(s, caller_call(patient, &renewal)->status == WIRE_OK && caller_holder(busy, "l") == token,
+         "a stall has ended a patient lease");
+    scenario_run(s, 450);
+    MUST(s, caller_holder(busy, "l") == 0, "a patient lease outlives its TTL without a stall");
+    scenario_settle(s);
+}
+
+void play_stalled_followers(struct scenario *s) {
+    outlasts_stall(s, 3, 2);
+}
+
+void play_stalled_single_node(struct scenario *s) {
+    outlasts_stall(s, 1, 1);
+}
+
 void play_preempted_leader(struct scenario *s) {
     scenario_three(s);
     struct caller *a = caller_join(s, 60000), *b = caller_join(s, 60000);

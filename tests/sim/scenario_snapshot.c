@@ -113,6 +113,7 @@ void play_token_reuse_restore(struct scenario *s) {
     uint64_t token = caller_acquire(c, "a");
     caller_call(c, &(struct ask){.op = WIRE_OP_RELEASE, .name = "a", .token = token});
     compact(s, c, 1, token + 1);
+    compact(s, c, 1, scenario_snapshot(s, 1)); // the followers may take theirs at other entries
     AWAIT(s, 500, scenario_snapshot(s, 2) > token && scenario_snapshot(s, 3) > token);
     for (uint16_t id = 1; id <= 3; id++) scenario_crash(s, id, ALL_LANDS);
     for (uint16_t id = 1; id <= 3; id++) scenario_restart(s, id);
@@ -199,6 +200,7 @@ static void fill_disk_in_merge(struct scenario *s, bool restarts) {
     struct sim_machine *late = scenario_machine(s, 3);
     for (uint32_t i = 0; i < 400 && !is_merging(s, 1); i++)
         compact(s, c, 1, scenario_applied(s, 1) + 1);
+    compact(s, c, 1, scenario_applied(s, 1) + 1); // the merge's first part is on disk
     scenario_restart(s, 3);
     level(s, 3, 1);
     GIVEN(s, scenario_counter(s, 3, "snapshots_received") == 1 && is_merging(s, 3));

@@ -1,4 +1,4 @@
-// The scenarios, by file. Each has the name of the mutant that it detects.
+// The scenarios, by file. Each is named after the bug that it detects.
 #ifndef CONCLAVE_SIM_SCENARIOS_H
 #define CONCLAVE_SIM_SCENARIOS_H
 
@@ -170,6 +170,16 @@ void play_damage_and_a_short_log(struct scenario *s);
     {"damage-in-two-places", "two nodes with damage in different places and a healthy one form a cluster", play_damage_in_two_places}, \
     {"damage-and-a-short-log", "they also do with a node that lacks the newest entries", play_damage_and_a_short_log}
 
+// scenario_write_budget.c
+void play_limited_disk_stalls(struct scenario *s);
+void play_write_budget_given(struct scenario *s);
+void play_write_budget_found(struct scenario *s);
+#define SCENARIOS_WRITE_BUDGET \
+    {"limited-disk-stalls", "without a budget, a limited disk delays many requests", \
+     play_limited_disk_stalls}, \
+    {"write-budget-given", "a configured budget avoids that", play_write_budget_given}, \
+    {"write-budget-found", "so does one that the nodes find", play_write_budget_found}
+
 // scenario_set_back.c
 void play_leader_set_back(struct scenario *s);
 void play_witness_restarted(struct scenario *s);
@@ -218,6 +228,9 @@ void play_preempted_leader(struct scenario *s);
 void play_taken_unheard(struct scenario *s);
 void play_read_ahead_of_the_log(struct scenario *s);
 void play_patient_lease(struct scenario *s);
+void play_unequal_logs(struct scenario *s);
+void play_stalled_followers(struct scenario *s);
+void play_stalled_single_node(struct scenario *s);
 void play_ephemeral_key(struct scenario *s);
 void play_retried_transaction(struct scenario *s);
 void play_watch_over_reconnect(struct scenario *s);
@@ -233,11 +246,67 @@ void play_limits_of_long_ago(struct scenario *s);
     {"taken-unheard", "a client learns with its next renewal that a grant was taken from it", play_taken_unheard}, \
     {"read-ahead-of-the-log", "a read does not report a revision whose changes it lacks", play_read_ahead_of_the_log}, \
     {"patient-lease", "a patient lease outlasts an outage", play_patient_lease}, \
+    {"unequal-logs", "a node with a larger log collects no more than the others can hold", play_unequal_logs}, \
+    {"stalled-followers", "a patient lease outlasts a stall of the followers' disks", play_stalled_followers}, \
+    {"stalled-single-node", "and one of the only disk, while others keep writing", play_stalled_single_node}, \
     {"ephemeral-key", "a key is deleted with its lease, and can be written again under a new one", play_ephemeral_key}, \
     {"retried-transaction", "a repeated transaction counts once, and gets the same answer", play_retried_transaction}, \
     {"watch-over-reconnect", "a watch that moves to another node reports each event once and in order", play_watch_over_reconnect}, \
     {"limits-raised", "the cluster gets larger tables only when all nodes have them", play_limits_raised}, \
     {"limits-of-long-ago", "a node that is down does not count as one with larger tables", play_limits_of_long_ago}
+
+// scenario_recovery.c
+void play_lost_request_waits(struct scenario *s);
+void play_copies_without_loss(struct scenario *s);
+void play_client_oversleeps_election(struct scenario *s);
+void play_grant_waits_for_poll(struct scenario *s);
+void play_sealed_grant_waits_for_poll(struct scenario *s);
+void play_grant_finds_no_address(struct scenario *s);
+void play_notice_waits_for_renewal(struct scenario *s);
+void play_event_overtakes_reply(struct scenario *s);
+void play_waiter_keeps_polling(struct scenario *s);
+void play_event_is_given_up(struct scenario *s);
+void play_relayed_waiter_stops_polling(struct scenario *s);
+void play_subscription_of_many_lapses(struct scenario *s);
+void play_child_does_not_subscribe(struct scenario *s);
+void play_all_nodes_forget_subscribers(struct scenario *s);
+void play_only_node_forgets_subscribers(struct scenario *s);
+void play_crowd_misses_leader(struct scenario *s);
+#define SCENARIOS_RECOVERY \
+    {"lost-request-waits", "a lost request or reply costs a few round trips", \
+     play_lost_request_waits}, \
+    {"copies-without-loss", "a slow leader gets copies of less than 1 % of the requests", \
+     play_copies_without_loss}, \
+    {"client-oversleeps-election", "a client is served as soon as a new leader is ready", \
+     play_client_oversleeps_election}, \
+    {"grant-waits-for-poll", \
+     "a waiter gets its lock at once after a lost event or a new leader", \
+     play_grant_waits_for_poll}, \
+    {"sealed-grant-waits-for-poll", "so does a waiter in a secure cluster", \
+     play_sealed_grant_waits_for_poll}, \
+    {"grant-finds-no-address", "a new leader keeps a grant until the lease is renewed", \
+     play_grant_finds_no_address}, \
+    {"notice-waits-for-renewal", "so does a holder hear of a recall and of a loss", \
+     play_notice_waits_for_renewal}, \
+    {"event-overtakes-reply", "an event that comes before its reply is not missed", \
+     play_event_overtakes_reply}, \
+    {"waiter-keeps-polling", "a subscriber hardly polls, and gets each event once", \
+     play_waiter_keeps_polling}, \
+    {"event-is-given-up", "a client polls after the leader has given an event up", \
+     play_event_is_given_up}, \
+    {"relayed-waiter-stops-polling", "a waiter that can't reach the leader polls every second", \
+     play_relayed_waiter_stops_polling}, \
+    {"subscription-of-many-lapses", "many waiters stay subscribed without a lease of their own", \
+     play_subscription_of_many_lapses}, \
+    {"child-does-not-subscribe", "a child of fork() subscribes at once", \
+     play_child_does_not_subscribe}, \
+    {"all-nodes-forget-subscribers", "a waiter notices a restart of all nodes within a second", \
+     play_all_nodes_forget_subscribers}, \
+    {"only-node-forgets-subscribers", \
+     "a waiter finds out within a second that its only node has restarted", \
+     play_only_node_forgets_subscribers}, \
+    {"crowd-misses-leader", "a follower tells a thousand clients of the new leader", \
+     play_crowd_misses_leader}
 
 // scenario_engine.c
 void play_release_overtaken(struct scenario *s);
@@ -262,12 +331,49 @@ void play_lease_survives_handover(struct scenario *s);
     {"transfer-to-learner", "leadership is not transferred to a node that may not vote", play_transfer_to_learner}, \
     {"transfer-never-times-out", "a leader goes on if the transferee does not take over", play_transfer_never_times_out}, \
     {"lease-survives-handover", "a leader that transfers leadership no longer answers reads by its lease", play_lease_survives_handover}
+// scenario_loss.c
+void play_lost_message_in_memory(struct scenario *s);
+void play_lost_message_of_five(struct scenario *s);
+void play_lost_message_sealed(struct scenario *s);
+void play_slow_follower_gets_few_copies(struct scenario *s);
+void play_full_line_gets_few_copies(struct scenario *s);
+void play_lossy_link_is_reported(struct scenario *s);
+void play_lost_prevote(struct scenario *s);
+void play_lost_vote(struct scenario *s);
+void play_lost_first_entry(struct scenario *s);
+void play_first_candidate_lags(struct scenario *s);
+#define SCENARIOS_LOSS \
+    {"lost-message-in-memory", "a lost message between nodes costs a few round trips", \
+     play_lost_message_in_memory}, \
+    {"lost-message-of-five", "the same with five nodes and disks", \
+     play_lost_message_of_five}, \
+    {"lost-message-sealed", "the same in a secure cluster", \
+     play_lost_message_sealed}, \
+    {"slow-follower-gets-few-copies", \
+     "without loss, under 1 % of the datagrams are early heartbeats", \
+     play_slow_follower_gets_few_copies}, \
+    {"full-line-gets-few-copies", "on a full line, an entry is sent only a few times", \
+     play_full_line_gets_few_copies}, \
+    {"lossy-link-is-reported", "a leader reports a link that loses datagrams in either direction", \
+     play_lossy_link_is_reported}, \
+    {"lost-prevote", "a lost PreVote hardly delays an election", \
+     play_lost_prevote}, \
+    {"lost-vote", "a lost vote hardly delays an election", \
+     play_lost_vote}, \
+    {"lost-first-entry", "a lost first entry hardly delays a new leader", \
+     play_lost_first_entry}, \
+    {"first-candidate-lags", "a follower with a newer log does not wait for its own timeout", \
+     play_first_candidate_lags}
 // scenario_deferral.c
+void play_lone_read_asks_one_follower(struct scenario *s);
 void play_needed_follower_pauses(struct scenario *s);
 void play_watch_at_deferred_follower(struct scenario *s);
 void play_crash_with_deferred_follower(struct scenario *s);
 void play_deferrable_before_its_level(struct scenario *s);
 #define SCENARIOS_DEFERRAL \
+    {"lone-read-asks-one-follower", \
+     "a lone read takes four datagrams, and waits for no silent node", \
+     play_lone_read_asks_one_follower}, \
     {"needed-follower-pauses", "a pause of the follower that gets each entry delays one request", \
      play_needed_follower_pauses}, \
     {"watch-at-deferred-follower", "a follower that serves clients gets each entry at once", \

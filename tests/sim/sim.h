@@ -111,6 +111,10 @@ void sim_disk_set_room(struct disk *disk, uint64_t bytes);
 // usual keeps up to SIM_ROOM_LEAST of that space behind its files, because it may have a merge to end.
 void sim_disk_tighten(struct disk *disk, uint64_t bytes);
 void sim_disk_set_slow(struct disk *disk, uint64_t least_ns, uint64_t spread_ns);
+// Begins so many writes in each slice of time, and holds the others until the next one.
+void sim_disk_limit(struct disk *disk, uint32_t writes, uint64_t slice_ns);
+// The life is broken if the log gets more writes a second than that. 0: any number.
+void sim_disk_expect_budget(struct disk *disk, uint32_t rate);
 void sim_disk_stall(struct disk *disk, uint64_t until_ns);
 // Damages a sector, or makes it unreadable until it is written again. False: there was no data.
 bool sim_disk_damage(struct disk *disk, bool rot);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "check.h"
+#include "machine/state/state.h"
 #include "sim_internal.h"
 #include "wire.h"
 
@@ -25,6 +26,8 @@ void sim_check_hash(struct sim *sim, struct sim_machine *m) {
     uint64_t index = machine_applied(machine), hash = machine_hash(machine);
     if (index == m->checked || index == 0) return;
     m->checked = index;
+    const char *broken = machine_check_locks(machine);
+    if (broken != NULL) sim_broken(sim, "in node %u, %s", m->id, broken);
     if (sim_lies(sim, m)) return;
     uint64_t commands = machine_number(machine) - machine_first_number(machine);
     sim->stats.applied = max_u64(sim->stats.applied, commands);
@@ -38,6 +41,27 @@ void sim_check_hash(struct sim *sim, struct sim_machine *m) {
     sim->hashes[index % SIM_HASHES].index = index;
     sim->hashes[index % SIM_HASHES].hash = hash;
     sample(sim, machine);
+}
+
+// A node that has applied all that any node ever has. NULL: there is none at present.
+static const struct machine *newest_machine(const struct sim *sim) {
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        const struct sim_machine *m = &sim->machines[i];
+        if (m->node == NULL || sim_lies(sim, m)) continue;
+        const struct machine *machine = node_machine(m->node);
+        if (machine_number(machine) - machine_first_number(machine) >= sim->stats.applied)
+            return machine;
+    }
+    return NULL;
+}
+
+bool sim_would_accept(const struct sim *sim, uint64_t session, uint64_t sequence) {
+    const struct machine *m = newest_machine(sim);
+    for (uint32_t slot = 1; m != NULL && slot <= m->pools[TABLE_SESSION].high; slot++) {
+        if (table_has(m, TABLE_SESSION, slot) && session_at(m, slot)->id == session)
+            return session_at(m, slot)->highest < sequence + WIRE_SESSION_WINDOW;
+    }
+    return false;
 }
 
 // An empty node can only learn from all other nodes whether its cluster has already begun.

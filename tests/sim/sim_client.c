@@ -155,6 +155,8 @@ static void begin_life(struct client *client) {
     client->recalls = 0;
     client->task_count = client->program != NULL ? 0 : 1 + (uint32_t)sim_draw(sim, CLIENT_TASKS);
     memset(&client->ghost, 0, sizeof client->ghost);
+    memset(client->key_calls, 0, sizeof client->key_calls);
+    memset(client->abandoned, 0, sizeof client->abandoned);
     watch_forget(client);
     for (uint32_t i = 0; i < CLIENT_LEASES; i++)
         client->leases[i] = (struct lease){.client = client, .next_ns = sim->now_ns};
@@ -213,6 +215,7 @@ static void act(struct client *client) {
 void client_send(struct client *client, const struct engine_datagram *datagram) {
     struct sim *sim = client->sim;
     recorder_sent(&sim->recorder, (uint8_t)client->number, sim->now_ns, datagram->bytes);
+    abandoned_check_frame(client, datagram->bytes);
     sim_net_send(sim->net, client->endpoint, datagram->endpoint, datagram->bytes, datagram->length);
 }
 
@@ -246,6 +249,8 @@ static void step_client(struct client *client) {
     struct engine_datagram datagram;
     while (engine_send(client->engine, client_clock(client), &datagram))
         client_send(client, &datagram);
+    const char *broken = engine_check(client->engine);
+    if (broken != NULL) sim_broken(sim, "in client %u, %s", client->number, broken);
 }
 
 // When the client acts again on its own: for the engine, a free or holding task, a new lease, or
@@ -321,6 +326,7 @@ bool sim_workload_suspend(struct sim_workload *workload, uint64_t until_ns, bool
     if (!clock_too) return true;
     (void)client_clock(client);
     client->machine.clock_base_ns -= until_ns - now_ns; // it continues from where it stopped
+    watch_stop_clock(client, until_ns);
     client->doubt_ns = until_ns + 2 * CLIENT_TTL_MAX_MS * SIM_MS;
     return true;
 }

@@ -16,6 +16,7 @@
 #define CLIENT_OLD         8u // tokens remembered for mischief
 #define CLIENT_AT_ONCE     3u // names in a task that takes several
 #define CLIENT_KEYS        6u
+#define CLIENT_ABANDONED   8u // changes remembered after they were given up
 #define CLIENT_WATCHES     2u
 #define CLIENT_COMMITS     256u
 #define CLIENT_LARGE_BYTES 5000u
@@ -87,6 +88,13 @@ struct watch {
     bool open;
 };
 
+struct key_call {
+    struct client *client; // NULL: the slot is free
+    engine_done_fn done;
+    uint64_t order;             // rises with each call
+    uint64_t session, sequence; // once it is abandoned
+};
+
 enum fate { FATE_READ = 1, FATE_REFUSED = 2 };
 
 struct commits {
@@ -132,6 +140,8 @@ struct client {
     } hidden;
     uint64_t versions[CLIENT_KEYS]; // of keys, as last reported
     uint64_t writes;
+    struct key_call key_calls[CLIENT_OPERATIONS], abandoned[CLIENT_ABANDONED];
+    uint64_t key_call_count, abandoned_count;
     struct commits commits;
     uint64_t index; // newest index that it was told
     struct watch watches[CLIENT_WATCHES];
@@ -185,6 +195,12 @@ void task_give_up(struct task *task); // stops waiting
 void task_on_taken(void *client, uint8_t space, const char *name, uint32_t length, uint64_t token,
                    uint16_t reason); // engine_taken_fn
 
+// sim_abandoned.c
+// Like engine_start(), with the client as the context. An impatient client gives up an older call.
+void abandoned_start_call(struct client *client, const struct engine_call *call,
+                          engine_done_fn done);
+void abandoned_check_frame(const struct client *client, const void *frame); // that it sends
+
 // sim_kept.c
 struct engine_wishes kept_draw_wishes(struct task *task);
 void kept_check_grant(struct task *task, uint64_t token);
@@ -222,6 +238,7 @@ void commits_do(struct client *client);
 
 // sim_watch.c
 void watch_do(struct client *client); // opens or closes a watch
+void watch_stop_clock(struct client *client, uint64_t until_ns);
 void watch_forget(struct client *client);
 // At the end: watches that were open long enough must have reached the index at healing.
 void watch_check(struct client *client);

@@ -139,6 +139,26 @@ static struct operation *free_operation(struct sim_disk *d) {
     return ~d->used == 0 ? NULL : &d->operations[__builtin_ctzll(~d->used)];
 }
 
+static uint64_t wait_for_slice_ns(struct sim_disk *d) {
+    uint64_t now_ns = d->sim->now_ns;
+    if (d->slice.writes == 0) return 0;
+    if (now_ns >= d->slice.end_ns || d->slice.used == d->slice.writes) {
+        d->slice.end_ns = (max_u64(now_ns, d->slice.end_ns) / d->slice.ns + 1) * d->slice.ns;
+        d->slice.used = 0;
+    }
+    d->slice.used++;
+    return max_u64(now_ns, d->slice.end_ns - d->slice.ns) - now_ns;
+}
+
+// The node's clock may be fast, and its stages may hand over several writes at once.
+static void check_budget(struct sim_disk *d) {
+    uint64_t gap_ns = SECOND_NS * 9 / 10 / d->budget;
+    d->paid_until_ns = max_u64(d->paid_until_ns, d->sim->now_ns) + gap_ns;
+    if (d->paid_until_ns > d->sim->now_ns + 3 * WRITE_BUDGET_BURST * gap_ns)
+        sim_broken(d->sim, "node %u writes its log more often than its budget allows",
+                   d->machine->id);
+}
+
 static bool submit(struct sim_disk *d, const struct operation *wanted) {
     struct operation *o = free_operation(d);
     if (o == NULL) return false;
@@ -150,6 +170,8 @@ static bool submit(struct sim_disk *d, const struct operation *wanted) {
     if (d->sim->now_ns < d->sim->slow_snapshots_ns && o->write &&
         is_snapshot(disk_file(d, o->file)))
         o->due_ns += sim_liveness_hold_snapshot(d->sim, d->machine, sim_draw(d->sim, 300 * SIM_MS));
+    if (o->write && !is_scratch(disk_file(d, o->file))) o->due_ns += wait_for_slice_ns(d);
+    if (o->write && d->budget != 0 && is_log(disk_file(d, o->file))) check_budget(d);
     d->sim->stats.writes += o->write;
     d->appended |= o->write && is_log(disk_file(d, o->file));
     return true;
@@ -368,6 +390,17 @@ void sim_disk_set_slow(struct disk *disk, uint64_t least_ns, uint64_t spread_ns)
     struct sim_disk *d = (struct sim_disk *)disk;
     d->least_ns = least_ns;
     d->spread_ns = spread_ns;
+}
+
+void sim_disk_limit(struct disk *disk, uint32_t writes, uint64_t slice_ns) {
+    struct sim_disk *d = (struct sim_disk *)disk;
+    d->slice.writes = writes;
+    d->slice.ns = slice_ns;
+}
+
+void sim_disk_expect_budget(struct disk *disk, uint32_t rate) {
+    ((struct sim_disk *)disk)->budget = rate;
+    ((struct sim_disk *)disk)->paid_until_ns = 0;
 }
 
 void sim_disk_hold(struct disk *disk, const char *prefix) {

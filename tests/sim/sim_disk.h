@@ -47,6 +47,12 @@ struct sim_disk {
     struct sim_machine *machine;
     uint64_t least_ns, spread_ns;
     uint64_t stalled_ns; // nothing completes until then
+    struct {
+        uint32_t writes, used; // of a slice. 0: no limit
+        uint64_t ns, end_ns;
+    } slice;
+    uint32_t budget; // see sim_disk_expect_budget()
+    uint64_t paid_until_ns;
     bool full;
     uint64_t room;              // for each snapshot file
     bool need_not_fit;          // the snapshot that is being written: see sim_merges.c

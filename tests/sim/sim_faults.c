@@ -125,6 +125,9 @@ const struct sim_fault_kind sim_fault_kinds[SIM_FAULTS] = {
     [SIM_CONVERT] = {"convert", "locks converted", SIM_PER_REQUEST, 30, 600000},
     [SIM_DEAF] = {"deaf", "clients that get no `wanted`", SIM_PER_MACHINE, 40, 1000000},
     [SIM_PROGRAMS] = {"programs", "clients that fence their writes", SIM_PER_MACHINE, 50, 800000},
+    [SIM_UNEQUAL] = {"unequal", "starts with other settings", SIM_PER_MACHINE, 35, 600000},
+    [SIM_STALL_OTHERS] = {"stall-others", "stalls of all disks but the leader's", SIM_PER_TIME, 20,
+                          400},
 };
 
 sim_fault_set sim_fault_bit(const char *name) {
@@ -507,7 +510,20 @@ static bool strike_disks(struct sim *sim, enum sim_fault fault) {
     return sim_lose(sim, machine, fault);
 }
 
+// The leader hears all nodes, but can commit nothing.
+static bool stall_others(struct sim *sim) {
+    const struct sim_machine *leader = sim_leader(sim);
+    if (leader == NULL) return false;
+    uint64_t until_ns = sim->now_ns + sim_draw(sim, 3000 * SIM_MS);
+    sim_trace(sim, "all disks but that of node %u stand still", leader->id);
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        if (&sim->machines[i] != leader)
+            sim_disk_stall(sim->machines[i].disk, until_ns + sim_draw(sim, 500 * SIM_MS));
+    return true;
+}
+
 static bool strike(struct sim *sim, enum sim_fault fault) {
+    if (fault == SIM_STALL_OTHERS) return stall_others(sim);
     if (fault == SIM_READDRESS) return sim_readdress(sim);
     if (fault == SIM_RESTORE) return sim_restore(sim);
     if (fault == SIM_DETOUR) return sim_swap_destinations(sim);

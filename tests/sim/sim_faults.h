@@ -86,6 +86,8 @@ enum sim_fault {
     SIM_CONVERT,
     SIM_DEAF,     // every message that a lock is wanted is lost, also after healing
     SIM_PROGRAMS, // sim_program.h
+    SIM_UNEQUAL,
+    SIM_STALL_OTHERS,
     SIM_FAULTS
 };
 typedef unsigned __int128 sim_fault_set;

@@ -64,6 +64,7 @@ struct sim_machine { // a host with its node
     uint64_t clock_last_ns;
     uint64_t looked_ns;    // time that its consensus stage read before it was paused; 0: none
     uint64_t checked;      // index at which its state was last compared
+    bool unequal;          // it has other settings from the next start on
     uint32_t larger;       // how much larger its lease limit is from the next start on
     uint16_t listed_count; // its [cluster] nodes; 0: it has never started
     uint16_t listed[SIM_MACHINES_MAX];
@@ -112,6 +113,7 @@ struct sim_options {
     uint32_t nodes;                      // 0: drawn from the seed
     uint32_t clients;                    // 0: drawn from the seed
     uint32_t more_keys;                  // than the few that the tables usually have room for
+    uint32_t write_budget;               // the nodes' setting. 0: the seed decides
     bool open;                           // no security. Otherwise the seed decides
     bool bft;                            // the Byzantine mode
     bool extra_liar;                     // one more than it tolerates
@@ -413,6 +415,8 @@ bool sim_machine_runs(const struct sim *sim, const struct sim_machine *machine);
 bool sim_machine_whole(const struct sim_machine *machine);
 
 // sim_check.c
+// Is this number still in the session's window? False also if no node can tell at present.
+bool sim_would_accept(const struct sim *sim, uint64_t session, uint64_t sequence);
 void sim_check_hash(struct sim *sim, struct sim_machine *machine);
 void sim_check_node(struct sim *sim, const struct sim_machine *machine);
 // For each datagram that leaves a node: its promises must be true. Some machines crash right after.

@@ -27,11 +27,6 @@ static uint32_t write_value(struct client *client, char value[WIRE_VALUE_MAX]) {
     return longer;
 }
 
-static void start_call(struct client *client, const struct engine_call *call, engine_done_fn done,
-                       void *context) {
-    (void)engine_start(client->engine, client_clock(client), call, done, context);
-}
-
 static void on_answer(void *context, const struct engine_result *result) {
     struct client *client = context;
     if (result->index > client->index) client->index = result->index;
@@ -59,7 +54,7 @@ static void put_key(struct client *client, uint8_t mode) {
     call.value_length = (uint16_t)write_value(client, value);
     if (sim_draw(sim, 4) == 0) call.lease = some_lease(client);
     if (mode == WIRE_PUT_ANY && sim_draw(sim, 3) == 0) call.token = client->versions[number];
-    start_call(client, &call, on_written, client);
+    abandoned_start_call(client, &call, on_written);
 }
 
 static void delete (struct client *client) {
@@ -68,7 +63,7 @@ static void delete (struct client *client) {
     struct engine_call call = {.op = WIRE_OP_DELETE, .name = name};
     call.name_length = (uint8_t)name_key(number, name);
     if (sim_draw(client->sim, 2) == 0) call.token = client->versions[number];
-    start_call(client, &call, on_answer, client);
+    abandoned_start_call(client, &call, on_answer);
 }
 
 static void add_to_key(struct client *client) {
@@ -79,14 +74,14 @@ static void add_to_key(struct client *client) {
                                .name_length = 5,
                                .amount = (uint64_t)addends[sim_draw(sim, 6)]};
     if (call.addend == 1000000) call.op = WIRE_OP_RAISE; // `least` is at the same place
-    start_call(client, &call, on_answer, client);
+    abandoned_start_call(client, &call, on_answer);
 }
 
 static void get_key(struct client *client) {
     char name[WIRE_NAME_MAX + 1];
     struct engine_call call = {.op = WIRE_OP_GET, .mode = WIRE_SPACE_KEY, .name = name};
     call.name_length = (uint8_t)name_key((uint32_t)sim_draw(client->sim, CLIENT_KEYS), name);
-    start_call(client, &call, on_answer, client);
+    abandoned_start_call(client, &call, on_answer);
 }
 
 static void range(struct client *client) {
@@ -99,7 +94,7 @@ static void range(struct client *client) {
                                .name = prefix,
                                .name_length = (uint8_t)strlen(prefix)};
     if (sim_draw(sim, 3) == 0) call.value = "key/2", call.value_length = 5;
-    start_call(client, &call, on_answer, client);
+    abandoned_start_call(client, &call, on_answer);
 }
 
 // A work queue: the client that deletes the first item gets it.
@@ -112,7 +107,7 @@ static void on_jobs(void *context, const struct engine_result *result) {
     struct engine_call call = {.op = WIRE_OP_DELETE,
                                .name = (const char *)result->value + sizeof key,
                                .name_length = key.name_length};
-    start_call(client, &call, on_answer, client);
+    abandoned_start_call(client, &call, on_answer);
 }
 
 static void work(struct client *client) {
@@ -123,12 +118,12 @@ static void work(struct client *client) {
         call.mode = WIRE_PUT_SEQUENTIAL;
         call.value = value;
         call.value_length = (uint16_t)write_value(client, value);
-        start_call(client, &call, on_answer, client);
+        abandoned_start_call(client, &call, on_answer);
         return;
     }
     call.op = WIRE_OP_RANGE;
     call.count = 1;
-    start_call(client, &call, on_jobs, client);
+    abandoned_start_call(client, &call, on_jobs);
 }
 
 void keys_do(struct client *client) {
@@ -176,7 +171,7 @@ void keys_decide(struct client *client) {
     } else {
         call.value_length = (uint16_t)write_value(client, value);
     }
-    start_call(client, &call, on_answer, client);
+    abandoned_start_call(client, &call, on_answer);
 }
 
 // ---------------------------------------------------------------- transactions
@@ -275,5 +270,5 @@ void keys_transact(struct client *client) {
     memcpy(txn.bytes, &txn.head, sizeof txn.head);
     struct engine_call call = {
         .op = WIRE_OP_TXN, .value = txn.bytes, .value_length = (uint16_t)txn.length};
-    start_call(client, &call, on_answer, client);
+    abandoned_start_call(client, &call, on_answer);
 }

@@ -196,8 +196,8 @@ static void transmit(struct sim_net *net, uint64_t from, uint64_t to, const void
     if (length >= sizeof(struct wire_frame))
         memcpy(&sum, (const uint8_t *)bytes + offsetof(struct wire_frame, tag), sizeof sum);
     sim_fold(sim, sum ^ from, sim->now_ns ^ to);
-    if (target == NULL || source == NULL) return;
     if (sim->seal == NULL && !sim_net_passes(net, from, to, bytes, length)) return;
+    if (target == NULL || source == NULL) return;
     if (to == net->detour.sender && is_disguised(&net->detour, bytes, length))
         from = swapped(&net->detour, from);
     if (sim->bft != NULL && (from = sim_heard_as(sim, from, number_of(net, target))) == 0) return;

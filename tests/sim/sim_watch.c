@@ -91,6 +91,16 @@ void watch_do(struct client *client) {
               (unsigned long)look.from);
 }
 
+// A watch that has not started yet cannot know how long ago it was opened.
+void watch_stop_clock(struct client *client, uint64_t until_ns) {
+    for (uint32_t i = 0; i < CLIENT_WATCHES; i++) {
+        if (!client->watches[i].open) continue;
+        struct history_watch *seen =
+            &client->sim->recorder.history->watches[client->watches[i].number];
+        if (seen->from == 0) seen->opened_ns = until_ns;
+    }
+}
+
 void watch_forget(struct client *client) {
     memset(client->watches, 0, sizeof client->watches);
 }

@@ -452,7 +452,7 @@ static void work(struct worker *worker) {
     struct sim *sim = worker_sim(worker);
     bool writes = worker->mode == WIRE_MODE_EXCLUSIVE, has_worked = worker->has_worked;
     if (worker->awaited != NULL && sim_draw(sim, 2) == 0)
-        engine_give_up_transfer(worker_engine(worker), worker->awaited);
+        engine_give_up_call(worker_engine(worker), worker->awaited);
     errand_leave(worker);
     worker_pause(worker);
     worker->has_worked = true;

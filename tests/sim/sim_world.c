@@ -98,9 +98,32 @@ static struct node_options draw_options(struct sim *sim, struct sim_machine *mac
     };
 }
 
+// An operator may raise the size of a log node by node, but never lower it.
+static void make_unequal(const struct sim_machine *machine, struct node_options *options) {
+    options->log_entries = 8192;
+    options->log_bytes = 1u << 19;
+    options->window_entries = machine->id % 2 == 0 ? 32 : 1024;
+    options->heartbeat_ns = (10 + machine->id % 3 * 10) * SIM_MS;
+}
+
+// Some lives have a budget of writes, and some a disk whose limit the nodes can find.
+static void draw_write_budget(struct sim *sim, struct sim_machine *machine,
+                              struct node_options *options) {
+    static const uint32_t settings[11] = {[5] = 300, [6] = 1500, [7] = WRITE_BUDGET_OFF};
+    uint64_t choice = sim->options.script == NULL ? sim->options.seed % 11 : 0;
+    uint32_t setting =
+        sim->options.write_budget != 0 ? sim->options.write_budget : settings[choice];
+    options->write_budget = setting;
+    sim_disk_expect_budget(machine->disk, setting >= WRITE_BUDGET_MIN ? setting : 0);
+    if (choice == 8) sim_disk_limit(machine->disk, 8, 20 * SIM_MS);
+}
+
 void sim_boot(struct sim *sim, struct sim_machine *machine) {
     machine->sim = sim;
     struct node_options options = draw_options(sim, machine);
+    if (sim->bft == NULL && sim_strikes(sim, SIM_UNEQUAL)) machine->unequal = true;
+    if (machine->unequal) make_unequal(machine, &options);
+    draw_write_budget(sim, machine, &options);
     sim_configure(sim, machine, &options);
     if (sim->bft != NULL) sim_bft_configure(machine, &options);
     if (sim->seal != NULL) sim_seal_configure(machine, &options);

@@ -260,6 +260,7 @@ static void live(uint64_t ms, const struct step *steps) {
 }
 
 #define LIVE(ms, ...) live(ms, (const struct step[]){__VA_ARGS__, {NULL}})
+#define NEWEST        FEATURE_LEVEL_NEWEST
 
 // ---------------------------------------------------------------- full disks
 
@@ -328,44 +329,44 @@ static bool stop_node(uint64_t id) {
 
 // Five checkpoints take more than the whole log.
 static void full_disks_stop_only_growth(void **state) {
-    LIVE(3000, {reach_level, 13}, {grant, 10000}, {fill_disks, ALL}, {grow_until_full},
+    LIVE(3000, {reach_level, NEWEST}, {grant, 10000}, {fill_disks, ALL}, {grow_until_full},
          {write_until_checkpoint, 6}, {get, 1}, {renew}, {delete_key, 1}, {free_disks, ALL},
          {reach_limit, 0}, {put, 900}, {put, 901}, {put, 902}, {view_is, 1});
     assert_int_equal(sim->stats.no_space, 0);
 }
 
 static void one_full_disk_sets_no_limit(void **state) {
-    LIVE(1000, {reach_level, 13}, {claim_no_room, 0}, {limit_stays, 0}, {view_is, 1});
+    LIVE(1000, {reach_level, NEWEST}, {claim_no_room, 0}, {limit_stays, 0}, {view_is, 1});
 }
 
 static void two_full_disks_set_one(void **state) {
-    LIVE(1500, {reach_level, 13}, {fill_disks, NODE(1) | NODE(3)}, {reach_limit, ROOM_KIB + 3},
+    LIVE(1500, {reach_level, NEWEST}, {fill_disks, NODE(1) | NODE(3)}, {reach_limit, ROOM_KIB + 3},
          {limit_stays, ROOM_KIB + 3}, {free_disks, NODE(3)}, {reach_limit, 0}, {view_is, 1});
 }
 
 static void so_does_one_while_a_node_is_down(void **state) {
-    LIVE(1000, {reach_level, 13}, {pass_ms, 50}, {fill_disks, NODE(1)}, {stop_node, 4},
+    LIVE(1000, {reach_level, NEWEST}, {pass_ms, 50}, {fill_disks, NODE(1)}, {stop_node, 4},
          {reach_limit, ROOM_KIB + 1});
 }
 
 // Only the primary hears of two full disks, and then of a lower limit than the others do.
 static void a_liar_with_two_rooms_costs_no_turn(void **state) {
-    LIVE(2000, {reach_level, 13}, {pass_ms, 50}, {claim_no_room, NODE(1) | NODE(3)},
+    LIVE(2000, {reach_level, NEWEST}, {pass_ms, 50}, {claim_no_room, NODE(1) | NODE(3)},
          {fill_disks, NODE(1)}, {limit_stays, 0}, {fill_disks, NODE(3)},
          {reach_limit, ROOM_KIB + 3}, {limit_stays, ROOM_KIB + 3}, {view_is, 1});
 }
 
 static void a_primary_cannot_impose_a_limit(void **state) {
-    LIVE(1000, {reach_level, 13}, {forge_limit, 1}, {limit_stays, 0}, {view_is, 2});
+    LIVE(1000, {reach_level, NEWEST}, {forge_limit, 1}, {limit_stays, 0}, {view_is, 2});
 }
 
 static void a_primary_cannot_lift_a_limit(void **state) {
-    LIVE(1500, {reach_level, 13}, {fill_disks, NODE(1) | NODE(3)}, {reach_limit, ROOM_KIB + 3},
+    LIVE(1500, {reach_level, NEWEST}, {fill_disks, NODE(1) | NODE(3)}, {reach_limit, ROOM_KIB + 3},
          {pass_ms, 300}, {forge_limit, 0}, {limit_stays, ROOM_KIB + 3}, {view_is, 2});
 }
 
 static void a_primary_that_withholds_a_limit_is_replaced(void **state) {
-    LIVE(1000, {reach_level, 13}, {pass_ms, 50}, {keep_rooms_from, NODE(2)},
+    LIVE(1000, {reach_level, NEWEST}, {pass_ms, 50}, {keep_rooms_from, NODE(2)},
          {fill_disks, NODE(1) | NODE(3)}, {reach_limit, ROOM_KIB + 3}, {view_is, 2});
 }
 
@@ -417,12 +418,12 @@ static bool pause_grows_with_state(uint64_t unused) {
 }
 
 static void a_backup_does_not_wait_after_a_regular_checkpoint(void **state) {
-    LIVE(1000, {reach_level, 13}, {write_until_checkpoint, 1}, {put, 1}, {begin_backup, 100},
+    LIVE(1000, {reach_level, NEWEST}, {write_until_checkpoint, 1}, {put, 1}, {begin_backup, 100},
          {pause_grows_with_state}, {view_is, 1});
 }
 
 static void the_next_backup_waits_and_costs_no_turn(void **state) {
-    LIVE(1500, {reach_level, 13}, {put, 1}, {begin_backup, 100}, {put, 2}, {begin_backup, 1100},
+    LIVE(1500, {reach_level, NEWEST}, {put, 1}, {begin_backup, 100}, {put, 2}, {begin_backup, 1100},
          {view_is, 1});
 }
 
@@ -432,7 +433,7 @@ static void a_backup_works_beside_older_nodes(void **state) {
 }
 
 static void a_primary_cannot_force_checkpoints(void **state) {
-    LIVE(1000, {reach_level, 13}, {force_checkpoints, 500}, {view_is, 2});
+    LIVE(1000, {reach_level, NEWEST}, {force_checkpoints, 500}, {view_is, 2});
 }
 
 static void nor_can_it_beside_older_nodes(void **state) {
@@ -445,7 +446,7 @@ static bool is_read(uint64_t id) {
 
 // It waits for the pause, and for the tick after that.
 static void a_reader_cannot_hold_a_backup_up(void **state) {
-    LIVE(3000, {reach_level, 13}, {write_until_checkpoint, 1}, {read_for_ever, 4}, {is_read, 1},
+    LIVE(3000, {reach_level, NEWEST}, {write_until_checkpoint, 1}, {read_for_ever, 4}, {is_read, 1},
          {is_read, 2}, {is_read, 3}, {put, 1}, {begin_backup, 1400});
 }
 
@@ -481,7 +482,7 @@ static bool reach_larger_tables(uint64_t id) {
 
 // With the vote of node 1, the two other backups would follow, and then stop.
 static void tables_grow_only_after_the_last_restart(void **state) {
-    LIVE(4000, {reach_level, 13}, {pass_ms, 50}, {enlarge, 1}, {pass_ms, 50}, {view_is, 2},
+    LIVE(4000, {reach_level, NEWEST}, {pass_ms, 50}, {enlarge, 1}, {pass_ms, 50}, {view_is, 2},
          {forge_limits_of, 1}, {pass_ms, 300}, {view_is, 3}, {put, 1}, {enlarge, 2}, {enlarge, 3},
          {enlarge, 4}, {reach_larger_tables, 1});
 }

@@ -31,5 +31,5 @@ use_cluster() {
 }
 python3 -m venv --clear build/venv
 build/venv/bin/pip install --quiet .
-tests/own_network.sh bash -c ". tests/systems/lib.sh; $(declare -f run_commands use_cluster); use_cluster"
+tests/harness/own_network.sh bash -c ". tests/systems/lib.sh; $(declare -f run_commands use_cluster); use_cluster"
 say "passed"

@@ -22,6 +22,7 @@ found=$(jq -r --arg trace "$TRACE" 'unique_by(.file)[] | select(.file | test("^.
         | (.command | sub(" -MD .*"; "")) + " \($trace) \(.file)"' compile_commands.json | sh -e |
     awk -v rules="$rules" -v harmless="^($HARMLESS)\$" '
         $0 ~ rules { applied = 1 }
-        /^;; Function/ { if (applied && $3 !~ harmless) print $3; applied = 0 }')
+        /^;; Function/ { if (applied && $3 !~ harmless) print $3; applied = 0; functions++ }
+        END { exit !functions }')
 [ -z "$found" ] || die "gcc 14 evaluates both sides of a ?: in these functions, so use an if statement: $found"
 say "passed"

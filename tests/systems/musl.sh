@@ -33,7 +33,7 @@ suites=(live call recipes follower handles fork threads program stack)
 sources=("${suites[@]/#/tests/unit/client/test_}")
 link unit_library -Itests/unit tests/unit/{suite,client/live}.c "${sources[@]/%/.c}" "$library/libconclave.a" -lcmocka
 for suite in "${suites[@]}"; do
-    TEST_SKIP='*openssl*' timeout 480 tests/own_network.sh build-musl/unit_library "client_$suite" build/client/conclave
+    TEST_SKIP='*openssl*' timeout 480 tests/harness/own_network.sh build-musl/unit_library "client_$suite" build/client/conclave
 done
 
 headline "the first example, static and dynamic"

@@ -65,7 +65,10 @@ class Table(unittest.TestCase):
         self.assertCountEqual(cards.split(), [driver.name for driver in TABLE])
 
     def test_installed_drivers_agree(self):
-        for driver in filter(lambda driver: library(driver.name), TABLE):
+        installed = [driver for driver in TABLE if library(driver.name)]
+        if not installed:
+            self.skipTest("DPDK has no driver for a card here")
+        for driver in installed:
             with self.subTest(driver=driver.name):
                 binary = library(driver.name).read_bytes()
                 parts = [json.loads(text) for text in re.findall(b"PMD_INFO_STRING=([^\0]*)", binary)]

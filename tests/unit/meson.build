@@ -14,12 +14,8 @@ subdir('daemon')
 subdir('monitor')
 subdir('client')
 subdir('qualify')
-subdir('scripts')
 if gateway
   subdir('mirror')
   subdir('register')
   subdir('resp')
-endif
-if is_variable('conclave_bench')
-  subdir('bench')
 endif

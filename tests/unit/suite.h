@@ -5,7 +5,7 @@
 //   TEST_CASE='completion_*' unit_raft raft_append  runs only the functions whose names end like that
 //   TEST_SKIP='completion_*' unit_raft raft_append  runs all others
 //
-// A process runs one suite, so suites can't disturb each other.
+// A process runs one suite, so suites can't disturb each other. It fails if no test case has run.
 #ifndef TESTS_SUITE_H
 #define TESTS_SUITE_H
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The requests of level 13 are refused before the log until the level has risen. After that, `snapshot save` of the
+# The requests of levels 13 and 14 are refused before the log until the level has risen. After that, `snapshot save` of the
 # released commit still works, and its backup has everything. A node of that commit still refuses the data.
 #
 #   tests/upgrade/backup.sh BUILD raft|bft
@@ -45,11 +45,14 @@ say "the released command saves what only the new level has"
 expect 0 brancher patient
 conclave put taken "$(seq -s, 1000)" > /dev/null
 results=$(brancher begin taken)
+conclave put pinned "$(seq -s, 1000)" > /dev/null
+pinned=$(brancher pin pinned)
 expect 0 old_conclave snapshot save "$backup"
 [ "$2" = bft ] || counter_above 1 node.snapshot_deltas 1 || die "the snapshot has too few parts"
 [ "$(conclave snapshot inspect "$backup" -w json | jq '.groups[0].level')" = "$level" ] || die "the level is lost"
 restore new
 expect 0 brancher finish taken "$results"
+expect 0 brancher unpin pinned "$pinned"
 [ "$(conclave get taken) $(conclave get early)" = '42 1' ] || die "the restored cluster has other keys"
 [ "$(conclave lease list -w json | jq '.leases | length')" = 1 ] || die "the patient lease is lost"
 expect 0 old_conclave snapshot save "$backup.later" # the new leader has noted an outage
@@ -58,7 +61,8 @@ if [ "$2" = bft ]; then cluster_test_end && exit; fi
 say "a node of the released commit refuses the new snapshot"
 cluster_stop 1
 old_start 1
-eventually "the node to blame its release" grep -q 'this release is too old' "$CLUSTER_DIR/node1.log"
+logs 1 'this release is too old'
+cluster_discard 1
 
 say "the released command restores its own backup, at its own level"
 restore old

@@ -9,7 +9,8 @@ released_build "$1" client/libconclave.so.0.1.0
 NEW=$(cd "$1" && pwd)
 source=$OLD.source
 programs=$(mktemp -d "$NEW/clients.XXXXXX")
-trap 'rm -rf "$programs"' EXIT
+remove_programs() { rm -rf "$programs"; }
+at_exit remove_programs
 
 # The transcripts start their cluster with `conclave dev`. This script makes that the new one, and uses the old
 # program for everything else.

@@ -17,7 +17,6 @@ try_all() {
     ! conclave lease grant 48h > /dev/null 2>&1 || working=$((working + 1))
     echo $working
 }
-is_gone() { ! conclave get "$1" > /dev/null 2>&1; }
 
 old_start 1 2 3
 a_leader > /dev/null
@@ -33,7 +32,7 @@ eventually "the new feature level" level_has_risen
 cluster_stop 2
 [ "$(try_all)" = 4 ] || die "something new does not work at the new level"
 conclave put lasting value --ttl 1h > /dev/null
-eventually "the end of a key" is_gone brief
+eventually "the end of a key" ends_with 10 '' conclave get brief
 takes_snapshots "$(a_leader)"
 cluster_start 2
 wait_caught_up 2

@@ -4,7 +4,6 @@
 #
 #   tests/upgrade/gateways.sh BUILD
 . "$(dirname "$0")/lib.sh"
-. tests/cluster/lib_gateways.sh
 needs_gateways "$1"
 umask 077
 upgrade_prepare "$1" gateway/program/conclave-gateway
@@ -17,7 +16,7 @@ make_files() {
     sed -i '/^\[security\]/a gateways = gateway' keys/node-*/node.ini
     openssl req -x509 -newkey ed25519 -nodes -subj /CN=gateway -addext subjectAltName=IP:127.0.0.1,IP:127.0.0.2 \
         -keyout listener.key -out listener.crt 2> /dev/null
-    sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' keys/authority/authority.pem > clients.crt
+    certificate keys > clients.crt
     for name in gateway app; do old_conclave credentials new $name --authority keys/authority > /dev/null; done
     for number in 1 2; do
         mkdir mirror$number
@@ -27,16 +26,11 @@ make_files() {
             "[tls]\ncertificate = listener.crt\nkey = listener.key\nclient_authority = clients.crt" > gateway$number.ini
     done
 }
-start_gateway() { # NUMBER BUILD
-    : > "gateway$1.log"
-    "$2/gateway/program/conclave-gateway" --config "gateway$1.ini" 2> "gateway$1.log" &
-    GATEWAYS[$1]=$!
-    eventually "gateway $1" grep -q 'ready for Redis' "gateway$1.log"
-}
+start_gateway() { BIN=$2 gateway_start "$1" --config "gateway$1.ini"; } # NUMBER BUILD
 replace_gateways() { # BUILD
     local number
     for number in 1 2; do
-        kill -TERM "${GATEWAYS[number]}" && wait "${GATEWAYS[number]}" || die "gateway $number has ended with status $?"
+        gateway_stop $number
         start_gateway $number "$1"
         load_goes_on
     done
@@ -47,7 +41,7 @@ replace_nodes() { # old|new
 }
 
 redis() { redis-cli -h "127.0.0.$1" --tls --cacert listener.crt --cert app.pem --key app.pem "${@:2}" 2>&1; } # GATEWAY WORD...
-write_etcd() { command etcdctl "${ETCD[@]}" put "load/etcd/$1" x 2>&1; }
+write_etcd() { etcdctl "${ETCD[@]}" put "load/etcd/$1" x 2>&1; }
 write_redis() { redis $((1 + $1 % 2)) SET "load/redis/$1" x; }
 # The file PROTOCOL gets the name of each key whose write was acknowledged.
 keep_writing() { # PROTOCOL
@@ -64,16 +58,7 @@ load_goes_on() {
     for file in etcd redis watched; do eventually "lines in $file" has_more_lines $file $(($(wc -l < $file) + 3)); done
 }
 lacks_none() { [ -z "$(comm -23 <(sort "$1") <(sort -u "$2"))" ]; } # EXPECTED FOUND
-clean_up() {
-    local status=$?
-    set +e
-    kill -KILL "${CLIENTS[@]}" 2> /dev/null
-    (exit $status) # for gateways_clean
-    gateways_clean
-}
 
-CLIENTS=()
-trap clean_up EXIT
 make_files
 old_start 1 2 3
 cluster_wait_leader
@@ -81,12 +66,12 @@ printf '%s\n' 'role set mirror read:' 'identity set gateway mirror' 'role set ap
     old_conclave shell --stop-on-error > /dev/null
 for number in 1 2; do start_gateway $number "$OLD"; done
 touch etcd redis
-first=$(etcdctl "${ETCD[@]}" put first x -w json | jq .header.revision)
-for protocol in etcd redis; do keep_writing $protocol & CLIENTS+=($!); done
+first=$(patient_etcdctl "${ETCD[@]}" put first x -w json | jq .header.revision)
+for protocol in etcd redis; do keep_writing $protocol & BACKGROUND+=($!); done
 start_in_net env etcdctl "${ETCD[@]}" watch --prefix load/ --rev "$first" > watched
-CLIENTS+=($!)
+BACKGROUND+=($!)
 start_in_net env etcdctl "${ETCD[@]}" lock held > holder
-CLIENTS+=($!)
+BACKGROUND+=($!)
 eventually "the lock" [ -s holder ]
 [ "$(redis 1 SET held me NX PX 3600000)" = OK ] || die "Redis' lock is not free"
 load_goes_on
@@ -110,9 +95,9 @@ load_goes_on
 replace_gateways "$NEW"
 
 touch enough
-wait "${CLIENTS[@]:0:2}"
+wait "${BACKGROUND[@]:0:2}"
 for number in 1 2; do
-    etcdctl --endpoints https://127.0.0.$number:2379 "${ETCD[@]:2}" get --prefix load/ --keys-only > stored
+    patient_etcdctl --endpoints https://127.0.0.$number:2379 "${ETCD[@]:2}" get --prefix load/ --keys-only > stored
     lacks_none etcd stored || die "gateway $number lacks keys of etcd"
     redis $number KEYS 'load/*' > stored
     lacks_none redis stored || die "gateway $number lacks keys of Redis"
@@ -120,9 +105,9 @@ for number in 1 2; do
 done
 for protocol in etcd redis; do eventually "an event for each write of $protocol" lacks_none $protocol watched; done
 grep '^load/' watched | sort | uniq -d | (! grep .) || die "the watch has repeated these events"
-[ "$(etcdctl "${ETCD[@]}" get --prefix held/ --keys-only | grep .)" = "$(head -n 1 holder)" ] || die "etcd's lock is lost"
+[ "$(patient_etcdctl "${ETCD[@]}" get --prefix held/ --keys-only | grep .)" = "$(head -n 1 holder)" ] || die "etcd's lock is lost"
 say "acknowledged writes: $(wc -l < etcd) of etcd, $(wc -l < redis) of Redis"
-kill "${CLIENTS[@]:2}"
+kill "${BACKGROUND[@]:2}"
 gateways_stop
 states_equal
 cluster_test_end

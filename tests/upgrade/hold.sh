@@ -33,8 +33,8 @@ confirm_is_refused() { # REASON
 
 old_start 1 2 3
 cluster_wait_leader
-witness_start "$OLD" a
-witness_start "$NEW" b
+witnesses_add "$OLD" a
+witnesses_add "$NEW" b
 holder_start "$OLD" "{a}idle"
 holder_start "$NEW" "{b}idle"
 
@@ -73,7 +73,7 @@ replace_node 1 old
 eventually "the old release on all nodes" nodes_show ".version == \"0.1.0\" and .level == $HELD"
 many_operations "$OLD" back
 compare_states
-! grep -E ' (error|warning) .*(damage|copied|restored|moved)' "$CLUSTER_DIR"/node*.log || die "a node has distrusted its files"
+lacks -E ' (error|warning) .*(damage|copied|restored|moved)' "$CLUSTER_DIR"/node*.log || die "a node has distrusted its files"
 
 say "all nodes are upgraded again, and only a follower holds the level"
 rm "$(data_dir 1)/hold-level" "$(data_dir 2)/hold-level"

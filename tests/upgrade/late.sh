@@ -14,8 +14,7 @@ cluster_wait_leader
 # The old shell opens a connection for each line, and would often wait for the stopped node first.
 CONCLAVE_ENDPOINTS=$(endpoint 1),$(endpoint 2) put_many 4000 300
 old_start 3
-has_snapshot() { [ "$(counter 3 node.snapshots_received)" -gt 0 ]; }
-eventually "a snapshot for the old node" has_snapshot
+eventually "a snapshot for the old node" counter_above 3 node.snapshots_received 0
 many_operations "$NEW" after
 states_equal
 cluster_test_end

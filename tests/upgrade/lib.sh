@@ -2,40 +2,7 @@
 # repository's history, together with those of this source tree.
 # shellcheck shell=bash disable=SC2034 # cluster_config reads these variables
 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=512KiB
-. "$(dirname "${BASH_SOURCE[0]}")/../cluster/lib.sh"
-
-# Data directories, nodes and clients of these commits must always work with the current ones. Each has its
-# feature level. UPGRADE_FROM chooses one.
-declare -A RELEASES=([d195fb6e975a]=0 [abd53bb4f37a]=6 [7792acd1ad66]=7 [e8ad88e97fcb]=8 [48722f681788]=9 [9543c37f7139]=10
-    [e7adfa01f569]=11 [3b3b8ba8c194]=12 [1d3f1e13cb68]=12)
-RELEASED=${UPGRADE_FROM:-1d3f1e13cb68}
-
-needs_released_commit() {
-    git cat-file -e "$RELEASED^{commit}" 2> /dev/null || skip "this repository does not contain commit $RELEASED"
-}
-
-# Sets OLD to the build directory of the released commit. Builds its two programs and these targets, without
-# optimization, unless an earlier test has done that.
-released_build() { # BUILD [TARGET...]
-    local home
-    home=$(cd "$1" && pwd)/released
-    OLD=$home/$RELEASED
-    needs_released_commit
-    mkdir -p "$home"
-    (
-        flock 9
-        if [ ! -e "$OLD/build.ninja" ]; then
-            rm -rf "$OLD.source" "$OLD"
-            mkdir "$OLD.source"
-            git archive "$RELEASED" | tar x -C "$OLD.source"
-            meson setup "$OLD" "$OLD.source" -Dpeers=disabled -Dbench=false -Doptimization=0 -Ddebug=false || exit
-        fi
-        ninja -C "$OLD" -j "$(nproc)" dataplane/conclaved client/conclave "${@:2}"
-    ) 9> "$OLD.lock" >> "$OLD.log" 2>&1 || {
-        tail -n 20 "$OLD.log" >&2
-        die "commit $RELEASED could not be built: see $OLD.log"
-    }
-}
+. "$(dirname "${BASH_SOURCE[0]}")/../harness/lib.sh"
 
 upgrade_prepare() { # BUILD [TARGET...]
     released_build "$@"
@@ -52,7 +19,7 @@ replace_node() { # NODE old|new: restarts it with the other release
 
 data_dir() { sed -n 's/^data_dir = //p' "$(cluster_config_file "$1")" | tr -d '"'; } # NODE
 nodes_show() { # JQ-CONDITION, for every node and group
-    conclave upgrade status --timeout 1s -w json | jq -e "all(.nodes[]; $1)" > /dev/null
+    conclave upgrade status --timeout 1s -w json | json_is ".nodes[] | $1"
 }
 # The feature level that each node reports. Nodes of level 0 don't report it.
 levels() { conclave status -w json | jq -c '[.nodes[] | .level // 0]'; }
@@ -67,7 +34,11 @@ put_many() {
 writes_until_snapshots() { counter_above "$1" node.snapshots 1 || { put_many 300 100 && false; }; }
 takes_snapshots() { eventually "two snapshots of node $1" writes_until_snapshots "$1"; } # NODE
 
-level_has_risen() { conclave status -w json | jq -e "all(.nodes[]; (.level // 0) > ${RELEASES[$RELEASED]})" > /dev/null; }
+level_has_risen() { has_level $((${RELEASES[$RELEASED]} + 1)); }
+wait_for_newest_level() { # the last release may have it already
+    [ "${RELEASES[$RELEASED]}" = "$(jq -s 'map(.level) | max' tests/formats/*/origin.json)" ] ||
+        eventually "the new feature level" level_has_risen
+}
 
 # Runs every kind of command that changes the state.
 many_operations() { # BUILD-OF-CLIENT WORD, which is part of all names
@@ -79,14 +50,16 @@ many_operations() { # BUILD-OF-CLIENT WORD, which is part of all names
     }
 }
 # Runs clients whose datagrams are lost or late, so that requests are repeated and arrive out of order.
-lossy_clients() { # BUILD-OF-CLIENT
-    # The exit status is ignored: it also requires a grant of each kind, which can take longer on a busy machine.
+lossy_clients() { eventually "a grant to clients that lose datagrams" lossy_clients_get_grants "$1"; } # BUILD-OF-CLIENT
+lossy_clients_get_grants() {
+    # The exit status requires a grant of each kind, which can take longer on a busy machine.
     in_net "$1/tests/cluster/exclusion" "$ENDPOINTS" 2 > "$CLUSTER_DIR/exclusion.log" 2>&1 || true
     grep -qE ' 0 (conflicts|met whom they should not)' "$CLUSTER_DIR/exclusion.log" ||
         die "clients that lose datagrams do not exclude each other: $(tail -n 5 "$CLUSTER_DIR/exclusion.log")"
+    grep -qE '^grants:[^;]* [1-9]' "$CLUSTER_DIR/exclusion.log"
 }
 # Starts a client that holds a lock, writes and watches under {NAME} until witnesses_stop (witness.c).
-witness_start() { # BUILD-OF-CLIENT NAME
+witnesses_add() { # BUILD-OF-CLIENT NAME
     start_in_net "$1/tests/cluster/witness" "$ENDPOINTS" "{$2}" > "$CLUSTER_DIR/$2.sums" 2> "$CLUSTER_DIR/witness-$2.log"
     LEDGER+=" $!"
     eventually "the witness of {$2}" [ -s "$CLUSTER_DIR/$2.sums" ]
@@ -109,7 +82,7 @@ holder_start() { # BUILD-OF-CLIENT LOCK [TTL-IN-SECONDS]
     eventually "the lock $2" grep -qs '^[0-9]' "$CLUSTER_DIR/holder-$2.log"
 }
 holder_stop() { # LOCK: it must still have its first token
-    grep -qw "^$(holder_token "$1")" "$CLUSTER_DIR/holder-$1.log" && kill "${HOLDERS[$1]}" && wait "${HOLDERS[$1]}" ||
+    lock_is_held "$1" && grep -qw "^$(holder_token "$1")" "$CLUSTER_DIR/holder-$1.log" && kill "${HOLDERS[$1]}" && wait "${HOLDERS[$1]}" ||
         die "the holder of $1 has lost its lease: $(cat "$CLUSTER_DIR/holder-$1.log")"
 }
 holder_has_renewed() { # LOCK TIME: after this value of $SECONDS

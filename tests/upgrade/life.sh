@@ -27,16 +27,16 @@ configure() { # NODE...
     done
 }
 members_work() { # COUNT
-    conclave member list -w json 2> /dev/null | jq -e --argjson count $(($1 * CLUSTER_GROUPS)) \
-        '.members | length == $count and all(.role == "voter" and .state != "silent" and .state != "catches_up")' > /dev/null
+    conclave member list -w json 2> /dev/null | json_is \
+        '.members | length == $count and all(.role == "voter" and .state != "silent" and .state != "catches_up")' --argjson count $(($1 * CLUSTER_GROUPS))
 }
-term() { conclave status -w json 2> /dev/null | jq '[.nodes[].term // 0] | max'; }
+term() { conclave status -w json 2> /dev/null | jq '[.nodes[].term | numbers] | max | numbers' | grep . || die "no node tells its term"; }
 follows() { conclave status -e "$(address "$1")" --require-leader > /dev/null 2>&1; }
 
 configure 1 2 3
 old_start 1 2 3
 cluster_wait_leader
-for prefix in a b; do witness_start "$NEW" $prefix; done # one for each group
+for prefix in a b; do witnesses_add "$NEW" $prefix; done # one for each group
 
 say "upgrading"
 for node in 1 2 3; do

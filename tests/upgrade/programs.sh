@@ -8,30 +8,40 @@ build=$(cd "$1" && pwd)
 cd "$(dirname "$0")/../.." || exit 1
 old=$build/released/$RELEASED.library
 suites=(live call recipes follower handles fork threads program large kept)
-# These expect faults: that conclave_lock_held() waits for another thread's callback, and that a watch cannot read a
-# large value that has just been replaced.
-declare -A outdated=([program]=a_call_waits_for_a_running_callback
-    [large]=several_large_values_of_one_revision_stay_in_order)
+declare -A outdated=()
+if [ "$RELEASED" = 1d3f1e13cb68 ]; then
+    # These expect faults: that conclave_lock_held() waits for another thread's callback, and that a watch cannot read a
+    # large value that has just been replaced.
+    outdated=([program]=a_call_waits_for_a_running_callback [large]=several_large_values_of_one_revision_stay_in_order)
+else
+    suites+=(stack grants queue keys agent)
+fi
 
-# abidiff needs the debug information that released_build leaves out.
+# abidiff needs the debug information that the other builds leave out.
+build_library() { # SOURCE BUILD
+    { [ -e "$2/build.ninja" ] || meson setup "$2" "$1" -Dserver=disabled -Dbench=false -Doptimization=0; } &&
+        meson compile -C "$2" conclave:shared_library
+}
 build_released_library() {
     needs_released_commit
     mkdir -p "$old/source"
     (
         flock 9
-        [ -e "$old/build/build.ninja" ] || {
-            git archive "$RELEASED" | tar x -C "$old/source" &&
-                meson setup "$old/build" "$old/source" -Dserver=disabled -Dbench=false -Doptimization=0
-        } && meson compile -C "$old/build" conclave:shared_library
+        [ -e "$old/build/build.ninja" ] || git archive "$RELEASED" | tar x -C "$old/source" || exit
+        build_library "$old/source" "$old/build"
     ) 9> "$old/lock" >> "$old/log" 2>&1 || die "the library of $RELEASED could not be built: see $old/log"
 }
 
 case_abi() {
     command -v abidiff > /dev/null || skip "abidiff is not installed (apt-get install abigail-tools)"
-    [[ $(readelf -S "$build/client/libconclave.so") == *.debug_info* ]] || skip "this build has no debug information"
+    local new=$build/released/present.library library
+    build_library . "$new" > "$new.log" 2>&1 || die "this library could not be built: see $new.log"
+    for library in {"$old/build","$new"}/client/libconclave.so; do
+        [[ $(readelf -S "$library") == *.debug_info* ]] || die "$library has no debug information"
+    done
     abidiff --no-added-syms --no-default-suppression --suppressions tests/upgrade/abi.suppressions \
         --headers-dir1 "$old/source/include" --headers-dir2 include \
-        "$old/build/client/libconclave.so" "$build/client/libconclave.so" || die "the interface has changed"
+        "$old/build/client/libconclave.so" "$new/client/libconclave.so" || die "the interface has changed"
 }
 
 run_released_tests() { # INCLUDE LIBRARIES

@@ -11,7 +11,7 @@ old_clients=()
 [ "$2" != followers ] || old_clients=(tests/cluster/ledger tests/cluster/exclusion)
 upgrade_prepare "$1" "${old_clients[@]}"
 
-all_vote() { conclave status -w json | jq -e 'all(.nodes[]; .reachable and .recovering != true)' > /dev/null; }
+all_vote() { conclave status -w json | json_is '.nodes[] | .reachable and .recovering != true'; }
 leader_counts() { conclave put lone entry > /dev/null && counter_above "$(a_leader)" "$1" 0; } # COUNTER
 
 old_start 1 2 3
@@ -35,8 +35,7 @@ for node in "${order[@]}"; do
     [ "$node" = "${order[-1]}" ] || ! level_has_risen || die "the level has risen while an old node runs: $(levels)"
     compare_states
 done
-# The last release may have the newest level already.
-[ "${RELEASES[$RELEASED]}" = "$(jq -s 'map(.level) | max' tests/formats/*/origin.json)" ] || eventually "the new feature level" level_has_risen
+wait_for_newest_level
 say "feature levels: $(levels)"
 many_operations "$OLD" after
 lossy_clients "$LEDGER_BUILD"

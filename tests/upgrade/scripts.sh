@@ -12,6 +12,6 @@ needs_released_commit
 mkdir -p "$old"
 git archive "$RELEASED:tests/transcript" | tar x -C "$old"
 for name in backup dev elect force groups guard holders keys lease lock lost queue shared shell upgrade watch; do
-    tests/transcript/run.py "$build/client/conclave" "$old/$name.txt" || die "$name.txt of $RELEASED has failed"
+    tests/cli/run.py "$build/client/conclave" "$old/$name.txt" || die "$name.txt of $RELEASED has failed"
 done
 say "passed"

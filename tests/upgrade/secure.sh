@@ -25,9 +25,9 @@ admit() { # BUILD NAME: makes credentials with this build. A name that ends with
     BIN=$1 conclave identity set "$2" "$2" > /dev/null
     BIN=$1 conclave credentials new "$2" "${kind[@]}" --authority "$keys/authority" --out "$keys/$2.pem" > /dev/null
 }
-as() { CONCLAVE_CREDENTIALS=$keys/$2.pem BIN=$1 conclave "${@:3}"; } # BUILD NAME ARGUMENT...
+as_release() { CONCLAVE_CREDENTIALS=$keys/$2.pem BIN=$1 conclave "${@:3}"; } # BUILD NAME ARGUMENT...
 
-has_grown() { # NAME BYTES
+has_written() { # NAME BYTES
     [ ! -s "$CLUSTER_DIR/witness-$1.log" ] || die "$1 has failed: $(cat "$CLUSTER_DIR/witness-$1.log")"
     [ "$(stat -c %s "$CLUSTER_DIR/$1.sums")" -gt "$2" ]
 }
@@ -35,8 +35,8 @@ has_grown() { # NAME BYTES
 clients_work() { # NODE
     local name
     for name in "${!CLIENTS[@]}"; do
-        eventually "more writes of $name" has_grown "$name" "$(stat -c %s "$CLUSTER_DIR/$name.sums")"
-        expect 0 as "${CLIENTS[$name]}" "$name" get "{$name}00" -e "$(endpoint "$1")"
+        eventually "more writes of $name" has_written "$name" "$(stat -c %s "$CLUSTER_DIR/$name.sums")"
+        expect 0 as_release "${CLIENTS[$name]}" "$name" get "{$name}00" -e "$(endpoint "$1")"
     done
 }
 # The node then leads, so that it needs channels to both others, and gets all clients.
@@ -59,7 +59,7 @@ old_start 1 2 3
 cluster_wait_leader
 for name in "${!CLIENTS[@]}"; do
     admit "$OLD" "$name"
-    CONCLAVE_CREDENTIALS=$keys/$name.pem witness_start "${CLIENTS[$name]}" "$name"
+    CONCLAVE_CREDENTIALS=$keys/$name.pem witnesses_add "${CLIENTS[$name]}" "$name"
     CONCLAVE_CREDENTIALS=$keys/$name.pem holder_start "${CLIENTS[$name]}" "{$name}short"
     CONCLAVE_CREDENTIALS=$keys/$name.pem holder_start "${CLIENTS[$name]}" "{$name}long" 45
 done
@@ -71,7 +71,7 @@ switch 3 new
 compare_states
 ! level_has_risen || die "the level has risen while an old node runs: $(levels)"
 switch 1 new
-eventually "the new feature level" level_has_risen
+wait_for_newest_level
 say "feature levels: $(levels)"
 for node in 1 2 3; do clients_work "$node"; done
 
@@ -90,8 +90,8 @@ admit "$OLD" by-old
 admit "$NEW" by-new
 for build in "$OLD" "$NEW"; do
     for name in by-old by-new; do
-        expect 0 as "$build" $name put "{$name}" x
-        expect 8 as "$build" $name put "{old-key}" x
+        expect 0 as_release "$build" $name put "{$name}" x
+        expect 8 as_release "$build" $name put "{old-key}" x
     done
 done
 witnesses_stop

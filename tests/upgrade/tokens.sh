@@ -4,15 +4,15 @@
 #   tests/upgrade/tokens.sh BUILD
 . "$(dirname "$0")/lib.sh"
 needs_root "Redis' port"
-[ -x "$1/gateway/program/conclave-gateway" ] && command -v redis-cli > /dev/null || skip "needs the gateway and redis-cli"
+[ -x "$1/gateway/program/conclave-gateway" ] || skip "this build has no gateway"
+needs_programs redis-cli
 upgrade_prepare "$1"
 
 take_over() { expect 0 redis-cli -e eval "redis.call('del', 'lock') return redis.call('set', 'lock', 'me')" 0; }
 
 old_start 1 2 3
 a_leader > /dev/null
-start_in_net "$NEW/gateway/program/conclave-gateway" --endpoints "$ENDPOINTS" --listen off --redis-listen 127.0.0.1:6379 \
-    2> "$CLUSTER_DIR/gateway.log"
+gateway_start 1 --endpoints "$ENDPOINTS" --listen off --redis-listen 127.0.0.1:6379
 eventually "the gateway" ends_with 0 OK redis-cli set lock first
 for node in 1 2 3; do
     take_over

@@ -45,6 +45,7 @@ step_form() {
   kill -KILL $! # the client dies, its lease lives on
   wait $! 2> /dev/null
   token=$(conclave holders kept -w json | jq -r '[.. | objects | .token? // empty][0]')
+  [[ $token == [0-9]* ]] || { why "the lock has no holder"; return; }
   back
 }
 step_load() { "$here/smoke.sh" "$dir" "$checkout" 3 && back; }

@@ -81,7 +81,10 @@ double measure(std::string_view mode, std::size_t count) {
     Conclave::LockOptions options;
     if (mode == "kept") options.keep();
     auto blocking = [&](std::size_t pairs) {
-        for (; pairs > 0; pairs--) client.try_lock("bench/cpp", options)->release().value();
+        for (; pairs > 0; pairs--) {
+            auto lock = client.try_lock("bench/cpp", options);
+            lock->release().value();
+        }
     };
     return measure(mode, blocking, count);
 }

@@ -93,6 +93,14 @@ static const char *const counter_names[] = {
     [ENGINE_COUNT_ACQUIRES_REPEATED] = "acquires_repeated",
     [ENGINE_COUNT_CALLS_DELAYED] = "calls_delayed",
     [ENGINE_COUNT_CALLS_REFUSED] = "calls_refused",
+    [ENGINE_COUNT_CHANGES_ABANDONED] = "changes_abandoned",
+    [ENGINE_COUNT_CHANGES_DISPLACED] = "changes_displaced",
+    [ENGINE_COUNT_REVOKER_SILENT] = "revoker_silent",
+    [ENGINE_COUNT_EARLY_COPIES] = "early_copies",
+    [ENGINE_COUNT_EARLY_COPIES_NEEDLESS] = "early_copies_needless",
+    [ENGINE_COUNT_SUBSCRIPTIONS] = "subscriptions",
+    [ENGINE_COUNT_SUBSCRIPTIONS_LOST] = "subscriptions_lost",
+    [ENGINE_COUNT_RENEWALS_WITHHELD] = "renewals_withheld",
 };
 static_assert(sizeof counter_names / sizeof *counter_names == ENGINE_COUNTERS,
               "every counter has a name");

@@ -42,6 +42,10 @@ static inline uint64_t timers_next_ns(const struct timers *timers) {
     return timers->count ? timers->heap[1].time_ns : NEVER;
 }
 
+static inline uint64_t timer_next_ns(const struct timers *timers, const struct timer *timer) {
+    return timer->position ? timers->heap[timer->position].time_ns : NEVER;
+}
+
 // Stops the earliest timer and returns it. At least one must be running.
 static inline struct timer *timers_take_next(struct timers *timers) {
     struct timer *timer = timers->heap[1].timer;

@@ -15,7 +15,7 @@
 #define ENGINE_ADDRESSES_MAX  4u // of one name, for questions to its node
 #define ENGINE_NODES_MAX      (ENGINE_ENDPOINTS_MAX + WIRE_MEMBERS_MAX + 9u) // with learned ones
 #define ENGINE_OPERATIONS_MAX 4096u // these limits keep sums far from overflow
-#define ENGINE_LEASES_MAX     4096u
+#define ENGINE_LEASES_MAX     8192u
 #define ENGINE_LOCKS_MAX      65536u
 #define ENGINE_WATCHES_MAX    4096u
 #define ENGINE_SPARE_CALLS    32u // see engine_call.spare
@@ -55,6 +55,11 @@ struct engine_user {
     void *context;
 };
 
+struct engine_watchdog { // see conclave_watchdog()
+    uint64_t limit_ns;   // 0: it is off
+    uint64_t alive_ns;   // the caller's last sign of life
+};
+
 struct engine_options {
     uint64_t endpoints[ENGINE_ENDPOINTS_MAX]; // wire_endpoint_pack()
     uint32_t endpoint_count;                  // 1 to ENGINE_ENDPOINTS_MAX
@@ -74,7 +79,7 @@ struct engine_options {
     uint32_t leases;         // limit: leases that the engine renews
     uint32_t locks;          // limit: locks and leaderships that the caller holds or waits for
     uint32_t watches;        // limit: open watches
-    uint32_t more_sessions;  // limit: sessions beside the first one
+    uint32_t more_sessions;  // limit: sessions beside the first one, and that for renewals
     uint32_t window;         // limit: open sequence numbers of a session; 0: WIRE_SESSION_WINDOW
     bool sealed;             // the caller seals all datagrams
     bool takes_no_shortcuts; // for tests, which must see no difference
@@ -93,7 +98,11 @@ struct engine_options {
     // A use is lost for this reason, or WIRE_WANTED. Required for uses.
     void (*tell_user)(void *context, const struct engine_user *user, uint64_t use, uint64_t token,
                       uint16_t reason);
-    void *context; // for these six functions
+    // May be NULL. A lease that the engine has opened, and not adopted, is the caller's until this
+    // time. Lease 0: no longer. The slot is below `leases`. It must start no operation.
+    void (*note_lease)(void *context, uint32_t slot, uint64_t lease, uint64_t deadline_ns);
+    struct engine_watchdog (*read_watchdog)(void *context); // may be NULL
+    void *context;                                          // for these eight functions
     // As malloc() and free(). Only tasks need them, and only for what does not fit into a request.
     void *(*allocate)(size_t bytes);
     void (*release)(void *memory);
@@ -380,6 +389,14 @@ enum engine_counter {
     ENGINE_COUNT_ACQUIRES_REPEATED,     // by an agent, after silence or the end of a lease
     ENGINE_COUNT_CALLS_DELAYED,         // by an agent, until others had ended
     ENGINE_COUNT_CALLS_REFUSED,         // by an agent, at a limit
+    ENGINE_COUNT_CHANGES_ABANDONED,     // after they were sent (abandoned.c)
+    ENGINE_COUNT_CHANGES_DISPLACED,     // timed out early, so that a renewal had room
+    ENGINE_COUNT_REVOKER_SILENT,        // renewals while the revoker is dead or cut off
+    ENGINE_COUNT_EARLY_COPIES,          // of overdue requests (early_copy.c)
+    ENGINE_COUNT_EARLY_COPIES_NEEDLESS, // ... whose first copy was answered, too
+    ENGINE_COUNT_SUBSCRIPTIONS,         // sent, including their renewals
+    ENGINE_COUNT_SUBSCRIPTIONS_LOST,    // at the leader, so that events may have been missed
+    ENGINE_COUNT_RENEWALS_WITHHELD,     // by the watchdog
     ENGINE_COUNTERS
 };
 const char *engine_counter_name(uint32_t counter); // NULL: there is no such counter

@@ -10,13 +10,14 @@
 //                    |
 //                    +--cancelled by the caller--> CANCELLING --> over; or granted before that
 //
-// The cluster sends an event when it grants a queued claim, or ends the wait. Events may be lost,
-// and go only to the address that asked last. So the engine also polls: soon at first, then less
-// often, and at once when another node leads.
+// The cluster sends an event when it grants a queued claim, or ends the wait. Events go only to the
+// address that asked last, and may be lost unless the engine has subscribed. So it also polls: soon
+// at first, then less often, and at once when another node leads.
 //
 // Thousands of waiters would flood the leader with polls. So if there are many claims, they take
 // turns at a fixed rate. A poll does not wait for its turn if an event is likely to be missing:
-// after a change of leader, after a repeated request, and at the end of the wait.
+// after a repeated request, and at the end of the wait. After a change of leader, POLL_FEW are open
+// at a time, so that they don't delay other requests.
 //
 // Only the cluster can end a claim. Until it has confirmed a cancellation, it may grant the claim,
 // and a grant that the caller does not know of would be held until its lease ends. So a claim
@@ -43,6 +44,7 @@ static void free_claim(struct engine_locks *locks, struct engine_claim *claim) {
 
 void claim_finish(struct engine_locks *locks, struct engine_claim *claim,
                   const struct engine_result *answer) {
+    assert(claim->state != CLAIM_FREE); // `done` is called once
     struct engine_result result = *answer;
     result.op = claim_op(claim);
     result.lease = claim->lease;
@@ -108,7 +110,12 @@ void claim_granted(struct engine_locks *locks, struct engine_claim *claim,
 }
 
 // Can the cluster still have the claim, or get it, after this answer?
-static bool may_remain(const struct engine_claim *claim, uint16_t status) {
+static bool may_remain(const struct engine_claim *claim, const struct engine_result *answer) {
+    uint16_t status = answer->status;
+    // It speaks of only one lock. That may have been granted and taken away, and the others not.
+    bool is_partial = answer->op == WIRE_OP_CLAIM || answer->op == WIRE_OP_CANCEL ||
+                      (status == WIRE_FORCED && answer->token != 0);
+    if (claim->lock_count != 0 && is_partial) return true;
     bool not_executed =
         status == WIRE_DENIED || status == WIRE_UNAUTHENTICATED || status == WIRE_FULL;
     return status == WIRE_UNKNOWN || (claim->id != 0 && not_executed);
@@ -125,7 +132,7 @@ void claim_refused(struct engine_locks *locks, struct engine_claim *claim,
     // If the lease has ended, the caller must hear of that first.
     bool ended = answer->status == WIRE_NO_LEASE || answer->status == WIRE_LEASE_EXPIRED;
     if (ended && lease_ended(locks, claim->lease, answer->status)) return;
-    if (may_remain(claim, answer->status)) orphan_create(locks, claim, answer);
+    if (may_remain(claim, answer)) orphan_create(locks, claim, answer);
     claim_finish(locks, claim, answer);
 }
 
@@ -148,8 +155,9 @@ static void wait_for_event(struct engine_locks *locks, struct engine_claim *clai
     claim->poll_ns =
         locks->requests->now_ns + requests_jitter(locks->requests, claim->poll_interval_ns);
     claim->poll_ns -= claim->poll_ns % POLL_NS_STEP;
-    claim->poll_interval_ns *= 2;
-    if (claim->poll_interval_ns > POLL_NS_MAX) claim->poll_interval_ns = POLL_NS_MAX;
+    claim->poll_interval_ns =
+        min_u64(2 * claim->poll_interval_ns,
+                requests_are_subscribed(locks->requests) ? POLL_NS_SUBSCRIBED : POLL_NS_MAX);
     uint64_t after_ns = last_poll_ns(claim);
     if (locks->requests->now_ns < after_ns && claim->poll_ns > after_ns) claim->poll_ns = after_ns;
     claim_wake_at(claim, claim->poll_ns);
@@ -175,6 +183,7 @@ static void on_polled(void *context, const struct engine_result *result) {
     struct engine_claim *claim = context;
     struct engine_locks *locks = claim->locks;
     claim->request = NULL;
+    list_remove(&claim->held_poll);
     if (result->status == WIRE_QUEUED || result->status == ENGINE_TIMEOUT) {
         wait_for_event(locks, claim);
     } else if (result->status == WIRE_OK) {
@@ -196,6 +205,7 @@ static void on_polled(void *context, const struct engine_result *result) {
 static void poll_claim(struct engine_locks *locks, struct engine_claim *claim) {
     send_about_claim(locks, claim, WIRE_OP_CLAIM, on_polled);
     claim->state = CLAIM_POLLING;
+    list_append(&locks->open_polls, &claim->held_poll);
     requests_count(locks->requests, ENGINE_COUNT_POLLS);
 }
 
@@ -211,10 +221,14 @@ static void poll_or_hold(struct engine_locks *locks, struct engine_claim *claim)
 }
 
 void claim_poll_held(struct engine_locks *locks) {
-    if (!requests_is_due(locks->requests, locks->poll_round_ns)) return;
+    while (locks->urgent_polls.first && locks->open_polls.count < POLL_FEW)
+        poll_claim(locks, OBJECT_OF(locks->urgent_polls.first, engine_claim, held_poll));
+    if (!locks->held_polls.first || !requests_is_due(locks->requests, locks->poll_round_ns)) return;
     for (uint32_t i = 0; i < POLL_ROUND && locks->held_polls.first; i++)
         poll_claim(locks, OBJECT_OF(locks->held_polls.first, engine_claim, held_poll));
-    locks->poll_round_ns = locks->requests->now_ns + POLL_ROUND_NS;
+    locks->poll_round_ns =
+        locks->requests->now_ns +
+        (requests_are_subscribed(locks->requests) ? POLL_NS_SUBSCRIBED : POLL_ROUND_NS);
     requests_wake_at(locks->requests, locks->poll_round_ns);
 }
 
@@ -225,6 +239,7 @@ static void on_cancelled(void *context, const struct engine_result *result) {
     if (result->status == WIRE_OK && result->token != 0) {
         claim_granted(locks, claim, result);
     } else if (result->status == WIRE_OK) {
+        if (may_remain(claim, result)) orphan_create(locks, claim, result);
         claim_fail(locks, claim, WIRE_CANCELLED);
     } else if (result->status == ENGINE_TIMEOUT) { // it may still be in the queue
         give_up(locks, claim);
@@ -235,13 +250,16 @@ static void on_cancelled(void *context, const struct engine_result *result) {
 
 void claim_queued(struct engine_locks *locks, struct engine_claim *claim,
                   const struct engine_result *answer) {
+    assert(!claim->request);
     claim->session = answer->session;
     claim->id = answer->queued_claim;
     list_append(hash_bucket(&locks->claims_by_id, claim->id), &claim->by_id);
     claim->poll_interval_ns = POLL_NS_FIRST;
     wait_for_event(locks, claim);
     // The first copy of a repeated request may have been queued, and even granted, some time ago.
-    if (answer->attempts > 1) poll_urgently_at(claim, locks->requests->now_ns);
+    // An event can also overtake the reply.
+    if (answer->attempts > 1 || locks->stray_index >= claim->id)
+        poll_urgently_at(claim, locks->requests->now_ns);
     claim_wake_at(claim, locks->requests->now_ns); // it may have been cancelled meanwhile
 }
 
@@ -598,10 +616,15 @@ bool claim_event(struct engine_locks *locks, const struct wire_event *event) {
 void claim_leader_changed(struct engine_locks *locks) {
     for (uint32_t i = 0; i < locks->requests->options.operations; i++) {
         struct engine_claim *claim = &locks->claims[i];
+        if (!claim_is_queued(claim)) continue;
+        claim->poll_interval_ns = POLL_NS_FIRST; // an open poll may have the old leader's answer
         if (claim->state != CLAIM_QUEUED) continue;
-        claim->poll_interval_ns = POLL_NS_FIRST;
-        poll_urgently_at(claim, locks->requests->now_ns);
+        list_append(&locks->urgent_polls, &claim->held_poll);
+        if (locks->requests->now_ns < claim->wait_ends_ns)
+            poll_urgently_at(claim, last_poll_ns(claim));
     }
+    locks->poll_round_ns = locks->requests->now_ns;
+    requests_wake_at(locks->requests, locks->requests->now_ns);
 }
 
 // Most claims end before anybody asks for those of a lease, so they are sorted into the table only
@@ -612,6 +635,14 @@ static const struct clist *lease_bucket(struct engine_locks *locks, uint64_t lea
                    &claim->by_lease);
     }
     return clist_bucket(&locks->claims_by_lease, clist_hash(lease));
+}
+
+bool claim_any_has_lease(struct engine_locks *locks, uint64_t lease) {
+    const struct clist *bucket = lease_bucket(locks, lease);
+    CLIST_EACH(engine_claim, claim, bucket, by_lease) {
+        if (claim->lease == lease) return true;
+    }
+    return false;
 }
 
 void claim_lease_closing(struct engine_locks *locks, uint64_t lease) {

@@ -71,6 +71,7 @@ static struct engine_grant *new_grant(struct engine_locks *locks, const struct e
     grant->lease = claim->lease;
     grant->claim = claim->id ? claim->id : token; // it was granted without waiting
     grant->token = token;
+    grant->granted_ns = locks->requests->now_ns;
     name_store(&grant->name, name_view_of(&claim->name));
     if (lease_grant_is_suspect(locks, grant->lease, token)) grant_suspect(locks, grant);
     struct clist *bucket = grant_bucket(locks, grant->name.hash);
@@ -110,13 +111,15 @@ struct engine_grant *grant_add(struct engine_locks *locks, const struct engine_c
     struct engine_grant *grant = new_grant(locks, claim, token, &claim->wishes);
     if (claim->use && !claim->converts) use_attach(use_find(locks, claim->use), grant);
     // The event that it is wanted may have come before the grant was known.
-    if (claim->state == CLAIM_POLLING && claim->wishes.bits != 0) grant_suspect(locks, grant);
+    if (claim->wishes.bits != 0 && (claim->state == CLAIM_POLLING || locks->stray_index >= token))
+        grant_suspect(locks, grant);
     return grant;
 }
 
 // ---------------------------------------------------------------- grants that are taken away
 
 static void report_taken(struct engine_locks *locks, struct engine_grant *grant, uint16_t reason) {
+    assert(grant->state == GRANT_OPEN || grant->state == GRANT_CLOSED);
     struct engine_grant copy = *grant;
     use_lose_all(grant, reason);
     grant_drop(locks, grant);
@@ -254,6 +257,15 @@ uint32_t grant_count_of_lease(const struct engine_locks *locks, uint64_t lease) 
         count += grant->lease == lease;
     }
     return count;
+}
+
+uint64_t grant_oldest_in_use_ns(const struct engine_locks *locks, uint64_t lease) {
+    uint64_t oldest_ns = NEVER;
+    CLIST_EACH(engine_grant, grant, lease_bucket(locks, lease), by_lease) {
+        if (grant->lease == lease && grant->depth > 0)
+            oldest_ns = min_u64(oldest_ns, grant->granted_ns);
+    }
+    return oldest_ns;
 }
 
 bool grant_any_has_wishes(const struct engine_locks *locks, uint64_t lease) {

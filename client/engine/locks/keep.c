@@ -23,6 +23,7 @@ bool keep_admits(const struct engine_grant *grant, uint8_t mode) {
 
 void keep_use(struct engine_locks *locks, struct engine_grant *grant, uint8_t mode,
               const struct engine_wishes *wishes) {
+    assert(grant->state == GRANT_OPEN || grant->depth > 0); // or it may be going back
     grant->depth++;
     grant->used_mode = mode;
     grant->told = TOLD_NOTHING;
@@ -43,6 +44,7 @@ static void return_at(struct engine_locks *locks, struct engine_grant *grant, ui
 // The timer is usually running already, so that a release costs little. The time to keep begins at
 // a tick soon after it.
 void keep_end_use(struct engine_locks *locks, struct engine_grant *grant) {
+    assert(grant->depth > 0);
     local_wake_next(locks, &grant->name, grant->lease);
     if (grant->open_writes > 0) fence_close(locks, grant);
     if (--grant->depth > 0) return;
@@ -148,6 +150,7 @@ static void on_returned(void *context, const struct engine_result *result) {
 void keep_start_returns(struct engine_locks *locks) {
     EACH(engine_grant, grant, &locks->kept.due, unused) {
         if (locks->kept.returning == KEPT_RETURNS_MAX || locks->requests->closed) return;
+        assert(grant->depth == 0 && grant->state == GRANT_CLOSED); // nobody works under it
         struct engine_call call = grant_call(grant, WIRE_OP_RELEASE);
         call.timeout_ns = NEVER;
         call.settles = true;
@@ -171,6 +174,7 @@ void keep_tick(struct engine_locks *locks, struct timer *timer) {
 }
 
 struct engine_request *keep_release_now(struct engine_locks *locks, struct engine_grant *grant) {
+    assert(grant->depth == 0);
     struct engine_call call = grant_call(grant, WIRE_OP_RELEASE);
     call.timeout_ns = NEVER;
     struct engine_request *release = request_create(locks->requests, &call, true, NULL, NULL);

@@ -21,8 +21,6 @@
 // closed, because the cluster would answer an acquire under it with a grant of that copy.
 #include "private.h"
 
-#define DRIFT_DIVISOR 1000u // MACHINE_DRIFT_DIVISOR, the bound e of docs/reference/semantics.md
-
 static struct engine_lease *find_lease(const struct engine_locks *locks, uint64_t id) {
     CLIST_EACH(engine_lease, lease, clist_bucket(&locks->leases_by_id, clist_hash(id)), by_id) {
         if (lease->id == id) return lease;
@@ -70,19 +68,32 @@ static bool margin_is_sound(uint64_t ttl_ms, uint64_t margin_ms) {
     return margin_ms <= ttl_ms / 2;
 }
 
+static void note_lease(const struct engine_lease *lease, uint64_t id) {
+    const struct engine_options *options = &lease->locks->requests->options;
+    if (options->note_lease && !lease->adopted)
+        options->note_lease(options->context, (uint32_t)(lease - lease->locks->leases), id,
+                            lease->deadline_ns);
+}
+
 static void extend_deadline(struct engine_lease *lease, uint64_t first_sent_ns) {
+    assert(lease->state == LEASE_KEPT && !lease->copied);
+    assert(first_sent_ns <= lease->locks->requests->now_ns);
     uint64_t ttl_ns = lease->ttl_ms * MS_NS;
-    uint64_t deadline_ns = first_sent_ns + ttl_ns - ttl_ns / DRIFT_DIVISOR - margin_ns(lease);
-    if (deadline_ns > lease->deadline_ns) {
+    uint64_t deadline_ns =
+        first_sent_ns + ttl_ns - ttl_ns / ENGINE_DRIFT_DIVISOR - margin_ns(lease);
+    if (deadline_ns > lease->deadline_ns && !lease->is_given_up) {
         lease->deadline_ns = deadline_ns;
+        note_lease(lease, lease->id);
         lease->renew_ns = first_sent_ns + min_u64(ttl_ns / 3, lease->listens ? LISTEN_NS : NEVER);
     }
     wake_at(lease, lease->renew_ns); // the margin is so small that this is before the deadline
 }
 
 static void free_lease(struct engine_locks *locks, struct engine_lease *lease) {
+    assert(lease->state != LEASE_FREE);
     if (lease->renewal) request_cancel(locks->requests, lease->renewal);
     lease->state = LEASE_FREE;
+    note_lease(lease, 0);
     timer_stop(&locks->lease_timers, &lease->timer);
     clist_remove(&lease->by_id);
     list_append(&locks->free_leases, &lease->free);
@@ -96,19 +107,42 @@ static void drop_grants(struct engine_locks *locks, const struct engine_lease *l
         grant_drop_lease(locks, lease->id, reason);
 }
 
+static void tell_lost(const struct engine_lease *lease, uint16_t reason) {
+    const struct engine_options *options = &lease->locks->requests->options;
+    if (lease->lost && options->tell_lost)
+        options->tell_lost(options->context, lease->lost, lease->lost_context, lease->id, reason);
+    else if (lease->lost)
+        lease->lost(lease->lost_context, lease->id, (enum conclave_status)reason);
+}
+
 static void lose_lease(struct engine_locks *locks, struct engine_lease *lease, uint16_t reason) {
+    assert(lease->state == LEASE_KEPT); // each loss is reported once
     struct engine_lease lost = *lease;
     free_lease(locks, lease);
     remember_lost(locks, &lost);
     requests_count(locks->requests, ENGINE_COUNT_LEASES_LOST);
     drop_grants(locks, &lost, reason);
-    if (lost.lost && locks->requests->options.tell_lost)
-        locks->requests->options.tell_lost(locks->requests->options.context, lost.lost,
-                                           lost.lost_context, lost.id, reason);
-    else if (lost.lost)
-        lost.lost(lost.lost_context, lost.id, (enum conclave_status)reason);
+    tell_lost(&lost, reason);
     use_tell(locks);
     claim_fail_lease(locks, lost.id, WIRE_LEASE_EXPIRED);
+}
+
+// The interrupted tick may still use a lease and its grants, so these stay until the next one. A
+// reply that waits behind the callback must not revive such a lease.
+void lease_tell_losses(struct engine_locks *locks, bool closes) {
+    struct engine_lease *end = locks->leases + locks->requests->options.leases;
+    for (struct engine_lease *lease = locks->leases; lease < end; lease++) {
+        if (lease->state == LEASE_KEPT)
+            lease->is_given_up = lease->deadline_ns <= locks->requests->now_ns;
+    }
+    use_note_losses(locks, closes);
+    for (struct engine_lease *lease = locks->leases; lease < end; lease++) {
+        if (lease->state != LEASE_KEPT || !(lease->is_given_up || closes)) continue;
+        const struct engine_lease lost = *lease;
+        lease->lost = NULL;
+        tell_lost(&lost, lost.is_given_up ? WIRE_UNKNOWN : ENGINE_CLOSED);
+    }
+    use_tell_losses(locks);
 }
 
 bool lease_ended(struct engine_locks *locks, uint64_t id, uint16_t reason) {
@@ -153,10 +187,11 @@ void lease_listen(struct engine_locks *locks, uint64_t id) {
     renew_by(lease, locks->requests->now_ns + LISTEN_NS);
 }
 
+// A leader learns from a renewal where to send notices.
 void lease_leader_changed(struct engine_locks *locks) {
     for (uint32_t i = 0; i < locks->requests->options.leases; i++) {
         struct engine_lease *lease = &locks->leases[i];
-        if (lease->state == LEASE_KEPT && lease->listens) renew_by(lease, locks->requests->now_ns);
+        if (lease->state == LEASE_KEPT) renew_by(lease, locks->requests->now_ns);
     }
 }
 
@@ -217,6 +252,7 @@ static void on_renewed(void *context, const struct engine_result *result) {
 }
 
 static void renew_lease(struct engine_locks *locks, struct engine_lease *lease) {
+    assert(lease->state == LEASE_KEPT && !lease->renewal);
     uint64_t patience_ns = lease->ttl_ms * MS_NS / 6;
     if (patience_ns > locks->requests->options.timeout_ns)
         patience_ns = locks->requests->options.timeout_ns;
@@ -232,6 +268,27 @@ static void renew_lease(struct engine_locks *locks, struct engine_lease *lease) 
     requests_count(locks->requests, ENGINE_COUNT_KEEPALIVES);
 }
 
+// A program that waits for a lock can give no sign of life. So the limit begins again with a
+// lease's first grant. Later grants don't count: other threads would hide one that is stuck.
+static bool watchdog_withholds(struct engine_locks *locks, const struct engine_lease *lease) {
+    const struct engine_requests *requests = locks->requests;
+    if (!requests->options.read_watchdog) return false;
+    struct engine_watchdog watchdog = requests->options.read_watchdog(requests->options.context);
+    if (watchdog.limit_ns == 0 || requests->now_ns < watchdog.alive_ns + watchdog.limit_ns)
+        return false;
+    uint64_t since_ns = grant_oldest_in_use_ns(locks, lease->id);
+    if (since_ns == NEVER && !claim_any_has_lease(locks, lease->id)) since_ns = lease->opened_ns;
+    return requests->now_ns >= time_add(since_ns, watchdog.limit_ns);
+}
+
+// Nothing wakes the engine for a sign of life, so it looks more often as the deadline comes near.
+static void withhold_renewal(struct engine_locks *locks, struct engine_lease *lease) {
+    uint64_t now_ns = locks->requests->now_ns;
+    lease->renew_ns = now_ns + MS_NS + min_u64((lease->deadline_ns - now_ns) / 4, SECOND_NS);
+    wake_at(lease, lease->renew_ns);
+    requests_count(locks->requests, ENGINE_COUNT_RENEWALS_WITHHELD);
+}
+
 void lease_tick(struct engine_locks *locks, struct timer *timer) {
     struct engine_lease *lease = OBJECT_OF(timer, engine_lease, timer);
     struct timers *timers = &locks->lease_timers;
@@ -239,7 +296,7 @@ void lease_tick(struct engine_locks *locks, struct timer *timer) {
         lose_lease(locks, lease, WIRE_UNKNOWN);
     } else if (!lease->renewal &&
                timer_is_due(timers, timer, lease->renew_ns, locks->requests->now_ns)) {
-        renew_lease(locks, lease);
+        (watchdog_withholds(locks, lease) ? withhold_renewal : renew_lease)(locks, lease);
     }
 }
 
@@ -281,6 +338,7 @@ static void on_opened(void *context, const struct engine_result *answer) {
         free_lease(locks, lease);
     } else {
         lease->state = LEASE_KEPT;
+        lease->opened_ns = locks->requests->now_ns;
         extend_deadline(lease, result.first_sent_ns);
         if (result.op == WIRE_OP_LEASE_KEEPALIVE) compare_taken(locks, lease, &result);
         if (lease->deadline_ns <=
@@ -325,6 +383,7 @@ uint16_t lease_keep(struct engine_locks *locks, const struct engine_lease_option
         .ttl_ms = options->ttl_ms,
         .margin_ms = options->margin_ms,
         .delay_ms = (uint32_t)options->delay_ms,
+        .adopted = !grant,
         .noted = options->note_length > 0,
         .renewal = request,
         .lost = options->lost,

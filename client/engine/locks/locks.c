@@ -64,7 +64,7 @@ void locks_tick(struct engine_locks *locks) {
     TIMERS_FIRE(&locks->claim_timers, requests->now_ns, claim_tick, locks);
     TIMERS_FIRE(&locks->kept.timers, requests->now_ns, keep_tick, locks);
     if (locks->kept.due.first) keep_start_returns(locks);
-    if (locks->held_polls.first) claim_poll_held(locks);
+    if (locks->held_polls.first || locks->urgent_polls.first) claim_poll_held(locks);
 }
 
 void locks_close(struct engine_locks *locks) {
@@ -83,9 +83,15 @@ void locks_copied(struct engine_locks *locks) {
     lease_expire_all(locks);
 }
 
-bool locks_event(struct engine_locks *locks, const struct wire_event *event) {
+static bool take_event(struct engine_locks *locks, const struct wire_event *event) {
     if (event->status == WIRE_WANTED) return wanted_event(locks, event);
     if (claim_event(locks, event) || grant_event(locks, event)) return true;
     bool has_ended = event->status == WIRE_NO_LEASE || event->status == WIRE_LEASE_EXPIRED;
     return has_ended && lease_ended(locks, event->lease, event->status);
+}
+
+bool locks_event(struct engine_locks *locks, const struct wire_event *event) {
+    if (take_event(locks, event)) return true;
+    locks->stray_index = max_u64(locks->stray_index, event->index);
+    return false;
 }

@@ -12,6 +12,7 @@
 //   convert.c      from shared to exclusive, and back
 //   use.c          acquires that have an id of their own
 //   fence.c        writes that must not outlast their use of a kept lock
+//   invariants.c   checks for the simulator and the tests
 //
 // engine.h describes the functions without a comment.
 #ifndef CONCLAVE_CLIENT_LOCKS_LOCKS_H
@@ -29,10 +30,12 @@ static inline uint64_t locks_next_ns(const struct engine_locks *locks) {
         min_u64(timers_next_ns(&locks->lease_timers), timers_next_ns(&locks->claim_timers)),
         timers_next_ns(&locks->kept.timers));
 }
-static inline bool locks_renew_leases(const struct engine_locks *locks) {
-    return locks->lease_timers.count > 0;
+static inline bool locks_expect_events(const struct engine_locks *locks) {
+    // A claim that waits for its turn to poll may have no timer.
+    return (locks->lease_timers.count | locks->claim_timers.count | locks->held_polls.count) != 0;
 }
 void locks_close(struct engine_locks *locks);
+const char *locks_check(const struct engine_locks *locks); // see engine_check()
 
 // For struct requests_hooks.
 void locks_leader_changed(struct engine_locks *locks);
@@ -48,6 +51,7 @@ uint16_t lease_keep(struct engine_locks *locks, const struct engine_lease_option
 void lease_give_up(struct engine_locks *locks, const void *context);
 uint16_t lease_close(struct engine_locks *locks, uint64_t id, engine_done_fn done, void *context);
 bool lease_forget(struct engine_locks *locks, uint64_t id);
+void lease_tell_losses(struct engine_locks *locks, bool closes);
 uint64_t lease_remaining_ns(const struct engine_locks *locks, uint64_t now_ns, uint64_t id);
 
 uint16_t claim_start(struct engine_locks *locks, const struct engine_acquire_options *options,

@@ -9,11 +9,11 @@
 //     |       CANCEL ---granted---> RELEASE <----------------holds----------------+ |
 //     +------------------------------------------------------no reply---------------+
 //
-// FENCE makes sure that a delayed copy of the request can't be executed any more. It is a command
-// without effect, whose sequence number moves the session's window past the request. The request
-// itself is never sent again: it could take a lock, or replace a leader, that nobody wants any
-// more. TRY acquires without waiting, which ends a wait and tells the token of a grant. All these
-// requests are known to nodes of every release.
+// FENCE waits until a delayed copy of the request can't be executed any more (requests/abandoned.c).
+// The request itself is never sent again: it could take a lock, or replace a leader, that nobody
+// wants any more. TRY acquires without waiting, which ends a wait and tells the token of a grant.
+// All these requests are known to nodes of every release. Of several locks, some may have been
+// taken away since they were granted. So HOLDERS is repeated for each name until one is found.
 //
 // The engine must never end a grant that a caller knows of:
 //   - New acquires of the name under the same lease wait until the orphan is settled.
@@ -26,6 +26,13 @@
 static void go_to(struct engine_orphan *orphan, enum orphan_step step) {
     orphan->step = (uint8_t)step;
     list_append(&orphan->locks->due_orphans, &orphan->due);
+}
+
+static void fence(struct engine_orphan *orphan, const struct engine_result *unknown) {
+    orphan->session = unknown->session;
+    orphan->sequence = unknown->sequence;
+    abandoned_add(orphan->locks->requests, unknown->session, unknown->sequence);
+    go_to(orphan, ORPHAN_FENCE);
 }
 
 // The first ORPHANS_SPARE have slots of their own. Each further one keeps the slots of its
@@ -45,7 +52,6 @@ void orphan_create(struct engine_locks *locks, struct engine_claim *claim,
         .lease = claim->lease,
         .claim = claim->id,
         .session = session,
-        .sequence = end->sequence,
         // The id of a session is a revision, too. The first acquire of a handle knows no other.
         .before = claim->known_revision > session ? claim->known_revision : session,
         .locks = locks,
@@ -55,7 +61,10 @@ void orphan_create(struct engine_locks *locks, struct engine_claim *claim,
     claim->orphaned = true;
     list_append(&locks->orphans, &orphan->link);
     locks->requests->unsettled++;
-    go_to(orphan, claim->id ? ORPHAN_QUEUE : ORPHAN_FENCE); // a claim with an id was executed
+    if (claim->id) // it was executed
+        go_to(orphan, ORPHAN_QUEUE);
+    else
+        fence(orphan, end);
     requests_count(locks->requests, ENGINE_COUNT_ORPHANS);
 }
 
@@ -96,24 +105,31 @@ bool orphan_blocks(struct engine_locks *locks, struct engine_request *acquire) {
 
 // ---------------------------------------------------------------- answers
 
-// Of several locks, one is released after the other. False: none is left.
-static bool take_next_name(struct engine_orphan *orphan) {
+// For several locks, which take their turns. False: none is left.
+static bool take_next_name(struct engine_orphan *orphan, uint32_t *bytes) {
     struct wanted_lock lock;
-    if (!wanted_next(orphan->wanted, orphan->wanted_length, &orphan->released_bytes, &lock))
-        return false;
+    if (!wanted_next(orphan->wanted, orphan->wanted_length, bytes, &lock)) return false;
     orphan->name = lock.name;
     return true;
+}
+
+static void search_next_name(struct engine_orphan *orphan) {
+    orphan->unlisted = false;
+    if (take_next_name(orphan, &orphan->searched_bytes))
+        go_to(orphan, ORPHAN_HOLDERS);
+    else
+        end_orphan(orphan);
 }
 
 // token: what the lease holds; 0: nothing.
 static void release_if_late(struct engine_orphan *orphan, uint64_t token) {
     if (token <= orphan->before) {
-        end_orphan(orphan);
+        search_next_name(orphan);
         return;
     }
     requests_count(orphan->locks->requests, ENGINE_COUNT_ORPHANS_GRANTED);
     orphan->token = token;
-    (void)take_next_name(orphan);
+    (void)take_next_name(orphan, &orphan->released_bytes);
     go_to(orphan, ORPHAN_RELEASE);
 }
 
@@ -135,7 +151,7 @@ static void on_listed(struct engine_orphan *orphan, const struct engine_result *
         else if (orphan->unlisted)
             go_to(orphan, orphan->claim ? ORPHAN_CANCEL : ORPHAN_TRY);
         else
-            end_orphan(orphan);
+            search_next_name(orphan);
     } else if (found.session != orphan->session) {
         end_orphan(orphan);
     } else if (found.token != 0) {
@@ -154,16 +170,12 @@ static bool is_own_token(const struct engine_orphan *orphan, const struct engine
 
 static void on_executed(struct engine_orphan *orphan, const struct engine_result *answer) {
     switch (orphan->step) {
-    case ORPHAN_FENCE:
-        orphan->unlisted = false;
-        go_to(orphan, ORPHAN_QUEUE);
-        return;
     case ORPHAN_QUEUE:
     case ORPHAN_HOLDERS:
         on_listed(orphan, answer);
         return;
     case ORPHAN_RELEASE:
-        if (take_next_name(orphan))
+        if (take_next_name(orphan, &orphan->released_bytes))
             go_to(orphan, ORPHAN_RELEASE);
         else
             end_orphan(orphan);
@@ -185,9 +197,7 @@ static void on_step_done(void *context, const struct engine_result *answer) {
     uint16_t status = answer->status;
     orphan->request = NULL;
     if (status == WIRE_UNKNOWN && orphan->step == ORPHAN_TRY) { // it may be executed late, too
-        orphan->session = answer->session;
-        orphan->sequence = answer->sequence;
-        go_to(orphan, ORPHAN_FENCE);
+        fence(orphan, answer);
     } else if (status == WIRE_UNKNOWN || status == ENGINE_TIMEOUT) {
         go_to(orphan, orphan->step);
     } else if (is_refused_for_now(answer)) {
@@ -228,10 +238,6 @@ static struct engine_call describe_step(const struct engine_orphan *orphan) {
         .timeout_ns = STEP_TIMEOUT_NS,
     };
     switch (orphan->step) {
-    case ORPHAN_FENCE:
-        call.op = WIRE_OP_CANCEL;
-        call.claim = orphan->session; // no claim has the id of a session
-        break;
     case ORPHAN_QUEUE:
     case ORPHAN_HOLDERS:
         call.op = orphan->step == ORPHAN_QUEUE ? WIRE_OP_QUEUE : WIRE_OP_HOLDERS;
@@ -253,17 +259,15 @@ static struct engine_call describe_step(const struct engine_orphan *orphan) {
 }
 
 static void start_step(struct engine_locks *locks, struct engine_orphan *orphan) {
-    struct engine_session *fenced = NULL;
     if (orphan->step == ORPHAN_FENCE) {
-        fenced = session_with_id(locks->requests, orphan->session);
-        if (!fenced) orphan->step = ORPHAN_QUEUE; // the cluster has forgotten the session
-        if (fenced && !session_can_pass(fenced, orphan->sequence)) return;
+        if (abandoned_may_run(locks->requests, orphan->session, orphan->sequence)) return;
+        orphan->step = ORPHAN_QUEUE;
+        orphan->unlisted = false;
     }
     struct engine_call call = describe_step(orphan);
     call.settles = true;
     list_remove(&orphan->due);
     orphan->request = request_create(locks->requests, &call, false, on_step_done, orphan);
-    if (fenced) session_pass(locks->requests, fenced, orphan->sequence, orphan->request);
 }
 
 void orphan_start_steps(struct engine_locks *locks) {

@@ -79,6 +79,7 @@ bool claim_event(struct engine_locks *locks,
 void claim_poll_held(struct engine_locks *locks);
 void claim_leader_changed(struct engine_locks *locks);
 void claim_fail_lease(struct engine_locks *locks, uint64_t lease, uint16_t status);
+bool claim_any_has_lease(struct engine_locks *locks, uint64_t lease);
 void claim_lease_closing(struct engine_locks *locks, uint64_t lease);
 void claim_close_all(struct engine_locks *locks);
 
@@ -130,6 +131,7 @@ void grant_drop(struct engine_locks *locks, struct engine_grant *grant);
 void grant_leave_lease(struct engine_locks *locks, uint64_t lease);
 // Evicts as many unused grants of the lease as it can. Returns the last release, or NULL.
 struct engine_request *grant_evict_unused(struct engine_locks *locks, uint64_t lease);
+uint64_t grant_oldest_in_use_ns(const struct engine_locks *locks, uint64_t lease); // or NEVER
 bool grant_any_has_wishes(const struct engine_locks *locks, uint64_t lease);
 // The grant with this token, preferably one that is in use. NULL also if several of those have it.
 struct engine_grant *grant_find_released(const struct engine_locks *locks,
@@ -204,6 +206,9 @@ void use_free(struct engine_use *use);
 void use_lose_all(struct engine_grant *grant, uint16_t reason);
 void use_want_all(struct engine_grant *grant);
 void use_tell(struct engine_locks *locks);
+// For lease_tell_losses(). The uses keep their grants.
+void use_note_losses(struct engine_locks *locks, bool closes);
+void use_tell_losses(struct engine_locks *locks);
 
 // ---- fence.c
 void fence_close(struct engine_locks *locks, struct engine_grant *grant); // a write may come late

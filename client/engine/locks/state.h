@@ -7,8 +7,9 @@
 // ---------------------------------------------------------------- claims and grants
 
 // The engine polls a queued claim at these intervals, because the event that grants it may be lost.
-#define POLL_NS_FIRST (100 * MS_NS)
-#define POLL_NS_MAX   SECOND_NS
+#define POLL_NS_FIRST      (100 * MS_NS)
+#define POLL_NS_MAX        SECOND_NS
+#define POLL_NS_SUBSCRIBED (30 * SECOND_NS) // instead, while the leader repeats its events
 // Polls are due at multiples of this time, so that those of many claims share datagrams.
 #define POLL_NS_STEP (20 * MS_NS)
 // With more claims than POLL_FEW, polls take turns: POLL_ROUND of them in each POLL_ROUND_NS.
@@ -69,7 +70,7 @@ struct engine_claim {
     struct clist by_name;
     struct clist by_lease;
     struct list_link by_id;     // once it is queued
-    struct list_link held_poll; // in locks.held_polls
+    struct list_link held_poll; // in locks.held_polls, .urgent_polls or .open_polls
     struct engine_name name;
 };
 
@@ -94,9 +95,11 @@ struct engine_orphan { // a claim that the cluster may have, although its acquir
     void *wanted;
     bool keeps;              // the request had WIRE_WISH_KEEP
     bool unlisted;           // the cluster has not listed all waiters or holders
-    uint32_t released_bytes; // of `wanted`
+    uint32_t searched_bytes; // of `wanted`
+    uint32_t released_bytes; // the same
     uint64_t lease;
-    uint64_t session, sequence;     // of the request
+    uint64_t session;               // of the request
+    uint64_t sequence;              // of the request. 0: it was answered
     uint64_t before;                // a grant with a token up to this one is older than the request
     uint64_t claim;                 // its id; 0: not known
     uint64_t token;                 // ORPHAN_RELEASE
@@ -141,6 +144,7 @@ struct engine_grant {             // a lock or leadership that the caller holds
     uint64_t lease;
     uint64_t claim;
     uint64_t token;
+    uint64_t granted_ns;
     struct engine_grant *next_free;
     struct clist by_name; // or in locks.inherited
     struct clist by_lease;
@@ -219,10 +223,13 @@ struct engine_lease {
     uint64_t margin_ms; // 0: default
     uint32_t delay_ms;
     bool copied;       // a copy of this process has it too, and may go on
+    bool adopted;      // another handle has opened it, and may still use it
     bool noted;        // the open LEASE_GRANT has a note
     bool listens;      // some of its grants may have wishes
+    bool is_given_up;  // see lease_tell_losses()
     bool unchecked;    // the check of one of its grants was refused
     uint16_t released; // the cluster's count of its grants that other sessions have released
+    uint64_t opened_ns;
     uint64_t deadline_ns;
     uint64_t renew_ns;
     uint64_t taken;                 // the cluster's count of grants taken from this lease
@@ -254,8 +261,11 @@ struct engine_locks {
     struct timers claim_timers;
     uint32_t claimed; // locks that all claims want
     uint32_t claims_of_several;
-    struct list held_polls; // QUEUED claims that wait for their turn to poll
-    uint64_t poll_round_ns; // when the next ones get it
+    struct list held_polls;   // QUEUED claims that wait for their turn to poll
+    struct list urgent_polls; // ... only for an open poll to end, after a change of leader
+    struct list open_polls;   // POLLING claims
+    uint64_t poll_round_ns;   // when the next ones get it
+    uint64_t stray_index;     // of the newest event that nothing has expected
 
     struct engine_orphan *orphan_slots;
     struct list free_orphans;

@@ -47,6 +47,7 @@ OUT_OF_LINE void use_attach(struct engine_use *use, struct engine_grant *grant) 
 }
 
 void use_free(struct engine_use *use) {
+    assert(use->state != USE_FREE);
     use->state = USE_FREE;
     use->generation++;
     for (struct engine_use *part = use; part; part = part->next)
@@ -72,14 +73,18 @@ static void tell_soon(struct engine_use *use) {
     requests_wake_at(requests, requests->now_ns);
 }
 
+static void lose(struct engine_use *use, uint16_t reason) {
+    use->state = USE_LOST;
+    use->status = reason;
+    tell_soon(use);
+}
+
 OUT_OF_LINE void use_lose_all(struct engine_grant *grant, uint16_t reason) {
     EACH(engine_use, part, &grant->uses, link) {
         struct engine_use *use = part->first;
         detach(part);
         if (use->state == USE_HELD) {
-            use->state = USE_LOST;
-            use->status = reason;
-            tell_soon(use);
+            lose(use, reason);
         } else if (!use->untold.list && count_grants(use) == 0) {
             use_free(use);
         }
@@ -94,16 +99,34 @@ void use_want_all(struct engine_grant *grant) {
     }
 }
 
+static void tell(struct engine_use *use) {
+    const struct engine_options *options = &use->locks->requests->options;
+    const struct engine_use told = *use;
+    uint64_t id = id_of(use);
+    list_remove(&use->untold);
+    if (use->state == USE_LOST) use->user.on_lost = NULL; // its grant may still be wanted
+    if (count_grants(use) == 0) use_free(use);
+    options->tell_user(options->context, &told.user, id, told.token,
+                       told.state == USE_LOST ? told.status : WIRE_WANTED);
+}
+
 void use_tell(struct engine_locks *locks) {
-    const struct engine_options *options = &locks->requests->options;
-    while (locks->untold_uses.first) {
-        struct engine_use *use = OBJECT_OF(locks->untold_uses.first, engine_use, untold);
-        const struct engine_use told = *use;
-        uint64_t id = id_of(use);
-        list_remove(&use->untold);
-        if (count_grants(use) == 0) use_free(use);
-        options->tell_user(options->context, &told.user, id, told.token,
-                           told.state == USE_LOST ? told.status : WIRE_WANTED);
+    while (locks->untold_uses.first) tell(OBJECT_OF(locks->untold_uses.first, engine_use, untold));
+}
+
+void use_note_losses(struct engine_locks *locks, bool closes) {
+    for (uint32_t i = 0; i < uses_max(&locks->requests->options); i++) {
+        struct engine_use *use = &locks->uses[i];
+        if (use->state != USE_HELD) continue;
+        bool is_overdue = lease_is_overdue(locks, use->grant->lease);
+        if (is_overdue || closes) lose(use, is_overdue ? WIRE_UNKNOWN : ENGINE_CLOSED);
+    }
+}
+
+void use_tell_losses(struct engine_locks *locks) {
+    for (uint32_t i = 0; i < uses_max(&locks->requests->options); i++) {
+        struct engine_use *use = &locks->uses[i];
+        if (use->state == USE_LOST && use->untold.list) tell(use);
     }
 }
 

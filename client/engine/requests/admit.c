@@ -9,9 +9,8 @@
 static struct list *queue_for(struct engine_requests *requests,
                               const struct engine_request *request) {
     if (!request_needs_session(request)) return &requests->waiting.reads;
-    if (!request->urgent) return &requests->waiting.changes;
-    return wire_operation(request->wire.op)->urgency == WIRE_RENEWAL ? &requests->waiting.renewals
-                                                                     : &requests->waiting.urgent;
+    if (request_renews(request)) return &requests->waiting.renewals;
+    return request->urgent ? &requests->waiting.urgent : &requests->waiting.changes;
 }
 
 OUT_OF_LINE void admit_enqueue(struct engine_requests *requests, struct engine_request *request) {
@@ -35,6 +34,7 @@ void admit_take_cluster(void *context, const struct engine_result *result) {
     const struct wire_status *status = result->value;
     members_note_status(requests, status, result->value_length);
     if (wire_group_number(requests->group) != 0) return; // it named the leader of the first group
+    (void)route_note_term(requests, status->term, status->leader_endpoint);
     if (requests->leader_confirmed == ROUTE_MAX)
         (void)route_follow(requests, ROUTE_MAX, status->leader_endpoint);
 }
@@ -61,8 +61,8 @@ static void admit_reads(struct engine_requests *requests, const struct list *que
                    !wire_op_is_local(request->wire.op)) {
             list_append(&requests->waiting.for_watch, &request->queue);
         } else {
-            bool further =
-                request->wire.op == WIRE_OP_SESSION_OPEN && request != requests->sessions->opening;
+            bool further = request->wire.op == WIRE_OP_SESSION_OPEN &&
+                           session_is_further(requests, request->context);
             request_open(requests, request, 0,
                          requests->read_sequence++ | (further ? WIRE_SESSION_OPTIONAL : 0));
         }
@@ -99,11 +99,15 @@ static struct engine_request *find_earlier_release(const struct engine_requests 
 
 // False: it has found no room in a session. Otherwise it is open, or waits for something else.
 static bool admit_change(struct engine_requests *requests, struct engine_request *request,
-                         bool acquires, bool only_first) {
+                         bool acquires) {
     if (acquires && requests->unsettled > 0 && requests->hooks->holds_back(requests, request))
         return true;
+    if (abandoned_precedes(requests, request)) {
+        list_append(&requests->abandoned.waiting, &request->queue);
+        return true;
+    }
     struct engine_request *release = acquires ? find_earlier_release(requests, request) : NULL;
-    if (!release) return session_admit(requests, request, only_first);
+    if (!release) return session_admit(requests, request);
     request_follow(request, release);
     return true;
 }
@@ -111,9 +115,7 @@ static bool admit_change(struct engine_requests *requests, struct engine_request
 // Returns the number of changes that found no room in a session.
 static uint32_t admit_changes(struct engine_requests *requests, const struct list *queue) {
     EACH(engine_request, request, queue, queue) {
-        if (admit_change(requests, request, request_acquires(request),
-                         queue == &requests->waiting.renewals))
-            continue;
+        if (admit_change(requests, request, request_acquires(request))) continue;
         if (!request->window_full) requests_count(requests, ENGINE_COUNT_WINDOW_FULL);
         request->window_full = true;
         break;
@@ -132,7 +134,7 @@ void admit_new(struct engine_requests *requests, struct engine_request *request,
     bool is_next = (operation->must & WIRE_FIELD_SESSION) && !call->urgent && !call->settles &&
                    !changes_wait(&requests->waiting) && requests->sessions->id != 0 &&
                    requests->starting_watches == 0;
-    if (!is_next || !admit_change(requests, request, operation->call == WIRE_ACQUIRING_CALL, false))
+    if (!is_next || !admit_change(requests, request, operation->call == WIRE_ACQUIRING_CALL))
         admit_enqueue(requests, request);
 }
 
@@ -141,8 +143,9 @@ void admit_requests(struct engine_requests *requests) {
     if (requests->sessions->id == 0) {
         session_open_first(requests, changes_wait(waiting));
     } else if (changes_wait(waiting)) {
-        (void)admit_changes(requests, &waiting->renewals); // more sessions don't help them
-        uint32_t left = admit_changes(requests, &waiting->urgent);
+        (void)admit_changes(requests, &waiting->renewals);
+        uint32_t left =
+            session_surplus_renewals(requests) + admit_changes(requests, &waiting->urgent);
         if (requests->starting_watches == 0) left += admit_changes(requests, &waiting->changes);
         if (left > 0) session_open_more(requests, left);
     }

@@ -148,9 +148,7 @@ static bool take_reply(struct engine_requests *requests, struct engine_request *
     if (reply->value_length > 0) memcpy(value, reply + 1, reply->value_length);
     if (reply->op == WIRE_OP_WATCH && reply->status == WIRE_OK && request->wire.revision == 0 &&
         request->wire.ago_ns != 0)
-        agree_reduce_moments(
-            kept, value,
-            requests->hooks->watch_opened_ago_ns(request->context, request->first_sent_ns));
+        agree_reduce_moments(kept, value, requests->hooks->watch_opened_ago_ns(request->context));
     request->replied |= 1u << voter;
     const struct ballot ballot = {agreement->replies + first, agreement->values + first,
                                   requests->options.voters,   request->replied,

@@ -87,7 +87,8 @@ static void begin_answer(const struct wire_request *question, uint16_t status, u
 }
 
 void agree_reduce_moments(struct wire_reply *reply, struct agree_value *value, uint64_t ago_ns) {
-    const struct wire_moment moment = {0, answer_revision_at(value, reply->value_length, ago_ns)};
+    const struct wire_moment moment = {UINT64_MAX,
+                                       answer_revision_at(value, reply->value_length, ago_ns)};
     *reply = (struct wire_reply){{WIRE_REPLY, sizeof *reply + sizeof moment},
                                  0,
                                  reply->sequence,

@@ -115,6 +115,15 @@ static uint32_t node_to_ask(const struct engine_requests *requests) {
     return next;
 }
 
+// A subscriber hears the version about every second. That replaces the next question, if the
+// question would go to the leader and come by the clock alone.
+void members_note_version(struct engine_requests *requests, uint64_t version) {
+    struct engine_members *members = &requests->members;
+    if (version == members->version && members->ask_ns >= members->asked_ns + ASK_NS &&
+        !member_may_be_moving(requests) && node_to_ask(requests) == requests->leader)
+        members->ask_ns = max_u64(members->ask_ns, requests->now_ns + ASK_NS * 3 / 2);
+}
+
 void members_tick(struct engine_requests *requests) {
     if (may_have_table(requests) && requests_is_due(requests, requests->members.ask_ns)) {
         members_ask(requests, node_to_ask(requests));

@@ -11,6 +11,23 @@ static inline bool request_is_active(const struct engine_request *request) {
 
 // ---- call.c
 bool call_is_possible(const struct engine_requests *requests, const struct engine_call *call);
+bool call_changes_data(uint16_t op); // so that it could undo a later call
+
+// ---- abandoned.c
+// Before an OPEN request is freed without an answer.
+void abandoned_note_request(struct engine_requests *requests, const struct engine_request *request);
+static inline bool abandoned_precedes(const struct engine_requests *requests,
+                                      const struct engine_request *request) {
+    return requests->abandoned.order < request->order && call_changes_data(request->wire.op);
+}
+// For the final reply to a request whose session has abandoned ones.
+void abandoned_note_reply(struct engine_requests *requests, const struct engine_request *request,
+                          const struct wire_reply *reply);
+// Reports the result when no abandoned change precedes it any more.
+void abandoned_hold_result(struct engine_requests *requests, struct engine_request *request,
+                           const struct engine_result *result);
+// Nothing that was abandoned in this session can be executed any more.
+void abandoned_forget(struct engine_requests *requests, struct engine_session *session);
 
 // ---- request.c
 // From WAITING to OPEN, with these numbers.
@@ -29,8 +46,24 @@ void request_set_result(struct engine_requests *requests, struct engine_request 
 // and keeps sending until the cluster confirms it. False: another request already does so.
 bool request_release_in_background(struct engine_requests *requests,
                                    struct engine_request *request);
+// Attempts that were redirected say nothing about the next node, and reply.c spaces them.
+static inline uint32_t request_vain_attempts(const struct engine_request *request) {
+    return request->attempts - request->redirected_at;
+}
+static inline void request_note_redirected(struct engine_request *request) {
+    request->redirected_at = request->attempts;
+    request->early_copies = 0;
+}
+// Of those that went to the leader. NULL: there is none.
+static inline const struct engine_request *
+request_oldest_unanswered(const struct engine_requests *requests) {
+    return CLIST_FIRST(&requests->silences[requests->leader], engine_request, silence);
+}
 static inline bool request_acquires(const struct engine_request *request) {
     return wire_operation(request->wire.op)->call == WIRE_ACQUIRING_CALL;
+}
+static inline bool request_renews(const struct engine_request *request) {
+    return wire_operation(request->wire.op)->urgency == WIRE_RENEWAL;
 }
 static inline bool request_needs_session(const struct engine_request *request) {
     return (wire_operation(request->wire.op)->must & WIRE_FIELD_SESSION) != 0;
@@ -84,6 +117,13 @@ void retry_answered(struct engine_requests *requests,
 void retry_all_at(struct engine_requests *requests, uint32_t leader);
 void retry_after_reset(struct engine_requests *requests, uint32_t endpoint, uint64_t leader);
 
+// ---- early_copy.c
+void early_copy_begin(struct engine_requests *requests);
+void early_copy_note_reply(struct engine_requests *requests); // to a request that was sent once
+void early_copy_note_stale(struct engine_requests *requests, const struct wire_reply *reply);
+uint64_t early_copy_due_ns(const struct engine_requests *requests);
+void early_copy_enqueue(struct engine_requests *requests); // if one is still due
+
 // ---- send.c
 static inline void send_enqueue(struct engine_requests *requests, struct engine_request *request) {
     list_append(&requests->to_send[request->endpoint], &request->queue);
@@ -93,6 +133,16 @@ static inline void send_begin_frame(struct engine_requests *requests, struct wir
     wire_begin(writer, requests->frame, sizeof requests->frame, requests->cluster, requests->group,
                0);
     ((struct wire_frame *)requests->frame)->flags = flags;
+}
+// For requests that the engine does not track. The caller writes the value. NULL: no room is left.
+static inline struct wire_request *send_add_request(struct wire_writer *writer, uint16_t op,
+                                                    uint32_t value_length) {
+    struct wire_request *request =
+        wire_add(writer, WIRE_REQUEST, 0, (uint32_t)sizeof *request + value_length);
+    if (!request) return NULL;
+    request->op = op;
+    request->value_length = (uint16_t)value_length;
+    return request;
 }
 void send_finish_datagram(struct engine_requests *requests, struct engine_datagram *datagram,
                           struct wire_writer *writer, uint32_t target);
@@ -116,6 +166,11 @@ bool revoked_postpone(struct engine_requests *requests, struct engine_request *r
 
 // ---- round_trip.c
 void round_trip_measure(struct engine_requests *requests, const struct engine_request *answered);
+// Few round trips take longer than this. One must have been measured.
+static inline uint64_t round_trip_longest_ns(const struct engine_requests *requests) {
+    // Replies that arrive together have taken equally long, which hides the variation.
+    return requests->round_trip_ns + max_u64(4 * requests->variation_ns, requests->round_trip_ns);
+}
 
 // ---- route.c
 // Sets the cluster's id and number of groups, and switches to the ports of our group. False: our
@@ -127,6 +182,8 @@ void route_silence_is_over(struct engine_requests *requests); // it no longer ex
 uint32_t route_to_node(struct engine_requests *requests, uint32_t configured, uint32_t attempts);
 // Returns the longest time that the request should wait before its next attempt.
 uint64_t route_not_leader(struct engine_requests *requests, uint32_t endpoint, uint64_t hint);
+// A node has named the leader of this term. True: that is news, and the requests go there now.
+bool route_note_term(struct engine_requests *requests, uint64_t term, uint64_t leader);
 // True: that is news, and callbacks may have run.
 bool route_leader_answered(struct engine_requests *requests, uint32_t endpoint);
 
@@ -134,9 +191,29 @@ bool route_leader_answered(struct engine_requests *requests, uint32_t endpoint);
 void members_begin(struct engine_requests *requests);
 void members_note_status(struct engine_requests *requests, const struct wire_status *status,
                          uint32_t bytes);
+void members_note_version(struct engine_requests *requests, uint64_t version); // the leader's
 void members_suspect(struct engine_requests *requests);                // they may have changed
 void members_ask(struct engine_requests *requests, uint32_t endpoint); // when it is due
 void members_tick(struct engine_requests *requests);
+
+// ---- subscription.c
+// Enough for an event about each claim and each grant. The node repeats those that find no room.
+static inline uint32_t subscription_ids_max(const struct engine_options *options) {
+    return options->operations + options->locks;
+}
+void subscription_note_event(struct engine_requests *requests, uint32_t from, uint32_t id);
+// Adds the acknowledgements to a frame of requests, if they are for its target.
+void subscription_join(struct engine_requests *requests, struct wire_writer *writer,
+                       uint32_t target);
+void subscription_reply(struct engine_requests *requests, uint32_t from,
+                        const struct wire_reply *reply);
+void subscription_renew(struct engine_requests *requests, uint32_t endpoint); // now
+bool subscription_send_next(struct engine_requests *requests, struct engine_datagram *datagram);
+static inline bool subscription_send(struct engine_requests *requests,
+                                     struct engine_datagram *datagram) {
+    return (requests->subscription.is_due || requests->acknowledgements.count > 0) &&
+           subscription_send_next(requests, datagram);
+}
 
 // ---- retired.c
 void retired_note_table(struct engine_requests *requests, const struct wire_members *table);
@@ -161,6 +238,12 @@ const void *paths_join(struct engine_requests *requests, uint64_t from, const vo
                        uint32_t *length);
 
 // ---- session.c
+// The first one, the further ones, and one for renewals.
+static inline uint32_t session_count(const struct engine_options *options) {
+    return 1 + options->more_sessions + 1;
+}
+bool session_is_further(const struct engine_requests *requests,
+                        const struct engine_session *session);
 // While there is no first session: requests it for exactly as long as it is needed.
 void session_open_first(struct engine_requests *requests, bool needed);
 void session_open_more(struct engine_requests *requests,
@@ -168,9 +251,20 @@ void session_open_more(struct engine_requests *requests,
 // Its id may be that of another identity's session: `conclave cluster recover` also takes entries
 // that were never committed, and whose numbers the old cluster gave out again.
 void session_verify(struct engine_requests *requests, struct engine_session *session);
+// How many of the waiting renewals the next window of the first session has no room for.
+static inline uint32_t session_surplus_renewals(const struct engine_requests *requests) {
+    return max_u32(requests->waiting.renewals.count, requests->options.window) -
+           requests->options.window;
+}
 // Opens the request in a session. False: no window has room.
-bool session_admit(struct engine_requests *requests, struct engine_request *request,
-                   bool only_first);
+bool session_admit(struct engine_requests *requests, struct engine_request *request);
+struct engine_session *session_with_id(const struct engine_requests *requests,
+                                       uint64_t id); // NULL: none
+// Opens the request with a sequence number that moves the window past `sequence`. That is possible
+// once no open request would fall out of the window, too.
+bool session_can_pass(const struct engine_session *session, uint64_t sequence);
+void session_pass(struct engine_requests *requests, struct engine_session *session,
+                  uint64_t sequence, struct engine_request *request);
 void session_leave(struct engine_requests *requests,
                    struct engine_request *request); // it has a session
 // The cluster no longer knows the session of this request.

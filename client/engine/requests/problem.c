@@ -83,7 +83,7 @@ const char *problem_sentence(const struct engine_requests *requests) {
                            "the endpoints are right, and that no firewall blocks UDP.",
         [TROUBLE_NO_LEADER] =
             "Some nodes answer, but none of them leads: an election is in progress, or too few "
-            "nodes can reach each other. More than half are needed.",
+            "nodes can reach each other and write their logs. More than half are needed.",
         [TROUBLE_NO_AGREEMENT] =
             "Too few nodes have given the same answer. In the Byzantine mode, more than two thirds "
             "must run and reach each other, and the endpoints must name all nodes.",

@@ -41,7 +41,7 @@ uint64_t answer_revision_at(const void *moments, uint32_t bytes, uint64_t ago_ns
     for (uint32_t i = 0; i < bytes / sizeof(struct wire_moment); i++) {
         struct wire_moment moment;
         memcpy(&moment, (const uint8_t *)moments + i * sizeof moment, sizeof moment);
-        if (i == 0 || moment.ago_ns >= ago_ns) revision = moment.revision;
+        if (moment.ago_ns >= ago_ns) revision = moment.revision;
     }
     return revision;
 }

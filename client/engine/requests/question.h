@@ -21,7 +21,7 @@ struct engine_request *watch_ask(struct engine_requests *requests,
                                  void *context);
 // The event at *at in an answer; moves *at behind it. NULL: there are no more. *at starts at 0.
 const struct wire_happened *answer_next_event(const struct engine_result *answer, uint32_t *at);
-// Of the moments in an answer: the newest revision so long ago.
+// Of the moments in an answer: the newest revision so long ago. 0: none is that old.
 uint64_t answer_revision_at(const void *moments, uint32_t bytes, uint64_t ago_ns);
 
 #endif

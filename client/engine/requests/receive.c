@@ -75,9 +75,11 @@ static void take_message(struct engine_requests *requests, uint32_t endpoint,
     if (head->type == WIRE_REPLY) {
         request_reply(requests, endpoint, message);
     } else if (head->type == WIRE_EVENT) {
+        const struct wire_event *event = message;
         requests_count(requests, ENGINE_COUNT_EVENTS);
+        if (event->id != 0) subscription_note_event(requests, endpoint, event->id);
         route_silence_is_over(requests); // it may end a wait whose poll is unanswered
-        if (!requests->hooks->event(requests, message))
+        if (!requests->hooks->event(requests, event))
             requests_count(requests, ENGINE_COUNT_EVENTS_STALE);
     } else if (head->type == WIRE_PROBE) {
         path_note_answer(&requests->endpoints[endpoint].path, length);

@@ -25,8 +25,11 @@ static struct engine_request *find_open(struct engine_requests *requests, uint32
 
 static void on_not_leader(struct engine_requests *requests, struct engine_request *request,
                           uint32_t from, uint64_t hint) {
+    bool was_leaderless = requests->leaderless_ns != 0;
     uint64_t longest_ns = route_not_leader(requests, from, hint);
-    request->redirected_at = request->attempts;
+    // The pauses so far were for the election, which is over.
+    if (was_leaderless && requests->leaderless_ns == 0) longest_ns = 0;
+    request_note_redirected(request);
     uint32_t times = request->redirects++;
     uint64_t pause_ns = 0;
     if (times >= REDIRECTS_AT_ONCE)
@@ -38,7 +41,8 @@ static void on_not_leader(struct engine_requests *requests, struct engine_reques
 static void on_busy(struct engine_requests *requests, struct engine_request *request) {
     requests_count(requests, ENGINE_COUNT_BUSY);
     requests->trouble = TROUBLE_BUSY;
-    uint64_t wait_ns = (requests->now_ns - request->first_sent_ns) / 4;
+    request->was_busy = true;
+    uint64_t wait_ns = (requests->now_ns - max_u64(request->first_sent_ns, request->moved_ns)) / 4;
     if (wait_ns < BUSY_NS) wait_ns = BUSY_NS;
     if (wait_ns > BUSY_NS_MAX) wait_ns = BUSY_NS_MAX;
     retry_refused(requests, request, requests_jitter(requests, wait_ns));
@@ -67,7 +71,12 @@ static void finish_with_reply(struct engine_requests *requests, struct engine_re
         .name = request->name,
         .value = wire_reply_value(reply),
     };
-    request_finish(requests, request, &result);
+    if (requests->abandoned.sessions.first && request->session && request->session->abandoned)
+        abandoned_note_reply(requests, request, reply);
+    if (abandoned_precedes(requests, request))
+        abandoned_hold_result(requests, request, &result);
+    else
+        request_finish(requests, request, &result);
 }
 
 // True: the reply is such a refusal.
@@ -195,8 +204,11 @@ OUT_OF_LINE static void take_reply(struct engine_requests *requests, struct engi
 void request_reply(struct engine_requests *requests, uint32_t from,
                    const struct wire_reply *reply) {
     struct engine_request *request = find_open(requests, from, reply);
-    if (!request) {
+    if (!request && reply->op == WIRE_OP_SUBSCRIBE) {
+        subscription_reply(requests, from, reply);
+    } else if (!request) {
         requests_count(requests, ENGINE_COUNT_DROP_STALE);
+        early_copy_note_stale(requests, reply);
     } else if (reply->status != WIRE_OK || !request->session ||
                requests->options.takes_no_shortcuts) {
         take_reply(requests, request, from, reply);

@@ -28,6 +28,7 @@ static void wake_at(struct engine_requests *requests, struct engine_request *req
 
 void request_open(struct engine_requests *requests, struct engine_request *request,
                   uint64_t session, uint64_t sequence) {
+    assert(request->state == REQUEST_WAITING);
     request->state = REQUEST_OPEN;
     request->replied = 0;
     request->wire.session = session;
@@ -71,16 +72,18 @@ void request_set_deadline(struct engine_requests *requests, struct engine_reques
 
 void request_start_again(struct engine_requests *requests, struct engine_request *request,
                          uint64_t pause_ns) {
+    assert(request->state == REQUEST_OPEN);
     withdraw(requests, request);
     request->state = REQUEST_WAITING;
     request->wire.session = 0;
     request->awaiting = request->doubled = false;
-    request->attempts = request->redirected_at = 0;
+    request->attempts = request->redirected_at = request->early_copies = 0;
     request_sleep(requests, request, requests->now_ns + pause_ns);
 }
 
 void request_set_result(struct engine_requests *requests, struct engine_request *request,
                         const struct engine_result *result) {
+    assert(request_is_active(request));
     deactivate(requests, request);
     request->state = REQUEST_FINISHED;
     request->result = *result;
@@ -104,6 +107,7 @@ static void free_request(struct engine_requests *requests, struct engine_request
 }
 
 OUT_OF_LINE void request_cancel(struct engine_requests *requests, struct engine_request *request) {
+    abandoned_note_request(requests, request);
     free_request(requests, request);
 }
 
@@ -132,7 +136,31 @@ void request_fail(struct engine_requests *requests, struct engine_request *reque
     result.sequence = request->wire.sequence;
     if (status == WIRE_UNKNOWN) requests_count(requests, ENGINE_COUNT_UNKNOWN);
     if (status == ENGINE_TIMEOUT) requests_count(requests, ENGINE_COUNT_TIMEOUTS);
+    abandoned_note_request(requests, request);
     request_finish(requests, request, &result);
+}
+
+// Only a logged request that was sent can have changed anything.
+static bool was_sent_to_log(const struct engine_request *request) {
+    return request->attempts > 0 && wire_op_is_logged(request->wire.op);
+}
+
+static struct engine_request *find_with_context(const struct clist *list, const void *context) {
+    CLIST_EACH(engine_request, request, list, by_age) {
+        if (request->context == context) return request;
+    }
+    return NULL;
+}
+
+// A caller that always cancels soon must not ask a dead node for ever, as in request_give_up().
+void request_abandon(struct engine_requests *requests, const void *context) {
+    struct engine_request *request = find_with_context(&requests->young_requests, context)
+                                         ?: find_with_context(&requests->old_requests, context);
+    if (!request || (wire_op_is_logged(request->wire.op) && !call_changes_data(request->wire.op)))
+        return;
+    if (request->awaiting && request->attempts > 1u + request->early_copies)
+        route_silence(requests, request->target, request->last_sent_ns);
+    request_fail(requests, request, was_sent_to_log(request) ? WIRE_UNKNOWN : WIRE_CANCELLED);
 }
 
 static bool requests_equal(const struct engine_request *a, const struct engine_request *b) {
@@ -169,14 +197,12 @@ uint32_t request_count_releases(const struct engine_requests *requests) {
 }
 
 static void time_out_request(struct engine_requests *requests, struct engine_request *request) {
-    bool sent = request->state == REQUEST_OPEN && request->attempts > 0;
     if (request->awaiting) route_silence(requests, request->target, request->last_sent_ns);
     // The engine no longer lists what it releases. So nobody would release it again, even if this
     // request was never sent.
     bool releases = request->wire.op == WIRE_OP_RELEASE;
     if (releases && request_release_in_background(requests, request)) return;
-    // Only a logged request that was sent can have changed anything.
-    bool may_have_happened = releases || (sent && wire_op_is_logged(request->wire.op));
+    bool may_have_happened = releases || was_sent_to_log(request);
     request_fail(requests, request, may_have_happened ? WIRE_UNKNOWN : ENGINE_TIMEOUT);
 }
 
@@ -294,7 +320,13 @@ uint16_t request_start(struct engine_requests *requests, const struct engine_cal
 // ---------------------------------------------------------------- time
 
 static void report_finished(struct engine_requests *requests, struct engine_request *request) {
+    if (request->result.index != 0 && abandoned_precedes(requests, request)) {
+        list_append(&requests->abandoned.held, &request->queue); // one more was given up since
+        return;
+    }
     struct engine_result result = request->result;
+    _Alignas(8) uint8_t value[WIRE_VALUE_MAX]; // the request's block is freed first
+    if (result.value_length > 0) result.value = memcpy(value, result.value, result.value_length);
     bool acquires = result.op == WIRE_OP_LOCK_ACQUIRE || result.op == WIRE_OP_CAMPAIGN;
     // The caller acquired it again, and has lost or closed the lease since.
     if (acquires && result.status == WIRE_OK && !requests->hooks->renews(requests, result.lease)) {
@@ -347,8 +379,7 @@ static void refuse(struct engine_requests *requests, struct engine_request *requ
     if (since_ns != 0 && request->wire.op == WIRE_OP_RELEASE &&
         (request->deadline_ns == NEVER || request_release_in_background(requests, request)))
         return;
-    bool may_have_happened = request->attempts > 0 && request->first_sent_ns < since_ns &&
-                             wire_op_is_logged(request->wire.op);
+    bool may_have_happened = was_sent_to_log(request) && request->first_sent_ns < since_ns;
     request_fail(requests, request, may_have_happened ? WIRE_UNKNOWN : WIRE_UNAUTHENTICATED);
 }
 

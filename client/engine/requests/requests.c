@@ -16,14 +16,17 @@ size_t requests_place(struct engine_requests *requests, struct layout *layout,
                       struct requests_room room) {
     const struct engine_options *options = &requests->options;
     uint32_t calls = options->operations + ENGINE_SPARE_CALLS;
-    uint32_t sessions = 1 + options->more_sessions, blocks = calls + room.blocks;
-    // Three more ask for the leader, the members and the cluster's id.
-    uint32_t count = requests->request_count = calls + sessions + room.requests + 3;
+    uint32_t sessions = session_count(options), blocks = calls + room.blocks;
+    // Two for each session open it, and pass what was abandoned. Three more ask for the leader, the
+    // members and the cluster's id.
+    uint32_t count = requests->request_count = calls + 2 * sessions + room.requests + 3;
     requests->sessions = layout_array(layout, sessions, sizeof *requests->sessions);
     requests->slots = layout_array(layout, count, sizeof *requests->slots);
     requests->open_requests = layout_clist_table(layout, count);
     requests->releases = layout_clist_table(layout, options->operations);
     requests->request_timers = layout_timers(layout, count);
+    requests->acknowledgements.ids =
+        layout_array(layout, subscription_ids_max(options), sizeof(uint32_t));
     if (options->voter_count != 0) place_agreement(requests, layout);
     uint8_t *first_block = layout_array(layout, blocks, WIRE_VALUE_MAX);
     while (first_block && blocks-- > 0)
@@ -47,13 +50,16 @@ void requests_begin(struct engine_requests *requests, const struct requests_hook
     for (uint32_t i = options->more_sessions; i > 0; i--)
         list_append(&requests->more_sessions.unused, &requests->sessions[i].link);
     requests->hooks = hooks;
+    requests->abandoned.order = NEVER;
     requests->now_ns = now_ns;
+    early_copy_begin(requests);
     members_begin(requests);
     requests->members.supported = requests_agree(requests); // and so are probes
     requests->random = options->seed;
     requests->sessions->nonce = options->nonce;
     // Replies to an earlier client with the same address must not match these requests.
     requests->read_sequence = requests_random(requests) >> 1;
+    requests->subscription.sequence = requests->read_sequence;
     for (uint32_t i = 0; i < options->endpoint_count; i++) {
         requests->endpoints[i].address = options->endpoints[i];
     }
@@ -67,9 +73,13 @@ void requests_begin(struct engine_requests *requests, const struct requests_hook
         requests->leader = route_after(requests, requests->leader);
 }
 
-void requests_tick(struct engine_requests *requests, bool renews_leases) {
+void requests_tick(struct engine_requests *requests, bool expects_events) {
     seek_tick(requests);
-    if (requests->open_watches > 0 || renews_leases) members_tick(requests);
+    requests->early.is_due = requests->early.due_ns <= requests->now_ns;
+    if (requests->open_watches > 0 || expects_events) members_tick(requests);
+    // In the Byzantine mode all nodes know the client's address, and all of them send each event.
+    requests->subscription.is_due = expects_events && !requests_agree(requests) &&
+                                    requests_is_due(requests, requests->subscription.next_ns);
     while (request_young_ns(requests) <= requests->now_ns) request_start_timer(requests);
     TIMERS_FIRE(&requests->request_timers, requests->now_ns, request_tick, requests);
     if (requests->finished.first) request_report_finished(requests);

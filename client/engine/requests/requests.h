@@ -6,6 +6,7 @@
 //   request.c      an operation, from its start to its callback
 //   admit.c        which requests may be sent for the first time
 //   retry.c        when they are sent again
+//   early_copy.c   ... sooner, if a datagram seems to be lost
 //   send.c         the datagrams that carry them
 //   train.c        which datagrams are sent together
 //   reply.c        replies to open requests
@@ -16,11 +17,14 @@
 //   seek.c         what to do when it is silent
 //   round_trip.c   how long replies take
 //   members.c      nodes that join, leave and move
+//   subscription.c news of the next leader, and acknowledgements of events
 //   retired.c      nodes that must no longer be trusted
 //   paths.c        paths that lose long frames, and leaders that can't be reached
+//   abandoned.c    changes that must not take effect late
 //   call.c         which requests are valid
 //   question.c     the questions of watches
 //   agree.c        the Byzantine mode
+//   invariants.c   checks for the simulator and the tests
 //   problem.c      why nothing goes forward, in words
 //
 // A client may have thousands of operations open, and those that wait must cost nothing. So objects
@@ -45,6 +49,7 @@
 #include "state.h"
 
 struct requests_hooks { // what the parts above must hear, or must be asked
+    // Or the leader may not know this client's address, or its events may have been lost.
     void (*leader_changed)(struct engine_requests *requests);
     void (*cluster_replaced)(struct engine_requests *requests); // another one has its addresses
     // A copy of this process has the same sessions. They have been given up.
@@ -58,7 +63,7 @@ struct requests_hooks { // what the parts above must hear, or must be asked
     // now.
     bool (*holds_back)(struct engine_requests *requests, struct engine_request *acquire);
     bool (*renews)(const struct engine_requests *requests, uint64_t lease); // and it is alive
-    uint64_t (*watch_opened_ago_ns)(const void *watch, uint64_t asked_ns); // the question's context
+    uint64_t (*watch_opened_ago_ns)(const void *watch); // the question's context
 };
 
 // ---------------------------------------------------------------- for the parts above
@@ -81,6 +86,10 @@ static inline bool requests_agree(const struct engine_requests *requests) { // s
 }
 static inline bool requests_need_leader(const struct engine_requests *requests) {
     return requests->for_leader > 0;
+}
+// Does the leader repeat its events, and will the nodes tell of the next one?
+static inline bool requests_are_subscribed(const struct engine_requests *requests) {
+    return requests->endpoints[requests->leader].generation != 0;
 }
 static inline void requests_advance(struct engine_requests *requests, uint64_t now_ns) {
     if (now_ns > requests->now_ns) requests->now_ns = now_ns;
@@ -119,6 +128,9 @@ uint32_t request_count_releases(const struct engine_requests *requests); // with
 void request_cancel(struct engine_requests *requests, struct engine_request *request);
 // Cancels a request of the engine itself that is no longer needed, and sets *own to NULL.
 void request_give_up(struct engine_requests *requests, struct engine_request **own);
+// Ends the request with this context at once, if there is one: with WIRE_CANCELLED, or with
+// WIRE_UNKNOWN if it is a change that was sent. Releases and revocations go on.
+void request_abandon(struct engine_requests *requests, const void *context);
 // Begins a result with what is known of the request.
 static inline void request_describe(const struct engine_request *request,
                                     struct engine_result *result) {
@@ -163,14 +175,11 @@ void route_silence(struct engine_requests *requests, uint32_t endpoint, uint64_t
 // (ROUTE_MAX: any node is accepted). False: the hint is of no use.
 bool route_follow(struct engine_requests *requests, uint32_t from, uint64_t hint);
 
-// ---- session.c
-struct engine_session *session_with_id(const struct engine_requests *requests,
-                                       uint64_t id); // NULL: none
-// Opens the request with a sequence number that moves the window past `sequence`. That is possible
-// once no open request would fall out of the window, too.
-bool session_can_pass(const struct engine_session *session, uint64_t sequence);
-void session_pass(struct engine_requests *requests, struct engine_session *session,
-                  uint64_t sequence, struct engine_request *request);
+// ---- abandoned.c
+// Makes sure that this request is never executed from some moment on. Changes of data need no call.
+void abandoned_add(struct engine_requests *requests, uint64_t session, uint64_t sequence);
+bool abandoned_may_run(const struct engine_requests *requests, uint64_t session,
+                       uint64_t sequence); // before that
 
 // ---- paths.c
 void paths_suspect(struct engine_requests *requests,
@@ -193,7 +202,8 @@ size_t requests_place(struct engine_requests *requests, struct layout *layout,
                       struct requests_room room);
 void requests_begin(struct engine_requests *requests, const struct requests_hooks *hooks,
                     uint64_t now_ns);
-void requests_tick(struct engine_requests *requests, bool renews_leases);
+void requests_tick(struct engine_requests *requests, bool expects_events);
+const char *requests_check(const struct engine_requests *requests); // see engine_check()
 static inline uint64_t request_young_ns(const struct engine_requests *requests) {
     const struct engine_request *oldest =
         CLIST_FIRST(&requests->young_requests, engine_request, by_age);
@@ -211,7 +221,8 @@ void request_close_all(struct engine_requests *requests);
 // Sending has three steps. The rest of a frame goes first: a copy for another node, a half or a
 // probe.
 bool send_rest(struct engine_requests *requests, struct engine_datagram *datagram);
-void retry_requests(struct engine_requests *requests); // queues all whose turn has come
+void abandoned_start_passes(struct engine_requests *requests); // while abandoned.sessions has any
+void retry_requests(struct engine_requests *requests);         // queues all whose turn has come
 bool send_next(struct engine_requests *requests, struct engine_datagram *datagram);
 bool admit_postpones(struct engine_requests *requests);
 void retry_can_send_again(struct engine_requests *requests, uint64_t now_ns);

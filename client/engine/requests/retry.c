@@ -10,8 +10,8 @@
 //                that the load rises again. New requests wait behind them. Reads and changes have
 //                separate queues, because the leader has separate limits for them.
 //
-// A new leader gets all requests at once. Those of the first session are never held back, because
-// the renewals of leases need its window. Neither are spare calls, which are few.
+// A new leader gets all requests at once. Renewals of leases are never held back. Neither are the
+// requests of the first session and spare calls, which are few.
 #include "private.h"
 
 #define PROBES_MAX 16u
@@ -23,7 +23,10 @@
 // May this request be repeated by its own timer? It becomes a probe if necessary and possible.
 static bool take_turn(struct engine_requests *requests, struct engine_request *request) {
     if (request->endpoint != ROUTE_MAX || request->session == requests->sessions) return true;
-    if (request == requests->sessions->opening || request->spare) return true;
+    if (request->wire.op == WIRE_OP_SESSION_OPEN &&
+        !(request->wire.sequence & WIRE_SESSION_OPTIONAL))
+        return true;
+    if (request_renews(request) || request->spare) return true;
     if (!request->probe.list && requests->retry.probes.count < PROBES_MAX)
         list_append(&requests->retry.probes, &request->probe);
     return request->probe.list != NULL;
@@ -149,6 +152,7 @@ static void repeat_lost(struct engine_requests *requests, const struct clist *li
 
 void retry_can_send_again(struct engine_requests *requests, uint64_t now_ns) {
     requests_advance(requests, now_ns);
+    requests->sendable_ns = requests->now_ns;
     for (uint32_t i = 0; i < requests->endpoint_count; i++) requests->endpoints[i].silent = 0;
     repeat_lost(requests, &requests->old_requests);
     repeat_lost(requests, &requests->young_requests);
@@ -174,6 +178,7 @@ static void add_probes(struct engine_requests *requests, const struct list *held
 
 void retry_requests(struct engine_requests *requests) {
     struct engine_retry *retry = &requests->retry;
+    if (requests->early.is_due) early_copy_enqueue(requests);
     if (retry->resumed_ns != 0 && requests_is_due(requests, retry->lost_ns)) {
         EACH(engine_request, request, &retry->unanswered, queue) retry_now(requests, request);
     }

@@ -21,7 +21,7 @@ static void postpone(struct engine_requests *requests, struct engine_request *re
                      uint64_t until_ns) {
     requests_count(requests, ENGINE_COUNT_DENIALS_POSTPONED);
     if (request->awaiting) request->redirects++; // this copy was not executed
-    request->redirected_at = request->attempts;
+    request_note_redirected(request);
     request->awaiting = false;
     request->postponed = true;
     clist_remove(&request->silence);

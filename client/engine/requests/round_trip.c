@@ -5,6 +5,7 @@
 #include "private.h"
 
 OUT_OF_LINE static void add_sample(struct engine_requests *requests, uint64_t ns) {
+    early_copy_note_reply(requests);
     if (!requests->measured || ns < requests->shortest_ns) requests->shortest_ns = ns;
     if (!requests->measured) {
         requests->measured = true;
@@ -20,15 +21,14 @@ OUT_OF_LINE static void add_sample(struct engine_requests *requests, uint64_t ns
 
 void round_trip_measure(struct engine_requests *requests, const struct engine_request *answered) {
     if (answered->first_sent_ns == requests->frame_measures_ns || answered->attempts != 1) return;
+    if (answered->first_sent_ns < requests->sendable_ns) return;
     requests->frame_measures_ns = answered->first_sent_ns;
     add_sample(requests, requests->now_ns - answered->first_sent_ns);
 }
 
 uint64_t round_trip_patience_ns(const struct engine_requests *requests) {
     if (!requests->measured) return RETRY_NS_FIRST;
-    uint64_t ns = requests->round_trip_ns + 4 * requests->variation_ns;
-    // Replies that arrive together have taken equally long, which hides the variation.
-    if (ns < 2 * requests->round_trip_ns) ns = 2 * requests->round_trip_ns;
+    uint64_t ns = round_trip_longest_ns(requests);
     if (ns < RETRY_NS_MIN) return RETRY_NS_MIN;
     return ns < RETRY_NS_MAX ? ns : RETRY_NS_MAX;
 }

@@ -31,6 +31,7 @@ uint32_t route_find_or_add(struct engine_requests *requests, uint64_t address) {
         if (requests->leader_confirmed == slot) requests->leader_confirmed = ROUTE_MAX;
     }
     requests->endpoints[slot] = (struct engine_endpoint){.address = address};
+    subscription_renew(requests, slot);
     requests_count(requests, ENGINE_COUNT_ENDPOINTS_ADDED);
     return slot;
 }
@@ -175,8 +176,27 @@ uint64_t route_not_leader(struct engine_requests *requests, uint32_t endpoint, u
     return paths_until_relay_ns(requests, hint);
 }
 
+// A node that has just won an election gets another try, however silent it was before.
+bool route_note_term(struct engine_requests *requests, uint64_t term, uint64_t leader) {
+    if (leader == 0 || term <= requests->term) return false;
+    bool is_first = requests->term == 0;
+    requests->term = term;
+    if (is_first) return false;
+    uint32_t named = route_find(requests, leader);
+    if (named != ROUTE_MAX)
+        requests->endpoints[named].silent =
+            min_u32(requests->endpoints[named].silent, ROUTE_SILENT - 1);
+    if (route_follow(requests, ROUTE_MAX, leader)) {
+        requests->leaderless_ns = 0;
+        retry_all_at(requests, requests->leader);
+    }
+    requests->hooks->leader_changed(requests);
+    return true;
+}
+
 OUT_OF_LINE static void confirm_leader(struct engine_requests *requests, uint32_t endpoint) {
     if (requests->leader_confirmed != ROUTE_MAX) members_suspect(requests);
+    subscription_renew(requests, endpoint); // the node may have restarted
     requests->leader_confirmed = endpoint;
     requests_count(requests, ENGINE_COUNT_LEADER_CHANGES);
     if (requests->options.notice) {

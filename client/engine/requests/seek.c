@@ -14,8 +14,7 @@
 
 // When the leader began to owe us an answer without saying anything. NEVER: it does not owe one.
 static uint64_t silent_since_ns(const struct engine_requests *requests) {
-    const struct engine_request *oldest =
-        CLIST_FIRST(&requests->silences[requests->leader], engine_request, silence);
+    const struct engine_request *oldest = request_oldest_unanswered(requests);
     if (!oldest) return NEVER;
     uint64_t heard_ns = requests->endpoints[requests->leader].heard_ns;
     return heard_ns > oldest->silent_ns ? heard_ns : oldest->silent_ns;
@@ -54,6 +53,7 @@ static void on_leader_named(void *context, const struct engine_result *result) {
     requests->seek_request = NULL;
     if (result->status != WIRE_OK || result->value_length < sizeof(struct wire_status)) return;
     const struct wire_status *status = result->value;
+    if (route_note_term(requests, status->term, status->leader_endpoint)) return;
     bool leaderless = requests->leaderless_ns != 0;
     uint64_t silent = requests->endpoints[requests->leader].address;
     if (!leaderless && (status->leader_endpoint == silent || silent_since_ns(requests) == NEVER))

@@ -7,11 +7,6 @@
 // at most this many bytes are left.
 #define PADDING_MAX 256u
 
-// Attempts that were redirected say nothing about the next node, and reply.c spaces them.
-static uint32_t vain_attempts(const struct engine_request *request) {
-    return request->attempts - request->redirected_at;
-}
-
 // When a request that is sent now, after so many attempts in vain, is sent again.
 OUT_OF_LINE static uint64_t retry_time_ns(struct engine_requests *requests, uint32_t attempts) {
     return requests->now_ns +
@@ -41,8 +36,10 @@ static void note_sent(struct engine_requests *requests, struct engine_request *r
         request->first_sent_ns = now_ns;
     } else {
         requests_count(requests, ENGINE_COUNT_REQUESTS_RESENT);
-        if (vain_attempts(request) > 1) request->doubled = true;
+        if (request_vain_attempts(request) > 1) request->doubled = true;
         if (request->target != target) clist_remove(&request->silence);
+        if (request->target != target || request_vain_attempts(request) == 1)
+            request->moved_ns = now_ns;
     }
     request->last_sent_ns = now_ns;
     request->target = target;
@@ -86,8 +83,8 @@ OUT_OF_LINE FLATTENED static void write_queue(struct engine_requests *requests,
     while (queue->first) {
         struct engine_request *request = request_in_queue(queue->first);
         if (!write_request(&writer, request)) break;
-        if (vain_attempts(request) != attempts) {
-            attempts = vain_attempts(request);
+        if (request_vain_attempts(request) - request->early_copies != attempts) {
+            attempts = request_vain_attempts(request) - request->early_copies;
             retry_ns = retry_time_ns(requests, attempts);
         }
         note_sent(requests, request, target);
@@ -119,6 +116,8 @@ static void send_requests(struct engine_requests *requests, struct engine_datagr
     if (first) write_queue(requests, &writer, to_leader, target);
     if (to_node->first && !to_leader->first && !relayed)
         write_queue(requests, &writer, to_node, target);
+    if (requests->now_ns < requests->acknowledgements.join_until_ns && !relayed)
+        subscription_join(requests, &writer, target);
     send_finish_datagram(requests, datagram, &writer, target);
     if (narrow)
         paths_cut(requests, datagram, target);
@@ -151,9 +150,10 @@ bool send_next(struct engine_requests *requests, struct engine_datagram *datagra
     }
     uint32_t target = next_target(requests);
     if (target == ROUTE_MAX) {
-        requests_wake_at(requests,
-                         seek_due_ns(requests)); // what was sent may have started this timer
-        return false;
+        // What was sent may have started these timers.
+        requests->early.due_ns = early_copy_due_ns(requests);
+        requests_wake_at(requests, min_u64(seek_due_ns(requests), requests->early.due_ns));
+        return subscription_send(requests, datagram);
     }
     if (requests_agree(requests) && to_leader->first) return send_to_all(requests, datagram);
     send_requests(requests, datagram, target);

@@ -5,6 +5,10 @@
 // if its window has room, and otherwise any other. If all windows are full, the engine opens more
 // sessions. If the cluster refuses them, changes just wait longer.
 //
+// Changes that the cluster refuses for a while, as above a quota, can block all these windows. So
+// the last session is for renewals alone. It is opened when one finds no room, because most handles
+// never need it. If the cluster refuses that session too, the oldest blocked change is given up.
+//
 // Two processes can have copies of the same engine after fork(), or in a cloned virtual machine.
 // They must not share a session, because both would use the same sequence numbers for different
 // commands. They must not share a lease either, because both would believe that they alone hold its
@@ -23,14 +27,23 @@
 // Two clones that only renew their leases would send the same keepalives with the same sequence
 // numbers, and both would get replies. So the engine skips a random number of sequence numbers
 // before a keepalive. The clones draw different numbers, and after one or two keepalives the
-// cluster refuses the clone that is behind. This needs a session that both clones have, so the
-// engine renews its leases only in the first one.
+// cluster refuses the clone that is behind. This needs a session that both clones have, so
+// renewals use the first one unless it is blocked, or they are too many for it.
 #include "private.h"
 
 static_assert(WIRE_SESSION_WINDOW <= 32, "engine_session.open has a bit for each number");
 
-#define REFUSED_PAUSE_NS SECOND_NS // after a session could not be opened
-#define SKIP_LENGTHS     20u       // each is twice the one before. 64 bits last for centuries
+#define BLOCKED_NS   (50 * MS_NS) // a request that is so old blocks its window
+#define SKIP_LENGTHS 20u          // each is twice the one before. 64 bits last for centuries
+
+static struct engine_session *renewal_session(const struct engine_requests *requests) {
+    return &requests->sessions[session_count(&requests->options) - 1];
+}
+
+bool session_is_further(const struct engine_requests *requests,
+                        const struct engine_session *session) {
+    return session != requests->sessions && session != renewal_session(requests);
+}
 
 // ---------------------------------------------------------------- opening
 
@@ -43,7 +56,7 @@ static void fail_waiting(struct engine_requests *requests, const struct engine_r
             (request->deadline_ns == NEVER || request->persists)) {
             // Nobody would release the lock again.
             request_sleep(requests, request,
-                          requests->now_ns + requests_jitter(requests, REFUSED_PAUSE_NS));
+                          requests->now_ns + requests_jitter(requests, SESSION_PAUSE_NS));
             continue;
         }
         struct engine_result result;
@@ -55,9 +68,13 @@ static void fail_waiting(struct engine_requests *requests, const struct engine_r
 }
 
 static void do_without(struct engine_requests *requests, struct engine_session *session) {
-    list_append(&requests->more_sessions.unused, &session->link);
-    requests->more_sessions.open_ns =
-        requests->now_ns + requests_jitter(requests, REFUSED_PAUSE_NS);
+    uint64_t open_ns = requests->now_ns + requests_jitter(requests, SESSION_PAUSE_NS);
+    if (session_is_further(requests, session)) {
+        list_append(&requests->more_sessions.unused, &session->link);
+        requests->more_sessions.open_ns = open_ns;
+    } else {
+        requests->more_sessions.renewals_ns = open_ns;
+    }
     if (requests->trouble == TROUBLE_FULL) requests->trouble = TROUBLE_NONE; // no operation fails
     requests_count(requests, ENGINE_COUNT_SESSIONS_REFUSED);
 }
@@ -76,7 +93,8 @@ static void on_session_opened(void *context, const struct engine_result *result)
         return;
     }
     session->used_ns = requests->now_ns;
-    if (!first) list_append(&requests->more_sessions.usable, &session->link);
+    if (session_is_further(requests, session))
+        list_append(&requests->more_sessions.usable, &session->link);
     if (session->id == result->new_session) return; // it was idle, and the cluster still has it
     empty_session(requests, session);               // session_pass() also uses idle sessions
     session->id = result->new_session;
@@ -110,7 +128,8 @@ void session_open_first(struct engine_requests *requests, bool needed) {
 }
 
 static void request_further(struct engine_requests *requests, struct engine_session *session) {
-    list_append(&requests->more_sessions.opening, &session->link);
+    if (session_is_further(requests, session))
+        list_append(&requests->more_sessions.opening, &session->link);
     request_session(requests, session, requests->options.timeout_ns);
 }
 
@@ -191,6 +210,7 @@ OUT_OF_LINE static void skip_sequences(struct engine_requests *requests,
 
 static inline void enter_session(struct engine_requests *requests, struct engine_session *session,
                                  struct engine_request *request) {
+    assert(session->open >> (WIRE_SESSION_WINDOW - 1) == 0); // no request leaves the window
     request->session = session;
     request_open(requests, request, session->id, ++session->sequence);
     session->open = session->open << 1 | 1;
@@ -198,21 +218,51 @@ static inline void enter_session(struct engine_requests *requests, struct engine
     requests->open_changes++;
 }
 
-bool session_admit(struct engine_requests *requests, struct engine_request *request,
-                   bool only_first) {
+static bool blocks_window(struct engine_requests *requests, const struct engine_request *oldest) {
+    uint64_t since_ns = oldest->attempts > 0 ? oldest->first_sent_ns : requests->now_ns;
+    return oldest->was_busy || requests_is_due(requests, since_ns + BLOCKED_NS);
+}
+
+// A lock matters more than a change that the cluster does not take at present.
+static void displace(struct engine_requests *requests, struct engine_request *blocking) {
+    if (!blocking->was_busy || wire_op_is_vital(blocking->wire.op) ||
+        blocking->deadline_ns <= requests->now_ns)
+        return;
+    requests_count(requests, ENGINE_COUNT_CHANGES_DISPLACED);
+    request_set_deadline(requests, blocking, requests->now_ns);
+}
+
+// While the first window is full. A few of the engine's own renewals wait for it while it moves.
+OUT_OF_LINE static struct engine_session *choose_for_renewal(struct engine_requests *requests,
+                                                             const struct engine_request *renewal) {
+    uint32_t open = requests->sessions->open;
+    struct engine_request *oldest = take_oldest(requests, requests->sessions, &open);
+    bool may_wait = !renewal->owned && !renewal->spare && session_surplus_renewals(requests) == 0;
+    if (may_wait && !blocks_window(requests, oldest)) return NULL;
+    struct engine_session *session = choose_further_session(requests) ?: renewal_session(requests);
+    if (session->id != 0) return window_has_room(requests, session) ? session : NULL;
+    if (session->opening) return NULL;
+    if (requests_is_due(requests, requests->more_sessions.renewals_ns))
+        request_further(requests, session);
+    else
+        displace(requests, oldest);
+    return NULL;
+}
+
+bool session_admit(struct engine_requests *requests, struct engine_request *request) {
     struct engine_session *session = requests->sessions;
     if (!window_has_room(requests, session))
-        session = only_first ? NULL : choose_further_session(requests);
+        session = request_renews(request) ? choose_for_renewal(requests, request)
+                                          : choose_further_session(requests);
     if (!session) return false;
     // Open requests must stay in the window.
-    if (!session->open && wire_operation(request->wire.op)->urgency == WIRE_RENEWAL)
-        skip_sequences(requests, session);
+    if (!session->open && request_renews(request)) skip_sequences(requests, session);
     enter_session(requests, session, request);
     return true;
 }
 
 struct engine_session *session_with_id(const struct engine_requests *requests, uint64_t id) {
-    for (uint32_t i = 0; i <= requests->options.more_sessions; i++) {
+    for (uint32_t i = 0; i < session_count(&requests->options); i++) {
         if (requests->sessions[i].id == id) return &requests->sessions[i];
     }
     return NULL;
@@ -231,6 +281,7 @@ bool session_can_pass(const struct engine_session *session, uint64_t sequence) {
 
 void session_pass(struct engine_requests *requests, struct engine_session *session,
                   uint64_t sequence, struct engine_request *request) {
+    assert(sequence <= session->sequence && session_can_pass(session, sequence));
     uint64_t skipped = sequence_past(session, sequence) - 1 - session->sequence;
     session->sequence += skipped;
     if (session->open) session->open <<= skipped;
@@ -242,7 +293,8 @@ void session_leave(struct engine_requests *requests, struct engine_request *requ
     request->session = NULL;
     session->open ^= 1u << (session->sequence - request->wire.sequence);
     requests->open_changes--;
-    if (!session->link.list && session != requests->sessions && window_has_room(requests, session))
+    if (!session->link.list && session_is_further(requests, session) &&
+        window_has_room(requests, session))
         list_append(&requests->more_sessions.usable, &session->link);
 }
 
@@ -250,11 +302,13 @@ void session_leave(struct engine_requests *requests, struct engine_request *requ
 
 // Its requests that were sent stay open with their numbers. The others wait for another session.
 static void empty_session(struct engine_requests *requests, struct engine_session *session) {
+    abandoned_forget(requests, session);
     for (uint32_t open = session->open; open != 0;) {
         struct engine_request *request = take_oldest(requests, session, &open);
         session_leave(requests, request);
         if (request->attempts == 0) request_start_again(requests, request, 0);
     }
+    assert(session->open == 0);
 }
 
 static void abandon_session(struct engine_requests *requests, struct engine_session *session) {
@@ -263,7 +317,8 @@ static void abandon_session(struct engine_requests *requests, struct engine_sess
     session->opening = NULL;
     session->id = 0;
     session->nonce = 0;
-    if (session != requests->sessions) list_append(&requests->more_sessions.unused, &session->link);
+    if (session_is_further(requests, session))
+        list_append(&requests->more_sessions.unused, &session->link);
 }
 
 static void send_in_next_session(struct engine_requests *requests, struct engine_request *request) {
@@ -303,7 +358,7 @@ void session_lost(struct engine_requests *requests, struct engine_request *refus
 // ---------------------------------------------------------------- copies of this process
 
 static void abandon_all_sessions(struct engine_requests *requests) {
-    for (uint32_t i = 0; i <= requests->options.more_sessions; i++)
+    for (uint32_t i = 0; i < session_count(&requests->options); i++)
         abandon_session(requests, &requests->sessions[i]);
 }
 
@@ -324,6 +379,7 @@ void session_begin_in_child(struct engine_requests *requests, uint64_t seed) {
     requests->random = seed;
     // Such nodes take two equal reads for one, and would give the second an old answer.
     if (requests_agree(requests)) requests->read_sequence = requests_random(requests) >> 1;
+    for (uint32_t i = 0; i < requests->endpoint_count; i++) subscription_renew(requests, i);
     abandon_all_sessions(requests);
     requests->hooks->copied(requests);
 }
@@ -352,8 +408,7 @@ static bool any_change_is_open(const struct engine_requests *requests,
     for (uint32_t open = session->open; open != 0;) {
         const struct engine_request *request = take_oldest(requests, session, &open);
         if (request->settles) continue;
-        if (request->attempts > 0 && wire_operation(request->wire.op)->urgency != WIRE_RENEWAL)
-            return true;
+        if (request->attempts > 0 && !request_renews(request)) return true;
     }
     return false;
 }
@@ -363,13 +418,11 @@ bool session_close_next(struct engine_requests *requests, struct engine_datagram
     bool any = false;
     send_begin_frame(requests, &writer,
                      paths_relay_at(requests, requests->leader) ? WIRE_FRAME_RELAY : 0);
-    for (uint32_t i = 0; i <= requests->options.more_sessions; i++) {
+    for (uint32_t i = 0; i < session_count(&requests->options); i++) {
         struct engine_session *session = &requests->sessions[i];
         if (session->id == 0 || any_change_is_open(requests, session)) continue;
-        struct wire_request *request =
-            wire_add(&writer, WIRE_REQUEST, 0, (uint32_t)sizeof *request);
+        struct wire_request *request = send_add_request(&writer, WIRE_OP_SESSION_CLOSE, 0);
         if (!request) break;
-        request->op = WIRE_OP_SESSION_CLOSE;
         request->session = session->id;
         request->sequence = session->sequence + 1;
         abandon_session(requests, session);

@@ -11,6 +11,8 @@
 #include "path.h"
 #include "wire.h"
 
+#define ENGINE_DRIFT_DIVISOR 1000u // MACHINE_DRIFT_DIVISOR, the bound e on the rates of clocks
+
 // ---------------------------------------------------------------- nodes
 
 // Nodes beside the configured ones: members, hints of other nodes, and more addresses of names.
@@ -32,6 +34,10 @@ struct engine_endpoint {
     uint64_t probed_ns;
     uint64_t proof;        // see struct wire_feed_question
     uint64_t feed_from_ns; // it has refused FEED, and gets WATCH until then
+    // subscription.c
+    uint64_t subscribe_ns;    // the next time
+    uint32_t subscribe_tries; // without an answer
+    uint16_t generation;      // in the last answer. 0: it repeats no events for this client
 };
 
 struct engine_addresses { // of a configured endpoint's name, with the ports of the first group
@@ -59,6 +65,22 @@ struct engine_members { // members.c
     uint64_t asked_ns, ask_ns;      // last and next
     uint32_t endpoint;              // that was asked last
     struct engine_request *request; // or NULL
+};
+
+struct engine_subscription { // subscription.c
+    uint64_t sequence;       // of all its messages
+    uint64_t began_ns;       // 0: it was never needed
+    uint64_t next_ns;        // no node is due before
+    bool is_due;             // by the last tick
+};
+
+struct engine_acknowledgements { // subscription.c
+    uint32_t *ids;               // of events
+    uint32_t count;
+    uint32_t endpoint;      // that has sent them
+    uint64_t due_ns;        // then they go in a datagram of their own
+    uint64_t join_until_ns; // until then they join the next request. 0: one has followed
+    uint32_t followed;      // events in a row after which a request came that soon
 };
 
 struct engine_retired {        // retired.c
@@ -89,10 +111,12 @@ struct engine_train { // train.c: the datagrams that the next one may join
 #define REDIRECTS_AT_ONCE 2u
 #define REDIRECT_NS       (10 * MS_NS)
 #define REDIRECT_NS_MAX   (250 * MS_NS)
-// After WIRE_BUSY the engine waits for a quarter of the time since the first attempt, within these
-// limits. So a short overload does not cause a long pause.
+// After WIRE_BUSY the engine waits for a quarter of the time for which it has tried that node,
+// within these limits. So a short overload does not cause a long pause.
 #define BUSY_NS     (2 * MS_NS)
 #define BUSY_NS_MAX (500 * MS_NS)
+// After the cluster has refused a request that the engine makes for its sessions.
+#define SESSION_PAUSE_NS SECOND_NS
 // engine_postpone_send() gathers at most this many changes.
 #define GATHER_MAX 64u
 // The cluster keeps a session for at least a minute after its last request (machine.h). So a
@@ -115,14 +139,16 @@ struct engine_request {
     bool spare;       // see engine_call.spare
     bool awaiting;    // nothing has come back since it was last sent
     bool window_full; // has waited for the session's window, and was counted
+    bool was_busy;    // a node has answered WIRE_BUSY
     bool tests_train;
-    bool settles;       // belongs to an orphan, or returns a kept lock
-    bool persists;      // a release that its caller can't repeat: it outlasts a refusal
-    bool postponed;     // was denied, and waits for new credentials
-    bool sent_once;     // it is never sent again
-    bool doubled;       // a copy other than the last one may have been executed, or may still be
-    uint8_t configured; // the caller's question for one node: the endpoint that it has named
-    uint16_t replied;   // voters, see agree.h
+    bool settles;         // belongs to an orphan, or returns a kept lock
+    bool persists;        // a release that its caller can't repeat: it outlasts a refusal
+    bool postponed;       // was denied, and waits for new credentials
+    bool sent_once;       // it is never sent again
+    bool doubled;         // a copy other than the last one may have been executed, or may still be
+    uint8_t configured;   // the caller's question for one node: the endpoint that it has named
+    uint8_t early_copies; // among its attempts since the last redirection
+    uint16_t replied;     // voters, see agree.h
     uint32_t attempts;
     uint32_t redirects;
     uint32_t redirected_at; // its attempts at the last redirection
@@ -130,6 +156,7 @@ struct engine_request {
     uint64_t next_ns;       // while it is in no queue: when it is sent, or sent again
     uint64_t first_sent_ns;
     uint64_t last_sent_ns;
+    uint64_t moved_ns; // when it last went to another node, or was redirected. 0: never
     void *block;       // contains the value; NULL: no value, or not the request's own
     uint64_t order;    // rises with each request that is started
     uint64_t young_ns; // it is in requests.young_requests until this time. NEVER: it is old
@@ -157,7 +184,7 @@ struct engine_request {
 };
 
 struct engine_waiting {   // admit.c: the queues of WAITING requests
-    struct list renewals; // of leases that the engine renews
+    struct list renewals; // of leases
     struct list urgent;   // other urgent changes
     struct list changes;
     struct list reads;       // and all others that need no session
@@ -176,6 +203,16 @@ struct engine_retry { // retry.c
     uint64_t lost_ns;    // after that: when the unanswered requests count as lost
 };
 
+struct engine_early_copies { // early_copy.c
+    uint64_t margin_ns;      // beyond the usual round trips
+    uint32_t shrink;
+    int32_t credit;
+    uint64_t sequence; // of the request that was copied last
+    uint16_t op;
+    uint64_t due_ns; // as of the last engine_send()
+    bool is_due;     // by the last tick. engine_send() decides, because the reply may come before
+};
+
 struct engine_session {
     uint64_t id;       // 0: none
     uint64_t nonce;    // 0: not drawn yet
@@ -185,13 +222,29 @@ struct engine_session {
     uint32_t open;                  // bit i: the request with the number `sequence` - i is open
     struct list_link link;          // in a list of requests.more_sessions, if its window has room
     struct engine_requests *requests;
+    // abandoned.c. Sequence numbers; 0: none.
+    uint64_t abandoned;      // the highest one that was given up, and may still be executed
+    uint64_t abandoned_data; // the same among changes of data
+    uint64_t passed;         // the cluster refuses all up to this one
+    bool is_passing;         // a request is open only to move the window
+    struct list_link abandoned_link;
+};
+
+struct engine_abandoned { // abandoned.c
+    struct list sessions; // that have `abandoned`
+    uint64_t order;       // of the first change of data among these requests. NEVER: there is none
+    struct list waiting;  // later changes that were not sent yet
+    struct list held;     // later changes that are FINISHED
+    uint64_t deadline_ns; // none of those times out before
+    uint64_t next_ns;     // after a refusal
 };
 
 struct engine_more_sessions { // session.c: all but the first one
     struct list unused;
     struct list opening;
     struct list usable;
-    uint64_t open_ns; // none is opened before this time
+    uint64_t open_ns;     // none of these is opened before this time
+    uint64_t renewals_ns; // the same for the session of renewals
 };
 
 // ---------------------------------------------------------------- the part
@@ -227,7 +280,7 @@ struct engine_requests {
     uint32_t group;                       // wire_group_pack(); known together with the cluster
     bool learn_requested;                 // engine_learn_cluster()
     struct engine_request *learn_request; // asks for the cluster's id; or NULL
-    struct engine_session *sessions;      // the first one, and engine_options.more_sessions
+    struct engine_session *sessions;      // see session_count()
     struct engine_more_sessions more_sessions;
     uint64_t nonces;        // drawn so far
     uint64_t read_sequence; // of the next request without a session
@@ -239,6 +292,7 @@ struct engine_requests {
     uint32_t hinted_next;      // the slot that the next new hint takes when all are in use
     uint32_t leader;           // the node that gets the requests
     uint32_t leader_confirmed; // the last one that answered as leader; ROUTE_MAX: none
+    uint64_t term;             // of the newest leader that a node has told of. 0: none
 
     struct engine_request *seek_request; // asks a node who leads; or NULL
     uint32_t seek_endpoint;              // the node asked last
@@ -247,11 +301,14 @@ struct engine_requests {
     uint64_t named_leader;  // in the last refusal. 0: none
     uint32_t foreign; // a bit for each configured endpoint that now belongs to another cluster
     struct engine_members members;
+    struct engine_subscription subscription;
+    struct engine_acknowledgements acknowledgements;
 
     bool measured;
     uint64_t round_trip_ns; // smoothed, RFC 6298
     uint64_t variation_ns;
     uint64_t shortest_ns; // round trip
+    uint64_t sendable_ns; // what was sent before has waited for a handshake, and is not measured
 
     uint32_t request_count;
     uint32_t owned;        // requests and claims of the caller
@@ -263,6 +320,8 @@ struct engine_requests {
     struct list finished;
     struct engine_waiting waiting;
     struct engine_retry retry;
+    struct engine_early_copies early;
+    struct engine_abandoned abandoned;
     struct engine_train train;
     struct list to_send[ROUTE_MAX + 1]; // by engine_request.endpoint
     uint32_t for_leader;                // number of OPEN requests that the leader must answer

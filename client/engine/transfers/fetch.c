@@ -7,7 +7,7 @@ struct fetch {
     struct wire_large large;
     uint8_t *buffer;
     uint32_t asked, received; // parts
-    bool must_drop;           // the results, which have all been read
+    bool must_free;           // all has been read, and the cluster keeps it for this client
     struct engine_name name;  // empty for results
 };
 static_assert(sizeof(struct fetch) <= WIRE_VALUE_MAX, "it is stored in a block");
@@ -15,10 +15,12 @@ static_assert(sizeof(struct fetch) <= WIRE_VALUE_MAX, "it is stored in a block")
 static bool next_request(struct transfer *transfer, struct engine_call *call, uint32_t *part,
                          void *room) {
     struct fetch *fetch = OBJECT_OF(transfer, fetch, transfer);
-    if (fetch->must_drop) {
-        fetch->must_drop = false;
-        *call = (struct engine_call){
-            .op = WIRE_OP_UPLOAD, .mode = WIRE_UPLOAD_DROP, .upload = fetch->large.upload};
+    if (fetch->must_free) {
+        fetch->must_free = false;
+        *call = (struct engine_call){.op = WIRE_OP_UPLOAD,
+                                     .mode = fetch->name.length > 0 ? WIRE_UPLOAD_UNPIN
+                                                                    : WIRE_UPLOAD_DROP,
+                                     .upload = fetch->large.upload};
         return true;
     }
     if (fetch->asked == wire_large_parts(fetch->large.length)) return false;
@@ -46,8 +48,8 @@ static bool take_part(struct transfer *transfer, uint32_t part,
         if (++fetch->received < wire_large_parts(fetch->large.length)) return false;
     }
     transfer_decide(transfer, &result);
-    fetch->must_drop = result.status == WIRE_OK && fetch->name.length == 0;
-    return !fetch->must_drop;
+    fetch->must_free = result.status == WIRE_OK && transfer->kind->op == WIRE_OP_UPLOAD;
+    return !fetch->must_free;
 }
 
 static uint16_t start(struct engine_transfers *transfers, const struct transfer_kind *kind,
@@ -70,9 +72,16 @@ uint16_t fetch_start(struct engine_transfers *transfers, const char *name, uint3
     return start(transfers, &kind, name, name_length, large, buffer, order);
 }
 
-// It counts as a change, so that a child process does not drop its parent's results.
+// It counts as a change, so that a child process does not free what its parent reads.
+static const struct transfer_kind freeing = {next_request, take_part, WIRE_OP_UPLOAD};
+
+uint16_t fetch_pinned_start(struct engine_transfers *transfers, const char *name,
+                            uint32_t name_length, struct wire_large large, void *buffer,
+                            struct transfer_order order) {
+    return start(transfers, &freeing, name, name_length, large, buffer, order);
+}
+
 uint16_t fetch_results_start(struct engine_transfers *transfers, struct wire_large results,
                              void *buffer, struct transfer_order order) {
-    static const struct transfer_kind kind = {next_request, take_part, WIRE_OP_UPLOAD};
-    return start(transfers, &kind, "", 0, results, buffer, order);
+    return start(transfers, &freeing, "", 0, results, buffer, order);
 }

@@ -3,6 +3,8 @@
 #include "common/entry.h"
 #include "task.h"
 
+#define REREADS_MAX 8u // each keeps its memory until the task ends
+
 // ---------------------------------------------------------------- decoding
 
 // Reads the result at *at, and moves *at behind it. CONCLAVE_TOO_LARGE: the value of the get is
@@ -125,10 +127,30 @@ void outcome_report(struct key_task *task) {
 
 static void read_values(struct key_task *task);
 
+static bool only_gets(const struct task_transaction *txn) {
+    for (uint32_t i = txn->first; i < txn->end; i++)
+        if (txn->steps[i].kind != CONCLAVE_DO_GET) return false;
+    return true;
+}
+
+// The cluster pins no value for a branch that only reads, because that one can simply run again.
+static bool read_again(struct key_task *task) {
+    struct task_transaction *txn = &task->transaction;
+    if (!only_gets(txn) || txn->rereads == REREADS_MAX) return false;
+    txn->rereads++;
+    for (uint32_t i = txn->first; i < txn->end; i++) txn->notes[i].value = NULL;
+    uint16_t status = transaction_repeat(task);
+    if (status != WIRE_OK) transaction_end(task, status);
+    return true;
+}
+
 static void on_value(void *context, const struct engine_result *answer) {
     struct key_task *task = context;
-    struct step_note *note = &task->transaction.notes[task->transaction.cursor++];
+    struct task_transaction *txn = &task->transaction;
+    struct step_note *note = &txn->notes[txn->cursor++];
     if (answer->status != WIRE_OK) note->value = NULL;
+    if (answer->status == WIRE_NOT_FOUND && read_again(task)) return;
+    if (answer->status == ENGINE_TIMEOUT) txn->cursor = txn->end; // each would wait as long
     read_values(task);
 }
 
@@ -136,13 +158,13 @@ static uint16_t fetch_value(struct key_task *task, struct wire_large large) {
     struct task_transaction *txn = &task->transaction;
     const struct conclave_step *get = &txn->steps[txn->cursor];
     struct transfer_order order;
-    uint16_t status = task_order(task, on_value, &order);
+    uint16_t status = task_order_results(task, on_value, &order);
     if (status != WIRE_OK || large.length > WIRE_LARGE_MAX) return WIRE_TOO_LARGE;
     char *value = scratch_allocate(&task->scratch, large.length + 1u);
     if (!value) return TASK_NO_MEMORY;
     value[large.length] = 0;
-    status =
-        fetch_start(task->transfers, get->name, (uint32_t)get->name_length, large, value, order);
+    status = (txn->pins && !only_gets(txn) ? fetch_pinned_start : fetch_start)(
+        task->transfers, get->name, (uint32_t)get->name_length, large, value, order);
     if (status != WIRE_OK) return status;
     txn->notes[txn->cursor].value = value;
     txn->notes[txn->cursor].value_length = large.length;
@@ -194,7 +216,7 @@ static void on_stored_results(void *context, const struct engine_result *answer)
 static uint16_t fetch_results(struct key_task *task, struct wire_outcome outcome) {
     struct task_transaction *txn = &task->transaction;
     struct transfer_order order;
-    uint16_t status = task_order(task, on_stored_results, &order);
+    uint16_t status = task_order_results(task, on_stored_results, &order);
     if (status != WIRE_OK || outcome.length > WIRE_RESULTS_MAX) return WIRE_TOO_LARGE;
     uint8_t *results = scratch_allocate(&task->scratch, outcome.length);
     if (!results) return TASK_NO_MEMORY;

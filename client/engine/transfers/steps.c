@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "common/types.h"
 #include "operations.h"
 
 #define SAME(ours, theirs) static_assert((int)CONCLAVE_##ours == (int)WIRE_##theirs, #ours)

@@ -80,12 +80,23 @@ static bool belongs_to_parent(const struct key_task *task) {
     return task->changes_keys && task->forks != task->transfers->forks;
 }
 
+static uint16_t may_go_on(const struct key_task *task) {
+    if (task->transfers->requests->closed) return ENGINE_CLOSED;
+    if (belongs_to_parent(task)) return WIRE_UNKNOWN;
+    return task->given_up ? WIRE_CANCELLED : WIRE_OK;
+}
+
+uint16_t task_order_results(struct key_task *task, engine_done_fn done,
+                            struct transfer_order *order) {
+    *order = (struct transfer_order){done, task, .is_patient = true};
+    return may_go_on(task);
+}
+
 uint16_t task_order(struct key_task *task, engine_done_fn done, struct transfer_order *order) {
     struct engine_requests *requests = task->transfers->requests;
     *order = (struct transfer_order){done, task, task->lends ? 0 : task->deadline_ns};
-    if (requests->closed) return ENGINE_CLOSED;
-    if (belongs_to_parent(task)) return WIRE_UNKNOWN;
-    if (task->given_up) return WIRE_CANCELLED;
+    uint16_t status = may_go_on(task);
+    if (status != WIRE_OK) return status;
     if (task->lends || requests->now_ns < task->deadline_ns) return WIRE_OK;
     requests_count(requests, ENGINE_COUNT_TIMEOUTS);
     return ENGINE_TIMEOUT;

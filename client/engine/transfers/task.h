@@ -62,6 +62,8 @@ struct task_transaction {
     bool tells_last_change; // CONCLAVE_STEP_LAST_CHANGE
     bool is_else;           // a fence was known to be lost, so `steps` are only the `else` actions
     bool repeated;          // because a key has changed
+    bool pins;              // it was sent with WIRE_COMMIT_PINNED
+    uint8_t rereads;        // it has run again, because the value of a get was gone
     uint16_t full;          // the table that had no room for the results
 
     const struct conclave_step *failed; // the condition that did not hold. NULL: not known ...
@@ -129,6 +131,10 @@ static inline void task_note(const struct key_task *task, enum engine_counter co
 }
 // Fills in the order for the task's next transfer. Any status but WIRE_OK: the task must end.
 uint16_t task_order(struct key_task *task, engine_done_fn done, struct transfer_order *order);
+// The same for reading the results of a transaction that has run. They would be lost, so the
+// timeout counts from the latest part.
+uint16_t task_order_results(struct key_task *task, engine_done_fn done,
+                            struct transfer_order *order);
 uint16_t task_ask(struct key_task *task, struct engine_call call, engine_done_fn done);
 void task_take_numbers(struct key_task *task, const struct engine_result *answer); // to its result
 // Reports task->result. The task's memory belongs to the caller again.

@@ -107,7 +107,8 @@ static bool needed_new_level(const struct task_transaction *txn) {
 static uint16_t take_too_old(struct key_task *task) {
     struct task_transaction *txn = &task->transaction;
     if (needed_new_level(txn)) {
-        task->transfers->has_results = false;
+        task->transfers->level = 0;
+        task->transfers->old_until_ns = 0;
         return WIRE_UNKNOWN;
     }
     if (txn->shape.lacks_room) {
@@ -147,6 +148,9 @@ static void on_answer(void *context, const struct engine_result *answer) {
     uint32_t step = plan_find_refused(txn->steps, &txn->shape, txn->form, answer);
     if (answer->status == WIRE_BAD_REQUEST && answer->index == 0) {
         transaction_end(task, take_too_old(task));
+    } else if (answer->status == WIRE_TOO_LARGE && txn->form == PLAN_TXN && answer->index != 0) {
+        task->transfers->level = FEATURE_PINNED_VALUES; // only that level protects the value
+        go_on(task, transaction_start(task));
     } else if (plan_can_omit_results(&txn->shape, txn->form, answer)) {
         task_note(task, ENGINE_COUNT_RESULTS_OMITTED);
         txn->shape.lacks_room = true;
@@ -166,19 +170,22 @@ static void on_answer(void *context, const struct engine_result *answer) {
 
 // ---------------------------------------------------------------- the level
 
-static enum plan_level known_level(const struct engine_transfers *transfers) {
-    if (transfers->has_results) return PLAN_LEVEL_NEW;
-    return transfers->requests->now_ns < transfers->old_until_ns ? PLAN_LEVEL_OLD
-                                                                 : PLAN_LEVEL_UNKNOWN;
+static enum plan_level known_level(const struct engine_transfers *transfers,
+                                   const struct plan_shape *shape) {
+    uint32_t wanted = shape->has_gets ? FEATURE_PINNED_VALUES : FEATURE_COMMIT_RESULTS;
+    if (transfers->level < wanted && transfers->requests->now_ns >= transfers->old_until_ns)
+        return PLAN_LEVEL_UNKNOWN;
+    return transfers->level >= FEATURE_COMMIT_RESULTS ? PLAN_LEVEL_NEW : PLAN_LEVEL_OLD;
 }
 
 static void on_level(void *context, const struct engine_result *answer) {
     struct key_task *task = context;
     struct engine_transfers *transfers = task->transfers;
-    if (answer->status == WIRE_BAD_REQUEST) {
+    bool has_results = answer->status == WIRE_NOT_FOUND || answer->status == WIRE_OK;
+    if (has_results || answer->status == WIRE_BAD_REQUEST) {
+        transfers->level =
+            has_results ? max_u32((uint32_t)answer->amount, FEATURE_COMMIT_RESULTS) : 0;
         transfers->old_until_ns = transfers->requests->now_ns + OLD_LEVEL_NS;
-    } else if (answer->status == WIRE_NOT_FOUND || answer->status == WIRE_OK) {
-        transfers->has_results = true;
     } else {
         task_take_numbers(task, answer);
         transaction_end(task, answer->status);
@@ -229,7 +236,7 @@ uint16_t transaction_start(struct key_task *task) {
         task->result.reason = long_steps;
         return task_finish_later(task, WIRE_TOO_LARGE);
     }
-    txn->level = known_level(task->transfers);
+    txn->level = known_level(task->transfers, &txn->shape);
     txn->form = plan_choose(&txn->shape, txn->level);
     if (txn->form == PLAN_ASK) return ask_for_level(task);
     if (txn->form == PLAN_NONE) {
@@ -242,14 +249,18 @@ uint16_t transaction_start(struct key_task *task) {
         task_note(task, ENGINE_COUNT_TRANSACTIONS_EMULATED);
     if (txn->form == PLAN_TXN) return send_txn(task);
     if (txn->form == PLAN_PLAIN) return emulate_start(task);
-    return send_commit(task, txn->steps, txn->count, WIRE_COMMIT_RESULTS);
+    txn->pins = txn->shape.has_gets && task->transfers->level >= FEATURE_PINNED_VALUES;
+    return send_commit(task, txn->steps, txn->count,
+                       txn->pins ? WIRE_COMMIT_PINNED : WIRE_COMMIT_RESULTS);
 }
 
 uint16_t transaction_repeat(struct key_task *task) {
     task_note(task, ENGINE_COUNT_TRANSACTIONS_REPEATED);
     task->transaction.repeated = true;
-    task->transaction.failed = NULL;
-    task->result.step = CONCLAVE_NO_STEP;
+    if (!task->transaction.is_else) {
+        task->transaction.failed = NULL;
+        task->result.step = CONCLAVE_NO_STEP;
+    }
     task->result.revision = 0;
     return transaction_start(task);
 }

@@ -5,14 +5,22 @@
 // A transfer counts as one operation of the caller, and has a deadline. Its requests have none.
 // Each answer puts off the deadline of a *patient* transfer. Those can last very long, so they have
 // a queue of their own, and the two queues take turns.
+//
+// On a slow line the parts would queue up in the network, and renewals would wait behind them. So
+// fewer slots are used while answers take much longer than the fastest ones, as in LEDBAT (RFC
+// 6817).
 #include "transfer.h"
 
 #define SLOTS_OF_ONE_MAX 64u
+#define WINDOW_FIRST     16u
+#define WINDOW_MIN       2u
+#define QUEUEING_NS_MAX  (30 * MS_NS)
 
 void transfers_place(struct engine_transfers *transfers, struct layout *layout,
                      struct engine_requests *requests) {
     uint32_t count = transfer_slots(&requests->options);
     transfers->requests = requests;
+    transfers->window = WINDOW_FIRST;
     transfers->slots = layout_array(layout, count, sizeof *transfers->slots);
     while (transfers->slots && count-- > 0)
         list_append(&transfers->free_slots, &transfers->slots[count].link);
@@ -145,6 +153,7 @@ void transfer_give_up(struct engine_transfers *transfers, const void *context) {
         stop_transfer(transfers, transfer, WIRE_CANCELLED);
         return;
     }
+    request_abandon(transfers->requests, context);
 }
 
 void transfer_abandon_changes(struct engine_transfers *transfers) {
@@ -171,10 +180,29 @@ static void make_ready(struct engine_transfers *transfers, struct transfer *tran
     list_insert(queue, &transfer->ready, next);
 }
 
+static uint32_t slots_in_use(const struct engine_transfers *transfers) {
+    return transfer_slots(&transfers->requests->options) - transfers->free_slots.count;
+}
+
+// With the smallest window, a delay is not our own doing: a disk or the path has become slower.
+static void adapt_window(struct engine_transfers *transfers, const struct engine_result *answer) {
+    if (answer->attempts == 0) return;
+    uint64_t ns = transfers->requests->now_ns - answer->first_sent_ns;
+    uint64_t *shortest_ns = &transfers->shortest_ns[wire_op_is_logged(answer->op) != 0];
+    if (*shortest_ns == 0 || ns < *shortest_ns || transfers->window == WINDOW_MIN)
+        *shortest_ns = ns;
+    if (ns > 2 * *shortest_ns + QUEUEING_NS_MAX)
+        transfers->window =
+            max_u32(min_u32(transfers->window, slots_in_use(transfers)), WINDOW_MIN + 1) - 1;
+    else if (2 * slots_in_use(transfers) >= transfers->window)
+        transfers->window++;
+}
+
 static void on_answer(void *context, const struct engine_result *answer) {
     struct engine_slot *slot = context;
     struct transfer *transfer = OBJECT_OF(slot->link.list, transfer, slots);
     struct engine_transfers *transfers = transfer->transfers;
+    adapt_window(transfers, answer);
     list_append(&transfers->free_slots, &slot->link);
     if (transfer->kind->answered(transfer, slot->label, answer)) {
         end_transfer(transfers, transfer);
@@ -186,9 +214,8 @@ static void on_answer(void *context, const struct engine_result *answer) {
 
 // False: it has to wait for an answer.
 static bool start_request(struct engine_transfers *transfers, struct transfer *transfer) {
-    uint32_t most =
-        min_u32(SLOTS_OF_ONE_MAX, transfer_slots(&transfers->requests->options) * 3 / 4);
-    if (transfer->slots.count >= most) return false;
+    uint32_t slots = min_u32(transfers->window, transfer_slots(&transfers->requests->options));
+    if (transfer->slots.count >= min_u32(SLOTS_OF_ONE_MAX, slots * 3 / 4)) return false;
     _Alignas(8) uint8_t room[WIRE_VALUE_MAX];
     struct engine_slot *slot = OBJECT_OF(transfers->free_slots.last, engine_slot, link);
     struct engine_call call;
@@ -201,7 +228,8 @@ static bool start_request(struct engine_transfers *transfers, struct transfer *t
 }
 
 void transfer_start_requests(struct engine_transfers *transfers) {
-    while (transfers_are_ready(transfers) && transfers->free_slots.first) {
+    while (transfers_are_ready(transfers) && transfers->free_slots.first &&
+           slots_in_use(transfers) < transfers->window) {
         if (transfers->ready[!transfers->turn].first) transfers->turn = !transfers->turn;
         struct transfer *transfer =
             OBJECT_OF(transfers->ready[transfers->turn].first, transfer, ready);

@@ -26,9 +26,11 @@ struct engine_transfers {
     bool turn;            // which of the two was served last
     struct list free_slots;
     struct engine_slot *slots;
-    uint32_t forks;        // how often the engine has become that of a child process
-    bool has_results;      // the cluster has FEATURE_COMMIT_RESULTS ...
-    uint64_t old_until_ns; // ... or is taken to lack it until then
+    uint32_t window;         // so many slots may be in use
+    uint64_t shortest_ns[2]; // of the answers, by wire_op_is_logged(). 0: there was none
+    uint32_t forks;          // how often the engine has become that of a child process
+    uint32_t level;          // the cluster has at least this feature level ...
+    uint64_t old_until_ns;   // ... and is taken to have no higher one until then
 };
 
 struct transfer_order {
@@ -60,9 +62,14 @@ uint16_t commit_start(struct engine_transfers *transfers, const struct conclave_
                       uint32_t count, enum wire_commit mode, struct transfer_order order);
 uint16_t fetch_start(struct engine_transfers *transfers, const char *name, uint32_t name_length,
                      struct wire_large large, void *buffer, struct transfer_order order);
+// The same for a value that a commit has pinned. It unpins it afterwards.
+uint16_t fetch_pinned_start(struct engine_transfers *transfers, const char *name,
+                            uint32_t name_length, struct wire_large large, void *buffer,
+                            struct transfer_order order);
 // The same for the stored results of a commit. It drops them afterwards.
 uint16_t fetch_results_start(struct engine_transfers *transfers, struct wire_large results,
                              void *buffer, struct transfer_order order);
+// Also for an operation that is only one request.
 void transfer_give_up(struct engine_transfers *transfers, const void *context);
 
 #endif

@@ -42,7 +42,9 @@ struct engine_watch {
     uint64_t oldest;   // the oldest revision that some node still has
     uint64_t ask_ns;   // not before
     uint64_t opened_ns;
-    uint64_t known_revision;        // the newest one that the engine knew when the watch was opened
+    uint64_t asked_ago_ns;          // LOCATING: how far back the list was to begin ...
+    uint64_t slack_ns;              // ... of which this is for the round trip
+    uint64_t known_revision;        // the newest one that is known to be older than the watch
     struct engine_request *request; // or NULL
     struct timer timer;
     engine_event_fn on_event;

@@ -191,34 +191,29 @@ static bool lacks_revision(struct engine_watch *watch, const struct engine_resul
     return true;
 }
 
+static void note_delay(struct engine_watch *watch, const struct engine_result *answer) {
+    uint64_t took_ns = watch->watches->requests->now_ns - answer->first_sent_ns;
+    watch->slack_ns = max_u64(took_ns + took_ns / 2, RETRY_NS_MIN);
+}
+
 static void on_revision_read(void *context, const struct engine_result *answer) {
     struct engine_watch *watch = context;
     ask_again(watch);
     // The result does not matter, only the revision at which it was true.
     if (lacks_revision(watch, answer)) return;
     watch->revision = answer->index + 1;
+    note_delay(watch, answer);
     set_state(watch, WATCH_LOCATING);
 }
 
 // The watch must also report what others change between the call that opens it and the arrival of
 // its first question. So the node lists which revision was the newest at which time. The times are
-// relative to the moment when it replies. The engine assumes that the reply took half of the
-// shortest round trip. If it took longer, the watch starts that much too early, and otherwise late.
-uint64_t watch_opened_ago_ns(const void *context, uint64_t asked_ns) {
+// relative to the moment when it replies, and the engine counts them from the reply's arrival. So
+// the watch starts early by the time that the reply took, and never late.
+uint64_t watch_opened_ago_ns(const void *context) {
     const struct engine_watch *watch = context;
-    uint64_t shortest_ns = watch->watches->requests->now_ns - asked_ns;
-    if (watch->watches->requests->measured && watch->watches->requests->shortest_ns < shortest_ns)
-        shortest_ns = watch->watches->requests->shortest_ns;
-    if (requests_agree(watch->watches->requests))
-        shortest_ns = 0; // its round trips include the log
     uint64_t ago_ns = watch->watches->requests->now_ns - watch->opened_ns;
-    return ago_ns - min_u64(ago_ns, shortest_ns / 2);
-}
-
-static uint64_t find_start(const struct engine_watch *watch, const struct engine_result *answer) {
-    uint64_t ago_ns = watch_opened_ago_ns(watch, answer->first_sent_ns);
-    return max_u64(answer_revision_at(answer->value, answer->value_length, ago_ns),
-                   watch->known_revision);
+    return ago_ns + ago_ns / ENGINE_DRIFT_DIVISOR;
 }
 
 static bool reply_was_slow(const struct engine_watches *watches,
@@ -227,38 +222,54 @@ static bool reply_was_slow(const struct engine_watches *watches,
            watches->requests->now_ns - answer->first_sent_ns > 2 * watches->requests->shortest_ns;
 }
 
+// A node that has just started has no list yet.
 static bool is_no_answer(const struct engine_result *answer) {
     return answer->status == ENGINE_TIMEOUT || answer->status == WIRE_BUSY ||
-           answer->status == WIRE_NOT_LEADER;
+           answer->status == WIRE_NOT_LEADER ||
+           (answer->status == WIRE_OK && answer->value_length == 0);
+}
+
+// If no node remembers that time, the watch starts after the newest revision that the engine knew
+// then, or else at the cluster's beginning. It ends with WIRE_COMPACTED if those events are gone.
+static void take_moments(struct engine_watch *watch, const struct engine_result *answer) {
+    uint64_t ago_ns = watch_opened_ago_ns(watch);
+    uint64_t then = answer_revision_at(answer->value, answer->value_length, ago_ns);
+    bool asked_too_little = then == 0 && watch->asked_ago_ns < ago_ns;
+    note_delay(watch, answer);
+    if (asked_too_little) return;
+    watch->known_revision = max_u64(watch->known_revision, then);
+    if (reply_was_slow(watch->watches, answer) && ++watch->locate_attempts < LOCATE_ATTEMPTS_MAX)
+        return; // ask again, for a more exact start
+    watch->revision = min_u64(watch->revision, watch->known_revision + 1);
+    set_state(watch, WATCH_RUNNING);
 }
 
 static void on_located(void *context, const struct engine_result *answer) {
     struct engine_watch *watch = context;
+    struct engine_requests *requests = watch->watches->requests;
     ask_again(watch);
-    if (answer->status == WIRE_OK && reply_was_slow(watch->watches, answer) &&
-        ++watch->locate_attempts < LOCATE_ATTEMPTS_MAX)
-        return; // ask again, for a more exact start
-    set_state(watch, WATCH_RUNNING);
-    if (answer->status == WIRE_BUSY || answer->status == WIRE_NOT_LEADER)
-        watch->ask_ns = watch->watches->requests->now_ns +
-                        requests_jitter(watch->watches->requests, RETRY_NS_MIN);
-    if (is_no_answer(answer)) set_state(watch, WATCH_READING); // perhaps another node leads now
-    // A node of the first release refuses. Then the watch starts at the revision that was read.
-    if (answer->status != WIRE_OK || answer->value_length == 0) return;
-    uint64_t revision = find_start(watch, answer) + 1;
-    if (revision < watch->revision) watch->revision = revision;
+    if (is_no_answer(answer)) { // perhaps another node leads now
+        if (answer->status != ENGINE_TIMEOUT)
+            watch->ask_ns = requests->now_ns + requests_jitter(requests, RETRY_NS_MIN);
+        set_state(watch, WATCH_READING);
+    } else if (answer->status == WIRE_OK) {
+        take_moments(watch, answer);
+    } else { // a node of the first release refuses. The watch starts at the revision that was read
+        set_state(watch, WATCH_RUNNING);
+    }
 }
 
 // Asks the leader, because it is the first to apply each entry.
 static void locate_start(struct engine_watches *watches, struct engine_watch *watch) {
+    watch->asked_ago_ns = watch_opened_ago_ns(watch) + watch->slack_ns;
     struct engine_call call = {
         .op = WIRE_OP_WATCH,
         .mode = (uint8_t)(watch->name.space | (watch->prefix ? WIRE_WATCH_PREFIX : 0)),
         .endpoint = requests_agree(watches->requests) ? ROUTE_MAX : watches->requests->leader,
         .name = watch->name.text,
         .name_length = watch->name.length,
-        .lease = watches->requests->now_ns - watch->opened_ns + RETRY_NS_MIN,
-        .timeout_ns = RETRY_NS_FIRST + round_trip_patience_ns(watches->requests),
+        .ago_ns = watch->asked_ago_ns,
+        .timeout_ns = RETRY_NS_FIRST + round_trip_patience_ns(watches->requests) + watch->slack_ns,
     };
     watch->request = request_create(watches->requests, &call, false, on_located, watch);
 }
@@ -386,4 +397,18 @@ void watch_tick(struct engine_watches *watches, struct timer *timer) {
     if (watch->state == WATCH_CHECKING)
         watch->request = watch_read_revision(watches, on_position_checked, watch);
     if (watch->state == WATCH_RUNNING) ask_for_events(watches, watch);
+}
+
+const char *watch_check_all(const struct engine_watches *watches) {
+    const struct engine_requests *requests = watches->requests;
+    uint32_t open = 0, starting = 0;
+    for (uint32_t i = 0; i < requests->options.watches; i++) {
+        const struct engine_watch *watch = &watches->slots[i];
+        if (watch->state == WATCH_FREE) continue;
+        if (!watch->request && !watch->timer.position) return "a watch never asks again";
+        open++;
+        starting += is_starting(watch->state);
+    }
+    bool counts_agree = open == requests->open_watches && starting == requests->starting_watches;
+    return counts_agree ? NULL : "watches are miscounted";
 }

@@ -25,8 +25,9 @@ bool watch_close(struct engine_watches *watches, uint64_t id);
 void watch_tick(struct engine_watches *watches, struct timer *timer);
 void watch_end_all(struct engine_watches *watches, uint16_t status);
 void watch_ask_again(struct engine_watches *watches); // the answers go to the parent process
+const char *watch_check_all(const struct engine_watches *watches); // see engine_check()
 void feed_take_frame(struct engine_watches *watches, struct engine_request *request,
                      const struct wire_reply *reply);
-uint64_t watch_opened_ago_ns(const void *watch, uint64_t asked_ns); // as the replying node sees it
+uint64_t watch_opened_ago_ns(const void *watch); // as the replying node sees it
 
 #endif

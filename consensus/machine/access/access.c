@@ -300,6 +300,9 @@ uint16_t access_check_step(const struct machine *m, uint32_t stamp, const struct
 static bool step_needs_gateway(const struct machine *m, uint32_t stamp,
                                const struct wire_step *step) {
     struct prefix scope;
+    if (step->flags & WIRE_STEP_KEEP_OWNER &&
+        (step->amount != 0 || !(step->flags & WIRE_STEP_KEEP_LEASE)))
+        return true;
     return step->flags & WIRE_STEP_INTERNAL && !wire_step_only_reads(step) &&
            shared_find_scope(step, &scope) &&
            (access_check_stamp(m, stamp) != 0 ||
@@ -339,7 +342,7 @@ static uint16_t check_upload(const struct machine *m, uint32_t stamp,
         return missing(m, stamp, WIRE_MAY_WRITE, WIRE_SPACE_KEY, name);
     if (request->mode == WIRE_UPLOAD_OPERAND)
         return missing(m, stamp, WIRE_MAY_READ, WIRE_SPACE_KEY, name);
-    if (request->mode == WIRE_UPLOAD_DROP || access_has_any(m, stamp, WIRE_MAY_WRITE)) return 0;
+    if (wire_upload_only_frees(request->mode) || access_has_any(m, stamp, WIRE_MAY_WRITE)) return 0;
     if (!machine_has(m, FEATURE_COMMIT_RESULTS) || !steps_need_no_write(request))
         return WIRE_MAY_WRITE;
     return access_has_any(m, stamp, WIRE_MAY_READ | WIRE_MAY_LOCK) ? 0 : WIRE_MAY_READ;

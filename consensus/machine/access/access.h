@@ -30,6 +30,9 @@ static inline void owner_charge(struct machine *m, uint64_t owner, enum wire_quo
 }
 static inline void owner_charge_key(struct machine *m, const struct key *key, int64_t sign) {
     if (key->owner == 0) return;
+    if (key->label.space == WIRE_SPACE_INTERNAL && key->form & WIRE_FORM_EXPIRES &&
+        key->value_length == 0)
+        m->owners[key->owner].empty_expiring_keys += (uint32_t)sign;
     owner_charge(m, key->owner, WIRE_QUOTA_KEYS, sign);
     owner_charge(m, key->owner, WIRE_QUOTA_BYTES, sign * key_bytes(key));
 }

@@ -140,6 +140,25 @@ static void complete_put(const struct machine *m, struct commit_step *put, struc
     if (change->deadline_ns != 0) change->form |= WIRE_FORM_EXPIRES;
 }
 
+// For a complete put with WIRE_STEP_KEEP_OWNER. The earlier actions of its branch are planned.
+static void choose_owner(const struct machine *m, const struct commit *commit,
+                         struct commit_step *put) {
+    struct key_change *change = &put->change;
+    uint32_t slot = change->slot;
+    uint32_t length = change->form & WIRE_FORM_LARGE ? change->large_length : change->value_length;
+    if (slot != 0) {
+        const struct key *key = key_at(m, slot);
+        if (key->owner == m->owner || change->name_length + length > (uint32_t)key_bytes(key))
+            return;
+    } else if (change->space == WIRE_SPACE_INTERNAL && length == 0 && change->deadline_ns != 0 &&
+               put != &m->commit->steps[commit->first] && changes_its_name(put[-1].step)) {
+        slot = put[-1].change.slot;
+    }
+    if (slot == 0) return;
+    change->is_for_owner = true;
+    change->owner = key_at(m, slot)->owner;
+}
+
 static bool deletes_nothing(const struct key_change *change) {
     return change->slot == 0 && change->op == WIRE_OP_DELETE;
 }
@@ -188,6 +207,7 @@ static uint16_t plan_change(struct machine *m, const struct commit *commit,
     status = key_check_found(m, change);
     if (status != WIRE_OK) return status;
     if (step->kind == WIRE_ACTION_PUT) complete_put(m, action, room);
+    if (step->flags & WIRE_STEP_KEEP_OWNER) choose_owner(m, commit, action);
     *detail = key_reserve(m, change, room);
     return *detail != 0 ? WIRE_FULL : WIRE_OK;
 }

@@ -46,7 +46,8 @@ struct commit { // while it runs. Its steps are in m->commit
     uint32_t uploads[WIRE_STEP_UPLOADS_MAX], upload_count; // slots of those with its steps
     uint32_t mask;                                         // of the table of names
     uint32_t result_bytes;                                 // so far
-    bool has_results;                                      // WIRE_COMMIT_RESULTS
+    bool has_results;                                      // not WIRE_COMMIT_PLAIN
+    bool pins;                                             // see WIRE_COMMIT_PINNED
     bool has_uploads;                                      // for values or operands
 };
 static inline const uint8_t *step_name(const struct wire_step *step) {

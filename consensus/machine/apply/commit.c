@@ -165,6 +165,12 @@ static bool spares_reserve(const struct machine *m, const struct commit *commit,
     return true;
 }
 
+static bool only_gets(const struct machine *m, const struct commit *commit) {
+    for (uint32_t i = commit->first; i < commit->end; i++)
+        if (m->commit->steps[i].step->kind != WIRE_ACTION_GET) return false;
+    return true;
+}
+
 // The operands, and the values of the other branch.
 static void end_unused_uploads(struct machine *m, const struct commit *commit) {
     for (uint32_t i = 0; i < commit->count; i++)
@@ -177,13 +183,14 @@ void commit_run(struct machine *m, const struct wire_request *request,
     struct commit commit = {.stamp = request->head.flags,
                             .failed = WIRE_NONE_FAILED,
                             .count_max = request->count != 0 ? WIRE_LONG_STEPS_MAX : WIRE_STEPS_MAX,
-                            .has_results = request->mode == WIRE_COMMIT_RESULTS};
+                            .has_results = request->mode != WIRE_COMMIT_PLAIN};
     decision_update_quotas(m);
     if ((request->upload == 0 || add_uploaded_steps(m, &commit, request, reply)) &&
         add_steps(m, &commit, wire_request_value(request), request->value_length, reply) &&
         (!commit.has_uploads || claim_operands(m, &commit, reply)) &&
         actions_prepare(m, &commit, reply) && choose_branch(m, &commit, reply) &&
         plan(m, &commit, reply) && (!commit.has_uploads || spares_reserve(m, &commit, reply))) {
+        commit.pins = request->mode == WIRE_COMMIT_PINNED && !only_gets(m, &commit);
         reply->total = actions_execute(m, &commit);
         reply->revision = m->newest.key;
         if (commit.has_uploads) end_unused_uploads(m, &commit);

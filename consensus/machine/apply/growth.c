@@ -99,7 +99,7 @@ void growth_execute(struct machine *m, const struct wire_request *request,
 
 // The client of a GET renews its leases and drops its results while it reads the value.
 static bool needs_no_room(const struct wire_request *request) {
-    if (request->op == WIRE_OP_UPLOAD) return request->mode == WIRE_UPLOAD_DROP;
+    if (request->op == WIRE_OP_UPLOAD) return wire_upload_only_frees(request->mode);
     bool has_note = request->op == WIRE_OP_LEASE_KEEPALIVE && request->value_length > 0;
     return wire_operation(request->op)->growth == WIRE_FREES && !has_note;
 }

@@ -12,11 +12,14 @@
 // Of a COMMIT or an UPLOAD.
 static uint32_t level_of_commit(const struct wire_request *request) {
     bool commits = request->op == WIRE_OP_COMMIT;
-    if (request->mode == (commits ? WIRE_COMMIT_RESULTS : WIRE_UPLOAD_OPERAND))
-        return FEATURE_COMMIT_RESULTS;
-    if (commits && request->count != 0) return FEATURE_LONG_COMMITS;
-    if (!commits && request->mode != WIRE_UPLOAD_STEPS) return FEATURE_COMMITS;
-    return wire_steps_level(wire_request_value(request), request->value_length);
+    if (request->mode == (commits ? WIRE_COMMIT_PINNED : WIRE_UPLOAD_UNPIN))
+        return FEATURE_PINNED_VALUES; // no step needs more
+    if (!commits && request->mode != WIRE_UPLOAD_STEPS)
+        return request->mode == WIRE_UPLOAD_OPERAND ? FEATURE_COMMIT_RESULTS : FEATURE_COMMITS;
+    uint32_t level = wire_steps_level(wire_request_value(request), request->value_length);
+    if (commits && request->mode == WIRE_COMMIT_RESULTS)
+        level = max_u32(level, FEATURE_COMMIT_RESULTS);
+    return commits && request->count != 0 ? max_u32(level, FEATURE_LONG_COMMITS) : level;
 }
 
 uint32_t machine_level_of(const struct wire_request *request) {
@@ -24,6 +27,7 @@ uint32_t machine_level_of(const struct wire_request *request) {
         return level_of_commit(request);
     uint32_t of_txn = request->op == WIRE_OP_TXN ? wire_txn_level(wire_request_value(request)) : 0;
     if (of_txn != FEATURE_ORIGINAL) return of_txn;
+    if (request->op == WIRE_OP_TICK && request->count != 0) return FEATURE_LOG_SIZES;
     if (request->op == WIRE_OP_ACCESS_CHANGE && request->mode == WIRE_ACCESS_ROLE)
         return principal_role_level(wire_request_value(request), request->value_length);
     if ((request->op == WIRE_OP_LEASE_GRANT || request->op == WIRE_OP_LEASE_KEEPALIVE) &&

@@ -86,6 +86,7 @@ static void change_access(struct machine *m, const struct wire_request *request,
 static void tick(struct machine *m, const struct wire_request *request,
                  struct machine_reply *reply) {
     level_store_acknowledged(m, request, reply);
+    m->log_size = request->count;
     decision_update_quotas(m);
 }
 

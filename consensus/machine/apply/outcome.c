@@ -41,11 +41,12 @@ bool outcome_reserve(struct machine *m, const struct commit *commit, struct key_
     return reply->status == WIRE_OK;
 }
 
-static struct wire_result read_key(struct machine *m, const struct wire_step *get, uint8_t *value) {
+static struct wire_result read_key(struct machine *m, const struct commit *commit,
+                                   const struct wire_step *get, uint8_t *value) {
     uint32_t slot = find_key(m, get);
     if (slot == 0) return (struct wire_result){.status = WIRE_NOT_FOUND};
     const struct key *key = key_at(m, slot);
-    if (key->form & WIRE_FORM_LARGE) retired_promise(m, key);
+    if (key->form & WIRE_FORM_LARGE) retired_promise(m, key, commit->pins);
     return (struct wire_result){.value_length = (uint16_t)key_describe(m, slot, value),
                                 .revision = key->modified,
                                 .number = key->version};
@@ -56,7 +57,7 @@ void outcome_add(struct machine *m, struct commit *commit, const struct commit_s
     uint8_t *out = m->commit->results + commit->result_bytes;
     struct wire_result result = {.revision = changed > 0 ? m->number : 0};
     if (action->step->kind == WIRE_ACTION_GET)
-        result = read_key(m, action->step, out + sizeof result);
+        result = read_key(m, commit, action->step, out + sizeof result);
     else if (action->step->kind == WIRE_ACTION_DELETE_RANGE)
         result.number = changed;
     else if (changed == 0)

@@ -46,7 +46,7 @@ void machine_rebuild_cluster(struct machine *m, const struct machine_rebuild *re
     cluster->birth = rebuild->birth;
     memset(cluster->seen, 0, sizeof cluster->seen);
     forget_members(m);
-    cluster->room_kib = 0;
+    cluster->room_kib = m->log_size = 0;
     level_skip_numbers(m, rebuild->skip, m->number + rebuild->skip + 1);
     disown_leases(m);
     // The delay of an earlier restore ends now, but its waiters are still due when the locks open.

@@ -31,6 +31,17 @@ static bool compare_holds(const struct machine *m, const struct wire_compare *co
 
 // ---------------------------------------------------------------- planning
 
+static bool have_same_name(const struct key_change *a, const struct key_change *b) {
+    return a->name_length == b->name_length && memcmp(a->name, b->name, a->name_length) == 0;
+}
+
+// Would the change remove a value that an earlier GET cannot return?
+static bool loses_value(const struct txn_plan *plan, const struct key_change *change) {
+    for (const struct txn_step *step = plan->steps; step < plan->steps + plan->done; step++)
+        if (step->status == WIRE_TOO_LARGE && have_same_name(&step->change, change)) return true;
+    return false;
+}
+
 // Finds out what a GET will read: the key as it is now, or as earlier actions of the branch will
 // leave it.
 static void plan_get(const struct machine *m, const struct txn_plan *plan, struct txn_step *step) {
@@ -40,9 +51,7 @@ static void plan_get(const struct machine *m, const struct txn_plan *plan, struc
     get->value_length = there ? key_at(m, slot)->value_length : 0;
     for (uint32_t i = 0; i < plan->done; i++) {
         const struct key_change *change = &plan->steps[i].change;
-        if (change->op == WIRE_OP_GET || change->name_length != get->name_length ||
-            memcmp(change->name, get->name, get->name_length) != 0)
-            continue;
+        if (change->op == WIRE_OP_GET || !have_same_name(change, get)) continue;
         there = change->op != WIRE_OP_DELETE;
         large = false;
         get->value_length = there ? change->value_length : 0;
@@ -64,6 +73,8 @@ static uint16_t plan_step(const struct machine *m, struct txn_plan *plan, struct
     if (step->change.op == WIRE_OP_GET) {
         plan_get(m, plan, step);
         value_length = step->change.value_length;
+    } else if (machine_has(m, FEATURE_PINNED_VALUES) && loses_value(plan, &step->change)) {
+        return WIRE_TOO_LARGE;
     } else {
         step->status = key_check_change(m, &step->change);
         bool nothing = step->change.op == WIRE_OP_DELETE && step->status == WIRE_NOT_FOUND;

@@ -151,6 +151,7 @@ struct upload_head {
 enum upload_role {
     UPLOAD_RETIRED = 1, // it is ended, but was the value of a key and can still be read
     UPLOAD_PRIVATE = 2, // see commit.h. No key can get it, and it has no events
+    UPLOAD_PINNED = 3,  // from level 14 on: it has ended, and will be retired. See keys/retired.c
 };
 
 // The name of a record in WIRE_SPACE_UPLOAD. An upload has a head, and a record for each part. The head's value

@@ -118,12 +118,13 @@ static void key_store(struct machine *m, const struct key_change *change) {
     struct key *key = key_edit(m, change->slot);
     uint32_t length = change->value_length;
     if (__builtin_expect(key->form != 0, 0)) key_clear_form(m, change->slot, change);
-    if (key->owner != m->owner) {
+    uint16_t owner = change->is_for_owner ? change->owner : (uint16_t)m->owner;
+    if (key->owner != owner) {
         owner_charge_key(m, key, -1);
-        key->owner = (uint16_t)m->owner;
+        key->owner = owner;
         owner_charge_key(m, key, 1);
     }
-    owner_charge(m, m->owner, WIRE_QUOTA_BYTES, (int64_t)length - key->value_length);
+    owner_charge(m, owner, WIRE_QUOTA_BYTES, (int64_t)length - key->value_length);
     key->value = text_replace(m, key->value, change->value, length);
     key->value_length = (uint16_t)length;
     key->modified = m->number;
@@ -204,10 +205,14 @@ static bool has_key_quotas(const struct machine *m) {
     return m->owner != 0 && (quotas[WIRE_QUOTA_KEYS] | quotas[WIRE_QUOTA_BYTES]) != 0;
 }
 
-static bool exceeds(const struct machine *m, enum wire_quota quota, int64_t more,
+// Above a quota, an identity may still exchange keys. But a gateway can add a key for each of them
+// (WIRE_STEP_KEEP_OWNER), so that would have no end while the identity has such keys.
+static bool exceeds(const struct machine *m, enum wire_quota quota, bool gains_key, int64_t more,
                     int64_t of_uploads) {
     const struct owner *own = &m->owners[m->owner];
-    return owner_exceeds(m, m->owner, quota, more) &&
+    bool must_fit = more > 0 || (gains_key && own->empty_expiring_keys > 0 &&
+                                 machine_has(m, FEATURE_KEEP_OWNER));
+    return must_fit && own->quotas[quota] != 0 &&
            owner_shared_use(own, quota) - (uint64_t)of_uploads + (uint64_t)more >
                own->quotas[quota];
 }
@@ -216,7 +221,8 @@ static bool exceeds(const struct machine *m, enum wire_quota quota, int64_t more
 static uint16_t reserve_quota(const struct machine *m, const struct key_change *change,
                               struct key_room *room) {
     const struct key *key = change->slot != 0 ? key_at(m, change->slot) : NULL;
-    if (key != NULL && key->owner == m->owner) {
+    bool gains_key = key == NULL || key->owner != m->owner;
+    if (!gains_key) {
         room->more_keys--;
         room->more_bytes -= key_bytes(key);
     }
@@ -225,9 +231,9 @@ static uint16_t reserve_quota(const struct machine *m, const struct key_change *
     room->more_bytes +=
         change->name_length +
         (change->form & WIRE_FORM_LARGE ? (int32_t)change->large_length : change->value_length);
-    if (exceeds(m, WIRE_QUOTA_KEYS, room->more_keys, room->uploads))
+    if (exceeds(m, WIRE_QUOTA_KEYS, gains_key, room->more_keys, room->uploads))
         return WIRE_TABLE_QUOTA + WIRE_QUOTA_KEYS;
-    return exceeds(m, WIRE_QUOTA_BYTES, room->more_bytes, room->uploaded)
+    return exceeds(m, WIRE_QUOTA_BYTES, gains_key, room->more_bytes, room->uploaded)
                ? WIRE_TABLE_QUOTA + WIRE_QUOTA_BYTES
                : 0;
 }
@@ -255,7 +261,7 @@ static inline uint16_t reserve_tables(const struct machine *m, const struct key_
 
 __attribute__((noinline)) static uint16_t
 reserve_both(const struct machine *m, const struct key_change *change, struct key_room *room) {
-    uint16_t quota = reserve_quota(m, change, room);
+    uint16_t quota = change->is_for_owner ? 0 : reserve_quota(m, change, room);
     return quota != 0 ? quota : reserve_tables(m, change, room);
 }
 

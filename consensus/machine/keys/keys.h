@@ -87,6 +87,9 @@ static inline bool upload_is_private(const struct key *head) {
 static inline bool upload_is_retired(const struct key *head) {
     return head->created == UPLOAD_RETIRED;
 }
+static inline bool upload_is_pinned(const struct key *head) {
+    return head->created == UPLOAD_PINNED;
+}
 static inline uint32_t upload_pieces(uint32_t length) { // of the parts of a value
     return length / WIRE_VALUE_MAX * text_pieces(WIRE_VALUE_MAX) +
            text_pieces(length % WIRE_VALUE_MAX);
@@ -123,11 +126,14 @@ void steps_wrap(struct key *part, uint8_t *steps);
 void steps_unwrap(const struct key *part, uint8_t *steps); // for a part with `wrapped`
 
 // retired.c. Slots are those of heads.
-void retired_add(struct machine *m, uint32_t slot);   // it has just been ended, with its deadline
+void retired_add(struct machine *m, uint32_t slot);   // a key's value has ended, with its deadline
 bool retired_index(struct machine *m, uint32_t slot); // false: there are too many
 void retired_unindex(struct machine *m, uint32_t slot);
-void retired_promise(struct machine *m, const struct key *key); // a GET has named its large value
-bool retired_free_first(struct machine *m);                     // completely. False: there is none
+// A GET has named the large value of this key.
+void retired_promise(struct machine *m, const struct key *key, bool pins);
+void retired_drop_old_pins(struct machine *m, uint32_t slot); // while it is still bound
+void retired_unpin(struct machine *m, uint32_t slot);
+bool retired_free_first(struct machine *m); // completely. False: there is none
 
 // reserve.c
 bool reserve_is_intact(const struct machine *m); // with the uploads that are stored now

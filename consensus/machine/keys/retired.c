@@ -6,6 +6,11 @@
 // A retired value is an ended upload with a later deadline. It counts for no quota, and
 // apply/growth.c frees it as soon as a command may need its room. All nodes must free the same
 // ones. So the list is sorted by what is replicated, and a restore builds the same list.
+//
+// A transaction that has changed something cannot run again, so the values of its GETs must not
+// give way. They are *pinned*: such a value stays out of the list, and so counts as used, until the
+// last of its readers has finished or its deadline has come. The first part has the number of pins
+// in the place of a deadline, which all releases keep in a backup.
 #include "machine/keys/keys.h"
 
 #define PIECES_MAX (WIRE_RETIRED_BYTES / WIRE_VALUE_MAX * text_pieces(WIRE_VALUE_MAX))
@@ -67,7 +72,30 @@ static void give_up_first(struct machine *m) {
     key_set_deadline(m, slot, min_u64(key_deadline(head), m->head.time_ns + UPLOAD_GATHERED_NS));
 }
 
+static uint32_t first_part(const struct machine *m, uint32_t slot) { // 0: it has been freed
+    return upload_find(m, upload_name_of(key_at(m, slot)).id, 0);
+}
+
+static uint64_t pins_of(const struct machine *m, uint32_t slot) {
+    uint32_t part = first_part(m, slot);
+    return part != 0 ? key_deadline(key_at(m, part)) : 0;
+}
+
+static void set_pins(struct machine *m, uint32_t slot, uint64_t pins) {
+    key_store_deadline(key_edit(m, first_part(m, slot)), pins);
+}
+
+// The readers of a value whose promise has run out are gone.
+void retired_drop_old_pins(struct machine *m, uint32_t slot) {
+    if (key_deadline(key_at(m, slot)) <= m->head.time_ns && pins_of(m, slot) != 0)
+        set_pins(m, slot, 0);
+}
+
 void retired_add(struct machine *m, uint32_t slot) {
+    if (pins_of(m, slot) != 0) {
+        key_edit(m, slot)->created = UPLOAD_PINNED;
+        return;
+    }
     if (m->retired.count == WIRE_RETIRED_MAX) give_up_first(m);
     ((struct key *)pool_edit(&m->pools[TABLE_KEY], slot))->created = UPLOAD_RETIRED;
     (void)retired_index(m, slot);
@@ -76,9 +104,19 @@ void retired_add(struct machine *m, uint32_t slot) {
         give_up_first(m);
 }
 
-void retired_promise(struct machine *m, const struct key *key) {
-    key_store_deadline(key_edit(m, upload_find(m, key_large(m, key).upload, UPLOAD_HEAD)),
-                       m->head.time_ns + WIRE_UPLOAD_IDLE_MS * MS_NS);
+void retired_promise(struct machine *m, const struct key *key, bool pins) {
+    uint32_t slot = upload_find(m, key_large(m, key).upload, UPLOAD_HEAD);
+    retired_drop_old_pins(m, slot);
+    key_store_deadline(key_edit(m, slot), m->head.time_ns + WIRE_UPLOAD_IDLE_MS * MS_NS);
+    if (pins) set_pins(m, slot, pins_of(m, slot) + 1);
+}
+
+void retired_unpin(struct machine *m, uint32_t slot) {
+    const struct key *head = key_at(m, slot);
+    bool may_have_pins = head->upload.stage == UPLOAD_BOUND || upload_is_pinned(head);
+    if (!may_have_pins || pins_of(m, slot) == 0) return;
+    set_pins(m, slot, pins_of(m, slot) - 1);
+    if (upload_is_pinned(head)) retired_add(m, slot);
 }
 
 bool retired_free_first(struct machine *m) {

@@ -110,6 +110,7 @@ void upload_end(struct machine *m, uint32_t slot) {
     if (head->upload.stage == UPLOAD_ENDED) return;
     if (head->upload.stage == UPLOAD_BOUND && machine_has(m, FEATURE_RETIRED_VALUES)) {
         uint64_t until_ns = m->head.time_ns + wire_retired_ms(head->length) * MS_NS;
+        retired_drop_old_pins(m, slot);
         enter_stage(m, slot, UPLOAD_ENDED, max_u64(until_ns, key_deadline(head)));
         retired_add(m, slot);
         return;
@@ -279,6 +280,8 @@ void upload_run(struct machine *m, const struct wire_request *request, struct ma
     decision_update_quotas(m);
     if (head != NULL && access_is_foreign(m->owner, head->owner)) {
         access_deny(reply, WIRE_DENIED_OWNER);
+    } else if (request->mode == WIRE_UPLOAD_UNPIN) {
+        if (head != NULL) retired_unpin(m, slot);
     } else if (request->mode == WIRE_UPLOAD_DROP) {
         if (head != NULL && head->upload.stage == UPLOAD_BOUND)
             reply->status = WIRE_CONFLICT;
@@ -341,9 +344,10 @@ uint32_t upload_read_part(const struct machine *m, uint64_t time_ns,
                           void *out) {
     uint32_t slot = upload_find(m, request->upload, UPLOAD_HEAD);
     const struct key *head = slot != 0 ? key_at(m, slot) : NULL;
-    bool allowed = head != NULL &&
-                   (head->upload.stage == UPLOAD_BOUND || upload_is_retired(head)) &&
-                   upload_is_for(m, head, wire_request_name(request), request->name_length);
+    bool allowed =
+        head != NULL &&
+        (head->upload.stage == UPLOAD_BOUND || upload_is_retired(head) || upload_is_pinned(head)) &&
+        upload_is_for(m, head, wire_request_name(request), request->name_length);
     return answer_part(m, request, allowed, reply, out);
 }
 
@@ -385,6 +389,7 @@ uint32_t upload_read_results(const struct machine *m, uint64_t time_ns,
     const struct key *head = slot != 0 ? key_at(m, slot) : NULL;
     bool there =
         head != NULL && head->upload.stage == UPLOAD_OPEN && mode_of(head) == WIRE_UPLOAD_OPERAND;
+    if (!there && machine_has(m, FEATURE_PINNED_VALUES)) reply->amount = m->cluster.level;
     if (!there || caller == 0 || caller == head->owner)
         return answer_part(m, request, there, reply, out);
     access_deny(reply, WIRE_DENIED_OWNER);

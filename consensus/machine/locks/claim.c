@@ -101,6 +101,7 @@ uint32_t claim_create(struct machine *m, const struct claim_request *request, ui
 
 void claim_unbind(struct machine *m, uint32_t slot) {
     struct claim *claim = claim_edit(m, slot);
+    assert(claim->token != 0 && "only a holder outlasts its lease");
     bool was_indexed = claim_is_indexed(m, claim);
     claim_set_flags(m, slot, 0);
     if (machine_has(m, FEATURE_WHOLE_QUOTAS))
@@ -114,6 +115,7 @@ void claim_unbind(struct machine *m, uint32_t slot) {
 
 void claim_make_shared(struct machine *m, uint32_t slot) {
     struct claim *claim = claim_edit(m, slot);
+    assert(claim->mode == WIRE_MODE_EXCLUSIVE && lock_at(m, claim->lock)->first_holder == slot);
     bool was_indexed = claim_is_indexed(m, claim);
     claim->mode = WIRE_MODE_SHARED;
     if (!was_indexed) claim_index_if_needed(m, slot);
@@ -148,6 +150,10 @@ static uint32_t find_predecessor(const struct machine *m, const struct lock *loc
 void claim_enqueue(struct machine *m, uint32_t slot) {
     struct claim *claim = claim_edit(m, slot);
     struct lock *lock = lock_edit(m, claim->lock);
+    assert(claim->token == 0 && claim->prev == 0 && claim->next == 0 && "it is in no list");
+    assert((lock->waiters == 0) == (lock->last_waiter == 0));
+    assert(!(claim->flags & CLAIM_CONVERTS && lock_is_converting(m, lock)) &&
+           "two conversions would wait for each other");
     bool ranked = lock->policy != WIRE_POLICY_FIFO;
     claim->prev = ranked ? find_predecessor(m, lock, claim->priority) : lock->last_waiter;
     if (claim->flags & CLAIM_CONVERTS) claim->prev = 0;
@@ -174,6 +180,9 @@ void claim_begin_wait(struct machine *m, uint32_t slot, uint64_t wait_ms,
 void claim_dequeue(struct machine *m, uint32_t slot) {
     struct claim *claim = claim_edit(m, slot);
     struct lock *lock = lock_edit(m, claim->lock);
+    assert(claim->token == 0 && lock->waiters > 0);
+    assert((claim->prev == 0) == (lock->first_waiter == slot));
+    assert((claim->next == 0) == (lock->last_waiter == slot));
     if (claim->prev != 0)
         claim_edit(m, claim->prev)->next = claim->next;
     else
@@ -188,6 +197,7 @@ void claim_dequeue(struct machine *m, uint32_t slot) {
 
 void claim_set_wait(struct machine *m, uint32_t slot, uint64_t wait_ms) {
     struct claim *claim = claim_edit(m, slot);
+    assert((claim->token == 0 || claim->lease == 0) && "a grant lasts as long as its lease");
     bool bounded = wait_ms != WIRE_WAIT_FOREVER;
     claim->until_ns = bounded ? m->head.time_ns + wait_ms * MS_NS : UINT64_MAX;
     claim_time_wait(m, slot);

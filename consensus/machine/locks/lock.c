@@ -40,6 +40,7 @@ uint32_t lock_create(struct machine *m, const struct claim_request *request) {
 
 static void lock_destroy(struct machine *m, uint32_t slot) {
     const struct lock *lock = lock_at(m, slot);
+    assert(lock->first_holder == 0 && lock->waiters == 0 && "the counts agree with the lists");
     index_remove(&m->locks, lock->label.hash, slot);
     label_free(m, &lock->label);
     pool_free(&m->pools[TABLE_LOCK], slot);
@@ -98,9 +99,22 @@ void lock_journal_event(struct machine *m, uint32_t slot, enum wire_what what) {
                   claim->value, claim->value_length);
 }
 
+// Mutual exclusion. This does not use lock_admits(), so that it also catches a bug there.
+static void assert_may_join(const struct machine *m, const struct lock *lock,
+                            const struct claim *claim) {
+    const struct claim *newest = claim_at(m, lock->first_holder);
+    assert(newest->token <= m->number && "tokens never fall");
+    if (claim->mode == WIRE_MODE_PERMIT)
+        assert(lock->limit > lock->holders && "a permit is free");
+    else
+        assert(newest->mode == WIRE_MODE_SHARED && claim->mode == WIRE_MODE_SHARED);
+}
+
 void lock_grant(struct machine *m, uint32_t slot) {
     struct claim *claim = claim_edit(m, slot);
     struct lock *lock = lock_edit(m, claim->lock);
+    assert(!locks_are_closed(m) && "clients of the old cluster may still hold it");
+    if (lock->first_holder != 0) assert_may_join(m, lock, claim);
     claim->token = m->number;
     claim->since_ns = m->head.time_ns;
     claim->until_ns = UINT64_MAX;
@@ -115,6 +129,7 @@ void lock_grant(struct machine *m, uint32_t slot) {
 void lock_drop_holder(struct machine *m, uint32_t slot) {
     const struct claim *claim = claim_at(m, slot);
     struct lock *lock = lock_edit(m, claim->lock);
+    assert(claim->prev != 0 ? claim->token != 0 : lock->first_holder == slot);
     if (claim->prev != 0)
         claim_edit(m, claim->prev)->next = claim->next;
     else
@@ -153,6 +168,7 @@ static bool lock_grant_first(struct machine *m, uint32_t slot) {
         lock_end_waiter(m, slot, over);
         return true;
     }
+    assert(claim_alive(m, slot, m->head.time_ns) && "a dead lease gets no lock");
     claim_dequeue(m, slot);
     wheel_remove(&m->wait_wheel, slot);
     lock_grant(m, slot);

@@ -202,6 +202,11 @@ void claim_reply(const struct machine *m, uint32_t slot, struct machine_reply *r
 void claim_notify(const struct machine *m, uint32_t slot, uint16_t status); // sends a notice
 void claim_index(struct machine *m, uint32_t slot);
 
+// invariants.c: what is wrong with this object, or NULL. Its references may be any numbers.
+const char *lock_check_claims(const struct machine *m, uint32_t slot);
+const char *lease_check_claims(const struct machine *m, uint32_t slot);
+const char *claim_check_together(const struct machine *m, uint32_t slot);
+
 // read_lock.c
 query_fn lock_list_places;
 query_fn lock_list_claims;

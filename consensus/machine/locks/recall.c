@@ -20,6 +20,7 @@ static bool awaits_recall(const struct claim *claim) {
 
 void claim_set_flags(struct machine *m, uint32_t slot, uint32_t flags) {
     struct claim *claim = claim_edit(m, slot);
+    assert((flags == 0 || claim->lease != 0) && "notices and recalls need a lease");
     claim_count_flags(m, claim, -1);
     claim->flags = (uint8_t)flags;
     claim_count_flags(m, claim, 1);

@@ -56,6 +56,7 @@ bool lock_release_straight(struct machine *restrict m, const struct wire_request
         return false;
     uint32_t holder = lock->first_holder;
     const struct claim *claim = claim_at(m, holder);
+    assert(claim->lock == slot && claim->next == 0 && "it is the only holder of this lock");
     if (claim->token != request->token || claim_is_indexed(m, claim) || claim->flags != 0 ||
         claim->owner != 0)
         return false;

@@ -20,6 +20,7 @@ static void unsettle(struct machine *m, uint32_t lock) {
 uint32_t lock_next_unsettled(struct machine *m) {
     uint32_t lock = m->unsettled;
     uint32_t next = m->unsettled_next[lock];
+    assert(next != 0 && pool_is_live(&m->pools[TABLE_LOCK], lock));
     m->unsettled_next[lock] = 0;
     m->unsettled = next != UINT32_MAX ? next : 0;
     return lock;
@@ -46,6 +47,7 @@ void lock_end_together(struct machine *m, uint32_t slot, uint16_t status) {
 bool lock_grant_together(struct machine *m, uint32_t slot) {
     uint32_t all[WIRE_WANTED_MAX] = {0}, count = claim_at(m, slot)->together;
     uint32_t own = claim_at(m, slot)->lock;
+    assert(count > 0 && count <= WIRE_WANTED_MAX);
     for (uint32_t place = 0; place < count; place++) {
         uint32_t at = all[place] = claim_find(m, claim_at(m, slot)->id, place);
         const struct lock *lock = lock_at(m, claim_at(m, at)->lock);

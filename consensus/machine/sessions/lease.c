@@ -104,6 +104,8 @@ void lease_keepalive_many(struct machine *m, const struct wire_request *request,
 void lease_end(struct machine *m, uint32_t slot, uint16_t status, uint64_t session) {
     lock_end_all_of_lease(m, slot, status, session);
     key_delete_all_of_lease(m, slot);
+    assert(lease_at(m, slot)->claim_count == 0 && lease_at(m, slot)->key_count == 0 &&
+           "the next lease in this slot inherits nothing");
     text_free(m, lease_at(m, slot)->note);
     owner_charge_text(m, lease_at(m, slot)->owner, -lease_at(m, slot)->note_length);
     owner_charge(m, lease_at(m, slot)->owner, WIRE_QUOTA_LEASES, -1);

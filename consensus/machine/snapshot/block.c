@@ -64,7 +64,7 @@ bool block_read(struct machine *m, const struct snapshot_block *block, uint32_t 
     for (uint32_t i = 0, slot = block->slot; i < block->records; i++) {
         slot += (uint32_t)distances[i];
         // During a merge, fields can come before their object, which then replaces them.
-        bool live = block->kind == BLOCK_FIELDS ? restore_is_live(m, block->table, slot)
+        bool live = block->kind == BLOCK_FIELDS ? table_has(m, block->table, slot)
                                                 : block->kind == BLOCK_OBJECTS;
         if (!pool_put(pool, slot, live)) return false;
         if (extends) memset(pool_at(pool, slot), 0, pool->item_bytes);

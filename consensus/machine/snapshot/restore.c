@@ -60,6 +60,8 @@ static bool take_cluster(struct machine *m, const struct machine_cluster *cluste
     m->outages.paused_ms = snapshot_take_spare(&m->cluster, SPARE_PAUSED_MS);
     m->outages.resumed_ns = snapshot_take_spare(&m->cluster, SPARE_RESUMED_NS);
     m->packed = snapshot_take_spare(&m->cluster, SPARE_PACKED);
+    m->log_size = (uint16_t)cluster->seen[SPARE_LOG_SIZE].reserved;
+    m->cluster.seen[SPARE_LOG_SIZE].reserved = 0;
     m->in.too_new = m->cluster.level > FEATURE_LEVEL_NEWEST;
     m->number = m->restored_number = m->in.header.head.applied + cluster->first_number;
     limits_maximize_shared(m); // until all decisions are here and their room is known
@@ -93,8 +95,7 @@ static bool take_newest(struct machine *m, const struct machine_newest *newest) 
 
 static bool take_object(struct machine *m, const struct snapshot_mark *mark) {
     struct pool *pool = &m->pools[mark->what];
-    if (restore_is_live(m, mark->what, mark->slot) || !pool_put(pool, mark->slot, true))
-        return false;
+    if (table_has(m, mark->what, mark->slot) || !pool_put(pool, mark->slot, true)) return false;
     memcpy(memset(pool_at(pool, mark->slot), 0, pool->item_bytes), mark + 1,
            stored_bytes(m, mark->what, FEATURE_ORIGINAL));
     return true;

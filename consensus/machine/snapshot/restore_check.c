@@ -5,13 +5,16 @@
 // hash is right, but the damage must not spread to this node.
 //
 // These checks include those of release 0.6.0, whose `snapshot save` must accept every state. So
-// never loosen one: each test that restores a snapshot then also tests that promise.
+// never loosen one, here or in locks/invariants.c: each test that restores a snapshot then also
+// tests that promise.
 #include "machine/access/access.h"
 #include "machine/locks/locks.h"
 #include "machine/sessions/sessions.h"
 #include "machine/snapshot/snapshot.h"
 
 #define STEP_SLOTS 2048u // about 100 us
+// No cluster comes near it. Beyond it, numbers could wrap around, and tokens would fall.
+#define NUMBER_MAX (UINT64_MAX / 2)
 
 // ---------------------------------------------------------------- single objects
 
@@ -47,10 +50,10 @@ static bool claim_is_valid(const struct machine *m, const struct claim *c) {
 
 static bool admit_claim(struct machine *m, uint32_t slot) {
     const struct claim *c = claim_at(m, slot);
-    bool valid =
-        claim_is_valid(m, c) && (c->lease == 0 || restore_is_live(m, TABLE_LEASE, c->lease)) &&
-        (c->owner == 0 || machine_has(m, FEATURE_WHOLE_QUOTAS)) && restore_check_owner(m, c->owner);
-    if (!valid) return false;
+    bool valid = claim_is_valid(m, c) && (c->lease == 0 || table_has(m, TABLE_LEASE, c->lease)) &&
+                 (c->owner == 0 || machine_has(m, FEATURE_WHOLE_QUOTAS)) &&
+                 restore_check_owner(m, c->owner);
+    if (!valid || !restore_check_text(m, c->value, text_pieces(c->value_length))) return false;
     claim_index(m, slot);
     claim_count_flags(m, c, 1);
     owner_charge(m, claim_owner(m, c), WIRE_QUOTA_CLAIMS, 1);
@@ -98,82 +101,19 @@ static bool admit_lock(struct machine *m, uint32_t slot) {
 
 // ---------------------------------------------------------------- references between objects
 
-// Does a search for the lock's name find this lock, and not another one with the same name?
-static bool lock_is_indexed(const struct machine *m, uint32_t slot) {
-    const struct label *label = &lock_at(m, slot)->label;
-    uint8_t name[WIRE_NAME_MAX];
-    label_copy(m, label, name);
-    return lock_find(m, label->space, name, label->length) == slot;
-}
-
-// Can this claim be in the lock's list of holders (`holds`) or in its queue?
-static bool claim_fits_lock(const struct lock *lock, const struct claim *claim, bool holds) {
-    if ((claim->token != 0) != holds) return false;
-    if (lock->limit != 0) return claim->mode == WIRE_MODE_PERMIT;
-    if (claim->mode == WIRE_MODE_SHARED) return lock->label.space == WIRE_SPACE_LOCK;
-    return claim->mode == WIRE_MODE_EXCLUSIVE && (!holds || lock->holders == 1);
-}
-
-// Checks the list of holders or the queue, which must have `count` claims. *last is the last one.
-static bool claim_list_is_valid(struct machine *m, uint32_t slot, uint32_t first, uint32_t count,
-                                bool holds, uint32_t *last) {
-    *last = 0;
-    for (uint32_t at = first; at != 0; at = claim_at(m, at)->next) {
-        if (!restore_is_live(m, TABLE_CLAIM, at) || count-- == 0) return false;
-        const struct claim *claim = claim_at(m, at);
-        if (claim->lock != slot || claim->prev != *last) return false;
-        if (!claim_fits_lock(lock_at(m, slot), claim, holds)) return false;
-        if (!restore_check_text(m, claim->value, text_pieces(claim->value_length))) return false;
-        *last = at;
-    }
-    return count == 0;
-}
-
-static bool lock_kind_is_valid(const struct lock *lock) {
-    if (lock->label.space == WIRE_SPACE_LOCK)
-        return lock->policy == 0 && (lock->limit == 0 || lock->holders <= lock->limit);
-    return lock->label.space == WIRE_SPACE_ELECTION && lock->policy < WIRE_POLICIES &&
-           lock->limit == 0;
-}
-
 static bool lock_is_valid(struct machine *m, uint32_t slot) {
-    const struct lock *lock = lock_at(m, slot);
-    uint32_t last;
-    m->in.claims_of_locks += (uint64_t)lock->holders + lock->waiters;
-    // A lock without a holder is valid only if its first waiter also waits for other locks,
-    // or if locks have been closed.
-    bool used = lock->holders > 0 ||
-                (restore_is_live(m, TABLE_CLAIM, lock->first_waiter) &&
-                 (claim_at(m, lock->first_waiter)->together != 0 || m->closed_until_ns != 0));
-    return used && lock_kind_is_valid(lock) &&
-           claim_list_is_valid(m, slot, lock->first_holder, lock->holders, true, &last) &&
-           claim_list_is_valid(m, slot, lock->first_waiter, lock->waiters, false, &last) &&
-           last == lock->last_waiter && lock_is_indexed(m, slot);
+    m->in.claims_of_locks += (uint64_t)lock_at(m, slot)->holders + lock_at(m, slot)->waiters;
+    return lock_check_claims(m, slot) == NULL;
 }
 
 static bool lease_is_valid(struct machine *m, uint32_t slot) {
-    const struct lease *lease = lease_at(m, slot);
-    uint32_t count = 0, prev = 0;
-    for (uint32_t at = lease->claims; at != 0; at = claim_at(m, at)->lease_next) {
-        if (!restore_is_live(m, TABLE_CLAIM, at) || count++ == lease->claim_count) return false;
-        const struct claim *claim = claim_at(m, at);
-        if (claim->lease != slot || claim->lease_prev != prev) return false;
-        prev = at;
-    }
-    m->in.claims_of_leases += count;
-    return count == lease->claim_count && restore_check_keys_of_lease(m, slot);
-}
-
-static bool restore_check_together(const struct machine *m, const struct claim *claim) {
-    if (claim->together == 0) return claim->token != 0 || claim->place == 0;
-    uint32_t next = claim_find(m, claim->id, (claim->place + 1u) % claim->together);
-    return next != 0 && claim_at(m, next)->together == claim->together &&
-           claim_at(m, next)->lease == claim->lease;
+    m->in.claims_of_leases += lease_at(m, slot)->claim_count;
+    return lease_check_claims(m, slot) == NULL && restore_check_keys_of_lease(m, slot);
 }
 
 static bool claim_is_linked(struct machine *m, uint32_t slot) {
     m->in.claims_with_lease += claim_at(m, slot)->lease != 0;
-    return restore_check_together(m, claim_at(m, slot));
+    return claim_check_together(m, slot) == NULL;
 }
 
 // Each claim must be in the list of exactly one lock. Each claim and key must be in the list of its
@@ -259,7 +199,8 @@ static void adopt_state(struct machine *m) {
 
 bool machine_restore_end(struct machine *m) {
     while (machine_restore_step(m)) continue;
-    bool good = !m->in.bad && totals_are_equal(m) && restore_check_forgotten(m) &&
+    bool good = !m->in.bad && m->number <= NUMBER_MAX && totals_are_equal(m) &&
+                restore_check_forgotten(m) &&
                 (m->newest.key != 0) == machine_has(m, FEATURE_COMMITS);
     if (good)
         adopt_state(m);

@@ -6,19 +6,13 @@
 
 #define SORT_STEP_ENTRIES 32768u // about 100 us
 
-bool restore_is_live(const struct machine *m, enum machine_table table, uint32_t slot) {
-    const struct pool *pool = &m->pools[table];
-    return slot > 0 && slot <= pool->high && pool_is_live(pool, slot);
-}
-
 // No snapshot is written during a restore. So the pool's selection is free to mark the pieces that
 // already belong to a text.
 bool restore_check_text(struct machine *m, uint32_t first, uint32_t pieces) {
     const struct pool *pool = &m->pools[TABLE_PIECE];
     uint32_t count = 0;
     for (uint32_t at = first; at != 0; count++) {
-        if (!restore_is_live(m, TABLE_PIECE, at) ||
-            pool->selected[at / POOL_GROUP].any & pool_bit(at))
+        if (!table_has(m, TABLE_PIECE, at) || pool->selected[at / POOL_GROUP].any & pool_bit(at))
             return false;
         pool->selected[at / POOL_GROUP].any |= pool_bit(at);
         at = ((const struct piece *)pool_at(pool, at))->next;
@@ -117,7 +111,7 @@ bool restore_check_forgotten(struct machine *m) {
     const struct pool *keys = &m->pools[TABLE_KEY];
     uint32_t left = m->in.forgotten, prev = 0;
     for (uint32_t at = m->forgotten; at != 0; at = key_at(m, at)->lease_next) {
-        if (!restore_is_live(m, TABLE_KEY, at) || left-- == 0) return false;
+        if (!table_has(m, TABLE_KEY, at) || left-- == 0) return false;
         const struct key *key = key_at(m, at);
         if (!key_is_forgotten(key) || key->lease_prev != prev) return false;
         if (prev != 0 && key->modified <= key_at(m, prev)->modified) return false;
@@ -140,7 +134,7 @@ bool restore_check_keys_of_lease(struct machine *m, uint32_t slot) {
     const struct lease *lease = lease_at(m, slot);
     uint32_t count = 0, prev = 0;
     for (uint32_t at = lease->keys; at != 0; at = key_at(m, at)->lease_next) {
-        if (!restore_is_live(m, TABLE_KEY, at) || count++ == lease->key_count) return false;
+        if (!table_has(m, TABLE_KEY, at) || count++ == lease->key_count) return false;
         const struct key *key = key_at(m, at);
         if (key->lease != slot || key->lease_prev != prev) return false;
         prev = at;
@@ -157,7 +151,7 @@ static bool cached_reply_is_valid(struct machine *m, const struct cached_reply *
     if (session_retry_of(cached) != WIRE_RETRY_DECISION || cached->status != WIRE_OK)
         return cached->value == 0;
     if (machine_has(m, FEATURE_COMMAND_MARKS)) return true; // from level 1 on, nothing uses `value`
-    return restore_is_live(m, TABLE_KEY, cached->value) &&
+    return table_has(m, TABLE_KEY, cached->value) &&
            key_at(m, cached->value)->label.space == WIRE_SPACE_DECISION &&
            key_at(m, cached->value)->created == cached->token;
 }

@@ -29,6 +29,10 @@ static bool head_is_valid(const struct machine *m, const struct key *head) {
                            head->value_length == 0;
     if (!sound || parts == 0 || !expires_within(m, head, WIRE_UPLOAD_IDLE_MS)) return false;
     if (upload_is_private(head) && upload->stage == UPLOAD_BOUND) return false;
+    if (upload_is_pinned(head) && machine_has(m, FEATURE_PINNED_VALUES) &&
+        (upload->stage != UPLOAD_ENDED || upload->kind != WIRE_UPLOAD_VALUE ||
+         upload->freed + upload->present != parts))
+        return false;
     if (upload_is_retired(head) &&
         (upload->stage != UPLOAD_ENDED || upload->kind != WIRE_UPLOAD_VALUE ||
          upload->present == 0 || upload->freed + upload->present != parts))

@@ -19,6 +19,8 @@ void machine_set_label(struct machine *m, const void *label) {
 struct machine_part machine_snapshot_begin(struct machine *m, const struct machine_merging *rules) {
     struct snapshot_out *out = &m->out;
     assert(!out->active);
+    assert(!m->in.active && "the state is not half restored");
+    assert(m->unsettled == 0 && "no entry is half applied");
     *out = (struct snapshot_out){.active = true};
     out->header.format = format_of(m->cluster.level);
     out->cluster = m->cluster;
@@ -26,6 +28,7 @@ struct machine_part machine_snapshot_begin(struct machine *m, const struct machi
     snapshot_put_spare(&out->cluster, SPARE_PAUSED_MS, m->outages.paused_ms);
     snapshot_put_spare(&out->cluster, SPARE_RESUMED_NS, m->outages.resumed_ns);
     snapshot_put_spare(&out->cluster, SPARE_PACKED, m->packed);
+    out->cluster.seen[SPARE_LOG_SIZE].reserved = m->log_size;
     out->members = m->members;
     out->newest = m->newest;
     out->closed_until_ns = m->closed_until_ns;
@@ -171,11 +174,14 @@ uint32_t machine_snapshot_read(struct machine *m, void *buffer, uint32_t capacit
     while (out->table < TABLES && write_table(m, at, capacity, &written, &budget)) out->table++;
     if (out->table == TABLES && write_events(m, at, capacity, &written) &&
         capacity - written >= 16) {
+        assert(out->scanned_bytes == out->selected_bytes &&
+               "each selected object was written once, even if it has changed meanwhile");
         uint64_t sum = out->sum;
         written += write_unit(out, at + written, SNAPSHOT_END, 0, &sum, sizeof sum);
         out->ended = true;
     }
     if (written == 0) written = write_unit(out, at, SNAPSHOT_FILLER, 0, NULL, 0);
+    assert(written <= capacity);
     return written;
 }
 

@@ -27,7 +27,6 @@ bool block_read(struct machine *m, const struct snapshot_block *block, uint32_t 
 struct machine_part snapshot_plan(struct machine *m, const struct machine_merging *rules);
 
 // restore_key.c
-bool restore_is_live(const struct machine *m, enum machine_table table, uint32_t slot);
 // Does this text have this number of pieces, none of which is also part of another text? Call it
 // only once for each text.
 bool restore_check_text(struct machine *m, uint32_t first, uint32_t pieces);

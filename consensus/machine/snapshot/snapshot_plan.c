@@ -74,6 +74,7 @@ struct machine_part snapshot_plan(struct machine *m, const struct machine_mergin
         if (link->merging) part.ends_merge = advance_merge(m, step);
     }
     if (!whole && merge_must_end(m, rules, events)) part.ends_merge = advance_merge(m, EVERYTHING);
+    assert(!whole || (part.begins_merge && part.ends_merge));
     uint64_t weight = max_u64(out->selected_bytes, least) + events;
     link->merge_weight += weight;
     link->weight = part.ends_merge ? link->merge_weight : link->weight + weight;
@@ -84,6 +85,7 @@ struct machine_part snapshot_plan(struct machine *m, const struct machine_mergin
 
 void machine_snapshot_stored(struct machine *m) {
     assert(m->out.ended && !m->out.active);
+    assert(m->out.header.head.applied >= m->stored.previous && "a snapshot never goes back");
     for (uint32_t t = 0; t < TABLES; t++) pool_unselect(&m->pools[t]);
     m->unstored = false;
     m->stored = m->out.link;

@@ -44,6 +44,7 @@ struct owner {
     uint16_t roles[WIRE_ROLES_MAX]; // slots of those that exist
     uint64_t used[WIRE_QUOTAS_COUNTED];
     uint64_t private_keys, private_bytes; // the share of private uploads (commit.h) in `used`
+    uint32_t empty_expiring_keys; // internal ones, which a gateway may have added beyond its quotas
     uint64_t quotas[WIRE_QUOTAS];
     uint64_t busy_until_ns; // none of its sessions is idle before this time
 };
@@ -110,13 +111,15 @@ struct key_change {
     uint64_t lease;
     uint64_t version; // the key must have this version; 0: any
     uint64_t addend;
-    bool absolute; // ADD: `addend` is the new number, not added
-    uint16_t op;   // WIRE_OP_PUT, DELETE or ADD
+    bool absolute;     // ADD: `addend` is the new number, not added
+    bool is_for_owner; // the key will count for `owner` instead of the writer, whatever its quotas
+    uint16_t op;       // WIRE_OP_PUT, DELETE or ADD
     uint16_t value_length;
     uint8_t name_length;
     uint8_t mode;  // enum wire_put
     uint8_t space; // enum wire_space
     uint8_t form;  // WIRE_FORM_*. The caller has bound the upload of a large value
+    uint16_t owner;
     uint32_t large_length;
     uint64_t deadline_ns;
     // key_check_change() sets these to the current state of the key, and key_change() to the new
@@ -225,11 +228,18 @@ struct machine {
     struct wire_members members; // version 0: there are none
     uint8_t label[MACHINE_LABEL_BYTES];
     struct machine_outages outages; // replicated
+    uint16_t log_size;              // replicated
     struct retired_values retired;
     uint32_t large_values[LARGE_PARTS_MAX + 1]; // how many keys have one with so many parts
     struct snapshot_out out;
     struct snapshot_in in;
 };
+
+// Is there such an object? The slot may be any number.
+static inline bool table_has(const struct machine *m, enum machine_table table, uint32_t slot) {
+    const struct pool *pool = &m->pools[table];
+    return slot > 0 && slot <= pool->high && pool_is_live(pool, slot);
+}
 
 // *_at() is for reading, and for objects that were created by this entry. Before any other change,
 // call *_edit(): only then does the next snapshot contain the change.

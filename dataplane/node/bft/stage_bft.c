@@ -303,15 +303,14 @@ static uint32_t poll_round(void *context, bool due) {
     if (core->birth == 0) learn_birth(stage);
     work += bft_io_persist(&stage->io, checkpoints_replace_log(stage->checkpoints));
     uint32_t applied = bft_service_apply(stage->service);
-    if (applied > 0)
-        watches_note_past(shared->watches, bft_last(stage->bft) - machine_applied(shared->machine));
+    if (applied > 0) watches_note_past(shared->watches);
     work +=
         applied + bft_service_send_proofs(stage->service) + watches_answer(shared->watches, false);
     bool restoring = core->restoring;
     work += checkpoints_step(stage->checkpoints, work > 0);
     stage->has_more = work > 0 || restoring != core->restoring;
     bft_io_probe_paths(&stage->io);
-    service_search_waits(shared->service);
+    service_step(shared->service);
     if (core->now_ns >= shared->reports.due_ns) reports_step(&shared->reports);
     return work;
 }
@@ -321,6 +320,8 @@ static uint64_t round_wake_ns(const void *context) {
     if (stage->io.event_count > 0 || stage->has_more) return 0;
     uint64_t wake_ns = min_u64(bft_wake_ns(stage->bft), bft_service_wake_ns(stage->service));
     wake_ns = min_u64(wake_ns, min_u64(order_wake_ns(stage->order), stage->io.probe_ns));
+    wake_ns = min_u64(wake_ns,
+                      bft_io_write_due_ns(&stage->io, checkpoints_replace_log(stage->checkpoints)));
     return min_u64(wake_ns, checkpoints_wake_ns(stage->checkpoints));
 }
 

@@ -49,6 +49,7 @@ struct peer {
     struct {             // from its replies to AppendEntries
         uint32_t limits; // machine_limits_mark()
         uint32_t room_kib;
+        uint16_t log_size; // wire_log_size(). 0: not told
         uint64_t heard_ns;
     } reported;
     struct path path;

@@ -237,6 +237,7 @@ void comms_note_reported(struct comms *comms, struct peer *peer,
     if (in->room_kib != peer->reported.room_kib) core_ask_for_review(comms->core);
     peer->reported.limits = in->limits;
     peer->reported.room_kib = in->room_kib;
+    peer->reported.log_size = (uint16_t)(in->head.flags >> WIRE_APPEND_LOG_SIZE_SHIFT);
     peer->reported.heard_ns = comms->core->now_ns;
 }
 

@@ -8,6 +8,8 @@ enum consensus_counter {
     CONSENSUS_COUNT_REQUESTS,
     CONSENSUS_COUNT_REPLIES,
     CONSENSUS_COUNT_EVENTS_SENT,
+    CONSENSUS_COUNT_EVENTS_RESENT,
+    CONSENSUS_COUNT_EVENTS_GIVEN_UP,
     CONSENSUS_COUNT_BUSY_LOG,   // the log was full, or this node was not ready to lead yet
     CONSENSUS_COUNT_BUSY_READS, // too many reads were waiting
     CONSENSUS_COUNT_NOT_LEADER,
@@ -39,7 +41,7 @@ enum consensus_counter {
     CONSENSUS_COUNT_FORCED,         // releases that an operator forced
     CONSENSUS_COUNT_FORCED_UNTOLD,  // those missing in the node's log: there were too many at once
     CONSENSUS_COUNT_FOREIGN_RELEASES, // by another identity, or by another session with only the token
-    CONSENSUS_COUNT_SEEKERS_FORGOTTEN,  // clients that missed a leader, replaced by newer ones
+    CONSENSUS_COUNT_SEEKERS_FORGOTTEN,  // the table of subscribers was full
     CONSENSUS_COUNT_BEACON_UNREACHABLE, // see daemon/beacon_probe.h
     CONSENSUS_COUNT_TRACES,             // finished ones
     CONSENSUS_COUNT_TRACES_LOST,       // refused, cut from the log, or without a reply for a second

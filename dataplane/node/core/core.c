@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "conclave_random.h"
+#include "number_clock.h"
 #include "release_number.h"
 
 void core_create(struct core *core, const struct node_options *options) {
@@ -20,6 +21,10 @@ void *core_take(struct core *core, size_t bytes, char error[256]) {
 
 uint64_t core_random(struct core *core) {
     return random_next(&core->random) | 1u;
+}
+
+uint64_t core_number_clock(const struct core *core) {
+    return core->options.date_ns != NULL ? number_clock(core->options.date_ns()) : 0;
 }
 
 struct wire_release core_own_release(void) {

@@ -54,8 +54,9 @@ static inline void core_count(struct core *core, enum consensus_counter counter,
     if (n > 0) COUNTER_ADD(core->counters[counter], n);
 }
 
-uint64_t core_random(struct core *core);    // never 0
-struct wire_release core_own_release(void); // of this program
+uint64_t core_random(struct core *core);             // never 0
+struct wire_release core_own_release(void);          // of this program
+uint64_t core_number_clock(const struct core *core); // now. 0: the date does not count
 static inline uint64_t core_wall_s(const struct core *core) {
     return atomic_load_explicit(&core->wall_s, memory_order_relaxed);
 }

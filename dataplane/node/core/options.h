@@ -105,6 +105,7 @@ struct node_options {
     bool memory;            // durability = memory: there is no log on disk
     uint32_t segment_bytes; // segment_bytes * segment_count >= NODE_WAL_PER_LOG * log_bytes
     uint32_t segment_count;
+    uint32_t write_budget;     // of all groups together: a setting of persist/write_budget.h
     uint32_t snapshot_percent; // take a snapshot when the log or the WAL is this full, 1 to 90
     // Share of the log that may keep entries that a snapshot already covers. Followers that are a
     // little behind then need no snapshot.
@@ -117,9 +118,11 @@ struct node_options {
     uint64_t scrub_step_ns; // pause between two reads of a pass
     uint64_t seed;
     uint64_t watch_secret[2]; // truly random, because others can work out `seed`
-    // For a cluster that begins with this node: tokens and revisions start here. So they can be
-    // higher than those of an earlier cluster whose data is lost. 0: they start at 1.
+    // For a cluster that begins with this node: tokens and revisions start here, or at the number
+    // of the date if that is higher (number_clock.h). So they are higher than those of an earlier
+    // cluster whose data is lost.
     uint64_t first_number;
+    uint64_t (*date_ns)(void); // since 1970. NULL: the date does not count
     // The operator says that nodes which do not answer have never had data. So the first start does
     // not wait for them.
     bool all_new;

@@ -5,11 +5,18 @@
 
 #include "address.h"
 #include "base.h"
+#include "operations.h"
 
-#define BURST_NS (SECOND_NS / 10) // an identity may use its rate this far ahead
-// An identity can always send this many renewals and releases per second, apart from its quota.
-#define VITAL_PER_SECOND     10000u
+#define BURST_NS             (SECOND_NS / 10) // an identity may use its rate this far ahead
 #define CHANNELS_PER_SESSION 4u
+
+// What an identity can always send, apart from its quota. Each kind has a budget of its own, so that
+// nothing else takes the place of a renewal, or of the session that it needs.
+enum budget { BUDGET_QUOTA, BUDGET_RENEWALS, BUDGET_RELEASES, BUDGET_SESSIONS, BUDGETS };
+static const uint32_t budget_per_second[BUDGETS] = {
+    [BUDGET_RENEWALS] = 10000, [BUDGET_RELEASES] = 10000, [BUDGET_SESSIONS] = 100};
+static_assert(sizeof((struct account){0}.busy_until_ns) == BUDGETS * sizeof(uint64_t),
+              "an account has a time for each");
 
 static_assert(ENDPOINT_CHANNEL == 1ull << ACCEPTOR_ID_BITS,
               "an endpoint has room for a channel's id");
@@ -213,12 +220,22 @@ static bool take_turn(uint64_t *busy_until_ns, uint64_t now_ns, uint32_t per_sec
     return true;
 }
 
-bool gate_allows_request(struct gate *gate, struct account *account, uint64_t now_ns, uint16_t op,
-                         bool scarce) {
+static enum budget budget_of(const struct wire_request *request) {
+    if (request->op == WIRE_OP_SESSION_OPEN && !(request->sequence & WIRE_SESSION_OPTIONAL))
+        return BUDGET_SESSIONS;
+    if (!wire_op_is_vital(request->op)) return BUDGET_QUOTA;
+    return wire_operation(request->op)->urgency == WIRE_RENEWAL ? BUDGET_RENEWALS : BUDGET_RELEASES;
+}
+
+bool gate_allows_request(struct gate *gate, struct account *account, uint64_t now_ns,
+                         const struct wire_request *request, bool scarce) {
     uint32_t per_second = atomic_load_explicit(&account->per_second, memory_order_relaxed);
-    if (!scarce && (per_second == 0 || take_turn(&account->busy_until_ns[0], now_ns, per_second)))
+    uint64_t *busy_until_ns = account->busy_until_ns;
+    if (!scarce && (per_second == 0 || take_turn(&busy_until_ns[BUDGET_QUOTA], now_ns, per_second)))
         return true;
-    if (wire_op_is_vital(op) && take_turn(&account->busy_until_ns[1], now_ns, VITAL_PER_SECOND))
+    enum budget budget = budget_of(request);
+    if (budget != BUDGET_QUOTA &&
+        take_turn(&busy_until_ns[budget], now_ns, budget_per_second[budget]))
         return true;
     if (!scarce) count(gate, GATE_COUNT_OVER_RATE);
     return false;

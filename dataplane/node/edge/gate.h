@@ -58,8 +58,8 @@ bool gate_seal(struct gate *gate, uint64_t now_ns, struct packet *packet);
 uint32_t gate_send_handshakes(struct gate *gate, uint64_t now_ns); // and takes passes and keys
 
 // May this request of an identity pass? `scarce`: the node is short of packets.
-bool gate_allows_request(struct gate *gate, struct account *account, uint64_t now_ns, uint16_t op,
-                         bool scarce);
+bool gate_allows_request(struct gate *gate, struct account *account, uint64_t now_ns,
+                         const struct wire_request *request, bool scarce);
 static inline bool gate_limits(const struct account *account) {
     return atomic_load_explicit(&account->per_second, memory_order_relaxed) != 0;
 }

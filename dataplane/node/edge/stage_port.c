@@ -83,9 +83,8 @@ static bool is_spared(struct stage_port *stage, uint64_t now_ns, const struct wi
                       struct account *account) {
     uint32_t packets = stage->pool.free_count;
     if (packets < STAGE_RX_RESERVE / 2) return false;
-    if (account == NULL) return request->head.flags != 0 && wire_op_is_vital(request->op);
-    return gate_allows_request(stage->gate, account, now_ns, request->op,
-                               packets < STAGE_RX_RESERVE);
+    if (account == NULL) return wire_op_is_vital(request->op);
+    return gate_allows_request(stage->gate, account, now_ns, request, packets < STAGE_RX_RESERVE);
 }
 
 // Replies to relayed requests return through their follower (relay.h).

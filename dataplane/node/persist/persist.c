@@ -3,7 +3,7 @@
 //
 // There are only STAGE_APPENDS requests for log writes. While all are in flight, new entries wait
 // in the log. The next free request takes them all, so one write makes them durable together.
-// Batching needs no timer, and no queue besides the log.
+// Batching needs no queue besides the log, and no timer unless there is a budget of writes.
 #include "persist.h"
 
 #include <errno.h>
@@ -49,18 +49,6 @@ uint32_t writer_used_percent(const struct writer *writer) {
     return atomic_load_explicit(&writer->wal->used_percent, memory_order_relaxed);
 }
 
-const char *writer_check(const struct writer *writer) {
-    if (writer->free_append_count > STAGE_APPENDS || writer->free_snapshot_count > STAGE_SNAPSHOTS)
-        return "a request to the disk has come back twice";
-    for (uint32_t i = 0; i < writer->free_snapshot_count; i++)
-        for (uint32_t k = 0; k < i; k++)
-            if (writer->free_snapshot[i] == writer->free_snapshot[k])
-                return "a borrowed request has come back twice";
-    if (writer->hard_state_reported > writer->hard_state_sent)
-        return "a vote counts as durable before it was written";
-    return NULL;
-}
-
 void writer_submit(struct writer *writer, struct store_request *request) {
     void *out = request;
     ring_put(writer->to_wal, &out, 1);
@@ -71,6 +59,7 @@ void writer_submit(struct writer *writer, struct store_request *request) {
 void writer_persist_hard_state(struct writer *writer) {
     assert(writer_hard_state_is_due(writer));
     struct raft_hard_state state = replica_hard_state(&writer->core->replica);
+    assert(state.sequence >= writer->hard_state_sent);
     struct store_request *request = writer->hard_state;
     writer->hard_state = NULL;
     writer->hard_state_sent = state.sequence;
@@ -112,7 +101,16 @@ static void fail_write(struct writer *writer, int32_t status) {
     core_fail(writer->core, "a write to disk failed (%s). %s", strerror(error), advice(error));
 }
 
+static bool is_free(struct store_request *const *free, uint32_t count,
+                    const struct store_request *request) {
+    for (uint32_t i = 0; i < count; i++)
+        if (free[i] == request) return true;
+    return false;
+}
+
 static void complete_append(struct writer *writer, struct store_request *request) {
+    assert(!is_free(writer->free_append, writer->free_append_count, request) &&
+           "two batches would share a buffer");
     if (request->status == 0) {
         writer->hooks->appended(writer->context, request);
     } else if (request->status == -ECANCELED) {
@@ -125,6 +123,8 @@ static void complete_append(struct writer *writer, struct store_request *request
 
 static void complete_hard_state(struct writer *writer, struct store_request *request) {
     uint64_t sequence = request->hard_state.sequence;
+    assert(writer->hard_state == NULL && sequence == writer->hard_state_sent &&
+           "only a vote that was written counts as durable");
     if (request->status != 0) {
         fail_write(writer, request->status);
     } else if (sequence > writer->hard_state_reported) {
@@ -181,7 +181,11 @@ struct store_request *writer_lend(struct writer *writer) {
 }
 
 void writer_take_back(struct writer *writer, struct store_request *request) {
-    if (request != NULL) writer->free_snapshot[writer->free_snapshot_count++] = request;
+    if (request == NULL) return;
+    assert(request >= &writer->requests[STAGE_WAL_REQUESTS - STAGE_SNAPSHOTS] && "it was lent");
+    assert(!is_free(writer->free_snapshot, writer->free_snapshot_count, request) &&
+           "two borrowers would share a buffer");
+    writer->free_snapshot[writer->free_snapshot_count++] = request;
 }
 
 bool writer_can_lend(const struct writer *writer) {

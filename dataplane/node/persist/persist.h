@@ -41,7 +41,6 @@ struct writer {
 // `wal` has its rings and its store. NULL: `error` says what to do.
 struct writer *writer_open(struct core *core, struct stage_wal *wal, char error[256]);
 void writer_set_hooks(struct writer *writer, const struct writer_hooks *hooks, void *context);
-const char *writer_check(const struct writer *writer); // see node_broken_invariant()
 
 void writer_submit(struct writer *writer, struct store_request *request);
 // Takes finished requests back. Those that were borrowed go to `borrower`, and the others to the
@@ -66,6 +65,10 @@ void writer_save_birth(struct writer *writer);
 
 static inline bool writer_can_append(const struct writer *writer) {
     return writer->free_append_count > 0;
+}
+// The budget of writes allows the next append from then on. 0: there is no budget.
+static inline uint64_t writer_append_ns(const struct writer *writer) {
+    return atomic_load_explicit(&writer->wal->append_ns, memory_order_relaxed);
 }
 // An empty batch, which the caller fills and submits.
 struct store_request *writer_begin_append(struct writer *writer);

@@ -8,8 +8,6 @@
 #include "counters.h"
 #include "rings/rings.h"
 
-enum { HELD_FULL = STORE_COUNTERS, APPEND_US_SUM, APPEND_US_MAX, HARD_STATE_US_MAX };
-
 static enum stage_lane lane_of(const struct store_request *request) {
     switch (request->type) {
     case STORE_APPEND:
@@ -30,6 +28,7 @@ static void sort_into_lanes(struct stage_wal *stage, uint64_t now_ns) {
         struct store_request *request = arrived[i];
         request->submitted_ns = now_ns;
         enum stage_lane lane = lane_of(request);
+        assert(stage->lanes[lane].last - stage->lanes[lane].first < STAGE_WAL_REQUESTS);
         uint32_t at = stage->lanes[lane].last++ % STAGE_WAL_REQUESTS;
         stage->lanes[lane].waiting[at] = request;
     }
@@ -54,21 +53,41 @@ static void try_all_again(struct stage_wal *stage) {
     for (uint32_t i = 0; i < STAGE_LANES; i++) stage->lanes[i].refused_at = 0;
 }
 
+static inline uint64_t lane_due_ns(const struct stage_wal *stage, enum stage_lane lane) {
+    if (first_of(stage, lane) == NULL || is_refused(stage, lane)) return UINT64_MAX;
+    if (lane == LANE_LOG && stage->installing != NULL) return UINT64_MAX;
+    return lane == LANE_SNAPSHOT_WRITE ? write_budget_snapshot_ns(&stage->budget) : 0;
+}
+
+static void pay(struct stage_wal *stage, uint64_t now_ns, const struct store_request *request) {
+    struct write_budget *budget = &stage->budget;
+    if (request->type == STORE_APPEND) {
+        write_budget_begin_log(budget, now_ns);
+        if (write_budget_log_ns(budget) > now_ns)
+            COUNTER_ADD(stage->counters[WAL_COUNT_BUDGET_USED_UP], 1);
+    } else if (request->type == STORE_HARD_STATE) {
+        write_budget_begin_other(budget, now_ns, 2); // it has two copies
+    } else if (request->type == STORE_SNAPSHOT_WRITE) {
+        // A part ends with its table and its header.
+        write_budget_begin_snapshot(budget, now_ns, request->snapshot.final ? 3 : 1);
+    }
+}
+
 static uint32_t submit_requests(struct stage_wal *stage, uint64_t now_ns) {
     uint32_t submitted = 0;
-    struct store_request *request;
     uint32_t urgent = atomic_load_explicit(&stage->urgent, memory_order_relaxed);
     sort_into_lanes(stage, now_ns);
     for (uint32_t i = 0; i < STAGE_LANES; i++) {
-        while ((request = first_of(stage, i)) != NULL && !is_refused(stage, i)) {
-            if (i == LANE_LOG && stage->installing != NULL) break;
+        struct store_request *request;
+        while ((request = first_of(stage, i)) != NULL && lane_due_ns(stage, i) <= now_ns) {
             if (i == LANE_LOG) request->append.urgent = urgent != 0;
             if (!store_submit(stage->store, request)) {
-                COUNTER_ADD(stage->counters[HELD_FULL], 1);
+                COUNTER_ADD(stage->counters[WAL_COUNT_HELD_FULL], 1);
                 stage->lanes[i].refused_at = 1 + store_landed(stage->store);
                 if (i == LANE_LOG) stage->refused_urgent = urgent;
                 break;
             }
+            pay(stage, now_ns, request);
             bool restarts = i == LANE_SNAPSHOT_WRITE && request->snapshot.install;
             if (restarts && request->snapshot.final) stage->installing = request;
             stage->lanes[i].first++;
@@ -102,10 +121,11 @@ static void keep_max(_Atomic uint64_t *max, uint64_t us) {
 static void measure_write(struct stage_wal *stage, uint64_t now_ns, const struct store_request *r) {
     uint64_t us = (now_ns - r->submitted_ns) / 1000;
     if (r->type == STORE_APPEND || r->type == STORE_HARD_STATE) stage->written_ns = now_ns;
-    if (r->type == STORE_HARD_STATE) keep_max(&stage->counters[HARD_STATE_US_MAX], us);
+    if (r->type == STORE_HARD_STATE) keep_max(&stage->counters[WAL_COUNT_HARD_STATE_US_MAX], us);
     if (r->type != STORE_APPEND) return;
-    COUNTER_ADD(stage->counters[APPEND_US_SUM], us);
-    keep_max(&stage->counters[APPEND_US_MAX], us);
+    write_budget_end_log(&stage->budget, now_ns);
+    COUNTER_ADD(stage->counters[WAL_COUNT_APPEND_US_SUM], us);
+    keep_max(&stage->counters[WAL_COUNT_APPEND_US_MAX], us);
 }
 
 static void publish_state(struct stage_wal *stage) {
@@ -113,27 +133,36 @@ static void publish_state(struct stage_wal *stage) {
         atomic_store_explicit(&stage->counters[i],
                               store_counter(stage->store, (enum store_counter)i),
                               memory_order_relaxed);
+    atomic_store_explicit(&stage->counters[WAL_COUNT_WRITE_BUDGET], stage->budget.rate,
+                          memory_order_relaxed);
+    atomic_store_explicit(&stage->counters[WAL_COUNT_LIMITS_FOUND], stage->budget.limit.findings,
+                          memory_order_relaxed);
+    atomic_store_explicit(&stage->append_ns, write_budget_log_ns(&stage->budget),
+                          memory_order_relaxed);
     atomic_store_explicit(&stage->used_percent, store_wal_used_percent(stage->store),
                           memory_order_relaxed);
     atomic_store_explicit(&stage->failed, store_error(stage->store), memory_order_relaxed);
 }
 
 // The node marks the end of the log on disk, so that a restart notices if a log file was replaced
-// by an older one. It does so QUIET_NS after the last write, when no request waits for the disk. If
-// there is no such pause, it does so every MARK_NS, and when the log has begun another file.
+// by an older one. It does so QUIET_NS after the last write, when no request waits for the disk,
+// and only from what the log has left of the budget. If there is no such pause, it does so every
+// MARK_NS, and when the log has begun another file.
 #define QUIET_NS (5 * MS_NS)
 #define MARK_NS  SECOND_NS
 
 static uint64_t mark_due_ns(const struct stage_wal *stage) {
     if (!stage->marks || !store_mark_due(stage->store)) return UINT64_MAX;
     if (store_mark_urgent(stage->store)) return 0;
-    uint64_t quiet_ns = stage->written_ns + QUIET_NS, latest_ns = stage->marked_ns + MARK_NS;
-    return quiet_ns < latest_ns ? quiet_ns : latest_ns;
+    uint64_t quiet_ns =
+        max_u64(stage->written_ns + QUIET_NS, write_budget_spare_ns(&stage->budget));
+    return min_u64(quiet_ns, stage->marked_ns + MARK_NS);
 }
 
 static uint32_t mark_log_end(struct stage_wal *stage, uint64_t now_ns) {
     if (now_ns < mark_due_ns(stage) || !store_mark(stage->store)) return 0;
     stage->marked_ns = now_ns;
+    write_budget_begin_other(&stage->budget, now_ns, 1);
     return 1;
 }
 
@@ -144,6 +173,7 @@ void stage_wal_begin(struct stage_wal *stage, bool memory) {
 
 uint32_t stage_wal_poll(struct stage_wal *stage, uint64_t now_ns) {
     struct store_request *done[STAGE_WAL_REQUESTS];
+    if (now_ns >= write_budget_check_ns(&stage->budget)) write_budget_check(&stage->budget, now_ns);
     uint32_t work = submit_requests(stage, now_ns) + mark_log_end(stage, now_ns);
     uint32_t count = store_poll(stage->store, done, STAGE_WAL_REQUESTS);
     if (count > 0) try_all_again(stage);
@@ -161,24 +191,21 @@ uint32_t stage_wal_poll(struct stage_wal *stage, uint64_t now_ns) {
 
 uint64_t stage_wal_wake_ns(const struct stage_wal *stage) {
     if (!ring_is_empty(stage->from_consensus) || store_busy(stage->store)) return 0;
-    for (uint32_t i = 0; i < STAGE_LANES; i++) {
-        if (first_of(stage, i) == NULL || (i == LANE_LOG && stage->installing != NULL)) continue;
-        if (!is_refused(stage, i)) return 0;
-    }
-    return mark_due_ns(stage);
+    uint64_t wake_ns = min_u64(mark_due_ns(stage), write_budget_check_ns(&stage->budget));
+    for (uint32_t i = 0; i < STAGE_LANES; i++) wake_ns = min_u64(wake_ns, lane_due_ns(stage, i));
+    return wake_ns;
 }
 
 const char *stage_wal_counter_name(uint32_t counter) {
-    switch (counter) {
-    case HELD_FULL:
-        return "held_full";
-    case APPEND_US_SUM:
-        return "append_us_sum";
-    case APPEND_US_MAX:
-        return "append_us_max";
-    case HARD_STATE_US_MAX:
-        return "hard_state_us_max";
-    default:
-        return store_counter_name((enum store_counter)counter);
-    }
+    static const char *const names[STAGE_WAL_COUNTERS] = {
+        [WAL_COUNT_HELD_FULL] = "held_full",
+        [WAL_COUNT_APPEND_US_SUM] = "append_us_sum",
+        [WAL_COUNT_APPEND_US_MAX] = "append_us_max",
+        [WAL_COUNT_HARD_STATE_US_MAX] = "hard_state_us_max",
+        [WAL_COUNT_WRITE_BUDGET] = "write_budget",
+        [WAL_COUNT_BUDGET_USED_UP] = "budget_used_up",
+        [WAL_COUNT_LIMITS_FOUND] = "limits_found",
+    };
+    const char *name = names[counter];
+    return name != NULL ? name : store_counter_name((enum store_counter)counter);
 }

@@ -5,10 +5,14 @@
 // queue, a lane. So requests of one kind keep their order, and other kinds don't wait for them.
 // That is necessary: only a snapshot makes room in a full log, so it must not wait behind an append
 // that needs this room.
+//
+// The stage pays for each write from its budget (write_budget.h). Snapshots and marks wait for it
+// here. Entries wait in the log, where their batch can grow. Term and vote never wait.
 #ifndef CONCLAVE_STAGE_WAL_H
 #define CONCLAVE_STAGE_WAL_H
 
 #include "store.h"
+#include "write_budget.h"
 
 // Log writes in flight: the disk writes one, and consensus fills the other. More would make batches
 // smaller.
@@ -17,8 +21,16 @@
 #define STAGE_SNAPSHOTS    4u // the disk writes two, while consensus fills or reads the others
 #define STAGE_WAL_REQUESTS (STAGE_APPENDS + STAGE_HARD_STATES + STAGE_SNAPSHOTS)
 
-// Counters after those of the store: held_full, append_us_sum, append_us_max, hard_state_us_max.
-#define STAGE_WAL_COUNT_EXTRA 4u
+enum stage_wal_counter { // after those of the store
+    WAL_COUNT_HELD_FULL = STORE_COUNTERS,
+    WAL_COUNT_APPEND_US_SUM,
+    WAL_COUNT_APPEND_US_MAX,
+    WAL_COUNT_HARD_STATE_US_MAX,
+    WAL_COUNT_WRITE_BUDGET,
+    WAL_COUNT_BUDGET_USED_UP,
+    WAL_COUNT_LIMITS_FOUND,
+    STAGE_WAL_COUNTERS
+};
 
 enum stage_lane { LANE_LOG, LANE_HARD_STATE, LANE_SNAPSHOT_WRITE, LANE_SNAPSHOT_READ, STAGE_LANES };
 
@@ -36,19 +48,21 @@ struct stage_wal {
     // snapshot. Log writes that wait in their lane belong to the old log, and must not be written
     // after the restart.
     struct store_request *installing;
+    struct write_budget budget;
     bool marks;                    // there is a log on disk, so its end is marked
     uint64_t written_ns;           // when the last write of log or vote was finished
     uint64_t marked_ns;            // when the end of the log was last marked
     uint32_t refused_urgent;       // the value of `urgent` when the store refused a log write
     _Atomic uint32_t urgent;       // set by consensus: log writes may use the reserve
     _Atomic uint32_t used_percent; // of the log on disk, for consensus
+    _Atomic uint64_t append_ns;    // write_budget_log_ns(), for consensus
     _Atomic int32_t failed;        // store_error()
     // Copies of the store's counters, so that other threads can read them.
-    _Atomic uint64_t counters[STORE_COUNTERS + STAGE_WAL_COUNT_EXTRA];
+    _Atomic uint64_t counters[STAGE_WAL_COUNTERS];
 };
 
-// Call this before the first poll. It tells consensus what the store has found, above all if the
-// log is full. `memory`: there is no log on disk.
+// Call this before the first poll, with `budget` set. It tells consensus what the store has found,
+// above all if the log is full. `memory`: there is no log on disk.
 void stage_wal_begin(struct stage_wal *stage, bool memory);
 uint32_t stage_wal_poll(struct stage_wal *stage, uint64_t now_ns);
 // When a poll next has something to do if no disk operation completes. 0: now. UINT64_MAX: never.

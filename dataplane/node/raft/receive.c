@@ -1,4 +1,6 @@
 // Gives each received message to the part that it concerns. Most messages of nodes become Raft events.
+#include <string.h>
+
 #include "stage_raft.h"
 
 // ---------------------------------------------------------------- from nodes
@@ -26,6 +28,42 @@ static void decode_append(struct stage_raft *stage, const struct wire_append *in
     }
 }
 
+// Raft rejects an append that follows a gap. A copy is held, and Raft gets it again when the gap is
+// filled, like any late message. Otherwise a link that reorders frames would deliver only one or
+// two in each round trip.
+static void hold_if_early(struct stage_raft *stage, const struct wire_append *in, uint16_t sender) {
+    struct held_appends *held = &stage->held;
+    uint64_t last = stage->inbox.last ?: raft_last(stage->raft);
+    if (in->prev_index <= last) {
+        stage->inbox.last = max_u64(last, in->prev_index + in->count);
+    } else if (held->used != UINT64_MAX) {
+        int place = __builtin_ctzll(~held->used);
+        held->used |= 1ull << place;
+        held->list[place].sender = sender;
+        memcpy(held->list[place].bytes, in, in->head.length);
+    }
+}
+
+// After the round's frames, so that no place is used again while an event points into it.
+static void release_held(struct stage_raft *stage) {
+    struct held_appends *held = &stage->held;
+    for (uint64_t rest = held->used; rest != 0;) {
+        int place = __builtin_ctzll(rest);
+        const struct wire_append *in = (const void *)held->list[place].bytes;
+        rest &= rest - 1;
+        if (in->prev_index > stage->inbox.last) continue;
+        held->used &= ~(1ull << place);
+        if (in->prev_index + in->count <= stage->inbox.last || in->term != raft_term(stage->raft) ||
+            stage->io.event_count + INBOX_FRAME_EVENTS > RAFT_EVENTS_MAX)
+            continue;
+        struct raft_message *m = &raft_io_add_event(&stage->io, RAFT_EVENT_MESSAGE)->message;
+        *m = (struct raft_message){held->list[place].sender, WIRE_APPEND, in->head.flags, in->term};
+        decode_append(stage, in, m);
+        stage->inbox.last = in->prev_index + in->count;
+        rest = held->used;
+    }
+}
+
 // Fills in the body of the Raft message. False: this message is not for Raft.
 static bool decode_message(struct stage_raft *stage, struct peer *peer,
                            const struct wire_head *head, struct raft_message *m) {
@@ -43,6 +81,7 @@ static bool decode_message(struct stage_raft *stage, struct peer *peer,
     case WIRE_APPEND:
         m->term = ((const struct wire_append *)head)->term;
         decode_append(stage, (const struct wire_append *)head, m);
+        if (m->append.count > 0) hold_if_early(stage, (const struct wire_append *)head, m->peer);
         if (tracer_is_armed(stage->tracer) && m->append.count > 0)
             tracer_entries(stage->tracer, m->append.prev_index + m->append.count);
         return true;
@@ -72,6 +111,7 @@ static bool decode_message(struct stage_raft *stage, struct peer *peer,
         m->term = in->term;
         m->snapshot.last_index = in->last_index;
         m->snapshot.context = in->context;
+        m->snapshot.offset = in->offset;
         raft_snapshots_keep_chunk(stage->snapshots, head, m->peer);
         return true;
     }
@@ -81,7 +121,7 @@ static bool decode_message(struct stage_raft *stage, struct peer *peer,
 }
 
 // The long probe is sent first. If the short one returns without it, the next round begins at once:
-// heartbeats with entries are lost too, and one round per heartbeat would take an election timeout.
+// nothing is committed meanwhile, and one round per heartbeat would take an election timeout.
 static void on_probe_answer(struct comms *comms, struct peer *peer) {
     path_note_answer(&peer->path, comms_current_packet(comms)->length);
     if (!peer->path.long_answered && !peer->path.narrow) comms_probe(comms, peer);
@@ -161,10 +201,12 @@ static void handle_frame(struct stage_raft *stage, struct packet *packet) {
 uint32_t stage_raft_receive(struct stage_raft *stage) {
     uint32_t count = 0;
     stage->inbox.entry_count = 0;
+    stage->inbox.last = 0;
     for (; stage->io.event_count + INBOX_FRAME_EVENTS <= RAFT_EVENTS_MAX; count++) {
         struct packet *packet = comms_next_packet(stage->comms);
         if (packet == NULL) break;
         handle_frame(stage, packet);
     }
+    if (stage->held.used != 0 && stage->inbox.last != 0) release_held(stage);
     return count;
 }

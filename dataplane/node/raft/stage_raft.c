@@ -44,6 +44,7 @@ static bool open_core(struct stage_raft *stage, const struct store_recovered *fo
         .answer_ns = o->answer_ns,
         .pause_ns = o->pause_ns,
         .late_ns = o->late_ns,
+        .resend_ns = RAFT_RESEND_NS,
         .lease_reads = o->lease_reads,
         .memory = o->memory,
         .backlog_bytes = largest_backlog(o),
@@ -143,6 +144,19 @@ static void allow_deferral(struct stage_raft *stage) {
         raft_io_add_event(&stage->io, RAFT_EVENT_DEFERRABLE)->deferrable = deferrable;
 }
 
+// After entries were applied. All nodes use as much of their logs as the smallest one has.
+static void follow_log_size(struct stage_raft *stage) {
+    const struct node_options *o = &stage->core->options;
+    const struct machine *machine = stage->shared->machine;
+    if (stage->io.own_log_size == 0 && machine_has(machine, FEATURE_LOG_SIZES))
+        stage->io.own_log_size = wire_log_size(o->log_entries, o->log_bytes);
+    uint16_t size = machine_log_size(machine);
+    if (size == stage->log_size) return;
+    stage->log_size = size;
+    raft_io_add_event(&stage->io, RAFT_EVENT_LIMIT_LOG)->log_limit =
+        (struct raft_log_size){wire_log_entries(size), wire_log_bytes(size)};
+}
+
 static uint32_t step_raft(struct stage_raft *stage) {
     raft_step(stage->raft, stage->core->now_ns, stage->io.events, stage->io.event_count,
               &stage->io.effects);
@@ -203,7 +217,10 @@ static uint32_t poll_round(void *context, bool due) {
     raft_snapshots_stepped(stage->snapshots);
 
     uint32_t applied = raft_service_apply(stage->service, writes > 0);
-    if (applied > 0) watches_note_past(shared->watches, raft_service_unapplied(stage->service));
+    if (applied > 0) {
+        watches_note_past(shared->watches);
+        follow_log_size(stage);
+    }
     work += writes + applied;
     if (stage->core->birth == 0 || stage->core->founder) learn_birth(stage);
     work += raft_service_answer_reads(stage->service);
@@ -213,7 +230,7 @@ static uint32_t poll_round(void *context, bool due) {
     work += membership_step(stage->membership);
     if (stage->io.effects.heartbeat) raft_io_probe_paths(&stage->io);
     work += snapshots_scrub(shared->snapshots);
-    service_search_waits(shared->service);
+    service_step(shared->service);
     if (stage->core->now_ns >= shared->reports.due_ns) {
         tracer_switch_on(stage->tracer);
         reports_step(&shared->reports);
@@ -224,10 +241,10 @@ static uint32_t poll_round(void *context, bool due) {
 
 static uint64_t round_wake_ns(const void *context) {
     const struct stage_raft *stage = context;
-    if (stage->io.event_count > 0 ||
-        raft_io_write_is_due(&stage->io, raft_snapshots_log_rules(stage->snapshots)))
-        return 0;
-    uint64_t wake_ns = min_u64(raft_wake_ns(stage->raft), raft_service_wake_ns(stage->service));
+    if (stage->io.event_count > 0) return 0;
+    uint64_t wake_ns = raft_io_write_due_ns(&stage->io, raft_snapshots_log_rules(stage->snapshots));
+    wake_ns = min_u64(wake_ns, raft_wake_ns(stage->raft));
+    wake_ns = min_u64(wake_ns, raft_service_wake_ns(stage->service));
     wake_ns = min_u64(wake_ns, membership_wake_ns(stage->membership));
     return min_u64(wake_ns, raft_snapshots_wake_ns(stage->snapshots));
 }

@@ -4,13 +4,25 @@
 
 #include "raft/serve/raft_service.h"
 
-// The log entries in a burst of frames. The smallest entry has 24 bytes.
-#define INBOX_ENTRIES (PACKET_BURST * (WIRE_APPEND_ENTRY_BYTES / 24u))
+#define HELD_APPENDS 64u
+
+// The log entries in a burst of frames, and in the held appends. The smallest entry has 24 bytes.
+#define INBOX_ENTRIES ((PACKET_BURST + HELD_APPENDS) * (WIRE_APPEND_ENTRY_BYTES / 24u))
 
 struct raft_inbox { // of this round
     uint32_t entry_count;
+    uint64_t last; // where the log will probably end after this round's appends. 0: there are none
     struct raft_entry entries[INBOX_ENTRIES];
 };
+
+struct held_appends { // that have arrived after a gap: see receive.c
+    uint64_t used;    // a bit for each
+    struct held_append {
+        uint16_t sender;
+        _Alignas(8) uint8_t bytes[WIRE_FRAME_MAX];
+    } list[HELD_APPENDS];
+};
+static_assert(HELD_APPENDS == 64, "`used` has so many bits");
 
 struct stage_raft {
     struct stage_consensus *shared;
@@ -26,7 +38,9 @@ struct stage_raft {
         uint64_t until_ns; // more are expected until then
     } served;
     struct raft_io io;
+    uint16_t log_size; // the machine_log_size() that Raft has been told
     struct raft_inbox inbox;
+    struct held_appends held;
 };
 
 // Takes frames from the port stage, and returns their number.

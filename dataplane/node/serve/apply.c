@@ -48,14 +48,22 @@ void service_complete_read(struct service *service, const struct wire_request *r
     core_count(service->core, CONSENSUS_COUNT_READS, 1);
 }
 
-// 0: the client has made this claim while another node led. It will ask this node again.
+// 0: the client has made this claim while another node led. It will ask this node again. With many
+// claims that takes a while, but the renewal of their lease comes first.
 static uint64_t endpoint_for(const struct service *service, const struct machine_notice *notice) {
     const struct waiter *waiter = &service->waiters[notice->claim_slot];
     const struct lease_user *user = &service->lease_users[notice->lease_slot];
-    bool has_user = notice->token != 0 && notice->status != WIRE_OK && user->lease == notice->lease;
-    if (has_user && user->listens && notice->listens) return user->endpoint;
+    bool has_user = user->lease == notice->lease;
+    bool held = notice->token != 0 && notice->status != WIRE_OK;
+    if (has_user && held && user->listens && notice->listens) return user->endpoint;
     if (waiter->claim == notice->claim) return waiter->endpoint;
     return has_user && notice->status != WIRE_WANTED ? user->endpoint : 0;
+}
+
+uint64_t service_lease_endpoint(const struct service *service, uint64_t lease) {
+    uint32_t slot = machine_lease_slot(service->machine, lease);
+    if (slot == UINT32_MAX || service->lease_users[slot].lease != lease) return 0;
+    return service->lease_users[slot].endpoint;
 }
 
 // A lease can have 65,536 grants, and one event tells their holder that all have ended.
@@ -74,17 +82,15 @@ static void send_event(struct service *service, const struct machine_notice *not
     if (notice->status == WIRE_WANTED)
         core_count(service->core,
                    endpoint != 0 ? CONSENSUS_COUNT_RECALLS : CONSENSUS_COUNT_RECALLS_UNSENT, 1);
-    if (endpoint == 0 || repeats_end_of_lease(service, notice, endpoint)) return;
-    struct wire_event *event =
-        comms_new_message(service->comms, endpoint, WIRE_EVENT, 0, sizeof *event);
-    if (event == NULL) return;
-    core_count(service->core, CONSENSUS_COUNT_EVENTS_SENT, 1);
-    event->session = notice->session;
-    event->claim = notice->claim;
-    event->lease = notice->lease;
-    event->token = notice->token;
-    event->status = notice->status;
-    event->index = machine_number(service->machine);
+    if (endpoint == 0 ? notice->status != WIRE_OK : repeats_end_of_lease(service, notice, endpoint))
+        return;
+    const struct wire_event event = {.session = notice->session,
+                                     .claim = notice->claim,
+                                     .lease = notice->lease,
+                                     .token = notice->token,
+                                     .status = notice->status,
+                                     .index = machine_number(service->machine)};
+    events_send(service, endpoint, &event);
 }
 
 void service_on_notice(void *context, const struct machine_notice *notice) {

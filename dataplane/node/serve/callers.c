@@ -96,10 +96,11 @@ void service_deny(struct service *service, uint64_t endpoint, const struct wire_
     comms_send_reply(service->comms, endpoint, &reply, 0, NULL, 0);
 }
 
-// The library asks for the members by itself, and goes on without them if it hears that there is no table.
+// The library subscribes and asks for the members by itself, and does without after NOT_FOUND.
 static bool admit_anybody(struct service *service, uint64_t endpoint,
                           const struct wire_request *request, const struct caller_stamp *caller) {
-    if (request->op != WIRE_OP_MEMBERS || caller->denial == 0) return true;
+    bool is_harmless = request->op == WIRE_OP_STATUS || request->op == WIRE_OP_ACKNOWLEDGE;
+    if (is_harmless || caller->denial == 0) return true;
     service_refuse(service, endpoint, request, WIRE_NOT_FOUND, CONSENSUS_COUNT_DENIED);
     return false;
 }

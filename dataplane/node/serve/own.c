@@ -68,11 +68,13 @@ void service_propose_state_limit(struct service *service, uint32_t kib) {
 }
 
 bool service_propose_level(struct service *service, uint32_t to) {
-    struct wire_level level = {core_random(service->core), service->core->options.first_number};
+    struct core *core = service->core;
+    struct wire_level level = {core_random(core),
+                               max_u64(core->options.first_number, core_number_clock(core))};
     struct wire_request *request = service_propose_own(service, WIRE_OP_RAISE_LEVEL, sizeof level);
     if (request == NULL) return false;
     request->level = to;
     memcpy(request + 1, &level, sizeof level);
-    core_count(service->core, CONSENSUS_COUNT_LEVELS, 1);
+    core_count(core, CONSENSUS_COUNT_LEVELS, 1);
     return true;
 }

@@ -1,5 +1,6 @@
 // The node's report for monitoring (protocol/wire/node_report.h).
 #include "members.h"
+#include "number_clock.h"
 #include "serve_internal.h"
 
 #define WINDOW_NS   SECOND_NS
@@ -113,6 +114,8 @@ static void report_followers(const struct service *service, struct wire_report *
         const struct follower_pace *pace = &service->reporting.followers[i];
         report->followers[i].progress =
             service->hooks->progress(service->context, &report->members, i);
+        if (service->hooks->is_lossy(service->context, &report->members, i))
+            report->lossy |= 1u << i;
         if (pace->id != member->id) continue;
         report->followers[i].p50_ns = pace->p50_ns;
         report->followers[i].p99_ns = pace->p99_ns;
@@ -141,6 +144,12 @@ static uint32_t uncommitted_ms(const struct service *service) {
     return (uint32_t)min_u64((now_ns - since_ns) / MS_NS, UINT32_MAX);
 }
 
+static uint64_t ahead_number(const struct service *service) {
+    uint64_t (*date_ns)(void) = service->core->options.date_ns;
+    uint64_t number = machine_number(service->machine);
+    return date_ns != NULL && number_ahead_s(number, date_ns()) > 0 ? number : 0;
+}
+
 void service_report(struct service *service, struct wire_report *report) {
     const struct core *core = service->core;
     uint64_t began_ns = max_u64(service->reporting.window.began_ns, core->started_ns);
@@ -154,6 +163,7 @@ void service_report(struct service *service, struct wire_report *report) {
         .state_bytes = machine_state_bytes(service->machine),
         .pace = service->reporting.pace,
         .backup_age_ms = snapshots_backup_age_ms(service->snapshots),
+        .ahead_number = ahead_number(service),
         .members = members_for_clients(service->hooks->members(service->context))};
     service_status(service, &report->status);
     service_health(service, &report->health);

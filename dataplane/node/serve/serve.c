@@ -1,5 +1,8 @@
-// Opening. See serve.h.
+// Opening, and the work by the clock. See serve.h.
 #include "serve_internal.h"
+
+// Between two portions of events and answers to subscribers. The clients react to each of them.
+#define NOTIFY_PAUSE_NS (250 * US_NS)
 
 struct service *service_create(struct core *core, struct machine *machine, char error[256]) {
     struct service *service = core_take(core, sizeof *service, error);
@@ -12,7 +15,8 @@ struct service *service_create(struct core *core, struct machine *machine, char 
         &core->memory, core->options.limits.leases * sizeof *service->lease_users, false, error);
     machine_set_notice(machine, service_on_notice, service);
     machine_set_gateways(machine, service_is_gateway, service);
-    return service->waiters != NULL && service->lease_users != NULL ? service : NULL;
+    if (service->waiters == NULL || service->lease_users == NULL) return NULL;
+    return subscribers_create(service, error) && events_create(service, error) ? service : NULL;
 }
 
 void service_open(struct service *service, const struct service_parts *parts) {
@@ -27,6 +31,27 @@ void service_open(struct service *service, const struct service_parts *parts) {
 void service_set_hooks(struct service *service, const struct service_hooks *hooks, void *context) {
     service->hooks = hooks;
     service->context = context;
+}
+
+static uint64_t notify_due_ns(const struct service *service) {
+    return max_u64(service->subscribers.untold > 0 ? 0 : service->events.due_ns,
+                   service->notify_ns);
+}
+
+uint64_t service_wake_ns(const struct service *service) {
+    return min_u64(service->search.due_ns, notify_due_ns(service));
+}
+
+static void notify_some(struct service *service) {
+    service->notify_ns = service->core->now_ns + NOTIFY_PAUSE_NS;
+    events_send_some(service);
+    subscribers_tell_some(service);
+}
+
+void service_step(struct service *service) {
+    uint64_t now_ns = service->core->now_ns;
+    if (now_ns >= service->search.due_ns) service_search_waits(service);
+    if (now_ns >= notify_due_ns(service)) notify_some(service);
 }
 
 void service_regions(const struct service *service, struct machine_slots slots,

@@ -31,8 +31,9 @@ void service_regions(const struct service *service, struct machine_slots slots,
 // ---- In a round
 
 void service_take_frame(struct service *service, struct packet *packet); // from a client
-void service_search_waits(struct service *service); // a small step, if one is due
-uint64_t service_search_wake_ns(const struct service *service);
+// Does a small part of the work that is due: events, news of a leader, and the search for waits.
+void service_step(struct service *service);
+uint64_t service_wake_ns(const struct service *service);
 
 // ---- Questions
 

@@ -3,10 +3,12 @@
 //   requests.c  checks each request           callers.c  who has sent it
 //   apply.c     replies and events            own.c      the leader's own commands
 //   status.c    answers about this node       report.c   the report for monitoring
-//   waits.c     the locks that are waited for longest
+//   events.c    repeats events                waits.c    the locks that are waited for longest
+//   subscribers.c  clients that want to hear of the next leader
 #ifndef CONCLAVE_NODE_SERVE_INTERNAL_H
 #define CONCLAVE_NODE_SERVE_INTERNAL_H
 
+#include "containers/index.h"
 #include "serve_protocol.h"
 
 struct waiter {     // a client that gets events about its claim
@@ -18,6 +20,51 @@ struct lease_user {       // the client that gets the events about a lease's gra
     uint64_t lease : 63;  // 0: none
     uint64_t listens : 1; // it has WIRE_WISH_LISTEN, and only such a client replaces it
     uint64_t endpoint;
+};
+
+struct service_subscriber {
+    uint64_t endpoint;
+    uint64_t sequence; // of its request
+    uint64_t until_ns;
+    union {
+        uint64_t patience_us; // WIRE_OP_SUBSCRIBE
+        uint64_t lost_leader; // WIRE_OP_STATUS
+    };
+    uint16_t op;
+    uint16_t generation; // changes if it may have missed an event. Never 0
+};
+
+struct subscribers {
+    struct service_subscriber *list;
+    struct index index; // by endpoint. A slot is the place in the list, plus 1
+    uint32_t count, capacity;
+    uint32_t untold;  // so many at the beginning of the list have not heard of `leader` yet
+    uint32_t cleaned; // the place that was last tested for its end
+    uint16_t generation;
+    uint16_t leader; // 0: none is known
+    uint64_t term;
+};
+
+struct kept_event {
+    struct wire_event event;
+    uint64_t endpoint; // 0: not known yet
+    uint64_t due_ns;
+    uint32_t next;  // slot in the same queue, or among the free ones. 0: none
+    uint8_t copies; // that were sent
+    uint8_t waits;  // for its endpoint
+    bool is_open;   // not acknowledged
+};
+
+#define EVENT_QUEUES 11u // the last one waits for 1.3 s
+
+struct service_events {
+    struct kept_event *slots; // from 1
+    uint32_t capacity, used, free;
+    uint32_t serial;
+    struct event_queue {
+        uint32_t first, last;
+    } queues[EVENT_QUEUES];
+    uint64_t due_ns; // of the first one in any queue, or earlier
 };
 
 struct pace_window { // what was counted when the present window began
@@ -59,6 +106,9 @@ struct service {
     struct waiter *waiters;         // by the slots of claims
     struct lease_user *lease_users; // by the slots of leases
     struct lease_user told_of_end;  // the last one that got an event about the end of its lease
+    struct subscribers subscribers;
+    struct service_events events;
+    uint64_t notify_ns; // they send nothing more before this time
     struct reporting reporting;
     struct wait_search search;
 };
@@ -73,10 +123,37 @@ bool service_is_gateway(void *service, uint32_t stamp);
 void service_complete_standing(const struct service *service, const struct wire_request *request,
                                struct wire_standing *standing);
 
+// ---- subscribers.c and events.c
+
+static inline bool endpoint_is_same_client(uint64_t a, uint64_t b) {
+    return ((a ^ b) & ~ENDPOINT_NARROW) == 0;
+}
+// For messages that can wait. The other packets are for replies and for the protocol.
+static inline bool service_has_packets(const struct service *service) {
+    return comms_free_packets(service->comms) > OUTBOX_PACKETS / 2;
+}
+
+bool subscribers_create(struct service *service, char error[256]);
+void subscribers_add(struct service *service, uint64_t endpoint,
+                     const struct wire_request *request);
+struct service_subscriber *subscribers_find(const struct service *service,
+                                            uint64_t endpoint); // or NULL
+void subscribers_note_missed(struct service *service, struct service_subscriber *one);
+void subscribers_tell_some(struct service *service); // while some are `untold`
+
+bool events_create(struct service *service, char error[256]);
+// `endpoint` 0: that of the lease's next renewal, if it comes soon.
+void events_send(struct service *service, uint64_t endpoint, const struct wire_event *event);
+void events_acknowledge(struct service *service, uint64_t endpoint,
+                        const struct wire_request *request);
+void events_send_some(struct service *service); // that are due
+
 // ---- apply.c and waits.c
 
 // The state machine calls this when a claim changes that its client did not ask about.
 void service_on_notice(void *context, const struct machine_notice *notice);
+void service_search_waits(struct service *service); // a small step, when one is due
+uint64_t service_lease_endpoint(const struct service *service, uint64_t lease); // 0: not known
 // Answers WIRE_OP_WAITS for a client with this stamp. Returns the number of bytes.
 uint32_t service_write_waits(struct service *service, uint32_t stamp, void *value);
 

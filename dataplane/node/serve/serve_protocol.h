@@ -34,11 +34,12 @@ struct service_hooks {
     void (*health)(const void *context, struct wire_health *health);
     struct wire_release (*release)(const void *context);
     const struct wire_members *(*members)(const void *context); // the newest that the node knows
-    // Does this node hear from all members now? Only then is it asked the last two questions.
+    // Does this node hear from all members now? Only then is it asked the last three questions.
     bool (*knows_progress)(const void *context);
     struct wire_progress (*progress)(const void *context, const struct wire_members *table,
                                      uint32_t place);
     bool (*is_silent)(const void *context, const struct wire_members *table, uint32_t place);
+    bool (*is_lossy)(const void *context, const struct wire_members *table, uint32_t place);
 };
 
 // Before the first round.
@@ -79,6 +80,12 @@ void service_answer_locally(struct service *service, uint64_t endpoint,
                             const struct wire_request *request);
 void service_answer_backup(struct service *service, uint64_t endpoint,
                            const struct wire_request *request);
+
+// Answers this question for the STATUS when another node leads than its `lost_leader`.
+void service_keep_question(struct service *service, uint64_t endpoint,
+                           const struct wire_request *request);
+// Whenever one of the two may have changed: the leader that clients should turn to, or 0.
+void service_note_leader(struct service *service, uint16_t leader, uint64_t term);
 
 // ---- Callers
 

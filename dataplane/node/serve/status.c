@@ -93,7 +93,7 @@ static uint32_t write_card(const struct service *service, uint64_t place,
     return bytes;
 }
 
-void service_answer_locally(struct service *service, uint64_t endpoint,
+static void answer_question(struct service *service, uint64_t endpoint,
                             const struct wire_request *request) {
     _Alignas(8) uint8_t value[WIRE_VALUE_MAX];
     struct machine_reply reply = {
@@ -123,4 +123,14 @@ void service_answer_locally(struct service *service, uint64_t endpoint,
         bytes = write_counters(service, request->skip, value);
     }
     comms_send_reply(service->comms, endpoint, &reply, 0, value, bytes);
+}
+
+void service_answer_locally(struct service *service, uint64_t endpoint,
+                            const struct wire_request *request) {
+    if (request->op == WIRE_OP_ACKNOWLEDGE)
+        events_acknowledge(service, endpoint, request);
+    else if (request->op == WIRE_OP_SUBSCRIBE)
+        subscribers_add(service, endpoint, request);
+    else
+        answer_question(service, endpoint, request);
 }

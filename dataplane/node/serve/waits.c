@@ -8,10 +8,6 @@
 #define SEARCH_PAUSE_NS (250 * MS_NS)
 #define LINGER_NS       (2 * SECOND_NS)
 
-uint64_t service_search_wake_ns(const struct service *service) {
-    return service->search.due_ns;
-}
-
 // A follower's time is that of its last entry. The leader writes four a second while leases exist.
 static uint64_t cluster_time_ns(const struct service *service) {
     return replica_role(&service->core->replica) == WIRE_ROLE_LEADER
@@ -31,7 +27,6 @@ static void end_search(struct service *service) {
 
 void service_search_waits(struct service *service) {
     struct wait_search *search = &service->search;
-    if (service->core->now_ns < search->due_ns) return;
     search->due_ns = service->core->now_ns + STEP_PAUSE_NS;
     if (search->slot == 0) search->time_ns = cluster_time_ns(service);
     if (service->core->restoring || !machine_find_waits(service->machine, search->time_ns,

@@ -5,6 +5,8 @@
 #include "snapshot_internal.h"
 
 void snapshot_restore_begin(struct snapshots *snapshots) {
+    assert(snapshots->job == JOB_NONE || snapshots->job == JOB_INSTALL);
+    assert(snapshots->newest.bytes > 0 && "the state is dropped only for a durable snapshot");
     snapshots->job = JOB_RESTORE;
     snapshots->core->restoring = true;
     snapshots->restorer = (struct snapshot_restorer){0};
@@ -29,6 +31,10 @@ static void read_next_block(struct snapshots *snapshots) {
 }
 
 void snapshot_restore_read(struct snapshots *snapshots, struct store_request *request) {
+    assert(snapshots->job == JOB_RESTORE);
+    assert((request->snapshot.offset == snapshots->restorer.restored || request->status != 0 ||
+            snapshots->core->failure != NULL) &&
+           "the blocks arrive in order");
     if (request->status != 0)
         core_fail(snapshots->core,
                   "cannot load the snapshot from the leader, because reading it from "

@@ -29,6 +29,16 @@ void snapshots_begin(struct snapshots *snapshots, const struct store_recovered *
     snapshot_scrub_begin(snapshots);
 }
 
+const char *snapshots_check(const struct snapshots *snapshots) {
+    const struct snapshot_taker *taker = &snapshots->taker;
+    if (snapshots->core->restoring != (snapshots->job == JOB_RESTORE))
+        return "the other parts are wrong about a restore";
+    if (snapshots->job != JOB_TAKE && (taker->in_flight > 0 || taker->filling != NULL ||
+                                       machine_snapshot_active(snapshots->machine)))
+        return "a snapshot is being taken outside of its job";
+    return NULL;
+}
+
 uint64_t snapshots_newest_index(const struct snapshots *snapshots) {
     return snapshots->newest.index;
 }
@@ -43,6 +53,7 @@ bool snapshot_stream_stays(const struct snapshots *snapshots) {
 
 void snapshot_submit(struct snapshots *snapshots, struct store_request *request,
                      const struct snapshot_id *id, uint64_t offset, bool final) {
+    assert(snapshots->job != JOB_NONE && snapshots->job != JOB_RESTORE);
     request->type = STORE_SNAPSHOT_WRITE;
     request->snapshot.index = id->index;
     request->snapshot.term = id->term;
@@ -53,6 +64,9 @@ void snapshot_submit(struct snapshots *snapshots, struct store_request *request,
 }
 
 void snapshot_set_newest(struct snapshots *snapshots, const struct store_request *final) {
+    assert(snapshots->job == JOB_TAKE || snapshots->job == JOB_INSTALL);
+    assert(final->status == 0 && final->snapshot.final && "it is durable");
+    assert(final->snapshot.index >= snapshots->newest.index && "a snapshot never goes back");
     uint32_t edition =
         final->snapshot.index == snapshots->newest.index ? snapshots->newest.edition + 1 : 0;
     snapshots->newest =

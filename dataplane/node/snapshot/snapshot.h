@@ -23,6 +23,7 @@ struct snapshots;
 struct snapshots *snapshots_open(struct core *core, struct comms *comms, struct writer *writer,
                                  struct machine *machine, char error[256]);
 void snapshots_begin(struct snapshots *snapshots, const struct store_recovered *found);
+const char *snapshots_check(const struct snapshots *snapshots); // see node_broken_invariant()
 
 // ---- In a round
 

@@ -19,6 +19,8 @@ static enum store_part kind_of(struct machine_part part) {
 void snapshot_take_begin(struct snapshots *snapshots, struct snapshot_terms terms) {
     struct snapshot_taker *t = &snapshots->taker;
     uint64_t index = machine_applied(snapshots->machine);
+    assert(snapshots->job == JOB_NONE && t->in_flight == 0 && t->filling == NULL);
+    assert(index >= snapshots->newest.index && "a snapshot never goes back");
     struct machine_merging rules = {snapshots->core->options.merge_bytes,
                                     snapshots->core->options.merge_percent,
                                     .postpone = terms.is_read && !snapshots->space.ran_out};
@@ -30,6 +32,7 @@ void snapshot_take_begin(struct snapshots *snapshots, struct snapshot_terms term
                                  machine_time(snapshots->machine)};
     t->number = machine_number(snapshots->machine);
     t->part = kind_of(machine_snapshot_begin(snapshots->machine, whole ? NULL : &rules));
+    assert((t->part == STORE_PART_WHOLE || snapshots->newest.index != 0) && "it continues one");
     t->slice_bytes = 0;
     t->failed = false;
 }
@@ -38,6 +41,7 @@ static void submit_filled(struct snapshots *snapshots, bool final) {
     struct snapshot_taker *t = &snapshots->taker;
     struct store_request *request = t->filling;
     uint64_t offset = t->id.bytes;
+    assert(final ? t->slice_bytes == 0 : request->bytes == STORE_BATCH_BYTES);
     t->filling = NULL;
     t->id.bytes += request->bytes;
     t->in_flight++;
@@ -116,8 +120,10 @@ static void give_up(struct snapshots *snapshots, int32_t status) {
 
 void snapshot_take_written(struct snapshots *snapshots, struct store_request *request) {
     struct snapshot_taker *t = &snapshots->taker;
+    assert(t->in_flight > 0 && request->snapshot.index == t->id.index);
     if (request->status != 0 && !t->failed) give_up(snapshots, request->status);
     if (request->status == 0 && request->snapshot.final) {
+        assert(!t->failed && t->in_flight == 1 && "all earlier writes have succeeded");
         machine_snapshot_stored(snapshots->machine);
         snapshot_set_newest(snapshots, request);
         snapshot_space_note_merge(snapshots);

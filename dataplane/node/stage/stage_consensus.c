@@ -79,7 +79,7 @@ void stage_consensus_tell_leader_gone(struct stage_consensus *stage, uint64_t te
 
 const char *stage_consensus_check(const struct stage_consensus *stage) {
     if (stage->core.failure != NULL) return NULL; // it has stopped in the middle of a round
-    const char *broken[] = {comms_check(stage->comms), writer_check(stage->writer),
+    const char *broken[] = {comms_check(stage->comms), snapshots_check(stage->snapshots),
                             watches_check(stage->watches), stage->protocol->check(stage->context)};
     for (size_t i = 0; i < sizeof broken / sizeof *broken; i++)
         if (broken[i] != NULL) return broken[i];

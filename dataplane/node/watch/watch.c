@@ -21,6 +21,9 @@
 static_assert(MOMENTS_MAX * sizeof(struct wire_moment) <= WIRE_VALUE_MAX,
               "the moments fit in one reply");
 
+// Added to the times in watch_past, which can lie before the start of this machine's clock.
+#define PAST_OFFSET_NS (1ull << 62)
+
 struct watches {
     struct core *core;
     struct comms *comms;
@@ -28,6 +31,9 @@ struct watches {
     struct watch_table table;
     struct journal journal; // the history of events. The state machine adds to it
     struct watch_past past;
+    struct { // the last entry of the log when the node started
+        uint64_t index, term, time_ns;
+    } logged;
     uint64_t refused_ns;
 };
 
@@ -67,17 +73,51 @@ const char *watches_check(const struct watches *watches) {
     return counted ? NULL : "the numbers of watches contradict each other";
 }
 
-void watches_note_past(struct watches *watches, uint64_t unapplied) {
+static void note_past(struct watches *watches, uint64_t time_ns) {
+    watch_past_note(&watches->past, time_ns, machine_first_number(watches->machine),
+                    machine_number(watches->machine));
+}
+
+void watches_begin(struct watches *watches) {
+    const struct replica *replica = &watches->core->replica;
+    uint64_t last = watches->logged.index = replica_last(replica);
+    watches->logged.term = replica_term_at(replica, last);
+    watches->logged.time_ns = last >= replica_first(replica)
+                                  ? replica_entry_at(replica, last).time_ns
+                                  : machine_time(watches->machine);
+}
+
+uint64_t watches_replay_end(const struct watches *watches) {
+    return watches->logged.index + 1;
+}
+
+// Is the state still one that the log had when the node started?
+static bool is_replaying(const struct watches *watches) {
+    return machine_applied(watches->machine) <= watches->logged.index &&
+           replica_term_at(&watches->core->replica, watches->logged.index) == watches->logged.term;
+}
+
+// Cluster time never runs faster than real time. So an entry is at least as much older than this
+// node's start as it is older than the last entry of that log.
+void watches_note_replay(struct watches *watches) {
+    if (!is_replaying(watches)) return;
+    uint64_t age_ns = watches->logged.time_ns - machine_time(watches->machine);
+    note_past(watches, PAST_OFFSET_NS + watches->core->started_ns - age_ns);
+}
+
+void watches_note_past(struct watches *watches) {
     if (watches->core->restoring) return;
-    watch_past_note(&watches->past, watches->core->now_ns, machine_first_number(watches->machine),
-                    machine_number(watches->machine), unapplied);
+    if (is_replaying(watches))
+        watches_note_replay(watches);
+    else
+        note_past(watches, PAST_OFFSET_NS + watches->core->now_ns);
 }
 
 static void answer_with_moments(struct watches *watches, uint64_t endpoint,
                                 const struct wire_request *request) {
     struct wire_moment moments[MOMENTS_MAX];
-    uint32_t count = watch_past_list(&watches->past, watches->core->now_ns, request->ago_ns,
-                                     moments, MOMENTS_MAX);
+    uint32_t count = watch_past_list(&watches->past, PAST_OFFSET_NS + watches->core->now_ns,
+                                     request->ago_ns, moments, MOMENTS_MAX);
     const struct machine_reply reply = {.sequence = request->sequence,
                                         .op = WIRE_OP_WATCH,
                                         .revision = machine_number(watches->machine) + 1};

@@ -15,8 +15,11 @@ struct watches *watches_create(struct core *core, struct machine *machine, char 
 void watches_connect(struct watches *watches, struct comms *comms); // before the first request
 
 void watches_ask(struct watches *watches, uint64_t endpoint, const struct wire_request *request);
-// Call this after a round has applied entries. `unapplied` more commands are in the log.
-void watches_note_past(struct watches *watches, uint64_t unapplied);
+void watches_begin(struct watches *watches);     // when the log has been read from disk
+void watches_note_past(struct watches *watches); // after a round has applied entries
+// Call the second function before each entry up to this index is applied.
+uint64_t watches_replay_end(const struct watches *watches);
+void watches_note_replay(struct watches *watches);
 uint32_t watches_answer(struct watches *watches, bool leads); // returns the work that was done
 uint64_t watches_wake_ns(const struct watches *watches);
 uint32_t watches_count(const struct watches *watches); // of the questions that wait

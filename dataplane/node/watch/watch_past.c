@@ -36,7 +36,7 @@ uint32_t watch_past_list(const struct watch_past *past, uint64_t now_ns, uint64_
                          struct wire_moment *out, uint32_t max) {
     const struct watch_ring *ring = past->rings, *last = ring + WATCH_PAST_RINGS - 1;
     uint64_t time_ns = now_ns > ago_ns ? now_ns - ago_ns : 0;
-    while (ring < last && ring[1].count > 0 &&
+    while (ring < last && oldest(ring) > 0 && ring[1].count > 0 &&
            ring->moments[oldest(ring) % WATCH_PAST_MOMENTS].time_ns > time_ns)
         ring++;
     uint64_t number = ring->count;

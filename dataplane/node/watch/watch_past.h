@@ -5,7 +5,7 @@
 // answers with the newest revisions around that time. See client/engine/watches/watch.c.
 //
 // The moments are in rings, and each ring is coarser than the one before. The newest moments are
-// exact, and the oldest ones are about a minute old.
+// exact, and the oldest ones are about an hour old.
 #ifndef CONCLAVE_WATCH_PAST_H
 #define CONCLAVE_WATCH_PAST_H
 
@@ -14,7 +14,7 @@
 
 #include "conclave_ops.h"
 
-#define WATCH_PAST_RINGS   5u
+#define WATCH_PAST_RINGS   7u
 #define WATCH_PAST_MOMENTS 128u // per ring
 // The least time between two moments in the first ring. Each other ring has 8 times that of the one
 // before.
@@ -36,18 +36,13 @@ struct watch_past {
 
 void watch_past_add(struct watch_past *past, uint64_t now_ns, uint64_t revision);
 
-// Call this after a round has applied entries up to `revision`. `unapplied` more commands are in
-// the log. Those that were there when the node started are older than any call that a client can
-// ask about.
-static inline void watch_past_note(struct watch_past *past, uint64_t now_ns, uint64_t first,
-                                   uint64_t revision, uint64_t unapplied) {
+// `revision` was the newest one at this time, or earlier. `first` is machine_first_number().
+static inline void watch_past_note(struct watch_past *past, uint64_t time_ns, uint64_t first,
+                                   uint64_t revision) {
     bool begins = past->rings[0].count == 0 || first != past->first;
     if (!begins && revision <= past->newest) return;
-    if (begins) {
-        *past = (struct watch_past){.first = first};
-        revision += unapplied;
-    }
-    watch_past_add(past, now_ns, revision);
+    if (begins) *past = (struct watch_past){.first = first};
+    watch_past_add(past, time_ns, revision);
 }
 
 // Lists at most `max` moments in order. The first is the newest one that is at least `ago_ns` old.

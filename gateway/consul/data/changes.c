@@ -89,20 +89,29 @@ static struct consul_record released(const struct consul_entry *entry, uint64_t 
     return (struct consul_record){.flags = flags, .lock_index = entry->record.lock_index};
 }
 
+// The value stays in the cluster, so the mirror's copy is never written back.
+static void release_entry(struct consul_writer *writer, const struct consul_entry *entry) {
+    struct consul_record record = released(entry, entry->record.flags);
+    note_change(writer, entry);
+    store_touch(&writer->store, entry->slot);
+    if (consul_record_is_empty(&record))
+        drop_record(writer, entry);
+    else
+        store_amend(&writer->store, entry->record_slot, consul_record_write(&record));
+}
+
 void consul_settle(struct consul_writer *writer, struct bytes name) {
     struct key_store *store = &writer->store;
     struct consul_entry entry = read_entry(writer, name);
     if (consul_record_is_empty(&entry.record)) drop_record(writer, &entry);
     if (!is_abandoned(writer, &entry)) return;
-    if (entry.record.delay_ms > 0) {
-        struct key_slot *delay = store_find_internal(store, consul_name_of_delay(name));
-        store_put(store, delay, (struct bytes){0}, 0);
-        store_set_ttl(store, delay, entry.record.delay_ms);
-    }
     if (entry.record.deletes)
         remove_entry(writer, &entry);
     else
-        write_entry(writer, &entry, entry.value, released(&entry, entry.record.flags));
+        release_entry(writer, &entry);
+    if (entry.record.delay_ms > 0)
+        store_put_companion(store, store_find_internal(store, consul_name_of_delay(name)),
+                            entry.record.delay_ms, entry.record_slot);
 }
 
 // After a restore, a client may still believe that it holds any lock.

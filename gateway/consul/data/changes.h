@@ -22,7 +22,7 @@ void consul_writer_plan(struct consul_writer *writer, struct plan *plan);
 void consul_writer_close(struct consul_writer *writer); // also one that is all zeros
 
 // If the entry's session has ended, this releases or deletes it, and starts its lock-delay. It also
-// deletes a void record. Until then, the entry counts as locked.
+// deletes a void record. Until then, the entry counts as locked. It keeps its value and its owner.
 void consul_settle(struct consul_writer *writer, struct bytes name);
 
 // A request for /v1/kv. These return the status of HTTP, and add the body. A request with a verb

@@ -22,13 +22,14 @@ struct consul_entry consul_entry_in_mirror(const struct mirror *mirror, const st
                                  key->created, key->modified};
 }
 
-// Whoever gives a key a new value in a store also brings its record up to date.
+// Whoever changes a key in a store also brings its record up to date.
 struct consul_entry consul_entry_in_store(struct key_store *store, struct bytes name) {
     struct key_slot *slot = store_find(store, store_copy_name(&name));
     struct key_slot *record = store_find_internal(store, store_copy_name(&name));
     struct consul_entry entry = {*slot->name, .slot = slot, .record_slot = record};
     if (!slot->now.exists) return entry;
-    bool is_new = slot->base == NULL || slot->now.was_deleted, is_changed = slot->now.has_new_value;
+    bool is_new = slot->base == NULL || slot->now.was_deleted;
+    bool is_changed = content_is_changed(&slot->now);
     entry.value = slot->now.value;
     entry.record =
         is_changed ? consul_record_read(record->now.value) : unless_void(record->base, slot->base);

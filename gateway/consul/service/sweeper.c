@@ -1,12 +1,15 @@
 // Settles the entries whose session has ended, and deletes void records (data/changes.h). It uses
-// the gateway's own identity. All gateways do that, and the guards let one of them win.
+// the gateway's own identity, but the entries and their lock-delays count for their owners. All
+// gateways do that, and the guards let one of them win.
 #include "common/tables.h"
+#include "logging.h"
 #include "serve/state.h"
 #include "service.h"
 
 #define NAMES_MAX 1024u // of one commit. Each takes up to five steps
 #define BYTES_MAX MIB
-#define PAUSE_NS  (200 * MS_NS) // after a commit for a single entry has failed
+#define PAUSE_NS  (200 * MS_NS)    // after a commit for a single entry has failed
+#define DENIED_NS (60 * SECOND_NS) // until it asks as a gateway again. Each denial is audited
 
 struct consul_holder { // a session that has had a lock
     int64_t number;
@@ -30,6 +33,8 @@ struct consul_sweeper {
     struct consul_sweep *sweep; // that is open, or NULL
     guint most;                 // names for the next one
     uint64_t pause_ns;          // until then it begins none
+    uint64_t denied_ns;         // until then it does not ask for what only gateways may do
+    bool has_warned;            // of that
 };
 
 static const struct mirror *mirror_of(const struct consul_sweeper *sweeper) {
@@ -146,6 +151,8 @@ static void plan_sweep(struct job *job) {
     struct key_store *store = &sweep->writer.store;
     consul_writer_close(&sweep->writer);
     consul_writer_open(&sweep->writer, &sweep->consul->layout, job->upstream);
+    store->is_of_gateway =
+        sweep->sweeper != NULL && consul_now_ns(sweep->consul) >= sweep->sweeper->denied_ns;
     for (sweep->planned = 0; sweep->planned < sweep->names->len && store->totals.bytes < BYTES_MAX;
          sweep->planned++)
         consul_settle(
@@ -169,11 +176,22 @@ static void take_failure(struct consul_sweeper *sweeper, guint names, uint16_t s
                         : "the gateway's identity needs read and write for [consul] prefix");
 }
 
+// Only a denial tells that the nodes do not know the identity as a gateway's. That is the cause if
+// the commit then succeeds without what only gateways may do.
+static void warn_of_denial(struct consul_sweeper *sweeper) {
+    if (sweeper->has_warned) return;
+    sweeper->has_warned = true;
+    log_line(LEVEL_WARNING,
+             "the nodes do not know this identity as a gateway's, so Consul's lock-delays count "
+             "for its own quotas. Add it to [security] gateways on all nodes");
+}
+
 static void finish_sweep(struct job *job, uint16_t status) {
     g_autofree struct consul_sweep *sweep = (struct consul_sweep *)job;
     g_autoptr(GPtrArray) names = sweep->names;
     struct consul_sweeper *sweeper = sweep->sweeper;
     enum store_failure failure = sweep->writer.store.failure;
+    bool asked_as_gateway = sweep->writer.store.is_of_gateway;
     if (status == WIRE_OK && failure != STORE_GOOD)
         status = failure == STORE_DENIED ? WIRE_DENIED : WIRE_TOO_LARGE;
     consul_writer_close(&sweep->writer);
@@ -182,7 +200,11 @@ static void finish_sweep(struct job *job, uint16_t status) {
     sweeper->most = NAMES_MAX;
     metrics[COUNT_CONSUL_SWEEPS] += job->committed;
     metrics[GAUGE_CONSUL_UNSWEPT] -= names->len;
-    if (status != WIRE_OK) take_failure(sweeper, names->len, status);
+    if (job->committed && !asked_as_gateway) warn_of_denial(sweeper);
+    if (status == WIRE_DENIED && failure == STORE_GOOD && asked_as_gateway)
+        sweeper->denied_ns = consul_now_ns(sweeper->consul) + DENIED_NS;
+    else if (status != WIRE_OK)
+        take_failure(sweeper, names->len, status);
     for (guint i = status == WIRE_OK ? sweep->planned : 0; i < names->len; i++)
         add_due(sweeper, *(struct bytes *)names->pdata[i]);
 }

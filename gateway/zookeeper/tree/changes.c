@@ -95,11 +95,16 @@ static void write_data(struct zk_writer *writer, struct zk_node *node, struct by
                     (data.data == NULL ? ZK_RECORD_NULL_DATA : 0);
 }
 
+// A deletion must not need a quota, and any client may be the one that sweeps a container.
 static void count_child(struct zk_writer *writer, struct zk_node *parent, bool is_born) {
+    uint8_t room[WIRE_VALUE_MAX];
     parent->record.births += is_born;
     parent->record.children += is_born ? 1 : -MIN(parent->record.children, 1);
     parent->record.children_changed = zxid_of_request(writer);
-    write_record(writer, parent);
+    if (is_born)
+        write_record(writer, parent);
+    else
+        store_amend(writer->view.store, parent->slot, zk_record_write(&parent->record, room));
 }
 
 static void write_stat(struct zk_writer *writer, const struct zk_node *node) {

@@ -143,7 +143,7 @@ int main(int argc, char **argv) {
     static const char *const names[TALLIES] = {
         "writes",          "large values",       "reads", "events",      "watches that moved",
         "gateway crashes", "starts from a file", "loans", "whole loads", "comparisons"};
-    if (argc < 3) {
+    if (argc < 3 || strtoull(argv[2], NULL, 10) == 0) {
         fprintf(stderr, "usage: sim_gateways FIRST_SEED LIVES [--verbose]\n");
         return 2;
     }

@@ -2,6 +2,7 @@
 #include "fake_cluster.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -112,14 +113,15 @@ void fake_open(struct fake_cluster *fake, uint64_t first_number) {
                       NULL, NULL)
             .token;
     fake->sequence = 0;
+    watch_past_note(&fake->past, fake->now_ns, machine_first_number(fake->machine),
+                    fake_revision(fake));
 }
 
 void fake_tick(struct fake_cluster *fake, uint64_t now_ns) {
     struct wire_expiry leases[8];
     struct wire_wait_expiry waits[8];
     watch_past_note(&fake->past, fake->now_ns, machine_first_number(fake->machine),
-                    fake_revision(fake),
-                    0); // as of the tick before
+                    fake_revision(fake)); // as of the tick before
     fake->now_ns = now_ns;
     for (uint32_t due; (due = machine_due_leases(fake->machine, now_ns, leases, 8)) > 0;) {
         for (uint32_t i = 0; i < due; i++) leases[i].term = TERM;
@@ -206,6 +208,18 @@ void fake_put(struct fake_cluster *fake, const char *name) {
     fake_put_bytes(fake, name, 0);
 }
 
+void fake_fill_pieces(struct fake_cluster *fake) {
+    char name[16];
+    for (uint32_t i = 0, length = WIRE_VALUE_MAX; length >= 128; i++) {
+        const struct wire_request put = {.session = fake->session,
+                                         .sequence = ++fake->sequence,
+                                         .op = WIRE_OP_PUT,
+                                         .value_length = (uint16_t)length};
+        (void)snprintf(name, sizeof name, "filler%u", i);
+        if (apply_command(fake, put, name, NULL).status != WIRE_OK) length /= 2;
+    }
+}
+
 void fake_put_bytes(struct fake_cluster *fake, const char *name, uint16_t length) {
     apply_for_other(fake, (struct wire_request){.op = WIRE_OP_PUT, .value_length = length}, name,
                     NULL);
@@ -287,6 +301,11 @@ static void serve(struct fake_cluster *fake, uint32_t node, uint64_t from,
         .session = request->session, .sequence = request->sequence, .op = request->op};
     _Alignas(8) uint8_t value[WIRE_ANSWER_MAX];
     uint32_t bytes = 0;
+    if (request->op == WIRE_OP_SUBSCRIBE) { // like 0.7.0. The simulator has nodes that know it
+        reply.status = WIRE_BAD_REQUEST;
+        fake_send(fake, node, from, WIRE_REPLY, &reply, sizeof reply, NULL, 0);
+        return;
+    }
     if (fake->before && fake->before(fake, node, request, &reply)) {
         // the hook has written the reply
     } else if (wire_op_watches(request->op)) {

@@ -138,6 +138,7 @@ void fake_watch(struct fake_cluster *fake, uint32_t node, uint64_t from,
         .until_ns = fake->now_ns + request->amount * 1000000ull,
         .request = *request,
     };
+    if (request->revision == 1) watcher->place.revision = machine_first_number(fake->machine) + 1;
     memcpy(watcher->name, wire_request_name(request), request->name_length);
     fake->questions[node]++;
     if (request->op == WIRE_OP_FEED) {

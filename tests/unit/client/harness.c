@@ -1,9 +1,11 @@
 #include "harness.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "parts.h"
 #include "wire.h"
 
 uint64_t harness_random(struct harness *harness) {
@@ -30,7 +32,13 @@ static void fly(struct harness *harness, bool to_client, uint32_t node, uint64_t
         flight->node = node;
         flight->from = from;
         flight->length = length;
-        flight->arrive_ns = harness->now_ns + harness->latency_ns;
+        flight->arrive_ns =
+            harness->now_ns + harness->latency_ns + (to_client ? 0 : harness->uplink_ns);
+        if (!to_client && harness->byte_ns != 0) {
+            harness->line_free_ns =
+                max_u64(harness->line_free_ns, harness->now_ns) + length * harness->byte_ns;
+            flight->arrive_ns += harness->line_free_ns - harness->now_ns;
+        }
         if (chance(harness, harness->reorder)) {
             flight->arrive_ns += harness_random(harness) % (20 * harness->latency_ns);
         }
@@ -94,6 +102,10 @@ struct harness *harness_open(uint64_t seed) {
     return harness_open_with(seed, &options);
 }
 
+void harness_stop_early_copies(struct harness *harness) {
+    harness->engine->requests.early.credit = INT32_MIN;
+}
+
 void harness_close(struct harness *harness) {
     engine_close(harness->engine);
     fake_close(&harness->fake);
@@ -105,6 +117,13 @@ static void look(struct harness *harness, uint32_t node, const struct engine_dat
     uint32_t offset = 0;
     for (const void *request; harness->watch && (request = wire_next(datagram->bytes, &offset));)
         harness->watch(harness, node, request);
+}
+
+static void check_engine(const struct engine *engine) {
+    const char *broken = engine->requests.closed ? NULL : engine_check(engine);
+    if (broken == NULL) return;
+    (void)fprintf(stderr, "an invariant of the engine is broken: %s\n", broken);
+    abort();
 }
 
 static void pump(struct harness *harness) {
@@ -119,6 +138,9 @@ static void pump(struct harness *harness) {
             fly(harness, false, node, CLIENT_ADDRESS, datagram.bytes, datagram.length);
         }
     }
+    // Large engines take long to check.
+    if (harness->pumps++ % (1 + harness->engine->requests.request_count / 64) == 0)
+        check_engine(harness->engine);
 }
 
 static void arrive(struct harness *harness, struct flight *flight) {

@@ -32,10 +32,13 @@ struct harness {
     uint32_t duplication;
     uint32_t reorder;
     uint64_t latency_ns;
+    uint64_t uplink_ns; // in addition, from the client to the nodes
+    uint64_t byte_ns;   // that line sends one datagram after the other, and takes this for a byte
+    uint64_t line_free_ns;
     bool cut[FAKE_NODES]; // nothing passes to or from it
     bool deaf;            // nothing reaches the client
     bool loses_trains;    // all but their first datagram
-    uint64_t sent;
+    uint64_t sent, pumps;
     // Called for each request that the client sends; or NULL.
     void (*watch)(struct harness *harness, uint32_t node, const struct wire_request *request);
     void *user;
@@ -45,6 +48,7 @@ struct harness *harness_open(uint64_t seed);
 // The same, with options that the test has changed.
 struct engine_options harness_options(void);
 struct harness *harness_open_with(uint64_t seed, const struct engine_options *options);
+void harness_stop_early_copies(struct harness *harness); // only their own timers repeat requests
 void harness_close(struct harness *harness);
 void harness_run(struct harness *harness, uint64_t for_ns);
 // Runs until *flag is not 0. False: that took longer than limit_ns.

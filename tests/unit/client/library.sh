@@ -14,8 +14,8 @@ same() { # WHAT EXPECTED FOUND: nothing more and nothing less
 declared=$(cc -E -P -I "$include" -include conclave/access.h -include conclave/agent.h "$include/conclave/admin.h" | tr '\n' ' ' | sed 's/" *"//g' |
     grep -oE '\bconclave_[a-z_]+(\(|_v[12])' | tr -d '(' | sort -u)
 [ "$(printf '%s\n' "$declared" | wc -l)" -gt 50 ] || { echo "the headers declare hardly anything"; failed=1; }
-# The first two are only for libconclave-dpdk, and the next two for older programs. The last ones have always had a size.
-declared=$(printf '%s\n' "$declared" conclave_private_{open,handles_open} conclave_{open,handles_open}_v1 |
+# The private ones are for libconclave-dpdk and Java, and the next two for older programs. The last ones have always had a size.
+declared=$(printf '%s\n' "$declared" conclave_private_{open,handles_open,keep_code} conclave_{open,handles_open}_v1 |
     grep -vx -e conclave_lease_describe_start -e conclave_call -e conclave_key_watch_open -e 'conclave_scan_[a-z]*' \
         -e conclave_lock_acquire_with -e conclave_lock_acquire_with_start \
         -e conclave_grant_acquire -e conclave_grant_acquire_start -e 'conclave_agent_\(open\|start\|reuse\)' \

@@ -82,6 +82,22 @@ uint64_t live_lease(conclave_t *handle, uint64_t ttl_ms) {
     return lease;
 }
 
+enum conclave_status live_lock(conclave_t *handle, const char *name, uint64_t lease,
+                               uint64_t wait_ms, struct conclave_grant *grant) {
+    const struct conclave_grant_options options = {.lease = lease, .wait_ms = wait_ms};
+    struct conclave_grant unwanted;
+    return conclave_grant_acquire(handle, name, &options, grant ? grant : &unwanted);
+}
+
+enum conclave_status live_put(conclave_t *handle, const char *name, const char *text) {
+    return conclave_key_put(handle, name, strlen(name), text, strlen(text), NULL, NULL);
+}
+
+enum conclave_status live_get_start(conclave_t *handle, const char *name, conclave_done_fn done,
+                                    void *context) {
+    return conclave_key_get_start(handle, name, strlen(name), 0, done, context);
+}
+
 void live_note_status(void *context, const struct conclave_result *result) {
     *(enum conclave_status *)context = result->status;
 }

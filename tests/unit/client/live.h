@@ -23,6 +23,12 @@ conclave_t *live_open(void); // a new handle
 const char *live_endpoints(void);
 // Opens a lease that the handle renews.
 uint64_t live_lease(conclave_t *handle, uint64_t ttl_ms);
+// Acquires an exclusive lock. `grant` may be NULL.
+enum conclave_status live_lock(conclave_t *handle, const char *name, uint64_t lease,
+                               uint64_t wait_ms, struct conclave_grant *grant);
+enum conclave_status live_put(conclave_t *handle, const char *name, const char *text);
+enum conclave_status live_get_start(conclave_t *handle, const char *name, conclave_done_fn done,
+                                    void *context);
 // A callback that stores the status in its context, an enum conclave_status.
 void live_note_status(void *context, const struct conclave_result *result);
 

@@ -1,6 +1,7 @@
 # The tests of the engine share a virtual network and a cluster without Raft.
 names = ['engine', 'seek', 'locks', 'holding', 'orphans', 'several', 'watch', 'groups', 'session', 'many',
-  'timers', 'feed', 'refusals', 'commit', 'keeping', 'tasks', 'shortcuts', 'agree']
+  'timers', 'feed', 'refusals', 'commit', 'keeping', 'tasks', 'shortcuts', 'agree', 'abandoned', 'renewals',
+  'invariants']
 engine_fakes = files('fake_cluster.c', 'fake_watch.c', 'harness.c', '../../../dataplane/node/watch/watch_past.c')
 sources = engine_fakes
 foreach name : names
@@ -20,8 +21,8 @@ program = executable('unit_sealing', 'test_sealing.c', 'test_crowd.c', 'test_pas
   '../../../client/library/turns.c', '../../../client/library/passes.c', engine_fakes, export_dynamic: true,
   include_directories: [inc_node, include_directories('../security', '../../../client/library')],
   dependencies: [suite_dep, engine_dep, machine_dep, security_dep, names_dep])
-foreach name : ['sealing', 'crowd', 'passes']
-  test('client_' + name, program, args: 'client_' + name, suite: 'unit', timeout: 120)
+foreach name, tier : {'sealing': [], 'crowd': 'ci', 'passes': []}
+  test('client_' + name, program, args: 'client_' + name, suite: ['unit', tier], timeout: 120, priority: 5)
 endforeach
 
 # What people write on the command line.
@@ -60,7 +61,7 @@ test('client_listing', executable('test_client_listing', 'test_listing.c', '../.
   dependencies: [wire_dep, cmocka]), suite: 'unit', timeout: 60)
 
 # What a program sees of the library: exported names, headers by themselves, pkg-config's answer.
-test('client_library', files('library.sh'), suite: 'unit', timeout: 60,
+test('client_library', files('library.sh'), suite: 'unit', timeout: 60, is_parallel: false,
   args: [meson.project_source_root() / 'include', libconclave_shared, libconclave_static,
     meson.project_build_root() / 'meson-private'])
 
@@ -71,7 +72,7 @@ sources = ['live.c']
 foreach name : names
   sources += 'test_' + name + '.c'
 endforeach
-program = executable('unit_library', sources,
+program = executable('unit_library', sources, link_args: '-Wl,--wrap=malloc',
   dependencies: [suite_dep, client_dep, threads])
 foreach name : names
   test('client_' + name, program, args: ['client_' + name, conclave_cli], timeout: 120,
@@ -80,6 +81,9 @@ endforeach
 test('client_clocks', executable('test_client_clocks', 'test_clocks.c', 'live.c',
     dependencies: [client_dep, cmocka, threads]),
   suite: 'unit', timeout: 60, args: conclave_cli)
+test('client_pause', executable('test_client_pause', 'test_pause.c', 'live.c', '../../../cli/base/loop.c',
+    include_directories: [inc_wire, inc_cli], dependencies: [client_dep, cmocka, threads]),
+  suite: ['unit', 'ci'], timeout: 60, args: conclave_cli, depends: conclaved)
 test('client_dpdk', executable('test_client_dpdk', 'test_dpdk.c', 'live.c', '../port/ring_devices.c',
     include_directories: include_directories('../port'),
     dependencies: [client_dpdk_dep, cmocka, threads, cc.find_library('rte_net_ring')]),

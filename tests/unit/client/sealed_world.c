@@ -201,15 +201,20 @@ void world_revoke(void) {
 
 // ---------------------------------------------------------------- opening and closing
 
-static void open_node(uint32_t at, const char *authority) {
+void world_restart_node(uint32_t at) {
+    free(world.nodes[at].acceptor);
     struct acceptor *acceptor = parties_node(&parties_secrets, PARTIES_CLUSTER, (uint8_t)(at + 1));
     acceptor->options.node = (uint16_t)(at + 1);
     acceptor->options.send = send_to_client;
     acceptor->options.context = &world.nodes[at];
     world.nodes[at].acceptor = acceptor;
+}
+
+static void open_node(uint32_t at, const char *authority) {
+    world_restart_node(at);
     world_certify_node(at, authority, DAY_S);
     world.members.list[world.members.count++] = (struct wire_member){
-        .id = acceptor->options.node, .goal = WIRE_GOAL_VOTER, .flags = WIRE_MEMBER_VOTES};
+        .id = (uint16_t)(at + 1), .goal = WIRE_GOAL_VOTER, .flags = WIRE_MEMBER_VOTES};
 }
 
 void world_open(const char *authority) {

@@ -48,6 +48,7 @@ bool world_until(const int *flag, uint64_t limit_ns); // false: *flag is still 0
 uint64_t world_wall_s(void);
 void world_certify_client(const char *authority, const char *name, uint64_t valid_s);
 void world_certify_node(uint32_t node, const char *authority, uint64_t valid_s);
-void world_revoke(void); // all credentials that exist now. A second passes
+void world_restart_node(uint32_t node); // it loses its channels
+void world_revoke(void);                // all credentials that exist now. A second passes
 
 #endif

@@ -1,7 +1,8 @@
-// Agents, with three real nodes in two groups. tests/conformance tries each operation through them.
+// Agents, with three real nodes in two groups. tests/bindings tries each operation through them.
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -153,13 +154,14 @@ static void leases_with_kept_locks_do_not_count_as_idle(void **state) {
 }
 
 static void a_wait_outlasts_its_lease(void **state) {
-    uint64_t token, lease = live_lease(other, LONG_TTL_MS), held = hold(LOCK("{a}beside"));
-    ok(conclave_lock_acquire(other, "{a}taken", lease, 0, &token));
+    uint64_t lease = live_lease(other, LONG_TTL_MS), held = hold(LOCK("{a}beside"));
+    struct conclave_grant taken;
+    ok(live_lock(other, "{a}taken", lease, 0, &taken));
     uint64_t waiter = start(LOCK("{a}taken", .wait_ms = CONCLAVE_WAIT_FOREVER));
     soon(other, lease_of("{a}taken", true) != 0);
     ok(conclave_lease_revoke(other, lease_of("{a}taken", true)));
     is(CONCLAVE_NO_LEASE, next(CONCLAVE_COMPLETION_GRANT_LOST, held));
-    ok(conclave_lock_release(other, "{a}taken", token));
+    ok(conclave_grant_release(&taken));
     ok(next(CONCLAVE_COMPLETION_DONE, waiter));
     assert_int_equal(counter("acquires_repeated"), 1);
     is(CONCLAVE_STALE_TOKEN, run(CALL(ADD, .name = TEXT("{a}sum"), .addend = 1, .item = held)));
@@ -350,19 +352,198 @@ static void a_loss_names_its_causes(void **state) {
     assert_true(message_says(CONCLAVE_LEASE_EXPIRED, NULL, "did not poll"));
 }
 
-static void the_limit_of_waits_is_named(void **state) {
+static atomic_bool heap_is_full;
+
+void *real_malloc(size_t bytes) __asm__("__real_malloc");
+void *malloc_unless_full(size_t bytes) __asm__("__wrap_malloc");
+void *malloc_unless_full(size_t bytes) {
+    return heap_is_full ? NULL : real_malloc(bytes);
+}
+
+static void note_done(void *context, const struct conclave_completion *completion) {
+    *(atomic_bool *)context = true;
+}
+
+// The loss is the first completion in the queue.
+static void a_loss_needs_no_memory(void **state) {
+    atomic_bool is_done = false;
+    uint64_t held = start(LOCK("{a}starved", .done = note_done, .context = &is_done));
+    soon(other, is_done);
+    uint64_t lease = lease_of("{a}starved", false);
+    heap_is_full = true;
+    enum conclave_status revoked = conclave_lease_revoke(other, lease);
+    last = conclave_agent_take(agent, WAIT_MS);
+    heap_is_full = false;
+    ok(revoked);
+    assert_true(last && last->kind == CONCLAVE_COMPLETION_GRANT_LOST && last->item == held);
+}
+
+// As in a frozen runtime.
+static void a_watchdog_notices_that_nobody_takes(void **state) {
+    is(CONCLAVE_BAD_REQUEST, conclave_agent_use_watchdog(agent, 1));
+    uint64_t held = hold(CALL(ACQUIRE, .name = TEXT("{a}frozen"), .ttl_ms = 1500));
+    ok(conclave_agent_use_watchdog(agent, 100));
+    assert_null(conclave_agent_take(agent, CONCLAVE_WAIT_FOREVER));
+    soon(other, conclave_agent_check(agent, held) != CONCLAVE_OK);
+    assert_true(counter("renewals_withheld") > 0);
+    while (!(last = conclave_agent_take(agent, WAIT_MS))) continue;
+    assert_true(last->kind == CONCLAVE_COMPLETION_GRANT_LOST && last->item == held);
+}
+
+// ---------------------------------------------------------------- more acquires than `waits`
+
+#define CROWD   5000u
+#define FOREVER .wait_ms = CONCLAVE_WAIT_FOREVER
+
+static void reopen(struct conclave_agent_options options) {
     conclave_agent_free(agent);
-    ok(conclave_agent_open(&(struct conclave_agent_options){.endpoints = live_endpoints(),
-                                                            .timeout_ms = WAIT_MS,
-                                                            .waits = 1},
-                           &agent, NULL));
-    (void)hold(LOCK("{a}crowded"));
-    uint64_t waiter = start(LOCK("{a}crowded", .wait_ms = WAIT_MS));
+    options.endpoints = live_endpoints();
+    options.timeout_ms = options.timeout_ms ?: WAIT_MS;
+    ok(conclave_agent_open(&options, &agent, NULL));
+}
+
+static void a_polled_agent_names_the_limit_of_waits(void **state) {
+    reopen((struct conclave_agent_options){.waits = 1, .polled = true});
+    uint64_t waiter = start(LOCK("{a}crowded", FOREVER));
     is(CONCLAVE_LIMIT, run(LOCK("{a}free")));
     assert_true(message_says(CONCLAVE_LIMIT, receipt.reason, "limit of waits"));
     is(CONCLAVE_CANCELLED, conclave_agent_end(agent, waiter));
-    (void)hold(LOCK("{a}free"));
+    (void)start(LOCK("{a}free"));
 }
+
+static void an_observer_counts_as_a_watch_and_ends_in_any_state(void **state) {
+    const struct conclave_agent_call *observe = CALL(OBSERVE, .name = TEXT("{a}observed"));
+    reopen((struct conclave_agent_options){.watches = 1, .operations = 1, .polled = true});
+    for (uint32_t i = 0; i < 2000; i++) { // each is still reading
+        uint64_t item = start(observe);
+        is(CONCLAVE_LIMIT, conclave_agent_start(agent, observe, &receipt));
+        ok(conclave_agent_end(agent, item));
+    }
+    uint64_t item = start(observe);
+    while (!(last = conclave_agent_take(agent, 0))) ok(conclave_agent_poll(agent, 10));
+    assert_true(last->item == item && last->kind == CONCLAVE_COMPLETION_EVENT);
+    assert_true(last->event->what == CONCLAVE_RELEASED && last->event->token == 0);
+    conclave_agent_close(agent);
+    is(CONCLAVE_CLOSED, next(CONCLAVE_COMPLETION_END, item));
+}
+
+static void thousands_wait_for_one_name_in_their_order(void **state) {
+    static uint64_t waiters[CROWD];
+    uint64_t holder = hold(LOCK("{a}crowd"));
+    for (uint32_t i = 0; i < CROWD; i++) waiters[i] = start(LOCK("{a}crowd", FOREVER));
+    ok(run(CALL(RELEASE, .item = hold(LOCK("{a}second lock", FOREVER)))));
+    ok(run(CALL(RELEASE, .item = hold(LOCK("{a}second lock")))));
+    is(CONCLAVE_WOULD_BLOCK, run(LOCK("{a}crowd")));
+    is(CONCLAVE_WAIT_TIMEOUT, run(LOCK("{a}crowd", .wait_ms = 20)));
+    for (uint32_t i = 1; i < CROWD; i += 2)
+        is(CONCLAVE_CANCELLED, conclave_agent_end(agent, waiters[i]));
+    for (uint32_t i = 0; i < CROWD; holder = waiters[i], i += 2) {
+        ok(conclave_agent_end(agent, holder));
+        ok(next(CONCLAVE_COMPLETION_DONE, waiters[i]));
+    }
+}
+
+static struct conclave_bytes numbered(char text[32], const char *prefix, uint32_t number) {
+    return (struct conclave_bytes){text, (size_t)snprintf(text, 32, "{a}%s%u", prefix, number)};
+}
+
+static void thousands_of_each_kind_get_their_turn(void **state) {
+    const struct conclave_agent_call *kinds[] = {
+        LOCK("{a}readers", FOREVER, .kind = CONCLAVE_SHARED),
+        LOCK("{a}permits", FOREVER, .kind = CONCLAVE_PERMIT, .permits = 50),
+        LOCK("{a}leaders", FOREVER, .kind = CONCLAVE_LEADERSHIP),
+        LOCK("{a}one", FOREVER, .more_names = &TEXT("{a}another"), .more_count = 1),
+        CALL(OPEN_LEASE, .name = TEXT("{a}"), .ttl_ms = LONG_TTL_MS),
+    };
+    for (uint32_t i = 0; i < CROWD; i++) (void)start(kinds[i % 5]);
+    for (uint32_t i = 0; i < CROWD; i++) {
+        assert_non_null(last = conclave_agent_take(agent, WAIT_MS));
+        ok(last->status);
+        ok(conclave_agent_end(agent, last->item));
+    }
+}
+
+static void thousands_of_names_are_held_at_once(void **state) {
+    char name[32];
+    for (uint32_t i = 0; i < CROWD; i++)
+        (void)start(CALL(ACQUIRE, .name = numbered(name, "led", i), .kind = CONCLAVE_LEADERSHIP,
+                         .ttl_ms = LONG_TTL_MS, FOREVER));
+    for (uint32_t i = 0; i < CROWD; i++) {
+        assert_non_null(last = conclave_agent_take(agent, WAIT_MS));
+        ok(last->status);
+    }
+}
+
+// Its only place waits for a lock that never becomes free.
+static uint64_t open_without_a_place(const char *name, uint32_t locks) {
+    uint64_t lease = live_lease(other, LONG_TTL_MS);
+    reopen((struct conclave_agent_options){
+        .waits = 1, .locks = locks, .timeout_ms = locks ? 2000 : 0});
+    ok(live_lock(other, name, lease, 0, NULL));
+    (void)start(CALL(ACQUIRE, .name = {name, strlen(name)}, .ttl_ms = LONG_TTL_MS, FOREVER));
+    return lease;
+}
+
+static void names_without_a_place_are_tried_in_rotation(void **state) {
+    enum { NAMES = 40 };
+    uint64_t lease = open_without_a_place("{a}stuck", 0), waiters[NAMES][2];
+    struct conclave_grant grants[NAMES];
+    char name[32];
+    for (uint32_t i = 0; i < NAMES; i++) {
+        const struct conclave_agent_call *call =
+            CALL(ACQUIRE, .name = numbered(name, "rotates", i), .ttl_ms = LONG_TTL_MS, FOREVER);
+        ok(live_lock(other, name, lease, 0, &grants[i]));
+        for (uint32_t k = 0; k < 2; k++) waiters[i][k] = start(call);
+    }
+    ok(live_lock(other, "{a}timed", lease, 0, NULL));
+    is(CONCLAVE_WAIT_TIMEOUT, run(LOCK("{a}timed", .wait_ms = 120)));
+    ok(run(LOCK("{a}not taken", FOREVER)));
+    for (uint32_t i = NAMES - 1; i >= NAMES - 2; i--) {
+        ok(conclave_grant_release(&grants[i]));
+        ok(next(CONCLAVE_COMPLETION_DONE, waiters[i][0]));
+        ok(conclave_agent_end(agent, waiters[i][0]));
+        ok(next(CONCLAVE_COMPLETION_DONE, waiters[i][1]));
+    }
+    conclave_agent_close(agent);
+    uint32_t ended = 0;
+    while ((last = conclave_agent_take(agent, 0)) != NULL)
+        ended += last->kind == CONCLAVE_COMPLETION_DONE && last->status == CONCLAVE_CLOSED;
+    assert_int_equal(ended, 1 + 2 * (NAMES - 2));
+}
+
+static void an_upgrade_needs_no_place(void **state) {
+    (void)open_without_a_place("{a}stuck too", 0);
+    const struct conclave_agent_call *read = LOCK("{a}upgraded", .kind = CONCLAVE_SHARED);
+    uint64_t first = hold(read), second = hold(read);
+    uint64_t writer = start(LOCK("{a}upgraded", FOREVER));
+    is(CONCLAVE_WAIT_TIMEOUT, run(CALL(UPGRADE, .item = first, .wait_ms = 20)));
+    uint64_t upgrade = start(CALL(UPGRADE, .item = first, FOREVER));
+    is(CONCLAVE_CONFLICT, run(CALL(UPGRADE, .item = second, FOREVER)));
+    ok(conclave_agent_end(agent, second));
+    ok(next(CONCLAVE_COMPLETION_DONE, upgrade));
+    ok(conclave_agent_end(agent, first));
+    ok(next(CONCLAVE_COMPLETION_DONE, writer));
+}
+
+static void a_waiter_without_a_place_ends_with_its_lease(void **state) {
+    (void)open_without_a_place("{a}behind", 0);
+    uint64_t lease = hold(CALL(OPEN_LEASE, .name = TEXT("{a}"), .ttl_ms = LONG_TTL_MS));
+    uint64_t waiter = start(CALL(ACQUIRE, .name = TEXT("{a}behind"), .lease = lease, FOREVER));
+    ok(run(LOCK("{a}afterwards")));
+    ok(conclave_agent_end(agent, lease));
+    is(CONCLAVE_NO_LEASE, next(CONCLAVE_COMPLETION_DONE, waiter));
+}
+
+static void only_a_lasting_lack_of_room_ends_a_wait(void **state) {
+    (void)open_without_a_place("{a}no room", 2);
+    uint64_t held = hold(LOCK("{a}room 1")), waiter = start(LOCK("{a}room 2", FOREVER));
+    assert_null(conclave_agent_take(agent, 20));
+    ok(conclave_agent_end(agent, held));
+    ok(next(CONCLAVE_COMPLETION_DONE, waiter));
+    is(CONCLAVE_LIMIT, run(LOCK("{a}room 3", FOREVER)));
+}
+
+// ---------------------------------------------------------------- polling
 
 static void close_at_once(void *told, const struct conclave_completion *completion) {
     ++*(uint32_t *)told;
@@ -404,7 +585,17 @@ SUITE(client_agent) {
         TEST(closing_ends_each_item_beside_other_calls),
         TEST(a_child_process_repeats_nothing),
         TEST(a_loss_names_its_causes),
-        TEST(the_limit_of_waits_is_named),
+        TEST(a_loss_needs_no_memory),
+        TEST(a_watchdog_notices_that_nobody_takes),
+        TEST(an_observer_counts_as_a_watch_and_ends_in_any_state),
+        TEST(a_polled_agent_names_the_limit_of_waits),
+        TEST(thousands_wait_for_one_name_in_their_order),
+        TEST(thousands_of_each_kind_get_their_turn),
+        TEST(thousands_of_names_are_held_at_once),
+        TEST(names_without_a_place_are_tried_in_rotation),
+        TEST(an_upgrade_needs_no_place),
+        TEST(a_waiter_without_a_place_ends_with_its_lease),
+        TEST(only_a_lasting_lack_of_room_ends_a_wait),
         TEST(a_polled_agent_refuses_at_its_limit_and_closes_in_a_callback),
     };
     live_conclave = argv[1];

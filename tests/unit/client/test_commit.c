@@ -217,9 +217,11 @@ static void a_full_table_is_reported_and_the_upload_is_dropped(void **state) {
     harness_close(h);
 }
 
-static void go_deaf_at_commit(struct harness *h, uint32_t node,
-                              const struct wire_request *request) {
-    if (request->op == WIRE_OP_COMMIT) h->deaf = true;
+// A commit that has overtaken a part is refused, and sent again.
+static void go_deaf_at_commit(struct fake_cluster *fake, uint32_t node,
+                              const struct wire_request *request, struct wire_reply *reply) {
+    struct harness *h = fake->context;
+    if (request->op == WIRE_OP_COMMIT && reply->status == WIRE_OK) h->deaf = true;
 }
 
 static void the_result_is_unknown_only_once_the_commit_was_sent(void **state) {
@@ -230,7 +232,7 @@ static void the_result_is_unknown_only_once_the_commit_was_sent(void **state) {
     assert_int_equal(commit(h, &step, 1).status, ENGINE_TIMEOUT);
     assert_int_equal(h->fake.by_op[WIRE_OP_COMMIT], 0);
     h->deaf = false;
-    h->watch = go_deaf_at_commit;
+    h->fake.after = go_deaf_at_commit;
     assert_int_equal(commit(h, &step, 1).status, WIRE_UNKNOWN);
     assert_int_equal(find(h, "k").key.version, 1);
     harness_close(h);
@@ -361,7 +363,7 @@ static void queued_commits_end_at_their_deadline_and_with_the_engine(void **stat
     uint64_t began_ns = h->now_ns;
     h->deaf = true;
     for (uint32_t i = 0; i < 8; i++) start(h, &step, 1, &outcomes[i]);
-    engine_give_up_transfer(h->engine, &outcomes[3]);
+    engine_give_up_call(h->engine, &outcomes[3]);
     for (uint32_t i = 0; i < 8; i++)
         assert_int_equal(finish(h, &outcomes[i]), i == 3 ? WIRE_CANCELLED : ENGINE_TIMEOUT);
     assert_int_equal(outcomes[7].when_ns - began_ns, harness_options().timeout_ns);
@@ -387,8 +389,51 @@ static void a_child_process_leaves_a_commit_to_its_parent(void **state) {
     harness_close(h);
 }
 
+static struct harness *open_patient(void) {
+    struct engine_options options = harness_options();
+    options.operations = 1024;
+    options.more_sessions = 8;
+    options.timeout_ns = 60 * SECOND;
+    struct harness *h = harness_open_with(1, &options);
+    h->fake.limits = (struct machine_limits){.keys = 2048, .pieces = 65536};
+    fake_open(&h->fake, 100);
+    return h;
+}
+
+static uint64_t upload_ns(struct harness *h, size_t bytes) {
+    const struct conclave_step step = put("k", bytes);
+    struct outcome outcome;
+    uint64_t began_ns = h->now_ns;
+    start(h, &step, 1, &outcome);
+    assert_true(harness_until(h, &outcome.told, 60 * SECOND));
+    assert_int_equal(outcome.result.status, WIRE_OK);
+    return h->now_ns - began_ns;
+}
+
+// The line has 1 Mbit/s, so the value needs 4.5 s.
+static void a_large_value_on_a_slow_line_costs_no_lease(void **state) {
+    struct harness *h = open_patient();
+    h->byte_ns = 8000;
+    uint64_t lease = harness_keep(h, 1000);
+    assert_in_range(upload_ns(h, 500000), 4 * SECOND, 7 * SECOND);
+    assert_int_equal(engine_counter(h->engine, ENGINE_COUNT_LEASES_LOST), 0);
+    assert_true(fake_lease_lives(&h->fake, lease, h->now_ns));
+    harness_close(h);
+}
+
+// As with a disk that becomes slow: each answer is late, however few parts are on their way.
+static void a_delay_that_is_not_ours_does_not_shrink_the_window_for_good(void **state) {
+    struct harness *h = open_patient();
+    (void)upload_ns(h, 500000);
+    h->latency_ns = 50 * MS;
+    assert_in_range(upload_ns(h, 500000), SECOND / 2, 3 * SECOND);
+    harness_close(h);
+}
+
 SUITE(client_commit) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_large_value_on_a_slow_line_costs_no_lease),
+        cmocka_unit_test(a_delay_that_is_not_ours_does_not_shrink_the_window_for_good),
         cmocka_unit_test(only_what_does_not_fit_is_uploaded),
         cmocka_unit_test(a_long_commit_has_one_revision_and_names_the_refused_step),
         cmocka_unit_test(bad_steps_are_not_started),

@@ -139,12 +139,12 @@ static void count_event(void *context, const struct conclave_event *event) {
 static void test_handles_share_a_port(void **state) {
     conclave_t *a = open_handle(), *b = open_handle();
     int events = 0;
-    uint64_t token;
-    ok(conclave_lock_acquire(a, "{a}lock", live_lease(a, 600000), 0, &token));
-    is(CONCLAVE_WOULD_BLOCK, conclave_lock_acquire(b, "{a}lock", live_lease(b, 600000), 0, NULL));
+    struct conclave_grant grant;
+    ok(live_lock(a, "{a}lock", live_lease(a, 600000), 0, &grant));
+    is(CONCLAVE_WOULD_BLOCK, live_lock(b, "{a}lock", live_lease(b, 600000), 0, NULL));
     struct conclave_watch watch = {.space = CONCLAVE_SPACE_KEY,
                                    .name = "{a}latch",
-                                   .from = token,
+                                   .from = grant.token,
                                    .on_event = count_event,
                                    .context = &events};
     ok(conclave_watch_open(b, &watch, NULL));
@@ -206,7 +206,7 @@ static void test_an_idle_handle_fills_only_its_own_inbox(void **state) {
 
 static void test_the_first_datagram_waits_for_arp(void **state) {
     conclave_t *handle = open_handle(), *other = open_handle();
-    ok(conclave_get_start(handle, "{a}", NULL, NULL));
+    ok(live_get_start(handle, "{a}", NULL, NULL));
     assert_int_equal(counter("arp_sent"), 1);
     assert_int_equal(counter("tx_packets") + counter("tx_drop_unresolved"), 0);
     conclave_process(other); // so the request is not retried; only a stalled test drops it
@@ -221,7 +221,7 @@ static void test_a_child_process_leaves_the_port_alone(void **state) {
     uint64_t sent = counter("tx_packets");
     pid_t child = fork();
     if (child == 0) {
-        (void)conclave_get_start(handle, "{a}", NULL, NULL);
+        (void)live_get_start(handle, "{a}", NULL, NULL);
         conclave_pump(handle, 1);
         bool refused = strstr(conclave_problem(handle), "parent process") &&
                        conclave_dpdk_open(dpdk, &options, &other, NULL) == CONCLAVE_BAD_REQUEST;

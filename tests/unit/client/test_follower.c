@@ -18,7 +18,7 @@ struct story {
 
 static void put_page(conclave_t *handle, const char *name) { // each key fills an answer
     static const char value[CONCLAVE_VALUE_MAX];
-    ok(conclave_put(handle, name, value, sizeof value, NULL, NULL, NULL));
+    ok(conclave_key_put(handle, name, strlen(name), value, sizeof value, NULL, NULL));
 }
 
 static void on_event(void *context, const struct conclave_event *event) {
@@ -49,7 +49,7 @@ static void changes_between_pages_are_reported_once(void **state) {
     put_page(handle, "m/a");
     follow(handle, "m/", true, &follower, &story);
     soon(handle, !follower.reading);
-    ok(conclave_delete(handle, "m/c", 0, NULL));
+    ok(conclave_key_delete(handle, "m/c", 3, NULL, NULL));
     soon(handle, strstr(story.text, "deleted"));
     assert_string_equal(story.text,
                         "put m/a 1;put m/c 1;put m/a 2;put m/b 2;put m/b 3;deleted m/c 1;");
@@ -91,14 +91,14 @@ static void a_callback_can_stop_the_follower(void **state) {
 
 static void a_list_has_the_revision_of_its_read(void **state) {
     conclave_t *handle = live_open();
-    struct conclave_key key;
-    char room[CONCLAVE_ROOM_BYTES];
-    uint64_t before = 0, read = 0, after = 0;
-    ok(conclave_put(handle, "other", "", 0, NULL, &before, NULL));
-    ok(conclave_range_with_revision(handle, "empty/", "", false, &key, 1, room, sizeof room, NULL,
-                                    NULL, &read));
-    ok(conclave_put(handle, "other", "", 0, NULL, &after, NULL));
-    assert_in_range(read, before, after - 1);
+    struct conclave_written before, after;
+    const struct conclave_result *page;
+    ok(conclave_key_put(handle, "other", 5, "", 0, NULL, &before));
+    ok(conclave_keys_list(handle, &(struct conclave_list_options){CONCLAVE_NAMED("empty/")},
+                          &page));
+    ok(conclave_key_put(handle, "other", 5, "", 0, NULL, &after));
+    assert_in_range(page->index, before.revision, after.revision - 1);
+    conclave_free(page);
     conclave_close(handle);
 }
 

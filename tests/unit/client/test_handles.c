@@ -38,14 +38,14 @@ static void a_name_is_the_same_lock_with_and_without_groups(void **state) {
     conclave_handles_t *all = open_all();
     assert_int_equal(conclave_handles_count(all), 2);
     for (uint32_t i = 0; i < 3; i++) {
-        uint64_t lease = 0, token = 0, other = 0;
+        uint64_t lease = 0;
         conclave_t *c = conclave_handles_for(all, names[i]), *rival = open_for(names[i]);
         assert_true(c == conclave_handles_at(all, i > 0));
         ok(conclave_handles_lease(all, names[i], &keep, &lease));
-        ok(conclave_lock_acquire(c, names[i], lease, 0, &token));
-        is(CONCLAVE_WOULD_BLOCK,
-           conclave_lock_acquire(rival, names[i], live_lease(rival, 5000), 0, &other));
-        assert_true(other == token);
+        struct conclave_grant grant;
+        ok(live_lock(c, names[i], lease, 0, &grant));
+        ok(conclave_lock_check(rival, names[i], grant.token, NULL));
+        is(CONCLAVE_WOULD_BLOCK, live_lock(rival, names[i], live_lease(rival, 5000), 0, NULL));
         assert_int_equal(conclave_group(rival), i > 0);
         assert_int_equal(conclave_groups(rival), 2);
         conclave_close(rival);
@@ -58,11 +58,12 @@ static void names_of_other_groups_are_refused(void **state) {
     (void)state;
     conclave_t *c = live_open();
     uint64_t lease = live_lease(c, 5000);
-    ok(conclave_lock_acquire(c, FIRST "{}", lease, 0, NULL)); // also in the first group
-    is(CONCLAVE_OTHER_GROUP, conclave_lock_acquire(c, SECOND, lease, 0, NULL));
-    is(CONCLAVE_OTHER_GROUP, conclave_delete(c, SECOND, 0, NULL));
-    const char *const both[] = {FIRST, SECOND};
-    is(CONCLAVE_OTHER_GROUP, conclave_lock_acquire_all(c, both, 2, lease, 0, NULL, NULL));
+    ok(live_lock(c, FIRST "{}", lease, 0, NULL)); // also in the first group
+    is(CONCLAVE_OTHER_GROUP, live_lock(c, SECOND, lease, 0, NULL));
+    is(CONCLAVE_OTHER_GROUP, conclave_key_delete(c, SECOND, strlen(SECOND), NULL, NULL));
+    const struct conclave_grant_options both = {
+        .lease = lease, .more_names = (const char *const[]){SECOND}, .more_count = 1};
+    is(CONCLAVE_OTHER_GROUP, conclave_grant_acquire(c, FIRST, &both, &(struct conclave_grant){0}));
     is(CONCLAVE_OTHER_GROUP, conclave_lock_check(c, SECOND, 1, NULL));
     conclave_close(c);
 }
@@ -78,14 +79,15 @@ static void waiting_in_one_group_renews_the_leases_of_all(void **state) {
     conclave_handles_t *all = open_all();
     conclave_t *first = conclave_handles_for(all, MINE), *second = conclave_handles_for(all, TAKEN);
     conclave_t *rival = open_for(TAKEN), *witness = open_for(MINE);
-    uint64_t one = 0, two = 0, token = 0;
+    uint64_t one = 0, two = 0;
+    struct conclave_grant mine;
     ok(conclave_handles_lease(all, MINE, &keep, &one));
     ok(conclave_handles_lease(all, TAKEN, &keep, &two));
-    ok(conclave_lock_acquire(first, MINE, one, 0, &token));
-    ok(conclave_lock_acquire(rival, TAKEN, live_lease(rival, 60000), 0, NULL));
-    is(CONCLAVE_WAIT_TIMEOUT, conclave_lock_acquire(second, TAKEN, two, 4000, NULL));
-    assert_true(conclave_lock_held(first, MINE, NULL));
-    ok(conclave_lock_check(witness, MINE, token, NULL));
+    ok(live_lock(first, MINE, one, 0, &mine));
+    ok(live_lock(rival, TAKEN, live_lease(rival, 60000), 0, NULL));
+    is(CONCLAVE_WAIT_TIMEOUT, live_lock(second, TAKEN, two, 4000, NULL));
+    assert_true(conclave_grant_held(&mine));
+    ok(conclave_lock_check(witness, MINE, mine.token, NULL));
     conclave_close(witness);
     conclave_close(rival);
     conclave_handles_close(all);
@@ -123,7 +125,7 @@ static conclave_handles_t *all_in_callback;
 static void block(void *context, const struct conclave_result *result) {
     (void)result;
     *(enum conclave_status *)context =
-        conclave_delete(conclave_handles_for(all_in_callback, FIRST), FIRST, 0, NULL);
+        live_put(conclave_handles_for(all_in_callback, FIRST), FIRST, "");
 }
 
 // It could never finish, whichever handle it uses.
@@ -132,7 +134,7 @@ static void callbacks_may_not_block_on_any(void **state) {
     enum conclave_status status = CONCLAVE_OK;
     conclave_handles_t *all = all_in_callback = open_all();
     conclave_t *second = conclave_handles_for(all, SECOND);
-    ok(conclave_get_start(second, SECOND, block, &status));
+    ok(live_get_start(second, SECOND, block, &status));
     soon(second, status != CONCLAVE_OK);
     assert_int_equal(status, CONCLAVE_BAD_REQUEST);
     conclave_handles_close(all);

@@ -1,5 +1,5 @@
 // conclave/keys.h in a program: who owns which memory, grants, queues, threads and fork().
-// tests/keys has the results of the operations.
+// tests/client has the results of the operations.
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -120,11 +120,6 @@ static void bad_arguments_are_refused_at_once(void **state) {
     is(CONCLAVE_BAD_REQUEST,
        conclave_keys_list(c, &(struct conclave_list_options){.end_length = 1}, &page));
     assert_null(page);
-    const struct conclave_step later[] = {
-        {CONCLAVE_DO_ADD, CONCLAVE_NAMED("k")},
-        {CONCLAVE_IF_VERSION, CONCLAVE_NAMED("k"), .relation = CONCLAVE_LESS}};
-    for (size_t i = 0; i < 2; i++)
-        is(CONCLAVE_BAD_REQUEST, conclave_commit_start(c, &later[i], 1, NULL, NULL));
     conclave_close(c);
 }
 

@@ -236,6 +236,11 @@ static void a_follower_passes_zero_bytes_and_deadlines_but_ends_at_a_large_value
     assert_string_equal(story.text, "put f/?a 900;put f/?b 900;put f/c 900;put f/d 1;");
     assert_int_equal(story.end, CONCLAVE_TOO_LARGE);
     assert_int_equal(single.end, CONCLAVE_OK);
+    assert_true(conclave_follower_stop(&of_one));
+    ok(conclave_follower_start(c, CONCLAVE_SPACE_KEY, "f/e", false, &of_one, on_event, on_end,
+                               &single));
+    soon(c, single.end);
+    assert_int_equal(single.end, CONCLAVE_TOO_LARGE);
     conclave_close(c);
 }
 
@@ -255,6 +260,19 @@ static void recipes_wait_beside_large_values(void **state) {
     assert_int_equal(pthread_join(thread, NULL), 0);
     is(CONCLAVE_WAIT_TIMEOUT, conclave_barrier_wait(c, "group/a", 0));
     is(CONCLAVE_MISMATCH, conclave_latch_wait(c, "group/a", 0));
+    static const char large[CONCLAVE_VALUE_MAX + 1];
+    is(CONCLAVE_TOO_LARGE,
+       conclave_group_join(c, "group", "b", large, sizeof large, live_lease(c, 60000)));
+    conclave_close(c);
+}
+
+static void a_commit_refuses_the_steps_of_later_releases(void **state) {
+    conclave_t *c = live_open();
+    const struct conclave_step later[] = {
+        {CONCLAVE_DO_ADD, CONCLAVE_NAMED("k")},
+        {CONCLAVE_IF_VERSION, CONCLAVE_NAMED("k"), .relation = CONCLAVE_LESS}};
+    for (size_t i = 0; i < 2; i++)
+        is(CONCLAVE_BAD_REQUEST, conclave_commit_start(c, &later[i], 1, NULL, NULL));
     conclave_close(c);
 }
 
@@ -279,6 +297,7 @@ SUITE(client_large) {
         cmocka_unit_test(a_watch_begins_with_the_present_keys_of_any_size),
         cmocka_unit_test(a_follower_passes_zero_bytes_and_deadlines_but_ends_at_a_large_value),
         cmocka_unit_test(recipes_wait_beside_large_values),
+        cmocka_unit_test(a_commit_refuses_the_steps_of_later_releases),
         cmocka_unit_test(a_lease_can_last_for_years),
     };
     if (argc != 2) return 2;

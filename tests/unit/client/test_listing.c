@@ -29,6 +29,12 @@ static struct conclave {
     uint32_t failing; // number of the answer that is a timeout; 0: none
     uint64_t random;
 } fake;
+static struct cli cli = {.handle = &fake};
+static uint32_t failures_noted;
+
+void failure_note(struct failure *failure, const struct conclave_result *result) {
+    failures_noted += failure == &cli.failure && result->status != CONCLAVE_OK;
+}
 
 int conclave_fd(const conclave_t *c) {
     return -1;
@@ -103,7 +109,7 @@ static void expect_keys(uint64_t limit) {
     struct listing listing;
     assert_int_equal(
         listing_read(
-            &fake, &(struct listing_options){.prefix = "", .decisions = decisions, .limit = limit},
+            &cli, &(struct listing_options){.prefix = "", .decisions = decisions, .limit = limit},
             &listing),
         CONCLAVE_OK);
     uint32_t at = 0;
@@ -149,10 +155,11 @@ static void an_error_leaves_no_pages_and_no_open_requests(void **state) {
     struct listing listing;
     store_numbered_keys();
     fake.failing = 50;
-    assert_int_equal(listing_read(&fake, &(struct listing_options){.prefix = ""}, &listing),
+    assert_int_equal(listing_read(&cli, &(struct listing_options){.prefix = ""}, &listing),
                      CONCLAVE_TIMEOUT);
     assert_null(listing.pages);
     assert_int_equal(fake.open_count, 0);
+    assert_int_equal(failures_noted, 1); // later pages would hide its reason
 }
 
 int main(void) {

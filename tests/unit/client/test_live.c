@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -326,22 +325,7 @@ static void a_prefix_of_keys_is_watched(void **state) {
     conclave_close(c);
 }
 
-static void note_round_trip(void *context, const struct conclave_result *result) {
-    *(int64_t *)context = (int64_t)result->round_trip_us;
-}
-
-static int64_t round_trip_us(conclave_t *c) {
-    int64_t us = 0;
-    while (us == 0) { // the request was repeated
-        us = -1;
-        ok(conclave_get_start(c, "go", note_round_trip, &us));
-        soon(c, us >= 0);
-    }
-    return us;
-}
-
-// A program may say "I am watching now" before the library has sent a packet. The start can be late
-// by half a round trip (docs/reference/semantics.md#watches).
+// A program may say "I am watching now" before the library has sent a packet.
 static void changes_of_others_directly_after_the_call_are_reported(void **state) {
     conclave_t *writer = live_open();
     for (uint32_t i = 0; i < 40; i++) {
@@ -349,9 +333,7 @@ static void changes_of_others_directly_after_the_call_are_reported(void **state)
         struct log log = {0};
         struct conclave_watch watch = {
             .space = CONCLAVE_SPACE_KEY, .name = "go", .on_event = on_event, .context = &log};
-        int64_t late_us = round_trip_us(watcher) / 2;
         ok(conclave_watch_open(watcher, &watch, NULL));
-        (void)usleep((useconds_t)late_us + 1);
         ok(conclave_put(writer, "go", "1", 1, NULL, NULL, NULL));
         soon(watcher, log.count >= 1);
         conclave_close(watcher);

@@ -234,15 +234,16 @@ static void check_renewal(struct harness *h, uint32_t node, const struct wire_re
         assert_int_equal(request->session, engine_session(h->engine));
 }
 
-// Clones notice each other only in a session that both have.
+// Clones notice each other only in a session that both have. So a renewal waits while it is full.
 static void leases_are_renewed_in_the_first_session(void **state) {
     struct harness *h = open_warm();
     (void)harness_keep(h, 3000);
     h->watch = check_renewal;
-    harness_run(h, 980 * MS);
+    harness_run(h, 992 * MS);
     h->deaf = true;
     start_adds(h, WIRE_SESSION_WINDOW);
-    harness_run(h, 40 * MS);
+    harness_run(h, 12 * MS);
+    assert_int_equal(engine_counter(h->engine, ENGINE_COUNT_KEEPALIVES), 1);
     h->deaf = false;
     harness_run(h, 200 * MS);
     assert_int_equal(h->fake.by_op[WIRE_OP_LEASE_KEEPALIVE], 1);
@@ -256,7 +257,24 @@ static void a_stall_does_not_repeat_all_requests(void **state) {
     h->latency_ns = 20 * MS;
     start_adds(h, MANY);
     all_succeed_within(h, 200 * MS);
-    assert_in_range(counter(h, ENGINE_COUNT_REQUESTS_RESENT), 1, MANY / 4);
+    uint64_t early = counter(h, ENGINE_COUNT_EARLY_COPIES);
+    assert_in_range(early, 1, 2);
+    assert_in_range(counter(h, ENGINE_COUNT_REQUESTS_RESENT) - early, 1, MANY / 4);
+    harness_close(h);
+}
+
+static void a_busy_handle_repeats_what_later_replies_have_overtaken(void **state) {
+    struct harness *h = open_warm();
+    uint64_t resent = counter(h, ENGINE_COUNT_REQUESTS_RESENT);
+    h->loss = 100;
+    start_adds(h, 10);
+    harness_run(h, MS / 2);
+    h->loss = 0;
+    (void)harness_must_grant(h);
+    harness_run(h, 10 * MS);
+    assert_int_equal(ended_with(WIRE_OK), 10);
+    assert_int_equal(counter(h, ENGINE_COUNT_EARLY_COPIES), 1);
+    assert_int_equal(counter(h, ENGINE_COUNT_REQUESTS_RESENT) - resent, 10);
     harness_close(h);
 }
 
@@ -416,7 +434,11 @@ static void a_new_leader_hears_of_all_waiters_at_once(void **state) {
     struct harness *h = open_waiting(WIRE_WAIT_FOREVER);
     uint64_t polls = counter(h, ENGINE_COUNT_POLLS);
     h->fake.leader = (h->fake.leader + 1) % FAKE_NODES;
-    harness_run(h, 300 * MS);
+    for (uint32_t ms = 0; ms < 300; ms++) {
+        uint64_t before = counter(h, ENGINE_COUNT_POLLS);
+        harness_run(h, MS);
+        assert_in_range(counter(h, ENGINE_COUNT_POLLS) - before, 0, 64 + 32); // and not as a flood
+    }
     assert_in_range(counter(h, ENGINE_COUNT_POLLS) - polls, WAITERS, WAITERS + 64);
     harness_close(h);
 }
@@ -439,6 +461,7 @@ SUITE(client_many) {
         cmocka_unit_test(a_child_uses_none_of_its_parents_sessions),
         cmocka_unit_test(leases_are_renewed_in_the_first_session),
         cmocka_unit_test(a_stall_does_not_repeat_all_requests),
+        cmocka_unit_test(a_busy_handle_repeats_what_later_replies_have_overtaken),
         cmocka_unit_test(lost_requests_are_repeated_when_the_leader_answers),
         cmocka_unit_test(a_busy_leader_is_not_flooded),
         cmocka_unit_test(a_busy_leader_is_not_called_silent),

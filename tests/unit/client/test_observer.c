@@ -14,6 +14,7 @@ static struct {
     conclave_done_fn done; // of the open read
     void *context;
     struct conclave_watch watch;
+    bool requires_quorum; // that watch
 } played;
 static conclave_t played_handle;
 
@@ -39,11 +40,17 @@ enum conclave_status conclave_leader_start(conclave_t *handle, const char *name,
 enum conclave_status conclave_watch_open(conclave_t *handle, const struct conclave_watch *watch,
                                          uint64_t *id) {
     played.watch = *watch;
+    played.requires_quorum = false;
     *id = 1;
     return CONCLAVE_OK;
 }
 
 enum conclave_status conclave_watch_close(conclave_t *handle, uint64_t id) {
+    return CONCLAVE_OK;
+}
+
+enum conclave_status conclave_watch_require_quorum(conclave_t *handle, uint64_t id) {
+    played.requires_quorum = true;
     return CONCLAVE_OK;
 }
 
@@ -80,7 +87,30 @@ static void what_a_gap_hid_is_told_afterwards(void **state) {
     assert_int_equal(seen.token, 0);
 }
 
+static void silence_ends_only_an_observer_that_requires_a_quorum(void **state) {
+    const struct conclave_result silence = {CONCLAVE_TIMEOUT};
+    struct conclave_observer observer;
+    struct seen seen = {0};
+    assert_int_equal(conclave_observer_start(&played_handle, "o", &observer, on_change, &seen),
+                     CONCLAVE_OK);
+    played.done(played.context, &silence);
+    leads(10, 7, "here");
+    assert_false(played.requires_quorum);
+    conclave_observer_require_quorum(&observer);
+    assert_true(played.requires_quorum);
+    played.watch.on_end(played.watch.context, CONCLAVE_COMPACTED, 20);
+    leads(30, 7, "here");
+    assert_true(played.requires_quorum);
+    played.watch.on_end(played.watch.context, CONCLAVE_COMPACTED, 40);
+    assert_int_equal(seen.status, CONCLAVE_OK);
+    played.done(played.context, &silence);
+    assert_int_equal(seen.status, CONCLAVE_TIMEOUT);
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(what_a_gap_hid_is_told_afterwards)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(what_a_gap_hid_is_told_afterwards),
+        cmocka_unit_test(silence_ends_only_an_observer_that_requires_a_quorum),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -301,6 +301,7 @@ static bool refuse(struct fake_cluster *fake, uint32_t node, const struct wire_r
     if (refusal.op != 0 && request->op != refusal.op) return false;
     reply->status = refusal.status;
     reply->detail = refusal.detail;
+    reply->index = refusal.index;
     return true;
 }
 
@@ -311,7 +312,7 @@ static void settling_outlasts_a_refusal_of_the_client(void **state) {
     h->fake.before = refuse;
     uint64_t sent = h->sent;
     harness_run(h, 10 * SECOND);
-    assert_in_range(h->sent - sent, 5, 30);
+    assert_in_range(h->sent - sent - counted(h, ENGINE_COUNT_KEEPALIVES), 5, 30);
     h->fake.before = NULL;
     harness_run(h, 3 * SECOND);
     assert_int_equal(fake_holder(&h->fake, "a"), 0);
@@ -322,7 +323,7 @@ static void without_permission_the_next_acquire_gets_the_refusal(void **state) {
     struct harness *h = open_harness(8);
     struct engine_acquire_options want = lock("a", harness_keep(h, TTL_MS), 0);
     acquire_unheard(h, want);
-    refusal = (struct wire_reply){.status = WIRE_DENIED, .detail = WIRE_MAY_LOCK};
+    refusal = (struct wire_reply){.status = WIRE_DENIED, .detail = WIRE_MAY_LOCK, .index = 1};
     h->fake.before = refuse;
     assert_int_equal(acquire(h, want).status, WIRE_DENIED);
     assert_int_equal(counted(h, ENGINE_COUNT_ORPHANS_REFUSED), 1);

@@ -97,7 +97,7 @@ static atomic_bool forking;
 static void call_back_in_both(conclave_done_fn callback) {
     for (int i = 0; i < 2; i++) handles[i] = open_handle();
     for (int i = 0; i < 2; i++)
-        CHECK(conclave_get_start(handles[i], "k", callback, handles[1 - i]) == CONCLAVE_OK);
+        CHECK(live_get_start(handles[i], "k", callback, handles[1 - i]) == CONCLAVE_OK);
 }
 
 static void meet(void) {
@@ -111,7 +111,7 @@ static void count_finished(void *context, const struct conclave_result *result) 
 
 static void use_the_other(void *other, const struct conclave_result *result) {
     meet();
-    CHECK(conclave_put_start(other, "k", "", 0, NULL, count_finished, NULL) == CONCLAVE_OK);
+    CHECK(conclave_key_put_start(other, "k", 1, "", 0, NULL, count_finished, NULL) == CONCLAVE_OK);
 }
 
 static void crosswise_program(void) {
@@ -126,20 +126,20 @@ static void callbacks_use_each_others_handle(void **state) {
 
 static void use_the_waiting_one(void *other, const struct conclave_result *result) {
     entered++;
-    CHECK(conclave_put_start(other, "k", "", 0, NULL, count_finished, NULL) == CONCLAVE_OK);
+    CHECK(conclave_key_put_start(other, "k", 1, "", 0, NULL, count_finished, NULL) == CONCLAVE_OK);
 }
 
 static void wait_on_the_other(void *other, const struct conclave_result *result) {
     uint64_t lease = open_lease(other, NULL);
-    CHECK(conclave_lock_acquire(other, "held", lease, CONCLAVE_WAIT_FOREVER, NULL) == CONCLAVE_OK);
+    CHECK(live_lock(other, "held", lease, CONCLAVE_WAIT_FOREVER, NULL) == CONCLAVE_OK);
     CHECK(conclave_lease_close_start(other, lease, count_finished, NULL) == CONCLAVE_OK);
 }
 
 // A callback of `handle` waits in a blocking call of `other`, until the returned lease is closed.
 static uint64_t make_callback_wait(conclave_t *handle, conclave_t *other) {
     uint64_t lease = open_lease(other, NULL);
-    CHECK(conclave_lock_acquire(other, "held", lease, TTL_MS, NULL) == CONCLAVE_OK);
-    CHECK(conclave_get_start(handle, "k", wait_on_the_other, other) == CONCLAVE_OK);
+    CHECK(live_lock(other, "held", lease, TTL_MS, NULL) == CONCLAVE_OK);
+    CHECK(live_get_start(handle, "k", wait_on_the_other, other) == CONCLAVE_OK);
     UNTIL(waiters_for(other, "held") == 1);
     return lease;
 }
@@ -147,7 +147,7 @@ static uint64_t make_callback_wait(conclave_t *handle, conclave_t *other) {
 static void blocking_crosswise_program(void) {
     conclave_t *first = open_handle(), *second = open_handle();
     uint64_t lease = make_callback_wait(first, second);
-    CHECK(conclave_get_start(second, "k", use_the_waiting_one, first) == CONCLAVE_OK);
+    CHECK(live_get_start(second, "k", use_the_waiting_one, first) == CONCLAVE_OK);
     UNTIL(entered == 1);
     CHECK(conclave_lease_close(second, lease) == CONCLAVE_OK);
     UNTIL(finished == 2);
@@ -159,14 +159,14 @@ static void a_callback_waits_in_a_handle_whose_callback_uses_its_own(void **stat
 
 static void write_with_the_other(void *other, const struct conclave_result *result) {
     entered++;
-    CHECK(conclave_put(other, "k", "", 0, NULL, NULL, NULL) == CONCLAVE_OK);
+    CHECK(live_put(other, "k", "") == CONCLAVE_OK);
     finished++;
 }
 
 static void chain_program(void) {
     conclave_t *first = open_handle(), *second = open_handle(), *third = open_handle();
     uint64_t lease = make_callback_wait(second, third);
-    CHECK(conclave_get_start(first, "k", write_with_the_other, second) == CONCLAVE_OK);
+    CHECK(live_get_start(first, "k", write_with_the_other, second) == CONCLAVE_OK);
     UNTIL(entered == 1);
     usleep(50000);
     CHECK(conclave_lease_close(third, lease) == CONCLAVE_OK);
@@ -180,7 +180,7 @@ static void callbacks_that_form_no_circle_wait_for_each_other(void **state) {
 static void must_work_in_a_child(conclave_t *handle) {
     pid_t child = fork_with_alarm();
     if (child == 0) {
-        CHECK(conclave_put(handle, "child", "", 0, NULL, NULL, NULL) == CONCLAVE_OK);
+        CHECK(live_put(handle, "child", "") == CONCLAVE_OK);
         _exit(0);
     }
     CHECK(status_of(child) == 0);
@@ -193,7 +193,7 @@ static void use_the_other_during_fork(void *other, const struct conclave_result 
     entered++;
     UNTIL(forking);
     usleep(20000);
-    CHECK(conclave_put_start(other, "k", "", 0, NULL, count_finished, NULL) == CONCLAVE_OK);
+    CHECK(conclave_key_put_start(other, "k", 1, "", 0, NULL, count_finished, NULL) == CONCLAVE_OK);
     pthread_mutex_unlock(&programs_mutex);
 }
 
@@ -201,7 +201,7 @@ static void forking_program(void) {
     for (int i = 0; i < 2; i++) handles[i] = open_handle();
     for (int i = 0; i < 2; i++) { // in both orders of the locks
         forking = false;
-        CHECK(conclave_get_start(handles[i], "k", use_the_other_during_fork, handles[1 - i]) == 0);
+        CHECK(live_get_start(handles[i], "k", use_the_other_during_fork, handles[1 - i]) == 0);
         UNTIL(entered == i + 1);
         forking = true;
         pid_t child = fork_with_alarm();
@@ -241,7 +241,7 @@ static void wait_for_the_program(void *context, const struct conclave_result *re
 static void fork_with_mutex_program(void) {
     conclave_t *handle = open_handle();
     pthread_mutex_lock(&programs_mutex);
-    CHECK(conclave_get_start(handle, "k", wait_for_the_program, NULL) == CONCLAVE_OK);
+    CHECK(live_get_start(handle, "k", wait_for_the_program, NULL) == CONCLAVE_OK);
     UNTIL(entered == 1);
     must_work_in_a_child(handle);
     pthread_mutex_unlock(&programs_mutex);
@@ -261,7 +261,7 @@ static void be_slow(void *context, const struct conclave_result *result) {
 
 static void slow_callback_program(void) {
     conclave_t *handle = open_handle();
-    CHECK(conclave_get_start(handle, "k", be_slow, NULL) == CONCLAVE_OK);
+    CHECK(live_get_start(handle, "k", be_slow, NULL) == CONCLAVE_OK);
     UNTIL(entered == 1);
     CHECK(conclave_lease_forget(handle, 1) == CONCLAVE_NO_LEASE && finished == 1);
     conclave_close(handle);
@@ -273,8 +273,8 @@ static void a_call_waits_for_a_running_callback(void **state) {
 
 static bool end_during_a_callback(void *handle, uint64_t offset, const void *bytes, size_t length) {
     if (offset > 0) return true;
-    CHECK(conclave_put(handle, "k", "", 0, NULL, NULL, NULL) == CONCLAVE_OK);
-    CHECK(conclave_get_start(handle, "k", be_slow, NULL) == CONCLAVE_OK);
+    CHECK(live_put(handle, "k", "") == CONCLAVE_OK);
+    CHECK(live_get_start(handle, "k", be_slow, NULL) == CONCLAVE_OK);
     UNTIL(entered > 0);
     return true;
 }
@@ -283,7 +283,7 @@ static void backup_program(void) {
     conclave_t *handle = open_handle();
     struct conclave_backup_sink sink = {.write = end_during_a_callback, .context = handle};
     CHECK(conclave_backup(handle, &sink) == CONCLAVE_OK);
-    CHECK(conclave_put(handle, "k", "", 0, NULL, NULL, NULL) == CONCLAVE_OK && finished > 0);
+    CHECK(live_put(handle, "k", "") == CONCLAVE_OK && finished > 0);
     conclave_close(handle);
 }
 
@@ -306,7 +306,7 @@ static void lost_program(void) {
     CHECK(atexit(close_handles) == 0);
     uint64_t lease = open_lease(handles[0], exit_on_lost);
     CHECK(conclave_lease_revoke(handles[0], lease) == CONCLAVE_OK);
-    (void)conclave_lock_acquire(handles[0], "lost", lease, 0, NULL);
+    (void)live_lock(handles[0], "lost", lease, 0, NULL);
 }
 
 static void exit_in_on_lost_keeps_its_status(void **state) {
@@ -334,7 +334,7 @@ static void exit_in_a_callback_waits_for_no_other_callback(void **state) {
 static const char *taken;
 static conclave_t *take(const char *name) {
     conclave_t *handle = live_open();
-    ok(conclave_lock_acquire(handle, taken = name, live_lease(handle, TTL_MS), 0, NULL));
+    ok(live_lock(handle, taken = name, live_lease(handle, TTL_MS), 0, NULL));
     return handle;
 }
 
@@ -351,7 +351,7 @@ static enum conclave_status wait_until_signal(uint64_t lease, void (*handler)(in
     (void)signal(SIGUSR1, handler);
     CHECK(pthread_create(&thread, NULL, signal_the_waiter, (void *)pthread_self()) == 0);
     CHECK(pthread_detach(thread) == 0);
-    return conclave_lock_acquire(handles[0], taken, lease, CONCLAVE_WAIT_FOREVER, NULL);
+    return live_lock(handles[0], taken, lease, CONCLAVE_WAIT_FOREVER, NULL);
 }
 
 static void exit_on_signal(int number) {
@@ -385,7 +385,7 @@ static bool openssl_works(void) {
 // The cluster is open, so it ignores the handshake.
 static void use_handle_at_exit(void) {
     CHECK(openssl_works() == !program_uses_openssl);
-    CHECK(conclave_put(handles[0], "k", "", 0, NULL, NULL, NULL) == CONCLAVE_TIMEOUT);
+    CHECK(live_put(handles[0], "k", "") == CONCLAVE_TIMEOUT);
     const char *problem = conclave_problem(handles[0]);
     CHECK((problem && strstr(problem, "handshake")) == !program_uses_openssl);
     conclave_close(handles[0]);
@@ -437,11 +437,11 @@ static void interrupted_program(void) {
     uint64_t lease = open_lease(handle, NULL);
     CHECK(wait_until_signal(lease, interrupt) == CONCLAVE_CANCELLED);
     must_leave_the_queue(handle);
-    CHECK(conclave_lock_acquire(handle, taken, lease, TTL_MS, NULL) == CONCLAVE_CANCELLED);
+    CHECK(live_lock(handle, taken, lease, TTL_MS, NULL) == CONCLAVE_CANCELLED);
     CHECK(conclave_barrier_set(handle, taken, lease) == CONCLAVE_OK);
     CHECK(conclave_barrier_wait(handle, taken, CONCLAVE_WAIT_FOREVER) == CONCLAVE_CANCELLED);
     conclave_resume(handle);
-    CHECK(conclave_lock_acquire(handle, taken, lease, 10, NULL) == CONCLAVE_WAIT_TIMEOUT);
+    CHECK(live_lock(handle, taken, lease, 10, NULL) == CONCLAVE_WAIT_TIMEOUT);
     conclave_close(handle);
 }
 
@@ -483,7 +483,7 @@ static void an_interrupt_ends_recipes_while_the_cluster_is_silent(void **state) 
 }
 
 static void *wait_for_lock(void *lease) {
-    (void)conclave_lock_acquire(handles[0], taken, (uintptr_t)lease, CONCLAVE_WAIT_FOREVER, NULL);
+    (void)live_lock(handles[0], taken, (uintptr_t)lease, CONCLAVE_WAIT_FOREVER, NULL);
     return NULL;
 }
 
@@ -493,7 +493,7 @@ static void *wait_at_barrier(void *unused) {
 }
 
 static void *keep_writing(void *unused) {
-    for (;;) (void)conclave_put(handles[0], "k", "", 0, NULL, NULL, NULL);
+    for (;;) (void)live_put(handles[0], "k", "");
     return NULL;
 }
 

@@ -110,7 +110,7 @@ static void a_taker_needs_no_descriptor_and_may_close_at_once(void **state) {
 static void notices_arrive_in_their_order(void **state) {
     ok(conclave_grant_acquire_start(c, "a", &options, conclave_queue_done, TAG(1)));
     struct conclave_grant grant = expect(CONCLAVE_COMPLETION_DONE, TAG(1))->result->grant;
-    is(CONCLAVE_WOULD_BLOCK, conclave_lock_acquire(other, "a", live_lease(other, 10000), 0, NULL));
+    is(CONCLAVE_WOULD_BLOCK, live_lock(other, "a", live_lease(other, 10000), 0, NULL));
     assert_int_equal(expect(CONCLAVE_COMPLETION_WANTED, TAG(2))->grant.id, grant.id);
     ok(conclave_lock_force_release(other, "a", 0, NULL));
     assert_string_equal(expect(CONCLAVE_COMPLETION_TAKEN, TAG(9))->name, "a");
@@ -139,16 +139,17 @@ static void a_release_tells_which_name_was_lost(void **state) {
 }
 
 static void results_outlive_their_callbacks(void **state) {
-    ok(conclave_put(c, "listed/a", "1", 1, NULL, NULL, NULL));
-    ok(conclave_put(c, "listed/b", "22", 2, NULL, NULL, NULL));
+    ok(live_put(c, "listed/a", "1"));
+    ok(live_put(c, "listed/b", "22"));
     ok(conclave_grant_acquire(c, "placed", &options, &(struct conclave_grant){0}));
-    ok(conclave_range_start(c, "listed/", "", 0, false, conclave_queue_done, TAG(1)));
+    ok(conclave_keys_list_start(c, &(struct conclave_list_options){CONCLAVE_NAMED("listed/")},
+                                conclave_queue_done, TAG(1)));
     assert_true(is_readable(WAIT_MS));
     ok(conclave_places_start(c, CONCLAVE_SPACE_LOCK, "placed", 0, conclave_queue_done, TAG(4)));
-    ok(conclave_put(c, "listed/b", "other", 5, NULL, NULL, NULL));
+    ok(live_put(c, "listed/b", "other"));
     const struct conclave_result *result = expect(CONCLAVE_COMPLETION_DONE, TAG(1))->result;
     assert_int_equal(result->listed, 2);
-    assert_string_equal(result->keys[1].name, "listed/b");
+    assert_string_equal(result->entries[1].name, "listed/b");
     assert_string_equal(result->entries[1].value, "22");
     result = expect(CONCLAVE_COMPLETION_DONE, TAG(4))->result;
     assert_string_equal(result->places[0].name, "placed");
@@ -163,7 +164,7 @@ static void an_abandoned_result_leaves_the_queue_with_its_lock(void **state) {
     is(CONCLAVE_NOT_FOUND, conclave_abandon(c, TAG(1)));
     assert_null(conclave_queue_take(queue, 0));
     uint64_t lease = live_lease(other, 60000);
-    ok(conclave_lock_acquire(other, "a", lease, WAIT_MS, NULL));
+    ok(live_lock(other, "a", lease, WAIT_MS, NULL));
     ok(conclave_lease_close(other, lease));
 }
 
@@ -187,7 +188,7 @@ static void an_abandoned_lease_ends_unless_it_was_adopted(void **state) {
         if (queued) assert_true(is_readable(WAIT_MS));
         ok(conclave_abandon(c, TAG(1)));
         assert_null(conclave_queue_take(queue, 0));
-        ok(conclave_put(c, "behind", "", 0, NULL, NULL, NULL));
+        ok(live_put(c, "behind", ""));
         soon(c, count_leases() == before);
         assert_int_equal(conclave_lease_remaining_ms(c, lent), 0);
     }
@@ -204,11 +205,11 @@ static void a_full_queue_pauses_watches_but_takes_results(void **state) {
     uint64_t id;
     for (uint32_t i = 0; i < posts; i++) conclave_queue_post(queue, NULL);
     ok(conclave_watch_open(c, &watch, &id));
-    ok(conclave_put(c, "watched", "1", 1, NULL, NULL, NULL));
+    ok(live_put(c, "watched", "1"));
     soon(c, counter("watch_pauses") > 0);
-    ok(conclave_put(c, "watched", "2", 1, NULL, NULL, NULL));
+    ok(live_put(c, "watched", "2"));
     ok(conclave_time_start(c, conclave_queue_done, TAG(1)));
-    ok(conclave_put(c, "unwatched", "", 0, NULL, NULL, NULL));
+    ok(live_put(c, "unwatched", ""));
     assert_int_equal(counter("watch_events"), 1);
     int events = 0, results = 0;
     while (events < 2 || results < 1) {

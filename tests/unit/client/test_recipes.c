@@ -171,6 +171,21 @@ static void members_of_a_double_barrier_start_and_finish_together(void **state) 
     conclave_close(c);
 }
 
+static void a_round_waits_for_a_member_on_a_later_page(void **state) {
+    conclave_t *c = live_open();
+    uint64_t round;
+    ok(live_put(c, "paged/z", ""));
+    ok(conclave_double_barrier_enter(c, "paged", "y", 2, 0, 0, &round));
+    for (uint32_t i = 0; i < 2 * CONCLAVE_LIST_MAX; i++) { // they belong to the next round
+        char name[16];
+        (void)snprintf(name, sizeof name, "paged/%u", i);
+        ok(live_put(c, name, ""));
+    }
+    is(CONCLAVE_WAIT_TIMEOUT, conclave_double_barrier_leave(c, "paged", "y", round, 0));
+    ok(conclave_double_barrier_leave(c, "paged", "z", round, 0));
+    conclave_close(c);
+}
+
 // One of two members gives up at the moment when the other one opens the round.
 struct side {
     const char *name, *member;
@@ -210,9 +225,10 @@ static void no_member_starts_alone(void **state) {
         ok(conclave_double_barrier_leave(b.c, name, "b", b.round, 0));
     }
     assert_true(together > 0 && apart > 0);
-    uint64_t keys = 0;
-    ok(conclave_range(a.c, "pair", "", true, NULL, 0, NULL, 0, NULL, &keys));
-    assert_int_equal(keys, 0); // no keys are left
+    const struct conclave_result *keys;
+    ok(conclave_keys_list(a.c, &(struct conclave_list_options){CONCLAVE_NAMED("pair")}, &keys));
+    assert_int_equal(keys->count, 0); // no keys are left
+    conclave_free(keys);
     conclave_close(a.c);
     conclave_close(b.c);
 }
@@ -267,16 +283,18 @@ static void a_rate_is_never_exceeded(void **state) {
 
 static void an_observer_knows_who_leads(void **state) {
     conclave_t *a = live_open(), *b = live_open();
-    uint64_t lease = live_lease(a, 5000), token = 0;
-    struct conclave_campaign_options options = {.value = "here", .value_length = 4};
+    uint64_t lease = live_lease(a, 5000);
+    const struct conclave_grant_options options = {
+        .lease = lease, .kind = CONCLAVE_LEADERSHIP, .value = "here", .value_length = 4};
+    struct conclave_grant leader;
     struct conclave_observer observer;
     struct seen seen = {0};
-    ok(conclave_campaign(a, "o", lease, &options, &token));
+    ok(conclave_grant_acquire(a, "o", &options, &leader));
     ok(conclave_observer_start(b, "o", &observer, on_change, &seen));
     soon(b, seen.changes == 1);
-    assert_int_equal(seen.token, token);
+    assert_int_equal(seen.token, leader.token);
     assert_string_equal(seen.value, "here");
-    ok(conclave_proclaim(a, "o", token, "there", 5));
+    ok(conclave_proclaim(a, "o", leader.token, "there", 5));
     soon(b, seen.changes == 2);
     assert_string_equal(seen.value, "there");
     ok(conclave_lease_close(a, lease));
@@ -295,6 +313,7 @@ SUITE(client_recipes) {
         cmocka_unit_test(counting_down_does_not_create_a_latch),
         cmocka_unit_test(a_barrier_keeps_all_until_it_is_lifted),
         cmocka_unit_test(members_of_a_double_barrier_start_and_finish_together),
+        cmocka_unit_test(a_round_waits_for_a_member_on_a_later_page),
         cmocka_unit_test(no_member_starts_alone),
         cmocka_unit_test(a_late_member_does_not_remove_its_successor),
         cmocka_unit_test(a_group_knows_its_members),

@@ -150,7 +150,7 @@ static void a_late_denial_of_old_credentials_delays_no_release(void **state) {
     uint64_t lease = harness_keep(h, 60000);
     must_do(h, engine_lock_acquire(h->engine, h->now_ns, "a", 1, lease, 0, outcome_done, &done),
             &done);
-    harness_run(h, 10 * MS);
+    harness_run(h, 20 * MS);
     begin_refusing(h, WIRE_OP_RELEASE);
     uint64_t deadline_ns = h->now_ns + harness_options().timeout_ns;
     (void)engine_lock_release(h->engine, h->now_ns, "a", 1, done.result.token, NULL, NULL);
@@ -176,7 +176,7 @@ static void a_late_denial_of_old_credentials_delays_no_release(void **state) {
 static struct harness *open_with_lease(uint64_t *lease) {
     struct harness *h = harness_open(1);
     *lease = harness_keep(h, 60000);
-    harness_run(h, 10 * MS);
+    harness_run(h, 20 * MS); // until the nodes have answered its subscriptions
     refused_op = WIRE_OP_LOCK_ACQUIRE;
     return h;
 }
@@ -244,6 +244,7 @@ static void a_lost_session_excuses_no_unanswered_copy(void **state) {
 // The caller may have dropped the late request for the probes of the early one.
 static void a_new_ticket_repeats_a_first_attempt_only_after_silence(void **state) {
     struct harness *h = harness_open(1);
+    harness_stop_early_copies(h);
     (void)harness_must_grant(h);
     for (int silence = 0; silence < 2; silence++) {
         struct outcome early = {0}, late = {0};
@@ -268,6 +269,7 @@ static void a_new_ticket_repeats_no_first_attempt_after_a_denial(void **state) {
     struct outcome denied = {0}, next = {0};
     uint64_t lease;
     struct harness *h = open_with_lease(&lease);
+    harness_stop_early_copies(h);
     h->fake.before = deny_identity;
     start_acquire(h, lease, &denied);
     assert_true(harness_until(h, &denied.told, SECOND));
@@ -281,11 +283,25 @@ static void a_new_ticket_repeats_no_first_attempt_after_a_denial(void **state) {
     expect_result(h, &next, WIRE_OK);
 }
 
+static void the_wait_for_a_ticket_is_no_round_trip(void **state) {
+    struct harness *h = harness_open(1);
+    struct outcome first = {0};
+    h->latency_ns = 20 * MS; // as if the request had waited for a handshake
+    assert_int_equal(harness_grant(h, &first), WIRE_OK);
+    harness_run(h, 10 * MS);
+    h->latency_ns = MS;
+    engine_can_send_again(h->engine, h->now_ns);
+    assert_true(harness_until(h, &first.told, SECOND));
+    assert_int_equal(engine_round_trip_ns(h->engine), 2 * MS);
+    harness_close(h);
+}
+
 SUITE(client_refusals) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_watch_that_cannot_start_ends),
         cmocka_unit_test(only_a_new_watch_ends_at_the_quota),
         cmocka_unit_test(a_refused_check_is_repeated),
+        cmocka_unit_test(the_wait_for_a_ticket_is_no_round_trip),
         cmocka_unit_test(a_late_denial_of_old_credentials_delays_no_release),
         cmocka_unit_test(a_denial_after_a_redirection_is_final),
         cmocka_unit_test(a_denial_after_a_reset_is_not_final),

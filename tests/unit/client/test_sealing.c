@@ -51,6 +51,20 @@ static uint16_t change(uint64_t limit_ns) {
     return await(limit_ns);
 }
 
+// After a RESET, the last frame usually goes out again on a new channel.
+static void a_cancelled_change_is_not_kept_for_a_new_channel(void **state) {
+    const struct engine_call put = {WIRE_OP_PUT, .name = "k", .name_length = 1};
+    assert_int_equal(change(SECOND), WIRE_OK);
+    world_run(SECOND / 2);
+    world_restart_node(FAKE->leader);
+    assert_int_equal(engine_start(ENGINE, NOW_NS, &put, outcome_done, expect()), WIRE_OK);
+    world_run(MS);
+    engine_give_up_call(ENGINE, &outcome);
+    assert_int_equal(outcome.result.status, WIRE_UNKNOWN);
+    assert_int_equal(change(SECOND), WIRE_OK);
+    assert_int_equal(FAKE->by_op[WIRE_OP_PUT], 0);
+}
+
 static uint16_t ask_node(uint32_t node) {
     const struct engine_call call = {.op = WIRE_OP_STATUS, .endpoint = node, .timeout_ns = SECOND};
     assert_int_equal(engine_start(ENGINE, NOW_NS, &call, outcome_done, expect()), WIRE_OK);
@@ -362,6 +376,7 @@ SUITE(client_sealing) {
         TEST(a_node_with_keys_of_its_own_costs_no_ticket),
         TEST(a_node_that_refuses_and_fails_disturbs_no_other),
         TEST(a_request_for_a_new_ticket_costs_one_handshake_and_no_time),
+        TEST(a_cancelled_change_is_not_kept_for_a_new_channel),
         TEST(a_removed_node_gets_no_frame),
         TEST(a_removed_node_gives_no_ticket),
         TEST(a_restored_cluster_may_have_the_node_again),

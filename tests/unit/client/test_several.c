@@ -217,10 +217,36 @@ static void clients_that_name_the_same_locks_in_different_orders_all_get_them(vo
     all_get_it(true);
 }
 
+// The grant's event is lost. The client hears of the loss by an event, by a poll, by cancelling, or
+// not at all because it gives up.
+static void the_rest_goes_back_if_one_lock_is_taken_before_the_grant_is_known(void **state) {
+    enum { BY_EVENT, BY_POLL, BY_CANCEL, GIVEN_UP, WAYS };
+    for (uint32_t way = 0; way < WAYS; way++) {
+        struct harness *h = harness_open(1);
+        uint64_t holder = harness_keep(h, 60000), lease = harness_keep(h, 60000);
+        uint64_t token = acquire(h, "c", holder);
+        struct outcome all;
+        assert_int_equal(start(h, "abc", lease, WIRE_WAIT_FOREVER, &all), WIRE_OK);
+        harness_run(h, 20 * MS);
+        h->fake.mute_events = true;
+        fake_release(&h->fake, "c", token, holder);
+        assert_int_not_equal(fake_holder(&h->fake, "b"), 0);
+        h->fake.mute_events = way != BY_EVENT;
+        fake_force(&h->fake, "a");
+        if (way == BY_CANCEL) (void)engine_cancel_with(h->engine, h->now_ns, &all);
+        if (way == GIVEN_UP) assert_true(engine_give_up_claim(h->engine, h->now_ns, &all));
+        harness_run(h, SECOND);
+        assert_true(all.told && all.result.status != WIRE_OK);
+        assert_int_equal(fake_holder(&h->fake, "b") | fake_holder(&h->fake, "c"), 0);
+        harness_close(h);
+    }
+}
+
 SUITE(client_several) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(all_locks_have_one_token_and_are_released_one_by_one),
         cmocka_unit_test(a_failed_attempt_names_the_lock_that_is_held),
+        cmocka_unit_test(the_rest_goes_back_if_one_lock_is_taken_before_the_grant_is_known),
         cmocka_unit_test(bad_lists_are_refused_at_once),
         cmocka_unit_test(an_old_cluster_is_asked_again_only_when_it_may_succeed),
         cmocka_unit_test(a_wait_for_several_locks_can_be_cancelled_with_any_name),

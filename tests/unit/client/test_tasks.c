@@ -1,4 +1,4 @@
-// Gets, lists and transactions of the engine, with clusters of several feature levels. tests/keys
+// Gets, lists and transactions of the engine, with clusters of several feature levels. tests/client
 // has the results that a caller sees. Here the test decides what happens between two requests.
 #include <setjmp.h>
 #include <stdarg.h>
@@ -73,6 +73,12 @@ static bool before(struct fake_cluster *fake, uint32_t node, const struct wire_r
     return true;
 }
 
+static void tell_level(struct fake_cluster *fake, uint32_t node, const struct wire_request *request,
+                       struct wire_reply *reply) {
+    if (request->op == WIRE_OP_READ_RESULTS && world.level < FEATURE_PINNED_VALUES)
+        reply->amount = 0;
+}
+
 static void open_with(uint64_t seed, uint32_t level, uint32_t pieces) {
     struct engine_options options = harness_options();
     options.allocate = allocate;
@@ -83,6 +89,7 @@ static void open_with(uint64_t seed, uint32_t level, uint32_t pieces) {
     h->fake.limits = (struct machine_limits){.keys = 2048, .pieces = pieces};
     fake_open(&h->fake, 100);
     h->fake.before = before;
+    h->fake.after = tell_level;
     for (uint32_t i = 0; i < sizeof value; i++) value[i] = (char)(i * 31 + i / 1021 + 1);
 }
 
@@ -249,7 +256,7 @@ static void an_old_cluster_is_asked_now_and_then_and_gets_no_new_change(void **s
     assert_int_equal(counted(ENGINE_COUNT_LEVEL_QUESTIONS), 1);
     assert_int_equal(counted(ENGINE_COUNT_TRANSACTIONS_EMULATED), 3);
     assert_int_equal(world.refused_changes, 0);
-    world.level = NEW;
+    world.level = FEATURE_LEVEL_NEWEST;
     for (uint32_t i = 0; i < 2; i++) {
         harness_run(h, 3 * SECOND);
         assert_int_equal(transact(STEPS(PUT("j", LARGE), STEP(DO_GET, "k"))), WIRE_OK);
@@ -438,6 +445,54 @@ static void a_value_of_another_revision_is_not_the_result_of_a_get(void **state)
     assert_int_equal(transact(STEPS(STEP(DO_GET, "k"))), WIRE_OK);
     assert_int_equal(told.last.status, CONCLAVE_TOO_LARGE);
     assert_int_equal(told.last.version, 1);
+}
+
+static void fill_pieces(void) {
+    fake_fill_pieces(&h->fake);
+}
+
+static void replace_k_and_fill_pieces(void) {
+    change_k();
+    fill_pieces();
+}
+
+static void a_removed_value_is_returned_although_the_table_fills(void **state) {
+    assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK); // at the level before
+    harness_run(h, 2 * SECOND);
+    world.level = FEATURE_PINNED_VALUES;
+    at(WIRE_OP_READ_PART, fill_pieces);
+    assert_int_equal(transact(STEPS(STEP(DO_GET, "k"), STEP(DO_DELETE, "k"))), WIRE_OK);
+    assert_true(told.has_value && world.trigger_op == 0);
+    assert_int_equal(counted(ENGINE_COUNT_RESULTS_LOST), 0);
+    assert_int_equal(write_one(STEPS(PUT("j", 900))), WIRE_OK); // it has given the room back
+}
+
+static void a_removed_value_is_returned_just_after_the_level_has_risen(void **state) {
+    world.level = OLD;
+    assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
+    world.level = FEATURE_PINNED_VALUES;
+    assert_int_equal(transact(STEPS(STEP(DO_GET, "k"), STEP(DO_DELETE, "k"))), WIRE_OK);
+    assert_true(told.has_value && counted(ENGINE_COUNT_LEVEL_QUESTIONS) == 1);
+}
+
+static void a_transaction_that_only_reads_runs_again_if_its_value_is_gone(void **state) {
+    assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
+    at(WIRE_OP_READ_PART, replace_k_and_fill_pieces);
+    uint16_t status = transact(STEPS(STEP(DO_GET, "k")));
+    assert_int_equal(counted(ENGINE_COUNT_TRANSACTIONS_REPEATED), 1);
+    assert_true(status == WIRE_FULL || (told.last.status == CONCLAVE_OK && told.last.version == 2));
+}
+
+static void the_timeout_does_not_cost_a_transaction_its_results(void **state) {
+    assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
+    world.stalled_op = WIRE_OP_COMMIT;
+    assert_int_equal(start(STEPS(STEP(DO_GET, "k"), STEP(DO_DELETE, "k")), false), WIRE_OK);
+    harness_run(h, 3 * SECOND);
+    world.stalled_op = WIRE_OP_READ_PART;
+    harness_run(h, 3 * SECOND);
+    world.stalled_op = 0;
+    assert_int_equal(await(WIRE_OK), WIRE_OK);
+    assert_true(told.has_value && counted(ENGINE_COUNT_RESULTS_LOST) == 0);
 }
 
 static void a_conflict_never_names_the_wanted_version(void **state) {
@@ -641,7 +696,8 @@ static void a_task_sends_no_change_after_a_fork_or_when_it_is_given_up(void **st
         assert_int_equal(start(STEPS(PUT("k", 1, .ttl_ms = 60000)), true), WIRE_OK);
         if (way == 0) engine_forked(h->engine, h->now_ns, 77);
         if (way == 1) engine_give_up_task((void *)told.memory);
-        assert_int_equal(await(WIRE_OK), way == 0 ? WIRE_UNKNOWN : WIRE_CANCELLED);
+        assert_int_equal(way == 0 ? await(WIRE_OK) : told.result.status,
+                         way == 0 ? WIRE_UNKNOWN : WIRE_CANCELLED);
         harness_run(h, SECOND);
         assert_int_equal(h->fake.by_op[WIRE_OP_COMMIT], 0);
     }
@@ -665,6 +721,10 @@ SUITE(client_tasks) {
     const struct CMUnitTest tests[] = {
         TEST(small_tasks_are_one_request_and_allocate_nothing),
         TEST(a_transaction_without_results_is_one_commit),
+        TEST(a_removed_value_is_returned_although_the_table_fills),
+        TEST(a_removed_value_is_returned_just_after_the_level_has_risen),
+        TEST(a_transaction_that_only_reads_runs_again_if_its_value_is_gone),
+        TEST(the_timeout_does_not_cost_a_transaction_its_results),
         TEST(bad_transactions_are_not_started),
         TEST(an_old_cluster_is_asked_now_and_then_and_gets_no_new_change),
         TEST(a_cluster_without_commits_runs_all_that_is_short),

@@ -29,11 +29,11 @@ static void a_program_that_is_busy_keeps_its_lock(void **state) {
                                                 .name = "busy",
                                                 .background = true},
                      &c, NULL));
-    uint64_t token;
-    ok(conclave_lock_acquire(c, "busy", live_lease(c, 3000), 0, &token));
+    struct conclave_grant grant;
+    ok(live_lock(c, "busy", live_lease(c, 3000), 0, &grant));
     sleep(4);
-    assert_true(conclave_lock_held(c, "busy", NULL));
-    ok(conclave_lock_check(c, "busy", token, NULL));
+    assert_true(conclave_grant_held(&grant));
+    ok(conclave_lock_check(c, "busy", grant.token, NULL));
     assert_int_equal(conclave_fd(c), -1);
     assert_int_equal(conclave_timeout_ms(c), -1);
     conclave_close(c);
@@ -48,16 +48,17 @@ struct work {
 static void *take_turns(void *context) {
     struct work *work = context;
     conclave_t *c = conclave_handles_for(work->all, "turns");
-    uint64_t lease, token;
+    uint64_t lease;
+    struct conclave_grant grant;
     work->failures += conclave_lease_open(c, &(struct conclave_lease_options){.ttl_ms = 20000},
                                           &lease) != CONCLAVE_OK;
     for (int i = 0; i < ROUNDS && !work->failures; i++) {
-        work->failures += conclave_lock_acquire(c, "turns", lease, 20000, &token) != CONCLAVE_OK;
+        work->failures += live_lock(c, "turns", lease, 20000, &grant) != CONCLAVE_OK;
         work->failures += ++work->inside != 1;
         work->failures +=
             conclave_add(conclave_handles_for(work->all, "sum"), "sum", 1, NULL) != CONCLAVE_OK;
         work->inside--;
-        work->failures += conclave_lock_release(c, "turns", token) != CONCLAVE_OK;
+        work->failures += conclave_grant_release(&grant) != CONCLAVE_OK;
     }
     return NULL;
 }
@@ -83,13 +84,13 @@ static void *keep_writing(void *context) {
     return NULL;
 }
 
-static bool child_works(conclave_handles_t *all) {
+static bool child_works(conclave_handles_t *all, const struct conclave_grant *parents) {
     conclave_t *c = conclave_handles_for(all, "parent");
     uint64_t lease;
-    bool works = !conclave_lock_held(c, "parent", NULL) &&
+    bool works = !conclave_grant_held(parents) &&
                  conclave_lease_open(c, &(struct conclave_lease_options){.ttl_ms = 5000}, &lease) ==
                      CONCLAVE_OK &&
-                 conclave_lock_acquire(c, "parent", lease, 0, NULL) == CONCLAVE_WOULD_BLOCK;
+                 live_lock(c, "parent", lease, 0, NULL) == CONCLAVE_WOULD_BLOCK;
     conclave_handles_close(all);
     return works;
 }
@@ -101,24 +102,25 @@ static void fork_while_another_thread_is_in_a_call(void **state) {
     struct work work = {.all = open_shared()};
     conclave_t *c = conclave_handles_for(work.all, "parent");
     pthread_t thread;
-    ok(conclave_lock_acquire(c, "parent", live_lease(c, 60000), 0, NULL));
+    struct conclave_grant grant;
+    ok(live_lock(c, "parent", live_lease(c, 60000), 0, &grant));
     assert_int_equal(pthread_create(&thread, NULL, keep_writing, &work), 0);
     for (int i = 0, status; i < 30; i++) {
         pid_t child = fork();
-        if (child == 0) _exit(!child_works(work.all));
+        if (child == 0) _exit(!child_works(work.all, &grant));
         assert_int_equal(waitpid(child, &status, 0), child);
         assert_int_equal(status, 0);
     }
     work.stop = true;
     pthread_join(thread, NULL);
     assert_int_equal(work.failures, 0);
-    assert_true(conclave_lock_held(c, "parent", NULL));
+    assert_true(conclave_grant_held(&grant));
     conclave_handles_close(work.all);
 }
 
 static void *intrude(void *handle) {
     conclave_pump(handle, 0);
-    return (void *)(uintptr_t)conclave_put(handle, "intruder", "", 0, NULL, NULL, NULL);
+    return (void *)(uintptr_t)live_put(handle, "intruder", "");
 }
 
 static void start_intruder(void *handle, const struct conclave_result *result) {
@@ -133,8 +135,156 @@ static void a_second_thread_is_refused_without_background(void **state) {
     conclave_t *c = live_open();
     ok(conclave_node_status_start(c, 0, start_intruder, c));
     soon(c, conclave_problem(c) && strstr(conclave_problem(c), "Two threads"));
-    ok(conclave_lease_grant(c, 1000, NULL));
+    ok(conclave_time(c, NULL));
     conclave_close(c);
+}
+
+// ---------------------------------------------------------------- losses behind a callback
+
+struct leader {
+    struct conclave_grant_options options;
+    atomic_int grant_losses, lease_losses, reason;
+    atomic_bool leads, was_held, has_stopped;
+};
+
+static void note_grant_lost(void *context, const struct conclave_grant *grant,
+                            enum conclave_status reason) {
+    struct leader *leader = context;
+    leader->was_held = conclave_grant_held(grant);
+    leader->reason = reason;
+    (void)conclave_grant_release_start(grant, NULL, NULL);
+    leader->grant_losses++;
+}
+
+static void note_lease_lost(void *context, uint64_t lease, enum conclave_status reason) {
+    ((struct leader *)context)->lease_losses++;
+}
+
+static void lead_until_lost(void *context, const struct conclave_result *result) {
+    struct leader *leader = context;
+    leader->leads = result->status == CONCLAVE_OK;
+    for (int i = 0; i < 30000 && !leader->grant_losses; i++) (void)usleep(1000);
+    leader->has_stopped = leader->grant_losses != 0;
+}
+
+// The name belongs to the second of two groups.
+static conclave_handles_t *lead_in_a_callback(struct leader *leader, char name[2],
+                                              uint64_t ttl_ms) {
+    conclave_handles_t *all = open_shared();
+    while (conclave_group_of(name, 2) != 1) name[0]++;
+    conclave_t *c = conclave_handles_for(all, name);
+    ok(conclave_report_all_losses(conclave_handles_at(all, 0)));
+    leader->options =
+        (struct conclave_grant_options){.on_lost = note_grant_lost, .context = leader};
+    const struct conclave_lease_options lease = {ttl_ms, .on_lost = note_lease_lost,
+                                                 .context = leader};
+    ok(conclave_lease_open(c, &lease, &leader->options.lease));
+    ok(conclave_grant_acquire_start(c, name, &leader->options, lead_until_lost, leader));
+    soon(c, leader->leads);
+    return all;
+}
+
+static void assert_told_once(const struct leader *leader, enum conclave_status reason) {
+    assert_true(leader->has_stopped && !leader->was_held);
+    assert_int_equal(leader->reason, reason);
+    assert_int_equal(leader->grant_losses, 1);
+    assert_int_equal(leader->lease_losses, 1);
+}
+
+static void a_loss_passes_a_blocked_callback(void **state) {
+    struct leader leader = {0};
+    conclave_handles_t *all = lead_in_a_callback(&leader, (char[]){"a"}, 1500);
+    conclave_t *c = conclave_handles_at(all, 1);
+    soon(c, leader.has_stopped);
+    ok(conclave_time(c, NULL)); // the handle goes on
+    conclave_handles_close(all);
+    assert_told_once(&leader, CONCLAVE_UNKNOWN);
+}
+
+#define SHORT_CALLBACKS 4000
+
+struct crowd {
+    conclave_t *handle;
+    struct conclave_grant_options kept;
+    struct leader leader;
+    atomic_int ended, before_loss;
+};
+
+static void work_briefly(void *context, const struct conclave_result *result) {
+    struct crowd *crowd = context;
+    if (!crowd->leader.lease_losses) {
+        (void)usleep(1000);
+        crowd->before_loss++;
+    }
+    crowd->ended++;
+}
+
+// These acquires need no packet, so all their results come in one tick of the engine.
+static void start_crowd(void *context, const struct conclave_result *result) {
+    struct crowd *crowd = context;
+    for (int i = 0; i < SHORT_CALLBACKS; i++)
+        (void)conclave_grant_acquire_start(crowd->handle, "crowd", &crowd->kept, work_briefly,
+                                           crowd);
+}
+
+static void a_loss_passes_a_run_of_short_callbacks(void **state) {
+    struct crowd crowd = {.kept = {.kind = CONCLAVE_SHARED, .keep_ms = 600000}};
+    const struct conclave_options options = {
+        .endpoints = live_endpoints(), .name = "crowd", .operations = 4096, .background = true};
+    const struct conclave_lease_options lease = {2000, .on_lost = note_lease_lost,
+                                                 .context = &crowd.leader};
+    uint64_t brief;
+    ok(conclave_open(&options, &crowd.handle, NULL));
+    ok(conclave_report_all_losses(crowd.handle));
+    crowd.kept.lease = live_lease(crowd.handle, 600000);
+    ok(conclave_lease_open(crowd.handle, &lease, &brief));
+    ok(conclave_grant_acquire_start(crowd.handle, "crowd", &crowd.kept, start_crowd, &crowd));
+    soon(crowd.handle, crowd.ended == SHORT_CALLBACKS);
+    conclave_close(crowd.handle);
+    assert_true(crowd.before_loss < SHORT_CALLBACKS);
+}
+
+static void a_close_tells_losses_before_it_waits_for_a_callback(void **state) {
+    struct leader leader = {0};
+    conclave_handles_close(lead_in_a_callback(&leader, (char[]){"A"}, 600000));
+    assert_told_once(&leader, CONCLAVE_CLOSED);
+    conclave_t *driven = live_open();
+    is(CONCLAVE_BAD_REQUEST, conclave_report_all_losses(driven));
+    conclave_close(driven);
+}
+
+#define CHAIN 4
+
+struct chain {
+    atomic_int told, met;
+};
+
+static void wait_for_all_losses(void *context, uint64_t lease, enum conclave_status reason) {
+    struct chain *chain = context;
+    chain->told++;
+    for (int i = 0; i < 10000 && chain->told < CHAIN; i++) (void)usleep(1000);
+    chain->met += chain->told == CHAIN;
+}
+
+// The first on_lost keeps the handle from renewing, so the other leases run out.
+static void a_loss_passes_other_blocked_losses(void **state) {
+    for (int closes = 0; closes < 2; closes++) {
+        struct chain chain = {0};
+        conclave_handles_t *all = open_shared();
+        conclave_t *c = conclave_handles_at(all, 0), *other = live_open();
+        const struct conclave_lease_options options = {
+            closes ? 600000 : 1500, .on_lost = wait_for_all_losses, .context = &chain};
+        uint64_t lease;
+        ok(conclave_report_all_losses(c));
+        for (int i = 0; i < CHAIN; i++) ok(conclave_lease_open(c, &options, &lease));
+        if (!closes) {
+            ok(conclave_lease_revoke(other, lease));
+            for (int i = 0; i < 30000 && chain.met < CHAIN; i++) (void)usleep(1000);
+        }
+        conclave_handles_close(all);
+        conclave_close(other);
+        assert_int_equal(chain.met, CHAIN);
+    }
 }
 
 // ---------------------------------------------------------------- sizes
@@ -170,6 +320,10 @@ SUITE(client_threads) {
         cmocka_unit_test(threads_share_a_handle),
         cmocka_unit_test(fork_while_another_thread_is_in_a_call),
         cmocka_unit_test(a_second_thread_is_refused_without_background),
+        cmocka_unit_test(a_loss_passes_a_blocked_callback),
+        cmocka_unit_test(a_loss_passes_a_run_of_short_callbacks),
+        cmocka_unit_test(a_close_tells_losses_before_it_waits_for_a_callback),
+        cmocka_unit_test(a_loss_passes_other_blocked_losses),
         cmocka_unit_test(structs_of_other_releases),
     };
     live_conclave = argv[1];

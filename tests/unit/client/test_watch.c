@@ -113,7 +113,8 @@ static void all_events_arrive_once_and_in_order(void **state) {
 static void a_watch_reports_the_next_change_of_its_own_client(void **state) {
     for (uint64_t seed = 0; seed < 50; seed++) {
         struct harness *h = harness_open(seed);
-        fake_put(&h->fake, "x"); // before: not wanted
+        fake_put(&h->fake, "x"); // before the longest delay of a reply: not wanted
+        harness_run(h, 25 * MS);
         h->loss = seed % 2 ? 15 : 0;
         h->reorder = 50;
         struct seen seen;
@@ -172,7 +173,7 @@ static void what_others_do_after_the_call_is_told(void **state) {
         h->loss = seed % 5 == 0 ? 30 : 0;
         harness_run(h, 300 * MS);
         fake_put(&h->fake, "x");
-        harness_run(h, 5 * MS); // the reply to it is on its way
+        harness_run(h, 15 * MS); // a reply's delay, and what clocks may drift until it arrives
         struct seen seen;
         watch(h, "x", false, 0, &seen);
         uint64_t from = fake_revision(&h->fake) + 1;
@@ -198,6 +199,30 @@ static void refuse_first_question(struct harness *h, uint32_t node,
     reply->status = WIRE_BUSY;
     harness_inject(h, h->fake.endpoints[node], frame, wire_finish(&writer));
     h->watch = NULL;
+}
+
+// Requests take much longer than replies, from the beginning or from some moment on.
+static void no_delay_makes_a_watch_start_late(void **state) {
+    static const uint64_t delays_ms[] = {1, 30, 100, 700};
+    static struct seen seen;
+    for (uint32_t i = 0; i < 4 * 6; i++) {
+        struct harness *h = harness_open(i);
+        for (uint32_t k = 0; k < 400; k++) { // old changes, which it must not report
+            fake_put(&h->fake, k < 10 ? "k" : "other");
+            harness_run(h, 10 * MS);
+        }
+        if (i / 4 == 0) h->uplink_ns = delays_ms[i % 4] * MS;
+        uint64_t from = fake_revision(&h->fake) + 1;
+        (void)watch(h, "k", false, 0, &seen);
+        for (uint32_t k = 0; k < 30; k++) {
+            if (k == i / 4) h->uplink_ns = delays_ms[i % 4] * MS;
+            harness_run(h, MS);
+            fake_put(&h->fake, "k");
+        }
+        harness_run(h, 30 * SECOND);
+        assert_complete(h, &seen, from, "k");
+        harness_close(h);
+    }
 }
 
 static void a_busy_node_does_not_make_a_watch_start_later(void **state) {
@@ -438,6 +463,7 @@ SUITE(client_watch) {
         cmocka_unit_test(a_watch_reports_the_next_change_of_its_own_client),
         cmocka_unit_test(no_change_is_missed_between_a_read_and_the_watch),
         cmocka_unit_test(what_others_do_after_the_call_is_told),
+        cmocka_unit_test(no_delay_makes_a_watch_start_late),
         cmocka_unit_test(a_busy_node_does_not_make_a_watch_start_later),
         cmocka_unit_test(with_nodes_of_the_first_release_a_watch_starts_later),
         cmocka_unit_test(a_node_that_is_cut_off_hides_nothing),

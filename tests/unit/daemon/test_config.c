@@ -394,6 +394,12 @@ static void words(void **state) {
         "[topology] idle: \"busy\" is not a valid value; allowed: auto, spin, yield or sleep");
     must_refuse(CLUSTER "[node]\nid = 1\ndata_dir =\n",
                 "f:6: [node] data_dir: \"\" is empty; allowed: 1 to 479 bytes");
+    accept_text(MINIMUM);
+    assert_int_equal(config.node.write_budget, WRITE_BUDGET_AUTO);
+    accept_key("wal", "write_budget = Off");
+    assert_int_equal(config.node.write_budget, WRITE_BUDGET_OFF);
+    refuse_key("wal", "write_budget = 1",
+               "[wal] write_budget: \"1\" is out of range; allowed: auto or off, or 10 to 1000000");
 }
 
 static void refuse_nodes(const char *nodes, const char *what) {
@@ -614,7 +620,7 @@ static void what_is_printed_reads_back(void **state) {
         CLUSTER "[node]\nid = 3\ndata_dir = x y\n[raft]\nelection = 1001ms\nheartbeat = 1001us\n"
                 "log_size = 128KiB\n[wal]\nsegment_size = 1028KiB\n[snapshot]\nat = 7\n"
                 "[topology]\nport = 0\nconsensus = 1\nwal = 1\nidle = sleep\n",
-        MINIMUM "[topology]\nport = 1\nconsensus = 2\nwal = 3\n",
+        MINIMUM "[topology]\nport = 1\nconsensus = 2\nwal = 3\n[wal]\nwrite_budget = 2500\n",
         GROUPS("2", "1@10.0.0.1:7100") "[topology]\nport = 1\nconsensus = 2, 3\nwal = 3\n",
         MINIMUM "[port]\ntype = dpdk\neal = --vdev net_ring0,x=y -l 1\ndevice = net_ring0\n"
                 "gateway = 10.0.0.254\nprefix_length = 24\n"};
@@ -645,20 +651,21 @@ static void files_from_disk(void **state) {
                         "/dev/zero: longer than 65536 bytes: is it a configuration file?");
 }
 
+static const struct config_key *key_named(const char *name) {
+    uint32_t count, i = 0;
+    const struct config_key *keys = config_keys(&count);
+    while (i < count && strcmp(keys[i].name, name) != 0) i++;
+    assert_true(i < count);
+    return &keys[i];
+}
+
 // The table repeats constants of other modules, because it must not include their internal headers.
 static void limits_are_those_of_the_modules(void **state) {
     (void)state;
-    uint32_t count;
-    const struct config_key *keys = config_keys(&count);
-    for (uint32_t i = 0; i < count; i++) {
-        if (strcmp(keys[i].name, "segments") == 0)
-            assert_int_equal(keys[i].max, STORE_SEGMENTS_MAX);
-        if (strcmp(keys[i].name, "segment_size") == 0) {
-            assert_int_equal(keys[i].min, 4 * STORE_BATCH_BYTES);
-            assert_int_equal(keys[i].multiple, STORE_BLOCK);
-        }
-        if (strcmp(keys[i].name, "nodes") == 0) assert_int_equal(keys[i].max, RAFT_NODES_MAX);
-    }
+    assert_int_equal(key_named("segments")->max, STORE_SEGMENTS_MAX);
+    assert_int_equal(key_named("segment_size")->min, 4 * STORE_BATCH_BYTES);
+    assert_int_equal(key_named("segment_size")->multiple, STORE_BLOCK);
+    assert_int_equal(key_named("nodes")->max, RAFT_NODES_MAX);
 }
 
 static void assert_data_dir(const char *line, const char *expected) {

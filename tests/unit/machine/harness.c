@@ -173,6 +173,11 @@ static struct machine_reply apply_checked(struct lab *lab, uint8_t type, const v
     assert_int_equal(machine_fault(lab->machine), MACHINE_FAULT_NONE);
     assert_int_equal(machine_applied(lab->machine), lab->index);
     assert_int_equal(machine_time(lab->machine), lab->time_ns);
+    // For large tables, a check after each entry would take quadratic time.
+    bool is_small = lab->limits.claims + lab->limits.leases <= 512;
+    const char *broken =
+        is_small || (lab->index & (lab->index - 1)) == 0 ? machine_check_locks(lab->machine) : NULL;
+    if (broken != NULL) fail_msg("%s", broken);
     assert_true(reply.status < WIRE_STATUS_COUNT);
     if (reply.status == WIRE_FULL)
         assert_true(reply.detail >= WIRE_TABLE_SESSION && reply.detail <= WIRE_TABLE_REVOCATION);

@@ -6,6 +6,7 @@
 //   - applied index and time are those of the entry, also during a notice;
 //   - the slot of a waiting claim belongs to this claim only, until its notice. The data plane has
 //     a table of addresses with the same slots;
+//   - machine_check_locks() finds nothing wrong;
 //   - every command passes wire_request_check() first, as in a leader.
 //
 // The tests are written from machine.h, conclave_wire.h and docs/reference/semantics.md, not from

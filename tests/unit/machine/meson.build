@@ -3,7 +3,7 @@ names = ['session', 'lease', 'lease_room', 'expiry', 'lock', 'share', 'election'
   'decide', 'txn', 'snapshot', 'restore', 'history', 'parts', 'growth', 'entry', 'level', 'rebuild',
   'together', 'note', 'access', 'revocation', 'validate', 'random', 'wheel', 'tree', 'journal', 'index', 'quota', 'waits',
   'backup_permission', 'commit', 'commit_access', 'upload', 'branch', 'retired', 'fence', 'mask',
-  'long_commit', 'patient', 'foreign', 'pack']
+  'long_commit', 'patient', 'foreign', 'pack', 'invariants']
 sources = ['harness.c', 'streams.c', 'steps.c', 'steps_random.c', 'life_judge.c', '../../fuzz/fuzz_packs.c']
 foreach name : names
   sources += 'test_' + name + '.c'
@@ -11,5 +11,6 @@ endforeach
 program = executable('unit_machine', sources,
   dependencies: [suite_dep, machine_dep, model_dep])
 foreach name : names
-  test('machine_' + name, program, args: 'machine_' + name, suite: 'unit', timeout: 120)
+  test('machine_' + name, program, args: 'machine_' + name, suite: 'unit', timeout: 120,
+    priority: name in ['random', 'restore'] ? 10 : 0)
 endforeach

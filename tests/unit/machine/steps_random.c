@@ -142,6 +142,8 @@ static struct step some_action(struct drawn_commits *d) {
         step.amount = 1 + draw(d, one_in(d, 2) ? 300 : 30000);
     else if (m->lease_count > 0 && one_in(d, 3))
         step.number = m->leases[draw(d, m->lease_count)].id + one_in(d, 20);
+    if (m->level >= FEATURE_KEEP_OWNER && step.number == 0 && one_in(d, 6))
+        step.flags |= WIRE_STEP_KEEP_OWNER;
     if (one_in(d, 8)) {
         step.flags |= WIRE_STEP_KEEP_VALUE;
         return step;

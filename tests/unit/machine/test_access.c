@@ -102,7 +102,8 @@ static void no_operation_is_free_by_mistake(void **state) {
                                                  WIRE_OP_REPORT,       WIRE_OP_UPLOAD,
                                                  WIRE_OP_COMMIT,       WIRE_OP_FEED,
                                                  WIRE_OP_BARRIER,      WIRE_OP_SCAN,
-                                                 WIRE_OP_RIGHTS,       WIRE_OP_READ_RESULTS};
+                                                 WIRE_OP_RIGHTS,       WIRE_OP_READ_RESULTS,
+                                                 WIRE_OP_SUBSCRIBE,    WIRE_OP_ACKNOWLEDGE};
     for (uint16_t op = 1; op < 128; op++) {
         bool listed = false;
         for (size_t i = 0; i < sizeof checked_elsewhere / sizeof *checked_elsewhere; i++)

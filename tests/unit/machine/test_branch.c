@@ -259,6 +259,21 @@ static void everything_new_needs_the_level(void **state) {
     assert_int_equal(level_of((struct ask){WIRE_OP_UPLOAD, WIRE_UPLOAD_VALUE}), FEATURE_COMMITS);
 }
 
+static void a_kept_owner_needs_its_level_wherever_it_stands(void **state) {
+    uint8_t list[WIRE_VALUE_MAX];
+    uint32_t length = step_append(list, 0, (struct step){WIRE_ACTION_ADD, "n"});
+    length = step_append(list, length, (struct step){PUT, "a", .flags = WIRE_STEP_KEEP_OWNER});
+    struct ask asks[] = {{WIRE_OP_COMMIT},
+                         {WIRE_OP_COMMIT, WIRE_COMMIT_RESULTS},
+                         {WIRE_OP_COMMIT, WIRE_COMMIT_PLAIN, 2, .token = 1},
+                         {WIRE_OP_UPLOAD, WIRE_UPLOAD_STEPS, .token = 1, .amount = 1}};
+    for (size_t i = 0; i < sizeof asks / sizeof *asks; i++) {
+        asks[i].value = list;
+        asks[i].value_length = length;
+        assert_int_equal(level_of(asks[i]), FEATURE_KEEP_OWNER);
+    }
+}
+
 SUITE(machine_branch) {
     const struct CMUnitTest tests[] = {
         TEST(the_first_guard_that_fails_chooses_else),
@@ -272,6 +287,7 @@ SUITE(machine_branch) {
         TEST(results_without_room_refuse_the_commit),
         TEST(uploaded_steps_of_each_new_form_survive_a_restart),
         TEST(everything_new_needs_the_level),
+        TEST(a_kept_owner_needs_its_level_wherever_it_stands),
     };
     return cmocka_run_group_tests_name("machine_branch", tests, NULL, NULL);
 }

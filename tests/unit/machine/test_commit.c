@@ -63,6 +63,8 @@ static void each_byte_of_a_step_has_a_meaning(void **state) {
         {WIRE_ACTION_DELETE, "a", .form = 1},
         {WIRE_ACTION_DELETE, "a", .flags = WIRE_STEP_KEEP_VALUE},
         {PUT, "a", .flags = 32},
+        {PUT, "a", .flags = WIRE_STEP_KEEP_OWNER, .number = 1},
+        {WIRE_ACTION_DELETE, "a", .flags = WIRE_STEP_KEEP_OWNER},
         {PUT, "a", .relation = WIRE_NOT_EQUAL},
         {PUT, "a", .mode = WIRE_PUT_SEQUENTIAL},
         {WIRE_GUARD_EXCLUSIVE, "a"},

@@ -488,6 +488,89 @@ static void the_steps_of_a_long_commit_come_on_top_of_the_quotas(void **state) {
     assert_answer(client_do(lab, &bob, part), WIRE_FULL, WIRE_TABLE_QUOTA + WIRE_QUOTA_BYTES, 0);
 }
 
+// ---------------------------------------------------------------- keeping the owner
+
+#define AMEND       (WIRE_STEP_KEEP_OWNER | WIRE_STEP_KEEP_LEASE)
+#define DELAY(name) PUT, name, .flags = WIRE_STEP_KEEP_OWNER | WIRE_STEP_INTERNAL, .amount = 1000
+
+static void a_key_stays_with_its_owner_unless_it_grows(void **state) {
+    OK(put(lab, &bob, "b/x", ""));
+    OK(put(lab, &bob, "b/y", "")); // his quota is used up
+    OK(put(lab, &alice, "a/b", "four"));
+    (void)put_large(lab, &alice, "a/big", 6000);
+    OK(COMMIT(lab, &bob, {PUT, "a/b", "two", .flags = AMEND},
+              {PUT, "a/big", .flags = AMEND | WIRE_STEP_KEEP_VALUE}));
+    assert_used(&alice, 2, 6 + 6005);
+    assert_used(&bob, 2, 6);
+    assert_answer(COMMIT(lab, &bob, {PUT, "a/b", "four", .flags = AMEND}), WIRE_FULL,
+                  WIRE_TABLE_QUOTA + WIRE_QUOTA_KEYS, 0);
+    assert_answer(
+        COMMIT(lab, &bob, {PUT, "a/b", "two", .flags = AMEND}, {PUT, "a/b2", .flags = AMEND}),
+        WIRE_FULL, WIRE_TABLE_QUOTA + WIRE_QUOTA_KEYS, 1);
+    OK(del(lab, &bob, "b/y"));
+    struct wire_large longer = upload_value(lab, &alice, "a/b1", 2001);
+    (void)put_large(lab, &bob, "a/b1", 2000);
+    OK(COMMIT(lab, &alice, {PUT, "a/b1", .large = longer, .flags = AMEND}));
+    assert_used(&bob, 1, 3);
+}
+
+static void only_a_gateway_may_charge_another_identity_more(void **state) {
+    const struct step amends = {PUT, "a/b", .flags = AMEND};
+    const struct step prolongs = {PUT, "a/b", .flags = WIRE_STEP_KEEP_OWNER};
+    assert_false(needs_gateway(&alice, WIRE_OP_COMMIT, amends));
+    assert_true(needs_gateway(&alice, WIRE_OP_COMMIT, prolongs));
+    assert_true(needs_gateway(&alice, WIRE_OP_UPLOAD, prolongs));
+    assert_true(needs_gateway(&alice, WIRE_OP_COMMIT,
+                              (struct step){PUT, "a/b", .flags = AMEND, .amount = 1000}));
+    assert_false(needs_gateway(&admin, WIRE_OP_COMMIT, prolongs));
+}
+
+static void an_empty_key_with_a_ttl_goes_to_the_owner_of_the_key_before(void **state) {
+    OK(put(lab, &bob, "a/b1", ""));
+    OK(put(lab, &bob, "a/b2", ""));
+    OK(COMMIT(lab, &alice, {PUT, "a/b1", .flags = AMEND}, {DELAY("a/d1")}, {DELETE, "a/b2"},
+              {DELAY("a/d2")}));
+    assert_used(&bob, 3, 12);
+    assert_used(&alice, 0, 0);
+    const struct step others[] = {
+        {DELAY("a/e1"), .value = "v"},
+        {PUT, "a/e2", .flags = WIRE_STEP_KEEP_OWNER, .amount = 1000},
+        {PUT, "a/e3", .flags = WIRE_STEP_KEEP_OWNER | WIRE_STEP_INTERNAL}};
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+        OK(COMMIT(lab, &alice, {PUT, "a/b1", .flags = AMEND}, others[i]));
+    OK(COMMIT(lab, &alice, {WIRE_GUARD_VERSION, "a/b1", .number = 5}, {DELAY("a/e4")}));
+    OK(COMMIT(lab, &alice, {DELETE, "a/missing"}, {DELAY("a/e5")}));
+    assert_used(&alice, 5, 21);
+    assert_used(&bob, 3, 12);
+}
+
+static void such_keys_end_the_exchange_of_keys_above_a_quota(void **state) {
+    OK(put(lab, &bob, "a/b1", ""));
+    OK(put(lab, &bob, "a/b2", ""));
+    OK(COMMIT(lab, &alice, {PUT, "a/b1", .flags = AMEND}, {DELAY("a/d1")}));
+    assert_answer(COMMIT(lab, &bob, {DELETE, "a/b1"}, {PUT, "a/b3"}), WIRE_FULL,
+                  WIRE_TABLE_QUOTA + WIRE_QUOTA_KEYS, 1);
+    OK(put(lab, &bob, "a/b1", "x"));
+    OK(COMMIT(lab, &bob, {DELETE, "a/b1"}, {DELETE, "a/b2"}, {PUT, "a/b3"}));
+    lab_later(lab, 2000 * MS);
+    (void)expire_keys(lab);
+    OK(put(lab, &bob, "a/b4", ""));
+    bob = add_identity("bob", "\3\3a/b", 1, 0);
+    OK(COMMIT(lab, &bob, {DELETE, "a/b3"}, {PUT, "a/b5"}));
+}
+
+static void uploaded_steps_keep_the_owner_after_a_restart(void **state) {
+    uint8_t list[WIRE_VALUE_MAX];
+    uint32_t length = step_append(list, 0, (struct step){PUT, "a/b", .flags = AMEND});
+    OK(put(lab, &bob, "a/b", "x"));
+    OK(client_do(lab, &alice,
+                 (struct ask){WIRE_OP_UPLOAD, WIRE_UPLOAD_STEPS, .token = 1, .amount = 1,
+                              .value = list, .value_length = length}));
+    lab = lab_restarted(lab);
+    OK(client_do(lab, &alice, (struct ask){WIRE_OP_COMMIT, .token = 1}));
+    assert_used(&bob, 1, 3);
+}
+
 // ---------------------------------------------------------------- the records of leases
 
 #define RECORD       .name = "\0la/12345678", .name_length = 12, .flags = WIRE_STEP_INTERNAL
@@ -558,6 +641,11 @@ static void a_grantor_is_hidden_only_when_all_nodes_hide_it(void **state) {
 SUITE(machine_commit_access) {
     const struct CMUnitTest tests[] = {
         TEST(guards_need_read_and_actions_write),
+        TEST(a_key_stays_with_its_owner_unless_it_grows),
+        TEST(only_a_gateway_may_charge_another_identity_more),
+        TEST(an_empty_key_with_a_ttl_goes_to_the_owner_of_the_key_before),
+        TEST(such_keys_end_the_exchange_of_keys_above_a_quota),
+        TEST(uploaded_steps_keep_the_owner_after_a_restart),
         TEST(rules_must_cover_a_whole_range),
         TEST(a_shared_key_can_only_be_created_with_an_own_lease),
         TEST(only_its_identity_changes_a_shared_key),

@@ -204,9 +204,12 @@ static void every_flipped_byte_of_a_part_is_noticed(void **state) {
     write_keys(3);
     store_part(lab);
     for (uint32_t at = first; at < parts.stored; at++) {
-        parts.stream.bytes[at] ^= (uint8_t)(1u << at % 7);
+        uint8_t before = parts.stream.bytes[at], bit = (uint8_t)(1u << at % 7);
+        // With the masked level, it would be the same state as a backup has it.
+        if (before == FEATURE_LEVEL_NEWEST && (before ^ bit) == SNAPSHOT_MASK_LEVEL) bit <<= 1;
+        parts.stream.bytes[at] ^= bit;
         assert_false(lab_restore(other, &parts.stream, portions, 1));
-        parts.stream.bytes[at] ^= (uint8_t)(1u << at % 7);
+        parts.stream.bytes[at] = before;
     }
     assert_restores();
 }

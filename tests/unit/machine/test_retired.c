@@ -65,6 +65,63 @@ static void writes_get_their_room_and_the_first_to_end_gives_way(void **state) {
     assert_false(has_large(lab, "a", late));
 }
 
+#define PINNING(...) commit_in_mode(lab, &client, WIRE_COMMIT_PINNED, STEPS_OF(__VA_ARGS__))
+
+static void unpin(struct wire_large large) {
+    OK(client_do(lab, &client,
+                 (struct ask){WIRE_OP_UPLOAD, WIRE_UPLOAD_UNPIN, .token = large.upload}));
+}
+
+// Fills the table with values of 1 KiB, deletes them again, and returns their number.
+static uint32_t room_in_kib(void) {
+    static char value[WIRE_VALUE_MAX + 1];
+    char name[2] = "0";
+    uint32_t count = 0;
+    memset(value, 'x', WIRE_VALUE_MAX);
+    while (put(lab, &client, (name[0] = (char)('0' + count), name), value).status == WIRE_OK)
+        count++;
+    for (uint32_t i = 0; i < count; i++) OK(del(lab, &client, (name[0] = (char)('0' + i), name)));
+    return count;
+}
+
+static void a_pinned_value_stays_until_its_last_reader_has_finished(void **state) {
+    struct wire_large job = put_large(lab, &client, "~", 130000);
+    uint32_t room = room_in_kib();
+    OK(PINNING({WIRE_ACTION_GET, "~"}, {WIRE_ACTION_DELETE, "}"}));
+    OK(PINNING({WIRE_ACTION_GET, "~"}, {WIRE_ACTION_DELETE, "~"}));
+    for (uint32_t readers = 2; readers > 0; readers--) {
+        lab = lab_restarted(lab);
+        assert_in_range(room_in_kib(), room - 1, room);
+        assert_true(has_large(lab, "~", job));
+        unpin(job);
+    }
+    assert_true(has_large(lab, "~", job));
+    unpin(job); // one too many
+    assert_true(room_in_kib() > room + 10);
+    assert_false(has_large(lab, "~", job));
+}
+
+static void the_pin_of_a_dead_client_ends_after_a_minute(void **state) {
+    struct wire_large taken = put_large(lab, &client, "a", 2000);
+    (void)put_large(lab, &client, "b", 2000);
+    OK(PINNING({WIRE_ACTION_GET, "a"}, {WIRE_ACTION_GET, "b"}, {WIRE_ACTION_DELETE, "a"}));
+    pass(WIRE_UPLOAD_IDLE_MS - 1);
+    assert_true(has_large(lab, "a", taken));
+    pass(1);
+    assert_false(has_large(lab, "a", taken));
+    unpin(taken);
+    OK(del(lab, &client, "b"));
+    assert_int_equal(lab->machine->retired.count, 1);
+}
+
+// Otherwise an identity that may only read could fill the tables.
+static void a_branch_that_only_reads_pins_nothing(void **state) {
+    (void)put_large(lab, &client, "a", 2000);
+    OK(PINNING({WIRE_ACTION_GET, "a"}));
+    OK(del(lab, &client, "a"));
+    assert_int_equal(lab->machine->retired.count, 1);
+}
+
 static void a_commit_gets_all_the_room_that_it_needs(void **state) {
     static const char *const names[] = {"0", "1", "2", "3", "4", "5", "6", "7", "8", "9"};
     struct step steps[10];
@@ -125,6 +182,9 @@ SUITE(machine_retired) {
         TEST(only_a_value_that_a_key_had_is_retired),
         TEST(a_value_stays_for_a_minute_after_a_get),
         TEST(writes_get_their_room_and_the_first_to_end_gives_way),
+        TEST(a_pinned_value_stays_until_its_last_reader_has_finished),
+        TEST(the_pin_of_a_dead_client_ends_after_a_minute),
+        TEST(a_branch_that_only_reads_pins_nothing),
         TEST(a_commit_gets_all_the_room_that_it_needs),
         TEST(the_parts_of_small_values_get_their_records),
         TEST(they_do_not_count_for_full_disks),

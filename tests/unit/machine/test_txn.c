@@ -327,6 +327,22 @@ static void room_is_counted_on_the_way(void **state) {
     lab_close(s.lab);
 }
 
+static void a_value_that_cannot_be_returned_is_not_removed(void **state) {
+    struct scene s = open_scene();
+    static char value[WIRE_VALUE_MAX + 1];
+    lab_raise(s.lab, 0);
+    put(s.lab, &s.client, "a", memset(value, 'v', WIRE_VALUE_MAX));
+    for (uint32_t i = 0; i < 2; i++) {
+        struct txn txn = {0};
+        then(&txn, WIRE_OP_GET, "a", "");
+        then(&txn, i == 0 ? WIRE_OP_DELETE : WIRE_OP_PUT, "a", "");
+        struct machine_reply reply = run_txn(&s, &txn);
+        assert_true(reply.status == WIRE_TOO_LARGE && reply.blocking == 1);
+        assert_value(s.lab, "a", value);
+    }
+    lab_close(s.lab);
+}
+
 static void a_value_that_does_not_fit_the_answer(void **state) {
     struct scene s = open_scene();
     static char value[601];
@@ -562,6 +578,7 @@ SUITE(machine_txn) {
         cmocka_unit_test(bounds_of_parts),
         cmocka_unit_test(names_change_once_in_a_branch),
         cmocka_unit_test(lengths_agree),
+        cmocka_unit_test(a_value_that_cannot_be_returned_is_not_removed),
     };
     return cmocka_run_group_tests_name("machine_txn", tests, NULL, NULL);
 }

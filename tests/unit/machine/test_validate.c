@@ -58,6 +58,8 @@ static const struct ask good[] = {
     {.op = WIRE_OP_SETTINGS, .sequence = 12},
     {.op = WIRE_OP_REPORT, .sequence = 12},
     {.op = WIRE_OP_WAITS, .sequence = 12},
+    {.op = WIRE_OP_SUBSCRIBE, .sequence = 12, .amount = 20},
+    {.op = WIRE_OP_ACKNOWLEDGE, .sequence = 12, .value = "four", .value_length = 4},
     {.op = WIRE_OP_CARD, .sequence = 12, .amount = 20},
     {.op = WIRE_OP_PLACES, .sequence = 12, .name = "name"},
     {.op = WIRE_OP_LEASE_NOTE, .sequence = 12, .lease = 9},
@@ -135,6 +137,8 @@ static uint32_t may_use(uint16_t op) {
     case WIRE_OP_READ_PART:
     case WIRE_OP_READ_RESULTS:
         return COUNT;
+    case WIRE_OP_TICK:
+        return COUNT | VALUE | TOKEN | AMOUNT;
     default:
         return 0;
     }

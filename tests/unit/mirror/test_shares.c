@@ -287,8 +287,10 @@ static void the_events_of_each_line_stay_until_they_are_delivered(void **state) 
     change(mirror, 2, "a", "v");
     change(mirror, 3, "a", "v");
     change(mirror, 4, "b", "v");
-    while (mirror_work(mirror))
+    uint32_t slices = 0;
+    for (; mirror_work(mirror); slices++)
         assert_true(watcher_has_all(&watchers[CROWD - 1]) || mirror_state(mirror)->floor <= 2);
+    assert_true(slices > 0);
     for (size_t i = 0; i < 2 * CROWD; i++) watcher_remove(mirror, &watchers[i]);
     mirror_free(mirror);
 }

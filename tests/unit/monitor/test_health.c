@@ -92,6 +92,12 @@ static void a_node_can_be_down_in_one_group(void **state) {
     expect_findings("problem down 3;", true);
 }
 
+static void a_lossy_link_is_a_warning_about_the_follower(void **state) {
+    member(3)->report.lossy = 1u << 1; // only the leader measures
+    member(1)->report.lossy = 1u << 2;
+    expect_findings("warning link_lossy 3;", true);
+}
+
 static void only_its_own_lag_makes_a_node_unready(void **state) {
     member(2)->report.status.applied = 90;
     member(3)->report.status.applied = 89;
@@ -391,6 +397,7 @@ SUITE(monitor_health) {
         cmocka_unit_test_setup(the_leader_decides_who_is_down, set_up),
         cmocka_unit_test_setup(a_node_can_be_down_in_one_group, set_up),
         cmocka_unit_test_setup(only_its_own_lag_makes_a_node_unready, set_up),
+        cmocka_unit_test_setup(a_lossy_link_is_a_warning_about_the_follower, set_up),
         cmocka_unit_test_setup(a_cause_hides_its_effects, set_up),
         cmocka_unit_test_setup(contradictions_stop_all_nodes, set_up),
         cmocka_unit_test_setup(tables_warn_before_they_refuse, set_up),

@@ -364,13 +364,18 @@ const struct node *loopback_node(const struct loopback *l, uint32_t i) {
 
 uint64_t loopback_counter(const struct loopback *l, const char *name) {
     uint64_t sum = 0;
+    uint32_t found = 0;
     for (uint32_t i = 0; i < LOOPBACK_NODES; i++) {
         const struct counters *counters = node_counters(l->nodes[i]);
         for (uint32_t k = 0; k < counters_total(counters); k++) {
             struct wire_counter counter;
-            if (counters_read(counters, k, &counter, 1) == 1 && strcmp(counter.name, name) == 0)
-                sum += counter.value;
+            if (counters_read(counters, k, &counter, 1) != 1 || strcmp(counter.name, name) != 0)
+                continue;
+            sum += counter.value;
+            found++;
         }
     }
-    return sum;
+    if (found == LOOPBACK_NODES) return sum;
+    (void)fprintf(stderr, "not every node has a counter %s\n", name);
+    abort();
 }

@@ -11,7 +11,8 @@ test('stage_threads', executable('test_threads', 'test_threads.c', 'loopback.c',
 
 names = ['transfer', 'stage_wal', 'stage_port', 'node_open', 'one_node', 'one_log', 'one_snapshot', 'one_watch',
   'one_trace', 'one_roll', 'one_repair', 'watch_past', 'watch_table', 'salvage', 'node_readmission',
-  'node_space', 'one_feed', 'feed_table', 'one_hold', 'one_commit', 'one_notice', 'one_pack', 'node_later_backup', 'one_round']
+  'node_space', 'one_feed', 'feed_table', 'one_hold', 'one_commit', 'one_notice', 'one_pack', 'node_later_backup', 'one_round',
+  'write_budget']
 sources = ['one_node.c']
 foreach name : names
   sources += 'test_' + name + '.c'
@@ -19,7 +20,8 @@ endforeach
 program = executable('unit_node', sources,
   dependencies: [suite_dep, fakes_dep, node_dep, salvage_dep])
 foreach name : names
-  test(name, program, args: name, suite: 'unit', timeout: 120, priority: name == 'transfer' ? 15 : 0)
+  test(name, program, args: name, suite: ['unit', name == 'transfer' ? 'ci' : []], timeout: 120,
+    priority: name == 'transfer' ? 15 : 0)
 endforeach
 test('node_pages', executable('test_node_pages', 'test_node_pages.c',
     link_args: ['-Wl,--wrap=sysconf', '-Wl,--wrap=madvise'], dependencies: [node_dep, cmocka]), suite: 'unit')

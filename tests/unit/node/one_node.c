@@ -34,6 +34,7 @@ static struct {
     uint64_t held_up_ns;
     uint32_t nodes;
     uint32_t log_entries;
+    uint64_t scrub_ns;
     uint32_t voters; // nodes that vote. Together with this node, they are a majority
     bool hold, may_fail;
     bool silent, keep_hellos;
@@ -198,6 +199,8 @@ static bool try_boot(char error[256]) {
                                    .segment_count = 3,
                                    .snapshot_percent = 40,
                                    .keep_percent = 5,
+                                   .scrub_ns = f.scrub_ns,
+                                   .scrub_step_ns = f.scrub_ns,
                                    .seed = 1,
                                    .ticks = ticks,
                                    .clock = look_again,
@@ -264,6 +267,11 @@ const char *one_restart_refused(void) {
 
 void one_restart(void) {
     one_restart_after(NULL);
+}
+
+void one_restart_with_scrub(void) {
+    f.scrub_ns = ONE_MS / 10;
+    one_restart();
 }
 
 void one_restart_after(void (*meanwhile)(struct disk *disk)) {

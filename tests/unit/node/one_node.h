@@ -22,7 +22,8 @@
 void one_open(uint32_t nodes);
 void one_open_long(uint32_t nodes, uint32_t log_entries); // instead of 256
 void one_close(void);
-void one_restart(void); // after a power failure
+void one_restart_with_scrub(void); // the scrub then runs all the time
+void one_restart(void);            // after a power failure
 void one_restart_after(void (*meanwhile)(struct disk *disk));
 const char *one_restart_refused(void); // returns why. Then the node starts with an empty disk
 void one_replace_disk(void);           // with an empty one, while the node is down

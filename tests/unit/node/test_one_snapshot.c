@@ -318,6 +318,44 @@ static void entries_beside_an_installed_snapshot_are_applied(void **state) {
     assert_int_equal(one_counter("node.applied"), 40);
 }
 
+static void run_without_log_writes(uint32_t rounds) {
+    for (; rounds > 0; rounds--) {
+        one_run(1);
+        for (uint32_t i = disk_memory_pending(one_disk()); i-- > 0;)
+            if (disk_memory_pending_file(one_disk(), i) != 0) disk_memory_land(one_disk(), i);
+    }
+}
+
+// The same, but the scrub finds the installed snapshot damaged while the state is still behind it.
+// The log on disk has restarted after that snapshot, so it would not continue one of this state.
+static void a_damaged_snapshot_is_not_replaced_by_an_older_one(void **state) {
+    one_restart_with_scrub();
+    make_snapshot(40);
+    for (uint64_t index = 1; index <= 30; index++) append_entry(index);
+    one_append(2, 1, 30, 1, 30, NULL);
+    one_run(20);
+    one_hold_disk(true);
+    send_until(40, stream_bytes);
+    for (uint64_t index = 31; index <= 41; index++) append_entry(index);
+    one_run(4);
+    for (uint32_t i = 0; one_counter("node.snapshots_received") == 0; i++) {
+        assert_true(i < 100);
+        disk_memory_land_all(one_disk());
+        one_run(1);
+    }
+    disk_memory_file(one_disk(), DISK_FILE_GROWING, 0)[STORE_BLOCK] ^= 1;
+    run_without_log_writes(100);
+    assert_true(one_counter("node.scrub_damage") > 0);
+    assert_int_equal(machine_applied(node_machine(one_node())), 30);
+    assert_int_equal(one_counter("node.snapshots"), 0);
+    one_hold_disk(false);
+    one_run(100);
+    one_restart();
+    assert_false(node_recovered(one_node())->damaged);
+    assert_int_equal(node_recovered(one_node())->snapshot_index, 40);
+    assert_int_equal(raft_last(raft()), 41);
+}
+
 // ---------------------------------------------------------------- a snapshot sent
 
 // Opens sessions until the node has taken another snapshot. The voting nodes acknowledge
@@ -551,6 +589,7 @@ SUITE(one_snapshot) {
         THREE(a_receiver_that_lost_its_beginning_says_so),
         THREE(an_overtaken_snapshot_voids_nothing),
         THREE(entries_beside_an_installed_snapshot_are_applied),
+        THREE(a_damaged_snapshot_is_not_replaced_by_an_older_one),
         THREE(failed_snapshots_cost_nothing),
         THREE(half_a_snapshot_holds_up_none),
         THREE(a_rotten_snapshot_is_replaced),

@@ -414,33 +414,59 @@ static bool is_called_too_old(uint32_t level) {
     return strstr(error, "too old") != NULL;
 }
 
-static uint64_t rebuilt_number(struct salvage_state *loaded, uint64_t fresh) {
-    salvage_rebuild(loaded, BIRTH, &(struct salvage_plan){.fresh = fresh}, SALVAGE_SKIP);
-    uint64_t number = machine_number(loaded->machine);
-    salvage_unload(loaded);
-    return number;
+#define RELEASE_S 1797000000ull // December 2026, before release 0.7.0
+#define DAY_S     86400ull
+
+static uint64_t clock_at(uint64_t date_s) {
+    return number_clock(date_s * SECOND_NS);
 }
 
-static void a_state_without_numbers_begins_with_the_time(void **state) {
-    const uint64_t fresh = 1ull << 50;
-    struct machine_limits limits = one_limits();
-    struct salvage_state loaded;
-    char error[SALVAGE_ERROR] = "";
-    struct disk *disk = make_disk(0);
-    assert_int_equal(salvage_load(&loaded, disk, error), SALVAGE_DONE);
-    assert_true(rebuilt_number(&loaded, fresh) == SALVAGE_SKIP); // it has sessions
-    assert_int_equal(salvage_load(&loaded, disk, error), SALVAGE_DONE);
-    struct store_request request = {.type = STORE_APPEND, .data = loaded.buffer};
-    struct raft_entry noop = {
-        .term = 3, .data = &limits, .length = sizeof limits, .type = RAFT_ENTRY_NOOP};
-    store_batch_reset(&request);
-    assert_true(store_batch_add(&request, 2, &noop)); // it replaces all sessions
-    request.append.last_index = 2;
-    finish(loaded.store, disk, &request);
-    salvage_unload(&loaded);
-    assert_int_equal(salvage_load(&loaded, disk, error), SALVAGE_DONE);
-    assert_true(rebuilt_number(&loaded, fresh) == fresh + SALVAGE_SKIP);
-    disk_memory_destroy(disk);
+static uint64_t first_number(uint64_t number, uint64_t written_s, uint64_t now_s, uint64_t above) {
+    struct salvage_plan plan = {.above = above};
+    salvage_set_dates(&plan, (int64_t)written_s, now_s * SECOND_NS);
+    return salvage_first_number(&plan, number);
+}
+
+static void the_clock_of_numbers_never_falls(void **state) {
+    const uint64_t bends[] = {1, NUMBER_EPOCH_S, RELEASE_S, NUMBER_CLOCK_END_S - 1};
+    for (const uint64_t *s = bends; s < bends + 4; s++)
+        for (uint64_t ns = (*s - 1) * SECOND_NS; ns < (*s + 1) * SECOND_NS; ns += MS_NS)
+            assert_true(number_clock(ns) < number_clock(ns + MS_NS));
+    assert_true(number_clock(UINT64_MAX) == NUMBER_CLOCK_MAX);
+    assert_true(first_number(NUMBER_CLOCK_MAX, RELEASE_S, 1ull << 33, NUMBER_CLOCK_MAX) <
+                WIRE_FIRST_NUMBER_MAX);
+}
+
+// It began at its date << 20, ran at the clock's rate, and was restored 40 times.
+static void the_clock_is_above_the_clusters_of_older_releases(void **state) {
+    const uint64_t born = (RELEASE_S << 20) + 40 * (2ull << 40), ran_s = 1000 * DAY_S;
+    assert_true(clock_at(RELEASE_S + ran_s) > born + ran_s * NUMBERS_PER_SECOND);
+}
+
+static void a_later_restore_of_older_data_begins_higher(void **state) {
+    const uint64_t born = clock_at(RELEASE_S), now_s = RELEASE_S + 9 * DAY_S;
+    uint64_t recovered = first_number(born + 7 * DAY_S * 4000000, now_s - DAY_S, now_s, 0);
+    assert_true(recovered == clock_at(now_s) + SALVAGE_SKIP);
+    uint64_t again = first_number(recovered + 1000, now_s + 600, now_s + 700, 0);
+    assert_true(again > recovered + 1000);
+    assert_true(first_number(born, RELEASE_S, now_s + 701, 0) >= again + NUMBERS_PER_SECOND);
+    assert_true(first_number(2, RELEASE_S, now_s, 0) == recovered); // from before the birth
+}
+
+static void data_that_is_ahead_of_the_clock_keeps_its_lead(void **state) {
+    const uint64_t ahead = clock_at(RELEASE_S + DAY_S);
+    assert_true(first_number(ahead, RELEASE_S, RELEASE_S, 0) == ahead + SALVAGE_SKIP);
+    assert_true(first_number(ahead, RELEASE_S, RELEASE_S + 61, 0) ==
+                clock_at(RELEASE_S + DAY_S + 60) + SALVAGE_SKIP);
+    assert_true(first_number(5, RELEASE_S, RELEASE_S, ahead) == ahead + NUMBER_ABOVE_MARGIN);
+}
+
+static void a_wrong_date_neither_lowers_nor_doubles_the_numbers(void **state) {
+    const uint64_t now = clock_at(RELEASE_S), number = now - 1000;
+    assert_true(first_number(number, RELEASE_S, 5, 0) == now + SALVAGE_SKIP);
+    assert_true(first_number(number, 5, RELEASE_S, 0) == now + SALVAGE_SKIP);
+    assert_true(first_number(number, UINT64_MAX, RELEASE_S, 0) == now + SALVAGE_SKIP);
+    assert_true(first_number(number, 5, 5, 0) == number + SALVAGE_SKIP);
 }
 
 static void a_later_level_is_told_from_damage(void **state) {
@@ -455,7 +481,11 @@ SUITE(salvage) {
         cmocka_unit_test_setup_teardown(an_interrupted_byzantine_recovery_is_finished,
                                         use_byzantine_mode, use_raft),
         cmocka_unit_test(a_later_level_is_told_from_damage),
-        cmocka_unit_test(a_state_without_numbers_begins_with_the_time),
+        cmocka_unit_test(the_clock_of_numbers_never_falls),
+        cmocka_unit_test(the_clock_is_above_the_clusters_of_older_releases),
+        cmocka_unit_test(a_later_restore_of_older_data_begins_higher),
+        cmocka_unit_test(data_that_is_ahead_of_the_clock_keeps_its_lead),
+        cmocka_unit_test(a_wrong_date_neither_lowers_nor_doubles_the_numbers),
         cmocka_unit_test(what_is_lost_is_told),
         cmocka_unit_test(a_replaced_log_does_not_count),
         cmocka_unit_test(no_snapshot_of_the_old_cluster_is_left),

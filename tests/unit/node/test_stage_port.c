@@ -11,6 +11,7 @@
 
 #include "address.h"
 #include "edge/edge.h"
+#include "edge/gate.h"
 #include "rings/rings.h"
 #include "suite.h"
 
@@ -23,6 +24,7 @@ static struct {
     struct port port;
     struct packet in; // the port delivers it once
     bool waits;
+    bool renews;       // a client's second request is a renewal
     struct packet out; // the last packet that was sent
     struct packet busy;
     uint32_t sent;
@@ -85,9 +87,9 @@ static void arrive(uint16_t source, uint32_t group) {
         request->op = WIRE_OP_LEASE_GRANT;
         request->session = 5;
         request->sequence = 10 + i;
-        if (source == 0 || i == 0) continue;
+        if (i == 0 || (source == 0 && !f.renews)) continue;
         request->op = WIRE_OP_LEASE_KEEPALIVE;
-        request->head.flags = WIRE_OWNER_FIRST;
+        request->head.flags = source != 0 ? WIRE_OWNER_FIRST : 0;
     }
     if (source != 0) {
         ((struct wire_frame *)f.in.data)->flags = WIRE_FRAME_RELAY;
@@ -166,6 +168,35 @@ static void relayed_requests_are_shed_like_those_of_clients(void **state) {
     assert_int_equal(f.stage.counters[STAGE_PORT_COUNT_RX_SHED_CLIENT], 3);
 }
 
+static void an_open_cluster_spares_renewals_too(void **state) {
+    leave_packets(STAGE_RX_RESERVE);
+    f.renews = true;
+    arrive(0, f.stage.group);
+    assert_int_equal(f.stage.counters[STAGE_PORT_COUNT_RX_SHED_CLIENT], 1);
+    assert_int_equal(rte_ring_count(f.stage.to_consensus), 1);
+}
+
+// How many such requests pass at one moment.
+static uint32_t passing(struct account *account, struct wire_request request) {
+    static struct gate gate;
+    uint32_t count = 0;
+    while (count < 100000 && gate_allows_request(&gate, account, SECOND_NS, &request, false))
+        count++;
+    return count;
+}
+
+static void nothing_takes_the_place_of_a_renewal_or_its_session(void **state) {
+    struct account account = {.per_second = 10};
+    const struct wire_request optional = {.op = WIRE_OP_SESSION_OPEN,
+                                          .sequence = WIRE_SESSION_OPTIONAL};
+    assert_in_range(passing(&account, (struct wire_request){.op = WIRE_OP_PUT}), 1, 2);
+    assert_int_equal(passing(&account, optional), 0);
+    assert_in_range(passing(&account, (struct wire_request){.op = WIRE_OP_RELEASE}), 1000, 1001);
+    assert_in_range(passing(&account, (struct wire_request){.op = WIRE_OP_SESSION_OPEN}), 10, 11);
+    assert_in_range(passing(&account, (struct wire_request){.op = WIRE_OP_LEASE_KEEPALIVE}), 1000,
+                    1001);
+}
+
 // The gate proves only the sender of each half.
 static void halves_cannot_name_another_sender(void **state) {
     static struct stage_narrow narrow;
@@ -206,6 +237,8 @@ SUITE(stage_port) {
         cmocka_unit_test_setup_teardown(nodes_are_not_answered, begin, end),
         cmocka_unit_test_setup_teardown(relayed_requests_are_shed_like_those_of_clients, begin,
                                         end),
+        cmocka_unit_test_setup_teardown(an_open_cluster_spares_renewals_too, begin, end),
+        cmocka_unit_test(nothing_takes_the_place_of_a_renewal_or_its_session),
         cmocka_unit_test_setup_teardown(halves_cannot_name_another_sender, begin, end),
         cmocka_unit_test_setup_teardown(only_a_valid_frame_protects_its_address, begin, end),
     };

@@ -147,7 +147,7 @@ static void test_full_log_is_freed_by_a_snapshot(void **state) {
 // Otherwise, it would never take the snapshot that frees it.
 static void test_a_full_log_is_told_at_the_start(void **state) {
     (void)state;
-    (void)fill();
+    f.last = fill(); // the append that waits is lost in the crash
     assert_true(atomic_load(&f.wal.used_percent) > 50);
     struct stage_wal again = {.from_consensus = f.wal.from_consensus,
                               .to_consensus = f.wal.to_consensus};
@@ -305,6 +305,43 @@ static void test_the_end_is_marked_under_load(void **state) {
     assert_int_equal(marks, 2 + 3); // seconds, and files that were begun
 }
 
+static void test_the_budget_pays_for_every_write(void **state) {
+    (void)state;
+    uint64_t before = store_landed(f.wal.store);
+    append(0, 1);
+    f.hard.hard_state = (struct raft_hard_state){.term = 1, .sequence = 1};
+    push(&f.hard);
+    snapshot(0, 0, 1, false);
+    snapshot(1, STORE_SNAPSHOT_BYTES, 1, true);
+    run(20, true);
+    f.now_ns += 10000000;
+    run(3, true);
+    assert_int_equal(f.back_count, 4);
+    assert_true(f.wal.marked_ns != 0);
+    assert_int_equal(f.wal.budget.writes, store_landed(f.wal.store) - before);
+}
+
+static void test_marks_and_snapshots_wait_for_the_budget(void **state) {
+    (void)state;
+    append(0, 1); // the first batch of a file is marked at once
+    run(6, true);
+    f.wal.budget = write_budget_of(50, 1, 1);
+    append(0, 1);
+    run(3, true);
+    assert_in_range(stage_wal_wake_ns(&f.wal) - f.now_ns, 19000000, 20000000); // and not 5 ms
+    snapshot(0, 0, 1, false);
+    snapshot(1, STORE_SNAPSHOT_BYTES, 1, false);
+    run(20, true);
+    assert_true(came_back(&f.snapshot[0]) && !came_back(&f.snapshot[1]));
+    f.hard.hard_state = (struct raft_hard_state){.term = 1, .sequence = 1};
+    push(&f.hard);
+    run(6, true);
+    assert_true(came_back(&f.hard));
+    f.now_ns = stage_wal_wake_ns(&f.wal);
+    run(3, true);
+    assert_true(came_back(&f.snapshot[1]));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 SUITE(stage_wal) {
@@ -318,6 +355,8 @@ SUITE(stage_wal) {
         TEST(test_appends_come_back_in_order),
         TEST(test_the_end_is_marked_when_it_is_quiet),
         TEST(test_the_end_is_marked_under_load),
+        TEST(test_the_budget_pays_for_every_write),
+        TEST(test_marks_and_snapshots_wait_for_the_budget),
     };
     return cmocka_run_group_tests_name("stage_wal", tests, NULL, NULL);
 }

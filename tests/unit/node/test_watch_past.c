@@ -46,7 +46,7 @@ static void no_moment_is_told_too_late(void **state) {
         now_ns += i % 1000 == 0 ? 200 * MS : (random >> 33) % MS; // busy, with pauses
         changes[i].time_ns = now_ns;
         changes[i].index = index += 1 + (random >> 60);
-        watch_past_note(&past, now_ns, 0, index, 0);
+        watch_past_note(&past, now_ns, 0, index);
         if (i % 500 != 499) continue;
         for (uint64_t ago_ns = 1000; ago_ns < 30 * SECOND; ago_ns = ago_ns * 3 / 2) {
             uint64_t told = answer(now_ns + 10, ago_ns);
@@ -59,7 +59,7 @@ static void no_moment_is_told_too_late(void **state) {
 
 static void the_last_change_is_exact_however_long_ago(void **state) {
     past = (struct watch_past){0};
-    for (uint64_t i = 1; i <= 1000; i++) watch_past_note(&past, SECOND + i * 1000, 0, i, 0);
+    for (uint64_t i = 1; i <= 1000; i++) watch_past_note(&past, SECOND + i * 1000, 0, i);
     uint64_t last_ns = SECOND + 1000 * 1000;
     for (uint64_t later_ns = 1; later_ns < 3600 * SECOND; later_ns *= 2) {
         assert_int_equal(answer(last_ns + later_ns, later_ns), 1000);
@@ -67,16 +67,11 @@ static void the_last_change_is_exact_however_long_ago(void **state) {
     }
 }
 
-// Entries that are applied again after a restart are not new, and neither is a jump of the first
-// number.
-static void what_was_logged_at_the_start_is_older_than_all(void **state) {
+static void a_jump_of_the_first_number_begins_anew(void **state) {
     past = (struct watch_past){0};
-    watch_past_note(&past, SECOND, 0, 0, 100);
-    for (uint64_t i = 1; i <= 101; i++) watch_past_note(&past, SECOND + i * MS, 0, i, 100);
-    assert_int_equal(answer(2 * SECOND, 5 * SECOND), 100);
-    assert_int_equal(answer(2 * SECOND, SECOND - 50 * MS), 100);
-    assert_int_equal(answer(2 * SECOND, SECOND - 101 * MS), 101);
-    watch_past_note(&past, 2 * SECOND, 5000, 5102, 0);
+    for (uint64_t i = 1; i <= 101; i++) watch_past_note(&past, SECOND + i * MS, 0, i);
+    assert_int_equal(answer(2 * SECOND, SECOND - 50 * MS), 50);
+    watch_past_note(&past, 2 * SECOND, 5000, 5102);
     assert_int_equal(answer(2 * SECOND, SECOND), 5102);
 }
 
@@ -84,7 +79,7 @@ SUITE(watch_past) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_moment_is_told_too_late),
         cmocka_unit_test(the_last_change_is_exact_however_long_ago),
-        cmocka_unit_test(what_was_logged_at_the_start_is_older_than_all),
+        cmocka_unit_test(a_jump_of_the_first_number_begins_anew),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -99,7 +99,7 @@ int main(void) {
     if (unshare(CLONE_NEWNET | CLONE_NEWNS) != 0 ||
         mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||
         mount("sysfs", "/sys", "sysfs", 0, NULL) != 0) {
-        print_message("skipped: namespaces need root\n");
+        print_message("SKIPPED: namespaces need root\n");
         return SKIPPED;
     }
     if (!ring_devices_open(1, 32, false)) return 1;

@@ -188,6 +188,9 @@ static void disks_are_told_from_starved_stages(void **state) {
     disk->in_memory = 0;
     disk->skips_syncs = 1;
     finds(GRADE_IMPROVABLE, "disk.unsynced", 2, "much slower than these figures");
+    disk->skips_syncs = 0;
+    hosts[1].write_budget = 875;
+    finds(GRADE_NOTE, "disk.limited", 2, "set [wal] write_budget = 875,");
 }
 
 static void the_log_must_fit_on_the_disk(void **state) {
@@ -221,9 +224,13 @@ static void pauses_name_what_took_the_cpu(void **state) {
 static void no_write_is_below_its_floor(void **state) {
     hosts[0].is.disk.plain = flat(100, MS_NS);
     finds_nothing();
-    for (uint32_t i = 0; i < report.figure_count; i++)
-        if (report.figures[i].kind == FIGURE_WRITE)
-            assert_int_equal(report.figures[i].floor_ns, 20 * US_NS);
+    uint32_t writes = 0;
+    for (uint32_t i = 0; i < report.figure_count; i++) {
+        if (report.figures[i].kind != FIGURE_WRITE) continue;
+        assert_int_equal(report.figures[i].floor_ns, 20 * US_NS);
+        writes++;
+    }
+    assert_true(writes > 0);
 }
 
 static void advice_is_printed_once(void **state) {

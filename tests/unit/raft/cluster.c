@@ -27,7 +27,7 @@ void cluster_close(struct cluster *c) {
 void cluster_boot(struct cluster *c, uint16_t id) {
     struct member *n = &c->nodes[id];
     struct raft_options options = options_of(id, (uint16_t)c->size);
-    options.log_entries = 1024;
+    options.log_entries = n->log_entries != 0 ? n->log_entries : 1024;
     options.log_bytes = 65536;
     options.recovering = n->recovering;
     options.floor_term = n->floor_term;
@@ -129,16 +129,23 @@ static void apply(struct cluster *c, struct member *n) {
     }
 }
 
-static void disk_begin(struct member *n) {
+static uint64_t write_ends_ns(const struct cluster *c, const struct member *n, uint32_t ms) {
+    uint64_t scrambled = (c->now_ns / MS + (uint64_t)(n - c->nodes) * 7919) * 2654435761u >> 8;
+    return c->now_ns + (ms + scrambled % (ms / 4 + 1)) * MS;
+}
+
+static void disk_begin(const struct cluster *c, struct member *n) {
     struct raft_hard_state vote = raft_hard_state(n->raft);
     if (!n->voting && vote.sequence > n->vote.sequence) {
         n->voting = true;
         n->vote = vote;
+        n->voted_ns = write_ends_ns(c, n, n->write_ms);
     }
     uint64_t first, epoch;
     uint64_t count = raft_unpersisted(n->raft, &first, &epoch);
     if (n->writing || count == 0) return;
     n->writing = true;
+    n->written_ns = write_ends_ns(c, n, n->write_ms + n->log_write_ms);
     n->write_first = first;
     uint64_t last = first + count - 1;
     n->write = (struct ticket){last, raft_term_at(n->raft, last), epoch};
@@ -146,17 +153,17 @@ static void disk_begin(struct member *n) {
     raft_persist_begun(n->raft, last);
 }
 
-static uint32_t disk_end(struct member *n, struct raft_event *events) {
+static uint32_t disk_end(const struct cluster *c, struct member *n, struct raft_event *events) {
     uint32_t count = 0;
     if (n->disk_stalled) return 0;
-    if (n->voting) {
+    if (n->voting && c->now_ns >= n->voted_ns) {
         n->voting = false;
         n->disk_term = n->vote.term;
         n->disk_vote = n->vote.vote;
         events[count++] = (struct raft_event){.type = RAFT_EVENT_HARD_STATE_DURABLE,
                                               .hard_state.sequence = n->vote.sequence};
     }
-    if (n->writing) {
+    if (n->writing && c->now_ns >= n->written_ns) {
         n->writing = false;
         for (uint64_t i = n->write_first; i <= n->write.index; i++) n->disk[i] = n->written[i];
         n->disk_last = n->write.index;
@@ -171,7 +178,7 @@ static void run_member(struct cluster *c, uint16_t id) {
     static struct raft_event events[RAFT_EVENTS_MAX];
     static uint64_t bodies[RAFT_EVENTS_MAX];
     struct member *n = &c->nodes[id];
-    uint32_t count = disk_end(n, events);
+    uint32_t count = disk_end(c, n, events);
     for (uint32_t i = 0; i < n->inbox_count[c->turn] && count < 200; i++)
         events[count++] = (struct raft_event){.type = RAFT_EVENT_MESSAGE,
                                               .message = n->inbox[c->turn][i].message};
@@ -194,7 +201,7 @@ static void run_member(struct cluster *c, uint16_t id) {
     }
     for (uint32_t i = 0; i < effects.message_count; i++) post(c, id, &effects.messages[i]);
     apply(c, n);
-    disk_begin(n);
+    disk_begin(c, n);
 }
 
 void cluster_run(struct cluster *c, uint32_t ms) {

@@ -110,6 +110,9 @@ struct member {
     struct raft *raft;
     bool up;
     bool disk_stalled;                // nothing begun completes
+    uint32_t write_ms;                // of each write, and up to a quarter more. 0: one round
+    uint32_t log_write_ms;            // the same, in addition, for writes of the log
+    uint32_t log_entries;             // at the first boot. 0: 1024
     bool recovering;                  // at the next boot, with an empty log
     uint64_t floor_term, floor_index; // at the next boot
     int64_t clock_offset_ns;
@@ -119,6 +122,7 @@ struct member {
     uint64_t disk_last;
     uint64_t snapshot_index;
     bool writing, voting;
+    uint64_t written_ns, voted_ns; // when these writes end
     struct ticket write;
     uint64_t write_first;
     struct record written[CLUSTER_LOG_MAX];

@@ -1,6 +1,6 @@
 # Written from the contract in raft.h: they drive one core, or a few with links that can be cut.
 names = ['restore', 'election', 'partition', 'append', 'flow', 'read', 'snapshot', 'broken_peer', 'transfer',
-  'lease', 'backlog', 'recovery', 'notice', 'members', 'suspicion', 'defer']
+  'lease', 'backlog', 'recovery', 'notice', 'members', 'suspicion', 'defer', 'stall', 'loss']
 sources = ['solo.c', 'cluster.c']
 foreach name : names
   sources += 'test_raft_' + name + '.c'

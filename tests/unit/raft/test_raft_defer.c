@@ -174,9 +174,34 @@ static void test_commands_that_overlap_end_it(void **state) {
     assert_int_equal(solo_last_sent(&s, WIRE_APPEND, 3)->flags, 0);
 }
 
-static void test_a_read_ends_it(void **state) {
-    solo_read(&s, 1);
+static void ask_for_reads(uint32_t count) {
+    solo_forget(&s);
+    solo_read(&s, count);
     solo_step(&s);
+}
+
+static void test_a_lone_read_asks_only_the_needed(void **state) {
+    ask_for_reads(1);
+    assert_true(has_all(2) && sent_to(3) == 0);
+    ack_what_was_sent();
+    assert_int_equal(s.reads_released, 1);
+    pass_ns(RAFT_NOTICE_DELAY_NS); // the read has told only node 2 of the commit
+    assert_true(has_all(3) && solo_sent(&s, WIRE_APPEND, 2) == 1);
+}
+
+static void test_a_late_confirmation_ends_it(void **state) {
+    ask_for_reads(1);
+    assert_int_equal(raft_wake_ns(s.raft), s.now_ns + LATE_NS);
+    pass_ns(LATE_NS);
+    ack(3, sent_to(3));
+    assert_int_equal(s.reads_released, 1);
+    ask_for_reads(1);
+    assert_true(has_all(3));
+}
+
+static void test_reads_that_overlap_end_it(void **state) {
+    ask_for_reads(1);
+    ask_for_reads(1);
     assert_true(has_all(3));
     assert_int_equal(solo_last_sent(&s, WIRE_APPEND, 3)->flags, 0);
 }
@@ -253,7 +278,9 @@ SUITE(raft_defer) {
         HOLDING(test_a_late_ack_ends_it),
         HOLDING(test_a_distant_follower_defers_nobody),
         HOLDING(test_commands_that_overlap_end_it),
-        HOLDING(test_a_read_ends_it),
+        HOLDING(test_a_lone_read_asks_only_the_needed),
+        HOLDING(test_a_late_confirmation_ends_it),
+        HOLDING(test_reads_that_overlap_end_it),
         HOLDING(test_a_silent_follower_is_not_deferred),
         HOLDING(test_a_transferee_gets_its_batch),
         HOLDING(test_new_members_change_who_is_needed),

@@ -296,6 +296,55 @@ static void test_chunk_of_an_older_term_holds_off_nothing(void **state) {
     solo_close(&s);
 }
 
+// Node 2 is down, so nothing is committed until node 3 has caught up.
+static void catch_up_for(uint32_t timeouts, bool by_snapshot, bool advances) {
+    for (uint64_t i = 0; i < timeouts * ELECTION / (50 * MS); i++) {
+        solo_pass(&s, 50 * MS);
+        struct raft_message reply = {3, WIRE_SNAPSHOT_REPLY, .term = raft_term(s.raft),
+                                     .snapshot = {50, 0, raft_context(s.raft), advances ? i : 0}};
+        if (by_snapshot) solo_hear(&s, reply);
+        if (!by_snapshot) solo_hear_ack(&s, 3, advances ? i : 0);
+        solo_forget(&s);
+    }
+}
+
+static void test_leader_waits_for_a_follower_that_catches_up(void **state) {
+    for (uint32_t by_snapshot = 0; by_snapshot < 2; by_snapshot++) {
+        open_compacted_leader();
+        solo_propose(&s, 1);
+        solo_step(&s);
+        solo_write(&s);
+        catch_up_for(15, by_snapshot, true);
+        assert_int_equal(raft_role(s.raft), WIRE_ROLE_LEADER);
+        catch_up_for(15, by_snapshot, false);
+        assert_int_equal(raft_counter(s.raft, RAFT_COUNT_STEPPED_DOWN_COMMIT), 1);
+        solo_close(&s);
+    }
+}
+
+static void test_follower_tells_a_leader_that_lags_what_is_committed(void **state) {
+    open_follower(3, (const uint64_t[]){1, 1, 1});
+    solo_hear_append(&s, 2, 1, 3, 1, 3, 0, NULL);
+    assert_int_equal(solo_last_sent(&s, WIRE_APPEND_REPLY, 2)->flags, 0);
+    solo_hear_append(&s, 3, 2, 2, 1, 0, 0, NULL);
+    solo_hard_state(&s);
+    const struct raft_message *reply = solo_last_sent(&s, WIRE_APPEND_REPLY, 3);
+    assert_int_equal(reply->flags, WIRE_APPEND_COMMITTED);
+    assert_int_equal(reply->append_reply.prev, 3);
+    solo_close(&s);
+}
+
+static void test_leader_learns_from_a_follower_what_is_committed(void **state) {
+    open_follower(3, (const uint64_t[]){1, 1, 1});
+    solo_elect(&s);
+    solo_hear_reply(&s, 3, raft_term(s.raft), 0, 3, 3, 2, raft_context(s.raft));
+    assert_int_equal(raft_commit(s.raft), 0);
+    solo_hear_reply(&s, 3, raft_term(s.raft), WIRE_APPEND_COMMITTED, 3, 3, 2, raft_context(s.raft));
+    assert_int_equal(raft_commit(s.raft), 2);
+    assert_false(raft_leader_ready(s.raft));
+    solo_close(&s);
+}
+
 // Its answers count for CheckQuorum and ReadIndex as those to appends do.
 static void test_snapshot_replies_are_signs_of_life(void **state) {
     open_compacted_leader();
@@ -313,6 +362,8 @@ static void test_snapshot_replies_are_signs_of_life(void **state) {
 
 SUITE(raft_snapshot) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_follower_tells_a_leader_that_lags_what_is_committed),
+        cmocka_unit_test(test_leader_learns_from_a_follower_what_is_committed),
         cmocka_unit_test(test_compaction_keeps_the_base),
         cmocka_unit_test(test_compaction_never_goes_back),
         cmocka_unit_test(test_compaction_stops_at_the_durable_index),
@@ -329,6 +380,7 @@ SUITE(raft_snapshot) {
         cmocka_unit_test(test_snapshot_is_wanted_only_from_the_leader_of_this_term),
         cmocka_unit_test(test_chunks_hold_off_the_election),
         cmocka_unit_test(test_chunk_of_an_older_term_holds_off_nothing),
+        cmocka_unit_test(test_leader_waits_for_a_follower_that_catches_up),
         cmocka_unit_test(test_snapshot_replies_are_signs_of_life),
     };
     return cmocka_run_group_tests_name("raft_snapshot", tests, NULL, NULL);

@@ -90,6 +90,7 @@ static inline void settle(void) {
     for (uint32_t quiet = 0; quiet < 3;) {
         uint32_t count = store_poll(f.store, done, 8);
         for (uint32_t i = 0; i < count; i++) assert_int_equal(done[i]->status, 0);
+        if (store_check(f.store) != NULL) fail_msg("%s", store_check(f.store));
         quiet = count + disk_memory_pending(f.disk) > 0 ? 0 : quiet + 1;
         disk_memory_land_all(f.disk);
     }

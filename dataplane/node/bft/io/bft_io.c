@@ -45,10 +45,15 @@ static void persist_batches(struct bft_io *io) {
     writer_submit(io->writer, request);
 }
 
+uint64_t bft_io_write_due_ns(const struct bft_io *io, bool log_is_replaced) {
+    bool has_write = !io->core->options.memory && !log_is_replaced && bft_write_is_due(io->bft);
+    return has_write ? writer_append_ns(io->writer) : UINT64_MAX;
+}
+
 uint32_t bft_io_persist(struct bft_io *io, bool log_is_replaced) {
     uint32_t writes = 0;
     if (writer_hard_state_is_due(io->writer)) writer_persist_hard_state(io->writer);
-    for (; !io->core->options.memory && !log_is_replaced && bft_write_is_due(io->bft); writes++)
+    for (; bft_io_write_due_ns(io, log_is_replaced) <= io->core->now_ns; writes++)
         persist_batches(io);
     return writes;
 }

@@ -54,5 +54,7 @@ void bft_io_probe_paths(struct bft_io *io);                       // in each rou
 // Begins to write a changed hard state and new batches, and leaves nothing due. Returns the number
 // of log writes. `log_is_replaced`: by a received checkpoint, so batches must wait.
 uint32_t bft_io_persist(struct bft_io *io, bool log_is_replaced);
+// When the next write of batches can begin. UINT64_MAX: there is none, or it waits for the disk.
+uint64_t bft_io_write_due_ns(const struct bft_io *io, bool log_is_replaced);
 
 #endif

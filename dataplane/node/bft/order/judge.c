@@ -1,7 +1,10 @@
 // What a backup votes for: requests that are their clients' own, and commands of the primary that can do no harm.
 // An entry that the state machine cannot apply would stop all nodes.
+#include "number_clock.h"
 #include "operations.h"
 #include "order_internal.h"
+
+#define DATES_DIFFER_S 60u // at most, between the primary and a backup at a cluster's birth
 
 enum judgement { JUDGED_GOOD, JUDGED_UNKNOWN, JUDGED_LIE };
 
@@ -26,9 +29,21 @@ struct order_common order_common(const struct order *order) {
     return common;
 }
 
+// A liar must not begin below the tokens of an earlier cluster. There is no upper limit, so the
+// cluster starts at the latest in the turn of the node with the highest date or setting.
+static bool begins_high_enough(const struct order *order, const struct wire_request *request) {
+    struct wire_level level;
+    memcpy(&level, request + 1, sizeof level);
+    return level.first_number >= order->core->options.first_number &&
+           level.first_number + DATES_DIFFER_S * NUMBERS_PER_SECOND >=
+               core_number_clock(order->core);
+}
+
 static enum judgement judge_level(const struct order *order, const struct wire_request *request) {
     if (request->level < FEATURE_KEPT_LOCKS) return JUDGED_LIE;
-    return good_if(request->level <= order_common(order).level);
+    bool is_born = machine_has(order->machine, FEATURE_BIRTH);
+    return good_if(request->level <= order_common(order).level &&
+                   (is_born || begins_high_enough(order, request)));
 }
 
 // A checkpoint and a limit of the state are judged by the effect of the previous one. So they begin

@@ -21,6 +21,11 @@ static bool knows_progress(const void *context) {
     return true;
 }
 
+// A node cannot tell a lost message from one that a liar has kept back.
+static bool is_lossy(const void *context, const struct wire_members *table, uint32_t voter) {
+    return false;
+}
+
 static const struct service_hooks hooks = {
     .admit = bft_service_admit,
     .route = bft_service_route,
@@ -32,6 +37,7 @@ static const struct service_hooks hooks = {
     .knows_progress = knows_progress,
     .progress = bft_service_progress,
     .is_silent = bft_service_is_silent,
+    .is_lossy = is_lossy,
 };
 
 struct bft_service *bft_service_open(struct stage_consensus *stage,

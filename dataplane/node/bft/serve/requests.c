@@ -227,6 +227,7 @@ uint32_t bft_service_apply(struct bft_service *service) {
     uint32_t applied = 0;
     for (bool more = service->core->failure == NULL; more && next <= last; next++, applied++) {
         if (applied % MACHINE_WARM_MAX == 0) service_prefetch_entries(service->shared, next, last);
+        if (next <= watches_replay_end(service->watches)) watches_note_replay(service->watches);
         more = apply_entry(service, next);
     }
     core_count(service->core, CONSENSUS_COUNT_APPLIED, applied);

@@ -103,7 +103,7 @@ uint64_t bft_service_wake_ns(const struct bft_service *service) {
     if (checkpoints_apply_limit(service->checkpoints) > machine_applied(service->machine)) return 0;
     if (notary_is_busy(service->core->options.bft.notary))
         return 0; // its thread can't wake this one
-    uint64_t wake_ns = service_search_wake_ns(service->shared);
+    uint64_t wake_ns = service_wake_ns(service->shared);
     if (!order_can_propose(service->order)) return min_u64(wake_ns, watch_due_ns(service));
     uint64_t due_ns = min_u64(machine_next_due(service->machine), first_entry_due_ns(service));
     wake_ns = min_u64(wake_ns, bft_local_time(service->core->replica.bft, due_ns));

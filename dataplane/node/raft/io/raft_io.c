@@ -25,7 +25,7 @@ static bool term_start_is_urgent(const struct raft_io *io, struct log_rules rule
            raft_term_at(raft, raft_durable(raft)) < term;
 }
 
-static bool append_due(const struct raft_io *io, struct log_rules rules) {
+static bool has_append(const struct raft_io *io, struct log_rules rules) {
     uint64_t first, epoch;
     // While a received snapshot replaces the log, no write may begin: it could belong to the old
     // log and end up in the new one.
@@ -34,6 +34,10 @@ static bool append_due(const struct raft_io *io, struct log_rules rules) {
         return false;
     return !term_start_is_urgent(io, rules) ||
            raft_term_at(io->raft, first - 1) < raft_term(io->raft);
+}
+
+static uint64_t append_due_ns(const struct raft_io *io, struct log_rules rules) {
+    return has_append(io, rules) ? writer_append_ns(io->writer) : UINT64_MAX;
 }
 
 // Takes as many entries as fit, but none after this term's first entry if that one is urgent.
@@ -67,12 +71,12 @@ uint32_t raft_io_persist(struct raft_io *io, struct log_rules rules) {
     uint32_t writes = 0;
     if (writer_hard_state_is_due(io->writer)) writer_persist_hard_state(io->writer);
     writer_allow_reserve(io->writer, term_start_is_urgent(io, rules));
-    for (; append_due(io, rules); writes++) persist_entries(io, rules);
+    for (; append_due_ns(io, rules) <= io->core->now_ns; writes++) persist_entries(io, rules);
     return writes;
 }
 
-bool raft_io_write_is_due(const struct raft_io *io, struct log_rules rules) {
-    return writer_hard_state_is_due(io->writer) || append_due(io, rules);
+uint64_t raft_io_write_due_ns(const struct raft_io *io, struct log_rules rules) {
+    return writer_hard_state_is_due(io->writer) ? 0 : append_due_ns(io, rules);
 }
 
 // ---------------------------------------------------------------- finished writes, and opening

@@ -14,7 +14,8 @@ struct raft_io {
     struct raft *raft;
 
     uint32_t event_count;
-    struct raft_effects effects;               // of the last raft_step()
+    uint16_t own_log_size;       // wire_log_size(). 0 until the cluster has FEATURE_LOG_SIZES
+    struct raft_effects effects; // of the last raft_step()
     struct raft_event events[RAFT_EVENTS_MAX]; // for the next one
 };
 
@@ -40,6 +41,7 @@ struct log_rules {        // what snapshots mean for the log at the moment
 
 // Begins to write a changed hard state and new log entries. Returns the number of log writes.
 uint32_t raft_io_persist(struct raft_io *io, struct log_rules rules);
-bool raft_io_write_is_due(const struct raft_io *io, struct log_rules rules); // one could begin now
+// When the next one can begin. UINT64_MAX: there is none, or it waits for the disk.
+uint64_t raft_io_write_due_ns(const struct raft_io *io, struct log_rules rules);
 
 #endif

@@ -100,10 +100,12 @@ uint32_t raft_service_apply(struct raft_service *service, bool write_waits) {
     uint64_t first = machine_applied(service->machine) + 1, last = apply_limit(service);
     uint32_t applied = 0, bytes = 0;
     if (first > last || postpone(service, write_waits, first, last)) return 0;
+    uint64_t replay_end = watches_replay_end(service->watches);
     for (uint64_t next = first; next <= last && applied < APPLY_MAX && bytes < APPLY_BYTES;
          next++) {
         if ((next - first) % MACHINE_WARM_MAX == 0)
             service_prefetch_entries(service->shared, next, last);
+        if (next <= replay_end) watches_note_replay(service->watches);
         struct raft_entry entry = raft_entry_at(service->raft, next);
         bytes += apply_entry(service, next, &entry);
         enum machine_fault fault = machine_fault(service->machine);

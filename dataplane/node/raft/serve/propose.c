@@ -78,30 +78,34 @@ bool raft_service_proposes_at_once(const struct raft_service *service) {
     return is_ready(service) && !service->paced.pacing;
 }
 
+// Renewals don't wait for a snapshot, or other clients' writes could cost a holder its lease.
+static bool passes_paced(const struct raft_service *service, const struct wire_request *request) {
+    return wire_operation(request->op)->urgency == WIRE_RENEWAL &&
+           !raft_service_is_stalled(service);
+}
+
 void raft_service_propose(struct raft_service *service, uint64_t endpoint,
                           const struct wire_request *request) {
     bool ready = is_ready(service);
-    if (ready && !service->paced.pacing) {
+    if (ready && (!service->paced.pacing || passes_paced(service, request))) {
         if (tracer_is_armed(service->tracer) &&
             tracer_request(service->tracer, request, service->proposals.entries))
             service->proposals.open = NULL; // the tracer follows the first command of an entry
         raft_service_add_proposal(service, endpoint, request);
-    } else if (ready && raft_service_pace(service, endpoint, request)) {
-        return;
-    } else if (ready && request->head.flags != 0 &&
-               (request->op == WIRE_OP_LEASE_KEEPALIVE || request->op == WIRE_OP_KEEPALIVE_MANY)) {
-        raft_service_add_proposal(service, endpoint,
-                                  request); // others have filled the queue, but not the log
-    } else {
+    } else if (!ready || !raft_service_pace(service, endpoint, request)) {
         service_refuse(service->shared, endpoint, request, WIRE_BUSY, CONSENSUS_COUNT_BUSY_LOG);
     }
+}
+
+bool raft_service_takes_own(const struct raft_service *service, uint32_t length) {
+    return raft_can_propose(service->raft, 1, length) && !raft_service_is_stalled(service);
 }
 
 void *raft_service_own_command(void *context, uint32_t length) {
     struct raft_service *service = context;
     struct proposals *proposals = &service->proposals;
     if (proposals->own_count == OWN_COMMANDS_MAX || service->io->event_count == RAFT_EVENTS_MAX ||
-        !raft_can_propose(service->raft, 1, length))
+        !raft_service_takes_own(service, length))
         return NULL;
     struct wire_request *request = memset(proposals->own[proposals->own_count++], 0, length);
     request->head.length = (uint16_t)length;

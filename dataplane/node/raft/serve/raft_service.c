@@ -34,6 +34,13 @@ static bool is_silent(const void *context, const struct wire_members *table, uin
     return progress(context, table, place).state == WIRE_PROGRESS_SILENT;
 }
 
+// Followers from before this feature's level leave replies out, which looks like a loss.
+static bool is_lossy(const void *context, const struct wire_members *table, uint32_t place) {
+    const struct raft_service *service = context;
+    return machine_has(service->machine, FEATURE_LOG_SIZES) &&
+           raft_peer_is_lossy(service->raft, table->list[place].id);
+}
+
 // ---------------------------------------------------------------- opening
 
 static const struct service_hooks hooks = {
@@ -47,6 +54,7 @@ static const struct service_hooks hooks = {
     .knows_progress = knows_progress,
     .progress = progress,
     .is_silent = is_silent,
+    .is_lossy = is_lossy,
 };
 
 static bool take_tables(struct raft_service *service, char error[256]) {
@@ -78,6 +86,7 @@ struct raft_service *raft_service_open(struct stage_consensus *stage,
     service->snapshots = stage->snapshots;
     service->raft_snapshots = parts->snapshots;
     service->membership = parts->membership;
+    service->paced.stall_ns = max_u64(MACHINE_TICK_NS, stage->core.options.election_ns);
     service_set_hooks(stage->service, &hooks, service);
     return take_tables(service, error) ? service : NULL;
 }
@@ -85,7 +94,7 @@ struct raft_service *raft_service_open(struct stage_consensus *stage,
 // ---------------------------------------------------------------- the round
 
 void raft_service_stepped(struct raft_service *service) {
-    raft_service_answer_seekers(service);
+    raft_service_note_leader(service);
     raft_service_settle_proposals(service);
 }
 
@@ -93,9 +102,8 @@ uint64_t raft_service_wake_ns(const struct raft_service *service) {
     bool due = raft_service_paced_due(service) || raft_service_apply_due(service) ||
                raft_service_reads_due(service);
     if (due) return 0;
-    return min_u64(
-        min_u64(raft_service_upkeep_wake_ns(service), service_search_wake_ns(service->shared)),
-        raft_service_tries_wake_ns(service));
+    return min_u64(min_u64(raft_service_upkeep_wake_ns(service), service_wake_ns(service->shared)),
+                   raft_service_tries_wake_ns(service));
 }
 
 const char *raft_service_check(const struct raft_service *service) {

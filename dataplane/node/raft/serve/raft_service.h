@@ -41,7 +41,6 @@ void raft_service_stepped(struct raft_service *service);
 // stage.
 uint32_t raft_service_apply(struct raft_service *service, bool write_waits);
 uint32_t raft_service_answer_reads(struct raft_service *service);
-uint64_t raft_service_unapplied(const struct raft_service *service); // commands in the log
 uint64_t raft_service_wake_ns(const struct raft_service *service);
 
 #endif

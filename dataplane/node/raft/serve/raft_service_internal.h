@@ -1,7 +1,7 @@
 // The state of raft_service.h, and the files that share it:
 //
 //   requests.c  where each request goes           callers.c      when its sender can be judged
-//   propose.c   commands for the log              paced.c        commands that wait for a snapshot
+//   propose.c   commands for the log              paced.c        commands that wait for the disks
 //   apply.c     committed entries                 tries.c        tries that wait for kept locks
 //   reads.c     linearizable reads                seek.c         clients that miss their leader
 //   upkeep.c    what a leader proposes by itself  state_limit.c  full disks
@@ -64,6 +64,7 @@ struct pending_replies {           // the clients that get a reply when their co
 struct paced_commands {
     bool pacing;         // new commands must wait
     uint32_t first, end; // offsets in `queue`
+    uint64_t stall_ns;   // commits have stalled if none has happened for this long
     uint8_t *queue;      // for each command the client's endpoint, then the request
 };
 
@@ -119,22 +120,6 @@ struct state_limit {
     uint64_t proposed_to; // the log has all proposed limits up to this index
 };
 
-#define SEEKERS_MAX 256u
-
-struct seeker {
-    uint64_t endpoint; // 0: this slot is free
-    uint64_t until_ns;
-    struct wire_request request;
-};
-
-struct seekers {
-    uint16_t leader; // the one that the clients were last told about. 0: none
-    // Slot of the next client. It rises endlessly: a new client replaces the oldest, which asks
-    // again.
-    uint32_t next;
-    struct seeker waiting[SEEKERS_MAX];
-};
-
 struct raft_service {
     struct service *shared;
     struct core *core;
@@ -159,7 +144,7 @@ struct raft_service {
     struct paced_commands paced;
     struct pending_replies pending;
     struct proposals proposals;
-    struct seekers seekers;
+    uint16_t noted_leader; // seek.c
 };
 
 // ---- The hooks for requests (struct service_hooks)
@@ -178,7 +163,7 @@ bool raft_service_stamp_frame(struct raft_service *service, struct packet *packe
 // Keeps the client's STATUS request until another leader is known. False: answer it now.
 bool raft_service_keep_seeker(struct raft_service *service, uint64_t endpoint,
                               const struct wire_request *request);
-void raft_service_answer_seekers(struct raft_service *service);
+void raft_service_note_leader(struct raft_service *service);
 
 // ---- propose.c, paced.c and tries.c
 
@@ -195,6 +180,9 @@ void raft_service_settle_proposals(struct raft_service *service);
 static inline bool raft_service_may_release(const struct raft_service *service) {
     return max_u32(service->io->event_count, service->proposals.count) < RELEASE_MAX;
 }
+bool raft_service_is_stalled(const struct raft_service *service);
+// Would a command of the leader itself get into the log now?
+bool raft_service_takes_own(const struct raft_service *service, uint32_t length);
 bool raft_service_paced_due(const struct raft_service *service); // one could be proposed now
 // False: too many commands wait already.
 bool raft_service_pace(struct raft_service *service, uint64_t endpoint,
@@ -222,6 +210,7 @@ static inline uint64_t pending_in_pack(const struct pending_replies *pending,
 
 // ---- apply.c and reads.c
 
+uint64_t raft_service_unapplied(const struct raft_service *service); // commands in the log
 bool raft_service_apply_due(const struct raft_service *service);
 void raft_service_queue_read(struct raft_service *service, uint64_t endpoint,
                              const struct wire_request *request);

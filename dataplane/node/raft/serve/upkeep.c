@@ -29,6 +29,20 @@ static void raise_limits(struct raft_service *service) {
     service_propose_limits(service->shared);
 }
 
+// A member that has not told its size may be the one with the smallest log so far.
+static uint16_t smallest_log(const struct raft_service *service) {
+    const struct node_options *o = &service->core->options;
+    uint32_t entries = o->log_entries, bytes = o->log_bytes;
+    if (!machine_has(service->machine, FEATURE_LOG_SIZES)) return 0;
+    EACH_MEMBER(service->comms, raft_members(service->raft), member, peer) {
+        uint16_t size = peer->reported.log_size ?: machine_log_size(service->machine);
+        if (size == 0) continue;
+        entries = min_u32(entries, wire_log_entries(size));
+        bytes = min_u32(bytes, wire_log_bytes(size));
+    }
+    return wire_log_size(entries, bytes);
+}
+
 // ---------------------------------------------------------------- ticks
 
 #define TICK_IDLE_NS SECOND_NS // while no lease or key can expire. Two reveal an old disk
@@ -62,6 +76,7 @@ static void propose_tick(struct raft_service *service, uint64_t time_ns) {
     struct wire_request *request = service_propose_own(service->shared, WIRE_OP_TICK, bytes);
     if (request == NULL) return;
     memcpy(request + 1, seen, bytes);
+    request->count = smallest_log(service);
     request->applied = machine_applied(service->machine);
     request->state_hash = machine_hash(service->machine);
     service->upkeep.ticked_ns = time_ns;
@@ -94,9 +109,9 @@ uint64_t raft_service_upkeep_wake_ns(const struct raft_service *service) {
     if (service->upkeep.term != raft_term(raft)) return 0;
     uint64_t wake_ns = raft_local_time(raft, machine_next_due(service->machine));
     wake_ns = min_u64(wake_ns, membership_review_due_ns(service->membership));
-    // A full log takes neither a tick nor a level. An event wakes the stage when there is room
-    // again.
-    if (!raft_can_propose(raft, 1, sizeof(struct wire_request))) return wake_ns;
+    // A full or stalled log takes neither a tick nor a level. An event wakes the stage when that
+    // is over.
+    if (!raft_service_takes_own(service, sizeof(struct wire_request))) return wake_ns;
     wake_ns = min_u64(wake_ns, raft_service_level_due_ns(service));
     return min_u64(wake_ns, raft_local_time(raft, tick_due(service)));
 }

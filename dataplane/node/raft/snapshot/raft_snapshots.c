@@ -63,9 +63,11 @@ static bool take_wanted(const struct raft_snapshots *snapshots) {
 }
 
 // A snapshot contains only entries that are durable in this node's own log (raft.h, duty 8).
+// The state can be behind a received snapshot, after which the log on disk has restarted.
 static uint64_t take_due_ns(const struct raft_snapshots *snapshots) {
     bool due = take_wanted(snapshots) &&
-               machine_applied(snapshots->machine) <= raft_durable(snapshots->raft);
+               machine_applied(snapshots->machine) <= raft_durable(snapshots->raft) &&
+               machine_applied(snapshots->machine) >= snapshots->shared->newest.index;
     return due ? snapshots->shared->taker.retry_ns : UINT64_MAX;
 }
 
@@ -110,7 +112,8 @@ static void compact_log(struct raft_snapshots *snapshots) {
     const struct node_options *o = &snapshots->core->options;
     const struct raft *raft = snapshots->raft;
     uint32_t used = raft_log_used(raft, 0, 100);
-    bool room = raft_has_room(raft, o->log_entries / 8, o->log_bytes / 8);
+    struct raft_log_size limit = raft_log_limit(raft);
+    bool room = raft_has_room(raft, limit.entries / 8, limit.bytes / 8);
     if ((used <= o->keep_percent && room) || snapshots->core->restoring) return;
     uint64_t first = raft_first(raft);
     // A received snapshot can be ahead of the state machine, if its entries have arrived meanwhile.
@@ -223,14 +226,8 @@ uint64_t raft_snapshots_wake_ns(const struct raft_snapshots *snapshots) {
 
 const char *raft_snapshots_check(const struct raft_snapshots *snapshots) {
     enum snapshot_job job = snapshots->shared->job;
-    const struct snapshot_taker *taker = &snapshots->shared->taker;
     const struct snapshot_senders *senders = &snapshots->senders;
     bool receives = job == JOB_RECEIVE || job == JOB_INSTALL;
-    if (snapshots->core->restoring != (job == JOB_RESTORE))
-        return "the other parts are wrong about a restore";
-    if (job != JOB_TAKE && (taker->in_flight > 0 || taker->filling != NULL ||
-                            machine_snapshot_active(snapshots->machine)))
-        return "a snapshot is being taken outside of its job";
     if (receives != (snapshots->receiver.peer != 0) ||
         (!receives && snapshots->receiver.in_flight > 0))
         return "a snapshot is being received outside of its job";

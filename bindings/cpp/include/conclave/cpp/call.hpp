@@ -20,7 +20,7 @@ class Call {
     ///
     /// @return True if the callback will get ErrorKind::Cancelled. A lock that the cluster grants
     /// all the same is released, but a write may still happen. False if it is too late, because
-    /// the callback has begun or the call was cancelled before.
+    /// the callback has begun or the call was cancelled before, and if the heap is full.
     bool cancel() const noexcept {
         auto core = core_.lock();
         return core && core->cancel(item_);
@@ -53,8 +53,16 @@ inline constexpr char blocks_in_callback[] =
 // What the reader of a result must remember of the call.
 struct CallFacts {
     explicit CallFacts(const conclave_agent_call &call) noexcept
-        : is_kept(call.keep_ms != 0), tells_wanted(call.flags & CONCLAVE_AGENT_TELL_WANTED),
-          has_steps(call.step_count != 0) {}
+        : lease(lease_of_acquire(call)), is_kept(call.keep_ms != 0),
+          tells_wanted(call.flags & CONCLAVE_AGENT_TELL_WANTED), has_steps(call.step_count != 0) {}
+
+    // After a failure, no guard takes over what Core::start() has added.
+    void clean_up(Core &core, std::uint64_t item) const noexcept {
+        if (tells_wanted) core.forget(item);
+        if (lease) core.leave_lease(lease);
+    }
+
+    std::uint64_t lease;
     bool is_kept, tells_wanted, has_steps;
 };
 
@@ -65,6 +73,13 @@ struct Granted {
     CallFacts facts;
 };
 
+// The library's thread may call this, and can't wait until memory is free.
+template <class T> Result<T> copy_of(const conclave_result &result) noexcept {
+    std::optional<T> copy;
+    if (has_memory_for([&] { copy.emplace(read(As<T>{}, result)); })) return std::move(*copy);
+    return Error(CONCLAVE_UNKNOWN, "The call has run, but there is no memory for its result.");
+}
+
 // The status `Absent` is no error, but an empty optional or false.
 template <class T, conclave_status Absent>
 Result<T> decode(Core &core, const conclave_completion &done, CallFacts facts) {
@@ -73,13 +88,15 @@ Result<T> decode(Core &core, const conclave_completion &done, CallFacts facts) {
     }
     if (done.status != CONCLAVE_OK)
         return Access::make<Error>(done, facts.has_steps ? done.result->step : CONCLAVE_NO_STEP);
+    if (lacks_part(As<T>{}, done.result))
+        return Error(CONCLAVE_UNKNOWN, "The transaction has run, but a result could not be read.");
     if constexpr (std::is_void_v<T>)
         return {};
     else if constexpr (std::is_base_of_v<Hold, T>)
         return Access::make<T>(
             Granted{core.shared_from_this(), done.item, done.result->token, facts});
     else
-        return read(As<T>{}, *done.result);
+        return copy_of<T>(*done.result);
 }
 
 // A blocked thread. The library's thread writes the result, and wakes only this thread.
@@ -100,7 +117,7 @@ template <class T, conclave_status Absent> class Waiter {
 
     Result<T> wait(std::uint64_t item) {
         core_.await(answered_);
-        if (facts_.tells_wanted && !result_->has_value()) core_.forget(item);
+        if (!result_->has_value()) facts_.clean_up(core_, item);
         return std::move(*result_);
     }
 
@@ -134,7 +151,7 @@ Result<Call> call_back(const std::shared_ptr<Core> &core, const conclave_agent_c
                   "That of a PolledClient has views, such as EntryView instead of Entry.");
     Listener listener([callback = std::move(done), facts = CallFacts(call)](
                           Core &from, const conclave_completion &answer) mutable {
-        if (facts.tells_wanted && answer.status != CONCLAVE_OK) from.forget(answer.item);
+        if (answer.status != CONCLAVE_OK) facts.clean_up(from, answer.item);
         callback(decode<T, Absent>(from, answer, facts));
     });
     conclave_receipt receipt;

@@ -55,7 +55,7 @@ template <class Self> class AcquireOptions : public Terms<Self> {
     /// Give up after this time: with ErrorKind::Busy if the lock is taken, and Unavailable if the
     /// cluster is silent. At most 24 hours. Default: Conclave::forever.
     Self &wait(Duration time) noexcept { return this->call_.wait_ms = time.ms(), this->self(); }
-    /// Hold it under this lease, which then decides all the terms.
+    /// Hold it under this lease, which then decides all the terms. The guard keeps the lease alive.
     Self &lease(const Lease &under) noexcept {
         return this->call_.lease = detail::Access::raw(under), this->self();
     }
@@ -82,8 +82,8 @@ class LockOptions : public AcquireOptions<LockOptions> {
     /// After the release, the client keeps the lock for this time, or until another client wants
     /// it. Taking it again then needs no packet, and gives the same token.
     LockOptions &keep(Duration time = forever) noexcept { return call_.keep_ms = time.ms(), *this; }
-    /// Call this when another client or thread wants the lock. It is a callback like that of
-    /// Hold::on_lost(), and may run before a blocking lock() has returned.
+    /// Call this when another client or thread wants the lock. It may run before a blocking lock()
+    /// has returned. The guard's destructor waits for it, as for that of Hold::when_lost().
     LockOptions &on_wanted(std::function<void()> callback) {
         call_.flags = callback ? CONCLAVE_AGENT_TELL_WANTED : 0;
         on_wanted_ = std::make_shared<std::function<void()>>(std::move(callback));
@@ -173,9 +173,7 @@ class PutOptions : public WriteOptions<PutOptions> {
     /// it writes only a new key.
     PutOptions &if_version(std::uint64_t version) noexcept { return compare(version); }
     /// The cluster deletes the key when this lease ends.
-    PutOptions &lease(const Lease &under) noexcept {
-        return call_.lease = detail::Access::raw(under), *this;
-    }
+    PutOptions &lease(detail::LeaseOfKey under) noexcept { return call_.lease = under.item, *this; }
     /// The cluster deletes the key after this time, which must be more than zero.
     PutOptions &ttl(Duration time) noexcept {
         has_zero_ttl_ = time.ms() == 0;
@@ -242,12 +240,32 @@ class WatchOptions {
     WatchOptions &space(Space which) noexcept {
         return call_.space = static_cast<std::uint32_t>(which), *this;
     }
+    /// End with ErrorKind::Unavailable if the majority of the cluster does not answer within the
+    /// client's timeout. Otherwise a silent cluster looks like a name that does not change.
+    WatchOptions &require_quorum() noexcept {
+        return call_.flags |= CONCLAVE_AGENT_REQUIRE_QUORUM, *this;
+    }
 
   private:
     friend detail::Access;
     conclave_agent_call raw() const noexcept { return call_; }
 
     conclave_agent_call call_;
+};
+
+/// For Operations::observe().
+class ObserveOptions {
+  public:
+    /// As WatchOptions::require_quorum().
+    ObserveOptions &require_quorum() noexcept {
+        return call_.flags |= CONCLAVE_AGENT_REQUIRE_QUORUM, *this;
+    }
+
+  private:
+    friend detail::Access;
+    conclave_agent_call raw() const noexcept { return call_; }
+
+    conclave_agent_call call_ = detail::call_of(CONCLAVE_AGENT_OBSERVE);
 };
 
 } // namespace Conclave

@@ -10,9 +10,10 @@ namespace Conclave {
 
 /// A client for any number of threads. It can be moved, but not copied.
 ///
-/// A thread of the library renews its leases, whatever the program does. All callbacks run on
-/// another thread of the client, one after the other, with signals blocked. They may make blocking
-/// calls. A slow callback delays only other callbacks.
+/// A thread of the library renews its leases, whatever the program does, unless you set
+/// ClientOptions::watchdog. Callbacks run on another thread of the client, one after the other,
+/// with signals blocked. They may make blocking calls. A slow callback delays only other
+/// callbacks, and never one of Hold::when_lost().
 ///
 /// The destructor closes the client, and waits for its last callbacks, unless one of them has
 /// called it. After `fork()`, the child must open a client of its own.
@@ -25,10 +26,26 @@ class Client : public Operations<std::string> {
         return Client(std::move(*core));
     }
 
+    using Operations::observe;
     using Operations::watch;
 
     /// Opens a watch whose events you read with Watch::next().
     Result<Watch> watch(std::string_view name, const WatchOptions &options = {}) {
+        return open_watch(name, options);
+    }
+
+    /// Follows an election, whose leaders you read with Observer::next().
+    Result<Observer> observe(std::string_view name, const ObserveOptions &options = {}) {
+        auto states = open_watch(name, options);
+        if (!states) return states.error();
+        return detail::Access::make<Observer>(std::move(*states));
+    }
+
+  private:
+    using Operations::Operations;
+
+    template <class Options>
+    Result<Watch> open_watch(std::string_view name, const Options &options) {
         auto inbox = std::make_shared<detail::Inbox>();
         detail::Listener fill(
             [inbox](detail::Core &, const conclave_completion &next) { inbox->add(next); });
@@ -36,9 +53,6 @@ class Client : public Operations<std::string> {
         if (!source) return source.error();
         return detail::Access::make<Watch>(std::move(*source), std::move(inbox));
     }
-
-  private:
-    using Operations::Operations;
 };
 
 } // namespace Conclave

@@ -19,8 +19,8 @@ struct Limits {
     /// Calls in flight; default 512. Further calls of a Client wait for their turn, and those of a
     /// PolledClient fail with ErrorKind::Full.
     std::uint32_t operations = 0;
-    std::uint32_t waits = 0;   ///< Open acquires and upgrades; default 1,024.
-    std::uint32_t locks = 0;   ///< Locks that are held or waited for; default 4,096.
+    std::uint32_t waits = 0;   ///< The same for acquires and upgrades; default 1,024.
+    std::uint32_t locks = 0;   ///< Locks that are held or asked for; default 8,192.
     std::uint32_t watches = 0; ///< Default 1,024.
 };
 
@@ -45,6 +45,12 @@ struct ClientOptions {
     std::uint32_t callbacks = 4096;
     /// Gets each exception that leaves a callback. Default: print one line to standard error.
     std::function<void(std::exception_ptr)> on_exception{};
+    /// If this process dies, others get its locks at once instead of after their TTL. A small
+    /// process waits for that.
+    bool revoke_on_exit = false;
+    /// Renew leases only while Operations::alive() was called within this time: 10 ms to 24 hours.
+    /// So a program that is stuck loses its locks. Before the first call, it counts as alive.
+    std::optional<Duration> watchdog{};
 };
 
 } // namespace Conclave

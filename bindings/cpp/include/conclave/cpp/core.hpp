@@ -18,6 +18,24 @@
 
 namespace Conclave::detail {
 
+// False if `work` could not allocate. Without exceptions, that ends the process.
+template <class Work> bool has_memory_for(Work work) noexcept {
+#ifdef __cpp_exceptions
+    try {
+        work();
+    } catch (const std::bad_alloc &) {
+        return false;
+    }
+#else
+    work();
+#endif
+    return true;
+}
+
+inline void wait_for_memory() noexcept {
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+}
+
 // A result that the agent does not send: that of a cancelled call, or of a lock that was kept.
 struct OwnAnswer {
     std::uint64_t item;
@@ -39,6 +57,10 @@ struct OwnAnswer {
     }
 };
 
+inline std::uint64_t lease_of_acquire(const conclave_agent_call &call) noexcept {
+    return call.operation == CONCLAVE_AGENT_ACQUIRE ? call.lease : 0;
+}
+
 class Core : public std::enable_shared_from_this<Core> {
   public:
     Core(const Core &) = delete;
@@ -58,14 +80,35 @@ class Core : public std::enable_shared_from_this<Core> {
     // call.done does not run.
     conclave_status start(const conclave_agent_call &call, conclave_receipt &receipt, Topic topic,
                           Listener &&listener, Listener &&wanted) noexcept {
-        auto lock = listener || wanted ? guard() : std::unique_lock<std::mutex>();
+        const std::uint64_t lease = lease_of_acquire(call);
+        const std::size_t slots = std::size_t{bool(listener)} + bool(wanted) + bool(lease);
+        auto lock = slots ? guard() : std::unique_lock<std::mutex>();
+        if (slots && !has_memory_for([&] { listeners_.make_room(slots); })) return refuse(receipt);
         bool kept = call.keep_ms && conclave_agent_reuse(agent_, &call, &receipt) == CONCLAVE_OK;
         conclave_status status = kept ? CONCLAVE_OK : conclave_agent_start(agent_, &call, &receipt);
         if (status != CONCLAVE_OK) return status;
-        if (kept && listener) defer({receipt.item, CONCLAVE_OK, receipt.token});
+        if (kept && listener && !try_to_defer({receipt.item, CONCLAVE_OK, receipt.token})) {
+            (void)conclave_agent_end(agent_, receipt.item);
+            return refuse(receipt);
+        }
         if (listener) listeners_.add(topic, receipt.item, std::move(listener));
         if (wanted) listeners_.add(Topic::Stream, receipt.item, std::move(wanted));
+        if (lease) {
+            Listeners::Slot *slot = listeners_.find(Topic::Lease, lease);
+            (slot ? *slot : listeners_.add(Topic::Lease, lease, {})).locks++;
+        }
         return status;
+    }
+
+    // A lease is used by its guard, and by each acquire under it. The last of them ends the lease.
+    void leave_lease(std::uint64_t lease) noexcept {
+        if (has_lost_threads()) return;
+        auto lock = guard();
+        Listeners::Slot *slot = listeners_.find(Topic::Lease, lease);
+        if (!slot)
+            (void)conclave_agent_end(agent_, lease);
+        else if (--slot->locks == 0)
+            (void)listeners_.take(Topic::Lease, lease);
     }
 
     // If the result is on its way already, the agent gives up what the call has got.
@@ -73,19 +116,20 @@ class Core : public std::enable_shared_from_this<Core> {
         auto lock = guard();
         Listeners::Slot *slot = listeners_.find(Topic::Answer, item);
         if (!slot || slot->cancelled) return false;
+        if (!try_to_defer({item, CONCLAVE_CANCELLED, 0})) return false;
         slot->cancelled = true;
         (void)conclave_agent_end(agent_, item);
-        defer({item, CONCLAVE_CANCELLED, 0});
         return true;
     }
 
     // It asks the agent only after it has added the listener, so no loss can slip in between.
-    void listen_for_loss(std::uint64_t item, Listener &&listener) {
+    void listen_for_loss(std::uint64_t item, Listener &&listener, bool is_urgent) {
         Listeners::Slot replaced;
         {
             auto lock = guard();
+            listeners_.make_room(1);
             replaced = listeners_.take(Topic::Loss, item);
-            listeners_.add(Topic::Loss, item, std::move(listener));
+            listeners_.add(Topic::Loss, item, std::move(listener)).is_urgent = is_urgent;
         }
         conclave_completion loss{};
         loss.status = conclave_agent_check(agent_, item);
@@ -97,8 +141,10 @@ class Core : public std::enable_shared_from_this<Core> {
     void forget(std::uint64_t item) noexcept {
         if (has_lost_threads()) return;
         for (Topic topic : {Topic::Loss, Topic::Stream, Topic::Inbox}) (void)take(topic, item);
-        if (auto lock = guard(); lock && runner_ != std::this_thread::get_id())
-            has_run_.wait(lock, [&] { return running_ != item; });
+        auto runs_elsewhere = [item](const Running &each) {
+            return each.item == item && each.thread != std::this_thread::get_id();
+        };
+        if (auto lock = guard()) has_run_.wait(lock, [&] { return !is_running(runs_elsewhere); });
     }
 
   protected:
@@ -119,17 +165,22 @@ class Core : public std::enable_shared_from_this<Core> {
         raw.cluster = options.cluster;
         raw.timeout_ms = options.timeout ? saturate(nonzero_ms(*options.timeout)) : 0;
         raw.accept_open = options.accept_open;
+        raw.revoke_on_exit = options.revoke_on_exit;
         raw.operations = options.limits.operations;
         raw.waits = options.limits.waits;
         raw.locks = options.limits.locks;
         raw.watches = options.limits.watches;
         raw.polled = !is_shared_;
         on_exception_ = options.on_exception;
-        listeners_.reserve(options.callbacks);
+        listeners_.make_room(options.callbacks);
         char reason[CONCLAVE_ERROR_BYTES] = "";
         conclave_status status = conclave_agent_open(&raw, &agent_, reason);
         if (status != CONCLAVE_OK) return Error(status, *reason ? reason : nullptr);
-        return {};
+        if (!options.watchdog) return {};
+        status = conclave_agent_use_watchdog(agent_, nonzero_ms(*options.watchdog));
+        if (status == CONCLAVE_OK) return {};
+        conclave_agent_close(agent_);
+        return Error(status, "The watchdog's limit is 10 ms to 24 hours.");
     }
 
     // Has deliver() get the answer soon. The caller has the mutex.
@@ -154,7 +205,34 @@ class Core : public std::enable_shared_from_this<Core> {
     }
     Listeners &listeners() noexcept { return listeners_; }
 
+    bool is_inside_notice() noexcept {
+        auto lock = guard();
+        return is_running(
+            [](const Running &each) { return each.thread == std::this_thread::get_id(); });
+    }
+
   private:
+    // A listener of a guard or a watch while it runs. The list lies on the stacks of the threads.
+    struct Running {
+        std::uint64_t item;
+        std::thread::id thread;
+        Running *next;
+    };
+    template <class Condition> bool is_running(Condition condition) const noexcept {
+        const Running *each = running_;
+        while (each && !condition(*each)) each = each->next;
+        return each != nullptr;
+    }
+
+    static conclave_status refuse(conclave_receipt &receipt) noexcept {
+        receipt.reason = "There is no memory for the call.";
+        return CONCLAVE_SYSTEM;
+    }
+
+    bool try_to_defer(const OwnAnswer &answer) noexcept {
+        return has_memory_for([&] { defer(answer); });
+    }
+
     Listeners::Slot take(Topic topic, std::uint64_t item) noexcept {
         auto lock = guard();
         return listeners_.take(topic, item);
@@ -178,8 +256,8 @@ class Core : public std::enable_shared_from_this<Core> {
         listener = std::move(slot->listener);
         bool is_last = topic == Topic::Loss || completion.kind == CONCLAVE_COMPLETION_END;
         if (is_last) (void)listeners_.take(topic, completion.item);
-        running_ = completion.item;
-        runner_ = std::this_thread::get_id();
+        Running running{completion.item, std::this_thread::get_id(), running_};
+        running_ = &running;
         lock = {};
 
         run(listener, completion);
@@ -193,7 +271,9 @@ class Core : public std::enable_shared_from_this<Core> {
             listener.reset();
             lock = guard();
         }
-        running_ = 0;
+        Running **link = &running_;
+        while (*link != &running) link = &(*link)->next;
+        *link = running.next;
         if (lock) has_run_.notify_all();
     }
 
@@ -229,8 +309,7 @@ class Core : public std::enable_shared_from_this<Core> {
     std::function<void(std::exception_ptr)> on_exception_;
     std::mutex mutex_; // guards the rest. The library's thread never takes it
     Listeners listeners_;
-    std::uint64_t running_ = 0; // the guard or watch whose listener runs
-    std::thread::id runner_;
+    Running *running_ = nullptr;
     std::condition_variable has_run_;
 };
 

@@ -53,19 +53,22 @@ class Hold {
     /// release it. If that has happened already, the callback runs inside this call. It replaces an
     /// earlier callback.
     ///
+    /// A Client runs the callback on a thread of its own, at the same time as other callbacks. So
+    /// none of them can delay it, and it may block. A PolledClient runs it inside poll().
+    ///
     /// The callback does not begin after the guard's destructor, and the destructor waits for it if
-    /// it is running on another thread. So it may capture whatever outlives the guard. Other
-    /// callbacks can delay it: use held() to decide whether you may act.
-    template <class Callback> void on_lost(Callback callback) {
-        if (!core_ || is_released_) return;
-        listens_ = true;
-        const auto core = core_; // the callback may destroy this guard
-        core->listen_for_loss(
-            item_, detail::Listener([tell = std::move(callback)](
-                                        detail::Core &, const conclave_completion &loss) mutable {
-                const Error error = detail::error_of(loss); // `auto &` can't take a temporary
-                tell(error);
-            }));
+    /// it is running on another thread. So it may capture whatever outlives the guard, but must not
+    /// wait for a thread that destroys the guard.
+    template <class Callback> void when_lost(Callback callback) & {
+        listen_for_loss(std::move(callback), true);
+    }
+
+    /// Like when_lost(), but the callback waits until the other callbacks of the client have run.
+    template <class Callback>
+    [[deprecated("another callback can delay this one for ever. Write when_lost(), whose callback "
+                 "runs beside the others")]] void
+    on_lost(Callback callback) {
+        listen_for_loss(std::move(callback), false);
     }
 
     /// Releases it, and reports the cluster's answer. It has ended whatever that answer is. A loss,
@@ -85,10 +88,12 @@ class Hold {
     }
 
     /// @cond
+    template <class Callback> void when_lost(Callback) && = delete; // keep the guard in a variable
+
   protected:
     Hold() noexcept = default;
     explicit Hold(detail::Granted &&granted) noexcept
-        : core_(std::move(granted.core)), item_(granted.item),
+        : core_(std::move(granted.core)), item_(granted.item), lease_(granted.facts.lease),
           exceptions_(granted.facts.is_kept ? std::uncaught_exceptions() : 0),
           is_kept_(granted.facts.is_kept), listens_(granted.facts.tells_wanted) {}
     Hold(Hold &&) noexcept = default;
@@ -96,6 +101,7 @@ class Hold {
         Hold before(std::move(other));
         std::swap(core_, before.core_);
         std::swap(item_, before.item_);
+        std::swap(lease_, before.lease_);
         std::swap(exceptions_, before.exceptions_);
         std::swap(is_kept_, before.is_kept_);
         std::swap(listens_, before.listens_);
@@ -104,12 +110,13 @@ class Hold {
     }
     ~Hold() {
         if (!core_) return;
-        if (!is_released_) {
+        if (!is_released_ && item_ != lease_) {
             // After an exception, a write under the present token may still be on its way.
             if (is_kept_ && std::uncaught_exceptions() > exceptions_)
                 conclave_agent_give_back(agent(), item_);
             (void)conclave_agent_end(agent(), item_);
         }
+        if (lease_) core_->leave_lease(lease_);
         if (listens_) core_->forget(item_);
     }
 
@@ -131,9 +138,22 @@ class Hold {
         return core_ ? conclave_agent_check(agent(), item_) : CONCLAVE_NOT_HOLDER;
     }
 
+    template <class Callback> void listen_for_loss(Callback callback, bool is_urgent) {
+        if (!core_ || is_released_) return;
+        listens_ = true;
+        const auto core = core_; // the callback may destroy this guard
+        detail::Listener listener(
+            [tell = std::move(callback)](detail::Core &, const conclave_completion &loss) mutable {
+                const Error error = detail::error_of(loss); // `auto &` can't take a temporary
+                tell(error);
+            });
+        core->listen_for_loss(item_, std::move(listener), is_urgent);
+    }
+
     std::shared_ptr<detail::Core> core_;
     std::uint64_t item_ = 0;
-    int exceptions_ = 0; // that were in flight when it began
+    std::uint64_t lease_ = 0; // the item of the Lease that it uses, or is
+    int exceptions_ = 0;      // that were in flight when it began
     bool is_kept_ = false;
     detail::Relaxed<bool> listens_, is_released_;
 };
@@ -169,7 +189,7 @@ class Grant : public Hold {
 };
 
 /// One or several locks, or a permit of a semaphore.
-class Lock : public Grant {
+class CONCLAVE_NODISCARD(CONCLAVE_TEMPORARY_GUARD) Lock : public Grant {
   public:
     /// Holds nothing.
     Lock() noexcept = default;
@@ -203,7 +223,7 @@ class Lock : public Grant {
 };
 
 /// The lead in an election. Releasing it resigns.
-class Leadership : public Grant {
+class CONCLAVE_NODISCARD(CONCLAVE_TEMPORARY_GUARD) Leadership : public Grant {
   public:
     /// Holds nothing.
     Leadership() noexcept = default;
@@ -220,16 +240,38 @@ class Leadership : public Grant {
 };
 
 /// A lease that the client renews. Its keys and locks end with it.
-class Lease : public Hold {
+///
+/// release() ends the lease at once. After the destructor, it lasts as long as a guard or an open
+/// acquire under it.
+class CONCLAVE_NODISCARD(CONCLAVE_TEMPORARY_GUARD) Lease : public Hold {
   public:
     /// Holds nothing.
     Lease() noexcept = default;
 
   private:
     friend detail::Access;
-    explicit Lease(detail::Granted &&granted) noexcept : Hold(std::move(granted)) {}
+    explicit Lease(detail::Granted &&granted) noexcept : Hold(using_itself(std::move(granted))) {}
+    static detail::Granted using_itself(detail::Granted granted) noexcept {
+        granted.facts.lease = granted.item;
+        return granted;
+    }
 };
 
+namespace detail {
+
+// A parameter that takes what `const Lease &` takes, but warns of a temporary.
+struct LeaseOfKey {
+    LeaseOfKey() noexcept : item(Access::raw(Lease())) {}
+    template <class T, class = std::enable_if_t<std::is_convertible_v<T, const Lease &>>>
+    LeaseOfKey(T &&lease) noexcept
+        : item(Access::raw(static_cast<const Lease &>(std::forward<T>(lease)))) {}
+    [[deprecated(CONCLAVE_TEMPORARY_GUARD)]] LeaseOfKey(Lease &&lease) noexcept
+        : item(Access::raw(lease)) {}
+
+    std::uint64_t item;
+};
+
+} // namespace detail
 } // namespace Conclave
 
 #endif

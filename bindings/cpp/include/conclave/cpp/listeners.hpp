@@ -83,6 +83,7 @@ enum class Topic {
     Loss,
     Stream, // the events of a watch, or the news that a lock is wanted
     Inbox,  // the events of a watch that the program reads by itself
+    Lease,  // no listener: the slot counts the locks under a lease
 };
 
 inline Topic topic_of(const conclave_completion &completion) noexcept {
@@ -98,27 +99,25 @@ class Listeners {
     struct Slot {
         Listener listener; // empty while it runs
         bool cancelled = false;
+        bool is_urgent = false; // the listener waits for no other one
+        std::uint32_t locks = 0;
     };
 
-    void reserve(std::size_t count) {
-        for (Map &map : maps_) map.reserve(count);
-        spare_.reserve(count);
-        while (spare_.size() < count)
-            spare_.push_back(maps_[0].extract(maps_[0].try_emplace(0).first));
+    // Allocates all that `count` calls of add() need.
+    void make_room(std::size_t count) {
+        if (spare_.size() < count) grow(count);
     }
 
-    // The item must have no listener for this topic.
-    void add(Topic topic, std::uint64_t item, Listener &&listener) {
-        if (spare_.empty()) {
-            map_of(topic)[item].listener = std::move(listener);
-            return;
-        }
+    // The caller has made room. The item must have no slot for this topic.
+    Slot &add(Topic topic, std::uint64_t item, Listener &&listener) noexcept {
         Map::node_type &node = spare_.back();
         node.key() = item;
-        node.mapped().listener = std::move(listener);
-        node.mapped().cancelled = false;
-        map_of(topic).insert(std::move(node));
+        Slot &slot = map_of(topic).insert(std::move(node)).position->second;
         spare_.pop_back();
+        slot.listener = std::move(listener);
+        slot.cancelled = slot.is_urgent = false;
+        slot.locks = 0;
+        return slot;
     }
 
     Slot *find(Topic topic, std::uint64_t item) noexcept {
@@ -140,7 +139,18 @@ class Listeners {
     using Map = std::unordered_map<std::uint64_t, Slot>;
     Map &map_of(Topic topic) noexcept { return maps_[static_cast<std::size_t>(topic)]; }
 
-    std::array<Map, 4> maps_;
+    // Each map gets buckets for all nodes, so that inserting one never allocates.
+    void grow(std::size_t spares) {
+        std::size_t nodes = spares;
+        for (const Map &map : maps_) nodes += map.size();
+        for (Map &map : maps_) {
+            if (map.bucket_count() <= nodes) map.reserve(nodes + map.bucket_count());
+        }
+        while (spare_.size() < spares)
+            spare_.push_back(maps_[0].extract(maps_[0].try_emplace(0).first));
+    }
+
+    std::array<Map, 5> maps_;
     std::vector<Map::node_type> spare_;
 };
 

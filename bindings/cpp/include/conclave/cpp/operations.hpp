@@ -166,6 +166,7 @@ template <class CallbackText> class Operations {
     }
 
     /// Runs one of the two lists of actions, in one revision. A false condition is no error.
+    /// ErrorKind::UnknownOutcome also means that it has run, but a result could not be read.
     template <class Done = Blocking>
     Reply<BasicOutcome<Text<Done>>, Done> transaction(const Transaction &parts, Done done = {}) {
         return transact<BasicOutcome<Text<Done>>>(CONCLAVE_AGENT_TRANSACT, parts, std::move(done));
@@ -205,8 +206,28 @@ template <class CallbackText> class Operations {
     template <class Callback>
     Result<Subscription> watch(std::string_view name, const WatchOptions &options,
                                Callback callback) {
+        auto unchanged = [](BasicEvent<CallbackText> &&event) { return std::move(event); };
         return subscribe(name, options, detail::Topic::Stream,
-                         detail::listener_for_events<CallbackText>(std::move(callback)));
+                         detail::listener_for_events<CallbackText>(std::move(callback), unchanged));
+    }
+
+    /// Calls `callback(Result<std::optional<BasicLeader<CallbackText>>>)` with the present leader
+    /// of an election, and after each change of the leader or its value. The optional is empty
+    /// while nobody leads. It ends as a watch does.
+    template <class Callback>
+    Result<Subscription> observe(std::string_view name, const ObserveOptions &options,
+                                 Callback callback) {
+        auto leader = [](BasicEvent<CallbackText> &&state) {
+            return detail::leader_of(std::move(state));
+        };
+        return subscribe(name, options, detail::Topic::Stream,
+                         detail::listener_for_events<CallbackText>(std::move(callback), leader));
+    }
+
+    /// A sign of life for ClientOptions::watchdog. Call it from the loop that does your work. It
+    /// never waits, and does nothing without that option.
+    void alive() noexcept {
+        if (core_) conclave_agent_alive(core_->agent());
     }
 
     /// The counters of the library by their names: packets, retries, drops and so on.
@@ -237,7 +258,8 @@ template <class CallbackText> class Operations {
         if (core_) core_->finish();
     }
 
-    Result<Subscription> subscribe(std::string_view name, const WatchOptions &options,
+    template <class Options>
+    Result<Subscription> subscribe(std::string_view name, const Options &options,
                                    detail::Topic topic, detail::Listener &&listener) {
         auto core = core_;
         if (!core) return Error(CONCLAVE_CLOSED);

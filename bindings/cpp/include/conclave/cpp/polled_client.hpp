@@ -9,7 +9,7 @@
 namespace Conclave {
 
 /// While it exists, the calls of a PolledClient gather, and share packets. A poll also sends them.
-class [[nodiscard]] Batch {
+class CONCLAVE_NODISCARD(CONCLAVE_TEMPORARY_GUARD) Batch {
   public:
     Batch(const Batch &) = delete;
     Batch &operator=(const Batch &) = delete;

@@ -12,10 +12,34 @@
 #include <type_traits>
 #include <utility>
 
-#include "c_library.hpp"
+#include "values.hpp"
+
+/// @cond
+#if __has_cpp_attribute(nodiscard) < 201907L
+#define CONCLAVE_NODISCARD(text) [[nodiscard]]
+#elif defined(__clang__) // with -std=c++17 and -Wpedantic, the text is itself worth a warning
+#define CONCLAVE_NODISCARD(text)                                                                   \
+    _Pragma("clang diagnostic push") _Pragma("clang diagnostic ignored \"-Wc++20-extensions\"")    \
+        [[nodiscard(text)]] _Pragma("clang diagnostic pop")
+#else
+#define CONCLAVE_NODISCARD(text) [[nodiscard(text)]]
+#endif
+
+#define CONCLAVE_TEMPORARY_GUARD                                                                   \
+    "this guard ends before your work begins. Keep it in a variable, as in "                       \
+    "`if (auto lock = client.try_lock(name))` or `auto lock = client.lock(name).value();`"
+#define CONCLAVE_UNUSED_RESULT "test the result, and keep it in a variable if it has a guard"
+/// @endcond
 
 /// The C++ client. The name has a capital letter because `conclave` is a struct of the C library.
 namespace Conclave {
+
+class Client;
+class Leadership;
+class Lease;
+class Lock;
+class PolledClient;
+class Subscription;
 
 /// The failures that a program must tell apart.
 enum class ErrorKind {
@@ -121,42 +145,105 @@ inline const Error &no_error() noexcept {
     return none;
 }
 
+template <class T, class... Types> constexpr bool is_one_of = (std::is_same_v<T, Types> || ...);
+template <class T> constexpr bool is_guard = is_one_of<T, Lock, Leadership, Lease, Subscription>;
+template <class T> constexpr bool is_client = is_one_of<T, Client, PolledClient>;
+template <class T> constexpr bool has_list = is_one_of<T, Page, Outcome>;
+template <bool Condition> using If = std::enable_if_t<Condition, int>;
+
+// Result::has_value().
+template <bool IsGuard> class Presence {
+  public:
+    explicit Presence(bool is_present) noexcept : is_present_(is_present) {}
+    bool has_value() const noexcept { return is_present_; }
+
+  private:
+    bool is_present_;
+};
+
+// For a guard, it warns of a temporary. It is an object, because an overloaded function would break
+// programs that pass `&Result<Lock>::has_value` to an algorithm.
+template <> class Presence<true> {
+  public:
+    explicit Presence(bool is_present) noexcept : has_value{is_present} {}
+    struct Flag {
+        bool operator()() const &noexcept { return is_present; }
+        [[deprecated(CONCLAVE_TEMPORARY_GUARD)]] bool operator()() const &&noexcept {
+            return is_present;
+        }
+        operator bool() const noexcept { return is_present; }
+        bool is_present;
+    };
+    Flag has_value;
+};
+
 } // namespace detail
 
-/// A value or an Error, like `std::expected`. Test it before you use the value.
+/// A value or an Error, like `std::expected`. Test it before you use the value: `has_value()` is
+/// true if the call has succeeded.
 ///
 /// If there is no value, value(), `*` and `->` throw an Exception. With `-fno-exceptions`, they
 /// print the error and abort.
-template <class T> class [[nodiscard]] Result {
+///
+/// The compiler warns if you test a temporary Result whose guard ends at once, and if `->` reaches
+/// into a temporary guard, client or list.
+template <class T>
+class CONCLAVE_NODISCARD(CONCLAVE_UNUSED_RESULT) Result
+    : public detail::Presence<detail::is_guard<T>> {
+    using Presence = detail::Presence<detail::is_guard<T>>;
+
   public:
     /// A success.
-    Result(T &&value) noexcept : value_(std::move(value)), has_value_(true) {}
+    Result(T &&value) noexcept : Presence(true), value_(std::move(value)) {}
     /// A success.
-    Result(const T &value) : value_(value), has_value_(true) {}
+    Result(const T &value) : Presence(true), value_(value) {}
     /// A failure.
-    Result(const Error &error) noexcept : error_(error), has_value_(false) {}
+    Result(const Error &error) noexcept : Presence(false), error_(error) {}
 
     /// @cond
-    Result(Result &&other) noexcept { construct(std::move(other)); }
-    Result(const Result &other) { construct(other); }
+    Result(Result &&other) noexcept : Presence(other) { construct(std::move(other)); }
+    Result(const Result &other) : Presence(other) { construct(other); }
     Result &operator=(Result other) noexcept {
         destroy();
+        Presence::operator=(other);
         construct(std::move(other));
         return *this;
     }
     ~Result() { destroy(); }
+
+    template <class U = T, detail::If<detail::is_guard<U>> = 0>
+    [[deprecated(CONCLAVE_TEMPORARY_GUARD)]] explicit operator bool() const &&noexcept {
+        return this->has_value();
+    }
+    template <class U = T, detail::If<detail::is_guard<U>> = 0>
+    [[deprecated(CONCLAVE_TEMPORARY_GUARD)]] T *operator->() && {
+        return &value();
+    }
+    template <class U = T, detail::If<detail::is_client<U>> = 0>
+    [[deprecated("this client closes at once, and loses its locks. Keep it in a variable")]] T *
+    operator->() && {
+        return &value();
+    }
+    template <class U = T, detail::If<detail::has_list<U>> = 0>
+    [[deprecated("this list ends before a loop over it begins. Write `.value().` for `->`")]] T *
+    operator->() && {
+        return &value();
+    }
+    template <class U = T,
+              detail::If<!detail::is_guard<U> && !detail::is_client<U> && !detail::has_list<U>> = 0>
+    T *operator->() && {
+        return &value();
+    }
     /// @endcond
 
-    /// True if the call has succeeded.
-    bool has_value() const noexcept { return has_value_; }
     /// True if the call has succeeded. A `Result<bool>` has no such conversion, because
     /// `if (client.check_token(name, stale))` would be true: ask has_value() and value() instead.
     template <class U = T, class = std::enable_if_t<!std::is_same_v<U, bool>>>
-    explicit operator bool() const noexcept {
-        return has_value_;
+    explicit operator bool() const &noexcept {
+        return this->has_value();
     }
     /// The error. After a success, it has the status "ok" and none of the kinds.
-    const Error &error() const noexcept { return has_value_ ? detail::no_error() : error_; }
+    const Error &error() const noexcept { return this->has_value() ? detail::no_error() : error_; }
 
     /// @name The value
     /// @{
@@ -168,34 +255,32 @@ template <class T> class [[nodiscard]] Result {
     T &operator*() & { return value(); }
     const T &operator*() const & { return value(); }
     T operator*() && { return std::move(value()); }
-    T *operator->() { return &value(); }
-    const T *operator->() const { return &value(); }
+    T *operator->() & { return &value(); }
+    const T *operator->() const & { return &value(); }
     /// @}
 
   private:
     void demand_value() const {
-        if (!has_value_) detail::lacks_value(error_);
+        if (!this->has_value()) detail::lacks_value(error_);
     }
     template <class Other> void construct(Other &&other) {
-        has_value_ = other.has_value_;
-        if (has_value_)
+        if (this->has_value())
             new (&value_) T(std::forward<Other>(other).value_);
         else
             new (&error_) Error(other.error_);
     }
     void destroy() noexcept {
-        if (has_value_) value_.~T();
+        if (this->has_value()) value_.~T();
     }
 
     union { // std::variant would take much longer to compile
         T value_;
         Error error_;
     };
-    bool has_value_;
 };
 
 /// A success without a value, or an Error.
-template <> class [[nodiscard]] Result<void> {
+template <> class CONCLAVE_NODISCARD(CONCLAVE_UNUSED_RESULT) Result<void> {
   public:
     /// A success.
     Result() noexcept : content_(true) {}

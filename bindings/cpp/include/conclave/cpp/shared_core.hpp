@@ -1,6 +1,6 @@
-// The two threads of a Client, beside that of the library. The *dispatcher* takes completions from
-// the agent, and runs no code of the program. It fills the inboxes of watches, and passes the rest
-// to the *callback thread*. So a slow callback delays only other callbacks.
+// The threads of a Client, beside that of the library. The *dispatcher* takes completions from the
+// agent, and runs no code of the program. It fills the inboxes of watches, starts a thread for each
+// callback of Hold::when_lost(), and passes the rest to the *callback thread*.
 #ifndef CONCLAVE_CPP_SHARED_CORE_HPP
 #define CONCLAVE_CPP_SHARED_CORE_HPP
 
@@ -77,9 +77,9 @@ class SharedCore final : public Core {
         auto core = std::make_shared<SharedCore>();
         if (auto opened = core->open(options, {}); !opened) return opened.error();
         static const char no_thread[] = "The client can't start a thread.";
-        if (!core->spawn<&SharedCore::dispatch>(core->dispatcher_))
+        if (!core->spawn(core->dispatcher_, [](SharedCore &self) { self.dispatch(); }))
             return Error(CONCLAVE_SYSTEM, no_thread);
-        if (core->spawn<&SharedCore::call_back>(core->callback_thread_))
+        if (core->spawn(core->callback_thread_, [](SharedCore &self) { self.call_back(); }))
             return std::shared_ptr<Core>(std::move(core));
         core->close();
         (void)pthread_join(core->dispatcher_, nullptr);
@@ -92,7 +92,7 @@ class SharedCore final : public Core {
         if (has_lost_threads()) return;
         close();
         (void)pthread_join(dispatcher_, nullptr);
-        if (pthread_equal(callback_thread_, pthread_self()))
+        if (pthread_equal(callback_thread_, pthread_self()) || is_inside_notice())
             (void)pthread_detach(callback_thread_);
         else
             (void)pthread_join(callback_thread_, nullptr);
@@ -111,12 +111,12 @@ class SharedCore final : public Core {
   private:
     // Not std::thread, whose failure is an exception. The thread shares the core, and leaves
     // signals to the threads of the program.
-    template <void (SharedCore::*Work)()> bool spawn(pthread_t &thread) {
-        auto *share = new std::shared_ptr<Core>(shared_from_this());
+    template <class Work> bool spawn(pthread_t &thread, Work work) {
+        using Task = std::pair<std::shared_ptr<Core>, Work>;
+        auto *share = new Task(shared_from_this(), work);
         auto begin = [](void *context) -> void * {
-            std::unique_ptr<std::shared_ptr<Core>> core(
-                static_cast<std::shared_ptr<Core> *>(context));
-            (static_cast<SharedCore &>(**core).*Work)();
+            std::unique_ptr<Task> task(static_cast<Task *>(context));
+            task->second(static_cast<SharedCore &>(*task->first));
             return nullptr;
         };
         sigset_t blocked, before;
@@ -134,16 +134,40 @@ class SharedCore final : public Core {
             const conclave_completion *next = conclave_agent_take(agent(), CONCLAVE_WAIT_FOREVER);
             if (!next) continue;
             is_open = next->kind != CONCLAVE_COMPLETION_POST; // only the close posts
-            auto lock = guard();
-            has_ended_ = !is_open;
-            if (Listeners::Slot *inbox = listeners().find(Topic::Inbox, next->item))
-                inbox->listener(*this, *next);
-            else if (listeners().find(topic_of(*next), next->item))
-                due_.emplace_back(*next);
-            bool wakes = has_ended_ || !due_.empty();
-            lock.unlock();
-            if (wakes) has_work_.notify_one();
+            bool is_passed = false;
+            while (!has_memory_for([&] { is_passed = pass_on(*next); }) || !is_passed)
+                wait_for_memory();
         }
+    }
+
+    // If memory or a thread is lacking, nothing has changed, so the dispatcher can try again.
+    bool pass_on(const conclave_completion &next) {
+        auto lock = guard();
+        has_ended_ = next.kind == CONCLAVE_COMPLETION_POST;
+        if (Listeners::Slot *inbox = listeners().find(Topic::Inbox, next.item)) {
+            inbox->listener(*this, next);
+        } else if (Listeners::Slot *slot = listeners().find(topic_of(next), next.item)) {
+            if (slot->is_urgent) return start_loss_thread(next);
+            due_.emplace_back(next);
+        }
+        bool wakes = has_ended_ || !due_.empty();
+        lock.unlock();
+        if (wakes) has_work_.notify_one();
+        return true;
+    }
+
+    // The caller has the mutex. A loss points to nothing, so a plain copy stays valid.
+    bool start_loss_thread(const conclave_completion &loss) {
+        auto tell = [loss](SharedCore &self) {
+            self.deliver(loss);
+            auto lock = self.guard();
+            if (--self.loss_threads_ == 0) self.has_work_.notify_one();
+        };
+        pthread_t thread;
+        if (!spawn(thread, tell)) return false;
+        (void)pthread_detach(thread);
+        loss_threads_++;
+        return true;
     }
 
     void call_back() {
@@ -154,9 +178,11 @@ class SharedCore final : public Core {
                 has_work_.wait(lock, [&] { return has_ended_ || !due_.empty(); });
                 batch.swap(due_);
             }
-            if (batch.empty()) return drop_listeners();
+            if (batch.empty()) break;
             for (; !batch.empty(); batch.pop_front()) deliver(batch.front().get());
         }
+        if (auto lock = guard()) has_work_.wait(lock, [&] { return loss_threads_ == 0; });
+        drop_listeners();
     }
 
     void defer(const OwnAnswer &answer) override {
@@ -165,8 +191,9 @@ class SharedCore final : public Core {
     }
 
     pthread_t dispatcher_{}, callback_thread_{};
-    std::list<SavedCompletion> due_; // the mutex guards these three
+    std::list<SavedCompletion> due_; // the mutex guards these four
     bool has_ended_ = false;
+    std::size_t loss_threads_ = 0;
     std::condition_variable has_work_;
 };
 

@@ -120,8 +120,8 @@ inline Action put(std::string_view key, std::string_view text) noexcept {
 }
 
 /// Writes a key that ends with this lease.
-inline Action put(std::string_view key, std::string_view text, const Lease &lease) noexcept {
-    return {detail::step_of(CONCLAVE_DO_PUT, key, text, detail::Access::raw(lease))};
+inline Action put(std::string_view key, std::string_view text, detail::LeaseOfKey lease) noexcept {
+    return {detail::step_of(CONCLAVE_DO_PUT, key, text, lease.item)};
 }
 
 /// Writes a key that ends after this time, which must be more than zero.

@@ -89,8 +89,7 @@ template <class Text> struct BasicDecision {
 
 /// The result of one action of a transaction.
 template <class Text> struct BasicActionResult {
-    /// False in the rare case that the action has run, but its result could not be read in time.
-    bool complete;
+    bool complete;          ///< Always true, because a transaction fails if it has lost a result.
     bool found;             ///< False if a get or an erase has found no key.
     Text value;             ///< Of a get.
     std::uint64_t version;  ///< Of the key, but not after an add.
@@ -302,6 +301,17 @@ BasicOutcome<Text> read(As<BasicOutcome<Text>>, const conclave_result &result) {
     if (!result.succeeded && result.step != CONCLAVE_NO_STEP) failed = result.step;
     return {result.succeeded, failed, result.revision, result.count,
             list_of<BasicActionResult, Text>(result.results, result.listed)};
+}
+
+template <class T> bool lacks_part(As<T>, const conclave_result *) noexcept {
+    return false;
+}
+template <class Text>
+bool lacks_part(As<BasicOutcome<Text>>, const conclave_result *result) noexcept {
+    for (std::size_t i = 0; i < result->listed; i++) {
+        if (!convert<std::string_view>(result->results[i]).complete) return true;
+    }
+    return false;
 }
 
 template <class T> std::optional<T> read(As<std::optional<T>>, const conclave_result &result) {

@@ -24,15 +24,27 @@ class ReadBytes {
     std::size_t bytes_ = 0;
 };
 
-template <class Text, class Callback> Listener listener_for_events(Callback callback) {
-    static_assert(std::is_invocable_v<Callback &, Result<BasicEvent<Text>>>,
-                  "The callback must take a Result<Event>, or Result<EventView> if it is polled.");
-    return Listener([tell = std::move(callback),
+// An event of an observer is the state of its election.
+template <class Text> std::optional<BasicLeader<Text>> leader_of(BasicEvent<Text> &&state) {
+    if (!state.token) return std::nullopt;
+    return BasicLeader<Text>{std::move(state.value), state.token, state.lease};
+}
+
+// The callback gets a Result of what `adapt` makes of each event.
+template <class Text, class Callback, class Adapt>
+Listener listener_for_events(Callback callback, Adapt adapt) {
+    using Next = Result<decltype(adapt(BasicEvent<Text>()))>;
+    static_assert(std::is_invocable_v<Callback &, Next>,
+                  "The callback must take a Result<Event>, or that of an observer a "
+                  "Result<std::optional<Leader>>. If it is polled: EventView or LeaderView.");
+    return Listener([tell = std::move(callback), adapt,
                      got = ReadBytes()](Core &core, const conclave_completion &next) mutable {
-        using Next = Result<BasicEvent<Text>>;
         if (std::size_t bytes = got.add(next.bytes))
             conclave_agent_read(core.agent(), next.item, bytes);
-        tell(next.event ? Next(convert<Text>(*next.event)) : Next(error_of(next)));
+        BasicEvent<Text> event{};
+        while (next.event && !has_memory_for([&] { event = convert<Text>(*next.event); }))
+            wait_for_memory();
+        tell(next.event ? Next(adapt(std::move(event))) : Next(error_of(next)));
     });
 }
 
@@ -58,7 +70,7 @@ struct Inbox {
 } // namespace detail
 
 /// A watch with a callback. It can be moved, and ends with close() or its destructor.
-class Subscription {
+class CONCLAVE_NODISCARD(CONCLAVE_TEMPORARY_GUARD) Subscription {
   public:
     /// Watches nothing.
     Subscription() noexcept = default;
@@ -145,6 +157,40 @@ class Watch {
 
     Subscription source_;
     std::shared_ptr<detail::Inbox> inbox_;
+};
+
+/// Follows an election: first its present leader, and then each change of the leader or its value.
+/// It can be moved, and ends with close() or its destructor.
+class Observer {
+  public:
+    /// Observes nothing.
+    Observer() noexcept = default;
+
+    /// Waits for the next leader, which is empty while nobody leads. An error means that the
+    /// observer has ended.
+    Result<std::optional<Leader>> next() {
+        auto state = watch_.next();
+        if (!state) return state.error();
+        return detail::leader_of(std::move(*state));
+    }
+
+    /// The same, inside an optional that is empty if nothing changes in time.
+    Result<std::optional<std::optional<Leader>>> next(Duration wait) {
+        auto state = watch_.next(wait);
+        if (!state) return state.error();
+        std::optional<std::optional<Leader>> change;
+        if (*state) change.emplace(detail::leader_of(std::move(**state)));
+        return change;
+    }
+
+    /// As Watch::close().
+    void close() noexcept { watch_.close(); }
+
+  private:
+    friend detail::Access;
+    explicit Observer(Watch watch) noexcept : watch_(std::move(watch)) {}
+
+    Watch watch_;
 };
 
 } // namespace Conclave

@@ -1,0 +1,52 @@
+// The clock behind which tokens and revisions stay, so that they rise from one cluster to the next.
+//
+// A new, restored or recovered cluster does not know all numbers of the cluster before it. It takes
+// its first number from the date instead. That is high enough if the old cluster has not overtaken
+// this clock, which means at most NUMBERS_PER_SECOND commands on average since its birth.
+#ifndef CONCLAVE_NUMBER_CLOCK_H
+#define CONCLAVE_NUMBER_CLOCK_H
+
+#include <assert.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base.h"
+
+// Releases up to 0.7.0 count 2^20 a second from 1970. This clock leaves theirs on 1 January 2026.
+// When they appeared, it was far ahead of all their clusters, also of restored ones.
+#define NUMBER_EPOCH_S       1767225600ull
+#define NUMBERS_PER_SECOND   (1ull << 22)
+#define NUMBERS_BEFORE_EPOCH (1ull << 20) // a second
+
+// No cluster begins higher by its date. The rest below 2^53 lasts for a year at the clock's rate.
+#define NUMBER_CLOCK_MAX ((1ull << 53) - (1ull << 47))
+#define NUMBER_CLOCK_END_S                                                                         \
+    (NUMBER_EPOCH_S +                                                                              \
+     (NUMBER_CLOCK_MAX - NUMBER_EPOCH_S * NUMBERS_BEFORE_EPOCH) / NUMBERS_PER_SECOND)
+static_assert(NUMBER_CLOCK_END_S > 3408220800ull, "the clock runs until the year 2078");
+
+// An operator knows a recent token, but seldom the last one. So a cluster begins this far above it.
+#define NUMBER_ABOVE_MARGIN (1ull << 40)
+
+// False: the date is wrong, or the clock has stopped.
+static inline bool number_clock_covers(uint64_t date_s) {
+    return date_s >= NUMBER_EPOCH_S && date_s < NUMBER_CLOCK_END_S;
+}
+
+// Dates count from 1970. The result never falls as the date rises.
+static inline uint64_t number_clock(uint64_t date_ns) {
+    uint64_t seconds = date_ns / SECOND_NS, rest_ns = date_ns % SECOND_NS;
+    if (seconds >= NUMBER_CLOCK_END_S) return NUMBER_CLOCK_MAX;
+    if (seconds < NUMBER_EPOCH_S)
+        return seconds * NUMBERS_BEFORE_EPOCH + rest_ns * NUMBERS_BEFORE_EPOCH / SECOND_NS;
+    return NUMBER_EPOCH_S * NUMBERS_BEFORE_EPOCH + (seconds - NUMBER_EPOCH_S) * NUMBERS_PER_SECOND +
+           rest_ns * NUMBERS_PER_SECOND / SECOND_NS;
+}
+
+// For how many whole seconds the clock will still be behind this number.
+static inline uint64_t number_ahead_s(uint64_t number, uint64_t date_ns) {
+    uint64_t behind = number - min_u64(number, number_clock(date_ns));
+    return behind / NUMBERS_PER_SECOND;
+}
+
+#endif

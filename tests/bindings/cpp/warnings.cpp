@@ -1,0 +1,52 @@
+// own.sh compiles this with gcc and clang. A line with a comment must cause a warning that contains
+// the comment's text, and the other lines must cause none.
+#include <conclave.hpp>
+
+#include <algorithm>
+#include <future>
+
+using namespace Conclave;
+void work();
+
+void guards_that_end_at_once(Client &client, PolledClient &polled) {
+    if (client.try_lock("x")) work();                 // Keep it in a variable
+    if (client.try_lock("x").has_value()) work();     // Keep it in a variable
+    if (!client.elect("x", "")) return;               // Keep it in a variable
+    while (!polled.lock_all({"x", "y"})) continue;    // Keep it in a variable
+    if (client.lock("x")->held()) work();             // Keep it in a variable
+    client.lock("x").value();                         // Keep it in a variable
+    *client.lock("x");                                // Keep it in a variable
+    client.elect("x", "").value();                    // Keep it in a variable
+    client.lease("x").value();                        // Keep it in a variable
+    client.lock("x");                                 // keep it in a variable
+    client.watch("x", {}, [](auto) {}).value();       // Keep it in a variable
+    if (client.observe("x", {}, [](auto) {})) work(); // Keep it in a variable
+    polled.batch();                                   // Keep it in a variable
+}
+
+void futures(std::future<Result<Lock>> &result, std::future<Lock> &lock) {
+    if (result.get()) work(); // Keep it in a variable
+    result.get();             // keep it in a variable
+    lock.get();               // Keep it in a variable
+}
+
+void other_temporaries(Client &client, Transaction &parts) {
+    PutOptions().lease(client.lease("x").value());                   // Keep it in a variable
+    parts.then(txn::put("x", "", client.lease("x").value()));        // Keep it in a variable
+    auto lock = Client::open()->lock("x");                           // Keep it in a variable
+    for (auto &entry : client.keys("x")->entries) entry.key.clear(); // Write `.value().`
+    for (auto &one : client.transaction(parts)->results) one = {};   // Write `.value().`
+    lock->on_lost([](const Error &) {});                             // Write when_lost()
+}
+
+bool correct_code(Client &client, const Lease &lease, std::vector<Result<Lock>> &all) {
+    if (auto lock = client.try_lock("x")) lock->when_lost([](const Error &) {});
+    if (const auto lock = client.try_lock("x"); lock.has_value() && lock->held()) work();
+    const Lock &lock = client.lock("x", LockOptions().lease(client.lease("x").value())).value();
+    client.put("x", "", PutOptions().if_token(lock).lease(lease).lease(std::cref(lease))).value();
+    if (client.put("x", "") && client.get("x").has_value() && client.get("x")->has_value()) work();
+    client.put("x", "", PutOptions().lease({})).value();
+    for (auto &entry : client.keys("x").value().entries) entry.key.clear();
+    return std::all_of(all.begin(), all.end(), std::mem_fn(&Result<Lock>::has_value)) &&
+           std::mem_fn(&Lock::held)(lock);
+}

@@ -1,0 +1,93 @@
+"""Blocking queries."""
+
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from base import ConsulTest
+from harness.waiting import eventually
+
+
+class Queries(ConsulTest):
+    def test_a_short_wait_never_ends_early(self):
+        self.client.put(self.key)
+        index = self.client.get(self.key)["ModifyIndex"]
+
+        def wait(number):
+            time.sleep(number % 10 / 1000)  # so that it begins anywhere between two ticks of a coarse clock
+            began = time.monotonic()
+            self.peer("GET", "kv/" + self.key, index=index, wait="18ms")
+            return time.monotonic() - began
+
+        busy = self.connect(self.other)
+        with ThreadPoolExecutor(1) as pool:
+            waits = [pool.submit(wait, number) for number in range(40)]
+            while not waits[-1].done():
+                busy("GET", "status/leader")  # it makes the gateway look at its timers
+        self.assertGreaterEqual(min(each.result() for each in waits), 0.018)
+
+    def test_a_write_wakes_only_the_queries_that_it_concerns(self):
+        concerned = [self.block("kv/" + self.key), self.block("kv/" + self.top, recurse=True)]
+        concerned.append(self.block("kv/" + self.key, keys=True))
+        others = [self.block("kv/" + self.key + "2"), self.block("kv/" + self.key + "/", recurse=True)]
+        with self.other.counting("consul_woken") as rises:
+            self.client.put(self.key)
+            indexes = {client.read().index for client in concerned}
+        self.assertEqual((indexes, rises), ({self.client.get(self.key)["ModifyIndex"]}, [3]))
+        for client in others:
+            client.close()
+        eventually(lambda: self.other.metric("consul_blocked") == 0)
+
+    def test_a_deletion_raises_the_index_of_a_prefix(self):
+        self.client.put(self.top + "a")
+        self.client.put(self.top + "b")
+        before = self.client("GET", "kv/" + self.top, recurse=True).index
+        self.client.delete(self.top + "a")
+        for gateway in [self.other, self.another_gateway()]:
+            reply = self.connect(gateway)("GET", "kv/" + self.top, recurse=True, index=before)
+            self.assertEqual(len(reply.json), 1)
+            self.assertGreater(reply.index, before)
+
+    def test_a_query_without_a_change_waits_and_keeps_its_index(self):
+        self.client.put(self.key)
+        index = self.client.get(self.key)["ModifyIndex"]
+        for parameters in [{}, {"recurse": True}, {"stale": True}]:
+            began = time.monotonic()
+            reply = self.client("GET", "kv/" + self.key, index=index, wait="200ms", **parameters)
+            self.assertEqual((reply.status, reply.index), (200, index))
+            self.assertGreaterEqual(time.monotonic() - began, 0.2)
+
+    def test_an_index_from_the_future_waits(self):
+        began = time.monotonic()
+        self.peer.send("GET", "kv/" + self.key, index=2**64 - 1, wait="500ms")
+        self.client.put(self.key)
+        self.peer.read()
+        self.assertGreaterEqual(time.monotonic() - began, 0.5)
+
+    def test_a_short_history_misses_no_deletion_and_does_not_make_queries_spin(self):
+        gateway = self.another_gateway("[mirror]\nhistory = 1MiB")
+        client = self.connect(gateway)
+        client.put(self.key)
+        old = client.get(self.key)["ModifyIndex"]
+        client.delete(self.key)
+        for number in range(20):
+            client.put("filler", bytes([number]) * 400_000)
+        for parameters in [{}, {"recurse": True}]:
+            reply = client("GET", "kv/" + self.key, index=old, **parameters)
+            self.assertEqual(reply.status, 404)
+            client.put("filler", b"%d" % reply.index)
+            self.block("kv/" + self.key, gateway, index=reply.index, **parameters)
+
+    def test_queries_for_sessions(self):
+        session = self.client.session()
+        of_one, of_all = self.block("session/info/" + session), self.block("session/list")
+        new = self.client.session()
+        self.assertIn(new, [each["ID"] for each in of_all.read().json])
+        self.client.destroy(session)
+        self.assertEqual(of_one.read().json, [])
+
+    def test_a_gateway_that_stops_answers_its_queries(self):
+        gateway = self.another_gateway()
+        client = self.block("kv/" + self.key, gateway)
+        gateway.stop()
+        reply = client.read()
+        self.assertEqual((reply.status, reply.headers["Connection"]), (404, "close"))

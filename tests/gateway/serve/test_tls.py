@@ -1,0 +1,100 @@
+"""TLS, certificates of clients, and files that change."""
+import contextlib
+import http.client
+import os
+import ssl
+import tempfile
+from pathlib import Path
+
+from harness.clients.etcd import PING, Address, field, frame, framed
+from harness.faults import paused
+from harness.waiting import eventually
+from support import ServerTest, make_certificate, probe, tls_client
+
+
+class Tls(ServerTest):
+    def setUp(self):
+        self.folder = self.enterContext(tempfile.TemporaryDirectory())
+        self.authority = make_certificate(self.folder, "authority")
+        self.own = make_certificate(self.folder, "gateway", self.authority)
+
+    def serve_tls(self, **settings):
+        return self.serve(tls=tls_client(self.authority), certificate=self.own, key=self.own, **settings)
+
+    def about(self, server, certificate):
+        return Address(server.port, tls=tls_client(self.authority, certificate)).post("/v3/about", {})[1]["text"]
+
+    def test_large_messages_and_many_records(self):
+        client = self.serve_tls().http2()
+        self.assertEqual(client.socket.selected_alpn_protocol(), "h2")
+        messages = [field(1, os.urandom(size)) for size in [1500000] + [10] * 3000]
+        self.assertTrue(client.call(probe("Chat"), b"".join(map(framed, messages))).messages() == messages)
+
+    def assert_survives_a_full_socket(self, server, client, request=b""):
+        number = client.start(probe("Large"), framed(field(6, 4000000) + request))
+        client.until(lambda: client.streams[number].headers)
+        client.socket.sendall(frame(PING, 0, 0, bytes(8)))
+        self.assertEqual(client.finish(number).status(), (0, ""))
+        self.assertEqual(server.metric("tls_failures_total"), 0)
+
+    def test_errors_of_others_do_not_end_a_connection(self):
+        server = self.serve_tls()
+        self.assert_survives_a_full_socket(server, server.http2(), field(7, 1))
+
+    def test_a_client_that_leaves_ends_no_other_connection(self):
+        """Since OpenSSL 3.2, a failed write leaves an error in the queue."""
+        server = self.serve_tls()
+        other, leaver = server.http2(), server.http2()
+        with paused(self.process):
+            leaver.start(probe("Large"), framed(field(6, 4000000)))
+            leaver.close()
+        other.sync()
+        self.assert_survives_a_full_socket(server, other)
+
+    def test_certificates_of_clients(self):
+        alice, stranger = make_certificate(self.folder, "alice", self.authority), make_certificate(self.folder, "eve")
+        optional, required = (self.serve_tls(authority=self.authority, required=flag) for flag in (0, 1))
+        self.assertEqual(self.about(required, alice), f"https://localhost:{required.port} /CN=alice -")
+        self.assertEqual(self.about(optional, None), f"https://localhost:{optional.port} - -")
+        for server, certificate in (required, None), (required, stranger), (optional, stranger):
+            with self.assertRaises((ssl.SSLError, ConnectionError)):
+                self.about(server, certificate)
+
+    def write(self, name, *paths, with_key=False):
+        """A file with the certificates of these files."""
+        texts = [Path(path).read_text() for path in paths]
+        parts = [text if with_key and text is texts[0] else text[text.index("-----BEGIN CERT") :] for text in texts]
+        Path(self.folder, name).write_text("".join(parts))
+        return f"{self.folder}/{name}"
+
+    def test_intermediate_authorities_as_at_the_nodes(self):
+        ours, sibling = (make_certificate(self.folder, name, self.authority) for name in ("ours", "sibling"))
+        alice = make_certificate(self.folder, "alice", ours)
+        bob = self.write("bob", make_certificate(self.folder, "bob", sibling), sibling, with_key=True)
+        other_root = make_certificate(self.folder, "other")
+        for authorities, accepted in [
+            (self.write("alone", ours), [alice]),
+            (ours, [alice]),
+            (self.write("with_root", ours, self.authority), [alice, bob]),
+            (self.write("with_other_root", ours, other_root), []),
+        ]:
+            server = self.serve_tls(authority=authorities, required=1)
+            for client in alice, bob:
+                with contextlib.nullcontext() if client in accepted else self.assertRaises(OSError):
+                    self.about(server, client)
+
+    def test_a_plain_client_is_counted(self):
+        server = self.serve_tls()
+        with self.assertRaises((ConnectionError, http.client.BadStatusLine)):
+            Address(server.port).fetch("GET", "/metrics")
+        eventually(lambda: server.metric("tls_failures_total") == 1)
+
+    def test_changed_files_are_read_again(self):
+        server = self.serve_tls()
+        earlier = server.http2()
+        os.rename(make_certificate(self.folder, "renewed", self.authority), self.own)
+        self.assertIn("renewed", str(server.connect().getpeercert()))
+        os.truncate(self.own, 10)
+        self.assertIn("renewed", str(server.connect().getpeercert()))
+        self.assertEqual(server.metric("tls_reload_failures_total"), 1)
+        self.assert_alive(earlier)

@@ -1,0 +1,256 @@
+#!/usr/bin/env python3
+"""The trial of all doors: clients of each protocol take locks through three gateways, under faults from a seed, and one
+checker judges what they have recorded. docs/internals/doors.md describes it. It needs root.
+
+Exit status: 0 passed, 1 failed, 2 a wrong command line, 77 it cannot run here."""
+import argparse
+import json
+import os
+import shlex
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+import checker
+import report
+from doors import BUILT_IN, DOORS, PYTHON
+from faults import FAULTS, LOADS, schedule
+
+HERE = Path(__file__).resolve().parent
+sys.path.append(str(HERE.parents[1]))  # it is also run by hand
+from bindings import driver  # noqa: E402
+from harness.waiting import TimedOut, eventually  # noqa: E402
+
+HOSTS = 1, 2, 3
+START_S, PATIENCE_S, TIMED_PATIENCE_S = 240, 90, 20  # for progress before the faults, and after them
+REST_S = 0.7  # after each step
+SKIPPED = 77
+LIES = "replies,equivocate,forge,report,commit,macs,chunks,uneven,hide,swap,late,abstain,wish,clocks,claim,junk"
+
+
+class ServersEnded(Exception):
+    pass
+
+
+class Servers:
+    """Calls the functions of servers.sh."""
+
+    def __init__(self, *arguments, lies=None):
+        pipes = dict(stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+        mode = dict(CLUSTER_BFT="1", LIES=lies) if lies else {}
+        self.process = subprocess.Popen([HERE / "servers.sh", *arguments], env={**os.environ, **mode}, **pipes)
+
+    def __call__(self, *words):
+        try:
+            self.process.stdin.write("\t".join(map(str, words)).encode() + b"\n")
+        except BrokenPipeError:
+            raise ServersEnded from None
+        if not (answer := self.process.stdout.readline()):
+            raise ServersEnded
+        return answer.decode().strip()
+
+    def close(self):
+        """Ends all processes, and returns the script's exit status."""
+        self.process.stdin.close()
+        return self.process.wait()
+
+
+class History:
+    """The events in a folder: trial.events, and DOOR.CLIENT.events. Each line is one in JSON."""
+
+    def __init__(self, folder):
+        self.folder, self.events, self.offsets = folder, [], {}
+
+    def record(self, **event):
+        event = dict(t=time.monotonic(), **event)
+        with open(self.folder / "trial.events", "a") as file:
+            print(json.dumps(event), file=file)
+        return event
+
+    def read(self):
+        for path in self.folder.glob("*.events"):
+            door, _, client = path.stem.partition(".")
+            with open(path, "rb") as file:
+                file.seek(self.offsets.get(path, 0))
+                lines = [line for line in file if line.endswith(b"\n")]
+            self.offsets[path] = self.offsets.get(path, 0) + sum(map(len, lines))
+            self.events += [
+                dict(json.loads(line), **dict(door=door, client=int(client)) if client else {}) for line in lines
+            ]
+        return self.events
+
+
+class Trial:
+    def __init__(self, options, servers, history):
+        self.options, self.servers, self.history = options, servers, history
+        self.places = dict(build=options.build, clients=HERE / "clients", cache=servers("clients_cache"))
+        self.drivers = {}  # the command of each door that has one
+
+    def available_doors(self):
+        for name in self.options.doors:
+            door = DOORS[name]
+            if door.installed and not Path(door.installed.format(**self.places)).exists():
+                say(f"SKIPPED: the door {name}: its client is missing; tests/gateway/clients/install installs it")
+                continue
+            try:
+                if door.language:
+                    self.drivers[name] = driver.build(self.options.build, door.language)
+            except driver.Skipped as reason:
+                say(f"SKIPPED: the door {name}: {reason}")
+                continue
+            yield name
+
+    def start_client(self, name, host, command):
+        words = [word.format(**self.places) for word in command.split()]
+        self.servers("client_start", name, host, *words, *self.drivers.get(name, []))
+
+    def await_progress(self, patience_s):
+        calm = self.history.record(event="calm", patience=patience_s)
+        try:
+            return eventually(lambda: not checker.without_progress(self.history.read(), calm), "", patience_s, 0.2)
+        except TimedOut:
+            return False  # the checker reports it
+
+    def take_step(self, step):
+        host = step.number % 3 + 1  # the load's: not that of a gateway with a fault
+        has_client = step.load not in ("certificates", "no_load")
+        if has_client:
+            self.start_client(step.load, host, f"{PYTHON}loads.py {step.load} {self.options.history}")
+        fault = FAULTS[step.fault][0](self.servers, step.number)
+        event, since = next(fault), time.monotonic()
+        if step.load == "certificates":
+            self.servers("renew_certificates")
+        time.sleep(step.seconds)
+        if event:
+            self.history.record(**event, since=since)
+        next(fault, None)
+        self.servers("settle")
+        time.sleep(REST_S)
+        if has_client:
+            self.servers("client_end", step.load, host)
+
+    def run(self, doors):
+        options = self.options
+        self.servers("set_up", options.history, options.nodes or options.build, *(options.gateways * 3)[:3])
+        begin = time.monotonic()
+        for name in doors:
+            for host in HOSTS:
+                door = DOORS[name]
+                self.history.record(event="started", door=name, client=host, goal=door.goal, renews=door.renews)
+                self.start_client(name, host, door.command)
+        if self.await_progress(START_S):
+            for number, step in enumerate(schedule(options.seed, options.faults, options.seconds), 1):
+                what = f"{step.fault} {step.number} for {step.seconds} s, with {step.load}"
+                say(f"{time.monotonic() - begin:6.1f} s  step {number}: {what}")
+                self.history.record(event="fault", step=number, **step._asdict())
+                self.take_step(step)
+            self.await_progress(TIMED_PATIENCE_S if options.timed else PATIENCE_S)
+        for name in doors:
+            for host in HOSTS:
+                self.servers("client_end", name, host)
+        self.servers("servers_end")
+        self.history.record(event="ended")
+
+
+def say(text):
+    print(f"  {text}", file=sys.stderr, flush=True)
+
+
+def names_from(known, **groups):
+    def names(text):
+        chosen = [name for word in text.split(",") for name in groups.get(word, [word])]
+        for name in chosen:
+            if name not in known:
+                raise argparse.ArgumentTypeError(f"{name!r} is none of {', '.join([*groups, *known])}")
+        return list(dict.fromkeys(chosen))
+
+    return names
+
+
+def build_with(program):
+    def build(text):
+        if not Path(text, program).exists():
+            raise argparse.ArgumentTypeError(f"{text} is not a build that has {program}")
+        return Path(text).resolve()
+
+    return build
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    add, kinds, with_gateway = parser.add_argument, [*FAULTS, *LOADS], build_with("gateway/program/conclave-gateway")
+    add(
+        "build",
+        type=build_with("tests/gateway/trial/door_native"),
+        help="it has the clients, and by default the servers",
+    )
+    add("--seed", type=int, default=1, help="chooses the faults, their victims and their lengths (default: 1)")
+    add("--seconds", type=int, help="go on with faults for about this long (default: each kind once)")
+    add("--doors", type=names_from(DOORS, built_in=BUILT_IN), default=list(DOORS), help=f"of {', '.join(DOORS)}")
+    add("--faults", type=names_from(kinds), default=kinds, help=f"of {', '.join(kinds)}")
+    add("--gateways", type=with_gateway, nargs="+", metavar="BUILD", help="of the gateways, or one for each in turn")
+    add("--nodes", type=build_with("dataplane/conclaved"), metavar="BUILD", help="of the nodes")
+    add("--history", type=int, choices=(4, 16, 64), default=64, help="MiB at each node; loads grow with it")
+    add("--liar", nargs="?", const=LIES, metavar="LIES", help="the Byzantine mode, where a fourth node lies")
+    add("--timed", action="store_true", help="judge speed too; for a machine that does nothing else")
+    add("--strict", action="store_true", help="expect no failures")
+    add("--json", action="store_true", help="print the result as JSON")
+    add("--keep", action="store_true", help="keep events and logs, also of a trial that passes")
+    add("--check", type=Path, metavar="FOLDER", help="only judge the events that an earlier trial has kept")
+    options = parser.parse_args()
+    if options.seconds is not None and options.seconds < 0:
+        parser.error("--seconds cannot be negative")
+    if options.check and not (options.check / "trial.events").exists():
+        parser.error(f"{options.check} has no trial.events")
+    options.gateways = options.gateways or [options.build]
+    return options
+
+
+def judge(options, events):
+    expected = [] if options.strict else report.expected_failures()
+    result = report.summarize(events, checker.check(events, options.timed), expected, options.timed)
+    print(json.dumps(result) if options.json else "\n".join(report.lines_of(result)), flush=True)
+    return 0 if result["passed"] else 1
+
+
+def conduct(options, history):
+    """Returns 0 if the trial has run to its end."""
+    servers = Servers(options.build, history.folder, lies=options.liar)
+    try:
+        trial = Trial(options, servers, history)
+        doors = list(trial.available_doors())
+        if not doors:
+            say("SKIPPED: no door is left")
+            return SKIPPED
+        trial.run(doors)
+        return 0
+    except driver.Broken as error:
+        say(error)
+        return 1
+    except (ServersEnded, KeyboardInterrupt):
+        return SKIPPED if servers.close() == SKIPPED else 1
+    finally:
+        servers.close()
+
+
+def main():
+    options = parse_options()
+    if options.check:
+        return judge(options, History(options.check).read())
+    history = History(Path(tempfile.mkdtemp(prefix="doors.", dir=options.build)))
+    status = conduct(options, history)
+    if history.read():
+        status = judge(options, history.events) or status
+    if status == 1 or options.keep:
+        say(f"events and logs are in {history.folder}")
+        say(f"the same faults again: {shlex.join(sys.argv)}")
+    else:
+        shutil.rmtree(history.folder)
+    return status
+
+
+if __name__ == "__main__":
+    sys.exit(main())

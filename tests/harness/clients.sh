@@ -1,0 +1,90 @@
+# Clients that work during a test, and check what they get; a part of lib.sh.
+# shellcheck shell=bash disable=SC2034 # cluster_test_clean reads BACKGROUND
+
+LEDGER=''     # the processes of ledgers and witnesses
+BACKGROUND=() # other processes that are killed at the end
+
+put_values() { # COUNT: different keys, with 1,000 bytes that cannot be packed
+    head -c $(($1 * 750)) /dev/urandom | base64 -w 1000 | awk '{ print "put value/" NR, $0 }' | conclave shell
+}
+
+# Leaves a holder and a waiter behind, whose leases last ten minutes.
+hold_with_waiter() { # NAME
+    local waiter
+    cluster_hold "$1"
+    start_in_net "$BIN/client/conclave" lock "$1" --ttl 10m > /dev/null 2>&1
+    waiter=$!
+    eventually "a waiter" ends_with 0 lease conclave queue "$1"
+    kill_process $waiter
+}
+
+# Starts a client that acquires and releases locks until ledger_stop, and checks every reply against all earlier
+# ones (ledger.c). With several groups, each can have one.
+# It has no credentials, so witness.c takes its place in the Byzantine mode.
+ledger_start() { # [GROUP]
+    local group=${1:-0}
+    if in_bft; then
+        start_in_net "$BIN/tests/cluster/witness" "$ENDPOINTS" "{witness}" > /dev/null 2> "$CLUSTER_DIR/ledger0.json"
+    else
+        start_in_net "$BIN/tests/cluster/ledger" "$ENDPOINTS" 3600 "$group" \
+            > "$CLUSTER_DIR/ledger$group.json" 2> "$CLUSTER_DIR/ledger$group.log"
+    fi
+    LEDGER="$LEDGER $!"
+    BIN=${NEW:-$BIN} wait_commits 200 "$group"
+}
+ledger_stop() {
+    local status=0 one
+    # shellcheck disable=SC2086
+    kill -TERM $LEDGER || die "no ledger runs: $(cat "$CLUSTER_DIR"/ledger*.json)"
+    for one in $LEDGER; do wait "$one" || status=$?; done
+    LEDGER=''
+    sed 's/^/  ledger: /' "$CLUSTER_DIR"/ledger*.json
+    [ $status = 0 ] || die "the cluster has forgotten or repeated something: see ledger.log below"
+}
+
+# Starts witness.c, which holds a lock, writes and watches. Its credentials are a copy, witness.pem.
+witness_start() { # [FILE]
+    cp "${1:-$CONCLAVE_CREDENTIALS}" witness.pem
+    rm -f witness.out
+    CONCLAVE_CREDENTIALS=$CLUSTER_DIR/witness.pem start_in_net "$BIN/tests/cluster/witness" "$CONCLAVE_ENDPOINTS" "{witness}" \
+        > witness.out 2> witness.log
+    LEDGER=$!
+    witness_works
+}
+witness_has_passed() { # BYTES
+    kill -0 "$LEDGER" 2> /dev/null || die "the witness has ended: $(cat witness.log)"
+    has_grown witness.out "$1"
+}
+witness_works() { eventually "the witness to write" witness_has_passed $(($(size_of witness.out) + 4096)); }
+witness_stop() {
+    witness_works
+    kill -TERM "$LEDGER"
+    wait "$LEDGER" || die "the witness: $(cat witness.log)"
+    LEDGER=''
+    say "witness: $(cat witness.log)"
+}
+
+on_each() { # COMMAND...: runs it for each node, with its number as the last argument, and restarts that node
+    local node
+    for node in 1 2 3; do
+        "$@" $node
+        restart $node
+        witness_works
+    done
+}
+
+# Starts a client that keeps its ticket between commands. Its credentials are a copy, shell.pem.
+shell_start() { # FILE
+    cp "$1" shell.pem
+    rm -f lines && mkfifo lines
+    exec {SHELL_INPUT}<> lines
+    CONCLAVE_CREDENTIALS=$CLUSTER_DIR/shell.pem start_in_net sh -c 'exec "$0" --timeout 10s shell < lines' "$BIN/client/conclave" > shell.log 2>&1
+    shell_writes || die "the shell: $(cat shell.log)"
+}
+shell_writes() {
+    local before
+    before=$(size_of shell.log)
+    echo "add shell 1" >&"$SHELL_INPUT"
+    eventually "the shell to answer" has_grown shell.log "$before"
+    tail -n 1 shell.log | grep -qx '[0-9]*'
+}

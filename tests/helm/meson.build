@@ -1,7 +1,0 @@
-# The Helm chart. These tests run only with ./scripts/test --clients, which installs Kubernetes and Helm.
-test('helm_objects', find_program('objects.sh'), args: meson.project_build_root(), depends: clients_programs,
-  suite: ['clients', 'installed_clients'], timeout: cluster_timeout, priority: 30)
-foreach story, seconds : {'restarts': 150, 'members': 170, 'keys': 130, 'other_modes': 70}
-  test('helm_' + story, find_program('pods.sh'), args: [meson.project_build_root(), story], depends: clients_programs,
-    suite: ['clients', 'installed_clients'], timeout: 2 * cluster_timeout, priority: seconds)
-endforeach

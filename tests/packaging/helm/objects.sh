@@ -1,0 +1,89 @@
+#!/usr/bin/env bash
+# Helm and a real API server accept the chart with many values, and the programs accept its configurations.
+#
+#   tests/packaging/helm/objects.sh BUILD
+. "$(dirname "$0")/lib.sh"
+api_server_start "$1"
+expect 0 helm package "$ROOT/packaging/helm/conclave"
+chart=$(echo conclave-*.tgz)
+
+# Leaves the objects in objects.json. A pod that is not `restricted` causes a warning.
+accepts() { # RELEASE OPTION...
+    say "$*"
+    expect 0 helm lint --strict "$chart" "${@:2}"
+    helm template "$1" "$chart" --is-upgrade "${@:2}" > objects.yaml
+    kubectl create -f objects.yaml --dry-run=server --validate=strict --warnings-as-errors -o json | jq -s . > objects.json
+}
+object() { jq -er --arg kind "$1" "map(select(.kind == \$kind) | $2 // empty) | .[]" objects.json; } # KIND FILTER
+checks() { # PROGRAM FILE STATEFULSET
+    object ConfigMap ".data[\"$2\"]" > "$2"
+    POD_NAME=$(object StatefulSet '"\(.metadata.name)-\(.spec.ordinals.start)"' | grep "$3") expect 0 "$1" --config "$2" --check
+}
+refuses() { ends_with 1 "$1" helm template conclave "$chart" "${@:2}" || die "$*: $(head said)"; } # MESSAGE OPTION...
+
+headline "values"
+accepts conclave
+grep -q helm.sh/hook objects.yaml || die "an upgrade has no check"
+helm template conclave "$chart" > first.yaml
+lacks helm.sh/hook first.yaml || die "the first installation would wait for the check"
+accepts db --set security.mode=files,gateways.storage.size=1Gi,gateways.etcd=false,nodes.storage.className=fast
+accepts db --set security.mode=secrets,security.trustConfigMap=trust,nodes.maintenance=true,nodes.replicas=1,gateways.replicas=0
+accepts 1.5 --set security.issuerRef.name=ours,security.issuerRef.kind=ClusterIssuer,gateways.service.type=LoadBalancer \
+    --set 'image.pullSecrets={a,b},gateways.names={etcd.example},nodes.tolerations[0].operator=Exists,nodes.priorityClassName=high' \
+    --set nodes.podLabels.a=b,admin.podAnnotations.a=b,gateways.nodeSelector.a=b,podSecurityContext.runAsUser=null
+page_block Values yaml > page.yaml
+accepts gateway-locks -f page.yaml --set monitoring.labels.release=prometheus
+
+headline "Prometheus gets all rules, and jobs that they match"
+object PrometheusRule .spec > rules.json
+[ "$(grep -c '"alert":' rules.json)" = "$(grep -c -- '- alert:' "$ROOT/monitor/prometheus/alerts.yml")" ] || die "rules are missing"
+! command -v promtool > /dev/null || expect 0 promtool check rules rules.json
+[ "$(object PodMonitor '.spec.podMetricsEndpoints[0].relabelings[0].replacement' | sort | xargs)" = \
+    'default/gw-locks-conclave default/gw-locks-conclave-gateway' ] || die "the jobs have other names"
+
+headline "the longest names, and values that YAML changes"
+printf 'nodes:\n  settings:\n    raft: {lease_reads: on}\n    LIMITS: {keys: 4000000, history: null}\n' > odd.yaml
+accepts "$(printf 'n%.0s' {1..53})" -f odd.yaml --set security.mode=open,nodes.replicas=9,nodes.firstId=10000,ipv6=true
+checks conclaved node.ini 10000
+[ "$(grep -cxE 'lease_reads = on|keys = 4000000|history = 4MiB|id = 10000' said)" = 4 ] || die "the settings differ: $(cat said)"
+checks conclave-gateway gateway.ini gateway
+
+headline "ZooKeeper's port is open only on request"
+ports() { object Service 'select(.metadata.name == "conclave").spec.ports[].port' | xargs; }
+accepts conclave
+[ "$(ports)" = "2379 6379" ] || die "the default ports are $(ports)"
+accepts conclave --set security.mode=open,gateways.etcd=false,gateways.redis=false,gateways.zookeeper=true \
+    --set gateways.settings.zookeeper.max_timeout=60s
+[ "$(ports)" = 2181 ] || die "the ports are $(ports)"
+checks conclave-gateway gateway.ini gateway
+[ "$(grep -cxE 'listen = 0.0.0.0:2181|advertise = zk://conclave-gateway-1\..*:2181|max_timeout = (60s|1m)' said)" = 3 ] ||
+    die "the settings differ: $(cat said)"
+
+headline "so is Consul's, and the gateways may then release its locks"
+rules() { object Job '(.. | .command? // empty | join(" "))' | sed -n 's/.* role set mirror //p'; }
+accepts conclave --set security.mode=open,gateways.consul=true,gateways.settings.consul.datacenter=east
+[ "$(ports)" = "2379 6379 8500" ] || die "the ports are $(ports)"
+checks conclave-gateway gateway.ini gateway
+[ "$(grep -cxE 'listen = 0.0.0.0:8500|advertise = http://conclave-gateway-1\..*:8500|datacenter = east' said)" = 3 ] ||
+    die "the settings differ: $(cat said)"
+has_rules() { # RULES OPTION...
+    accepts conclave "${@:2}"
+    [ "$(rules)" = "$1" ] || die "the gateways' rules are $(rules)"
+}
+has_rules 'read:'
+has_rules 'read: read,write:consul/' --set gateways.consul=true
+has_rules 'read: read,write:{etcd}/kv/' --set gateways.consul=true,nodes.settings.cluster.groups=2,gateways.settings.Consul.Prefix=kv/
+
+headline "mistakes"
+refuses replica --set nodes.replica=5
+refuses replicas --set nodes.replicas=10
+refuses clusterId --set clusterId=0x0
+refuses 'serve nobody' --set gateways.etcd=false,gateways.redis=false
+refuses trustConfigMap --set security.mode=files,security.trustConfigMap=trust
+refuses data_dir --set-json 'nodes.settings.node.data_dir="a\n[security]"'
+
+headline "a later version of the chart changes no field that is fixed"
+expect 0 helm install conclave "$chart" --set gateways.storage.size=1Gi
+expect 0 helm package "$ROOT/packaging/helm/conclave" --version 99.0.0+later
+expect 0 helm upgrade conclave conclave-99*.tgz --reuse-values --no-hooks --set image.tag=later,nodes.podLabels.a=b
+say passed

@@ -1,0 +1,207 @@
+#!/usr/bin/env bash
+# Runs the commands of docs/operating/kubernetes.md and docs/reference/helm.md.
+# Helm, the API server and the controllers are real, and kubelet.py
+# starts the pods. During the restarts, a client holds a lock and writes with all protocols, and must never fail.
+#
+#   tests/packaging/helm/pods.sh BUILD restarts|members|keys|other_modes
+# shellcheck disable=SC2317,SC2034 # the page uses the functions and variables
+. "$(dirname "$0")/lib.sh"
+api_server_start "$1"
+background controllers kube-controller-manager --kubeconfig kubeconfig --secure-port 0 --leader-elect=false \
+    --controllers statefulset,deployment,replicaset,job,disruption,serviceaccount,garbagecollector,pvc-protection
+controllers=$!
+background kubelet python3 -B "$ROOT/tests/packaging/helm/kubelet.py" "$BIN"
+ln -s "$ROOT/packaging" .
+repository=conclave tag=test
+cat > small.yaml << END
+nodes:
+  settings:
+    topology: {idle: sleep}
+    raft: {election: 1s, log_size: 1MiB}
+    wal: {segment_size: 4MiB}
+gateways:
+  settings:
+    cluster: {timeout: 1m}
+END
+
+conclave() { command conclave "$@"; }
+helm() { if [ "$1" = install ]; then command helm "$@" -f small.yaml; else command helm "$@"; fi 2> >(grep -v 'symbolic link' >&2); }
+kubectl() { # exec [-i] POD -- COMMAND... would need a real kubelet
+    [ "$1" = exec ] || { command kubectl "$@"; return; }
+    [ "$2" != -i ] || shift
+    local pod=(exec/"${2/#deploy\/*/${2#deploy/}-}"*)
+    "${pod[-1]}" "${@:4}"
+}
+follow() { # HEADING [SED-SCRIPT]
+    headline "$1"
+    page_block "$1" sh | sed "${2:-}" > commands
+    # shellcheck disable=SC1091
+    . ./commands
+}
+healthy() { eventually "a healthy cluster" quietly admin status --check; }
+rolled_out() { for set in conclave conclave-gateway; do expect 0 kubectl rollout status statefulset/$set; done; healthy; }
+addresses() { kubectl get pods -l "app.kubernetes.io/component in ($1)" -o jsonpath='{range .items[*]}{.status.podIP}{"\n"}{end}'; }
+
+# ---------------------------------------------------------------- the client
+
+client_start() {
+    local commands
+    commands=$(page_block Clients text | sed 's/^etcdctl/& --dial-timeout 1m --command-timeout 1m/; s/^redis-cli.*/& | grep -x OK/; s/ put team-a.native/ --timeout 1m&/')
+    jq -n --arg commands "$commands" --arg endpoints "$(helm get notes conclave | awk '/Native/ { print $3 }')" '{
+        apiVersion: "v1", kind: "Pod", metadata: {name: "shop"},
+        spec: {restartPolicy: "Never", automountServiceAccountToken: false, terminationGracePeriodSeconds: 1,
+            securityContext: {runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000, runAsNonRoot: true, seccompProfile: {type: "RuntimeDefault"}},
+            volumes: [{name: "keys", projected: {defaultMode: 288, sources: [{secret: {name: "shop"}}]}}],
+            containers: [{name: "shop", image: "none", volumeMounts: [{name: "keys", mountPath: "/keys"}],
+                securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: ["ALL"]}},
+                env: [{name: "CONCLAVE_KEY_ACCESS", value: "group"}],
+                command: ["conclave", "-e", $endpoints, "--credentials", "/keys", "lock", "team-a/door", "--ttl", "1m", "--",
+                    "sh", "-ec", "while true; do \($commands); echo round; sleep 1; done"]}]}}' | kubectl create -f -
+    client_works
+}
+rounds() { grep -cs '^round' shop.log || true; }
+client_has_passed() { # ROUNDS
+    ! grep -s 'shop: ended' kubelet.log || die "the client has failed"
+    [ "0$(rounds)" -gt "$1" ]
+}
+client_works() { eventually "the client to write" client_has_passed $(($(rounds) + 1)); }
+client_stop() { client_works; expect 0 kubectl delete pod shop; }
+
+# ---------------------------------------------------------------- stories
+
+probes_have_failed() { [ "$(grep -c "^$1: readinessProbe: 503" kubelet.log)" -ge "$2" ]; } # POD COUNT
+evict() { kubectl create --raw "/api/v1/namespaces/default/pods/$1/eviction" -f <(jq -n --arg name "$1" \
+    '{apiVersion: "policy/v1", kind: "Eviction", metadata: {name: $name}}'); }
+
+begin() {
+    follow Install
+    follow Clients
+    client_start
+}
+
+story_restarts() {
+    local before failures
+    begin
+    before=$(addresses node)
+    follow 'Upgrade and restart'
+    [ -z "$(addresses node | grep -xF "$before")" ] || die "a node has kept its address"
+
+    headline "a node that runs but cannot serve holds up restarts, evictions and upgrades"
+    before=$(addresses node | head -n 2) failures=$(grep -c '^conclave-3: readinessProbe: 503' kubelet.log || true)
+    touch cut-off-conclave-3
+    expect 0 kubectl rollout restart statefulset conclave conclave-gateway
+    eventually "node 3 to fail its probes" probes_have_failed conclave-3 $((failures + 6))
+    ends_with 1 'disruption budget' evict conclave-1 || die "node 1 can be evicted: $(cat said)"
+    ends_with 1 'pre-upgrade' upgrade --set image.tag=next || die "the upgrade goes on: $(cat said)"
+    grep 'Node 3' conclave-health-check-*.log || die "the check does not name the cause"
+    equal "$(addresses node | head -n 2)" "$before" "the addresses of the other nodes"
+    rm cut-off-conclave-3 && ip -n conclave-3 route del blackhole 10.88.1.0/24
+    rolled_out
+    client_works
+
+    follow 'Replace a volume'
+    client_stop
+
+    headline "all pods get new addresses at once"
+    expect 0 kubectl delete pods -l 'app.kubernetes.io/component in (node, gateway)'
+    healthy
+    [ "$(admin get team-a/etcd)" = 1 ] || die "a key is lost"
+}
+
+# After an upgrade, the StatefulSet replaces pod 3. Here the command misses that pod, which is back before pod 1 has gone.
+while_pod_3_is_replaced() { # COMMAND...
+    kubectl wait statefulset/conclave --timeout 5m \
+        --for "jsonpath={.status.observedGeneration}=$(kubectl get statefulset/conclave -o 'jsonpath={.metadata.generation}')"
+    kill -STOP $controllers
+    kubectl delete pod conclave-3 --ignore-not-found
+    kubectl patch pod conclave-1 -p '{"metadata": {"finalizers": ["example.com/slow"]}}'
+    timeout "$CLUSTER_PATIENCE" "$@" > deletion.log &
+    kubectl wait --for delete pod/conclave-2 --timeout 5m
+    kill -CONT $controllers
+    eventually "the new pod 3" quietly kubectl get pod conclave-3
+    kubectl patch pod conclave-1 -p '{"metadata": {"finalizers": null}}'
+    wait $! || die "$* has ended with status $?"
+}
+
+story_members() {
+    begin
+    client_stop
+    follow 'Backup and restore' 's/^admin snapshot save.*/&; admin put team-a\/redis later/; s/^kubectl delete/while_pod_3_is_replaced &/'
+    [ "$(grep -cE 'redis later|while_pod_3' commands)" = 2 ] || die "the page has other commands than this test expects"
+    [ "$(admin get team-a/redis)" = 1 ] || die "a key does not have its value from the backup"
+    rolled_out
+    expect 0 kubectl wait --for condition=Ready pod -l app.kubernetes.io/component=gateway --timeout 5m
+    client_start
+    follow 'Add and remove nodes'
+    rolled_out
+    client_stop
+    [ "$(admin member list -w json | jq -c '[.members[] | select(.role == "voter") | .id // .node]')" = '[3,4,5]' ] || die "other members"
+}
+
+authority_of() { kubectl get secret "$1" -o jsonpath='{.data.ca\.crt}' | base64 -d; }
+reloads() { cat conclave-[123].log | grep -c 'has read its certificate again' || true; }
+have_reloaded() { [ "$(reloads)" -ge "$1" ]; }
+with_reload() { # COMMAND...
+    local count
+    count=$(reloads)
+    "$@"
+    eventually "all nodes to read their new files" have_reloaded $((count + 3))
+}
+trust() { # SECRET...
+    local secret
+    kubectl create configmap trust --from-file ca.crt=<(for secret; do authority_of "$secret"; done) --dry-run=client -o json |
+        kubectl apply --server-side -f -
+}
+has_new_authority() { cmp -s <(authority_of "$1") <(authority_of next); }
+shows_new_listener() { # POD
+    openssl s_client -connect "$1:2379" -CAfile <(authority_of next) < /dev/null 2>&1 | grep -q 'Verification: OK'
+}
+
+story_keys() {
+    local before address
+    begin
+    headline "renewed certificates need no restart"
+    before=$(addresses node,gateway)
+    with_reload kubectl annotate certificates -l app.kubernetes.io/name=conclave renew=1
+    client_stop
+    equal "$(addresses node,gateway)" "$before" "the addresses of the pods"
+
+    headline "a new authority"
+    kubectl create -f - << END
+{"apiVersion": "cert-manager.io/v1", "kind": "Certificate", "metadata": {"name": "next"},
+ "spec": {"secretName": "next", "isCA": true, "commonName": "next", "issuerRef": {"name": "conclave-self-signed"}}}
+{"apiVersion": "cert-manager.io/v1", "kind": "Issuer", "metadata": {"name": "next"}, "spec": {"ca": {"secretName": "next"}}}
+END
+    eventually "the new authority" quietly kubectl get secret next
+    trust conclave-authority next
+    upgrade --set security.trustConfigMap=trust --wait
+    rolled_out
+    with_reload upgrade --set security.issuerRef.name=next
+    eventually "the last certificate" has_new_authority conclave-listener
+    for address in $(addresses gateway); do eventually "the gateway at $address" shows_new_listener "$address"; done
+    with_reload trust next
+    expect 0 kubectl patch certificate shop --type merge -p '{"spec": {"issuerRef": {"name": "next"}}}'
+    eventually "the client's certificate" has_new_authority shop
+    client_start
+    client_stop
+    healthy
+}
+
+story_other_modes() {
+    eval "$(page_block Install sh | sed '/^helm install/,$d')"
+    follow 'Without cert-manager'
+    admin role set team-a read,write:team-a/ && admin identity set shop team-a && conclave credentials new shop --split
+    [ "$(redis-cli -h "$(addresses gateway | head -n 1)" --tls --cacert shop/ca.crt --cert shop/tls.crt --key shop/tls.key SET team-a/a 1)" = OK ] ||
+        die "the gateway does not serve"
+
+    headline "an open cluster with one node and two groups"
+    # shellcheck disable=SC2154 # the page sets it
+    helm install open "$chart" --wait --set security.mode=open,ipv6=true,nodes.replicas=1,nodes.settings.cluster.groups=2 \
+        --set gateways.replicas=1,gateways.storage.size=1Gi,gateways.settings.redis.instances=3,'admin.commands={put {etcd\}/a 1}' --wait-for-jobs
+    [ "$(kubectl exec deploy/open-conclave-admin -- etcdctl --endpoints open-conclave:2379 get a --print-value-only)" = 1 ] || die "no key"
+    [ "$(kubectl exec deploy/open-conclave-admin -- redis-cli -h open-conclave -p 6381 PING)" = PONG ] || die "no third instance"
+}
+
+"story_$2"
+lacks -E 'warning.*(\[tls\]|advertise|key file)' conclave-*.log || die "a program objects to the chart's settings"
+say passed

@@ -1,0 +1,123 @@
+"""However a change is given up, the library hears of that before the program's next call."""
+import asyncio
+import contextlib
+import signal
+import time
+import unittest
+from unittest import mock
+
+import conclave
+from conclave import _connection, _native, _worker, txn
+from harness.faults import paused
+from support import cluster, run_program
+
+CHANGES = {
+    "put": lambda client, name: client.put(name, "old"),
+    "delete": lambda client, name: client.delete(name),
+    "add": lambda client, name: client.add(name + "sum"),
+    "transaction": lambda client, name: client.transaction([], [txn.put(name, "old")]),
+    "proclaim": lambda client, name: client.proclaim(name, 1, "old"),
+    "decide": lambda client, name: client.decide(name, "old"),
+}
+
+
+class Cancelling(unittest.IsolatedAsyncioTestCase):
+    def setUp(self):
+        self.name, self.calls, call = "{%s}" % self._testMethodName, [], _connection.Link.call
+
+        def record(link, function, *arguments):
+            self.calls.append(function)
+            return call(link, function, *arguments)
+
+        self.enterContext(mock.patch.object(_connection.Link, "call", record))
+
+    def assert_abandoned_before_next_call(self):
+        next_call = self.calls.index(_native.counter)
+        self.assertIn(_native.abandon, self.calls[:next_call])
+
+    async def test_a_cancelled_task(self):
+        async with conclave.aio.Client(timeout=60) as client:
+            await client.get(self.name)
+            for what, change in CHANGES.items():
+                with self.subTest(what), paused(cluster):
+                    self.calls.clear()
+                    task = asyncio.ensure_future(change(client, self.name))
+                    await asyncio.sleep(0)
+                    task.cancel()
+                    await client.counters()  # before the task has run again
+                    self.assert_abandoned_before_next_call()
+
+    async def test_wait_for(self):
+        async with conclave.aio.Client(timeout=60) as client:
+            await client.get(self.name)
+            with paused(cluster), self.assertRaises(asyncio.TimeoutError):
+                await asyncio.wait_for(client.put(self.name, "old"), 0.05)
+            await client.counters()
+        self.assert_abandoned_before_next_call()
+
+    def delay_worker(self):
+        _worker.worker.post(lambda: time.sleep(0.3))
+
+    async def test_a_cancelled_task_ends_only_when_the_library_knows(self):
+        async with conclave.aio.Client(timeout=60) as client:
+            await client.get(self.name)
+            with paused(cluster):
+                task = asyncio.ensure_future(client.put(self.name, "old"))
+                await asyncio.sleep(0.05)
+                self.delay_worker()
+                task.cancel()
+                await asyncio.wait([task])
+                self.assertIn(_native.abandon, self.calls)
+
+    def test_an_interrupted_call_ends_only_when_the_library_knows(self):
+        def interrupt(*_):
+            self.delay_worker()
+            raise KeyboardInterrupt
+
+        self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, interrupt))
+        with conclave.Client(timeout=60) as client:
+            client.get(self.name)
+            with paused(cluster):
+                with contextlib.suppress(KeyboardInterrupt):
+                    signal.setitimer(signal.ITIMER_REAL, 0.2)
+                    client.put(self.name, "old")
+                self.assertIn(_native.abandon, self.calls)
+
+    def test_keyboard_interrupt(self):
+        self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, signal.default_int_handler))
+        with conclave.Client(timeout=60) as client:
+            client.get(self.name)
+            with paused(cluster):
+                with contextlib.suppress(KeyboardInterrupt):
+                    signal.setitimer(signal.ITIMER_REAL, 0.2)
+                    client.put(self.name, "old")
+                client.counters()
+        self.assert_abandoned_before_next_call()
+
+    def test_the_time_limit_of_the_package(self):
+        """It ends a call that has had to connect before the library's own timeout does."""
+        with conclave.Client(timeout=60) as client:
+            client.get(self.name)
+            with mock.patch.object(_connection.Link, "connect", mock.AsyncMock(return_value=1)), paused(cluster):
+                client._connection.present.timeout = 0
+                self.assertRaises(conclave.UnknownOutcome, client.put, self.name, "old")
+                client.counters()
+        self.assert_abandoned_before_next_call()
+
+    def test_a_timeout_of_gevent(self):
+        program = f"""
+            from gevent import monkey, Timeout
+            monkey.patch_all()
+            import conclave, os, signal
+            client = conclave.Client(timeout=60)
+            client.get("gevent")
+            os.kill({cluster.pid}, signal.SIGSTOP)
+            try:
+                with Timeout(0.2, False):
+                    while True:
+                        client.put("gevent", "old")
+                print(client.counters()["abandoned"])
+            finally:
+                os.kill({cluster.pid}, signal.SIGCONT)
+        """
+        self.assertEqual(run_program(program), "1\n")

@@ -1,0 +1,102 @@
+"""Plants a fault for each rule of scripts/check that needs no other tool."""
+import json
+import subprocess
+
+from checkout import ROOT, CheckoutTest
+from rules import built, sources
+from rules.tree import Tree
+
+
+def function_of(lines):
+    return "static void f(int a,\n              int b) {\n" + "    a++;\n" * (lines - 3) + "}\n"
+
+
+class Sources(CheckoutTest):
+    def test_lengths(self):
+        self.refuses(sources.lengths, "new/a.h", "\n" * 1001, "\n" * 1000)
+        self.refuses(sources.lengths, "tests/a.c", function_of(71), function_of(70))
+        self.accepts(sources.lengths, "new/a.c", "int table[] = {\n" + "    1,\n" * 80 + "};\n")
+
+    def test_generated_files_may_be_long(self):
+        self.accepts(sources.lengths, "bindings/c/prefix.h", "\n" * 1001)
+
+    def test_lengths_of_unusual_functions(self):
+        for head in "void f(void) { // why", "__attribute__((cold)) void f(void) {":
+            bad, good = (f"{head}\n    f();\nagain:\n" + "\n" * blank + "}\n" for blank in (67, 66))
+            self.refuses(sources.lengths, "new/a.h", bad, good)
+
+    def test_columns_of_new_files(self):
+        self.write("old.c", "/" * 101 + "\n")
+        self.git("add", ".")
+        self.git("commit", "-m", "release")
+        self.git("mv", "old.c", "moved.c")
+        self.refuses(lambda tree: sources.columns(tree, "HEAD"), "new/a.h", "/" * 101, "/" * 100)
+        self.write("added.cc", "// " + "word " * 20)
+        self.git("add", ".")
+        self.assertIn("added.cc:1", self.problems(sources.columns, "HEAD"))
+
+    def test_headers_of_libraries(self):
+        self.refuses(sources.libraries, "consensus/new/a.c", "#include <time.h>", "#include <string.h>")
+        self.refuses(sources.libraries, "dataplane/new/a.c", "#include <rte_ring.h>", "")
+        self.refuses(sources.libraries, "dataplane/node/rings/a.c", "#include <rte_eal.h>", "#include <rte_ring.h>")
+        self.refuses(sources.libraries, "dataplane/a.c", "#include <liburing.h>", "")
+
+    def test_printing(self):
+        self.refuses(sources.printing, "gateway/new/a.c", 'puts("a");', 'snprintf(a, 1, "a"); // not to stdout')
+        self.refuses(sources.printing, "gateway/new/a.c", 'g_printerr("a");', "")
+        self.accepts(sources.printing, "cli/a.c", 'puts("a");')
+
+    def test_replaced_calls(self):
+        self.write(sources.COMPAT_HEADER, (ROOT / sources.COMPAT_HEADER).read_text())
+        for path, bad, good in (
+            ("cli/a.c", "conclave_lock_acquire(c);", "conclave_grant_acquire(c); // not conclave_lock_acquire()"),
+            ("client/library/a.c", "WAIT_FOR(&w, conclave_put_start, c);", "enum conclave_put how;"),
+            ("examples/a.cpp", "auto *add = conclave_txn_add;", "auto *add = conclave_add;"),
+            ("tests/new/a.c", "conclave_lease_grant(c);", "conclave_lease_grant_with(c);"),
+            ("bindings/python/a.py", '_start("put_start_v1")', '_start("key_put_start_v1")'),
+        ):
+            self.refuses(sources.replaced_calls, path, bad, good)
+        self.accepts(sources.replaced_calls, "client/compat/a.c", "conclave_put(c);")
+
+    def test_languages_of_scripts(self):
+        for first, language in {"/bin/sh -e": "shell", "/usr/bin/env bash": "shell", "/bin/node": "other"}.items():
+            self.write("new/program", f"#!{first}\n")
+            self.assertEqual(Tree(self.root).files(language), ["new/program"])
+
+    def test_exemptions(self):
+        self.write("scripts/exempt.ini", "[printing]\nA reason:\n    a/* !a/b.c\n    gone.c\n")
+        for path in "a/a.c", "a/b.c":
+            self.write(path, 'puts("a");')
+        self.assertRegex(self.problems(sources.printing), r"\Aa/b.c:1: .*\Z")
+        self.assertRegex(self.problems(sources.exemptions), r"\A.* gone.c matches no file.*\Z")
+
+
+class Built(CheckoutTest):
+    def build_library(self, code, name="a"):
+        library = self.root / "build/consensus/new/libnew.a"
+        self.write(f"build/consensus/new/{name}.c", "#include <string.h>\n#include <time.h>\n" + code)
+        subprocess.run(f"cc -c {name}.c && ar r libnew.a {name}.o", shell=True, cwd=library.parent, check=True)
+        self.write("build/meson-info/intro-targets.json", json.dumps([{"filename": [str(library)]}]))
+
+    def test_purity_of_a_new_library(self):
+        self.assertIn("build first", self.problems(built.purity))
+        self.build_library("void f(char *a, int n) { memset(a, 0, n); }")
+        self.assertEqual(self.problems(built.purity), "")
+        self.build_library("long f(void) { return time(0); }")
+        self.assertEqual(self.problems(built.purity), "libnew.a must not use time")
+        self.build_library('static int own __asm__("time"); int *g(void) { return &own; }', "b")
+        self.assertEqual(self.problems(built.purity), "libnew.a must not use time")
+
+    def upgrades(self, **suites):
+        self.write("docs/versions.md", f"| 2 | commit {'b' * 12} |\n| 1 | commit {'a' * 12} |\n")
+        tests = [
+            {"name": letter, "cmd": ["/rolling.sh"], "env": {"UPGRADE_FROM": letter * 12}, "suite": [f"a:{suite}"]}
+            for letter, suite in suites.items()
+        ]
+        self.write("build/meson-info/intro-tests.json", json.dumps(tests))
+        return self.problems(built.upgrades)
+
+    def test_upgrades(self):
+        self.assertEqual(self.upgrades(a="release", b="ci"), "")
+        self.assertIn("must have the tier ci", self.upgrades(a="ci", b="release"))
+        self.assertIn("no rolling upgrade from bbb", self.upgrades(a="ci"))
