@@ -10,7 +10,7 @@ from ._connection import Connection, Endpoints, Path, Settings
 from ._errors import invalid
 from ._grants import Grant, Lease, OnLost, OnWanted, Terms
 from ._kept import KeptGrant
-from ._values import Policy, Value, choice, encode_value, in_range
+from ._values import Policy, Value, choice, encode_value, in_range, to_ms
 from ._waiting import block, can_wait
 
 TokenHold = TypeVar("TokenHold")
@@ -51,6 +51,9 @@ class BaseClient(Generic[TokenHold, LeaseHold]):
         credentials: Path | None = None,
         cluster: int = 0,
         accept_open: bool = False,
+        revoke_on_exit: bool = False,
+        report_all_losses: bool = False,
+        watchdog: float | None = None,
     ) -> None:
         """endpoints: "HOST:PORT,..." or a list; by default CONCLAVE_ENDPOINTS, or else those of `conclave dev`.
 
@@ -58,8 +61,22 @@ class BaseClient(Generic[TokenHold, LeaseHold]):
         credentials: the file for a secure cluster; by default CONCLAVE_CREDENTIALS.
         cluster: use only nodes with this cluster id.
         accept_open: with credentials, also use nodes that are not secure yet.
+        revoke_on_exit: if this process dies, others get its locks at once instead of after their TTL.
+        report_all_losses: close() also calls on_lost for all that is still held, with the status "closed".
+        watchdog: stop renewing locks when the program has been frozen for this long. That is a call that holds the
+            GIL, or a blocked event loop that holds a lock. See also alive().
         """
-        self._connection = Connection(Settings.of(endpoints, timeout, credentials, cluster, bool(accept_open)))
+        settings = Settings.of(endpoints, timeout, credentials, cluster, bool(accept_open))
+        settings = settings._replace(
+            revoke_on_exit=bool(revoke_on_exit),
+            report_all_losses=bool(report_all_losses),
+            watchdog_ms=0 if watchdog is None else to_ms("watchdog", watchdog, 0.01),
+        )
+        self._connection = Connection(settings)
+
+    def alive(self) -> None:
+        """A sign of life for the watchdog. After the first call only these count, so a stuck thread loses its locks."""
+        self._connection.alive()
 
     def close(self) -> None:
         """Ends all operations and watches. Locks that are still held expire after their TTL."""

@@ -15,14 +15,15 @@ import weakref
 from typing import AsyncIterator, Callable, NamedTuple, Optional
 
 from . import _native, _reading, _transactions, txn
-from ._connection import LEASES_MAX, Link, Turns
+from ._connection import WAITS_MAX, Link
 from ._errors import Busy, Error
 from ._grants import Terms, Token
 from ._kept import KeptGrant
+from ._turns import Turns
 from ._values import Key, Value, deadline_of, encode_text, to_ms
 from ._worker import Task, until, worker
 
-CACHED_MAX = 2048  # keys. The library has room for twice as many locks
+CACHED_MAX = 2048  # keys. The library has room for many more locks
 # A task or green thread that only has hits would never let the others run. So it asks the worker now and then.
 is_time_to_yield = itertools.cycle([False] * 127 + [True]).__next__
 
@@ -45,7 +46,7 @@ class _Read(Task[Outcome]):
 class _Cache:
     def __init__(self) -> None:
         self.entries: collections.OrderedDict[str, Entry] = collections.OrderedDict()  # the last one read is last
-        self.turns = Turns(LEASES_MAX // 2)
+        self.turns = Turns(WAITS_MAX // 2)
         self.reads: dict[tuple[str, float], _Read] = {}
         self.writers: weakref.WeakValueDictionary[str, Turns] = weakref.WeakValueDictionary()
 
@@ -90,7 +91,7 @@ async def _locked(
     link: Link, name: str, kind: int, wait: float | None, deadline: float | None, ttl: float
 ) -> AsyncIterator[Token]:
     grant = KeptGrant(lambda: link, name, Terms(ttl), kind, math.inf)
-    grant.counts, grant.finished = False, kind == _native.SHARED  # no reader of this client may get a writer's token
+    grant.finished = kind == _native.SHARED  # no reader of this client may get a writer's token
     async with _turn(_Cache.of(link, name, ttl).turns, name, deadline):
         try:
             grant.wait, grant.whole_wait = _left(wait, deadline), wait or 0

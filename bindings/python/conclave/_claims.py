@@ -1,9 +1,13 @@
 """Questions about locks and elections. These coroutines become methods of the clients."""
 from __future__ import annotations
 
+import functools
+from collections.abc import Awaitable, Callable
+
 from . import _native
 from ._connection import Link
 from ._errors import Compacted, InvalidArgument, LockLost, NotFound, error_of
+from ._grants import own_token
 from ._kept import use_of
 from ._values import OMITTED, Claim, Holder, Leader, LeaseId, Omitted, Value, decode_text, encode_text, encode_value
 from ._values import given, in_range
@@ -82,12 +86,26 @@ async def holders(link: Link, name: str, *, election: bool = False) -> list[Clai
 
 async def waiters(link: Link, name: str, *, election: bool = False) -> list[Claim]:
     """Lists those who wait for a lock, or the other candidates of an election, in the order of their turns."""
-    found: list[_native.Item] = []
+    read = functools.partial(link.read, _native.queue[bool(election)], encode_text(name))
+    first = await read(0)
+    found = first.items if first.total <= len(first.items) else await _read_queue(read, first)
+    return [await _described(link, name, item, first.group) for item in found]
+
+
+async def _read_queue(read: Callable[[int], Awaitable[_native.Answer]], first: _native.Answer) -> list[_native.Item]:
+    """Reads a queue of several pages from its end, so a waiter that moves up meanwhile is not skipped."""
+    half = (len(first.items) + 1) // 2
+    found: dict[object, _native.Item] = {}  # by the claim's id, the last one first
+    position = max(first.total - half, 0)
     while True:
-        answer = await link.read(_native.queue[bool(election)], encode_text(name), len(found))
-        found += answer.items
-        if not answer.items or len(found) >= answer.total:
-            return [await _described(link, name, item, answer.group) for item in found]
+        page = await read(position)
+        if position + len(page.items) < page.total and not any(item[1] in found for item in page.items):
+            position += half  # others have gone ahead of them, or have joined, and left a gap
+            continue
+        found.update((item[1], item) for item in reversed(page.items))
+        if position == 0:
+            return list(reversed(found.values()))
+        position = max(min(position, page.total) - half, 0)
 
 
 async def check_token(link: Link, name: str, token: int, *, election: bool = False) -> bool:
@@ -101,7 +119,7 @@ async def check_token(link: Link, name: str, token: int, *, election: bool = Fal
 
 async def force_release(link: Link, name: str, token: int | Omitted = OMITTED, *, election: bool = False) -> int:
     """Takes a lock or leadership from the holder with this token, or from all. Returns how many have lost it."""
-    number = 0 if (chosen := given("token", token)) is None else in_range("token", chosen, 1)
+    number = 0 if (chosen := given("token", token)) is None else own_token(chosen)
     if (use := use_of(name, token)) and not election and use.has_successor:
         number = _native.VOID_TOKEN
     return (await link.change(_native.force_release[bool(election)], encode_text(name), number)).total
@@ -124,18 +142,19 @@ def leader_of(answer: _native.Answer) -> Leader:
 async def proclaim(link: Link, name: str, token: int, value: Value) -> None:
     """Changes the leader's value."""
     data = encode_value(value)
-    await link.change(_native.proclaim, encode_text(name), in_range("token", token, 1), data, len(data))
+    await link.change(_native.proclaim, encode_text(name), own_token(token), data, len(data))
 
 
 async def resign(link: Link, name: str, token: int) -> None:
     """Ends a leadership that another process keeps, such as that of `conclave elect` with CONCLAVE_TOKEN."""
-    await link.change(_native.resign, encode_text(name), in_range("token", token, 1))
+    await link.change(_native.resign, encode_text(name), own_token(token))
 
 
 async def release(link: Link, name: str, token: int) -> None:
     """Releases a lock that another process keeps, such as that of `conclave lock` with CONCLAVE_TOKEN."""
+    number = own_token(token)
     if not (use := use_of(name, token)):
-        await link.change(_native.release, encode_text(name), in_range("token", token, 1), 0)
+        await link.change(_native.release, encode_text(name), number, 0)
     elif use.alive:
         use.taken(use.name, error_of(_native.FORCED))
     else:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generic, Optional, T
 from . import _cache, _claims, _connection, _grants, _keys, _leases, _reading, _recipes, _transactions
 from ._base import BaseClient, documented_as
 from ._connection import Link
+from ._errors import Busy, Error
 from ._events import Events, Leaders, Stream
 from ._grants import Lease, Token
 from ._green import current_hub
@@ -66,6 +67,14 @@ class Watch(_Iterator[Event]):
 class Observer(_Iterator[Optional[Leader]]):
     """An iterator over the present leader and each later one, or its new value. None: nobody leads."""
 
+    def next(self, timeout: float | None = None) -> Leader | None:
+        """The next state. Raises Busy if there is none within the timeout, and Error if the observer is closed."""
+        if taken := self._take(timeout):
+            return taken[0]
+        if self._events.closed:
+            raise Error("The observer is closed.", "closed")
+        raise Busy("The leader has not changed within the timeout.", "wait_timeout")
+
 
 def _blocking(operation: Callable[Concatenate[Link, P], Coroutine[Any, Any, T]]) -> Callable[Concatenate[Client, P], T]:
     def method(self: Client, /, *arguments: P.args, **options: P.kwargs) -> T:
@@ -86,17 +95,25 @@ class Client(BaseClient[Hold[Token], Hold[Lease]]):
         self.close()
 
     def watch(
-        self, name: Name, *, prefix: bool = False, space: Space = "key", start: int | None = None, present: bool = False
+        self,
+        name: Name,
+        *,
+        prefix: bool = False,
+        space: Space = "key",
+        start: int | None = None,
+        present: bool = False,
+        require_quorum: bool = False,
     ) -> Watch:
         """Follows the changes after this call, or those from the revision `start` on.
 
         present: begin with an event for each key or decision that exists, in the order of their names.
+        require_quorum: raise Unavailable if the cluster is silent for the client's timeout, instead of waiting for it.
         """
-        return Watch(Events(self._connection.link, name, prefix, space, start, present))
+        return Watch(Events(self._connection.link, name, prefix, space, start, present, require_quorum))
 
-    def observe(self, name: str) -> Observer:
-        """Follows the leader of an election."""
-        return Observer(Leaders(self._connection.link, name))
+    def observe(self, name: str, *, require_quorum: bool = False) -> Observer:
+        """Follows the leader of an election. require_quorum: as for watch()."""
+        return Observer(Leaders(self._connection.link, name, require_quorum))
 
     def get_cached(self, /, name: str, *, wait: float | None = None, ttl: float = 5) -> Key | None:
         """Like get(), but needs no packet until a client calls put_cached(). `wait` and `ttl` are those of its lock."""

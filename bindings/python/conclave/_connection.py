@@ -1,7 +1,6 @@
 """The handles of one cluster, and requests that coroutines of the worker can await."""
 from __future__ import annotations
 
-import collections
 import ctypes
 import functools
 import os
@@ -11,18 +10,25 @@ from typing import Any, Callable, Coroutine, Iterable, NamedTuple, Union
 from . import _native
 from ._errors import Error, InvalidArgument, Unanswered, Unavailable, UnknownOutcome, error_of, invalid
 from ._native import Answer
+from ._turns import Turns, Waits
 from ._values import in_range, to_ms
+from ._watchdog import Watchdog
 from ._worker import Cancelled, Pending, T, Task, start_thread, until, worker
 
 Endpoints = Union[str, bytes, Iterable[Union[str, bytes, tuple[str, int]]]]
 Path = Union[str, bytes, "os.PathLike[str]"]
 
 DEFAULT_ENDPOINTS = b"127.0.0.1:7100,127.0.0.1:7101,127.0.0.1:7102"
-LEASES_MAX = 1024  # each lock has its own. There can be as many blocks of kept locks, and half as many of the cache
+LEASES_MAX = 8192  # each lock has its own, unless it is kept
+WAITS_MAX = 1024  # acquires that wait at the cluster; more of them wait in a queue
 IN_FLIGHT_MAX = 512  # other operations; more of them wait in a queue
 # The library ends an operation after the timeout, and knows best why. It gets this much longer to say so.
 _REPORT_S = 0.25
 _ANSWER_S = 1.0  # after the time to wait, the cluster gets this long to answer
+_WATCH_ENDS = {
+    "denied": "the client's credentials were revoked, or its roles do not allow it.",
+    "timeout": "no majority of this cluster has answered in time. Watch again when it does.",
+}
 
 
 def _encode_endpoint(endpoint: object) -> bytes:
@@ -48,6 +54,9 @@ class Settings(NamedTuple):
     credentials: bytes | None
     cluster: int
     accept_open: bool
+    revoke_on_exit: bool = False
+    report_all_losses: bool = False
+    watchdog_ms: int = 0
 
     @staticmethod
     def of(
@@ -73,34 +82,6 @@ def _refusal(answer: Answer) -> Error:
     return error
 
 
-class Turns:
-    """Lets at most so many coroutines work at a time. The others wait in order."""
-
-    def __init__(self, count: int) -> None:
-        self._free = count
-        self._queued: collections.deque[Pending[bool]] = collections.deque()  # True: its turn. False: it has left
-
-    def take(self) -> Pending[bool]:
-        """The turn has come when the outcome is there. Call leave() in any case."""
-        turn: Pending[bool] = Pending()
-        if self._free:
-            self._free -= 1
-            turn.resolve(True)
-        else:
-            self._queued.append(turn)
-        return turn
-
-    def leave(self, turn: Pending[bool]) -> None:
-        turn.resolve(False)
-        if not turn.result():
-            return
-        while self._queued:
-            if not (following := self._queued.popleft()).done:
-                following.resolve(True)
-                return
-        self._free += 1
-
-
 class Connection:
     """Has a link in each process that uses it, and closes it when the last user is gone."""
 
@@ -108,14 +89,21 @@ class Connection:
         self._settings = settings
         self.present: Link | None = None  # it may belong to the parent process
         self.closed = False
+        self._alive_in: set[int] = set()
 
     def link(self) -> Link:
         if self.closed:
             raise Error("The client is closed.", "closed")
         if self.present is None or self.present.process != worker.process:
-            self.present = Link(self._settings)
+            self.present = Link(self._settings, self._alive_in)
             worker.when_collected(self, self.present.close)
         return self.present
+
+    def alive(self) -> None:
+        """For the program's threads."""
+        self._alive_in.add(process := os.getpid())
+        if (link := self.present) and link.process == process and link.watchdog:
+            link.watchdog.give_sign()
 
     def close(self) -> bool:
         """For the program's threads. Operations that were started before still start. True: await closing()."""
@@ -137,18 +125,21 @@ class Connection:
 class Link:
     """The handles of all groups. It opens them when they are first needed."""
 
-    def __init__(self, settings: Settings) -> None:
+    def __init__(self, settings: Settings, alive_in: set[int]) -> None:
         self.process = worker.process
         self.timeout = settings.timeout_ms / 1000
+        self.reports_all_losses = settings.report_all_losses
         self.groups = 0  # 0: not open
         self.grants: dict[tuple[int, int], Callable[[Answer], None]] = {}  # who gets the notices of each one
         self.leaving: dict[str, Pending[None]] = {}  # members that are giving up a double barrier, by their key
         self.on_close: set[Callable[[], None]] = set()
-        self.keepers: dict[object, Any] = {}  # these two belong to _kept.py
-        self.kept_uses: collections.Counter[int] = collections.Counter()  # by group
+        self.keepers: dict[object, Any] = {}  # _kept.py
         self.cache: Any = None  # _cache.py
+        self.waits = Waits(WAITS_MAX, self.timeout)
+        self.endings = Turns(WAITS_MAX // 2)  # of locks and leases, so that they never wait behind other work
         self._settings = settings
         self._handles = ctypes.c_void_p()
+        self.watchdog = Watchdog(self._handles, settings.watchdog_ms, alive_in) if settings.watchdog_ms else None
         self._opening: Pending[tuple[int, str]] | None = None
         self.context = 0  # of the notices that a grant is taken, or wanted (status 0)
         self._closed = False
@@ -177,12 +168,12 @@ class Link:
     def _begin_opening(self) -> Pending[tuple[int, str]]:
         self.context = self.context or worker.register(self.tell_taken)
         options = _native.Options(
-            operations=2 * LEASES_MAX + LEASES_MAX // 2 + IN_FLIGHT_MAX,
+            operations=2 * WAITS_MAX + WAITS_MAX // 2 + IN_FLIGHT_MAX,  # also for leases that nobody waits to close
             leases=LEASES_MAX,
-            locks=4 * LEASES_MAX,
+            locks=LEASES_MAX + LEASES_MAX // 2,
             watches=1024,
             background=True,
-            **self._settings._asdict(),
+            **{name: value for name, value in self._settings._asdict().items() if hasattr(_native.Options, name)},
         )
         start_thread(self._open, (options,))
         self._opening = Pending()
@@ -200,6 +191,8 @@ class Link:
         elif status == 0:
             self._handles.value, self.groups = handles.value, _native.handles_count(handles)
             _native.use_queue(_native.handles_at(handles, 0), _native.queue_of_all)
+            if self.watchdog:
+                self.watchdog.start()
         self._end_opening(status, sentence)
 
     def _end_opening(self, status: int, sentence: str) -> None:
@@ -213,6 +206,8 @@ class Link:
         self._closed, self.groups, self.cache = True, 0, None
         _native.handles_close(ctypes.byref(self._handles))
         worker.unregister(self.context)
+        if self.watchdog:
+            self.watchdog.stop()
         self._end_opening(0, "")
         for tell in list(self.on_close):
             tell()
@@ -269,10 +264,8 @@ class Link:
 
     def watch_error(self, status: int, group: int) -> Error:
         error = error_of(status)
-        if error.status != "denied":
-            return error
-        sentence = "The watch has ended: the client's credentials were revoked, or its roles do not allow it."
-        return error_of(status, self.explained(sentence, group))
+        cause = _WATCH_ENDS.get(error.status)
+        return error_of(status, self.explained(f"The watch has ended: {cause}", group)) if cause else error
 
     def start(self, function: Any, group: int, *arguments: Any) -> Operation:
         """Calls a function of the library that ends in _start. Statuses other than OK become exceptions."""
@@ -303,14 +296,18 @@ class Link:
         try:
             return await operation
         except Cancelled:
-            worker.unregister(operation.context)
-            if self.groups:
-                self.call(_native.abandon, group, operation.context)
+            self._abandon(group, operation)
             raise
+
+    def _abandon(self, group: int, operation: Operation) -> None:
+        worker.unregister(operation.context)
+        if self.groups:
+            self.call(_native.abandon, group, operation.context)
+        operation.fail(Cancelled())
 
     # Requests.
 
-    async def _while_answering(self, pending: Pending[Any], began: float) -> bool:
+    async def while_answering(self, pending: Pending[Any], began: float) -> bool:
         """Waits for an outcome. False: the timeout is over, and the cluster has answered nothing for as long."""
         while not pending.done:
             deadline = max(began, self._answered) + self.timeout + _REPORT_S
@@ -330,15 +327,20 @@ class Link:
         group = where if isinstance(where, int) else self.group_of(where)
         turn = self._turns.take()
         try:
-            if not turn.done and not await self._while_answering(turn, began := began or time.monotonic()):
+            if not turn.done and not await self.while_answering(turn, began := began or time.monotonic()):
                 raise Unavailable(self.explained("No answer came in time; nothing was changed.", 0), "timeout")
             pending = self.start(function, group, *arguments)
         except BaseException:
             self._turns.leave(turn)
             raise
         pending.then(functools.partial(self._turns.leave, turn))
-        if began is None or await self._while_answering(pending, began):
-            return await pending
+        try:
+            if began is None or await self.while_answering(pending, began):
+                return await pending
+        finally:
+            # The library would send a change again, perhaps after a later one. A downgrade must arrive.
+            if not pending.done and not reads and function is not _native.downgrade:
+                self._abandon(group, pending)
         if reads:
             raise Unavailable(self.explained("No answer came in time.", group), "timeout")
         raise UnknownOutcome(self.explained("No answer came in time: the change may still happen.", group), "unknown")

@@ -87,7 +87,7 @@ _SENTENCES = {
     "would_block": "Another client holds it: try again later, or pass a longer `wait`.",
     "wait_timeout": "The time to wait is over: try again, or pass a longer `wait`.",
     "closed": "The client was closed before the answer came: the change may have happened.",
-    "limit": "This client has 1,024 locks and leases, or 1,024 watches, in one group: end some, or use another Client.",
+    "limit": "This client has 8,192 locks and leases, or 1,024 watches, in one group: end some, or use another Client.",
     "system": "The operating system has refused a call: check the limits of open files, threads and memory.",
     "unauthenticated": "The cluster is secure, and has not accepted this client. Ask its operator for a file with "
     "credentials, and name it in Client(credentials=...) or in the variable CONCLAVE_CREDENTIALS.",

@@ -53,6 +53,9 @@ class Subscription:
             worker.unregister(self._context)
             raise error_of(status)
 
+    def require_quorum(self) -> None:
+        self._link.call(_native.watch_require_quorum, self.group, self._id.value)
+
     def close(self) -> None:
         worker.unregister(self._context)
         with contextlib.suppress(Error):
@@ -60,8 +63,9 @@ class Subscription:
 
 
 class Stream(Generic[T]):
-    def __init__(self, link: Callable[[], Link], space: Space, name: bytes, prefix: bool) -> None:
+    def __init__(self, link: Callable[[], Link], space: Space, name: bytes, prefix: bool, require_quorum: bool) -> None:
         self.closed = False
+        self._requires_quorum = require_quorum
         self._get_link, self._space, self._name, self._prefix = link, space, name, prefix
         self._process = os.getpid()
         self._unread: collections.deque[T] = collections.deque()
@@ -128,6 +132,8 @@ class Stream(Generic[T]):
         self._subscription = Subscription(self._link, self._space, self._name, self._prefix, start, self._receive, True)
         self._group, self._paused_at = self._subscription.group, 0
         self._link.on_close.add(self._close)
+        if self._requires_quorum:
+            self._subscription.require_quorum()
 
     def _unsubscribe(self) -> None:
         subscription, self._subscription = self._subscription, None
@@ -135,6 +141,7 @@ class Stream(Generic[T]):
             subscription.close()
 
     def _receive(self, answer: Answer) -> None:
+        self._wake()  # first, because nothing may fail after an event has been added
         self._unread_bytes = self._unread_bytes + len(answer.value) if self._unread else 0
         full = len(self._unread) >= UNREAD_MAX or self._unread_bytes >= UNREAD_BYTES_MAX
         if answer.status != 0:
@@ -147,11 +154,10 @@ class Stream(Generic[T]):
         else:
             self._newest = answer.revision
             self._on_event(answer._replace(group=self._group))
-        self._wake()
 
     def _wake(self) -> None:
-        changed, self._changed = self._changed, Pending()
-        changed.resolve(None)
+        self._changed.resolve(None)
+        self._changed = Pending()
 
     def _close(self) -> None:
         self.closed = True
@@ -164,14 +170,21 @@ class Stream(Generic[T]):
 
 class Events(Stream[Event]):
     def __init__(
-        self, link: Callable[[], Link], name: Name, prefix: bool, space: Space, start: int | None, present: bool
+        self,
+        link: Callable[[], Link],
+        name: Name,
+        prefix: bool,
+        space: Space,
+        start: int | None,
+        present: bool,
+        require_quorum: bool,
     ) -> None:
         choice("space", space, get_args(Space))
         if present and (start is not None or space not in ("key", "decision")):
             raise invalid("present=True is for keys and decisions, and without start. For a leader, use observe().")
         self._start = 0 if start is None else in_range("start", start, 1)
         self._present = present
-        super().__init__(link, space, encode_name(name, least=0 if prefix else 1), bool(prefix))
+        super().__init__(link, space, encode_name(name, least=0 if prefix else 1), bool(prefix), require_quorum)
         if space != "key" and b"\0" in self._name:
             raise invalid("Only the name of a key can contain a zero byte.")
 
@@ -214,8 +227,8 @@ def _what(number: int) -> str:
 class Leaders(Stream[Optional[Leader]]):
     """Reads the leader, and watches the election from there. After a gap in the history it reads again."""
 
-    def __init__(self, link: Callable[[], Link], name: str) -> None:
-        super().__init__(link, "election", encode_text(name), False)
+    def __init__(self, link: Callable[[], Link], name: str, require_quorum: bool) -> None:
+        super().__init__(link, "election", encode_text(name), False, require_quorum)
         self._leader: Leader | None = None
         self._known = False
 
@@ -227,7 +240,7 @@ class Leaders(Stream[Optional[Leader]]):
             except NotFound as error:
                 leader, revision = None, error._answer.read_at
             except Unavailable:
-                if self._known:
+                if self._known and not self._requires_quorum:
                     continue
                 raise
             self._subscribe(revision + 1)
@@ -236,8 +249,8 @@ class Leaders(Stream[Optional[Leader]]):
             return
 
     def _report(self, leader: Leader | None) -> None:
-        self._leader, self._known = leader, True
         self._unread.append(leader)
+        self._leader, self._known = leader, True
 
     def _on_event(self, answer: Answer) -> None:
         if _what(answer.detail) in ("granted", "proclaimed"):
@@ -247,7 +260,8 @@ class Leaders(Stream[Optional[Leader]]):
 
     def _on_end(self, error: Error) -> None:
         if isinstance(error, Compacted):
-            self._opening = Task(self._open).start()
+            self._opening = Task(self._open)
             self._opening.then(self._wake)
+            self._opening.start()
         else:
             super()._on_end(error)

@@ -4,13 +4,14 @@ Methods that are not part of the manual run on the worker, unless they say other
 """
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import ctypes
 import functools
 import os
 import sys
 import time
-from typing import Any, Callable, Iterator, NamedTuple, Sequence, Union
+from typing import Any, Awaitable, Callable, Iterator, NamedTuple, Sequence, Union
 
 from . import _native
 from ._connection import Link
@@ -19,11 +20,14 @@ from ._errors import error_of, invalid
 from ._native import Answer
 from ._values import LeaseId, deadline_of, decode_text, encode_text, in_range, to_ms
 from ._waiting import Origin, block, suspend
-from ._worker import Pending, Task, until, worker
+from ._watchdog import Loop
+from ._worker import NO_MEMORY, RETRY_S, Pending, Task, until, worker
 
 OnLost = Callable[[LockLost], Any]
 OnWanted = Callable[["Token"], Any]
 _EXPIRED = LockLost("Its lease has ended, or could not be renewed in time.", "lease_expired")
+_BUSY = ("would_block", "wait_timeout")
+_PASSING = ("timeout", "unknown", "lease_expired", "no_lease")  # an acquire outlasts these
 
 
 class Terms(NamedTuple):
@@ -52,13 +56,16 @@ class Lease:
     """A lease that the library renews. It belongs to the group of `name`."""
 
     finished = False  # the program has left its block without an exception
+    loop: Loop | None = None  # where the program's block runs. None: in a thread of the system
+    _asks_to_end = True  # its end needs the cluster's answer
 
     def __init__(self, link: Callable[[], Link], name: str, terms: Terms, adopt: int | None = None) -> None:
         """Runs in the thread of the program."""
         self.name = encode_text(name)
         self.number = self.group = 0
         self._get_link, self._adopted = link, adopt
-        self._options, self._on_lost = terms.options(), terms.on_lost
+        self._options = terms.options()
+        self._on_lost = [terms.on_lost] if terms.on_lost else []  # for Origin.call()
         self._origin = Origin() if terms.on_lost else None
         self._process = os.getpid()
         self._link: Link
@@ -85,6 +92,11 @@ class Lease:
     def alive(self) -> bool:
         return self._ending is None and self.remaining > 0
 
+    @property
+    def is_inherited(self) -> bool:
+        """fork() has copied it, and it stays with the parent process."""
+        return self._process != os.getpid()
+
     def check(self) -> None:
         """Raises LockLost unless it is still alive."""
         if not self.alive:
@@ -96,11 +108,20 @@ class Lease:
 
     async def lost(self) -> LockLost | None:
         """Waits until it is no longer ours, and returns the reason. None: the program has ended it."""
-        return await suspend(functools.partial(self._wait_for_loss, None))
+        while True:
+            try:
+                return await suspend(functools.partial(self._wait_for_loss, None))
+            except NO_MEMORY:
+                await asyncio.sleep(RETRY_S)
 
     def wait_lost(self, timeout: float | None = None) -> LockLost | None:
         """lost() for threads. It also returns None after the timeout."""
-        return block(functools.partial(self._wait_for_loss, timeout))
+        end = deadline_of("timeout", timeout)
+        while True:
+            try:
+                return block(functools.partial(self._wait_for_loss, end))
+            except NO_MEMORY:
+                time.sleep(RETRY_S)
 
     def detach(self) -> None:
         """The end of the block then only stops the renewals. The lease lasts until it expires or is adopted."""
@@ -111,23 +132,27 @@ class Lease:
 
     # Losses.
 
-    async def _wait_for_loss(self, timeout: float | None) -> LockLost | None:
-        if self._process != worker.process:
+    async def _wait_for_loss(self, end: float | None) -> LockLost | None:
+        if self.is_inherited:
             return self.loss()
-        await until(self._over, deadline_of("timeout", timeout))
+        if self._in_use and self._ending is None and not self.alive:  # the library's notice is still on its way
+            return self.loss()
+        await until(self._over, end)
         return self.loss() if self._lost else None
 
     def _lose(self, error: Error) -> None:
-        first, self._lost = not self._lost, self._lost or error
+        self._lost = self._lost or error
         if not self._in_use:
             return
+        if self._origin and self._ending is None and not self._over.done:
+            self._origin.call(self._on_lost, self.loss())
         self._over.resolve(None)
-        if first and self._origin and self._on_lost and self._ending is None:
-            self._origin.call(functools.partial(self._on_lost, self.loss()))
 
     def _on_close(self) -> None:
-        self._lost = self._lost or LockLost("The client is closed.", "lease_expired")
-        self._over.resolve(None)
+        reports = self._link.reports_all_losses
+        if not reports:
+            self._on_lost = []
+        self._lose(LockLost("The client is closed.", "closed" if reports else "lease_expired"))
         self._close()
 
     # The lease itself.
@@ -150,7 +175,7 @@ class Lease:
                 min(idle, key=lambda keeper: float(keeper.used_at)).close_if_unused()
 
     def _close(self) -> Pending[Answer] | None:
-        number, self.number, closing = self.number, 0, None
+        number, closing = self.number, None
         if self._options.context:
             worker.unregister(self._options.context)
             self._link.on_close.discard(self._on_close)
@@ -159,12 +184,20 @@ class Lease:
                 closing = self._link.start(_native.lease_close, self.group, number)
             if number and (closing is None or closing.done):  # done: the library has no room for the request
                 self._link.call(_native.lease_forget, self.group, number)
+        self.number = 0
         return closing
 
     # The beginning and the end.
 
     async def _take(self) -> Any:
-        await self._open()
+        link = self._get_link()
+        turn = link.waits.tries.take()
+        try:
+            if not await link.while_answering(turn, time.monotonic()):
+                raise Unavailable(link.explained("No answer came in time; nothing was changed.", 0), "timeout")
+            await self._open()
+        finally:
+            link.waits.tries.leave(turn)
         return self
 
     async def _begin(self) -> Any:
@@ -174,6 +207,10 @@ class Lease:
             self._close()
             raise
         self._in_use = True
+        if self.loop and self._link.watchdog:
+            self._link.watchdog.follow(self.loop, self._over)
+        if self._lost:  # while the grant was in the worker's queue
+            self._lose(self._lost)
         return taken
 
     async def begin(self) -> Any:
@@ -188,13 +225,23 @@ class Lease:
         if self._beginning:
             self._beginning.cancel()
             self._beginning = None
+        if not protected or not self._asks_to_end:
+            return await self._end_now(protected)
+        turn = self._link.endings.take()
+        try:
+            await self._link.while_answering(turn, time.monotonic())
+            return await self._end_now(protected)
+        finally:
+            self._link.endings.leave(turn)
+
+    async def _end_now(self, protected: bool) -> bool:
         deadline = time.monotonic() + self._link.timeout if protected else None
         try:
             if protected and not self._detached:
                 await self._give_back()
         except LockLost as error:
             protected, self._lost = False, self._lost or error
-        except (Unavailable, UnknownOutcome):
+        except (Unavailable, UnknownOutcome, Full):
             pass  # then the lease expires
         finally:
             closing = self._close()
@@ -214,6 +261,10 @@ class Lease:
 
     async def ended(self) -> bool:
         return await self.end()
+
+
+def _ms_until(end: float | None) -> int:
+    return _native.FOREVER if end is None else max(0, round((end - time.monotonic()) * 1000))
 
 
 class Grant(Lease):
@@ -282,7 +333,7 @@ class Grant(Lease):
             self.present_token()
             self.wanted = True
             if self._origin and self._on_wanted and self._ending is None:
-                self._origin.call(functools.partial(self._on_wanted, self._new_token()))
+                self._origin.call([self._on_wanted], self._new_token())
             return
         error = error_of(answer.status)
         if not isinstance(error, LockLost):  # if the lease were the reason, its own notice would have come first
@@ -291,9 +342,10 @@ class Grant(Lease):
 
     def taken(self, name: bytes, error: Error) -> None:
         """The cluster has taken a name away. The lease must end too, or its keys would stay for ever."""
-        if self._lost or self._process != worker.process:
+        if (self._lost and self._over.done) or self.is_inherited:
             return
-        self._lost_name = name
+        if not self._lost:
+            self._lost_name = name
         self._lose(error)
         if self._ending:
             return
@@ -307,7 +359,7 @@ class Grant(Lease):
     async def _acquire(self, end: float | None) -> None:
         request = self._request
         request.lease, request.context = self.number, self._link.context
-        request.wait_ms = _native.FOREVER if end is None else max(0, round((end - time.monotonic()) * 1000))
+        request.wait_ms = _ms_until(end)
         answer = await self._link.obtain(_native.acquire, self.group, self.name, ctypes.byref(request))
         self.token, self._use, self._in_use = answer.token, _native.Grant(*answer.grant, answer.token), True
         self._link.grants[answer.grant] = self._on_notice
@@ -318,18 +370,27 @@ class Grant(Lease):
             try:
                 await self._open()
                 return await self._acquire(end)
-            except Busy as error:
-                name = decode_text(self.names[min(error._answer.total, len(self.names) - 1)])
-                raise Busy(f"'{name}' is not free. {error}", error.status) from None
             except Error as error:
                 self._close()
-                passing = error.status in ("timeout", "unknown", "lease_expired", "no_lease")
-                if not passing or (end is not None and time.monotonic() >= end):
+                if error.status not in _PASSING or (end is not None and time.monotonic() >= end):
                     raise
 
     async def _take(self) -> Token:
-        work = functools.partial(self._try_until, deadline_of("wait", self.wait))
-        await self._get_link().within(self.wait, work, self.whole_wait)
+        link, end = self._get_link(), deadline_of("wait", self.wait)
+        # Acquires share a line only if the cluster would serve them in their order.
+        key = (self._request.priority if self.election else None, *self.names)
+        if self.wait == 0:
+            excludes = self.kind in (_native.EXCLUSIVE, _native.LEADERSHIP)
+            work = functools.partial(link.waits.try_once, self._try_until, key if excludes else None)
+        else:
+            work = functools.partial(link.waits.wait, key, end, self._try_until, _BUSY + _PASSING)
+        try:
+            await link.within(self.wait, work, self.whole_wait)
+        except Busy as error:
+            name = decode_text(self.names[min(error._answer.total, len(self.names) - 1)])
+            busy = error if self.wait == 0 else error_of(_native.WAIT_TIMEOUT)  # also after a last try
+            raise Busy(f"'{name}' is not free. {busy}", busy.status) from None
+        self._over.then(functools.partial(link.waits.note_release, key))
         return self._new_token()
 
     async def _give_back(self) -> None:
@@ -363,11 +424,20 @@ class Grant(Lease):
             self.taken(self.name, error)
             raise
 
+    async def _upgrade_in_turn(self, wait: float | None) -> Answer:
+        waits, key, end = self._link.waits, ("upgrade", self.name), deadline_of("wait", wait)
+
+        def attempt(end: float | None) -> Awaitable[Answer]:
+            return self._link.obtain(_native.upgrade, self.group, self._use, _ms_until(end))
+
+        if waits.has_waiters(key):  # behind that one, it would wait for ever
+            raise Conflict("", "conflict")
+        return await (waits.try_once(attempt) if wait == 0 else waits.wait(key, end, attempt, _BUSY))
+
     async def upgrade(self, wait: float | None) -> Token:
-        wait_ms = _native.FOREVER if wait is None else to_ms("wait", wait)
         self._upgrades = True
         try:
-            token = (await self._link.obtain(_native.upgrade, self.group, self._use, wait_ms)).token
+            token = (await self._upgrade_in_turn(wait)).token
         except (LockLost, UnknownOutcome) as error:
             if self._ending is None:
                 self.taken(self.name, LockLost(f"Its upgrade has failed. {error}", error.status))
@@ -417,6 +487,13 @@ class Token(int):
 
     def __reduce__(self) -> tuple[type[int], tuple[int]]:
         return int, (int(self),)  # another process gets only the number
+
+
+def own_token(token: int) -> int:
+    """The number with which a call may change or end a grant."""
+    if isinstance(token, Token) and token._grant.is_inherited:
+        raise LockLost("The token belongs to the parent process, so nothing was changed.", "not_holder")
+    return in_range("token", token, 1)
 
 
 def _convertible(token: Token) -> Grant:

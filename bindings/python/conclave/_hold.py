@@ -1,18 +1,21 @@
 """Locks, leaderships and leases as the program uses them: `with`, `async with`, acquire() and release()."""
 from __future__ import annotations
 
+import asyncio
 import contextvars
 import functools
-import os
 import sys
+import types
+import warnings
 import weakref
 from typing import TYPE_CHECKING, Any, Callable, Generic, Literal, TypeVar, overload
 
 from ._errors import Busy, Error, invalid
 from ._grants import Grant, Lease
+from ._green import current_hub
 from ._values import to_ms
 from ._waiting import block, can_wait, suspend
-from ._worker import worker
+from ._worker import thread_id, worker
 
 T = TypeVar("T")
 
@@ -20,6 +23,51 @@ T = TypeVar("T")
 _entered: contextvars.ContextVar[tuple[Lease, ...]] = contextvars.ContextVar("conclave_entered", default=())
 # The exit function that a `with` statement has just looked up.
 _next_exit: contextvars.ContextVar[weakref.ref[Any] | None] = contextvars.ContextVar("conclave_exit", default=None)
+# The task or thread that has last looked up an acquire().
+_caller: contextvars.ContextVar[int] = contextvars.ContextVar("conclave_caller", default=0)
+
+
+def _place_in_program() -> tuple[str, int]:
+    """The file and line that the program is executing, outside this package."""
+    frame: types.FrameType | None = sys._getframe()
+    while frame and frame.f_globals.get("__package__") == __package__:
+        frame = frame.f_back
+    return (frame.f_code.co_filename, frame.f_lineno) if frame else ("sys", 1)
+
+
+# These two are callbacks of weak references, which exist only until the object has been used correctly. A destructor
+# would run after every use, and would swallow the exception of a signal handler.
+
+
+def _warn_unused(created: tuple[str, int], _: object) -> None:
+    """A correct program may store a lock that it never needs. Python shows a ResourceWarning only on request."""
+    message = "This lock, election or lease was never acquired: use `with`, `async with` or acquire()."
+    if created == _place_in_program():
+        warnings.warn(message, RuntimeWarning, stacklevel=2)
+    else:
+        warnings.warn_explicit(message, ResourceWarning, *created)
+
+
+def _warn_unreleased(leases: dict[Lease, int], _: object) -> None:
+    if any(lease.alive for lease in list(leases)):
+        message = "This lock, election or lease stays held until its client is closed: use `with`, or call release()."
+        warnings.warn(message, ResourceWarning, stacklevel=2)
+
+
+class _Acquire:
+    """Notes who asks, so that release() finds the caller's own lease.
+
+    asyncio's wait_for(), create_task() and to_thread() run acquire() in a copy of the caller's context, so the caller
+    does not see what it adds to `_entered`. But the caller looks up the method before that copy is made.
+    """
+
+    def __init__(self, function: Any) -> None:
+        self._function = function
+
+    def __get__(self, hold: object, owner: object = None) -> Any:
+        loop = asyncio._get_running_loop()
+        _caller.set(id(asyncio.current_task(loop)) if loop else thread_id())
+        return self._function.__get__(hold, owner)
 
 
 class _Exit:
@@ -49,7 +97,14 @@ class Hold(Generic[T]):
 
     def __init__(self, create: Callable[[], Lease], wait: float | None = None) -> None:
         self._create, self._wait = create, wait
-        self._leases: dict[Lease, None] = {}
+        self._leases: dict[Lease, int] = {}  # with their callers
+        self._reminder: object = weakref.ref(self, functools.partial(_warn_unused, _place_in_program()))
+
+    def __bool__(self) -> bool:
+        if not self._leases:
+            message = "This object is always true, and acquires nothing: use acquire(blocking=False), or `is not None`."
+            warnings.warn(message, DeprecationWarning, stacklevel=2)
+        return True
 
     @property
     def held(self) -> bool:
@@ -65,6 +120,7 @@ class Hold(Generic[T]):
         return lease
 
     def _new_for_statement(self) -> Lease:
+        self._reminder = None
         lease, reference = self._new(self._wait), _next_exit.get()
         leave = reference() if reference else None
         if leave and leave.args[0] is self and not leave.keywords["own"]:
@@ -72,21 +128,23 @@ class Hold(Generic[T]):
             worker.when_collected(leave, lease.end)
         return lease
 
-    def _wait_of(self, blocking: bool, timeout: float | None) -> float | None:
+    def _new_for_acquire(self, blocking: bool, timeout: float | None) -> Lease:
+        self._reminder = weakref.ref(self, functools.partial(_warn_unreleased, self._leases))
         if not blocking and timeout is not None:
             raise invalid("blocking=False does not wait: leave out timeout.")
         if timeout is not None:
             to_ms("timeout", timeout)
-        return 0 if not blocking else self._wait if timeout is None else timeout
+        return self._new(0 if not blocking else self._wait if timeout is None else timeout)
 
     def _push(self, lease: Lease) -> None:
         for ended in [other for other in list(self._leases) if other._ending]:
             self._leases.pop(ended, None)
-        self._leases[lease] = None
+        self._leases[lease] = _caller.get()
         _entered.set((*(other for other in _entered.get() if not other._ending), lease))
 
     def _begin(self, lease: Lease) -> T:
         try:
+            lease.loop = current_hub()
             taken: T = block(lease.begin)
             self._push(lease)
             return taken
@@ -96,6 +154,7 @@ class Hold(Generic[T]):
 
     async def _begin_async(self, lease: Lease) -> T:
         try:
+            lease.loop = asyncio.get_running_loop()
             taken: T = await suspend(lease.begin)
             self._push(lease)
             return taken
@@ -120,7 +179,7 @@ class Hold(Generic[T]):
     def acquire(self, blocking: bool = True, timeout: float | None = None) -> T | None:
         """Like the start of a block. With blocking=False or a timeout, it returns None instead of raising Busy."""
         try:
-            return self._begin(self._new(self._wait_of(blocking, timeout)))
+            return self._begin(self._new_for_acquire(blocking, timeout))
         except Busy:
             if blocking and timeout is None:
                 raise
@@ -133,7 +192,7 @@ class Hold(Generic[T]):
         open_ones = [lease for lease in list(self._leases) if not lease._ending]
         entered = [lease for lease in _entered.get() if lease in open_ones]
         if not own:  # fixtures and exit stacks can leave a block in another task than the one that entered it
-            candidates = entered or open_ones
+            candidates = entered or [each for each in open_ones if self._leases.get(each) == _caller.get()] or open_ones
         elif own[-1] in open_ones:
             candidates = own
         else:  # the block has called release(), and perhaps acquire() afterwards
@@ -144,17 +203,19 @@ class Hold(Generic[T]):
         lease.finished = not (kind or (not own and sys.exc_info()[0]))  # release() is not told of an exception
         _end_soon(lease)
         self._leases.pop(lease, None)
+        if not self._leases:
+            self._reminder = None
         _entered.set(tuple(other for other in _entered.get() if other is not lease))
         return lease
 
     def __exit__(self, kind: type[BaseException] | None, *_: object, own: list[Lease] | None = None) -> None:
         lease = self._pop(own, kind)
-        if lease._process == os.getpid() and can_wait() and not block(lease.ended) and kind is None:
+        if not lease.is_inherited and can_wait() and not block(lease.ended) and kind is None:
             raise lease.loss()
 
     async def __aexit__(self, kind: type[BaseException] | None, *_: object, own: list[Lease] | None = None) -> None:
         lease = self._pop(own, kind)
-        waits = lease._process == os.getpid() and can_wait() and kind is not GeneratorExit
+        waits = not lease.is_inherited and can_wait() and kind is not GeneratorExit
         if waits and not await suspend(lease.ended) and kind is None:
             raise lease.loss()
 
@@ -163,11 +224,17 @@ class Hold(Generic[T]):
         Hold.__exit__(self, None)
 
     if not TYPE_CHECKING:
-        __exit__, __aexit__ = _Exit(__exit__), _Exit(__aexit__)
+        acquire, __exit__, __aexit__ = _Acquire(acquire), _Exit(__exit__), _Exit(__aexit__)
 
 
 class AsyncHold(Hold[T]):
     """A Hold whose acquire() and release() are coroutines."""
+
+    def __enter__(self) -> T:
+        if asyncio._get_running_loop():
+            message = "`with` blocks the event loop, so a task that has the lock cannot release it: use `async with`."
+            warnings.warn(message, DeprecationWarning, stacklevel=2)
+        return super().__enter__()
 
     @overload  # type: ignore[override]
     async def acquire(self, blocking: Literal[True] = True, timeout: None = None) -> T:
@@ -179,7 +246,7 @@ class AsyncHold(Hold[T]):
 
     async def acquire(self, blocking: bool = True, timeout: float | None = None) -> T | None:
         try:
-            return await self._begin_async(self._new(self._wait_of(blocking, timeout)))
+            return await self._begin_async(self._new_for_acquire(blocking, timeout))
         except Busy:
             if blocking and timeout is None:
                 raise
@@ -188,7 +255,10 @@ class AsyncHold(Hold[T]):
     async def release(self) -> None:  # type: ignore[override]
         await Hold.__aexit__(self, None)
 
+    if not TYPE_CHECKING:
+        acquire = _Acquire(acquire)
+
 
 def _end_soon(lease: Lease) -> None:
-    if lease._process == os.getpid():  # otherwise the parent process still holds it
+    if not lease.is_inherited:
         worker.post(lease.end)

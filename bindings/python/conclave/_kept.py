@@ -9,12 +9,11 @@ import contextlib
 import functools
 import itertools
 import math
-import os
 import time
 from typing import Any, Callable
 
 from . import _native
-from ._connection import LEASES_MAX, Link
+from ._connection import Link
 from ._errors import Error, UnknownOutcome, error_of, invalid
 from ._grants import Grant, Lease, Terms, Token
 from ._native import Answer
@@ -22,16 +21,6 @@ from ._values import decode_text, encode_text, to_ms
 from ._worker import Cancelled, Pending, Task, worker
 
 _REVIEW_S = 1.0
-_forks = 0
-
-
-def _count_fork() -> None:
-    """A child can write with the tokens that it inherits, and this process never learns when it has finished."""
-    global _forks
-    _forks += 1
-
-
-os.register_at_fork(before=_count_fork, after_in_parent=_count_fork)  # another thread can begin a use in between
 
 
 class Keeper(Lease):
@@ -81,6 +70,9 @@ class Keeper(Lease):
         self._detached = bool(self.users)  # they may still work during the margin, so the lease must expire
         self._close()
 
+    def _on_close(self) -> None:
+        self._close()  # the link tells the users itself
+
     def _close(self) -> Pending[Answer] | None:
         if self._link.keepers.get(self._key) is self:
             del self._link.keepers[self._key]
@@ -92,7 +84,7 @@ class Keeper(Lease):
 class KeptGrant(Grant):
     """One use of a kept lock."""
 
-    counts = True  # towards the limit of such uses
+    _asks_to_end = False
 
     def __init__(self, link: Callable[[], Link], name: str, terms: Terms, kind: int, keep: float) -> None:
         keep_ms = _native.FOREVER if keep == math.inf else to_ms("keep", keep, 0.001)
@@ -100,7 +92,6 @@ class KeptGrant(Grant):
         self._terms = terms._replace(on_lost=None)
         self._keeper: Keeper | None = None
         self._open_writes = 0
-        self._forks = _forks
 
     def detach(self) -> None:
         raise invalid("A kept lock shares its lease with others, so it cannot be detached: leave out keep.")
@@ -112,9 +103,7 @@ class KeptGrant(Grant):
 
     @property
     def has_successor(self) -> bool:
-        """This use has ended, and another one has its token. A child process must assume that."""
-        if self._process != worker.process:
-            return True
+        """This use has ended, and another one has its token."""
         users = [user for keeper in self._link.keepers.values() for user in keeper.users if user.alive]
         return not self.alive and any((user.name, user.token) == (self.name, self.token) for user in users)
 
@@ -136,11 +125,8 @@ class KeptGrant(Grant):
         link = self._link = self._get_link()
         await link.connect()
         self._lost, self.group = None, link.group_of(self.name)
-        if self.counts and link.kept_uses[self.group] >= LEASES_MAX:
-            raise error_of(_native.LIMIT)
         keeper = self._keeper = Keeper.of(link, self.name, self._terms)
         keeper.users.add(self)
-        link.kept_uses[self.group] += self.counts
         link.on_close.add(self._on_close)
         await keeper.opening
         keeper.check()
@@ -151,7 +137,7 @@ class KeptGrant(Grant):
         number, self.number = self.number, 0
         if not number or not self._use.id:
             return 0
-        if not self.finished or self.gives_back or self._open_writes or self._lost or self._forks != _forks:
+        if not self.finished or self.gives_back or self._open_writes or self._lost:
             self._link.call(_native.give_back, self.group, self.name, number)
         return int(self._link.call(_native.grant_release, self.group, self._use, None, None))
 
@@ -166,19 +152,13 @@ class KeptGrant(Grant):
         if keeper:
             keeper.users.discard(self)
             keeper.used_at = time.monotonic()
-            self._link.kept_uses[self.group] -= self.counts
             self._link.on_close.discard(self._on_close)
         return super()._close()
 
 
 def use_of(name: str, token: object) -> KeptGrant | None:
-    """The use that a Token stands for, if an open client has got it for this name with `keep`.
-
-    A use of the parent process counts only if it has ended. Otherwise no later use gets its token.
-    """
+    """The use that a Token stands for, if an open client has got it for this name with `keep`."""
     use = token.lease if isinstance(token, Token) else None
     if not isinstance(use, KeptGrant) or not use._link.groups:
-        return None
-    if use._process != worker.process and not use._ending:
         return None
     return use if (use.name, use.present_token()) == (encode_text(name), token) else None

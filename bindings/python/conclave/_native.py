@@ -12,7 +12,7 @@ library = ctypes.CDLL(_PATH)
 FOREVER = 2**64 - 1
 ERROR_BYTES = 256
 ALL_MAX = 16
-NOT_HOLDER, NOT_FOUND, FORCED, LIMIT = 6, 21, 24, 66  # statuses
+NOT_HOLDER, WOULD_BLOCK, WAIT_TIMEOUT, NOT_FOUND, FORCED = 6, 7, 8, 21, 24  # statuses
 EXCLUSIVE, SHARED, PERMIT, LEADERSHIP = range(4)
 VOID_TOKEN = 1  # no grant has it
 KEEPALIVE_MAX = 128
@@ -54,7 +54,8 @@ def _fields(declaration: str) -> list[tuple[str, Any]]:
 class Options(Sized):
     _fields_ = _fields(
         "text endpoints; u64 cluster; text name; u32 group groups timeout_ms operations leases locks watches;"
-        "pointer on_notice on_taken context; size size; u32 background reserved; text credentials; u32 accept_open"
+        "pointer on_notice on_taken context; size size; u32 background reserved; text credentials;"
+        "u32 accept_open revoke_on_exit"
     )
 
 
@@ -189,6 +190,7 @@ VERSION: str = _function("version", c_char_p)().decode()
 handles_close = _function("python_close", None, c_void_p)
 lease_remaining_ms = _function("python_remaining_ms", c_uint64, c_void_p, c_uint32, c_uint64)
 lock_kept = _function("python_kept", c_uint64, c_void_p, c_uint32, c_char_p, c_uint64, source=ctypes.PyDLL(_PATH))
+watchdog = _function("python_watchdog", None, c_void_p, c_uint32)
 
 status_name = _function("status_name", c_char_p, c_int)
 status_sentence = _function("status_sentence", c_char_p, c_int)
@@ -209,6 +211,7 @@ counter = _function("client_counter", c_uint64, c_void_p, c_uint32)
 guard_admit = _function("guard_admit", c_bool, c_void_p, c_uint64)
 watch_open = _function("watch_open_v1", c_int, c_void_p, c_void_p, c_void_p)
 keys_watch = _function("keys_watch_v1", c_int, c_void_p, c_void_p, c_void_p)
+watch_require_quorum = _function("watch_require_quorum", c_int, c_void_p, c_uint64)
 watch_close = _function("watch_close", c_int, c_void_p, c_uint64)
 lease_open = _start("lease_open_start_v1", c_void_p)
 lease_close = _start("lease_close_start", c_uint64)
@@ -330,16 +333,17 @@ queue_of_all = c_void_p()
 if _function("queue_open", c_int, c_void_p)(ctypes.byref(queue_of_all)) != 0:
     raise MemoryError("Cannot create the completion queue.")
 _DONE, _EVENT, _POST = 1, 2, 8  # kinds of completions
-_take = _function("queue_take", POINTER(Completion), c_void_p, c_uint64)
+_take = _function("python_take", None, c_void_p, c_uint64, c_void_p)
 # post(context, ignored): with its context bound, it can be the callback of a weak reference.
 post = functools.partial(_function("queue_post", None, c_void_p, c_void_p, ctypes.py_object), queue_of_all)
 
 
-def take(wait_ms: int) -> Answer | None:
-    """The next completion. Only one thread may call this."""
-    if not (pointer := _take(queue_of_all, wait_ms)):
+def take(completion: c_void_p, wait_ms: int) -> Answer | None:
+    """The next completion, which comes again until the caller clears `completion`. Only one thread may call this."""
+    _take(queue_of_all, wait_ms, ctypes.byref(completion))
+    if not (address := completion.value):
         return None
-    c = pointer[0]
+    c = Completion.from_address(address)
     if (kind := c.kind) == _POST:
         return Answer([], c.context)
     if kind == _DONE:

@@ -70,7 +70,7 @@ def group_of(link: Link, steps: list[Step]) -> int:
 
 def _fence(link: Link, grant: Grant, name: bytes, token: int, part: object) -> Step:
     kind, use = _native.IF_GRANT, grant.use_for(link, name, token)
-    if not use and not grant.lend():
+    if not use and (grant.is_inherited or not grant.lend()):
         use = _ENDED
     elif not use:
         kind = _FENCES["leader" if grant.election else "exclusive" if grant.kind == _native.EXCLUSIVE else "lock"]
@@ -85,6 +85,8 @@ def _comparison(link: Link, part: Comparison) -> Step:
         return Step(_native.IF_VALUE, name, encode_value(operand, LARGE_BYTES_MAX), mode=relation, part=part)
     if part.what not in _FENCES:
         return Step(_COMPARISONS[part.what], name, number=in_range(part.what, operand, 0), mode=relation, part=part)
+    if (inherited := grant_of(operand)) and inherited.is_inherited:
+        return _fence(link, inherited, name, operand, part)
     if part.what != "leader" and (grant := grant_of(operand)) and not grant.election:
         fence = _fence(link, grant, name, operand, part)
         is_false = part.what == "exclusive" and grant.kind != _native.EXCLUSIVE
@@ -129,6 +131,8 @@ def refusal(fence: Step) -> LockLost:
         grant.taken(fence.name, LockLost("The cluster has refused its token.", "stale_token"))
     elif grant:
         how = " in the mode that it had when the write began"
+    if grant and grant.is_inherited:
+        return LockLost("The token belongs to the parent process, so nothing was changed.", "stale_token")
     sentence = f"The token {int(fence.number)} no longer holds {decode_text(fence.name)!r}{how}"
     return LockLost(f"{sentence}, so nothing was changed: stop the work.", "stale_token")
 

@@ -9,6 +9,7 @@ import inspect
 import os
 import sys
 import threading
+import time
 from typing import Any, Awaitable, Callable
 
 from ._errors import Error, UnknownOutcome
@@ -18,6 +19,7 @@ from ._worker import Callback, T, Task, Work, allocate_lock, start_thread, worke
 # A caller looks up this often. It then runs the handler of a signal that went to another thread, and notices a fork.
 _LOOK_UP_S = 1.0
 _EXIT_S = 1.0
+_THREAD_START_S = 0.25
 _callback_tasks: set[asyncio.Future[Any]] = set()  # a loop has only weak references to them
 
 
@@ -47,33 +49,60 @@ def block(work: Work[T]) -> T:
     except BaseException:
         if process == os.getpid():
             worker.post(task.cancel)
+            wake, wait = hub.event() if hub else _thread_event()
+            worker.post(wake)
+            wait(_LOOK_UP_S)  # until then, the library would send a change again
         raise
     if process != os.getpid():
         raise UnknownOutcome("The process has forked during this call, and the parent completes it.", "unknown")
     return task.result()
 
 
-async def suspend(work: Work[T]) -> T:
-    """block() for asyncio."""
-    loop = asyncio.get_running_loop()
-    woken = loop.create_future()
+class _Woken(asyncio.Future):  # type: ignore[type-arg]
+    """A cancelled task runs again only in a later turn of its loop. By then the program may have made its next call."""
+
+    on_cancel: Callback
+
+    def cancel(self, *arguments: Any, **options: Any) -> bool:
+        if not self.done():
+            self.on_cancel()
+        return super().cancel(*arguments, **options)
+
+
+def _waker(future: asyncio.Future[Any]) -> Callback:
+    """Returns a function with which another thread completes the future."""
 
     def set_woken() -> None:
-        if not woken.done():
-            woken.set_result(None)
+        if not future.done():
+            future.set_result(None)
 
     def wake() -> None:
         with contextlib.suppress(RuntimeError):  # the loop is closed
-            loop.call_soon_threadsafe(set_woken)
+            future.get_loop().call_soon_threadsafe(set_woken)
 
-    process, task = os.getpid(), Task(work)
-    task.then(wake)
+    return wake
+
+
+async def suspend(work: Work[T]) -> T:
+    """block() for asyncio."""
+    loop = asyncio.get_running_loop()
+    woken, process, task = _Woken(loop=loop), os.getpid(), Task(work)
+
+    def cancel() -> None:
+        if process == os.getpid():
+            worker.post(task.cancel)
+
+    woken.on_cancel = cancel
+    task.then(_waker(woken))
     try:
         worker.post(task.start)
         await woken
-    except BaseException:
-        if process == os.getpid():
-            worker.post(task.cancel)
+    except BaseException as error:
+        if not woken.cancelled():
+            cancel()
+        if isinstance(error, asyncio.CancelledError) and process == os.getpid() and can_wait():
+            worker.post(_waker(cancelled := loop.create_future()))
+            await asyncio.wait([cancelled], timeout=_LOOK_UP_S)  # until then, the library would send a change again
         raise
     return task.result()
 
@@ -87,16 +116,22 @@ class Origin:
         if self._hub:
             self._hub.listen()
 
-    def call(self, callback: Callback) -> None:
-        run = functools.partial(self._run, callback)
-        if self._hub:
-            self._hub.spawn(run)
-        else:
-            start_thread(run, ())
+    def call(self, once: list[Callable[[T], object]], argument: T) -> None:
+        """once: has the callback until it begins. So the callback runs once, however often this is repeated."""
+        if once and self._hub:
+            self._hub.spawn(functools.partial(self._run, once, argument))
+        elif once:  # the system may refuse a thread, and a new one may die for lack of memory
+            worker.start_timer(time.monotonic() + _THREAD_START_S, functools.partial(self.call, once, argument))
+            with contextlib.suppress(RuntimeError):
+                start_thread(self._run, (once, argument))
 
-    def _run(self, callback: Callback) -> None:
+    def _run(self, once: list[Callable[[T], object]], argument: T) -> None:
         try:
-            if inspect.isawaitable(result := callback()):
+            callback = once.pop()
+        except IndexError:
+            return
+        try:
+            if inspect.isawaitable(result := callback(argument)):
                 self._run_awaitable(result)
         except BaseException as error:
             threading.excepthook(threading.ExceptHookArgs([type(error), error, error.__traceback__, None]))

@@ -6,11 +6,16 @@ destructor can therefore interrupt them anywhere, and can call the package itsel
 
 The worker is a thread of the system, even if gevent or eventlet have patched `threading`. So code that runs on it
 must not use that module, sleep or wait.
+
+If memory runs out, the worker pauses and calls the same callback again, so that no notice of a loss is dropped.
+Callbacks and receivers must therefore be repeatable.
 """
 from __future__ import annotations
 
 import _thread
 import collections
+import contextlib
+import ctypes
 import functools
 import heapq
 import importlib
@@ -43,6 +48,13 @@ def _unpatched(name: str) -> Any:
 
 start_thread, allocate_lock, thread_id = map(_unpatched, ("start_new_thread", "allocate_lock", "get_ident"))
 
+# ctypes and the interpreter sometimes report a lack of memory as one of the other two.
+NO_MEMORY = MemoryError, ctypes.ArgumentError, SystemError
+RETRY_S = 0.01
+_never_free = allocate_lock()
+_never_free.acquire()
+_await_memory = functools.partial(_never_free.acquire, True, RETRY_S)  # it allocates nothing
+
 
 class Cancelled(BaseException):
     """Nobody waits for this coroutine any more."""
@@ -70,8 +82,12 @@ class Pending(Generic[T]):
 
     def _finish(self) -> None:
         self.done = True
-        worker.ready.extend(self._callbacks)
-        self._callbacks.clear()
+        while self._callbacks:  # repeating the caller would not help, because only the first outcome counts
+            try:
+                worker.ready.extend(self._callbacks)
+                self._callbacks.clear()
+            except NO_MEMORY:
+                _await_memory()
 
     def then(self, callback: Callback) -> None:
         if self.done:
@@ -135,19 +151,22 @@ class Task(Pending[T]):
         worker.running = outer
 
 
-async def until(pending: Pending[Any], deadline: float | None) -> bool:
-    """Waits for an outcome, at most until this time of time.monotonic(). False: it is not there yet."""
-    if not pending.done:
-        either: Pending[None] = Pending()
-        wake = functools.partial(either.resolve, None)
-        timer = 0 if deadline is None else worker.start_timer(deadline, wake)
-        pending.then(wake)
-        try:
-            await either
-        finally:
-            pending.forget(wake)
-            worker.stop_timer(timer)
-    return pending.done
+async def until(pending: Pending[Any], deadline: float | None, *others: Pending[Any]) -> bool:
+    """Waits for one of these outcomes, at most until this time of time.monotonic(). False: none is there yet."""
+    if pending.done:
+        return True
+    either: Pending[None] = Pending()
+    wake = functools.partial(either.resolve, None)
+    timer = 0 if deadline is None else worker.start_timer(deadline, wake)
+    for each in pending, *others:
+        each.then(wake)
+    try:
+        await either
+    finally:
+        for each in pending, *others:
+            each.forget(wake)
+        worker.stop_timer(timer)
+    return pending.done or any(other.done for other in others)
 
 
 class Worker:
@@ -158,6 +177,7 @@ class Worker:
         self.at_exit: set[Callback] = set()
         self.running: Task[Any] | None = None
         self._thread: dict[str, int] = {}
+        self._completion = ctypes.c_void_p()
         self._receivers: dict[int, Callable[[Answer], object]] = {}
         self._posted: dict[int, Callback] = {}
         self._references: dict[int, weakref.ref[Any]] = {}
@@ -240,22 +260,37 @@ class Worker:
             return _native.FOREVER
         return math.ceil(min(max(self._deadlines[0][0] - time.monotonic(), 0), 3600) * 1000)
 
-    def _deliver(self, answer: Answer) -> None:
-        if receiver := self._receivers.get(answer.context):
-            receiver(answer)
-        elif callback := self._posted.pop(answer.context, None):
-            self._references.pop(answer.context, None)
-            callback()
+    def _take(self) -> None:
+        if answer := _native.take(self._completion, self._wait_ms()):
+            if receiver := self._receivers.get(answer.context):
+                self.ready.append(functools.partial(receiver, answer))
+            elif callback := self._posted.get(answer.context):
+                self.ready.append(callback)
+                del self._posted[answer.context]
+                self._references.pop(answer.context, None)
+            self._completion.value = None
+
+    def _run_ready(self) -> None:
+        while self.ready:
+            try:
+                self.ready[0]()
+            except NO_MEMORY:
+                raise
+            except Exception:  # all other operations depend on this thread
+                with contextlib.suppress(Exception):
+                    traceback.print_exc()
+            self.ready.popleft()
 
     def _turn(self) -> None:
         """A coroutine that awaits a completion goes on before anything else runs, so no cancellation comes between."""
-        while self.ready:
-            self.ready.popleft()()
-        if answer := _native.take(self._wait_ms()):
-            self._deliver(answer)
+        self._run_ready()
+        self._take()
+        self._run_ready()
         while self._deadlines and self._deadlines[0][0] <= time.monotonic():
-            if callback := self._timers.pop(heapq.heappop(self._deadlines)[1], None):
-                self.ready.append(callback)
+            if (timer := self._deadlines[0][1]) in self._timers:
+                self.ready.append(self._timers[timer])
+                del self._timers[timer]
+            heapq.heappop(self._deadlines)
 
     def _run(self) -> None:
         # Each caller that finds no worker starts one, because any of them may be interrupted. The first one stays.
@@ -264,8 +299,8 @@ class Worker:
         while True:
             try:
                 self._turn()
-            except Exception:  # all other operations depend on this thread
-                traceback.print_exc()
+            except NO_MEMORY:
+                _await_memory()
 
 
 worker = Worker()

@@ -4,7 +4,8 @@
         async with client.lock("backup") as token:
             await client.put("last-backup", str(token))
 
-Cancelling a task gives up its locks and its place in a queue. A write that was sent may still happen.
+Cancelling a task gives up its locks and its place in a queue. A cancelled write is not sent again. It may still
+happen, but not after a later write of the client has been acknowledged.
 """
 from __future__ import annotations
 
@@ -86,17 +87,25 @@ class Client(BaseClient[AsyncHold[Token], AsyncHold[Lease]]):
             await suspend(self._connection.closing)
 
     def watch(
-        self, name: Name, *, prefix: bool = False, space: Space = "key", start: int | None = None, present: bool = False
+        self,
+        name: Name,
+        *,
+        prefix: bool = False,
+        space: Space = "key",
+        start: int | None = None,
+        present: bool = False,
+        require_quorum: bool = False,
     ) -> Watch:
         """Follows the changes after this call, or those from the revision `start` on.
 
         present: begin with an event for each key or decision that exists, in the order of their names.
+        require_quorum: raise Unavailable if the cluster is silent for the client's timeout, instead of waiting for it.
         """
-        return Watch(Events(self._connection.link, name, prefix, space, start, present))
+        return Watch(Events(self._connection.link, name, prefix, space, start, present, require_quorum))
 
-    def observe(self, name: str) -> Observer:
-        """Follows the leader of an election."""
-        return Observer(Leaders(self._connection.link, name))
+    def observe(self, name: str, *, require_quorum: bool = False) -> Observer:
+        """Follows the leader of an election. require_quorum: as for watch()."""
+        return Observer(Leaders(self._connection.link, name, require_quorum))
 
     async def get_cached(self, /, name: str, *, wait: float | None = None, ttl: float = 5) -> Key | None:
         """Like get(), but needs no packet until a client calls put_cached(). `wait` and `ttl` are those of its lock."""

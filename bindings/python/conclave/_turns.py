@@ -1,0 +1,168 @@
+"""Turns for the coroutines of the worker, because the library has room for only so many open operations."""
+from __future__ import annotations
+
+import collections
+import functools
+import time
+from typing import Awaitable, Callable, Container, Hashable, Optional
+
+from . import _native
+from ._errors import Error, Full, error_of
+from ._worker import Pending, T, until, worker
+
+# Asks the cluster, and waits there until this time of time.monotonic(). None: for ever.
+Attempt = Callable[[Optional[float]], Awaitable[T]]
+
+_ROTATION_TRIES, _ROTATION_S = 16, 0.05
+
+
+class Turns:
+    """Lets at most so many coroutines work at a time. The others wait in order."""
+
+    def __init__(self, count: int) -> None:
+        self._count = count
+        self._working: set[Pending[None]] = set()
+        self._queued: collections.OrderedDict[Pending[None], None] = collections.OrderedDict()
+
+    @property
+    def has_room(self) -> bool:
+        return len(self._working) < self._count
+
+    def take(self) -> Pending[None]:
+        """The turn has come when the outcome is there. Call leave() in any case, at least once."""
+        turn: Pending[None] = Pending()
+        if self.has_room:
+            self._begin(turn)
+        else:
+            self._queued[turn] = None
+        return turn
+
+    def leave(self, turn: Pending[None]) -> None:
+        self._working.discard(turn)
+        self._queued.pop(turn, None)
+        if self._queued and self.has_room:
+            self._begin(self._queued.popitem(last=False)[0])
+
+    def _begin(self, turn: Pending[None]) -> None:
+        self._working.add(turn)
+        turn.resolve(None)
+
+
+class _Line:
+    """The waiters of one name."""
+
+    def __init__(self) -> None:
+        self.first = Turns(1)  # who gets the next place
+        self.own = Turns(1)  # whose place does not count as a further one
+        self.count = 0
+        self.released: Pending[None] = Pending()
+
+
+class Waits:
+    """The places for acquires that wait at the cluster. The rules are those of client/agent/waiting.c."""
+
+    def __init__(self, places: int, timeout: float) -> None:
+        self.tries = Turns(places // 4)  # also for new leases
+        self._places, self._further = Turns(places), Turns(places // 2)
+        self._rotation = Turns(_ROTATION_TRIES)
+        self._lines: dict[Hashable, _Line] = {}
+        self._timeout = timeout
+
+    def has_waiters(self, key: Hashable) -> bool:
+        return key in self._lines
+
+    def note_release(self, key: Hashable) -> None:
+        """The next waiter need not wait for the rotation."""
+        if line := self._lines.get(key):
+            line.released.resolve(None)
+
+    async def try_once(self, attempt: Attempt[T], behind: Hashable = None) -> T:
+        """behind: the line that it must not overtake."""
+        if (line := self._lines.get(behind)) and not line.first.has_room:
+            raise error_of(_native.WOULD_BLOCK)
+        turn = self.tries.take()
+        try:
+            await turn
+            return await attempt(0)
+        finally:
+            self.tries.leave(turn)
+
+    async def wait(self, key: Hashable, end: float | None, attempt: Attempt[T], passing: Container[str]) -> T:
+        """passing: the statuses after which a try can be repeated."""
+        line = self._lines[key] = self._lines.get(key) or _Line()
+        taken: list[tuple[Turns, Pending[None]]] = []
+
+        def take(turns: Turns) -> Pending[None]:
+            taken.append((turns, turns.take()))
+            return taken[-1][1]
+
+        if not (line.first.has_room and self._further.has_room and self._places.has_room):
+            attempt = self._patient(attempt)
+        line.count += 1
+        try:
+            if not await until(first := take(line.first), end):
+                raise error_of(_native.WAIT_TIMEOUT)
+            if not (own := take(line.own)).done:
+                if not (further := take(self._further)).done and not await until(own, end, further):
+                    raise error_of(_native.WAIT_TIMEOUT)
+                if own.done:
+                    self._further.leave(further)
+                else:
+                    line.own.leave(own)
+            place = take(self._places)
+            if not place.done and (got := await self._rotate(line, place, end, attempt, passing)):
+                return got[0]
+            line.first.leave(first)
+            return await attempt(end)
+        finally:
+            for turns, turn in taken:
+                turns.leave(turn)
+            line.count -= 1
+            if not line.count:
+                del self._lines[key]
+
+    async def _rotate(
+        self, line: _Line, place: Pending[None], end: float | None, attempt: Attempt[T], passing: Container[str]
+    ) -> tuple[T] | None:
+        """Tries at once, and then in rotation with the other names. None: it has got its place."""
+        turn: Pending[None] = Pending()
+        try:
+            while not place.done:
+                line.released = Pending()
+                try:
+                    return (await self.try_once(attempt),)
+                except Error as error:
+                    if error.status not in passing or _is_over(end):
+                        raise
+                self._end_rotation(turn)
+                await until(place, end, line.released, turn := self._rotation.take())
+                if _is_over(end) and not self.tries.has_room:  # a last try would come too late
+                    raise error_of(_native.WAIT_TIMEOUT)
+            return None
+        finally:
+            self._end_rotation(turn)
+
+    def _end_rotation(self, turn: Pending[None]) -> None:
+        if turn.done:
+            worker.start_timer(time.monotonic() + _ROTATION_S, functools.partial(self._rotation.leave, turn))
+        else:
+            self._rotation.leave(turn)
+
+    def _patient(self, attempt: Attempt[T]) -> Attempt[T]:
+        """Cancelled acquires and their leases use the library for a moment after their places are free."""
+
+        async def repeat(end: float | None) -> T:
+            patience = time.monotonic() + self._timeout
+            while True:
+                try:
+                    return await attempt(end)
+                except Full as error:
+                    if error.status != "limit" or _is_over(patience) or _is_over(end or None):
+                        raise
+                await until(Pending(), time.monotonic() + _ROTATION_S)
+
+        return repeat
+
+
+def _is_over(end: float | None) -> bool:
+    return end is not None and time.monotonic() >= end
