@@ -1,3 +1,5 @@
+//go:build linux && cgo
+
 package conclave
 
 /*
@@ -45,6 +47,7 @@ static struct submitted submit(conclave_agent_t *agent, bool reuses, const char 
 import "C"
 
 import (
+	"math"
 	"runtime"
 	"time"
 	"unsafe"
@@ -54,29 +57,41 @@ import (
 	_ "conclave.example/conclave.git"
 )
 
-type (
-	status     = C.enum_conclave_status
-	completion = C.struct_conclave_completion
-)
+type completion = C.struct_conclave_completion
 
 // An agent owns a conclave_agent_t. Calls are allowed after the close, so only the garbage
 // collector knows when it can be freed. Each method keeps it alive until C has returned.
 type agent struct{ c *C.conclave_agent_t }
 
 // openAgent waits for the cluster inside C.
-func openAgent(options C.struct_conclave_agent_options, endpoints, credentials string) (*agent, error) {
+func openAgent(c Config, endpoints string) (*agent, error) {
+	options := C.struct_conclave_agent_options{
+		cluster: C.uint64_t(c.Cluster), timeout_ms: C.uint32_t(min(toMs(c.Timeout), math.MaxUint32)),
+		operations: C.uint32_t(c.Operations), waits: C.uint32_t(c.Waits),
+		locks: C.uint32_t(c.Locks), watches: C.uint32_t(c.Watches),
+	}
+	if c.AcceptOpen {
+		options.accept_open = 1
+	}
+	if c.RevokeOnExit {
+		options.revoke_on_exit = 1
+	}
 	options.endpoints = C.CString(endpoints)
 	defer C.free(unsafe.Pointer(options.endpoints))
-	if credentials != "" {
-		options.credentials = C.CString(credentials)
+	if c.Credentials != "" {
+		options.credentials = C.CString(c.Credentials)
 		defer C.free(unsafe.Pointer(options.credentials))
 	}
 	var opened *C.conclave_agent_t
 	var sentence [C.CONCLAVE_ERROR_BYTES]C.char
 	if s := C.conclave_agent_open(&options, &opened, &sentence[0]); s != C.CONCLAVE_OK {
-		err := newError(s, "", nil)
+		err := newError(s, "")
 		err.Message = C.GoString(&sentence[0])
 		return nil, err
+	}
+	if s := C.conclave_agent_use_watchdog(opened, C.uint64_t(toMs(c.Watchdog))); s != C.CONCLAVE_OK {
+		C.conclave_agent_free(opened)
+		return nil, invalid("", "The watchdog's limit is 10 ms to 24 hours.")
 	}
 	a := &agent{opened}
 	runtime.AddCleanup(a, func(c *C.conclave_agent_t) { C.conclave_agent_free(c) }, opened)
@@ -88,8 +103,15 @@ func (a *agent) close() {
 	runtime.KeepAlive(a)
 }
 
-func (a *agent) submit(reuses C.bool, id uint64, r *request) C.struct_submitted {
-	numbers := (*C.char)(unsafe.Pointer(&r.call))
+func (a *agent) alive() {
+	C.conclave_agent_alive(a.c)
+	runtime.KeepAlive(a)
+}
+
+func (a *agent) submit(
+	reuses C.bool, id uint64, r *request, call *C.struct_conclave_agent_call,
+) C.struct_submitted {
+	numbers := (*C.char)(unsafe.Pointer(call))
 	result := C.submit(a.c, reuses, numbers, C.uintptr_t(id), r.name, r.value, r.after, r.note)
 	runtime.KeepAlive(a)
 	return result
@@ -97,26 +119,30 @@ func (a *agent) submit(reuses C.bool, id uint64, r *request) C.struct_submitted 
 
 // start returns the item of the call, whose completions will have this id.
 func (a *agent) start(id uint64, r *request) (item uint64, err error) {
+	var call C.struct_conclave_agent_call
+	r.copyNumbersToC(&call)
 	if len(r.steps) > 0 || len(r.moreNames) > 0 {
-		lists := r.copyListsToC()
+		lists := r.copyListsToC(&call)
 		if lists == nil {
-			return 0, newError(C.CONCLAVE_SYSTEM, r.name, nil)
+			return 0, newError(C.CONCLAVE_SYSTEM, r.name)
 		}
 		defer C.free(lists)
 	}
-	result := a.submit(false, id, r)
+	result := a.submit(false, id, r, &call)
 	if result.status != C.CONCLAVE_OK {
-		return 0, newError(result.status, r.name, result.receipt.reason)
+		return 0, explainedError(result.status, r.name, result.receipt.reason)
 	}
 	return uint64(result.receipt.item), nil
 }
 
 // reuse returns the item 0 unless the lock was kept.
 func (a *agent) reuse(id uint64, r *request) (item, token uint64) {
-	if r.call.keep_ms == 0 || len(r.moreNames) > 0 {
+	if r.keepMs == 0 || len(r.moreNames) > 0 {
 		return 0, 0
 	}
-	receipt := a.submit(true, id, r).receipt
+	var call C.struct_conclave_agent_call
+	r.copyNumbersToC(&call)
+	receipt := a.submit(true, id, r, &call).receipt
 	return uint64(receipt.item), uint64(receipt.token)
 }
 
@@ -152,18 +178,25 @@ func (a *agent) read(item uint64, bytes int) {
 	runtime.KeepAlive(a)
 }
 
-func (a *agent) counter(index C.uint32_t) uint64 {
+func (a *agent) counters() map[string]uint64 {
 	defer runtime.KeepAlive(a)
-	return uint64(C.conclave_agent_counter(a.c, index))
+	counters := map[string]uint64{}
+	for i := C.uint32_t(0); C.conclave_client_counter_name(i) != nil; i++ {
+		name := C.GoString(C.conclave_client_counter_name(i))
+		counters[name] = uint64(C.conclave_agent_counter(a.c, i))
+	}
+	return counters
 }
 
 // take returns nil, or a completion that is valid until the next call.
-func (a *agent) take(waitMs C.uint64_t) *completion {
+func (a *agent) take(waitMs uint64) *completion {
 	defer runtime.KeepAlive(a)
-	return C.conclave_agent_take(a.c, waitMs)
+	return C.conclave_agent_take(a.c, C.uint64_t(waitMs))
 }
 
 // idOf never loads the context as a pointer, because the runtime would reject a small number.
 func idOf(c *completion) uint64 {
 	return uint64(*(*uintptr)(unsafe.Pointer(&c.context)))
 }
+
+func libraryVersion() string { return C.GoString(C.conclave_version()) }

@@ -1,4 +1,4 @@
-//go:build libconclave
+//go:build linux && cgo && libconclave
 
 package conclave
 

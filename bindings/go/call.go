@@ -1,12 +1,23 @@
 package conclave
 
-// #include "conclave/agent.h"
-import "C"
-
 import (
 	"context"
 	"runtime"
 )
+
+// An answer is a copy of a struct conclave_result in Go memory.
+type answer struct {
+	status                                 status
+	err                                    *Error // nil with CONCLAVE_OK
+	token, lease, index, revision, version uint64
+	count                                  uint64
+	sum                                    int64
+	step                                   int // -1: none
+	ours, succeeded, more                  bool
+	value                                  []byte
+	entries                                []Entry
+	results                                []Result
+}
 
 // A mailbox receives the one answer of a call.
 type mailbox chan *answer
@@ -42,7 +53,7 @@ func (c *Client) call(ctx context.Context, r *request) (*answer, error) {
 			return a, a.errorFor(r.name)
 		case <-ctx.Done():
 		}
-		if c.d.end(item) != C.CONCLAVE_CANCELLED {
+		if c.d.end(item) != _CONCLAVE_CANCELLED {
 			a := <-answers // it is in the agent's queue, and says more than a cancellation
 			return a, a.errorFor(r.name)
 		}

@@ -1,11 +1,7 @@
 package conclave
 
-// #include "conclave/agent.h"
-import "C"
-
 import (
 	"context"
-	"math"
 	"runtime"
 	"strings"
 	"time"
@@ -27,12 +23,19 @@ type Config struct {
 	// AcceptOpen also accepts nodes without security, which gives no protection. Use it only while
 	// you secure an open cluster.
 	AcceptOpen bool
+	// RevokeOnExit lets others get this client's locks as soon as the process has died, instead of
+	// after their TTL. A small process waits for that, until the client is closed.
+	RevokeOnExit bool
+	// Watchdog stops the renewal of leases while the program has given no sign of life for this
+	// long: 10 ms to 24 hours. Until the first [Client.Alive], it is a sign that goroutines still
+	// run. By default there is no watchdog, and a frozen program keeps its locks.
+	Watchdog time.Duration
 
 	// The limits are for each group of the cluster. Operations, Waits and Watches may be 4,000
-	// together. Calls beyond Operations wait for their turn. The other limits give ErrFull.
+	// together. Calls beyond the first two wait for their turn. The other limits give ErrFull.
 	Operations uint32 // requests in flight; default 512
-	Waits      uint32 // calls that wait for a lock; default 1,024
-	Locks      uint32 // locks that are held or waited for; default 4,096
+	Waits      uint32 // calls that wait for a lock at the cluster; default 1,024
+	Locks      uint32 // locks that are held or asked for; default 8,192
 	Watches    uint32 // default 1,024
 }
 
@@ -41,18 +44,10 @@ func (c Config) open() (*agent, error) {
 	if strings.ContainsRune(endpoints+c.Credentials, 0) {
 		return nil, invalid("", "The endpoints and the credentials must not have a zero byte.")
 	}
-	if c.Timeout < 0 {
-		return nil, invalid("", "The timeout must not be negative.")
+	if c.Timeout < 0 || c.Watchdog < 0 {
+		return nil, invalid("", "Timeout and Watchdog must not be negative.")
 	}
-	options := C.struct_conclave_agent_options{
-		cluster: C.uint64_t(c.Cluster), timeout_ms: C.uint32_t(min(toMs(c.Timeout), math.MaxUint32)),
-		operations: C.uint32_t(c.Operations), waits: C.uint32_t(c.Waits),
-		locks: C.uint32_t(c.Locks), watches: C.uint32_t(c.Watches),
-	}
-	if c.AcceptOpen {
-		options.accept_open = 1
-	}
-	return openAgent(options, endpoints, c.Credentials)
+	return openAgent(c, endpoints)
 }
 
 // A Client is a connection to a cluster. One is enough for all goroutines of a program.
@@ -104,16 +99,16 @@ func (c *Client) Close() error {
 	return nil
 }
 
+// Alive gives the [Config.Watchdog] a sign of life. From the first call on, no other sign counts,
+// so call it from the loop that does the work. It never waits.
+func (c *Client) Alive() { c.d.alive() }
+
 // Counters returns the counters of the C library by name: packets, retries, drops and so on. They
 // are all 0 after Close.
 func (c *Client) Counters() map[string]uint64 {
 	defer runtime.KeepAlive(c)
-	counters := map[string]uint64{}
-	for i := C.uint32_t(0); C.conclave_client_counter_name(i) != nil; i++ {
-		counters[C.GoString(C.conclave_client_counter_name(i))] = c.d.counter(i)
-	}
-	return counters
+	return c.d.counters()
 }
 
-// Version returns the release of the C library, such as "1.2.3".
-func Version() string { return C.GoString(C.conclave_version()) }
+// Version returns the release of the C library, such as "1.2.3". Without cgo it is empty.
+func Version() string { return libraryVersion() }

@@ -99,6 +99,8 @@ func TestBadInputIsAnError(t *testing.T) {
 	put := conclave.OpPut(name, nil)
 	for what, err := range map[string]error{
 		"negative timeout":    errorOf(conclave.Connect(ctx, conclave.Config{Timeout: -1})),
+		"negative watchdog":   errorOf(conclave.Connect(ctx, conclave.Config{Watchdog: -1})),
+		"short watchdog":      errorOf(conclave.Connect(ctx, conclave.Config{Watchdog: 1})),
 		"limits":              errorOf(conclave.Connect(ctx, conclave.Config{Waits: 1 << 31})),
 		"negative keep":       lockWith(conclave.Keep(-1)),
 		"endless TTL":         lockWith(conclave.TTL(conclave.Forever)),
@@ -130,6 +132,19 @@ func TestBadInputIsAnError(t *testing.T) {
 	}
 	if _, found, _ := client.Get(ctx, name); found {
 		t.Error("a refused call has written the key")
+	}
+}
+
+func TestAWrongOptionIsNamed(t *testing.T) {
+	for said, option := range map[string]conclave.Option{
+		"option Wait. It takes: IfToken, IfVersion.": conclave.Wait(0),
+		"option Present.":       conclave.Present(),
+		"option RequireQuorum.": conclave.RequireQuorum(),
+		"of Margin":             conclave.Margin(-1),
+	} {
+		if _, err := client.Delete(ctx, "key", option); !strings.Contains(details(t, err).Message, said) {
+			t.Errorf("%q lacks %q", err, said)
+		}
 	}
 }
 

@@ -1,8 +1,5 @@
 package conclave
 
-// #include "conclave/agent.h"
-import "C"
-
 import "context"
 
 // A Decision is a value that was chosen once, and never changes.
@@ -15,7 +12,7 @@ type Decision struct {
 // Decide proposes a value of at most 1,024 bytes. The first proposal for a name becomes the
 // decision, and every caller gets that one. After [ErrUnknownOutcome], propose again.
 func (c *Client) Decide(ctx context.Context, name string, value []byte) (Decision, error) {
-	r := newRequest(C.CONCLAVE_AGENT_DECIDE, name)
+	r := newRequest(_CONCLAVE_AGENT_DECIDE, name)
 	r.setValue(value)
 	a, err := c.call(ctx, &r)
 	if err != nil {
@@ -26,8 +23,8 @@ func (c *Client) Decide(ctx context.Context, name string, value []byte) (Decisio
 
 // Decided reads a decision without proposing a value. It is no error if there is none yet.
 func (c *Client) Decided(ctx context.Context, name string) (d Decision, found bool, err error) {
-	r := newRequest(C.CONCLAVE_AGENT_DECIDED, name)
-	a, found, err := c.ask(ctx, &r, C.CONCLAVE_NOT_FOUND)
+	r := newRequest(_CONCLAVE_AGENT_DECIDED, name)
+	a, found, err := c.ask(ctx, &r, _CONCLAVE_NOT_FOUND)
 	if !found {
 		return Decision{}, false, err
 	}

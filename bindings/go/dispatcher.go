@@ -1,8 +1,5 @@
 package conclave
 
-// #include "conclave/agent.h"
-import "C"
-
 import (
 	"runtime"
 	"sync"
@@ -55,7 +52,7 @@ func (d *dispatcher) find(id uint64) receiver {
 // run returns when the agent has been closed.
 func (d *dispatcher) run() {
 	defer close(d.ended)
-	for c := d.next(); c.kind != C.CONCLAVE_COMPLETION_POST; c = d.next() {
+	for c := d.next(); c.kind != _CONCLAVE_COMPLETION_POST; c = d.next() {
 		id := idOf(c)
 		if r := d.find(id); r != nil && !r.receive(c) {
 			d.unregister(id)
@@ -69,7 +66,7 @@ func (d *dispatcher) next() *completion {
 		// The goroutines that were just woken are queued on this thread. If it went to sleep in C
 		// now, they would wait until the runtime moves them to another one.
 		runtime.Gosched()
-		c = d.take(C.CONCLAVE_WAIT_FOREVER)
+		c = d.take(_CONCLAVE_WAIT_FOREVER)
 	}
 	return c
 }

@@ -9,14 +9,16 @@
 //	err = lock.Unlock()
 //
 // All methods are safe for use by several goroutines. A thread of the C library renews the leases,
-// so neither busy goroutines nor the garbage collector can delay a renewal. The package has no
-// callbacks: losses arrive as the end of a context, and other notices on channels.
+// so neither busy goroutines nor the garbage collector can delay a renewal. A frozen program thus
+// keeps its locks, unless you set [Config.Watchdog]. The package has no callbacks: losses arrive as
+// the end of a context, and other notices on channels.
 //
 // # Contexts
 //
 // The context of a call ends its wait. The call then returns [ErrCanceled], which also matches
 // [context.Canceled] or [context.DeadlineExceeded]. A canceled call holds no lock, even if the
-// cluster has granted it at that moment. A canceled write may still happen.
+// cluster has granted it at that moment. A canceled write is not sent again. It may still happen,
+// but not after a later write of the client has been acknowledged.
 //
 // # Errors
 //
@@ -32,7 +34,10 @@
 //
 // # Building
 //
-// The package needs Linux and cgo. It compiles the C library, for which it needs a C compiler and
-// OpenSSL's headers. With the build tag "libconclave" it links an installed libconclave instead,
-// which must be of the same release or a later one.
+// The package compiles the C library, for which it needs a C compiler and OpenSSL's headers. With
+// the build tag "libconclave" it links an installed libconclave instead, which must be of the same
+// release or a later one. Without cgo or Linux, programs compile, and [Connect] returns an error.
+//
+// For credentials, the library loads the system's OpenSSL at run time, which a static program
+// cannot do. The build tag "link_openssl" links OpenSSL instead, and needs pkg-config.
 package conclave

@@ -1,8 +1,5 @@
 package conclave
 
-// #include "conclave/agent.h"
-import "C"
-
 import "context"
 
 // A Policy selects the next leader of an election.
@@ -11,12 +8,12 @@ type Policy uint32
 // The policies.
 const (
 	// The candidate that has waited longest. This is the default.
-	PolicyFIFO Policy = C.CONCLAVE_FIFO
+	PolicyFIFO Policy = _CONCLAVE_FIFO
 	// The highest Priority, and among equals the one that has waited longest.
-	PolicyPriority Policy = C.CONCLAVE_PRIORITY
+	PolicyPriority Policy = _CONCLAVE_PRIORITY
 	// The same, and a higher priority replaces the leader at once. The old leader may learn of it a
 	// little later, so only the tokens tell them apart.
-	PolicyPreempt Policy = C.CONCLAVE_PREEMPT
+	PolicyPreempt Policy = _CONCLAVE_PREEMPT
 )
 
 // A Leadership is an election that you have won. It is also a [Condition], which is true while you
@@ -30,8 +27,8 @@ type Leadership struct{ Hold }
 func (c *Client) Elect(
 	ctx context.Context, name string, value []byte, options ...Option,
 ) (*Leadership, error) {
-	r := newRequest(C.CONCLAVE_AGENT_ACQUIRE, name)
-	r.call.kind, r.call.wait_ms = C.CONCLAVE_LEADERSHIP, C.CONCLAVE_WAIT_FOREVER
+	r := newRequest(_CONCLAVE_AGENT_ACQUIRE, name)
+	r.kind, r.waitMs = _CONCLAVE_LEADERSHIP, _CONCLAVE_WAIT_FOREVER
 	r.setValue(value)
 	r.apply(options, electOptions)
 	leadership := new(Leadership)
@@ -46,7 +43,7 @@ func (l *Leadership) Token() uint64 { return l.number }
 
 // Proclaim changes the value that others read.
 func (l *Leadership) Proclaim(ctx context.Context, value []byte) error {
-	r := l.request(C.CONCLAVE_AGENT_PROCLAIM)
+	r := l.request(_CONCLAVE_AGENT_PROCLAIM)
 	r.setValue(value)
 	_, err := l.client.call(ctx, &r)
 	return err
@@ -64,10 +61,34 @@ type Leader struct {
 
 // Leader returns the present leader. It is no error if nobody leads.
 func (c *Client) Leader(ctx context.Context, name string) (leader Leader, found bool, err error) {
-	r := newRequest(C.CONCLAVE_AGENT_LEADER, name)
-	a, found, err := c.ask(ctx, &r, C.CONCLAVE_NOT_FOUND)
+	r := newRequest(_CONCLAVE_AGENT_LEADER, name)
+	a, found, err := c.ask(ctx, &r, _CONCLAVE_NOT_FOUND)
 	if !found {
 		return Leader{}, false, err
 	}
 	return Leader{Value: a.value, Token: a.token, Lease: a.lease}, true, nil
 }
+
+// An Observer follows the leader of an election. It outlasts lost packets and failed nodes.
+type Observer struct {
+	leaders chan Leader
+	stream
+}
+
+// Observe reports the present leader, and then each change of the leader or its value, until ctx
+// ends or you close the observer. It does not wait for the cluster. It takes the option
+// [RequireQuorum].
+func (c *Client) Observe(ctx context.Context, name string, options ...Option) (*Observer, error) {
+	r := newRequest(_CONCLAVE_AGENT_OBSERVE, name)
+	r.apply(options, optionRequireQuorum)
+	o := &Observer{leaders: make(chan Leader)}
+	leaderOf := func(e *Event) Leader { return Leader{Value: e.Value, Token: e.Token, Lease: e.Lease} }
+	if err := follow(ctx, c, &r, &o.stream, o.leaders, leaderOf); err != nil {
+		return nil, err
+	}
+	return o, nil
+}
+
+// Leaders returns the channel of the leaders. The token 0 means that nobody leads. The channel is
+// closed at the end of the observer: then call Err.
+func (o *Observer) Leaders() <-chan Leader { return o.leaders }

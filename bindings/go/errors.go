@@ -1,8 +1,5 @@
 package conclave
 
-// #include "conclave/agent.h"
-import "C"
-
 import (
 	"context"
 	"fmt"
@@ -14,33 +11,33 @@ type Kind int
 // The kinds of errors.
 const (
 	// A name, value or option is not allowed. Nothing was changed.
-	ErrInvalidArgument Kind = C.CONCLAVE_FAILURE_INVALID_ARGUMENT
+	ErrInvalidArgument Kind = _CONCLAVE_FAILURE_INVALID_ARGUMENT
 	// The time to wait is over, and the lock is not free.
-	ErrBusy Kind = C.CONCLAVE_FAILURE_BUSY
+	ErrBusy Kind = _CONCLAVE_FAILURE_BUSY
 	// The lock, leadership or lease is lost, or was released before.
-	ErrLockLost Kind = C.CONCLAVE_FAILURE_LOCK_LOST
+	ErrLockLost Kind = _CONCLAVE_FAILURE_LOCK_LOST
 	// The cluster did not answer in time. Nothing was changed.
-	ErrUnavailable Kind = C.CONCLAVE_FAILURE_UNAVAILABLE
+	ErrUnavailable Kind = _CONCLAVE_FAILURE_UNAVAILABLE
 	// No final answer came. The change may have happened, or may still happen.
-	ErrUnknownOutcome Kind = C.CONCLAVE_FAILURE_UNKNOWN_OUTCOME
+	ErrUnknownOutcome Kind = _CONCLAVE_FAILURE_UNKNOWN_OUTCOME
 	// The key has another version, or a condition does not hold. Nothing was changed.
-	ErrConflict Kind = C.CONCLAVE_FAILURE_CONFLICT
+	ErrConflict Kind = _CONCLAVE_FAILURE_CONFLICT
 	// The key that a change needs does not exist.
-	ErrNotFound Kind = C.CONCLAVE_FAILURE_NOT_FOUND
+	ErrNotFound Kind = _CONCLAVE_FAILURE_NOT_FOUND
 	// The name is in use as another kind of lock, or the value of a counter is not a number.
-	ErrMismatch Kind = C.CONCLAVE_FAILURE_MISMATCH
+	ErrMismatch Kind = _CONCLAVE_FAILURE_MISMATCH
 	// A table of the cluster, a quota or a limit of the Config is full.
-	ErrFull Kind = C.CONCLAVE_FAILURE_FULL
+	ErrFull Kind = _CONCLAVE_FAILURE_FULL
 	// The cluster no longer has the history that a watch or a decision needs.
-	ErrCompacted Kind = C.CONCLAVE_FAILURE_COMPACTED
+	ErrCompacted Kind = _CONCLAVE_FAILURE_COMPACTED
 	// The client has no valid credentials, or its roles do not allow this.
-	ErrDenied Kind = C.CONCLAVE_FAILURE_DENIED
+	ErrDenied Kind = _CONCLAVE_FAILURE_DENIED
 	// The client is closed. A change that was open at that time may have happened.
-	ErrClosed Kind = C.CONCLAVE_FAILURE_CLOSED
+	ErrClosed Kind = _CONCLAVE_FAILURE_CLOSED
 	// The context of the call has ended. The call holds no lock, but a write may still happen.
-	ErrCanceled Kind = C.CONCLAVE_FAILURE_CANCELLED
+	ErrCanceled Kind = _CONCLAVE_FAILURE_CANCELLED
 	// Anything else, such as a refusal of the operating system.
-	ErrOther Kind = C.CONCLAVE_FAILURE_OTHER
+	ErrOther Kind = _CONCLAVE_FAILURE_OTHER
 )
 
 var kindNames = map[Kind]string{
@@ -86,22 +83,12 @@ func (e *Error) Is(target error) bool { return target == e.Kind }
 // otherwise nil.
 func (e *Error) Unwrap() error { return e.ofContext }
 
-// The reason may be nil.
-func newError(s status, name string, reason *C.char) *Error {
-	var message [C.CONCLAVE_MESSAGE_BYTES]C.char
-	C.conclave_failure_message(s, reason, &message[0])
-	return &Error{
-		Kind: Kind(C.conclave_failure_of(s)), Status: C.GoString(C.conclave_status_name(s)),
-		Name: name, Message: C.GoString(&message[0]), Step: -1,
-	}
-}
-
 // errorOf returns nil for CONCLAVE_OK.
 func errorOf(s status, name string) error {
-	if s == C.CONCLAVE_OK {
+	if s == _CONCLAVE_OK {
 		return nil
 	}
-	return newError(s, name, nil)
+	return newError(s, name)
 }
 
 func invalid(name, problem string) error {
@@ -111,7 +98,7 @@ func invalid(name, problem string) error {
 // The cause of the context is only quoted. It can be the error of another call, whose kind would
 // say something wrong about this one, such as that nothing was changed.
 func canceled(ctx context.Context, name string) error {
-	err := newError(C.CONCLAVE_CANCELLED, name, nil)
+	err := newError(_CONCLAVE_CANCELLED, name)
 	err.Message += " Cause: " + context.Cause(ctx).Error()
 	err.ofContext = ctx.Err()
 	return err

@@ -1,8 +1,5 @@
 package conclave
 
-// #include "conclave/agent.h"
-import "C"
-
 import (
 	"context"
 	"sync"
@@ -18,8 +15,9 @@ type Hold struct {
 	number   uint64 // the token, or the id of a lease. After an upgrade, the mutex guards it
 
 	mutex    sync.Mutex
-	notices  *notices // nil for a kept lock that was used again, until the program asks for them
-	loss     status   // what the release has found
+	notices  *notices        // nil for a kept lock that was used again, until the program asks for them
+	ctx      *checkedContext // nil until the program asks for it
+	loss     status          // what the release has found
 	kept     bool
 	released bool
 	upgraded bool // an upgrade was tried, so only the agent knows the token
@@ -36,9 +34,9 @@ type notices struct {
 
 func (n *notices) receive(c *completion) bool {
 	switch c.kind {
-	case C.CONCLAVE_COMPLETION_DONE:
+	case _CONCLAVE_COMPLETION_DONE:
 		n.answers.receive(c)
-	case C.CONCLAVE_COMPLETION_WANTED:
+	case _CONCLAVE_COMPLETION_WANTED:
 		select {
 		case n.wanted <- struct{}{}:
 		default: // the last one is still unread
@@ -46,8 +44,26 @@ func (n *notices) receive(c *completion) bool {
 	default:
 		n.cancel(errorOf(c.status, n.name))
 	}
-	return c.status == C.CONCLAVE_OK
+	return c.status == _CONCLAVE_OK
 }
+
+// A checkedContext asks the clock before it answers. After a pause of the process, the program can
+// run before the notice of a loss has arrived.
+type checkedContext struct {
+	context.Context
+	check func() // ends the context if its hold is lost
+}
+
+func (c *checkedContext) checked() context.Context {
+	if c.Context.Err() == nil {
+		c.check()
+	}
+	return c.Context
+}
+
+func (c *checkedContext) Done() <-chan struct{} { return c.checked().Done() }
+func (c *checkedContext) Err() error            { return c.checked().Err() }
+func (c *checkedContext) Value(key any) any     { return c.checked().Value(key) } // for context.Cause
 
 // listen makes the dispatcher deliver the completions of the hold.
 func (h *Hold) listen() {
@@ -67,8 +83,8 @@ func (h *Hold) take(ctx context.Context, c *Client, r *request) error {
 	if err := admit(ctx, r); err != nil {
 		return err
 	}
-	h.client, h.name, h.id, h.kept = c, r.name, c.d.newID(), r.call.keep_ms != 0
-	if r.call.flags&C.CONCLAVE_AGENT_TELL_WANTED != 0 {
+	h.client, h.name, h.id, h.kept = c, r.name, c.d.newID(), r.keepMs != 0
+	if r.flags&_CONCLAVE_AGENT_TELL_WANTED != 0 {
 		h.listen() // unlike a loss, this notice can't be found out later
 	}
 	if h.item, h.number = c.d.reuse(h.id, r); h.item == 0 {
@@ -91,7 +107,7 @@ func (h *Hold) await(ctx context.Context, r *request) (err error) {
 	select {
 	case a := <-h.notices.answers:
 		h.number = a.token
-		if r.call.operation == C.CONCLAVE_AGENT_OPEN_LEASE {
+		if r.operation == _CONCLAVE_AGENT_OPEN_LEASE {
 			h.number = a.lease
 		}
 		return a.errorFor(h.name)
@@ -105,8 +121,8 @@ func (h *Hold) await(ctx context.Context, r *request) (err error) {
 func (h *Hold) Name() string { return h.name }
 
 // Held reports whether the hold is certainly still yours. It asks the clock each time, and sends no
-// packet. So it is right even just after a pause of the process, before the context has ended.
-func (h *Hold) Held() bool { return h.client.d.check(h.item) == C.CONCLAVE_OK }
+// packet. So it is right even just after a pause of the process.
+func (h *Hold) Held() bool { return h.client.d.check(h.item) == _CONCLAVE_OK }
 
 // Check is like Held, but returns the reason: nil, [ErrLockLost] or [ErrClosed].
 func (h *Hold) Check() error { return errorOf(h.client.d.check(h.item), h.name) }
@@ -116,7 +132,8 @@ func (h *Hold) Remaining() time.Duration { return h.client.d.remaining(h.item) }
 
 // Context returns a context that ends with the hold. Its [context.Cause] is [ErrLockLost] after a
 // loss, [ErrClosed] after the close of the client, and [context.Canceled] after your release. It
-// does not depend on the context with which you have waited.
+// does not depend on the context with which you have waited. Its methods ask the clock, as
+// [Hold.Held] does.
 func (h *Hold) Context() context.Context {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
@@ -124,11 +141,19 @@ func (h *Hold) Context() context.Context {
 		h.listen()
 		if h.released {
 			h.endNotices(h.loss)
-		} else if loss := h.client.d.check(h.item); loss != C.CONCLAVE_OK {
+		} else if loss := h.client.d.check(h.item); loss != _CONCLAVE_OK {
 			h.endNotices(loss)
 		}
 	}
-	return h.notices.ctx
+	if h.ctx == nil {
+		n, agent, item := h.notices, h.client.d.agent, h.item
+		h.ctx = &checkedContext{n.ctx, func() {
+			if loss := agent.check(item); loss != _CONCLAVE_OK {
+				n.cancel(errorOf(loss, n.name))
+			}
+		}}
+	}
+	return h.ctx
 }
 
 // Release ends the context of the hold, gives it up, and waits until the cluster has confirmed
@@ -139,7 +164,7 @@ func (h *Hold) Release(ctx context.Context) error {
 	if isOver, s := h.beginRelease(); isOver {
 		return errorOf(s, h.name)
 	}
-	r := h.request(C.CONCLAVE_AGENT_RELEASE)
+	r := h.request(_CONCLAVE_AGENT_RELEASE)
 	_, err := h.client.call(ctx, &r)
 	if err != nil {
 		h.client.d.end(h.item) // the call may not have started
@@ -152,7 +177,7 @@ func (h *Hold) beginRelease() (isOver bool, s status) {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
 	if h.released {
-		return true, C.CONCLAVE_NOT_HOLDER
+		return true, _CONCLAVE_NOT_HOLDER
 	}
 	d := h.client.d
 	h.released = true
@@ -161,7 +186,7 @@ func (h *Hold) beginRelease() (isOver bool, s status) {
 		h.endNotices(s)
 	}
 	// After a loss, the program's context has often ended too, and would hide the reason.
-	if isOver = h.kept || s != C.CONCLAVE_OK; isOver {
+	if isOver = h.kept || s != _CONCLAVE_OK; isOver {
 		h.loss = d.end(h.item)
 	}
 	d.holds.Add(-1)
@@ -169,8 +194,8 @@ func (h *Hold) beginRelease() (isOver bool, s status) {
 }
 
 // request begins a call about the hold.
-func (h *Hold) request(operation C.uint32_t) request {
+func (h *Hold) request(operation uint32) request {
 	r := newRequest(operation, h.name)
-	r.call.item = C.uint64_t(h.item)
+	r.item = h.item
 	return r
 }

@@ -1,8 +1,5 @@
 package conclave
 
-// #include "conclave/agent.h"
-import "C"
-
 import (
 	"context"
 	"fmt"
@@ -35,8 +32,8 @@ type Listing struct {
 
 // Get reads a key. It is no error if the key is missing.
 func (c *Client) Get(ctx context.Context, key string) (entry Entry, found bool, err error) {
-	r := newRequest(C.CONCLAVE_AGENT_GET, key)
-	a, found, err := c.ask(ctx, &r, C.CONCLAVE_NOT_FOUND)
+	r := newRequest(_CONCLAVE_AGENT_GET, key)
+	a, found, err := c.ask(ctx, &r, _CONCLAVE_NOT_FOUND)
 	if !found {
 		return Entry{}, false, err
 	}
@@ -45,15 +42,15 @@ func (c *Client) Get(ctx context.Context, key string) (entry Entry, found bool, 
 
 // Keys reads all keys that begin with the prefix. It takes the option [NoValues].
 func (c *Client) Keys(ctx context.Context, prefix string, options ...Option) (Listing, error) {
-	r := newRequest(C.CONCLAVE_AGENT_LIST, prefix)
+	r := newRequest(_CONCLAVE_AGENT_LIST, prefix)
 	return c.list(ctx, &r, options)
 }
 
 // Scan reads all keys from start up to, but not including, end. An empty bound means no bound. It
 // takes the option [NoValues].
 func (c *Client) Scan(ctx context.Context, start, end string, options ...Option) (Listing, error) {
-	r := newRequest(C.CONCLAVE_AGENT_LIST, start)
-	r.call.flags, r.value = C.CONCLAVE_AGENT_RANGE, end
+	r := newRequest(_CONCLAVE_AGENT_LIST, start)
+	r.flags, r.value = _CONCLAVE_AGENT_RANGE, end
 	return c.list(ctx, &r, options)
 }
 
@@ -82,7 +79,7 @@ func (c *Client) list(ctx context.Context, r *request, options []Option) (Listin
 func (c *Client) Put(
 	ctx context.Context, key string, value []byte, options ...Option,
 ) (Written, error) {
-	r := newRequest(C.CONCLAVE_AGENT_PUT, key)
+	r := newRequest(_CONCLAVE_AGENT_PUT, key)
 	r.setValue(value)
 	r.apply(options, optionIfToken|optionIfVersion|optionTTL|optionUnderLease)
 	a, err := c.call(ctx, &r)
@@ -97,8 +94,8 @@ func (c *Client) Put(
 func (c *Client) PutSequential(
 	ctx context.Context, prefix string, value []byte, options ...Option,
 ) (Written, error) {
-	r := newRequest(C.CONCLAVE_AGENT_PUT, prefix)
-	r.call.flags = C.CONCLAVE_AGENT_SEQUENTIAL
+	r := newRequest(_CONCLAVE_AGENT_PUT, prefix)
+	r.flags = _CONCLAVE_AGENT_SEQUENTIAL
 	r.setValue(value)
 	r.apply(options, optionUnderLease)
 	a, err := c.call(ctx, &r)
@@ -106,7 +103,7 @@ func (c *Client) PutSequential(
 		return Written{}, err
 	}
 	// The answer has the name as a C string, which would end at a zero byte of the prefix.
-	key := fmt.Sprintf("%s%0*d", prefix, C.CONCLAVE_SEQUENTIAL_DIGITS, a.revision)
+	key := fmt.Sprintf("%s%0*d", prefix, _CONCLAVE_SEQUENTIAL_DIGITS, a.revision)
 	return Written{Key: key, Version: a.version, Revision: a.revision}, nil
 }
 
@@ -114,17 +111,17 @@ func (c *Client) PutSequential(
 //
 // Options: [IfToken] and [IfVersion].
 func (c *Client) Delete(ctx context.Context, key string, options ...Option) (found bool, err error) {
-	r := newRequest(C.CONCLAVE_AGENT_DELETE, key)
+	r := newRequest(_CONCLAVE_AGENT_DELETE, key)
 	r.apply(options, optionIfToken|optionIfVersion)
-	_, found, err = c.ask(ctx, &r, C.CONCLAVE_NOT_FOUND)
+	_, found, err = c.ask(ctx, &r, _CONCLAVE_NOT_FOUND)
 	return found, err
 }
 
 // Add adds to a key whose value is a decimal number, and returns the sum. A missing key counts as
 // 0. It takes the option [IfToken].
 func (c *Client) Add(ctx context.Context, key string, n int64, options ...Option) (int64, error) {
-	r := newRequest(C.CONCLAVE_AGENT_ADD, key)
-	r.call.addend = C.int64_t(n)
+	r := newRequest(_CONCLAVE_AGENT_ADD, key)
+	r.addend = n
 	r.apply(options, optionIfToken)
 	a, err := c.call(ctx, &r)
 	if err != nil {

@@ -1,8 +1,5 @@
 package conclave
 
-// #include "conclave/agent.h"
-import "C"
-
 import "context"
 
 // A Lease is renewed until you close it, or until the process ends. Keys and locks with the option
@@ -14,7 +11,7 @@ type Lease struct{ Hold }
 //
 // Options: [TTL], [Margin], [Delay] and [Note].
 func (c *Client) Lease(ctx context.Context, name string, options ...Option) (*Lease, error) {
-	r := newRequest(C.CONCLAVE_AGENT_OPEN_LEASE, name)
+	r := newRequest(_CONCLAVE_AGENT_OPEN_LEASE, name)
 	r.apply(options, leaseOptions)
 	lease := new(Lease)
 	if err := lease.take(ctx, c, &r); err != nil {

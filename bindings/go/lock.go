@@ -1,8 +1,5 @@
 package conclave
 
-// #include "conclave/agent.h"
-import "C"
-
 import (
 	"context"
 	"errors"
@@ -18,15 +15,15 @@ type Lock struct{ Hold }
 // Options: [Wait], [Shared], [Permits], [Also], [Keep], [TellWanted], [TTL], [Margin], [Delay],
 // [Note] and [UnderLease].
 func (c *Client) Lock(ctx context.Context, name string, options ...Option) (*Lock, error) {
-	r := newRequest(C.CONCLAVE_AGENT_ACQUIRE, name)
-	r.call.wait_ms = C.CONCLAVE_WAIT_FOREVER
+	r := newRequest(_CONCLAVE_AGENT_ACQUIRE, name)
+	r.waitMs = _CONCLAVE_WAIT_FOREVER
 	r.apply(options, tryOptions|optionWait)
 	return c.lock(ctx, &r)
 }
 
 // TryLock is like Lock, but returns [ErrBusy] if the lock is not free. It does not take [Wait].
 func (c *Client) TryLock(ctx context.Context, name string, options ...Option) (*Lock, error) {
-	r := newRequest(C.CONCLAVE_AGENT_ACQUIRE, name)
+	r := newRequest(_CONCLAVE_AGENT_ACQUIRE, name)
 	r.apply(options, tryOptions)
 	return c.lock(ctx, &r)
 }
@@ -50,7 +47,13 @@ func (c *Client) WithLock(
 		return err
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(lock.Context(), func() { cancel(context.Cause(lock.Context())) })
+	held := lock.Context()
+	passLoss := func() {
+		if held.Err() != nil {
+			cancel(context.Cause(held))
+		}
+	}
+	stop := context.AfterFunc(held, passLoss)
 	succeeded := false
 	defer func() {
 		stop()
@@ -62,7 +65,7 @@ func (c *Client) WithLock(
 			err = errors.Join(err, lost)
 		}
 	}()
-	err = work(ctx, lock)
+	err = work(&checkedContext{ctx, passLoss}, lock)
 	succeeded = err == nil
 	return err
 }
@@ -102,8 +105,8 @@ func (l *Lock) GiveBack() { l.client.d.giveBack(l.item) }
 // begin again. After [ErrUnknownOutcome] the lock is lost. After other errors you still hold it,
 // and a canceled upgrade may still succeed. It takes the option [Wait].
 func (l *Lock) Upgrade(ctx context.Context, options ...Option) error {
-	r := l.request(C.CONCLAVE_AGENT_UPGRADE)
-	r.call.wait_ms = C.CONCLAVE_WAIT_FOREVER
+	r := l.request(_CONCLAVE_AGENT_UPGRADE)
+	r.waitMs = _CONCLAVE_WAIT_FOREVER
 	r.apply(options, optionWait)
 	a, err := l.client.call(ctx, &r)
 	l.mutex.Lock()
@@ -118,7 +121,7 @@ func (l *Lock) Upgrade(ctx context.Context, options ...Option) error {
 // Downgrade turns an exclusive lock into a shared one with the same token. From this call on you
 // may only read, whatever it returns.
 func (l *Lock) Downgrade(ctx context.Context) error {
-	r := l.request(C.CONCLAVE_AGENT_DOWNGRADE)
+	r := l.request(_CONCLAVE_AGENT_DOWNGRADE)
 	_, err := l.client.call(ctx, &r)
 	return err
 }
@@ -128,9 +131,9 @@ func (l *Lock) Downgrade(ctx context.Context) error {
 func (c *Client) CheckToken(
 	ctx context.Context, name string, token uint64, options ...Option,
 ) (valid bool, err error) {
-	r := newRequest(C.CONCLAVE_AGENT_CHECK, name)
-	r.call.token = C.uint64_t(token)
+	r := newRequest(_CONCLAVE_AGENT_CHECK, name)
+	r.token = token
 	r.apply(options, optionElection)
-	_, valid, err = c.ask(ctx, &r, C.CONCLAVE_STALE_TOKEN)
+	_, valid, err = c.ask(ctx, &r, _CONCLAVE_STALE_TOKEN)
 	return valid, err
 }

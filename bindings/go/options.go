@@ -1,8 +1,5 @@
 package conclave
 
-// #include "conclave/agent.h"
-import "C"
-
 import (
 	"math"
 	"time"
@@ -50,7 +47,7 @@ func Note(text string) Option { return Option{kind: optionNote, text: text} }
 // TTL, margin, delay and note of the lease.
 func UnderLease(lease *Lease) Option {
 	if lease == nil {
-		return badOption("The lease is nil: check the error of the call that has returned it.")
+		return badOption("The lease of UnderLease is nil: check the error of the call that has returned it.")
 	}
 	return Option{kind: optionUnderLease, number: lease.item}
 }
@@ -61,7 +58,7 @@ func Shared() Option { return Option{kind: optionShared} }
 // Permits takes a lock as one of at most n holders. They must all pass the same number.
 func Permits(n int) Option {
 	if n < 1 || n > math.MaxUint16 {
-		return badOption("A semaphore has 1 to 65,535 permits.")
+		return badOption("The number of Permits must be 1 to 65,535.")
 	}
 	return Option{kind: optionPermits, number: uint64(n)}
 }
@@ -90,7 +87,7 @@ func Election() Option { return Option{kind: optionElection} }
 // call returns [ErrLockLost], and changes nothing.
 func IfToken(fence Fence) Option {
 	if fence == nil || fence.fenceItem() == 0 {
-		return badOption("The lock is nil: check the error of the call that has returned it.")
+		return badOption("The lock of IfToken is nil: check the error of the call that has returned it.")
 	}
 	return Option{kind: optionIfToken, number: fence.fenceItem()}
 }
@@ -114,11 +111,15 @@ func Start(revision uint64) Option { return Option{kind: optionStart, number: re
 // InSpace makes Watch follow locks, elections or decisions instead of keys.
 func InSpace(space Space) Option { return Option{kind: optionInSpace, number: uint64(space)} }
 
+// RequireQuorum ends a Watch or an Observe with [ErrUnavailable] if the majority of the cluster is
+// silent for the client's timeout. Without it, a silent cluster looks like a name that is quiet.
+func RequireQuorum() Option { return Option{kind: optionRequireQuorum} }
+
 func badOption(problem string) Option { return Option{kind: optionBad, text: problem} }
 
 func durationOption(kind optionKind, d time.Duration) Option {
 	if d < 0 {
-		return badOption("A margin, a delay and a time to keep must not be negative.")
+		return badOption("The duration of " + kind.String() + " must not be negative.")
 	}
 	return Option{kind: kind, number: toMs(d)}
 }
@@ -126,7 +127,7 @@ func durationOption(kind optionKind, d time.Duration) Option {
 // The duration must not be negative.
 func toMs(d time.Duration) uint64 {
 	if d == Forever {
-		return C.CONCLAVE_WAIT_FOREVER
+		return _CONCLAVE_WAIT_FOREVER
 	}
 	const ms = uint64(time.Millisecond)
 	return (uint64(d) + ms - 1) / ms

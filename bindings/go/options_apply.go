@@ -1,7 +1,6 @@
 package conclave
 
-// #include "conclave/agent.h"
-import "C"
+import "strings"
 
 // An optionKind is one bit, so a set of them is the same type. The zero Option has none, and
 // changes nothing.
@@ -30,13 +29,32 @@ const (
 	optionPresent
 	optionStart
 	optionInSpace
+	optionRequireQuorum
 
 	leaseOptions = optionTTL | optionMargin | optionDelay | optionNote
 	electOptions = leaseOptions | optionUnderLease | optionWait | optionWithPolicy | optionPriority
 	tryOptions   = leaseOptions | optionUnderLease | optionShared | optionPermits | optionAlso |
 		optionKeep | optionTellWanted
-	watchOptions = optionPrefix | optionPresent | optionStart | optionInSpace
+	watchOptions = optionPrefix | optionPresent | optionStart | optionInSpace | optionRequireQuorum
 )
+
+// optionNames has the order of the bits.
+var optionNames = [...]string{
+	"", "Wait", "TTL", "Margin", "Delay", "Note", "UnderLease", "Shared", "Permits", "Also", "Keep",
+	"TellWanted", "WithPolicy", "Priority", "Election", "IfToken", "IfVersion", "NoValues", "Prefix",
+	"Present", "Start", "InSpace", "RequireQuorum",
+}
+
+// String lists the functions that make the options of the set.
+func (set optionKind) String() string {
+	var names []string
+	for bit, name := range optionNames {
+		if set&(1<<bit) != 0 {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, ", ")
+}
 
 // apply refuses the options that are not allowed. The agent checks the values of the others.
 func (r *request) apply(options []Option, allowed optionKind) {
@@ -45,7 +63,8 @@ func (r *request) apply(options []Option, allowed optionKind) {
 		case o.kind == optionBad:
 			r.refuse(o.text)
 		case o.kind&^allowed != 0:
-			r.refuse("One of the options belongs to another call: see the documentation of each.")
+			r.refuse("This call does not take the option " + o.kind.String() + ". It takes: " +
+				allowed.String() + ".")
 		case o.kind&(tryOptions|electOptions) != 0:
 			r.applyToHold(o)
 		default:
@@ -55,62 +74,62 @@ func (r *request) apply(options []Option, allowed optionKind) {
 }
 
 func (r *request) applyToHold(o *Option) {
-	number := C.uint64_t(o.number)
-	switch o.kind {
+	switch number := o.number; o.kind {
 	case optionWait:
-		r.call.wait_ms = number
+		r.waitMs = number
 	case optionTTL:
-		r.call.ttl_ms = number
+		r.ttlMs = number
 	case optionMargin:
-		r.call.margin_ms = number
+		r.marginMs = number
 	case optionDelay:
-		r.call.delay_ms = number
+		r.delayMs = number
 	case optionNote:
 		r.note = o.text
 	case optionUnderLease:
-		r.call.lease = number
+		r.lease = number
 	case optionShared:
-		r.call.kind = C.CONCLAVE_SHARED
+		r.kind = _CONCLAVE_SHARED
 	case optionPermits:
-		r.call.permits = C.uint32_t(number)
-		if r.call.kind == C.CONCLAVE_EXCLUSIVE { // otherwise the agent refuses the pair
-			r.call.kind = C.CONCLAVE_PERMIT
+		r.permits = uint32(number)
+		if r.kind == _CONCLAVE_EXCLUSIVE { // otherwise the agent refuses the pair
+			r.kind = _CONCLAVE_PERMIT
 		}
 	case optionAlso:
 		r.moreNames = append(r.moreNames, o.names...)
 	case optionKeep:
-		r.call.keep_ms = number
+		r.keepMs = number
 	case optionTellWanted:
-		r.call.flags |= C.CONCLAVE_AGENT_TELL_WANTED
+		r.flags |= _CONCLAVE_AGENT_TELL_WANTED
 	case optionWithPolicy:
-		r.call.policy = C.uint32_t(number)
+		r.policy = uint32(number)
 	case optionPriority:
-		r.call.priority = C.uint32_t(number)
+		r.priority = uint32(number)
 	}
 }
 
 func (r *request) applyToKeys(o *Option) {
-	number := C.uint64_t(o.number)
-	switch o.kind {
+	switch number := o.number; o.kind {
 	case optionElection:
-		r.call.flags |= C.CONCLAVE_AGENT_ELECTION
+		r.flags |= _CONCLAVE_AGENT_ELECTION
 	case optionIfToken:
-		if r.call.item != 0 {
+		if r.item != 0 {
 			r.refuse("A write takes one IfToken: use Commit for several.")
 		}
-		r.call.item = number
+		r.item = number
 	case optionIfVersion:
-		r.call.flags |= C.CONCLAVE_AGENT_IF_VERSION
-		r.call.version = number
+		r.flags |= _CONCLAVE_AGENT_IF_VERSION
+		r.version = number
 	case optionNoValues:
-		r.call.flags |= C.CONCLAVE_AGENT_NO_VALUES
+		r.flags |= _CONCLAVE_AGENT_NO_VALUES
 	case optionPrefix:
-		r.call.flags |= C.CONCLAVE_AGENT_PREFIX
+		r.flags |= _CONCLAVE_AGENT_PREFIX
 	case optionPresent:
-		r.call.flags |= C.CONCLAVE_AGENT_PRESENT
+		r.flags |= _CONCLAVE_AGENT_PRESENT
+	case optionRequireQuorum:
+		r.flags |= _CONCLAVE_AGENT_REQUIRE_QUORUM
 	case optionStart:
-		r.call.revision = number
+		r.revision = number
 	case optionInSpace:
-		r.call.space = C.uint32_t(number)
+		r.space = uint32(number)
 	}
 }

@@ -1,7 +1,7 @@
 package conclave_test
 
 // These tests cover what is special to Go. The conformance test has the rest.
-// tests/conformance/go/own.sh runs them with a cluster in CONCLAVE_ENDPOINTS.
+// tests/bindings/go/own.sh runs them with a cluster in CONCLAVE_ENDPOINTS.
 
 import (
 	"context"

@@ -1,8 +1,5 @@
 package conclave
 
-// #include "conclave/agent.h"
-import "C"
-
 import "context"
 
 // A Txn is a transaction. If all conditions hold, the cluster executes Then, and otherwise Else:
@@ -34,18 +31,19 @@ type Result struct {
 	Err error
 }
 
-// Transaction runs a transaction. A false condition is no error.
+// Transaction runs a transaction. A false condition is no error. If it has run, but a value or a sum
+// could not be read, it returns [ErrUnknownOutcome] together with the rest of the Outcome.
 func (c *Client) Transaction(ctx context.Context, txn Txn) (Outcome, error) {
-	return c.transact(ctx, C.CONCLAVE_AGENT_TRANSACT, txn)
+	return c.transact(ctx, _CONCLAVE_AGENT_TRANSACT, txn)
 }
 
 // Commit is a transaction without Else. If a condition is false, it returns [ErrLockLost] for a
 // lock, leadership or token, and otherwise [ErrConflict].
 func (c *Client) Commit(ctx context.Context, conditions []Condition, ops ...Op) (Outcome, error) {
-	return c.transact(ctx, C.CONCLAVE_AGENT_COMMIT, Txn{If: conditions, Then: ops})
+	return c.transact(ctx, _CONCLAVE_AGENT_COMMIT, Txn{If: conditions, Then: ops})
 }
 
-func (c *Client) transact(ctx context.Context, operation C.uint32_t, txn Txn) (Outcome, error) {
+func (c *Client) transact(ctx context.Context, operation uint32, txn Txn) (Outcome, error) {
 	r := newRequest(operation, "")
 	r.addSteps(txn)
 	a, err := c.call(ctx, &r)
@@ -55,10 +53,24 @@ func (c *Client) transact(ctx context.Context, operation C.uint32_t, txn Txn) (O
 		}
 		return Outcome{Failed: -1}, err
 	}
+	ran := txn.Else
 	if a.succeeded {
-		a.step = -1
+		a.step, ran = -1, txn.Then
 	}
-	return Outcome{a.succeeded, a.step, a.revision, int(a.count), a.results}, nil
+	return Outcome{a.succeeded, a.step, a.revision, int(a.count), a.results}, lostRead(ran, a.results)
+}
+
+// A program that tests only the call's error must not take a lost value for an empty one.
+func lostRead(ran []Op, results []Result) error {
+	for i, result := range results {
+		kind := ran[i].step.kind
+		if result.Err != nil && (kind == _CONCLAVE_DO_GET || kind == _CONCLAVE_DO_ADD) {
+			err := newError(_CONCLAVE_UNKNOWN, ran[i].step.name)
+			err.Message = "The transaction has run, but this result could not be read afterwards."
+			return err
+		}
+	}
+	return nil
 }
 
 func (r *request) addSteps(txn Txn) {
@@ -74,7 +86,7 @@ func (r *request) addSteps(txn Txn) {
 		r.steps = append(r.steps, op.step)
 	}
 	for _, op := range txn.Else {
-		op.step.flags |= C.CONCLAVE_STEP_ELSE
+		op.step.flags |= _CONCLAVE_STEP_ELSE
 		r.steps = append(r.steps, op.step)
 	}
 	for i := range r.steps {

@@ -1,9 +1,7 @@
 package conclave
 
-// #include "conclave/agent.h"
-import "C"
-
 import (
+	"cmp"
 	"context"
 	"errors"
 	"runtime"
@@ -15,10 +13,10 @@ type Space uint32
 
 // The spaces.
 const (
-	SpaceKey      Space = C.CONCLAVE_SPACE_KEY
-	SpaceLock     Space = C.CONCLAVE_SPACE_LOCK
-	SpaceElection Space = C.CONCLAVE_SPACE_ELECTION
-	SpaceDecision Space = C.CONCLAVE_SPACE_DECISION
+	SpaceKey      Space = _CONCLAVE_SPACE_KEY
+	SpaceLock     Space = _CONCLAVE_SPACE_LOCK
+	SpaceElection Space = _CONCLAVE_SPACE_ELECTION
+	SpaceDecision Space = _CONCLAVE_SPACE_DECISION
 )
 
 // What says what has happened in an [Event].
@@ -26,20 +24,26 @@ type What uint32
 
 // What can happen.
 const (
-	EventPut        What = C.CONCLAVE_PUT
-	EventPutUnread  What = C.CONCLAVE_PUT_UNREAD // without its large value, which is replaced already
-	EventDeleted    What = C.CONCLAVE_DELETED
-	EventEnded      What = C.CONCLAVE_ENDED   // the lease or the TTL of a key or a lock is over
-	EventGranted    What = C.CONCLAVE_GRANTED // a lock was taken, or a leader elected
-	EventReleased   What = C.CONCLAVE_RELEASED
-	EventForced     What = C.CONCLAVE_WAS_FORCED // an operator has released it
-	EventPreempted  What = C.CONCLAVE_WAS_PREEMPTED
-	EventProclaimed What = C.CONCLAVE_PROCLAIMED
-	EventDecided    What = C.CONCLAVE_DECIDED
+	EventPut        What = _CONCLAVE_PUT
+	EventPutUnread  What = _CONCLAVE_PUT_UNREAD // without its large value, which is replaced already
+	EventDeleted    What = _CONCLAVE_DELETED
+	EventEnded      What = _CONCLAVE_ENDED   // the lease or the TTL of a key or a lock is over
+	EventGranted    What = _CONCLAVE_GRANTED // a lock was taken, or a leader elected
+	EventReleased   What = _CONCLAVE_RELEASED
+	EventForced     What = _CONCLAVE_WAS_FORCED // an operator has released it
+	EventPreempted  What = _CONCLAVE_WAS_PREEMPTED
+	EventProclaimed What = _CONCLAVE_PROCLAIMED
+	EventDecided    What = _CONCLAVE_DECIDED
 )
 
 // String returns the name that the command line uses, such as "put".
-func (w What) String() string { return C.GoString(C.conclave_what_name(C.enum_conclave_what(w))) }
+func (w What) String() string { return cmp.Or(whatNames[w], "unknown") }
+
+var whatNames = map[What]string{
+	EventPut: "put", EventPutUnread: "put_unread", EventDeleted: "deleted", EventEnded: "ended",
+	EventGranted: "granted", EventReleased: "released", EventForced: "forced",
+	EventPreempted: "preempted", EventProclaimed: "proclaimed", EventDecided: "decided",
+}
 
 // An Event is one change.
 type Event struct {
@@ -59,6 +63,11 @@ type Event struct {
 // history that the cluster has, it ends with [ErrCompacted].
 type Watch struct {
 	events chan Event
+	stream
+}
+
+// A stream is what a Watch and an Observer have in common.
+type stream struct {
 	cancel context.CancelCauseFunc
 	ended  chan struct{}
 	err    error // set before `ended` is closed
@@ -67,35 +76,46 @@ type Watch struct {
 // Watch follows the changes of a key, until ctx ends or you close the watch. It does not wait for
 // the cluster.
 //
-// Options: [Prefix], [InSpace], and [Present] or [Start].
+// Options: [Prefix], [InSpace], [RequireQuorum], and [Present] or [Start].
 func (c *Client) Watch(ctx context.Context, name string, options ...Option) (*Watch, error) {
-	r := newRequest(C.CONCLAVE_AGENT_WATCH, name)
-	r.call.space = C.CONCLAVE_SPACE_KEY
+	r := newRequest(_CONCLAVE_AGENT_WATCH, name)
+	r.space = _CONCLAVE_SPACE_KEY
 	r.apply(options, watchOptions)
-	if err := admit(ctx, &r); err != nil {
+	w := &Watch{events: make(chan Event)}
+	if err := follow(ctx, c, &r, &w.stream, w.events, func(e *Event) Event { return *e }); err != nil {
 		return nil, err
 	}
-	id, f := c.d.newID(), &feed{d: c.d, name: name, filled: make(chan struct{}, 1)}
+	return w, nil
+}
+
+// follow starts the stream, and a goroutine that sends its converted events to the program.
+func follow[T any](
+	ctx context.Context, c *Client, r *request, s *stream, out chan<- T, convert func(*Event) T,
+) error {
+	if err := admit(ctx, r); err != nil {
+		return err
+	}
+	id, f := c.d.newID(), &feed{d: c.d, name: r.name, filled: make(chan struct{}, 1)}
 	c.d.register(id, f)
-	item, err := c.d.start(id, &r)
+	item, err := c.d.start(id, r)
 	if err != nil {
 		c.d.unregister(id)
-		return nil, err
+		return err
 	}
-	w := &Watch{events: make(chan Event), ended: make(chan struct{})}
-	ctx, w.cancel = context.WithCancelCause(ctx)
+	s.ended = make(chan struct{})
+	ctx, s.cancel = context.WithCancelCause(ctx)
 	go func() {
 		defer runtime.KeepAlive(c) // the program may have nothing but the channel
-		if err := f.forward(ctx, item, w.events); context.Cause(ctx) != errWatchClosed {
-			w.err = err
+		if err := forward(ctx, f, item, out, convert); context.Cause(ctx) != errWatchClosed {
+			s.err = err
 		}
 		c.d.end(item)
 		c.d.unregister(id)
-		w.cancel(nil)
-		close(w.ended)
-		close(w.events)
+		s.cancel(nil)
+		close(s.ended)
+		close(out)
 	}()
-	return w, nil
+	return nil
 }
 
 // errWatchClosed is the cause with which Close ends the context of a watch.
@@ -104,21 +124,21 @@ var errWatchClosed = errors.New("the watch was closed")
 // Events returns the channel of the events. It is closed at the end of the watch: then call Err.
 func (w *Watch) Events() <-chan Event { return w.events }
 
-// Err returns why the watch has ended, such as [ErrCompacted], [ErrCanceled] or [ErrClosed]. It
-// returns nil while the watch runs, and if Close has ended it.
-func (w *Watch) Err() error {
+// Err returns why the channel was closed, such as [ErrCompacted], [ErrCanceled] or [ErrClosed]. It
+// returns nil while the channel is open, and if Close has ended it.
+func (s *stream) Err() error {
 	select {
-	case <-w.ended:
-		return w.err
+	case <-s.ended:
+		return s.err
 	default:
 		return nil
 	}
 }
 
-// Close ends the watch, and drops its unread events. It always returns nil.
-func (w *Watch) Close() error {
-	w.cancel(errWatchClosed)
-	<-w.ended
+// Close closes the channel, and drops what is unread. It always returns nil.
+func (s *stream) Close() error {
+	s.cancel(errWatchClosed)
+	<-s.ended
 	return nil
 }
 
@@ -145,10 +165,10 @@ type queuedEvent struct {
 func (f *feed) receive(c *completion) bool {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	if c.kind == C.CONCLAVE_COMPLETION_EVENT {
+	if c.kind == _CONCLAVE_COMPLETION_EVENT {
 		f.queued = append(f.queued, queuedEvent{copyEvent(c.event), int(c.bytes)})
 	} else {
-		f.end = newError(c.status, f.name, nil)
+		f.end = newError(c.status, f.name)
 		f.end.Revision = uint64(c.revision)
 	}
 	select {
@@ -167,7 +187,9 @@ func (f *feed) take() ([]queuedEvent, *Error) {
 }
 
 // forward sends the events to the program, and returns why it has stopped.
-func (f *feed) forward(ctx context.Context, item uint64, events chan<- Event) error {
+func forward[T any](
+	ctx context.Context, f *feed, item uint64, out chan<- T, convert func(*Event) T,
+) error {
 	unreported := 0
 	for {
 		select {
@@ -178,11 +200,11 @@ func (f *feed) forward(ctx context.Context, item uint64, events chan<- Event) er
 		queued, end := f.take()
 		for i := range queued {
 			select {
-			case events <- queued[i].Event:
+			case out <- convert(&queued[i].Event):
 			case <-ctx.Done():
 				return canceled(ctx, f.name)
 			case <-f.d.ended:
-				return newError(C.CONCLAVE_CLOSED, f.name, nil)
+				return newError(_CONCLAVE_CLOSED, f.name)
 			}
 			if unreported += queued[i].bytes; unreported >= reportBytes {
 				f.d.read(item, unreported)

@@ -23,6 +23,7 @@ package library
 // #cgo CFLAGS: -I${SRCDIR}/../../../../protocol/wire
 // #cgo CFLAGS: -I${SRCDIR}/../../../../security
 // #cgo LDFLAGS: -pthread -ldl
+// #cgo link_openssl pkg-config: --static openssl
 import "C"
 
 import _ "conclave.example/conclave.git" // a change of a source must rebuild this package

@@ -109,9 +109,10 @@ func (c *command) race() (fields, error) {
 	for i := 0; i < 2 && err == nil; i++ { // the first one also opens a lease
 		usual, err = c.acquireFor(conclave.Forever)
 	}
-	cancelled := 0
+	cancelled, random := 0, rand.New(rand.NewPCG(1, 1))
 	for i := 0; i < c.Count && err == nil; i++ {
-		if _, err = c.acquireFor(rand.N(2 * usual)); errors.Is(err, context.Canceled) {
+		limit := time.Duration(random.Int64N(int64(2 * usual)))
+		if _, err = c.acquireFor(limit); errors.Is(err, context.Canceled) {
 			cancelled, err = cancelled+1, nil
 		}
 	}

@@ -55,6 +55,7 @@ func (c *command) options() (options []conclave.Option) {
 	add(c.Space != "", conclave.InSpace(spaces[c.Space]))
 	add(c.IsPrefix, conclave.Prefix())
 	add(c.Present, conclave.Present())
+	add(c.Quorum, conclave.RequireQuorum())
 	add(c.Start != 0, conclave.Start(c.Start))
 	if c.Permits != nil {
 		add(true, conclave.Permits(*c.Permits))

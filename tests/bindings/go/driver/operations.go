@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"io"
 	"strings"
 	"time"
 
@@ -13,11 +14,17 @@ var operations = map[string]func(*command) (fields, error){
 	"open": (*command).open, "lock": (*command).lock, "elect": (*command).elect,
 	"lease": (*command).lease, "upgrade": (*command).upgrade, "race": (*command).race,
 	"put": (*command).put, "transaction": (*command).transaction,
-	"watch": (*command).watch, "next": (*command).next,
+	"watch": (*command).watch, "observe": (*command).observe, "next": (*command).next,
 
 	"close": func(c *command) (fields, error) { return nil, c.client.Close() },
+	"alive": func(c *command) (fields, error) {
+		c.client.Alive()
+		return nil, nil
+	},
+	"block": func(*command) (fields, error) { return nil, nil }, // the package has no callbacks
 	"held": func(c *command) (fields, error) {
-		return fields{"held": find[hold](c.Hold).Held()}, nil
+		h := find[hold](c.Hold)
+		return fields{"held": h.Held() || h.Context().Err() == nil}, nil
 	},
 	"release": func(c *command) (fields, error) { return nil, find[hold](c.Hold).Release(c.ctx) },
 	"downgrade": func(c *command) (fields, error) {
@@ -71,7 +78,7 @@ var operations = map[string]func(*command) (fields, error){
 		decision, found, err := c.client.Decided(c.ctx, c.Name)
 		return fields{"found": found, "value": hexBytes(decision.Value)}, err
 	},
-	"unwatch": func(c *command) (fields, error) { return nil, find[*conclave.Watch](c.Watch).Close() },
+	"unwatch": func(c *command) (fields, error) { return nil, find[io.Closer](c.Watch).Close() },
 	"cancel": func(c *command) (fields, error) {
 		if cancel, runs := cancels.Load(c.Call); runs {
 			cancel.(context.CancelFunc)()
@@ -86,9 +93,11 @@ var operations = map[string]func(*command) (fields, error){
 
 func (c *command) open() (fields, error) {
 	client, err := conclave.Connect(c.ctx, conclave.Config{
-		Endpoints:   strings.Split(c.Endpoints, ","),
-		Credentials: c.Credentials,
-		Timeout:     duration(c.TimeoutMs),
+		Endpoints:    strings.Split(c.Endpoints, ","),
+		RevokeOnExit: c.Revokes,
+		Credentials:  c.Credentials,
+		Timeout:      duration(c.TimeoutMs),
+		Watchdog:     duration(c.WatchdogMs),
 	})
 	known.Store(c.ID, client)
 	return nil, err
@@ -131,7 +140,28 @@ func (c *command) watch() (fields, error) {
 	return nil, err
 }
 
+func (c *command) observe() (fields, error) {
+	observer, err := c.client.Observe(c.ctx, c.Name, c.options()...)
+	known.Store(c.ID, observer)
+	return nil, err
+}
+
+func (c *command) nextLeader(observer *conclave.Observer) (fields, error) {
+	select {
+	case leader, found := <-observer.Leaders():
+		if !found {
+			return fields{"found": false}, observer.Err()
+		}
+		return fields{"found": true, "token": leader.Token, "value": hexBytes(leader.Value)}, nil
+	case <-time.After(duration(*c.WaitMs)):
+		return fields{"found": false}, nil
+	}
+}
+
 func (c *command) next() (fields, error) {
+	if observer := find[*conclave.Observer](c.Watch); observer != nil {
+		return c.nextLeader(observer)
+	}
 	watch := find[*conclave.Watch](c.Watch)
 	select {
 	case e, found := <-watch.Events():

@@ -43,8 +43,11 @@ type command struct {
 	IfVersion  *uint64 `json:"if_version"`
 	IsPrefix   bool    `json:"is_prefix"`
 	TellWanted bool    `json:"tell_wanted"`
+	Quorum     bool    `json:"require_quorum"`
+	Revokes    bool    `json:"revoke_on_exit"`
 	OnLost     string  `json:"on_lost"`
 	TimeoutMs  int64   `json:"timeout_ms"`
+	WatchdogMs int64   `json:"watchdog_ms"`
 	SleepMs    int64   `json:"sleep_ms"`
 	WaitMs     *int64  `json:"wait_ms"`
 	KeepMs     *int64  `json:"keep_ms"`

@@ -4,7 +4,7 @@
 command -v gofmt > /dev/null || skip "gofmt is not installed"
 
 folders=()
-for folder in bindings/go tests/conformance/go bench/languages/go examples; do
+for folder in bindings/go tests/bindings/go bench/languages/go examples; do
     [ -z "$(find "$folder" -name '*.go' -print -quit)" ] || folders+=("./$folder")
 done
 differences=$(

@@ -1,0 +1,1 @@
+#include "../../../../client/agent/waiting.c"

@@ -1,0 +1,1 @@
+#include "../../../../client/compat/keys.c"

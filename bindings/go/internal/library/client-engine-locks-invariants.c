@@ -1,0 +1,1 @@
+#include "../../../../client/engine/locks/invariants.c"

@@ -1,0 +1,1 @@
+#include "../../../../client/engine/requests/early_copy.c"

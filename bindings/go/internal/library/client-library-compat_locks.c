@@ -1,1 +1,0 @@
-#include "../../../../client/library/compat_locks.c"

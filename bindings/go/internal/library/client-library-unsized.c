@@ -1,1 +1,0 @@
-#include "../../../../client/library/unsized.c"

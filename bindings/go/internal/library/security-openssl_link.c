@@ -1,0 +1,3 @@
+//go:build link_openssl
+
+#include "../../../../security/openssl_link.c"
