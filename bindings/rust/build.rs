@@ -3,9 +3,10 @@
 use std::env;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
-/// Cargo runs this script in the crate's folder.
-const ROOT: &str = "../..";
+/// It has links to the C sources, because `cargo vendor` copies only the crate's folder.
+const ROOT: &str = "c";
 
 fn main() {
     assert!(
@@ -36,15 +37,15 @@ fn list(name: &str) -> Vec<String> {
     let path = watched(&format!("bindings/c/{name}.txt"));
     let text = fs::read_to_string(&path).unwrap_or_else(|error| {
         panic!(
-            "Cannot read {}: {error}. The crate needs the whole repository of Conclave around it, \
-             or the variable CONCLAVE_LIB_DIR.",
+            "Cannot read {}: {error}. Depend on the repository with `git = URL`, or copy the \
+             crate with `cargo vendor`.",
             path.display()
         )
     });
     text.lines().map(String::from).collect()
 }
 
-/// layout.c asserts the same numbers as src/ffi.rs. `cargo vendor` copies no headers.
+/// layout.c asserts the same numbers as src/ffi.rs. A plain copy of the crate has no headers.
 fn check_layouts() {
     println!("cargo:rerun-if-changed=layout.c");
     if Path::new(ROOT).join("include/conclave.h").exists() {
@@ -70,12 +71,22 @@ fn compile_library() {
     for flag in list("flags") {
         build.flag(flag.as_str());
     }
+    let mut sources = list("sources");
+    let mut libraries = vec!["dl".to_string()];
+    if env::var_os("CARGO_FEATURE_LINK_OPENSSL").is_some() {
+        sources.retain(|source| source != "security/openssl_load.c");
+        sources.push("security/openssl_link.c".into());
+        libraries.extend(find_openssl(&mut build));
+    } else {
+        let advice = r#""enable the feature link-openssl of conclave-client""#;
+        build.define("OPENSSL_LINK_ADVICE", advice);
+    }
     let prefix = watched("bindings/c/prefix.h");
     let compiled = build
         .flag("-include")
         .flag(prefix.to_string_lossy().as_ref())
         .includes(list("includes").iter().map(|folder| watched(folder)))
-        .files(list("sources").iter().map(|source| watched(source)))
+        .files(sources.iter().map(|source| watched(source)))
         .warnings(false)
         .try_compile("conclave");
     if let Err(error) = compiled {
@@ -84,5 +95,32 @@ fn compile_library() {
              Debian has in build-essential and libssl-dev. {error}"
         );
     }
-    println!("cargo:rustc-link-lib=dl");
+    for library in libraries {
+        println!("cargo:rustc-link-lib={library}");
+    }
+}
+
+/// Returns the archives of OpenSSL, and of what this system's OpenSSL needs, such as zstd.
+fn find_openssl(build: &mut cc::Build) -> Vec<String> {
+    println!("cargo:rerun-if-env-changed=PKG_CONFIG_PATH");
+    let asked = Command::new("pkg-config")
+        .args(["--static", "--cflags", "--libs", "openssl"])
+        .output();
+    let answer = asked.ok().filter(|answer| answer.status.success()).expect(
+        "The feature link-openssl cannot find OpenSSL: install pkg-config and libssl-dev, or set \
+         PKG_CONFIG_PATH.",
+    );
+    let mut archives = Vec::new();
+    for word in String::from_utf8_lossy(&answer.stdout).split_whitespace() {
+        if let Some(folder) = word.strip_prefix("-I") {
+            build.include(folder);
+        } else if let Some(folder) = word.strip_prefix("-L") {
+            println!("cargo:rustc-link-search=native={folder}");
+        } else if let Some(name) = word.strip_prefix("-l") {
+            if !["dl", "m", "pthread"].contains(&name) {
+                archives.push(format!("static:-bundle={name}"));
+            }
+        }
+    }
+    archives
 }

@@ -191,7 +191,15 @@ def c_lines(headers: Headers) -> Iterator[str]:
     yield "#endif"
 
 
+def check_links(root: Path) -> None:
+    for name in "sources", "includes":
+        for path in (root / f"bindings/c/{name}.txt").read_text().split():
+            if not (root / "bindings/rust/c" / path).exists():
+                raise SystemExit(f"Cargo would not find {path}: add a link to its folder in bindings/rust/c")
+
+
 def files(root: Path) -> dict[str, str]:
+    check_links(root)
     headers = Headers(root)
     version = headers.find(r'#define CONCLAVE_VERSION +("[\d.]+")')
     manifest = (root / "bindings/rust/Cargo.toml").read_text()

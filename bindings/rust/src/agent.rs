@@ -26,11 +26,25 @@ impl Agent {
     ///
     /// The strings of the options must be valid during the call. `deliver` with its context, and
     /// the port, must be usable until the agent is dropped.
-    pub unsafe fn open(options: &ffi::conclave_agent_options) -> Result<Self> {
+    pub unsafe fn open(options: &ffi::conclave_agent_options, watchdog_ms: u64) -> Result<Self> {
         let mut agent = ptr::null_mut();
         // SAFETY: The caller vouches for the options, and the buffer has the required size.
         explained(|error| unsafe { ffi::conclave_agent_open(options, &mut agent, error) })?;
-        Ok(Self(agent))
+        let agent = Self(agent);
+        // SAFETY: The agent is valid, and nothing has taken a completion yet.
+        match unsafe { ffi::conclave_agent_use_watchdog(agent.0, watchdog_ms) } {
+            ffi::CONCLAVE_OK => Ok(agent),
+            status => Err(Error::with_message(
+                status,
+                "The watchdog's limit is 10 ms to 24 hours.",
+            )),
+        }
+    }
+
+    #[inline]
+    pub fn alive(&self) {
+        // SAFETY: The agent is valid.
+        unsafe { ffi::conclave_agent_alive(self.0) }
     }
 
     pub fn as_ptr(&self) -> *mut ffi::conclave_agent {

@@ -6,7 +6,7 @@ use crate::call::Call;
 use crate::ffi;
 use crate::request::{
     Acquire, Add, CheckToken, Commit, Decide, Decided, Delete, Elect, Get, GetLeader, List,
-    OpenLease, OpenWatch, Put, PutSequential, Transaction,
+    Observe, OpenLease, OpenWatch, Put, PutSequential, Transaction,
 };
 use crate::shared::Shared;
 use crate::txn::{Action, Condition};
@@ -14,7 +14,7 @@ use crate::txn::{Action, Condition};
 /// A connection to a cluster. Its methods return [requests](crate::request).
 ///
 /// A plain `Client` is *shared*. It is `Send` and `Sync`, and its clones are the same client. A
-/// thread of the library renews its leases, and a second thread wakes its futures. It closes when
+/// thread of the library renews its leases, and two more wake what waits. It closes when
 /// its last clone, guard, future and watch are dropped. That drop blocks while releases are on
 /// their way. If the cluster is silent, it gives up after 250 ms for each group.
 ///
@@ -72,6 +72,12 @@ impl<F> Client<F> {
     /// Reads the present [`Leader`](crate::Leader) of an election, or `None`.
     pub fn leader<'a>(&'a self, name: &'a str) -> GetLeader<'a, F> {
         GetLeader::new(self, Call::new(ffi::CONCLAVE_AGENT_LEADER, name.as_bytes()))
+    }
+
+    /// Opens an [`Observer`](crate::Observer), which follows the leader of an election.
+    pub fn observe<'a>(&'a self, name: &'a str) -> Observe<'a, F> {
+        let call = Call::new(ffi::CONCLAVE_AGENT_OBSERVE, name.as_bytes());
+        Observe::new(self, call)
     }
 
     /// Opens a [`Lease`](crate::Lease) for keys and locks. The name only selects the group.

@@ -1,19 +1,33 @@
-//! The thread that passes the completions of a shared client to futures, guards and watches.
+//! The threads of a shared client. The dispatcher passes notices and events to guards and watches.
+//!
+//! A waker is code of the program, and may block. So wakers run on the wake thread, and those for a
+//! loss on a thread of their own.
 
 use std::collections::{HashMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{mpsc, Arc, Mutex, MutexGuard, Weak};
 use std::thread;
+use std::time::Duration;
 
 use crate::agent::Agent;
 use crate::answer::{Completion, Reply, Report};
 use crate::call::Item;
 use crate::error::{Error, Result};
 use crate::ffi;
+use crate::hold::Hold;
 use crate::options::Options;
-use crate::signal::{lock, Signal};
+use crate::signal::{lock, Signal, WakeTasks};
 use crate::values::Event;
 
-pub(crate) type Slot = Option<Result<Reply>>;
+/// The queue of the wake thread. `None` ends that thread.
+pub(crate) type WakeQueue = mpsc::Sender<Option<Arc<dyn WakeTasks + Send + Sync>>>;
+
+/// Where the library's thread puts the result of a call.
+#[derive(Debug)]
+pub(crate) struct Slot {
+    pub reply: Option<Result<Reply>>,
+    /// Only a future needs it.
+    pub wake_queue: Option<WakeQueue>,
+}
 
 /// What has happened to a lock, leadership or lease.
 #[derive(Debug, Default)]
@@ -40,15 +54,17 @@ pub(crate) struct Inbox {
 /// all completions of an item holds the mutex from before its start until it has added the route.
 #[derive(Debug, Default)]
 pub(crate) struct Routes {
-    pub calls: HashMap<Item, Arc<Signal<Slot>>>,
     pub holds: HashMap<Item, Arc<Signal<Notices>>>,
     pub watches: HashMap<Item, Arc<Signal<Inbox>>>,
+    /// For acquires, which know only the item of their lease.
+    pub leases: HashMap<Item, Weak<Hold>>,
 }
 
 /// What the program and the thread share. The last of them frees the agent.
 #[derive(Debug)]
 pub(crate) struct Dispatcher {
     pub agent: Agent,
+    pub wake_queue: WakeQueue,
     routes: Mutex<Routes>,
 }
 
@@ -58,19 +74,27 @@ unsafe impl Send for Dispatcher {}
 unsafe impl Sync for Dispatcher {}
 
 impl Dispatcher {
-    /// The thread runs until [`close`](Self::close).
+    /// The threads run until [`close`](Self::close).
     pub fn start(options: &Options) -> Result<Arc<Self>> {
         // SAFETY: These options have neither `deliver` nor a port.
-        let agent = options.with_raw(|raw| unsafe { Agent::open(&raw) })?;
-        let routes = Mutex::default();
-        let dispatcher = Arc::new(Self { agent, routes });
+        let agent = options.with_raw(|raw| unsafe { Agent::open(&raw, options.watchdog_ms) })?;
+        let (wake_queue, signals) = mpsc::channel();
+        let dispatcher = Arc::new(Self {
+            agent,
+            wake_queue,
+            routes: Mutex::default(),
+        });
+        spawn("conclave-wake", move || {
+            while let Ok(Some(signal)) = signals.recv() {
+                signal.wake_tasks();
+            }
+        })?;
         let own = Arc::clone(&dispatcher);
-        let thread = thread::Builder::new().name("conclave-wake".into());
-        thread.spawn(move || own.run()).map_err(Error::no_thread)?;
+        spawn("conclave-take", move || own.run())?;
         Ok(dispatcher)
     }
 
-    /// It does not join the thread, which may be in a waker that waits for the caller.
+    /// It joins no thread, because a waker may wait for the caller.
     pub fn close(&self) {
         // SAFETY: The agent is valid, and stays so.
         unsafe { ffi::conclave_agent_close(self.agent.as_ptr()) }
@@ -86,8 +110,9 @@ impl Dispatcher {
             let taken = unsafe {
                 ffi::conclave_agent_take(self.agent.as_ptr(), ffi::CONCLAVE_WAIT_FOREVER).as_ref()
             };
-            let Some(raw) = taken else { continue }; // a signal has ended the wait
+            let Some(raw) = taken else { continue }; // a signal or the watchdog has ended the wait
             if raw.kind == ffi::CONCLAVE_COMPLETION_POST && raw.status == ffi::CONCLAVE_CLOSED {
+                let _ = self.wake_queue.send(None);
                 return;
             }
             // SAFETY: It is valid until the next take.
@@ -98,25 +123,41 @@ impl Dispatcher {
     }
 
     fn pass_on(&self, Completion { item, report, .. }: Completion<'_>, bytes: usize) {
-        // In these functions, the mutex is free again before a waker runs.
-        let call = || self.routes().calls.remove(&item);
         let hold = || self.routes().holds.get(&item).cloned();
         let watch = || self.routes().watches.get(&item).cloned();
         match report {
-            Report::Done(answer) => tell(call(), |slot| *slot = Some(answer.map(Reply::of))),
-            Report::Lost(reason) => tell(hold(), |notices| notices.conclude(Err(reason))),
-            Report::Wanted => tell(hold(), |notices| notices.wanted = true),
+            Report::Done(_) => {} // each call has a slot
+            Report::Lost(reason) => tell_loss(hold(), reason),
+            Report::Wanted => self.tell(hold(), |notices| notices.wanted = true),
             Report::Event(event) => {
                 let event = event.into_owned();
-                tell(watch(), |inbox| inbox.events.push_back((event, bytes)));
+                self.tell(watch(), |inbox| inbox.events.push_back((event, bytes)));
             }
-            Report::Ended(reason) => tell(watch(), |inbox| inbox.end = Some(reason)),
+            Report::Ended(reason) => self.tell(watch(), |inbox| inbox.end = Some(reason)),
+        }
+    }
+
+    fn tell<T: Send + 'static>(&self, to: Option<Arc<Signal<T>>>, change: impl FnOnce(&mut T)) {
+        if let Some(signal) = to.filter(|signal| signal.set(change)) {
+            let _ = self.wake_queue.send(Some(signal));
         }
     }
 }
 
-fn tell<T>(signal: Option<Arc<Signal<T>>>, change: impl FnOnce(&mut T)) {
-    if let Some(signal) = signal {
-        signal.update(change);
+fn tell_loss(to: Option<Arc<Signal<Notices>>>, reason: Error) {
+    let Some(signal) = to.filter(|to| to.set(|notices| notices.conclude(Err(reason)))) else {
+        return;
+    };
+    loop {
+        let signal = Arc::clone(&signal);
+        if spawn("conclave-lost", move || signal.wake_tasks()).is_ok() {
+            return;
+        }
+        thread::sleep(Duration::from_millis(10)); // until the system has room for a thread
     }
+}
+
+pub(crate) fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> Result<()> {
+    let thread = thread::Builder::new().name(name.into());
+    thread.spawn(work).map(drop).map_err(Error::no_thread)
 }

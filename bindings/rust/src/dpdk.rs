@@ -190,7 +190,7 @@ impl Options {
             raw.port = port.0.raw;
             raw.open_on_port = Some(ffi::conclave_dpdk_handles_open);
             // SAFETY: The client gets a reference to the port below, and neither can be sent.
-            unsafe { Client::open_polled(raw) }
+            unsafe { Client::open_polled(raw, self.watchdog_ms) }
         })?;
         client.form.port = Some(port.clone());
         Ok(client)

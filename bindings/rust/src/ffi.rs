@@ -19,6 +19,7 @@ pub const CONCLAVE_AGENT_IF_VERSION: u32 = 16;
 pub const CONCLAVE_AGENT_SEQUENTIAL: u32 = 32;
 pub const CONCLAVE_AGENT_PREFIX: u32 = 64;
 pub const CONCLAVE_AGENT_PRESENT: u32 = 128;
+pub const CONCLAVE_AGENT_REQUIRE_QUORUM: u32 = 256;
 pub const CONCLAVE_AGENT_ACQUIRE: u32 = 1;
 pub const CONCLAVE_AGENT_RELEASE: u32 = 2;
 pub const CONCLAVE_AGENT_UPGRADE: u32 = 3;
@@ -37,6 +38,7 @@ pub const CONCLAVE_AGENT_COMMIT: u32 = 15;
 pub const CONCLAVE_AGENT_DECIDE: u32 = 16;
 pub const CONCLAVE_AGENT_DECIDED: u32 = 17;
 pub const CONCLAVE_AGENT_WATCH: u32 = 18;
+pub const CONCLAVE_AGENT_OBSERVE: u32 = 19;
 pub const CONCLAVE_COMPLETION_DONE: u32 = 1;
 pub const CONCLAVE_COMPLETION_EVENT: u32 = 2;
 pub const CONCLAVE_COMPLETION_END: u32 = 3;
@@ -263,7 +265,7 @@ pub struct conclave_agent_options {
     pub locks: u32,
     pub watches: u32,
     pub polled: u32,
-    pub reserved: u32,
+    pub revoke_on_exit: u32,
     pub deliver: Option<unsafe extern "C" fn(context: *mut c_void, completion: *const conclave_completion)>,
     pub context: *mut c_void,
     pub port: *mut conclave_dpdk,
@@ -361,6 +363,8 @@ extern "C" {
     pub fn conclave_agent_remaining_ms(agent: *mut conclave_agent, item: u64) -> u64;
     pub fn conclave_agent_give_back(agent: *mut conclave_agent, item: u64);
     pub fn conclave_agent_read(agent: *mut conclave_agent, item: u64, bytes: usize);
+    pub fn conclave_agent_use_watchdog(agent: *mut conclave_agent, limit_ms: u64) -> u32;
+    pub fn conclave_agent_alive(agent: *mut conclave_agent);
     pub fn conclave_agent_take(agent: *mut conclave_agent, wait_ms: u64) -> *const conclave_completion;
     pub fn conclave_agent_post(agent: *mut conclave_agent, context: *mut c_void);
     pub fn conclave_agent_poll(agent: *mut conclave_agent, wait_ms: u32) -> u32;
@@ -504,7 +508,7 @@ const _: () = {
     assert!(offset_of!(conclave_agent_options, locks) == 48);
     assert!(offset_of!(conclave_agent_options, watches) == 52);
     assert!(offset_of!(conclave_agent_options, polled) == 56);
-    assert!(offset_of!(conclave_agent_options, reserved) == 60);
+    assert!(offset_of!(conclave_agent_options, revoke_on_exit) == 60);
     assert!(offset_of!(conclave_agent_options, deliver) == 64);
     assert!(offset_of!(conclave_agent_options, context) == 72);
     assert!(offset_of!(conclave_agent_options, port) == 80);

@@ -1,9 +1,11 @@
 //! The guards of a shared client.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::call::{AsLease, Call, Fence, Item};
+use crate::client::Client;
 use crate::error::Result;
 use crate::ffi;
 use crate::hold::{Hold, Lost, Release, Wanted};
@@ -18,10 +20,20 @@ use crate::request::{Change, Upgrade};
 /// A kept lock that is dropped by a panic is [given back](Self::give_back). To the guard, a `?` or
 /// a cancelled task looks like a normal end, so the lock stays kept and its token is used again.
 ///
+/// Give the guard a name. The compiler warns of one that you ignore, but not of `let _ =` or of
+/// `if request.run().is_ok() { work() }`, which also release before the work. This lint finds the
+/// first:
+///
+/// ```compile_fail
+/// #![deny(let_underscore_drop)]
+/// # let client = conclave_client::Client::connect().unwrap();
+/// let _ = client.lock("job").run().unwrap();
+/// ```
+///
 /// After [`mem::forget`](std::mem::forget), a lock stays held until the client is closed or the
 /// process ends, and then until its TTL is over.
 #[derive(Debug)]
-#[must_use = "dropping the guard releases the lock"]
+#[must_use = "the lock is released at once, also with `let _ =`: write `let _guard = ...`"]
 pub struct Lock {
     hold: Hold,
     token: AtomicU64,
@@ -32,17 +44,18 @@ pub struct Lock {
 ///
 /// It can be lost as a [`Lock`] can, and also by [preemption](crate::Policy::Preempt).
 #[derive(Debug)]
-#[must_use = "dropping the guard resigns"]
+#[must_use = "the leader resigns at once, also with `let _ =`: write `let _guard = ...`"]
 pub struct Leadership {
     pub(crate) hold: Hold,
     pub(crate) token: u64,
 }
 
-/// A lease that the library renews. Dropping the guard ends it with its locks and keys.
+/// A lease that the library renews. It ends with its keys when you have dropped this guard, and the
+/// guards of all its locks and leaderships. [`release`](Self::release) ends all of them at once.
 #[derive(Debug)]
-#[must_use = "dropping the guard ends the lease"]
+#[must_use = "the lease ends at once, also with `let _ =`: write `let _guard = ...`"]
 pub struct Lease {
-    pub(crate) hold: Hold,
+    hold: Arc<Hold>,
 }
 
 macro_rules! guard_methods {
@@ -73,13 +86,33 @@ macro_rules! guard_methods {
             /// Releases it. Unlike a drop, this waits for the cluster, and reports a loss.
             #[inline]
             pub fn release(self) -> Release {
-                Release(self.hold)
+                Release(self.into_hold())
             }
         }
     )*};
 }
 
 guard_methods!(Lock, Leadership, Lease);
+
+impl Lease {
+    pub(crate) fn new(client: &Client, item: Item) -> Self {
+        let hold = Arc::new(Hold::new(client, item, false, None));
+        let leases = &mut client.dispatcher().routes().leases;
+        leases.insert(item, Arc::downgrade(&hold));
+        Self { hold }
+    }
+
+    fn into_hold(self) -> Hold {
+        Hold::ending(&self.hold)
+    }
+}
+
+impl Drop for Lease {
+    fn drop(&mut self) {
+        let leases = &mut self.hold.client.dispatcher().routes().leases;
+        leases.remove(&self.hold.item);
+    }
+}
 
 impl Lock {
     #[inline]
@@ -89,6 +122,11 @@ impl Lock {
             token: AtomicU64::new(token),
             may_be_upgraded: AtomicBool::new(false),
         }
+    }
+
+    #[inline]
+    fn into_hold(self) -> Hold {
+        self.hold
     }
 
     /// The fencing token. Send it with your writes, and let the resource refuse lower ones.
@@ -130,6 +168,10 @@ impl Lock {
 }
 
 impl Leadership {
+    fn into_hold(self) -> Hold {
+        self.hold
+    }
+
     /// The fencing token. Send it with your writes, and let the resource refuse lower ones.
     pub fn token(&self) -> u64 {
         self.token

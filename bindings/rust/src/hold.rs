@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use crate::call::{Call, Item};
 use crate::client::Client;
-use crate::dispatch::Notices;
+use crate::dispatch::{Dispatcher, Notices};
 use crate::error::{Error, Result};
 use crate::ffi;
 use crate::pending::Pending;
@@ -24,18 +24,28 @@ pub(crate) struct Hold {
     is_kept: bool,
     has_ended: bool,
     notices: OnceLock<Arc<Signal<Notices>>>,
+    /// The lease that must not end before this hold.
+    lease: Option<Arc<Hold>>,
 }
 
 impl Hold {
     #[inline]
-    pub fn new(client: &Client, item: Item, is_kept: bool) -> Self {
+    pub fn new(client: &Client, item: Item, is_kept: bool, lease: Option<Arc<Hold>>) -> Self {
         Self {
             client: client.clone(),
             item,
             is_kept,
             has_ended: false,
             notices: OnceLock::new(),
+            lease,
         }
+    }
+
+    /// A hold that ends this lease, although locks may still share it.
+    pub fn ending(lease: &Arc<Self>) -> Self {
+        let mut hold = Self::new(&lease.client, lease.item, false, Some(Arc::clone(lease)));
+        hold.notices = lease.notices.clone();
+        hold
     }
 
     #[inline]
@@ -109,7 +119,7 @@ impl Release {
             return self.0.end();
         }
         let call = self.0.leave_by_call();
-        self.0.client.run(&call, nothing(&call))
+        self.0.client.run(&call, nothing())
     }
 }
 
@@ -122,7 +132,12 @@ impl IntoFuture for Release {
             return Pending::ready(self.0.end());
         }
         let call = self.0.leave_by_call();
-        self.0.client.launch(&call, nothing(&call))
+        let lease = self.0.lease.take();
+        let finish = move |client: &_, item, reply| {
+            drop(lease); // any earlier, its end could overtake the release
+            nothing()(client, item, reply)
+        };
+        self.0.client.launch(&call, finish)
     }
 }
 
@@ -132,21 +147,43 @@ impl IntoFuture for Release {
 /// one. It does not borrow the guard, so it can move to another thread or task.
 #[derive(Debug)]
 #[must_use = "it does nothing without `.wait()` or `.await`"]
-pub struct Lost(Listener<Notices>);
+pub struct Lost {
+    listener: Listener<Notices>,
+    dispatcher: Arc<Dispatcher>, // unlike a client, it keeps nothing open
+    item: Item,
+}
 
 impl Lost {
     pub(crate) fn of(hold: &Hold) -> Self {
-        Self(Listener::new(Arc::clone(hold.notices())))
+        Self {
+            listener: Listener::new(Arc::clone(hold.notices())),
+            dispatcher: Arc::clone(hold.client.dispatcher()),
+            item: hold.item,
+        }
+    }
+
+    /// After a pause of the process, the program can run before the notice has arrived.
+    fn ask_clock(&self) {
+        match self.dispatcher.agent.check(self.item) {
+            // That status means a release, which the guard reports itself.
+            Err(loss) if loss.status() != "not_holder" => {
+                let signal = &self.listener.signal;
+                signal.update(|notices| notices.conclude(Err(loss)));
+            }
+            _ => {}
+        }
     }
 
     /// Blocks until the loss or the release.
     pub fn wait(&self) -> Option<Error> {
-        self.0.signal.wait(loss)
+        self.ask_clock();
+        self.listener.signal.wait(loss)
     }
 
     /// The same, but it returns `Pending` when the time is over. With zero, it only looks.
     pub fn wait_timeout(&self, timeout: Duration) -> Poll<Option<Error>> {
-        self.0.signal.wait_timeout(timeout, loss)
+        self.ask_clock();
+        self.listener.signal.wait_timeout(timeout, loss)
     }
 }
 
@@ -154,7 +191,8 @@ impl Future for Lost {
     type Output = Option<Error>;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Error>> {
-        self.0.poll(context, loss)
+        self.ask_clock();
+        self.listener.poll(context, loss)
     }
 }
 

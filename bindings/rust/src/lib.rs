@@ -36,11 +36,11 @@
 //! | Setting | The C library is |
 //! |---|---|
 //! | none | compiled and linked statically. This needs a C compiler and OpenSSL's headers |
+//! | the feature `link-openssl` | the same, and contains OpenSSL. Otherwise it loads the system's for credentials, which a static program cannot do. This also needs `pkg-config` and `libssl.a` |
 //! | the variable `CONCLAVE_LIB_DIR` | `libconclave.so` in that folder |
 //! | the feature `dpdk` | `libconclave.so` and `libconclave-dpdk.so`, in `CONCLAVE_LIB_DIR` or else where the linker finds them |
 //!
 //! A shared library must be of this release or a later one, and the program needs it at run time.
-//! `cargo vendor` copies no C sources, so a vendored crate needs `CONCLAVE_LIB_DIR`.
 
 mod agent;
 mod answer;
@@ -74,7 +74,7 @@ pub use pending::Pending;
 pub use polled::Polled;
 pub use shared::Shared;
 pub use values::{Committed, Decision, Entry, Event, Keys, Leader, Policy, Space, What, Written};
-pub use watch::Watch;
+pub use watch::{Observer, Watch};
 
 /// The release of the C library, such as `"0.7.0"`.
 pub fn version() -> &'static str {

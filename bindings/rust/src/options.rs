@@ -4,11 +4,12 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use std::{future, mem, ptr, thread};
+use std::{future, mem, ptr};
 
 use crate::call::positive_millis;
 use crate::client::Client;
-use crate::error::{Error, OptionalText, Result};
+use crate::dispatch::spawn;
+use crate::error::{OptionalText, Result};
 use crate::ffi;
 use crate::pending::Pending;
 use crate::polled::Polled;
@@ -34,6 +35,8 @@ pub struct Options {
     cluster: u64,
     timeout_ms: u32,
     accept_open: bool,
+    revoke_on_exit: bool,
+    pub(crate) watchdog_ms: u64,
     operations: u32,
     waits: u32,
     locks: u32,
@@ -80,6 +83,21 @@ impl Options {
         self
     }
 
+    /// If this process dies, others get its locks at once instead of after their TTL. A small
+    /// process waits for that.
+    pub fn revoke_on_exit(mut self, revoke: bool) -> Self {
+        self.revoke_on_exit = revoke;
+        self
+    }
+
+    /// Stops renewing leases while the program has not called [`alive`](Client::alive) for this
+    /// long: 10 ms to 24 hours. The watchdog begins with the first such call. Without one, a
+    /// program that is stuck keeps its locks.
+    pub fn watchdog(mut self, limit: Duration) -> Self {
+        self.watchdog_ms = positive_millis(limit);
+        self
+    }
+
     /// The limit of calls in flight, other than acquires: 512 by default. A shared client lets
     /// further calls wait, and a polled one refuses them with [`Full`](crate::ErrorKind::Full).
     pub fn operations(mut self, limit: u32) -> Self {
@@ -87,13 +105,13 @@ impl Options {
         self
     }
 
-    /// The limit of open acquires and upgrades: 1,024 by default.
+    /// As [`operations`](Self::operations), for acquires and upgrades: 1,024 by default.
     pub fn waits(mut self, limit: u32) -> Self {
         self.waits = limit;
         self
     }
 
-    /// The limit of locks that are held or waited for: 4,096 by default.
+    /// The limit of locks that are held or asked for: 8,192 by default.
     pub fn locks(mut self, limit: u32) -> Self {
         self.locks = limit;
         self
@@ -120,17 +138,16 @@ impl Options {
             signal.update(|slot| *slot = Some(connected));
         };
         let wait = future::poll_fn(move |context| listener.poll(context, Option::take));
-        let thread = thread::Builder::new().name("conclave-open".into());
-        match thread.spawn(connect) {
-            Ok(_) => Pending::composed(wait),
-            Err(cause) => Pending::ready(Err(Error::no_thread(cause))),
+        match spawn("conclave-open", connect) {
+            Ok(()) => Pending::composed(wait),
+            Err(error) => Pending::ready(Err(error)),
         }
     }
 
     /// Opens a [polled](crate::polled) client for this thread. It blocks as `connect` does.
     pub fn connect_polled(&self) -> Result<Client<Polled>> {
         // SAFETY: These options have no port.
-        self.with_raw(|raw| unsafe { Client::open_polled(raw) })
+        self.with_raw(|raw| unsafe { Client::open_polled(raw, self.watchdog_ms) })
     }
 
     /// The strings of the struct that `open` gets are valid until it returns.
@@ -153,7 +170,7 @@ impl Options {
             locks: self.locks,
             watches: self.watches,
             polled: 0,
-            reserved: 0,
+            revoke_on_exit: self.revoke_on_exit.into(),
             deliver: None,
             context: ptr::null_mut(),
             port: ptr::null_mut(),

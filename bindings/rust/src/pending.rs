@@ -11,6 +11,7 @@ use crate::call::Item;
 use crate::client::Client;
 use crate::dispatch::Slot;
 use crate::error::Result;
+use crate::ffi;
 use crate::signal::{Listener, Signal};
 
 /// Turns the reply to a call into its result. From then on, that result owns the item.
@@ -31,7 +32,8 @@ impl<T, F> Finish<T> for F where
 /// before you wait for the first.
 ///
 /// Dropping it cancels the call. You then hold no new lock or lease, even if the cluster has
-/// granted it at the same moment. A write or an upgrade may still happen.
+/// granted it at the same moment. An upgrade may still happen. So may a write, but not after a
+/// later write of the client has been acknowledged.
 #[must_use = "dropping this future cancels its call"]
 pub struct Pending<T>(State<T>);
 
@@ -55,10 +57,12 @@ impl Drop for OpenCall {
             return;
         }
         // This also releases a grant whose reply has not been read.
-        let _ = self.client.agent().end(self.item);
-        let mut routes = self.client.dispatcher().routes();
-        routes.calls.remove(&self.item);
-        routes.holds.remove(&self.item);
+        let end = self.client.agent().end(self.item);
+        if end.is_err_and(|error| error.status == ffi::CONCLAVE_CANCELLED) {
+            // SAFETY: The call had a reference from `into_raw`, and now gets no result.
+            unsafe { Arc::decrement_strong_count(Arc::as_ptr(&self.reply.signal)) };
+        }
+        self.client.dispatcher().routes().holds.remove(&self.item);
     }
 }
 
@@ -96,7 +100,9 @@ impl<T> Future for Pending<T> {
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Result<T>> {
         let reply = match &mut self.0 {
-            State::Open(call, _) => Some(ready!(call.reply.poll(context, Option::take))),
+            State::Open(call, _) => {
+                Some(ready!(call.reply.poll(context, |slot| slot.reply.take())))
+            }
             State::Composed(future) => return future.as_mut().poll(context),
             State::Ready(_) | State::Returned => None,
         };

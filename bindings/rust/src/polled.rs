@@ -89,14 +89,17 @@ impl Client<Polled> {
     /// # Safety
     ///
     /// The strings must be valid during the call, and a port must outlive the client.
-    pub(crate) unsafe fn open_polled(mut options: ffi::conclave_agent_options) -> Result<Self> {
+    pub(crate) unsafe fn open_polled(
+        mut options: ffi::conclave_agent_options,
+        watchdog_ms: u64,
+    ) -> Result<Self> {
         let handler = Rc::new(HandlerCell::new(None));
         options.polled = 1;
         options.deliver = Some(deliver);
         options.context = Rc::as_ptr(&handler).cast_mut().cast();
         let form = Polled {
             // SAFETY: The cell outlives the agent, and the caller vouches for the rest.
-            agent: unsafe { Agent::open(&options) }?,
+            agent: unsafe { Agent::open(&options, watchdog_ms) }?,
             handler,
             #[cfg(feature = "dpdk")]
             port: None,
@@ -245,6 +248,11 @@ impl Client<Polled> {
     /// As [`Lock::give_back`](crate::Lock::give_back).
     pub fn give_back(&self, lock: Item) {
         self.form.agent.give_back(lock);
+    }
+
+    /// Gives the [watchdog](crate::Options::watchdog) a sign of life.
+    pub fn alive(&self) {
+        self.form.agent.alive();
     }
 
     /// The names and values of the library's counters: packets, retries, drops and so on.

@@ -36,14 +36,14 @@ macro_rules! request {
     };
 }
 
-/// Lets a shared client run and await a request that is one call. `$finish` gets the call, and
-/// returns the function that makes the result.
+/// Lets a shared client run and await a request that is one call. `$finish` gets the request,
+/// and returns the function that makes the result.
 macro_rules! one_call {
     ($name:ident -> $output:ty, $finish:expr) => {
         impl $name<'_> {
             /// Blocks until the result is there.
             pub fn run(self) -> $crate::Result<$output> {
-                self.client.run(&self.call, $finish(&self.call))
+                self.client.run(&self.call, $finish(&self))
             }
         }
 
@@ -52,7 +52,7 @@ macro_rules! one_call {
             type IntoFuture = $crate::Pending<$output>;
 
             fn into_future(self) -> Self::IntoFuture {
-                self.client.launch(&self.call, $finish(&self.call))
+                self.client.launch(&self.call, $finish(&self))
             }
         }
     };
@@ -66,10 +66,9 @@ pub use keys::{
     Add, Commit, Decide, Decided, Delete, Get, OpenWatch, Put, PutSequential, Transaction,
 };
 pub use lists::List;
-pub use locks::{Acquire, Change, CheckToken, Elect, GetLeader, OpenLease, Upgrade};
+pub use locks::{Acquire, Change, CheckToken, Elect, GetLeader, Observe, OpenLease, Upgrade};
 
 use crate::answer::Reply;
-use crate::call::Call;
 use crate::error::{none_if, Result};
 use crate::pending::Finish;
 
@@ -86,6 +85,6 @@ fn unless<T>(
     move |_: &_, _, reply| none_if(status, reply).map(convert)
 }
 
-pub(crate) fn nothing(_: &Call<'_>) -> impl Finish<()> {
+pub(crate) fn nothing() -> impl Finish<()> {
     plain(drop)
 }

@@ -9,9 +9,10 @@ use crate::agent::Agent;
 use crate::answer::{Answer, Reply};
 use crate::call::{Call, Item, Steps};
 use crate::client::Client;
-use crate::dispatch::{Dispatcher, Routes, Slot};
+use crate::dispatch::{Dispatcher, Routes, Slot, WakeQueue};
 use crate::error::Result;
 use crate::ffi;
+use crate::hold::Hold;
 use crate::options::Options;
 use crate::pending::{Finish, Pending};
 use crate::signal::Signal;
@@ -50,6 +51,12 @@ impl Client {
         self.dispatcher().close();
     }
 
+    /// Gives the [watchdog](Options::watchdog) a sign of life. Call it from the loop that does the
+    /// work. It never waits.
+    pub fn alive(&self) {
+        self.agent().alive();
+    }
+
     /// The names and values of the library's counters: packets, retries, drops and so on.
     pub fn counters(&self) -> impl Iterator<Item = (&'static str, u64)> + '_ {
         (0..).map_while(|index| self.agent().counter(index))
@@ -61,7 +68,7 @@ impl Client {
     }
 
     #[inline]
-    pub(crate) fn dispatcher(&self) -> &Dispatcher {
+    pub(crate) fn dispatcher(&self) -> &Arc<Dispatcher> {
         &self.form.0 .0
     }
 
@@ -70,37 +77,51 @@ impl Client {
         &self.dispatcher().agent
     }
 
-    /// Blocks until the library's thread hands the result over. The dispatcher has no part in that.
+    /// Blocks until the library's thread hands the result over.
     pub(crate) fn run<T>(&self, call: &Call<'_>, finish: impl Finish<T>) -> Result<T> {
-        let slot = Arc::new(Signal::<Slot>::default());
-        let routes = call.tells_wanted().then(|| self.dispatcher().routes());
-        let item = self.start_blocking(call, &slot)?;
-        if let Some(mut routes) = routes {
-            listen_if_wanted(&mut routes, call, item);
-        }
-        finish(self, item, slot.wait(Option::take))
-    }
-
-    fn start_blocking(&self, call: &Call<'_>, slot: &Arc<Signal<Slot>>) -> Result<Item> {
-        let context = Arc::into_raw(Arc::clone(slot));
-        let (agent, steps) = (self.agent(), &mut Steps::new());
-        // SAFETY: The context is what `wake_blocked` expects, and owns a reference for it.
-        unsafe { agent.start_with(call, steps, context.cast_mut().cast(), Some(wake_blocked)) }
-            // SAFETY: `wake_blocked` does not run after a refusal, so the reference is still ours.
-            .inspect_err(|_| drop(unsafe { Arc::from_raw(context) }))
+        let (item, slot) = self.start(call, None)?;
+        finish(self, item, slot.wait(|slot| slot.reply.take()))
     }
 
     /// Starts the call now, so the future borrows none of its arguments.
     pub(crate) fn launch<T>(&self, call: &Call<'_>, finish: impl Finish<T>) -> Pending<T> {
-        let slot = Arc::new(Signal::<Slot>::default());
-        let mut routes = self.dispatcher().routes();
-        let item = match self.agent().start(call, &mut Steps::new(), 0) {
-            Ok(item) => item,
-            Err(refusal) => return Pending::ready(Err(refusal)),
-        };
-        routes.calls.insert(item, Arc::clone(&slot));
-        listen_if_wanted(&mut routes, call, item);
-        Pending::of_call(self.clone(), item, slot, finish)
+        match self.start(call, Some(self.dispatcher().wake_queue.clone())) {
+            Ok((item, slot)) => Pending::of_call(self.clone(), item, slot, finish),
+            Err(refusal) => Pending::ready(Err(refusal)),
+        }
+    }
+
+    /// The call owns a reference to the slot, until its result or its cancellation.
+    fn start(
+        &self,
+        call: &Call<'_>,
+        wake_queue: Option<WakeQueue>,
+    ) -> Result<(Item, Arc<Signal<Slot>>)> {
+        let slot = Arc::new(Signal::new(Slot {
+            reply: None,
+            wake_queue,
+        }));
+        let routes = call.tells_wanted().then(|| self.dispatcher().routes());
+        let context = Arc::into_raw(Arc::clone(&slot));
+        let (agent, steps, raw) = (self.agent(), &mut Steps::new(), context.cast_mut().cast());
+        // SAFETY: The context is what `fill_slot` expects, and owns a reference for it.
+        let item = unsafe { agent.start_with(call, steps, raw, Some(fill_slot)) }
+            // SAFETY: `fill_slot` does not run after a refusal, so the reference is still ours.
+            .inspect_err(|_| drop(unsafe { Arc::from_raw(context) }))?;
+        if let Some(mut routes) = routes {
+            listen_if_wanted(&mut routes, call, item);
+        }
+        Ok((item, slot))
+    }
+
+    /// The lease that the call names, if its guard exists.
+    #[inline]
+    pub(crate) fn lease_of(&self, call: &Call<'_>) -> Option<Arc<Hold>> {
+        if call.lease == 0 {
+            return None;
+        }
+        let routes = self.dispatcher().routes();
+        routes.leases.get(&Item(call.lease))?.upgrade()
     }
 
     /// The item and the token, if the lock of this acquire was kept.
@@ -128,13 +149,17 @@ fn listen_if_wanted(routes: &mut Routes, call: &Call<'_>, item: Item) {
 /// # Safety
 ///
 /// The context must own a reference to a `Signal<Slot>`, and the completion must be a result.
-unsafe extern "C" fn wake_blocked(context: *mut c_void, done: *const ffi::conclave_completion) {
+unsafe extern "C" fn fill_slot(context: *mut c_void, done: *const ffi::conclave_completion) {
     let wake = || {
         // SAFETY: The caller vouches for the context.
         let slot = unsafe { Arc::from_raw(context.cast_const().cast::<Signal<Slot>>()) };
         // SAFETY: The result is valid until this function returns.
         let reply = unsafe { Answer::of(&*(*done).result) }.map(Reply::of);
-        slot.update(|slot| *slot = Some(reply));
+        let mut queue = None;
+        let has_task = slot.set(|slot| (slot.reply, queue) = (Some(reply), slot.wake_queue.take()));
+        if let Some(queue) = queue.filter(|_| has_task) {
+            let _ = queue.send(Some(slot));
+        }
     };
     // No code of the program runs here, so only a bug of this crate could panic.
     if catch_unwind(AssertUnwindSafe(wake)).is_err() {

@@ -3,7 +3,6 @@
 //! Cloning, waking and dropping a waker run code of the program, so they happen without the mutex.
 
 use std::collections::BTreeMap;
-use std::mem;
 use std::panic::{catch_unwind, AssertUnwindSafe};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
@@ -35,18 +34,36 @@ impl<T> State<T> {
 }
 
 impl<T> Signal<T> {
+    pub fn new(value: T) -> Self {
+        let state = State {
+            value,
+            sleepers: 0,
+            listeners_made: 0,
+            wakers: BTreeMap::new(),
+        };
+        Self {
+            state: Mutex::new(state),
+            changed: Condvar::new(),
+        }
+    }
+
     pub fn update(&self, change: impl FnOnce(&mut T)) {
+        if self.set(change) {
+            self.wake_tasks();
+        }
+    }
+
+    /// Wakes only threads, and so runs no code of the program. Returns whether tasks wait too.
+    #[must_use]
+    pub fn set(&self, change: impl FnOnce(&mut T)) -> bool {
         let mut state = lock(&self.state);
         change(&mut state.value);
-        let (sleepers, wakers) = (state.sleepers, mem::take(&mut state.wakers));
+        let (sleepers, has_tasks) = (state.sleepers, !state.wakers.is_empty());
         drop(state);
         if sleepers > 0 {
             self.changed.notify_all();
         }
-        for waker in wakers.into_values() {
-            // The panic hook has reported it, and all other tasks still need this thread.
-            let _ = catch_unwind(AssertUnwindSafe(|| waker.wake()));
-        }
+        has_tasks
     }
 
     /// Blocks until `ready` returns something.
@@ -84,6 +101,26 @@ impl<T> Signal<T> {
             let woken = self.changed.wait_timeout(state, left);
             state = woken.unwrap_or_else(PoisonError::into_inner).0;
             state.sleepers -= 1;
+        }
+    }
+}
+
+/// A signal of any type.
+pub(crate) trait WakeTasks {
+    fn wake_tasks(&self);
+}
+
+impl<T> WakeTasks for Signal<T> {
+    /// Takes one waker at a time, so that another thread can wake the rest if this one blocks.
+    fn wake_tasks(&self) {
+        let mut state = lock(&self.state);
+        let last = state.listeners_made; // a waker may poll its task, which then waits again
+        while let Some(first) = state.wakers.first_entry().filter(|e| *e.key() <= last) {
+            let waker = first.remove();
+            drop(state);
+            // The panic hook has reported it, and all other tasks still need this thread.
+            let _ = catch_unwind(AssertUnwindSafe(|| waker.wake()));
+            state = lock(&self.state);
         }
     }
 }

@@ -11,34 +11,40 @@ use crate::client::Client;
 use crate::dispatch::Inbox;
 use crate::error::Result;
 use crate::signal::Listener;
-use crate::values::Event;
+use crate::values::{Event, Leader};
 
 /// The agent lets a reader add up this many bytes before it reports them.
 const UNREPORTED_BYTES_MAX: usize = 64 << 10;
 
 /// A stream of changes, in order and without gaps. Dropping it ends the watch.
 ///
-/// Read it as an [`Iterator`], which blocks, or with [`recv`](Self::recv) in a task. It ends only
-/// with an error, such as [`Compacted`](crate::ErrorKind::Compacted) or
+/// Read it as an [`Iterator`], which blocks. In a task, use [`recv`](Self::recv) or `into_stream`.
+/// It ends only with an error, such as [`Compacted`](crate::ErrorKind::Compacted) or
 /// [`Closed`](crate::ErrorKind::Closed). While 4 MiB of events are unread, it pauses.
 #[derive(Debug)]
 #[must_use = "dropping the watch ends it"]
-pub struct Watch {
+pub struct Watch<T = Event> {
     client: Client,
     item: Item,
     inbox: Listener<Inbox>,
+    convert: fn(Event) -> T,
     unreported_bytes: usize,
     has_yielded_error: bool,
 }
 
-impl Watch {
-    pub(crate) fn open(client: &Client, call: &Call<'_>) -> Result<Self> {
+/// The present leader of an election, and then each change of the leader or its value. `None` means
+/// that nobody leads.
+pub type Observer = Watch<Option<Leader>>;
+
+impl<T> Watch<T> {
+    pub(crate) fn open(client: &Client, call: &Call<'_>, convert: fn(Event) -> T) -> Result<Self> {
         let mut routes = client.dispatcher().routes();
         let item = client.agent().start(call, &mut Steps::new(), 0)?;
         Ok(Self {
             client: client.clone(),
             item,
             inbox: Listener::new(Arc::clone(routes.watches.entry(item).or_default())),
+            convert,
             unreported_bytes: 0,
             has_yielded_error: false,
         })
@@ -46,41 +52,60 @@ impl Watch {
 
     /// Waits for the next event. Dropping the future loses none. After the end of the watch, each
     /// call returns the same error.
-    pub async fn recv(&mut self) -> Result<Event> {
+    pub async fn recv(&mut self) -> Result<T> {
         poll_fn(|context| self.poll_recv(context)).await
     }
 
     /// Like [`recv`](Self::recv), but it blocks, and returns `None` when the time is over.
-    pub fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Event>> {
+    pub fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<T>> {
         match self.inbox.signal.wait_timeout(timeout, take) {
             Poll::Ready(taken) => self.count(taken).map(Some),
             Poll::Pending => Ok(None),
         }
     }
 
-    /// Works as `Stream::poll_next` does, and yields what the iterator would. So a function such as
-    /// `futures::stream::poll_fn(move |cx| watch.poll_next(cx))` turns the watch into a `Stream`.
-    pub fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<Option<Result<Event>>> {
+    /// Works as `Stream::poll_next` does, and yields what the iterator would.
+    pub fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<Option<Result<T>>> {
         let next = ready!(self.poll_recv(context));
         Poll::Ready(self.error_only_once(next))
     }
 
-    fn poll_recv(&mut self, context: &mut Context<'_>) -> Poll<Result<Event>> {
+    /// Turns the watch into a `Stream`, whose `next()` does not block. It needs the feature `stream`.
+    #[cfg(feature = "stream")]
+    pub fn into_stream(self) -> impl futures_core::Stream<Item = Result<T>> + Unpin {
+        // A `Watch` with both traits would make `next()` ambiguous.
+        struct Stream<T>(Watch<T>);
+
+        impl<T> futures_core::Stream for Stream<T> {
+            type Item = Result<T>;
+
+            fn poll_next(
+                self: std::pin::Pin<&mut Self>,
+                context: &mut Context<'_>,
+            ) -> Poll<Option<Result<T>>> {
+                self.get_mut().0.poll_next(context)
+            }
+        }
+
+        Stream(self)
+    }
+
+    fn poll_recv(&mut self, context: &mut Context<'_>) -> Poll<Result<T>> {
         let taken = ready!(self.inbox.poll(context, take));
         Poll::Ready(self.count(taken))
     }
 
-    fn count(&mut self, taken: Result<(Event, usize)>) -> Result<Event> {
+    fn count(&mut self, taken: Result<(Event, usize)>) -> Result<T> {
         let (event, bytes) = taken?;
         self.unreported_bytes += bytes;
         if self.unreported_bytes >= UNREPORTED_BYTES_MAX {
             self.client.agent().read(self.item, self.unreported_bytes);
             self.unreported_bytes = 0;
         }
-        Ok(event)
+        Ok((self.convert)(event))
     }
 
-    fn error_only_once(&mut self, next: Result<Event>) -> Option<Result<Event>> {
+    fn error_only_once(&mut self, next: Result<T>) -> Option<Result<T>> {
         let is_over = self.has_yielded_error;
         self.has_yielded_error = next.is_err();
         (!is_over).then_some(next)
@@ -92,20 +117,20 @@ fn take(inbox: &mut Inbox) -> Option<Result<(Event, usize)>> {
     event.or_else(|| inbox.end.clone().map(Err))
 }
 
-impl Iterator for Watch {
-    type Item = Result<Event>;
+impl<T> Iterator for Watch<T> {
+    type Item = Result<T>;
 
     /// Blocks until the next event. After an error, it returns `None`.
-    fn next(&mut self) -> Option<Result<Event>> {
+    fn next(&mut self) -> Option<Result<T>> {
         let taken = self.inbox.signal.wait(take);
         let next = self.count(taken);
         self.error_only_once(next)
     }
 }
 
-impl FusedIterator for Watch {}
+impl<T> FusedIterator for Watch<T> {}
 
-impl Drop for Watch {
+impl<T> Drop for Watch<T> {
     fn drop(&mut self) {
         let _ = self.client.agent().end(self.item);
         self.client.dispatcher().routes().watches.remove(&self.item);

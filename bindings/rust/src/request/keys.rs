@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::{plain, unless};
 use crate::answer::Reply;
-use crate::call::{millis, AsLease, Call, Fence, Mistake};
+use crate::call::{millis, AsLease, Fence, Mistake};
 use crate::error::Result;
 use crate::ffi::{self, CONCLAVE_NOT_FOUND};
 use crate::pending::{Finish, Pending};
@@ -165,6 +165,13 @@ impl<F> OpenWatch<'_, F> {
         self
     }
 
+    /// Ends the watch with [`Unavailable`](crate::ErrorKind::Unavailable) if the majority of the
+    /// cluster is silent for the client's timeout. Otherwise that looks like a name that is quiet.
+    pub fn require_quorum(mut self) -> Self {
+        self.call.flags |= ffi::CONCLAVE_AGENT_REQUIRE_QUORUM;
+        self
+    }
+
     /// Follows locks, elections or decisions instead of keys.
     pub fn space(mut self, space: Space) -> Self {
         self.call.space = space as u32;
@@ -175,7 +182,7 @@ impl<F> OpenWatch<'_, F> {
 impl OpenWatch<'_> {
     /// Opens the watch. This never waits for the cluster.
     pub fn run(self) -> Result<Watch> {
-        Watch::open(self.client, &self.call)
+        Watch::open(self.client, &self.call, |event| event)
     }
 }
 
@@ -196,8 +203,8 @@ fn written(reply: Reply) -> Written {
 }
 
 /// The name in the result of C would end at a zero byte of the prefix.
-fn sequential_name(call: &Call<'_>) -> impl Finish<Vec<u8>> {
-    let mut name = call.name.to_vec();
+fn sequential_name(request: &PutSequential<'_>) -> impl Finish<Vec<u8>> {
+    let mut name = request.call.name.to_vec();
     plain(move |reply| {
         let digits = ffi::CONCLAVE_SEQUENTIAL_DIGITS;
         name.extend(format!("{:0digits$}", reply.revision).bytes());

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::{nothing, plain, unless};
 use crate::answer::Reply;
-use crate::call::{millis, positive_millis, AsLease, Call, Item};
+use crate::call::{millis, positive_millis, AsLease, Item};
 use crate::client::Client;
 use crate::error::Result;
 use crate::ffi;
@@ -13,7 +13,8 @@ use crate::guards::{Leadership, Lease, Lock};
 use crate::hold::Hold;
 use crate::pending::{Finish, Pending};
 use crate::polled::Polled;
-use crate::values::{Leader, Policy};
+use crate::values::{Event, Leader, Policy};
+use crate::watch::Observer;
 
 request! {
     /// The request of [`Client::lock`], [`Client::try_lock`] and [`Client::lock_all`].
@@ -47,6 +48,12 @@ request! {
     /// The request of [`Client::leader`]. A polled client reports "no leader" as
     /// [`NotFound`](crate::ErrorKind::NotFound).
     GetLeader
+}
+
+request! {
+    /// The request of [`Client::observe`]. A polled client gets an event with the token and the
+    /// value of each leader. The token 0 means that nobody leads.
+    Observe
 }
 
 request! {
@@ -135,7 +142,8 @@ impl<F> Acquire<'_, F> {
         self
     }
 
-    /// Takes the lock under this lease, which then decides its TTL, margin, delay and note.
+    /// Takes the lock under this lease, which then decides its TTL, margin, delay and note. The
+    /// guard keeps the lease alive.
     pub fn lease(mut self, lease: &impl AsLease) -> Self {
         self.call.lease = lease.as_lease().0;
         self
@@ -147,8 +155,8 @@ impl Acquire<'_> {
     #[inline]
     pub fn run(self) -> Result<Lock> {
         match self.client.reuse(&self.call) {
-            Some((item, token)) => guard(&self.call)(self.client, item, Ok(token)),
-            None => self.client.run(&self.call, lock(&self.call)),
+            Some((item, token)) => self.guard()(self.client, item, Ok(token)),
+            None => self.client.run(&self.call, self.finish()),
         }
     }
 }
@@ -159,8 +167,8 @@ impl IntoFuture for Acquire<'_> {
 
     fn into_future(self) -> Pending<Lock> {
         match self.client.reuse(&self.call) {
-            Some((item, token)) => Pending::ready(guard(&self.call)(self.client, item, Ok(token))),
-            None => self.client.launch(&self.call, lock(&self.call)),
+            Some((item, token)) => Pending::ready(self.guard()(self.client, item, Ok(token))),
+            None => self.client.launch(&self.call, self.finish()),
         }
     }
 }
@@ -174,22 +182,25 @@ impl Acquire<'_, Polled> {
     }
 }
 
-#[inline]
-fn guard(call: &Call<'_>) -> impl FnOnce(&Client, Item, Result<u64>) -> Result<Lock> {
-    let (is_kept, tells_wanted) = (call.keep_ms != 0, call.tells_wanted());
-    move |client, item, token| {
-        // Also after a failure: dropping the hold then removes the route of its notices.
-        let hold = Hold::new(client, item, is_kept);
-        if tells_wanted {
-            hold.notices();
+impl Acquire<'_> {
+    #[inline]
+    fn guard(&self) -> impl FnOnce(&Client, Item, Result<u64>) -> Result<Lock> {
+        let (is_kept, tells_wanted) = (self.call.keep_ms != 0, self.call.tells_wanted());
+        let lease = self.client.lease_of(&self.call);
+        move |client, item, token| {
+            // Also after a failure: dropping the hold then removes the route of its notices.
+            let hold = Hold::new(client, item, is_kept, lease);
+            if tells_wanted {
+                hold.notices();
+            }
+            Ok(Lock::new(hold, token?))
         }
-        Ok(Lock::new(hold, token?))
     }
-}
 
-fn lock(call: &Call<'_>) -> impl Finish<Lock> {
-    let guard = guard(call);
-    |client: &_, item, reply: Result<Reply>| guard(client, item, reply.map(|reply| reply.token))
+    fn finish(&self) -> impl Finish<Lock> {
+        let guard = self.guard();
+        |client: &_, item, reply: Result<Reply>| guard(client, item, reply.map(|reply| reply.token))
+    }
 }
 
 impl<F> Elect<'_, F> {
@@ -205,10 +216,37 @@ impl<F> Elect<'_, F> {
         self
     }
 
-    /// Leads under this lease, which then decides the TTL, margin, delay and note.
+    /// Leads under this lease, which then decides the TTL, margin, delay and note. The guard keeps
+    /// the lease alive.
     pub fn lease(mut self, lease: &impl AsLease) -> Self {
         self.call.lease = lease.as_lease().0;
         self
+    }
+}
+
+impl<F> Observe<'_, F> {
+    /// As [`OpenWatch::require_quorum`](super::OpenWatch::require_quorum).
+    pub fn require_quorum(mut self) -> Self {
+        self.call.flags |= ffi::CONCLAVE_AGENT_REQUIRE_QUORUM;
+        self
+    }
+}
+
+impl Observe<'_> {
+    /// Opens the observer. This never waits for the cluster.
+    pub fn run(self) -> Result<Observer> {
+        Observer::open(self.client, &self.call, |Event { value, token, .. }| {
+            (token != 0).then_some(Leader { value, token })
+        })
+    }
+}
+
+impl IntoFuture for Observe<'_> {
+    type Output = Result<Observer>;
+    type IntoFuture = Pending<Observer>;
+
+    fn into_future(self) -> Pending<Observer> {
+        Pending::ready(self.run())
     }
 }
 
@@ -220,25 +258,26 @@ impl<F> CheckToken<'_, F> {
     }
 }
 
-fn leadership(client: &Client, item: Item, reply: Result<Reply>) -> Result<Leadership> {
-    let token = reply?.token;
-    let hold = Hold::new(client, item, false);
-    Ok(Leadership { hold, token })
+fn leadership(request: &Elect<'_>) -> impl Finish<Leadership> {
+    let lease = request.client.lease_of(&request.call);
+    |client: &_, item, reply: Result<Reply>| {
+        let token = reply?.token;
+        let hold = Hold::new(client, item, false, lease);
+        Ok(Leadership { hold, token })
+    }
 }
 
 fn lease(client: &Client, item: Item, reply: Result<Reply>) -> Result<Lease> {
-    reply?;
-    let hold = Hold::new(client, item, false);
-    Ok(Lease { hold })
+    reply.map(|_| Lease::new(client, item))
 }
 
 fn leader(reply: Option<Reply>) -> Option<Leader> {
     reply.map(|Reply { value, token, .. }| Leader { value, token })
 }
 
-one_call!(Elect -> Leadership, |_| leadership);
+one_call!(Elect -> Leadership, leadership);
 one_call!(OpenLease -> Lease, |_| lease);
 one_call!(Upgrade -> u64, |_| plain(|reply| reply.token));
-one_call!(Change -> (), nothing);
+one_call!(Change -> (), |_| nothing());
 one_call!(GetLeader -> Option<Leader>, |_| unless(ffi::CONCLAVE_NOT_FOUND, leader));
 one_call!(CheckToken -> bool, |_| unless(ffi::CONCLAVE_STALE_TOKEN, |reply| reply.is_some()));

@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 set -euo pipefail
 ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
-HERE=$ROOT/tests/conformance/rust
+HERE=$ROOT/tests/bindings/rust
 # shellcheck source=scripts/lib.sh
 . "$ROOT/scripts/lib.sh"
 

@@ -6,15 +6,19 @@ mod keys;
 mod waiting;
 
 use std::collections::BTreeMap;
+use std::future::{Future, IntoFuture};
 use std::io::{self, BufRead};
-use std::sync::{Arc, Mutex};
+use std::pin::Pin;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{mpsc, Arc, Mutex};
+use std::task::{Context, Waker};
 use std::{process, thread};
 
 use conclave_client::{Client, Error, ErrorKind, Options, Space};
 use jzon::{object, JsonValue};
 
 use fields::Fields;
-use waiting::Stop;
+use waiting::{Sleep, Stop};
 
 /// What commands have made, by their id.
 pub struct Table<T>(Mutex<BTreeMap<u64, Arc<T>>>);
@@ -35,6 +39,8 @@ impl<T> Table<T> {
 
 static CLIENTS: Table<Client> = Table::new();
 pub static WAITS: Table<Stop> = Table::new();
+/// A waker sleeps, so the futures of calls would wait behind it.
+pub static IS_BLOCKED: AtomicBool = AtomicBool::new(false);
 
 /// The fields of an answer that reports an error.
 pub struct Refusal(JsonValue);
@@ -68,8 +74,24 @@ fn open(command: Fields) -> Answer {
     let options = Options::new().endpoints(command.text("endpoints"));
     let options = command.apply(options, "credentials", Fields::text, Options::credentials);
     let options = command.apply(options, "timeout_ms", Fields::time, Options::timeout);
+    let options = command.apply(options, "watchdog_ms", Fields::time, Options::watchdog);
+    let options = options.revoke_on_exit(command.is("revoke_on_exit"));
     CLIENTS.add(command.id(), options.connect()?);
     Ok(object! {})
+}
+
+/// The only code of the program that the client runs is a waker.
+fn block(client: &Client, command: Fields) {
+    IS_BLOCKED.store(true, Relaxed);
+    let (begin, begun) = mpsc::channel();
+    let waker = Waker::from(Arc::new(Sleep(begin, command.time("sleep_ms"))));
+    loop {
+        let mut get = client.get(&command.bytes("key")).into_future();
+        let polled = Pin::new(&mut get).poll(&mut Context::from_waker(&waker));
+        if polled.is_pending() {
+            return begun.recv().unwrap();
+        }
+    }
 }
 
 fn execute(command: Fields) -> Answer {
@@ -77,6 +99,8 @@ fn execute(command: Fields) -> Answer {
     match command.text("op") {
         "open" => return open(command),
         "close" => client().close(),
+        "alive" => client().alive(),
+        "block" => block(&client(), command),
         "cancel" => WAITS.get(command.number("call")).stop(),
         // A str is always valid, but a watch takes the name of a lock as bytes.
         "invalid_text" => drop(client().watch(b"\xff").space(Space::Lock).run()?),

@@ -1,8 +1,8 @@
 //! The commands about locks, elections and leases.
 
 use std::future::IntoFuture;
-use std::hash::{BuildHasher, RandomState};
-use std::sync::RwLock;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::sync::{atomic::Ordering::Relaxed, RwLock};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -10,11 +10,11 @@ use conclave_client::request::{Acquire, CheckToken, Elect, OpenLease, Upgrade};
 use conclave_client::{
     AsLease, Client, ErrorKind, Fence, Item, Leadership, Lease, Lock, Lost, Policy, Result,
 };
-use jzon::object;
+use jzon::{object, JsonValue};
 
 use crate::fields::{hex, Fields};
 use crate::waiting::Stop;
-use crate::{Answer, Refusal, Table, WAITS};
+use crate::{Answer, Refusal, Table, IS_BLOCKED, WAITS};
 
 enum Guard {
     Lock(Lock),
@@ -42,7 +42,7 @@ macro_rules! with_terms {
     }};
 }
 
-/// The crate has no callbacks, so a thread waits for the loss.
+/// The crate has no callbacks, so a thread runs the future of the loss.
 fn keep(command: Fields, item: Item, lost: Lost, guard: Guard) {
     let id = command.id();
     let guard = RwLock::new(Some(guard));
@@ -50,7 +50,8 @@ fn keep(command: Fields, item: Item, lost: Lost, guard: Guard) {
     let reaction = command.0["on_lost"].as_str().map(String::from);
     let sleep = command.0["sleep_ms"].as_u64().unwrap_or(0);
     thread::spawn(move || {
-        let Some(loss) = lost.wait() else { return };
+        let end = Stop::default().block_on(lost, Duration::MAX);
+        let Some(loss) = end.flatten() else { return };
         let notice = object! { notice: "lost", hold: id, status: loss.status() };
         println!("{notice}");
         match reaction.as_deref() {
@@ -66,9 +67,16 @@ fn acquire<R: IntoFuture<Output = Result<T>>, T>(
     request: R,
     run: fn(R) -> Result<T>,
 ) -> Result<T, Refusal> {
-    if command.0["wait_ms"] == 0 {
+    if command.0["wait_ms"] == 0 || IS_BLOCKED.load(Relaxed) {
         return Ok(run(request)?);
     }
+    until_cancelled(command, request)
+}
+
+pub fn until_cancelled<T>(
+    command: Fields,
+    request: impl IntoFuture<Output = Result<T>>,
+) -> Result<T, Refusal> {
     match WAITS.get(command.id()).block_on(request, Duration::MAX) {
         Some(result) => Ok(result?),
         None => Err(Refusal::own(
@@ -124,7 +132,8 @@ fn race(client: &Client, name: &str, count: u64) -> Answer {
     client.lock(name).run()?.release().run()?; // opens the lease
     let began = Instant::now();
     let lock = client.lock(name).run()?;
-    let (usual, random) = (began.elapsed(), RandomState::new());
+    let usual = began.elapsed();
+    let random = BuildHasherDefault::<DefaultHasher>::default(); // the same in each run
     lock.release().run()?;
     let mut granted = 0;
     for attempt in 0..count {
@@ -175,6 +184,11 @@ fn release(hold: &Hold) -> Answer {
     Ok(object! {})
 }
 
+/// The notice of a loss must not lag behind the guard's own answer.
+fn held(lost: Lost, is_held: bool) -> JsonValue {
+    object! { held: is_held || lost.wait_timeout(Duration::ZERO).is_pending() }
+}
+
 pub fn execute_on_hold(command: Fields) -> Answer {
     let hold = HOLDS.get(command.number("hold"));
     if command.text("op") == "release" {
@@ -182,9 +196,9 @@ pub fn execute_on_hold(command: Fields) -> Answer {
     }
     let guard = hold.guard.read().unwrap();
     match (command.text("op"), &*guard) {
-        ("held", Some(Guard::Lock(lock))) => return Ok(object! { held: lock.held() }),
-        ("held", Some(Guard::Leadership(leader))) => return Ok(object! { held: leader.held() }),
-        ("held", Some(Guard::Lease(lease))) => return Ok(object! { held: lease.held() }),
+        ("held", Some(Guard::Lock(lock))) => return Ok(held(lock.lost(), lock.held())),
+        ("held", Some(Guard::Leadership(leader))) => return Ok(held(leader.lost(), leader.held())),
+        ("held", Some(Guard::Lease(lease))) => return Ok(held(lease.lost(), lease.held())),
         ("held", None) => return Ok(object! { held: false }),
         ("give_back", Some(Guard::Lock(lock))) => lock.give_back(),
         ("downgrade", Some(Guard::Lock(lock))) => lock.downgrade().run()?,

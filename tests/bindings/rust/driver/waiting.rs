@@ -2,7 +2,7 @@
 
 use std::future::{Future, IntoFuture};
 use std::pin::pin;
-use std::sync::{Arc, Mutex};
+use std::sync::{mpsc, Arc, Mutex};
 use std::task::{Context, Poll, Wake, Waker};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
@@ -12,6 +12,16 @@ struct Unpark(Thread);
 impl Wake for Unpark {
     fn wake(self: Arc<Self>) {
         self.0.unpark();
+    }
+}
+
+/// A waker that reports its call, and then sleeps.
+pub struct Sleep(pub mpsc::Sender<()>, pub Duration);
+
+impl Wake for Sleep {
+    fn wake(self: Arc<Self>) {
+        self.0.send(()).unwrap();
+        thread::sleep(self.1);
     }
 }
 

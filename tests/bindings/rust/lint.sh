@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # lint.sh: runs rustfmt, clippy and rustdoc for the Rust client, its tests, its speed program and the guide's examples.
 # It shares the folder `build` with the tests, but needs nothing from Meson.
-# shellcheck source=tests/conformance/rust/lib.sh
+# shellcheck source=tests/bindings/rust/lib.sh
 . "$(dirname "$0")/lib.sh"
 needs cargo fmt
 needs cargo clippy

@@ -39,10 +39,36 @@ fn a_drop_releases_also_just_before_the_client_ends() -> Result<()> {
 }
 
 #[test]
+fn locks_keep_their_lease_alive_until_it_is_released() -> Result<()> {
+    let client = connect();
+    let open = || client.lease("alive").ttl(HOUR).run();
+    let has_key = || client.get("alive").run().unwrap().is_some();
+    let lease = open()?;
+    client.put("alive", "").lease(&lease).run()?;
+    let lock = client.lock("alive").lease(&lease).run()?;
+    let campaign = client.elect("alive", "").lease(&lease).into_future();
+    drop(lease);
+    lock.release().run()?;
+    let leadership = futures_lite::future::block_on(campaign)?;
+    assert!(leadership.held() && has_key());
+    futures_lite::future::block_on(leadership.release().into_future())?;
+    eventually("the end of the lease", || !has_key());
+
+    let under_a_temporary = client.lock("temporary").lease(&open()?).run()?;
+    assert!(under_a_temporary.held());
+    let lease = open()?;
+    let (lock, lost) = (client.lock("alive").lease(&lease).run()?, lease.lost());
+    drop(lease.release());
+    assert!(!lock.held());
+    assert_eq!(lost.wait_timeout(PATIENCE), Poll::Ready(None));
+    Ok(())
+}
+
+#[test]
 fn the_last_user_of_a_client_ends_its_threads() -> Result<()> {
     eventually("earlier clients to end", || library_threads() == 0);
     let client = connect();
-    eventually("two threads", || library_threads() == 2);
+    eventually("three threads", || library_threads() == 3);
     let lock = client.lock("threads").ttl(HOUR).run()?;
     let (lost, watch) = (lock.lost(), client.watch("threads").run()?);
     let waiting = client.lock("threads").into_future();
@@ -207,6 +233,13 @@ fn arguments_never_wrap_or_turn_into_defaults() -> Result<()> {
     ] {
         let refusal = request.run().unwrap_err();
         assert_eq!(refusal.kind(), ErrorKind::InvalidArgument, "{refusal}");
+    }
+
+    for limit in [Duration::ZERO, Duration::MAX] {
+        let options = crate::options().watchdog(limit);
+        for refusal in [options.connect().err(), options.connect_polled().err()] {
+            assert_eq!(refusal.unwrap().kind(), ErrorKind::InvalidArgument);
+        }
     }
 
     let held = lock().ttl(HOUR).run()?;

@@ -11,11 +11,11 @@ use std::time::Instant;
 
 use conclave_client::{txn, Client, ErrorKind, Lock, Lost, Pending, Result, Wanted, Watch};
 use futures_lite::future::{block_on, poll_once};
-use futures_lite::{stream, StreamExt};
+use futures_lite::StreamExt;
 
 use crate::{assert_gets_free, connect, eventually, options, HOUR, PATIENCE};
 
-/// A waker that runs a function of the test on the dispatcher's thread.
+/// A waker that runs a function of the test on the thread that wakes it.
 struct Once(Mutex<Option<Box<dyn FnOnce() + Send>>>);
 
 impl Wake for Once {
@@ -31,7 +31,7 @@ fn on_wake(future: &mut (impl Future + Unpin), function: impl FnOnce() + Send + 
     assert!(polled.is_pending());
 }
 
-/// Returns after the dispatcher has passed on all earlier completions.
+/// Returns after the wake thread has run all earlier wakers.
 fn drain(client: &Client) {
     block_on(client.put("drain", "").into_future()).unwrap();
 }
@@ -51,7 +51,7 @@ fn a_task_that_uses_everything_can_move_to_another_thread() {
         let actions = [txn::add(&name, 2)];
         let committed = client.commit(&[txn::held(&lock)], &actions).await?;
         assert_eq!(committed.changed, 1);
-        let mut events = stream::poll_fn(move |context| watch.poll_next(context));
+        let mut events = watch.into_stream();
         assert_eq!(events.next().await.unwrap()?.value, b"3");
         lease.release().await?;
         assert_eq!(lock.lost().await.unwrap().kind(), ErrorKind::LockLost);
@@ -171,6 +171,32 @@ fn a_waker_that_blocks_or_panics_harms_no_other_call() -> Result<()> {
     leave.send(()).unwrap();
     drain(&client);
     block_on(waiting)?.check()
+}
+
+#[test]
+fn no_waker_that_blocks_delays_a_loss() -> Result<()> {
+    let (client, gate) = (connect(), Arc::new(Mutex::new(())));
+    let shut = gate.lock().unwrap();
+    let (enter, entered) = mpsc::channel();
+    let blocks = |name: &'static str| {
+        let (enter, gate) = (enter.clone(), Arc::clone(&gate));
+        move || drop((enter.send(name), gate.lock()))
+    };
+    let lease = client.lease("blocking").ttl(HOUR).run()?;
+    let first = client.lock("blocking/1").lease(&lease).run()?;
+    let second = client.lock("blocking/2").ttl(HOUR).tell_wanted().run()?;
+    let (mut wanted, mut losses) = (second.wanted(), [first.lost(), second.lost()]);
+    on_wake(&mut wanted, blocks("wanted"));
+    on_wake(&mut losses[0], blocks("first"));
+    on_wake(&mut losses[1], blocks("second"));
+    assert!(connect().try_lock("blocking/2").run().is_err());
+    assert_eq!(entered.recv_timeout(PATIENCE), Ok("wanted"));
+    lease.release().run()?;
+    assert_eq!(entered.recv_timeout(PATIENCE), Ok("first"));
+    client.close();
+    assert_eq!(entered.recv_timeout(PATIENCE), Ok("second"));
+    drop(shut);
+    Ok(())
 }
 
 #[test]

@@ -2,19 +2,22 @@
 
 use std::future::poll_fn;
 use std::sync::Mutex;
-use std::task::Poll;
+use std::task::{Context, Poll};
 
-use conclave_client::request::{Delete, OpenWatch, Put};
+use conclave_client::request::{Delete, Observe, OpenWatch, Put};
 use conclave_client::txn::{self, Action, ActionResult, Condition, Relation};
-use conclave_client::{Client, Entry, Keys, Result, Space, Watch};
+use conclave_client::{Client, Entry, Event, Keys, Leader, Result, Space, Watch};
 use jzon::{object, JsonValue};
 
 use crate::fields::{hex, Fields};
-use crate::holds::item;
+use crate::holds::{item, until_cancelled};
 use crate::waiting::Stop;
 use crate::{Answer, Table};
 
-static WATCHES: Table<(Mutex<Option<Watch>>, Stop)> = Table::new();
+/// Polls a watch or an observer.
+type Next = Box<dyn FnMut(&mut Context) -> Poll<Option<Result<JsonValue>>> + Send>;
+
+static WATCHES: Table<(Mutex<Option<Next>>, Stop)> = Table::new();
 
 /// A command or a step, with the bytes that its request borrows.
 struct Decoded<'a> {
@@ -129,7 +132,11 @@ fn put(client: &Client, command: Fields, key: &[u8], value: &[u8]) -> Answer {
     let request = command.apply(request, "lease", item, |r, lease| r.lease(&lease));
     let request = command.apply(request, "if_version", Fields::number, Put::if_version);
     let request = command.apply(request, "ttl_ms", Fields::time, Put::ttl);
-    let written = request.run()?;
+    let written = if command.is("cancellable") {
+        until_cancelled(command, request)?
+    } else {
+        request.run()?
+    };
     Ok(object! { revision: written.revision, version: written.version })
 }
 
@@ -143,19 +150,8 @@ fn watch(client: &Client, command: Fields, name: &[u8]) -> Answer {
     let request = command.flag(request, "is_prefix", OpenWatch::prefix);
     let request = command.flag(request, "present", OpenWatch::present);
     let request = command.apply(request, "start", Fields::number, OpenWatch::start);
-    let watch = Mutex::new(Some(request.run()?));
-    WATCHES.add(command.id(), (watch, Stop::default()));
-    Ok(object! {})
-}
-
-fn next(command: Fields) -> Answer {
-    let (watch, stop) = &*WATCHES.get(command.number("watch"));
-    let next = poll_fn(|context| match &mut *watch.lock().unwrap() {
-        Some(watch) => watch.poll_next(context),
-        None => Poll::Ready(None),
-    });
-    let next = stop.block_on(next, command.time("wait_ms")).flatten();
-    Ok(next.transpose()?.map_or(object! { found: false }, |event| {
+    let request = command.flag(request, "require_quorum", OpenWatch::require_quorum);
+    Ok(keep(command, request.run()?, |event: Event| {
         object! {
             found: true,
             what: event.what.to_string(),
@@ -165,6 +161,32 @@ fn next(command: Fields) -> Answer {
             token: event.token,
         }
     }))
+}
+
+fn observe(client: &Client, command: Fields) -> Answer {
+    let request = client.observe(command.text("name"));
+    let request = command.flag(request, "require_quorum", Observe::require_quorum);
+    Ok(keep(command, request.run()?, |leader| match leader {
+        Some(Leader { token: 0, .. }) => panic!("nobody leads, but there is a leader"),
+        Some(leader) => object! { found: true, token: leader.token, value: hex(&leader.value) },
+        None => object! { found: true, token: 0, value: "" },
+    }))
+}
+
+fn keep<T: 'static>(command: Fields, mut watch: Watch<T>, fields: fn(T) -> JsonValue) -> JsonValue {
+    let next: Next = Box::new(move |context| watch.poll_next(context).map_ok(fields));
+    WATCHES.add(command.id(), (Mutex::new(Some(next)), Stop::default()));
+    object! {}
+}
+
+fn next(command: Fields) -> Answer {
+    let (watch, stop) = &*WATCHES.get(command.number("watch"));
+    let next = poll_fn(|context| match &mut *watch.lock().unwrap() {
+        Some(next) => next(context),
+        None => Poll::Ready(None),
+    });
+    let next = stop.block_on(next, command.time("wait_ms")).flatten();
+    Ok(next.transpose()?.unwrap_or(object! { found: false }))
 }
 
 fn unwatch(command: Fields) -> JsonValue {
@@ -204,6 +226,7 @@ pub fn execute(client: &Client, command: Fields) -> Answer {
             None => missing,
         },
         "watch" => watch(client, command, key)?,
+        "observe" => observe(client, command)?,
         "next" => next(command)?,
         "unwatch" => unwatch(command),
         op => panic!("unknown command {op}"),
