@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The Java client: see docs/guides/java.md. Its tests are in tests/conformance/java. -->
+<!-- The Java client: see docs/guides/java.md. Its tests are in tests/bindings/java. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
 

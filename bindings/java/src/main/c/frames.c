@@ -1,6 +1,7 @@
 // Converts between frames and the structs of the agent. See frames.h.
 #include "frames.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -25,6 +26,7 @@ enum conclave_status frame_open(uint64_t *frame, conclave_agent_fn deliver) {
         .cluster = frame[OPEN_CLUSTER],
         .timeout_ms = (uint32_t)frame[OPEN_TIMEOUT_MS],
         .accept_open = (uint32_t)frame[OPEN_ACCEPT_OPEN],
+        .revoke_on_exit = (uint32_t)frame[OPEN_REVOKE_ON_EXIT],
         .operations = (uint32_t)frame[OPEN_OPERATIONS],
         .waits = (uint32_t)frame[OPEN_WAITS],
         .locks = (uint32_t)frame[OPEN_LOCKS],
@@ -33,9 +35,16 @@ enum conclave_status frame_open(uint64_t *frame, conclave_agent_fn deliver) {
         .deliver = frame[OPEN_POLLED] ? deliver : NULL,
     };
     conclave_agent_t *agent = NULL;
-    enum conclave_status status =
-        conclave_agent_open(&options, &agent, text_at(frame, frame[OPEN_ERROR]));
-    frame[OPEN_AGENT] = (uintptr_t)agent;
+    char *error = text_at(frame, frame[OPEN_ERROR]);
+    enum conclave_status status = conclave_agent_open(&options, &agent, error);
+    if (status != CONCLAVE_OK) return status;
+    status = conclave_agent_use_watchdog(agent, frame[OPEN_WATCHDOG_MS]);
+    if (status == CONCLAVE_OK) {
+        frame[OPEN_AGENT] = (uintptr_t)agent;
+    } else {
+        (void)snprintf(error, CONCLAVE_ERROR_BYTES, "The watchdog's limit is 10 ms to 24 hours.");
+        conclave_agent_free(agent);
+    }
     return status;
 }
 

@@ -90,12 +90,12 @@ static void java_read(JNIEnv *env, jobject self, jlong agent, jlong item, jlong 
     conclave_agent_read(at(agent), (uint64_t)item, (size_t)bytes);
 }
 
-static jlong java_take(JNIEnv *env, jobject self, jlong agent) {
-    return (jlong)(uintptr_t)conclave_agent_take(at(agent), CONCLAVE_WAIT_FOREVER);
+static void java_alive(JNIEnv *env, jobject self, jlong agent) {
+    conclave_agent_alive(at(agent));
 }
 
-static void java_post(JNIEnv *env, jobject self, jlong agent) {
-    conclave_agent_post(at(agent), NULL);
+static jlong java_take(JNIEnv *env, jobject self, jlong agent) {
+    return (jlong)(uintptr_t)conclave_agent_take(at(agent), CONCLAVE_WAIT_FOREVER);
 }
 
 static void java_batch(JNIEnv *env, jobject self, jlong agent, jboolean begins) {
@@ -194,8 +194,8 @@ static const JNINativeMethod methods[] = {
     {"remainingMs", "(JJ)J", java_remaining_ms},
     {"giveBack", "(JJ)V", java_give_back},
     {"read", "(JJJ)V", java_read},
+    {"alive", "(J)V", java_alive},
     {"take", "(J)J", java_take},
-    {"post", "(J)V", java_post},
     {"poll", "(JI)I", java_poll},
     {"batch", "(JZ)V", java_batch},
     {"descriptor", "(JI)I", java_descriptor},
@@ -216,7 +216,10 @@ static const JNINativeMethod methods[] = {
     {"builtFor", "()[B", java_built_for},
 };
 
+void conclave_private_keep_code(void); // client/library/handle.h
+
 jint JNI_OnLoad(JavaVM *vm, void *reserved) {
+    conclave_private_keep_code(); // NativeLibrary deletes the file, which revoke_on_exit needs
     JNIEnv *env = NULL;
     if ((*vm)->GetEnv(vm, (void **)&env, JNI_VERSION_10) != JNI_OK) return JNI_ERR;
     jclass type = (*env)->FindClass(env, "conclave/Agent");

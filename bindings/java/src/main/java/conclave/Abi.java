@@ -79,6 +79,7 @@ final class Abi {
   static final int AGENT_DECIDE = 16;
   static final int AGENT_DECIDED = 17;
   static final int AGENT_WATCH = 18;
+  static final int AGENT_OBSERVE = 19;
 
   // enum conclave_agent_flag
   static final int AGENT_TELL_WANTED = 1;
@@ -89,6 +90,7 @@ final class Abi {
   static final int AGENT_SEQUENTIAL = 32;
   static final int AGENT_PREFIX = 64;
   static final int AGENT_PRESENT = 128;
+  static final int AGENT_REQUIRE_QUORUM = 256;
 
   // enum conclave_grant_kind
   static final int EXCLUSIVE = 0;
@@ -156,15 +158,17 @@ final class Abi {
   static final int OPEN_CREDENTIALS = 1;
   static final int OPEN_CLUSTER = 2;
   static final int OPEN_TIMEOUT_MS = 3;
-  static final int OPEN_ACCEPT_OPEN = 4;
-  static final int OPEN_OPERATIONS = 5;
-  static final int OPEN_WAITS = 6;
-  static final int OPEN_LOCKS = 7;
-  static final int OPEN_WATCHES = 8;
-  static final int OPEN_POLLED = 9;
-  static final int OPEN_ERROR = 10;
-  static final int OPEN_AGENT = 11;
-  static final int OPEN_SLOTS = 12;
+  static final int OPEN_WATCHDOG_MS = 4;
+  static final int OPEN_ACCEPT_OPEN = 5;
+  static final int OPEN_REVOKE_ON_EXIT = 6;
+  static final int OPEN_OPERATIONS = 7;
+  static final int OPEN_WAITS = 8;
+  static final int OPEN_LOCKS = 9;
+  static final int OPEN_WATCHES = 10;
+  static final int OPEN_POLLED = 11;
+  static final int OPEN_ERROR = 12;
+  static final int OPEN_AGENT = 13;
+  static final int OPEN_SLOTS = 14;
 
   // enum call_slot
   static final int CALL_OPERATION = 0;

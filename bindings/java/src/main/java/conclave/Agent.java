@@ -127,17 +127,17 @@ final class Agent {
 
   private native void read(long agent, long item, long bytes);
 
+  void alive() {
+    alive(address);
+  }
+
+  private native void alive(long agent);
+
   long take() {
     return take(address);
   }
 
   private native long take(long agent);
-
-  void post() {
-    post(address);
-  }
-
-  private native void post(long agent);
 
   int poll(int waitMs) {
     return poll(address, waitMs);

@@ -98,6 +98,10 @@ final class Answer extends Frame {
         cell(row, Abi.ROW_LEASE));
   }
 
+  Leader leader() {
+    return new Leader(get(Abi.ANSWER_TOKEN), value(), get(Abi.ANSWER_LEASE));
+  }
+
   Outcome outcome() {
     List<ActionResult> results = new ArrayList<>();
     for (int row = 0; row < rows(); row++) {

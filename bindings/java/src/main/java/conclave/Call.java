@@ -83,6 +83,11 @@ final class Call extends Frame {
     return begin(Abi.AGENT_LEADER).with(Abi.CALL_NAME, name);
   }
 
+  Call observe(CharSequence name, ObserveOptions options) {
+    options.writeTo(begin(Abi.AGENT_OBSERVE));
+    return with(Abi.CALL_NAME, name);
+  }
+
   Call checkToken(CharSequence name, long token) {
     return begin(Abi.AGENT_CHECK).with(Abi.CALL_NAME, name).with(Abi.CALL_TOKEN, token);
   }

@@ -1,12 +1,14 @@
 package conclave;
 
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
 
 /**
  * The threads that run the program's code: listeners, and the stages of futures.
@@ -16,6 +18,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
  */
 final class Callbacks {
   private static final long IDLE_SECONDS = 2;
+  private static final long PAUSE_NANOS = 20_000_000;
   private static final Queue<Runnable> TASKS = new ConcurrentLinkedQueue<>();
   private static final AtomicBoolean SUMMONED = new AtomicBoolean();
   private static final Executor THREADS =
@@ -27,7 +30,33 @@ final class Callbacks {
           new SynchronousQueue<>(),
           task -> thread("callbacks", task));
 
+  /** Tries again if no thread has come, as after a lack of memory. Null until prepare(). */
+  private static volatile Thread summoner;
+
   private Callbacks() {}
+
+  /** Does, while there is memory, what the JVM must do before the first task. */
+  static synchronized void prepare() {
+    if (summoner == null) {
+      Thread thread = thread("summoner", Callbacks::summonAgain);
+      thread.start();
+      LockSupport.unpark(thread);
+      summoner = thread;
+      complete(() -> {});
+      rehearseCompletion();
+    }
+  }
+
+  /**
+   * A future takes a stage off its stack before it runs it. In between are calls that the JVM links
+   * at their first use. That needs memory, and without it the stage would be lost.
+   */
+  private static void rehearseCompletion() {
+    CompletableFuture<Boolean> future = new CompletableFuture<>();
+    future.handle((result, thrown) -> result).thenRun(() -> {});
+    future.thenAccept(result -> {}).thenRun(() -> {});
+    future.complete(true);
+  }
 
   /** A thread that lets the JVM exit, and inherits no thread-local variable. */
   static Thread thread(String job, Runnable task) {
@@ -36,9 +65,42 @@ final class Callbacks {
     return thread;
   }
 
+  /** If it throws because the heap is full, the task does not run. */
   static void execute(Runnable task) {
     TASKS.add(task);
     summon();
+  }
+
+  /** As execute(), for a task that completes a future. It is repeated while the heap is full. */
+  static void complete(Runnable task) {
+    execute(
+        () -> {
+          while (true) {
+            try {
+              task.run();
+              return;
+            } catch (OutOfMemoryError | InternalError noMemory) { // the JDK wraps some
+              pause();
+            }
+          }
+        });
+  }
+
+  /** As execute(), and waits while the heap is full. For a task that must release a lock. */
+  static void executeSurely(Runnable task) {
+    while (true) {
+      try {
+        execute(task);
+        return;
+      } catch (OutOfMemoryError noMemory) {
+        pause();
+      }
+    }
+  }
+
+  /** Waits for the next attempt after a lack of memory, and needs none itself. */
+  static void pause() {
+    LockSupport.parkNanos(PAUSE_NANOS);
   }
 
   private static void summon() {
@@ -48,9 +110,18 @@ final class Callbacks {
     try {
       THREADS.execute(Callbacks::work);
     } catch (OutOfMemoryError noThread) {
-      // The tasks wait for a running thread, or for the next attempt.
       SUMMONED.set(false);
-      report(noThread);
+    }
+    LockSupport.unpark(summoner);
+  }
+
+  private static void summonAgain() {
+    while (true) {
+      LockSupport.park();
+      Thread.interrupted(); // or park() would never sleep again
+      pause();
+      SUMMONED.set(false);
+      summon();
     }
   }
 
@@ -61,14 +132,10 @@ final class Callbacks {
       try {
         task.run();
       } catch (Throwable thrown) {
-        report(thrown);
+        Thread thread = Thread.currentThread();
+        thread.getUncaughtExceptionHandler().uncaughtException(thread, thrown);
       }
       Thread.interrupted(); // an interrupt is not meant for the next task
     }
-  }
-
-  private static void report(Throwable thrown) {
-    Thread thread = Thread.currentThread();
-    thread.getUncaughtExceptionHandler().uncaughtException(thread, thrown);
   }
 }

@@ -2,11 +2,15 @@ package conclave;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.lang.System.Logger.Level;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiConsumer;
 
 /**
  * A connection to a cluster, which all threads of a program can share.
@@ -18,9 +22,9 @@ import java.util.concurrent.CompletableFuture;
  *
  * <p><b>Futures.</b> They are completed on threads for callbacks, in any order. Their stages may
  * block, and may call or close the client. If you cancel a future, or complete it as {@code
- * orTimeout} does, the call is given up. A grant that races with that is released, but a write may
- * still happen. Cancelling a later stage has no such effect, and can leak a lock, a leadership or a
- * lease: see {@link #lockAsync(String)}.
+ * orTimeout} does, the call is given up. A grant that races with that is released. A write may
+ * still happen, but not after a later one has been acknowledged. Cancelling a later stage gives up
+ * nothing, and neither does {@code get} with a timeout.
  *
  * <p><b>Errors.</b> If the cluster does not answer in time, a call fails with an {@link
  * UnavailableException} if nothing was changed, and otherwise with an {@link
@@ -44,6 +48,7 @@ public final class Client implements AutoCloseable {
 
   private final Session session;
   private final Requests requests;
+  private volatile boolean hasWarned;
 
   private Client(ClientOptions options) {
     session = new Session(options);
@@ -75,6 +80,15 @@ public final class Client implements AutoCloseable {
   }
 
   /**
+   * Gives the {@link ClientOptions#watchdog watchdog} a sign of life. From the first call on, no
+   * other signs count, so a thread that is stuck or dead loses its locks too. It never waits, and
+   * does nothing without a watchdog.
+   */
+  public void alive() {
+    session.agent.alive();
+  }
+
+  /**
    * Ends all calls and watches with a {@link ClosedException}. Locks and leases that are still held
    * expire after their TTL, because other threads may still work under them. It can be repeated.
    *
@@ -83,7 +97,7 @@ public final class Client implements AutoCloseable {
    */
   @Override
   public void close() {
-    session.dispatcher.close().join();
+    session.dispatcher.close();
   }
 
   /** Waits without a limit for an exclusive lock, also if the cluster is silent. */
@@ -115,34 +129,41 @@ public final class Client implements AutoCloseable {
   }
 
   /**
-   * As {@link #lock(String)}, with a future. Prefer {@link #withLockAsync}, which always releases.
+   * As {@link #lock(String)}, with a future.
    *
-   * <p><b>Cancel or time out only this future, never a later stage.</b> After a timeout of {@code
-   * lockAsync(name).thenAccept(work).orTimeout(...)}, the lock is still granted, but the work does
-   * not run. Nothing releases the lock then, and the client renews it until it is closed.
+   * @deprecated Use {@link #withLockAsync}, or {@link #lock(String, LockOptions)} with {@link
+   *     GrantOptions#waitAtMost}. If {@code get} times out or is interrupted, or if you cancel or
+   *     time out a later stage, the lock is still granted. Unless you then take it from this future
+   *     or a stage, or see with {@code isDone} that it has come, the client releases it, but only
+   *     when the garbage collector finds it unreachable.
    */
+  @Deprecated
   public CompletableFuture<Lock> lockAsync(String name) {
     return lockAsync(name, LockOptions.DEFAULTS);
   }
 
   /**
-   * As {@link #lock(String, LockOptions)}, with a future. <b>Cancelling a later stage leaks the
-   * lock</b>: see {@link #lockAsync(String)}.
+   * As {@link #lock(String, LockOptions)}, with a future.
+   *
+   * @deprecated Use that method, or {@link #withLockAsync}: see {@link #lockAsync(String)}.
    */
+  @Deprecated
   public CompletableFuture<Lock> lockAsync(String name, LockOptions options) {
     Lock kept = session.reuse(name, options);
     return kept != null
         ? CompletableFuture.completedFuture(kept)
-        : requests.lock(call -> call.lock(name, options), options).future();
+        : HoldPromise.start(requests.lock(call -> call.lock(name, options), options));
   }
 
   /**
-   * As {@link #lock(List, LockOptions)}, with a future. <b>Cancelling a later stage leaks the
-   * locks</b>: see {@link #lockAsync(String)}.
+   * As {@link #lock(List, LockOptions)}, with a future.
+   *
+   * @deprecated Use that method: see {@link #lockAsync(String)}.
    */
+  @Deprecated
   public CompletableFuture<Lock> lockAsync(List<String> names, LockOptions options) {
     List<String> fixed = List.copyOf(names);
-    return requests.lock(call -> call.lock(fixed, options), options).future();
+    return HoldPromise.start(requests.lock(call -> call.lock(fixed, options), options));
   }
 
   /** Takes an exclusive lock if it is free now. */
@@ -166,7 +187,8 @@ public final class Client implements AutoCloseable {
 
   /**
    * Does the work under a lock, and returns its result. If the work throws, a {@link
-   * LockOptions#keep kept} lock is {@link Lock#giveBack given back}.
+   * LockOptions#keep kept} lock is {@link Lock#giveBack given back}. For work that returns a
+   * future, use {@link #withLockCompose}. The logger {@code conclave} warns once if you don't.
    *
    * @throws LockLostException if the lock was lost during the work
    */
@@ -177,8 +199,8 @@ public final class Client implements AutoCloseable {
 
   /**
    * As {@link #withLock}, with a future that is completed after the release. The work runs on a
-   * thread for callbacks, and may block. The lock is released when the work returns, so the work
-   * must wait for any futures that need the lock.
+   * thread for callbacks, and may block. The lock is released when the work returns. For work that
+   * returns a future, use {@link #withLockCompose}.
    *
    * <p>If you cancel this future, or it times out, the wait ends and the work does not begin. Work
    * that has begun is not interrupted, and keeps the lock until it returns. Cancelling a later
@@ -186,7 +208,64 @@ public final class Client implements AutoCloseable {
    */
   public <T> CompletableFuture<T> withLockAsync(String name, LockOptions options, Work<T, ?> work) {
     Objects.requireNonNull(work);
-    CompletableFuture<Lock> granted = lockAsync(name, options);
+    return whenLocked(
+        name,
+        options,
+        (lock, result) -> {
+          try {
+            result.complete(workAndRelease(lock, work));
+          } catch (Throwable thrown) {
+            result.completeExceptionally(thrown);
+          }
+        });
+  }
+
+  /**
+   * As {@link #withLockAsync}, for work that returns a stage. This future gets the result of that
+   * stage. The lock is held until the stage is complete, even if you cancel this future.
+   */
+  public <T> CompletableFuture<T> withLockCompose(
+      String name, LockOptions options, Work<? extends CompletionStage<T>, ?> work) {
+    Objects.requireNonNull(work);
+    return whenLocked(
+        name,
+        options,
+        (lock, result) -> {
+          BiConsumer<T, Throwable> finish =
+              (value, thrown) -> releaseAndComplete(lock, result, value, thrown);
+          try {
+            // The release blocks, and the stage may be completed by an event loop.
+            work.run(lock).whenCompleteAsync(finish, Callbacks::executeSurely);
+          } catch (Throwable thrown) {
+            finish.accept(null, thrown);
+          }
+        });
+  }
+
+  private static <T> void releaseAndComplete(
+      Lock lock, CompletableFuture<T> result, T value, Throwable failure) {
+    try {
+      try (lock) {
+        if (failure != null) {
+          lock.giveBack();
+          boolean isWrapped = failure instanceof CompletionException && failure.getCause() != null;
+          throw isWrapped ? failure.getCause() : failure;
+        }
+      }
+      result.complete(value);
+    } catch (Throwable thrown) {
+      result.completeExceptionally(thrown);
+    }
+  }
+
+  /** Gives the lock and the result to a thread for callbacks, unless the result is done before. */
+  private <T> CompletableFuture<T> whenLocked(
+      String name, LockOptions options, BiConsumer<Lock, CompletableFuture<T>> user) {
+    Lock kept = session.reuse(name, options);
+    CompletableFuture<Lock> granted =
+        kept != null
+            ? CompletableFuture.completedFuture(kept)
+            : requests.lock(call -> call.lock(name, options), options).future();
     CompletableFuture<T> result = new CompletableFuture<>();
     result.whenComplete((value, thrown) -> granted.cancel(false));
     granted.whenCompleteAsync(
@@ -196,25 +275,35 @@ public final class Client implements AutoCloseable {
           } else if (result.isDone()) {
             lock.discard();
           } else {
-            try {
-              result.complete(workAndRelease(lock, work));
-            } catch (Throwable thrown) {
-              result.completeExceptionally(thrown);
-            }
+            user.accept(lock, result);
           }
         },
-        Callbacks::execute);
+        Callbacks::executeSurely);
     return result;
   }
 
-  private static <T, E extends Exception> T workAndRelease(Lock lock, Work<T, E> work) throws E {
+  private <T, E extends Exception> T workAndRelease(Lock lock, Work<T, E> work) throws E {
     try (lock) {
       try {
-        return work.run(lock);
+        T result = work.run(lock);
+        if (result instanceof CompletableFuture<?> future && !future.isDone()) {
+          warnOfOpenFuture();
+        }
+        return result;
       } catch (Throwable thrown) {
         lock.giveBack();
         throw thrown;
       }
+    }
+  }
+
+  private void warnOfOpenFuture() {
+    if (!hasWarned) {
+      hasWarned = true;
+      String warning =
+          "The work of withLock or withLockAsync has returned a future that is not done. The lock"
+              + " is released now: use withLockCompose to hold it until then.";
+      System.getLogger("conclave").log(Level.WARNING, warning);
     }
   }
 
@@ -241,15 +330,25 @@ public final class Client implements AutoCloseable {
     return requests.elect(name, value, options).await();
   }
 
-  /** As {@link #elect(String, String)}, with a future. */
+  /**
+   * As {@link #elect(String, String)}, with a future.
+   *
+   * @deprecated Use that method: see {@link #lockAsync(String)}.
+   */
+  @Deprecated
   public CompletableFuture<Leadership> electAsync(String name, String value) {
     return electAsync(name, Bytes.of(value), ElectionOptions.DEFAULTS);
   }
 
-  /** As {@link #elect(String, Bytes, ElectionOptions)}, with a future. */
+  /**
+   * As {@link #elect(String, Bytes, ElectionOptions)}, with a future.
+   *
+   * @deprecated Use that method: see {@link #lockAsync(String)}.
+   */
+  @Deprecated
   public CompletableFuture<Leadership> electAsync(
       String name, Bytes value, ElectionOptions options) {
-    return requests.elect(name, value, options).future();
+    return HoldPromise.start(requests.elect(name, value, options));
   }
 
   /** Returns the leader of an election, if it has one. */
@@ -262,6 +361,16 @@ public final class Client implements AutoCloseable {
     return requests.leader(name).future();
   }
 
+  /** Follows the leader of an election, from the present one. It does not wait for the cluster. */
+  public LeaderObserver observe(String name) {
+    return observe(name, new ObserveOptions());
+  }
+
+  /** As {@link #observe(String)}, with options. */
+  public LeaderObserver observe(String name, ObserveOptions options) {
+    return new LeaderObserver(session, name, options);
+  }
+
   /** Opens a lease with a TTL of 5 seconds. The name only selects its group. */
   public Lease lease(String name) {
     return lease(name, new LeaseOptions());
@@ -272,14 +381,24 @@ public final class Client implements AutoCloseable {
     return requests.lease(name, options).join();
   }
 
-  /** As {@link #lease(String)}, with a future. */
+  /**
+   * As {@link #lease(String)}, with a future.
+   *
+   * @deprecated Use that method: see {@link #lockAsync(String)}.
+   */
+  @Deprecated
   public CompletableFuture<Lease> leaseAsync(String name) {
     return leaseAsync(name, new LeaseOptions());
   }
 
-  /** As {@link #lease(String, LeaseOptions)}, with a future. */
+  /**
+   * As {@link #lease(String, LeaseOptions)}, with a future.
+   *
+   * @deprecated Use that method: see {@link #lockAsync(String)}.
+   */
+  @Deprecated
   public CompletableFuture<Lease> leaseAsync(String name, LeaseOptions options) {
-    return requests.lease(name, options).future();
+    return HoldPromise.start(requests.lease(name, options));
   }
 
   /** Asks the cluster whether this token still holds the lock. */

@@ -13,7 +13,9 @@ public final class ClientOptions {
   private String credentials;
   private long cluster;
   private long timeoutMs;
+  private long watchdogMs;
   private boolean acceptOpen;
+  private boolean revokeOnExit;
   private int operations;
   private int waits;
   private int locks;
@@ -59,11 +61,31 @@ public final class ClientOptions {
   }
 
   /**
+   * Renews leases only for this time after a sign of life: 10 ms to 24 hours. So a JVM that stands
+   * still loses its locks after this time and their TTL. Choose more than your longest collection.
+   * The client gives the signs itself, until you first call {@link Client#alive}. With zero, the
+   * default, locks are renewed as long as the process runs.
+   */
+  public ClientOptions watchdog(Duration limit) {
+    watchdogMs = Arguments.millis(limit);
+    return this;
+  }
+
+  /**
    * Sends plain frames to nodes that do not answer sealed ones. This gives no protection, so use it
    * only while you secure an open cluster.
    */
   public ClientOptions acceptOpen() {
     acceptOpen = true;
+    return this;
+  }
+
+  /**
+   * If this process dies, others get its locks at once instead of after their TTL. A small process
+   * waits for that.
+   */
+  public ClientOptions revokeOnExit() {
+    revokeOnExit = true;
     return this;
   }
 
@@ -76,13 +98,13 @@ public final class ClientOptions {
     return this;
   }
 
-  /** Limits the open acquires and upgrades, to 1,024 by default. */
+  /** As {@link #operations}, for acquires and upgrades. The default is 1,024. */
   public ClientOptions waits(int limit) {
     waits = positive(limit);
     return this;
   }
 
-  /** Limits the locks that are held or waited for, and the leases, to 4,096 by default. */
+  /** Limits the locks that are held or asked for, and the leases, to 8,192 by default. */
   public ClientOptions locks(int limit) {
     locks = positive(limit);
     return this;
@@ -106,7 +128,9 @@ public final class ClientOptions {
     frame.set(Abi.OPEN_CREDENTIALS, addTerminated(frame, credentials));
     frame.set(Abi.OPEN_CLUSTER, cluster);
     frame.set(Abi.OPEN_TIMEOUT_MS, timeoutMs);
+    frame.set(Abi.OPEN_WATCHDOG_MS, watchdogMs);
     frame.set(Abi.OPEN_ACCEPT_OPEN, acceptOpen ? 1 : 0);
+    frame.set(Abi.OPEN_REVOKE_ON_EXIT, revokeOnExit ? 1 : 0);
     frame.set(Abi.OPEN_OPERATIONS, operations);
     frame.set(Abi.OPEN_WAITS, waits);
     frame.set(Abi.OPEN_LOCKS, locks);

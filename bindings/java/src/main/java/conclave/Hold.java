@@ -9,7 +9,8 @@ import java.util.concurrent.atomic.AtomicReferenceFieldUpdater;
 
 /**
  * A lock, a leadership or a lease. A thread of the library renews it, even during a garbage
- * collection, until you release it or close the client. Any thread may use and release it.
+ * collection, until you release it or close the client. Any thread may use and release it. With a
+ * {@link ClientOptions#watchdog watchdog}, the renewals also need signs of life.
  *
  * <p>You can lose it, if the cluster is unreachable or an operator takes it. Nothing interrupts
  * your code then, so call {@link #check} before each piece of work, or use {@link #onLost}.
@@ -25,6 +26,7 @@ public abstract class Hold implements AutoCloseable {
 
   final Session session;
   final long item;
+  HoldPromise.Interest interest; // null unless it has come from a future
   private volatile int state;
   private ConclaveException endedBy; // is written before ENDED. Null after a plain release
   private volatile Listener listener; // null until the program asks for a notice
@@ -59,7 +61,7 @@ public abstract class Hold implements AutoCloseable {
    * Returns a new future, whose result is the reason of a loss: a {@link LockLostException}, or a
    * {@link ClosedException} if the client is closed. It also reports a loss that has happened
    * before. If you release in time, the future is cancelled, so {@code thenAccept} runs only after
-   * a loss.
+   * a loss. Neither stages that block, nor a heap that was full, keep the notice from you.
    *
    * <p>Each future stays in memory until it is done. So ask once, or cancel those that you no
    * longer need, which does not affect the others. In a loop, use {@link #isHeld}.
@@ -96,7 +98,11 @@ public abstract class Hold implements AutoCloseable {
       return CompletableFuture.failedFuture(Failure.exception(Abi.NOT_HOLDER));
     }
     if (!isKept()) {
-      return releasing().future();
+      try {
+        return releasing().future();
+      } catch (VirtualMachineError noMemory) {
+        throw endAfter(noMemory);
+      }
     }
     ConclaveException loss = end();
     return loss == null
@@ -110,6 +116,14 @@ public abstract class Hold implements AutoCloseable {
     if (beginEnding()) {
       releaseNow();
     }
+  }
+
+  /** Returns the item for a lock or a key that depends on it, and so must keep it alive. */
+  final long itemToDependOn() {
+    if (interest != null) {
+      interest.take();
+    }
+    return item;
   }
 
   boolean isKept() {
@@ -132,13 +146,23 @@ public abstract class Hold implements AutoCloseable {
 
   private void releaseNow() {
     if (!isKept()) {
-      releasing().join();
-      return;
+      try {
+        releasing().join();
+        return;
+      } catch (VirtualMachineError noMemory) {
+        throw endAfter(noMemory);
+      }
     }
     ConclaveException loss = end();
     if (loss != null) {
       throw loss;
     }
+  }
+
+  /** A release that could not start can't be repeated, so the client would renew for ever. */
+  private Error endAfter(VirtualMachineError noMemory) {
+    session.agent.end(item);
+    return noMemory;
   }
 
   private Request<Void> releasing() {
@@ -219,11 +243,11 @@ public abstract class Hold implements AutoCloseable {
       listen();
     }
 
+    /** Only the first reason counts. A repetition makes up for what a full heap has prevented. */
     private void tell(ConclaveException loss) {
+      end.complete(loss);
+      notices.forEach(notice -> Callbacks.complete(() -> pass(end.join(), notice)));
       session.dispatcher.forget(item);
-      if (end.complete(loss)) {
-        notices.forEach(notice -> Callbacks.execute(() -> pass(loss, notice)));
-      }
     }
   }
 }

@@ -1,30 +1,47 @@
 package conclave;
 
-import java.util.ArrayDeque;
-import java.util.Queue;
+import java.time.Duration;
+import java.util.Deque;
+import java.util.LinkedList;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
+import java.util.function.Function;
 
 /**
- * The unread events of a {@link Watch}. An event that is offered to a future stays first until the
- * next reader sees that the future has got it. So a cancellation can't lose or reorder events.
+ * The unread events of a {@link Watch} or a {@link LeaderObserver}. An event that is offered to a
+ * future stays first until the next reader sees that the future has got it. So a cancellation can't
+ * lose or reorder events.
  */
-final class Inbox extends Item {
+final class Inbox<T> extends Item {
   private static final int REPORT_BYTES = 64 << 10; // see conclave_agent_read()
 
-  private record Unread(Event event, long bytes) {}
+  private record Unread<T>(T event, long bytes) {}
 
+  private final Function<Answer, T> decoder;
   private final ReentrantLock mutex = new ReentrantLock();
   private final Condition changed = mutex.newCondition();
-  private final Queue<Unread> events = new ArrayDeque<>();
+  private final Deque<Unread<T>> events = new LinkedList<>(); // a full heap can empty an ArrayDeque
   private long readBytes;
   private Throwable ending;
-  private CompletableFuture<Event> promised;
+  private CompletableFuture<T> promised;
   private boolean offered;
 
-  Inbox(Session session) {
+  private Inbox(Session session, Function<Answer, T> decoder) {
     super(session);
+    this.decoder = decoder;
+  }
+
+  /** Starts the call, or throws the agent's refusal. */
+  static <T> Inbox<T> open(Session session, Consumer<Call> encoder, Function<Answer, T> decoder) {
+    Inbox<T> inbox = new Inbox<>(session, decoder);
+    if (!session.start(encoder, inbox, 0)) {
+      throw Request.rethrow(inbox.ending);
+    }
+    return inbox;
   }
 
   @Override
@@ -32,13 +49,22 @@ final class Inbox extends Item {
     if (answer.kind() == Abi.COMPLETION_END) {
       throw answer.exception();
     }
-    Unread unread = new Unread(answer.event(), answer.get(Abi.ANSWER_BYTES));
-    change(
-        () -> {
-          if (ending == null) {
-            events.add(unread);
-          }
-        });
+    Unread<T> unread = new Unread<>(decoder.apply(answer), answer.get(Abi.ANSWER_BYTES));
+    change(() -> add(unread));
+  }
+
+  /** If the heap is full, nothing changes, so that the dispatcher can repeat the event. */
+  private void add(Unread<T> unread) {
+    if (ending != null) {
+      return;
+    }
+    events.add(unread);
+    try {
+      offer();
+    } catch (VirtualMachineError noMemory) {
+      events.removeLast();
+      throw noMemory;
+    }
   }
 
   @Override
@@ -56,15 +82,21 @@ final class Inbox extends Item {
         });
   }
 
-  /** Throws the agent's refusal. Session.start() has reported it on this thread. */
-  void checkStarted() {
-    if (number == 0) {
-      throw Request.rethrow(ending);
+  T take() throws InterruptedException {
+    T event = null;
+    while (event == null) {
+      event = take(Long.MAX_VALUE);
     }
+    return event;
+  }
+
+  Optional<T> take(Duration wait) throws InterruptedException {
+    long millis = Arguments.atMost(Arguments.millis(wait), Long.MAX_VALUE);
+    return Optional.ofNullable(take(TimeUnit.MILLISECONDS.toNanos(millis)));
   }
 
   /** Returns null if no event comes in time. */
-  Event take(long nanos) throws InterruptedException {
+  private T take(long nanos) throws InterruptedException {
     mutex.lockInterruptibly();
     try {
       for (long left = nanos; ; left = changed.awaitNanos(left)) {
@@ -85,8 +117,8 @@ final class Inbox extends Item {
   }
 
   /** Never completes the future itself, because a loop of stages would overflow the stack. */
-  CompletableFuture<Event> promise() {
-    CompletableFuture<Event> future = new CompletableFuture<>();
+  CompletableFuture<T> promise() {
+    CompletableFuture<T> future = new CompletableFuture<>();
     change(
         () -> {
           settlePromise();
@@ -99,8 +131,8 @@ final class Inbox extends Item {
   private void change(Runnable change) {
     mutex.lock();
     try {
+      changed.signalAll(); // first, because it can need memory
       change.run();
-      changed.signalAll();
       offer();
     } finally {
       mutex.unlock();
@@ -108,18 +140,18 @@ final class Inbox extends Item {
   }
 
   private void offer() {
-    CompletableFuture<Event> future = promised;
-    Unread first = events.peek();
+    CompletableFuture<T> future = promised;
+    Unread<T> first = events.peek();
     Throwable reason = ending;
     if (future == null || offered || (first == null && reason == null)) {
       return;
     }
-    offered = true;
     if (first == null) {
-      Callbacks.execute(() -> future.completeExceptionally(reason));
+      Callbacks.complete(() -> future.completeExceptionally(reason));
     } else {
-      Callbacks.execute(() -> future.complete(first.event()));
+      Callbacks.complete(() -> future.complete(first.event()));
     }
+    offered = true;
   }
 
   private void settlePromise() {
@@ -130,15 +162,15 @@ final class Inbox extends Item {
       throw new IllegalStateException(
           "The future of nextAsync() is still open: wait for it, or cancel it.");
     }
-    Event got = promised.isCompletedExceptionally() ? null : promised.join();
+    T got = promised.isCompletedExceptionally() ? null : promised.join();
     if (!events.isEmpty() && events.peek().event() == got) {
       removeFirst();
     }
     promised = null;
   }
 
-  private Event removeFirst() {
-    Unread first = events.remove();
+  private T removeFirst() {
+    Unread<T> first = events.remove();
     readBytes += first.bytes();
     if (readBytes >= REPORT_BYTES) {
       session.agent.read(number, readBytes);

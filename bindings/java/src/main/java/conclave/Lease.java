@@ -2,7 +2,7 @@ package conclave;
 
 /**
  * A lease that the client renews. The {@link WriteOptions#lease keys} and {@link GrantOptions#lease
- * locks} under it end when it is released or lost.
+ * locks} under it end when it is released or lost. It stays open if you drop the reference.
  */
 public final class Lease extends Hold {
   private final long id;

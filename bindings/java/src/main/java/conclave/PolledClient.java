@@ -141,6 +141,11 @@ public final class PolledClient implements AutoCloseable {
     return own().timeoutMs();
   }
 
+  /** As {@link Client#alive}. Unlike the other methods, any thread may call it. */
+  public void alive() {
+    agent.alive();
+  }
+
   /** As {@link Client#counters}. */
   public Map<String, Long> counters() {
     return own().counters();
@@ -245,6 +250,15 @@ public final class PolledClient implements AutoCloseable {
   /** Reads the token, value and lease of a leader. {@link Failure#NOT_FOUND}: there is none. */
   public long leader(CharSequence name, long context) {
     call().leader(name);
+    return start(context);
+  }
+
+  /**
+   * Opens a watch whose events have the token, value and lease of the present leader, and of each
+   * later one. Token 0: nobody leads.
+   */
+  public long observe(CharSequence name, ObserveOptions options, long context) {
+    call().observe(name, options);
     return start(context);
   }
 

@@ -10,6 +10,7 @@ abstract class Request<T> extends Item {
   final CompletableFuture<T> outcome = new CompletableFuture<>();
 
   private boolean needsDispatcher;
+  private Promise<T> promise; // null for a blocking call
 
   Request(Session session) {
     super(session);
@@ -60,13 +61,27 @@ abstract class Request<T> extends Item {
 
   @Override
   public final void fail(Throwable thrown) {
-    forget();
+    if (thrown instanceof Error && !outcome.isDone()) {
+      end(); // nobody could release a grant
+    } else {
+      forget();
+    }
     outcome.completeExceptionally(thrown);
+    passOn();
   }
 
   final void succeed(T result) {
-    if (!outcome.complete(result)) {
+    if (outcome.complete(result)) {
+      passOn();
+    } else {
       discard(result);
+    }
+  }
+
+  /** As a stage of the outcome, this would hide a full heap from the dispatcher. */
+  private void passOn() {
+    if (promise != null && !outcome.isCancelled()) { // or the program is completing the future
+      Callbacks.complete(promise::pass);
     }
   }
 
@@ -79,7 +94,7 @@ abstract class Request<T> extends Item {
     }
   }
 
-  private static void discard(Object result) {
+  static void discard(Object result) {
     if (result instanceof Hold) {
       ((Hold) result).discard();
     }
@@ -125,23 +140,19 @@ abstract class Request<T> extends Item {
 
   /** A future for the program. If the program completes or cancels it, the call is given up. */
   final CompletableFuture<T> future() {
+    return future(new Promise<>(this));
+  }
+
+  final CompletableFuture<T> future(Promise<T> future) {
+    promise = future;
     start();
-    CompletableFuture<T> future = new CompletableFuture<>();
-    future.whenComplete(
-        (result, thrown) -> {
-          if (!outcome.isDone()) {
-            abandon();
-          }
-        });
-    outcome.whenComplete((result, thrown) -> Callbacks.execute(() -> pass(future, result, thrown)));
     return future;
   }
 
-  private void pass(CompletableFuture<T> future, T result, Throwable thrown) {
-    if (thrown != null) {
-      future.completeExceptionally(thrown);
-    } else if (!future.complete(result)) {
-      discard(result);
+  /** A second thread must not go on before the first one has ended the call. */
+  final synchronized void giveUp() {
+    if (!outcome.isDone() && outcome.cancel(false)) {
+      end();
     }
   }
 }

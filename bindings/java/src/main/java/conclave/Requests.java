@@ -51,12 +51,7 @@ final class Requests {
   Request<Optional<Leader>> leader(String name) {
     return session.request(
         call -> call.leader(name),
-        answer ->
-            answer.okUnless(Abi.NOT_FOUND) ? Optional.of(leaderOf(answer)) : Optional.empty());
-  }
-
-  private static Leader leaderOf(Answer answer) {
-    return new Leader(answer.get(Abi.ANSWER_TOKEN), answer.value(), answer.get(Abi.ANSWER_LEASE));
+        answer -> answer.okUnless(Abi.NOT_FOUND) ? Optional.of(answer.leader()) : Optional.empty());
   }
 
   Request<Boolean> check(Consumer<Call> encoder) {

@@ -37,7 +37,7 @@ final class Session {
         this,
         () -> {
           if (unreleased.get() == 0) {
-            thread.close();
+            Callbacks.execute(thread::close);
           }
         });
   }

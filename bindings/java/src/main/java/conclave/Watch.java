@@ -3,7 +3,6 @@ package conclave;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 
 /**
  * A stream of changes. Events arrive in order, without gaps, and each one once. The watch pauses
@@ -11,15 +10,14 @@ import java.util.concurrent.TimeUnit;
  *
  * <p>When a watch has ended, and its events are read, its methods fail with the reason. That is a
  * {@link ClosedException}, or a {@link CompactedException} if it has fallen too far behind. Then
- * watch again with {@link WatchOptions#present}.
+ * watch again with {@link WatchOptions#present}. A silent cluster ends a watch only with {@link
+ * WatchOptions#requireQuorum}. An event of more than 64 KiB ends it if the heap is full.
  */
 public final class Watch implements AutoCloseable {
-  private final Inbox inbox;
+  private final Inbox<Event> inbox;
 
   Watch(Session session, Bytes name, WatchOptions options) {
-    inbox = new Inbox(session);
-    session.start(call -> call.watch(name, options), inbox);
-    inbox.checkStarted();
+    inbox = Inbox.open(session, call -> call.watch(name, options), Answer::event);
   }
 
   /**
@@ -28,17 +26,12 @@ public final class Watch implements AutoCloseable {
    * @throws IllegalStateException if a future of {@link #nextAsync} is open
    */
   public Event next() throws InterruptedException {
-    Event event = null;
-    while (event == null) {
-      event = inbox.take(Long.MAX_VALUE);
-    }
-    return event;
+    return inbox.take();
   }
 
   /** As {@link #next()}, but returns nothing if no event comes in time. */
   public Optional<Event> next(Duration wait) throws InterruptedException {
-    long millis = Arguments.atMost(Arguments.millis(wait), Long.MAX_VALUE);
-    return Optional.ofNullable(inbox.take(TimeUnit.MILLISECONDS.toNanos(millis)));
+    return inbox.take(wait);
   }
 
   /**

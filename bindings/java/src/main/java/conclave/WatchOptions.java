@@ -38,6 +38,15 @@ public final class WatchOptions {
     return this;
   }
 
+  /**
+   * Ends the watch with an {@link UnavailableException} if the cluster's majority is silent for the
+   * client's timeout. The client asks once a second. By default, silence looks like a quiet key.
+   */
+  public WatchOptions requireQuorum() {
+    flags |= Abi.AGENT_REQUIRE_QUORUM;
+    return this;
+  }
+
   void writeTo(Call call) {
     call.flag(flags).with(Abi.CALL_SPACE, space.code).set(Abi.CALL_REVISION, start);
   }

@@ -21,10 +21,10 @@
  *
  * <h2>The native library</h2>
  *
- * <p>The jar contains a library for Linux, on the kind of processor that has built it. The client
- * unpacks it into {@code java.io.tmpdir}, loads it, and deletes the file. If that folder is mounted
- * with {@code noexec}, set the system property {@code conclave.library} to another folder, or to a
- * copy of the jar's {@code libconclave-jni.so}.
+ * <p>The jar contains a library for Linux with glibc 2.28 or later, on the kind of processor that
+ * has built it. The client unpacks it into {@code java.io.tmpdir}, loads it, and deletes the file.
+ * If that folder is mounted with {@code noexec}, set the system property {@code conclave.library}
+ * to another folder, or to a copy of the jar's {@code libconclave-jni.so}.
  *
  * <p>Java 24 and later warn about native libraries, unless you start them with {@code
  * --enable-native-access=ALL-UNNAMED}, or on the module path {@code

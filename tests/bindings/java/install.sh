@@ -34,6 +34,8 @@ mvn --batch-mode --quiet --file app compile
 rm -rf conclave # the jar must need nothing from the clone
 
 jar=$(find "$repository/conclave" -name '*.jar' ! -name '*-sources.jar')
+"$JDK/bin/jar" --extract --file "$jar" conclave
+check_old_glibc conclave/*/libconclave-jni.so
 runs() { timeout 60 "$JDK/bin/java" "$@" Backup | grep '^saving part 2 with token [1-9]'; }
 runs --enable-native-access=ALL-UNNAMED -cp "$jar:app/target/classes"
 

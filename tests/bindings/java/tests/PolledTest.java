@@ -18,6 +18,7 @@ import conclave.LeaseOptions;
 import conclave.Lock;
 import conclave.LockLostException;
 import conclave.LockOptions;
+import conclave.ObserveOptions;
 import conclave.PolledClient;
 import conclave.Relation;
 import conclave.Transaction;
@@ -36,6 +37,7 @@ import org.junit.Test;
 import org.junit.function.ThrowingRunnable;
 
 /** The operations of the polled client, and its misuse. */
+@SuppressWarnings("deprecation")
 public class PolledTest extends WithCluster {
   private static final WriteOptions PLAIN = new WriteOptions();
 
@@ -68,6 +70,12 @@ public class PolledTest extends WithCluster {
       polled.poll(HOUR);
     }
     return results.get(0);
+  }
+
+  @Test
+  public void observerBeginsWithThePresentLeader() throws Exception {
+    long token = client.elect(name, "").token();
+    expect(token, polled.observe(name, new ObserveOptions().requireQuorum(), 0), Completion::token);
   }
 
   private void expect(Object wanted, long item, Function<Completion, Object> reader) {

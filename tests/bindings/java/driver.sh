@@ -3,5 +3,5 @@
 . "$(dirname "$0")/lib.sh"
 gson=$(find_jar gson google-gson/gson) || skip "Gson is not installed (in Debian: libgoogle-gson-java)"
 use_build "$@"
-compile driver "$CLIENT:$gson" tests/conformance/java/driver
-print_command "${JAVA[@]}" "${QUICK[@]}" -Xcheck:jni -cp "$CLIENT:$OUT/driver:$gson" Driver
+compile driver "$CLIENT:$gson" tests/bindings/java/driver
+print_command "${JAVA[@]}" "${QUICK[@]}" -Xcheck:jni -Xmx256m -cp "$CLIENT:$OUT/driver:$gson" Driver

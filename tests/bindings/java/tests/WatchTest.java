@@ -5,9 +5,11 @@ import static org.junit.Assert.assertTrue;
 import conclave.Bytes;
 import conclave.ClosedException;
 import conclave.Event;
+import conclave.LeaderObserver;
 import conclave.Watch;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
 import org.junit.Test;
 
 /** The futures of watches, and their flow control. */
@@ -36,6 +38,17 @@ public class WatchTest extends WithCluster {
       for (int version = 1; version <= 20; version++) {
         assertEquals(version, watch.nextAsync().get().version());
       }
+    }
+  }
+
+  @Test
+  public void futuresOfObserverGetEachState() throws Exception {
+    try (LeaderObserver observer = client.observe(name)) {
+      assertTrue(observer.nextAsync().get().isEmpty());
+      assertThrows(TimeoutException.class, () -> observer.next(Duration.ZERO));
+      client.elect(name, "first").release();
+      assertEquals("first", observer.nextAsync().get().orElseThrow().value().toString());
+      assertTrue(observer.next().isEmpty());
     }
   }
 

@@ -5,15 +5,19 @@ import static org.junit.Assert.assertThrows;
 import static org.junit.Assert.assertTrue;
 
 import conclave.BusyException;
+import conclave.Client;
 import conclave.Lock;
 import conclave.LockOptions;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.logging.Logger;
 import org.junit.Test;
 
 /** However the future of withLockAsync ends, the lock gets free. */
@@ -71,6 +75,56 @@ public class WithLockAsyncTest extends WithCluster {
       }
     }
     client.lock(name, LONG).release();
+  }
+
+  @Test
+  public void composeKeepsTheLockUntilTheStageIsComplete() throws Exception {
+    for (boolean cancels : new boolean[] {false, true}) {
+      CompletableFuture<Lock> begun = new CompletableFuture<>();
+      CompletableFuture<String> stage = new CompletableFuture<>();
+      Future<String> result =
+          client.withLockCompose(name, LONG, lock -> begun.complete(lock) ? stage : null);
+      Lock lock = begun.get();
+      eventually(() -> stage.getNumberOfDependents() > 0);
+      assertTrue(!cancels || result.cancel(true));
+      assertTrue(client.tryLock(name, LONG).isEmpty() && lock.isHeld());
+      stage.complete("done");
+      assertTrue(cancels || result.get().equals("done") && !lock.isHeld());
+      client.lock(name, LONG).release();
+    }
+  }
+
+  @Test
+  public void composeGivesKeptLockBackAfterEachKindOfFailure() throws Exception {
+    IOException thrown = new IOException("on purpose");
+    List<Client.Work<CompletableFuture<String>, ?>> works =
+        List.of(
+            lock -> CompletableFuture.failedFuture(thrown).thenApply(Object::toString),
+            lock -> {
+              throw thrown;
+            });
+    for (Client.Work<CompletableFuture<String>, ?> work : works) {
+      long token = client.withLock(name, KEPT, Lock::token);
+      assertSame(thrown, client.withLockCompose(name, KEPT, work).handle((v, e) -> e).get());
+      assertNotEquals(token, (long) client.withLock(name, KEPT, Lock::token));
+    }
+    assertTrue(
+        failureOf(client.withLockCompose(name, LONG, l -> null)) instanceof NullPointerException);
+    client.tryLock(name, LONG).orElseThrow().release();
+  }
+
+  @Test
+  public void workThatReturnsAnOpenFutureIsWarnedOnce() throws Exception {
+    List<String> warnings = new CopyOnWriteArrayList<>();
+    Logger logger = Logger.getLogger("conclave");
+    logger.setFilter(record -> !warnings.add(record.getMessage()));
+    client.withLockAsync(name, LONG, CompletableFuture::completedFuture).get();
+    assertEquals(List.of(), warnings);
+    client.withLockAsync(name, LONG, lock -> new CompletableFuture<>()).get();
+    client.withLock(name, LONG, lock -> new CompletableFuture<>());
+    logger.setFilter(null);
+    assertEquals(1, warnings.size());
+    assertTrue(warnings.get(0).contains("use withLockCompose"));
   }
 
   @Test

@@ -20,11 +20,11 @@ if [ ! -f "$formatter" ]; then # Debian has no package of it
 fi
 format() { "$JDK/bin/java" "${QUICK[@]}" -jar "$formatter" "$@"; }
 
-mapfile -t sources < <(find bindings/java/src tests/conformance bench/languages examples -name '*.java' | sort)
+mapfile -t sources < <(find bindings/java/src tests/bindings bench/languages examples -name '*.java' | sort)
 [ "${1:-}" != --fix ] || { format --replace "${sources[@]}" && exit; }
 extract_examples "$out/examples"
 format --dry-run --set-exit-if-changed "${sources[@]}" "$out"/examples/*.java ||
-    { echo "These files are not formatted: run tests/conformance/java/lint.sh --fix" && exit 1; }
-JAVA_ARGS=${QUICK[*]} checkstyle -c tests/conformance/java/checkstyle.xml "${sources[@]}"
+    { echo "These files are not formatted: run tests/bindings/java/lint.sh --fix" && exit 1; }
+JAVA_ARGS=${QUICK[*]} checkstyle -c tests/bindings/java/checkstyle.xml "${sources[@]}"
 "$JDK/bin/javadoc" "${QUICK[@]/#/-J}" -quiet -Xdoclint:all,-missing -Werror -encoding UTF-8 -d "$out/reference" \
     --source-path bindings/java/src/main/java --module conclave

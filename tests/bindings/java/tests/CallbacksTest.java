@@ -5,6 +5,7 @@ import static org.junit.Assert.assertSame;
 import static org.junit.Assert.assertThrows;
 import static org.junit.Assert.assertTrue;
 
+import conclave.Client;
 import conclave.ClosedException;
 import conclave.ConclaveException;
 import conclave.Lease;
@@ -15,14 +16,17 @@ import conclave.LockOptions;
 import java.io.IOException;
 import java.lang.ref.WeakReference;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import org.junit.Test;
 
 /** Stages of futures, listeners, and notices of losses. */
+@SuppressWarnings("deprecation")
 public class CallbacksTest extends WithCluster {
   @Test
   public void stagesThatBlockStopNothing() throws Exception {
@@ -77,6 +81,30 @@ public class CallbacksTest extends WithCluster {
     assertEquals("no_lease", late.onLost().get().status());
     assertThrows(LockLostException.class, early::close);
     early.close();
+  }
+
+  private static boolean someThreadCloses() {
+    return Thread.getAllStackTraces().values().stream()
+        .anyMatch(stack -> Arrays.toString(stack).contains("conclave.Agent.close("));
+  }
+
+  /** The close waits a moment for the release, which the silent cluster does not answer. */
+  @Test
+  public void noticeDoesNotWaitForTheEndOfTheClose() throws Exception {
+    eventually(
+        () -> {
+          Client closing = Client.open(PATIENT);
+          String own = name + System.nanoTime();
+          Lock released = closing.lock(own + "/released", KEPT);
+          Future<Boolean> early =
+              closing.lock(own, LONG).onLost().thenApply(e -> someThreadCloses());
+          return inSilence(
+              () -> {
+                released.release();
+                closing.close();
+                return early.get();
+              });
+        });
   }
 
   @Test

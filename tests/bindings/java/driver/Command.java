@@ -1,18 +1,25 @@
+import conclave.Bytes;
 import conclave.Client;
 import conclave.ClientOptions;
 import conclave.ConclaveException;
 import conclave.Grant;
 import conclave.Hold;
+import conclave.Leader;
+import conclave.LeaderObserver;
 import conclave.Leadership;
 import conclave.LeaseOptions;
 import conclave.Lock;
 import conclave.Watch;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 
 /** One command. It cancels with an interrupt, and races with the cancellation of a future. */
@@ -20,8 +27,11 @@ final class Command {
   /** The threads of the open commands, by their ids. */
   static final Map<Long, Thread> THREADS = new ConcurrentHashMap<>();
 
+  private static final long PAUSE_NANOS = 10_000_000;
+
   private final Fields fields;
   private final Client client;
+  private Object[] ballast;
 
   Command(Fields fields) {
     this.fields = fields;
@@ -47,7 +57,7 @@ final class Command {
       case "commit" -> Map.of("revision", client.commit(fields.transaction()));
       case "decide" -> Results.decision(client.decide(name(), fields.bytes("value")));
       case "decided" -> Results.found(client.decided(name()).map(Results::decision));
-      case "next" -> next(fields.known("watch", Watch.class));
+      case "next" -> next(fields.known("watch", Object.class));
       case "race" -> race(fields.number("count"));
       default -> runWithoutResult();
     };
@@ -63,7 +73,11 @@ final class Command {
       case "give_back" -> fields.known("hold", Lock.class).giveBack();
       case "proclaim" -> fields.known("hold", Leadership.class).proclaim(fields.bytes("value"));
       case "watch" -> fields.remember(client.watch(fields.bytes("key"), fields.watchOptions()));
-      case "unwatch" -> fields.known("watch", Watch.class).close();
+      case "observe" -> fields.remember(client.observe(name(), fields.observeOptions()));
+      case "unwatch" -> unwatch(fields.known("watch", Object.class));
+      case "alive" -> client.alive();
+      case "block" -> block();
+      case "fill_heap" -> fillHeap(fields.known("hold", Hold.class));
       case "cancel" -> cancel(THREADS.get(fields.number("call")));
       case "invalid_text" -> client.lock("\ud800");
       default -> throw new UnsupportedOperationException(fields.text("op"));
@@ -79,6 +93,8 @@ final class Command {
     ClientOptions options = new ClientOptions().endpoints(fields.text("endpoints"));
     fields.given("credentials", name -> options.credentials(Path.of(fields.text(name))));
     fields.given("timeout_ms", name -> options.timeout(fields.duration(name)));
+    fields.given("watchdog_ms", name -> options.watchdog(fields.duration(name)));
+    fields.given("revoke_on_exit", name -> options.revokeOnExit());
     fields.remember(Client.open(options));
   }
 
@@ -100,13 +116,56 @@ final class Command {
   }
 
   private void lost(ConclaveException loss) {
-    Driver.write(Map.of("notice", "lost", "hold", fields.number("id"), "status", loss.status()));
+    for (boolean written = false; !written; ) {
+      try {
+        Driver.write(
+            Map.of("notice", "lost", "hold", fields.number("id"), "status", loss.status()));
+        written = true;
+      } catch (OutOfMemoryError | InternalError full) {
+        pause(PAUSE_NANOS);
+      }
+    }
     String behaviour = fields.has("on_lost") ? fields.text("on_lost") : "";
     if (behaviour.equals("slow")) {
       pause(fields.duration("sleep_ms").toNanos());
     } else if (behaviour.equals("throw")) {
       throw new IllegalStateException("the callback fails on purpose");
     }
+  }
+
+  private void block() {
+    Thread caller = Thread.currentThread();
+    CompletableFuture<Boolean> sleeps;
+    do { // the stage of a future that is done already runs on the caller's thread
+      CompletableFuture<Boolean> begun = new CompletableFuture<>();
+      client
+          .getAsync(fields.bytes("key"))
+          .whenComplete(
+              (entry, thrown) -> {
+                begun.complete(Thread.currentThread() != caller);
+                pause(begun.join() ? fields.duration("sleep_ms").toNanos() : 0);
+              });
+      sleeps = begun;
+    } while (!sleeps.join());
+  }
+
+  private void fillHeap(Hold hold) {
+    byte[] notice = Driver.line(Map.of("notice", "full", "hold", fields.number("hold")));
+    long nanos = fields.duration("sleep_ms").toNanos();
+    pause(hold.isHeld() ? 1 : 0); // whatever runs with a full heap must have run before
+    for (int size = 1 << 20; size > 0; ) {
+      try {
+        ballast = new Object[] {ballast, new byte[size]};
+      } catch (OutOfMemoryError full) {
+        size /= 8;
+      }
+    }
+    Driver.write(notice);
+    while (hold.isHeld()) {
+      pause(PAUSE_NANOS);
+    }
+    pause(nanos);
+    ballast = null;
   }
 
   private static void pause(long nanos) {
@@ -126,7 +185,12 @@ final class Command {
         : client.checkToken(name(), token);
   }
 
-  private Map<String, ?> put() {
+  private Map<String, ?> put() throws InterruptedException {
+    if (fields.flag("cancellable")) {
+      return Results.written(
+          untilCancelled(
+              client.putAsync(fields.bytes("key"), fields.bytes("value"), fields.writeOptions())));
+    }
     return Results.written(
         fields.flag("sequential")
             ? client.putSequential(
@@ -134,12 +198,40 @@ final class Command {
             : client.put(fields.bytes("key"), fields.bytes("value"), fields.writeOptions()));
   }
 
+  /** An interrupt does not end a blocking write. */
+  private <T> T untilCancelled(CompletableFuture<T> future) throws InterruptedException {
+    try {
+      return future.get();
+    } catch (ExecutionException failure) {
+      throw (RuntimeException) failure.getCause();
+    } finally {
+      future.cancel(false);
+    }
+  }
+
   private long add() {
     return client.add(fields.bytes("key"), fields.number("addend"), fields.writeOptions());
   }
 
-  private Map<String, ?> next(Watch watch) throws InterruptedException {
-    return Results.found(watch.next(fields.duration("wait_ms")).map(Results::event));
+  private Map<String, ?> next(Object stream) throws InterruptedException {
+    Duration wait = fields.duration("wait_ms");
+    if (stream instanceof Watch watch) {
+      return Results.found(watch.next(wait).map(Results::event));
+    }
+    try {
+      Leader leader = ((LeaderObserver) stream).next(wait).orElse(new Leader(0, Bytes.EMPTY, 0));
+      return Results.found(Optional.of(Results.leader(leader)));
+    } catch (TimeoutException unchanged) {
+      return Results.found(Optional.empty());
+    }
+  }
+
+  private static void unwatch(Object stream) {
+    if (stream instanceof Watch watch) {
+      watch.close();
+    } else {
+      ((LeaderObserver) stream).close();
+    }
   }
 
   private static void cancel(Thread waiter) {
@@ -148,6 +240,7 @@ final class Command {
     }
   }
 
+  @SuppressWarnings("deprecation")
   private Map<String, ?> race(long count) {
     long acquireNanos = 0;
     for (int warming = 0; warming < 10; warming++) {
@@ -157,9 +250,10 @@ final class Command {
       lock.release();
     }
     long granted = 0;
+    SplittableRandom random = new SplittableRandom(1);
     for (long round = 0; round < count; round++) {
       CompletableFuture<Lock> future = client.lockAsync(name());
-      long end = System.nanoTime() + ThreadLocalRandom.current().nextLong(2 * acquireNanos);
+      long end = System.nanoTime() + random.nextLong(2 * acquireNanos);
       while (!future.isDone() && System.nanoTime() < end) {
         Thread.yield();
       }

@@ -8,7 +8,7 @@
   </module>
   <module name="SuppressionSingleFilter">
     <property name="checks" value="MissingJavadoc"/>
-    <property name="files" value="(tests/conformance|bench/languages|examples)/"/>
+    <property name="files" value="(tests/bindings|bench/languages|examples)/"/>
   </module>
   <module name="FileLength">
     <property name="max" value="1000"/>

@@ -35,7 +35,16 @@ public final class Driver {
   }
 
   static void write(Map<String, ?> message) {
-    OUTPUT.print(GSON.toJson(message) + "\n");
+    write(line(message));
+  }
+
+  /** Needs no memory. */
+  static void write(byte[] line) {
+    OUTPUT.write(line, 0, line.length);
+  }
+
+  static byte[] line(Map<String, ?> message) {
+    return (GSON.toJson(message) + "\n").getBytes(UTF_8);
   }
 
   private static void answer(Fields fields) {

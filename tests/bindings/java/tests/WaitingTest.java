@@ -30,9 +30,11 @@ import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
 import org.junit.Test;
 
 /** Interrupts, cancellations and virtual threads. */
+@SuppressWarnings("deprecation")
 public class WaitingTest extends WithCluster {
   /** Stays open, because a client goes on sending to it until the JVM exits. */
   private static DatagramSocket silent;
@@ -60,7 +62,7 @@ public class WaitingTest extends WithCluster {
   @Test
   public void interruptEndsWaitAtOnce() throws Exception {
     try (Lock held = client.lock(name, LONG);
-        Client narrow = Client.open(new ClientOptions().timeout(HOUR).waits(1))) {
+        Client narrow = Client.open(new ClientOptions().timeout(HOUR).locks(1))) {
       FutureTask<Lock> waiting = new FutureTask<>(() -> narrow.lock(name, LONG));
       blockedIn(waiting).interrupt();
       narrow.lock(name + "/free", LONG).release();
@@ -180,12 +182,32 @@ public class WaitingTest extends WithCluster {
   @Test
   public void futureThatTheProgramEndsFreesItsPlace() throws Exception {
     try (Lock held = client.lock(name, LONG);
-        Client narrow = Client.open(new ClientOptions().timeout(HOUR).waits(1))) {
+        Client narrow = Client.open(new ClientOptions().timeout(HOUR).locks(1))) {
       assertTrue(narrow.lockAsync(name, LONG).cancel(false));
       assertTrue(narrow.lockAsync(name, LONG).complete(null));
       Future<Lock> timed = narrow.lockAsync(name, LONG).orTimeout(1, TimeUnit.MILLISECONDS);
       assertEquals(TimeoutException.class, failureOf(timed).getClass());
       eventually(() -> narrow.lockAsync(name + "/free", LONG).handle((l, e) -> e == null).get());
+    }
+  }
+
+  @Test
+  public void callEndsBeforeTheStagesOfItsFutureRun() throws Exception {
+    List<Consumer<CompletableFuture<Lock>>> endings =
+        List.of(
+            future -> future.cancel(false),
+            future -> future.orTimeout(1, TimeUnit.MILLISECONDS),
+            future -> future.completeOnTimeout(null, 1, TimeUnit.MILLISECONDS));
+    try (Lock held = client.lock(name, LONG);
+        Client narrow = Client.open(new ClientOptions().timeout(HOUR).locks(1))) {
+      narrow.lock(name + "/free", LONG).release();
+      for (Consumer<CompletableFuture<Lock>> ending : endings) {
+        CompletableFuture<Lock> waiting = narrow.lockAsync(name, LONG);
+        narrow.get(name); // by now it has the only place
+        Future<Lock> next = waiting.handle((l, e) -> narrow.lockAsync(name + "/free", LONG).join());
+        ending.accept(waiting);
+        next.get().release();
+      }
     }
   }
 

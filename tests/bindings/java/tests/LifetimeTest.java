@@ -1,4 +1,3 @@
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertTrue;
@@ -8,7 +7,6 @@ import conclave.Lock;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
 import java.lang.ref.WeakReference;
-import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.Callable;
@@ -16,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.Test;
 
 /** Clients that nobody closes, and the loading of the native library. */
+@SuppressWarnings("deprecation")
 public class LifetimeTest extends WithCluster {
   private static Set<Thread> dispatchers() {
     Set<Thread> threads = new HashSet<>(Thread.getAllStackTraces().keySet());
@@ -37,7 +36,7 @@ public class LifetimeTest extends WithCluster {
   private void dropClient() throws Exception {
     Client[] only = new Client[1];
     Thread dispatcher = dispatcherOf(() -> only[0] = Client.open(PATIENT));
-    only[0].withLock(name + "/released", LONG, Lock::onLost);
+    only[0].withLock(name + "/released", LONG, lock -> lock.onLost().isDone());
     only[0].watch(name).close();
     only[0] = null;
     eventually(
@@ -109,38 +108,14 @@ public class LifetimeTest extends WithCluster {
     System.out.print(Client.version());
   }
 
-  private String runMain(String library, int exitStatus) throws Exception {
-    Process process =
-        new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-Xcheck:jni",
-                "-XX:TieredStopAtLevel=1",
-                "--enable-native-access=ALL-UNNAMED",
-                "-Dconclave.library=" + library,
-                "-cp",
-                System.getProperty("java.class.path"),
-                "LifetimeTest",
-                name)
-            .redirectErrorStream(true)
-            .start();
-    try {
-      int status = process.waitFor();
-      String output = new String(process.getInputStream().readAllBytes(), UTF_8);
-      assertEquals(output, exitStatus, status);
-      return output;
-    } finally {
-      process.destroyForcibly();
-    }
-  }
-
   @Test
   public void jvmExitsWithOpenClient() throws Exception {
-    assertEquals(Client.version(), runMain(System.getProperty("conclave.library"), 0));
+    assertEquals(Client.version(), outputOf(startMain(), 0));
   }
 
   @Test
   public void wrongLibraryIsExplained() throws Exception {
-    String output = runMain("/nonexistent/library.so", 1);
+    String output = outputOf(startMain("-Dconclave.library=/nonexistent/library.so"), 1);
     assertTrue(output, output.contains("UnsatisfiedLinkError: Conclave could not load"));
     assertTrue(output, output.contains("/nonexistent/library.so"));
   }

@@ -37,7 +37,7 @@ is_current() { [ -e "$1" ] && [ -z "$(find -H "${@:2}" -newer "$1" -print -quit)
 # compile NAME CLASS-PATH FOLDER...: compiles the sources in the folders into $OUT/NAME, unless that is up to date.
 compile() {
     local classes=$OUT/$1 sources
-    ! is_current "$classes.stamp" "${@:3}" bindings/java/src/main/java tests/conformance/java/lib.sh || return 0
+    ! is_current "$classes.stamp" "${@:3}" bindings/java/src/main/java tests/bindings/java/lib.sh || return 0
     rm -rf "$classes" "$classes.stamp"
     touch "$classes.began"
     mapfile -t sources < <(find "${@:3}" -name '*.java')
@@ -66,6 +66,17 @@ use_build() {
     compile client '' bindings/java/src/main/java
 }
 end_building() { exec 9>&-; }
+
+# Fails unless glibc 2.28 has all that the native library needs of it. glibc keeps each old version of a function.
+check_old_glibc() { # LIBRARY
+    local old='GLIBC_2\.([0-9]|1[0-9]|2[0-8])\b' libc symbol
+    libc=$("${CC:-cc}" -print-file-name=libc.so.6)
+    ! readelf --version-info "$1" | grep -o 'Name: GLIBC_\S*' | grep -Ev "$old" || return
+    for symbol in $(nm --dynamic --undefined-only "$1" | awk '$1 == "U" && $2 !~ /@/ { print $2 }'); do
+        nm --dynamic "$libc" | grep -E " $symbol@+$old" > /dev/null || { echo "glibc 2.28 has no $symbol" && return 1; }
+    done
+    [ "$(readelf --dynamic "$1" | grep -Ec 'NEEDED.*(libpthread.so.0|libdl.so.2)')" = 2 ]
+}
 
 print_command() { printf '%q ' "$@" && echo; } # WORD...
 

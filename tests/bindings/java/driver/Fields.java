@@ -7,6 +7,7 @@ import conclave.GrantOptions;
 import conclave.HoldOptions;
 import conclave.Lease;
 import conclave.LockOptions;
+import conclave.ObserveOptions;
 import conclave.Policy;
 import conclave.Relation;
 import conclave.Space;
@@ -124,7 +125,14 @@ final class Fields {
     given("space", name -> options.space(Space.valueOf(text(name).toUpperCase(Locale.ROOT))));
     given("is_prefix", name -> options.prefix());
     given("present", name -> options.present());
+    given("require_quorum", name -> options.requireQuorum());
     given("start", name -> options.start(number(name)));
+    return options;
+  }
+
+  ObserveOptions observeOptions() {
+    ObserveOptions options = new ObserveOptions();
+    given("require_quorum", name -> options.requireQuorum());
     return options;
   }
 
