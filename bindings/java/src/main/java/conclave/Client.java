@@ -133,9 +133,8 @@ public final class Client implements AutoCloseable {
    *
    * @deprecated Use {@link #withLockAsync}, or {@link #lock(String, LockOptions)} with {@link
    *     GrantOptions#waitAtMost}. If {@code get} times out or is interrupted, or if you cancel or
-   *     time out a later stage, the lock is still granted. Unless you then take it from this future
-   *     or a stage, or see with {@code isDone} that it has come, the client releases it, but only
-   *     when the garbage collector finds it unreachable.
+   *     time out a later stage, the lock is still granted, and stays held until you release it.
+   *     Only cancelling or timing out this future itself ends the wait.
    */
   @Deprecated
   public CompletableFuture<Lock> lockAsync(String name) {
@@ -152,7 +151,7 @@ public final class Client implements AutoCloseable {
     Lock kept = session.reuse(name, options);
     return kept != null
         ? CompletableFuture.completedFuture(kept)
-        : HoldPromise.start(requests.lock(call -> call.lock(name, options), options));
+        : requests.lock(call -> call.lock(name, options), options).future();
   }
 
   /**
@@ -163,7 +162,7 @@ public final class Client implements AutoCloseable {
   @Deprecated
   public CompletableFuture<Lock> lockAsync(List<String> names, LockOptions options) {
     List<String> fixed = List.copyOf(names);
-    return HoldPromise.start(requests.lock(call -> call.lock(fixed, options), options));
+    return requests.lock(call -> call.lock(fixed, options), options).future();
   }
 
   /** Takes an exclusive lock if it is free now. */
@@ -348,7 +347,7 @@ public final class Client implements AutoCloseable {
   @Deprecated
   public CompletableFuture<Leadership> electAsync(
       String name, Bytes value, ElectionOptions options) {
-    return HoldPromise.start(requests.elect(name, value, options));
+    return requests.elect(name, value, options).future();
   }
 
   /** Returns the leader of an election, if it has one. */
@@ -398,7 +397,7 @@ public final class Client implements AutoCloseable {
    */
   @Deprecated
   public CompletableFuture<Lease> leaseAsync(String name, LeaseOptions options) {
-    return HoldPromise.start(requests.lease(name, options));
+    return requests.lease(name, options).future();
   }
 
   /** Asks the cluster whether this token still holds the lock. */

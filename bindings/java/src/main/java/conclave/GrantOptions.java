@@ -25,7 +25,7 @@ public abstract class GrantOptions<T extends GrantOptions<T>> extends HoldOption
 
   /** Holds it under this lease, which then sets the TTL, the margin, the delay and the note. */
   public final T lease(Lease lease) {
-    return leaseItem(lease.itemToDependOn());
+    return leaseItem(lease.item);
   }
 
   /** As {@link #lease}, with the item of a {@link PolledClient}. */

@@ -26,7 +26,6 @@ public abstract class Hold implements AutoCloseable {
 
   final Session session;
   final long item;
-  HoldPromise.Interest interest; // null unless it has come from a future
   private volatile int state;
   private ConclaveException endedBy; // is written before ENDED. Null after a plain release
   private volatile Listener listener; // null until the program asks for a notice
@@ -116,14 +115,6 @@ public abstract class Hold implements AutoCloseable {
     if (beginEnding()) {
       releaseNow();
     }
-  }
-
-  /** Returns the item for a lock or a key that depends on it, and so must keep it alive. */
-  final long itemToDependOn() {
-    if (interest != null) {
-      interest.take();
-    }
-    return item;
   }
 
   boolean isKept() {

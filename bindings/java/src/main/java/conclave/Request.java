@@ -140,13 +140,9 @@ abstract class Request<T> extends Item {
 
   /** A future for the program. If the program completes or cancels it, the call is given up. */
   final CompletableFuture<T> future() {
-    return future(new Promise<>(this));
-  }
-
-  final CompletableFuture<T> future(Promise<T> future) {
-    promise = future;
+    promise = new Promise<>(this);
     start();
-    return future;
+    return promise;
   }
 
   /** A second thread must not go on before the first one has ended the call. */

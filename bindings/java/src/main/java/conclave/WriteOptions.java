@@ -55,7 +55,7 @@ public final class WriteOptions {
 
   /** Deletes the key of a put when this lease of the same client ends. */
   public WriteOptions lease(Lease lease) {
-    return leaseItem(lease.itemToDependOn());
+    return leaseItem(lease.item);
   }
 
   /** As {@link #lease}, with the item of a {@link PolledClient}. */
