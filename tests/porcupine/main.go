@@ -22,7 +22,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/anishathalye/porcupine"
 )
@@ -37,8 +36,8 @@ const (
 	statusConflict   = 20
 	statusNotFound   = 21
 	never            = int64(1) << 62
-	searchLimit      = 20 * time.Second
-	longest          = 3000 // more operations of a name are not searched
+	searchSteps      = 10_000_000 // of a name; the same verdict on each machine
+	longest          = 3000       // more operations of a name are not searched
 )
 
 // A part of a list: up to eight numbers, then a name, then a text. See tests/model/history.h.
@@ -238,10 +237,14 @@ func gather(at place, records []record, known map[int64]lease) (operations []por
 			add(input{record: &record{Op: "timeout", Lease: r.Lease}}, r.Invoked+r.Amount*999000)
 		}
 	}
+	var numbers []int64
 	for number, is := range bound {
-		if !is {
-			continue
+		if is {
+			numbers = append(numbers, number)
 		}
+	}
+	slices.Sort(numbers) // the order decides how many steps the search takes
+	for _, number := range numbers {
 		add(input{record: &record{Op: "end", Lease: number}, delay: known[number].delay}, known[number].end)
 		if known[number].delay > 0 {
 			add(input{record: &record{Op: "delay", Lease: number}}, 0)
@@ -259,6 +262,24 @@ func waitedForWithOthers(at place, records []record) bool {
 		found, _ := r.of(at)
 		return found && r.Op == "acquire_all" && r.Amount != 0
 	})
+}
+
+// After searchSteps, the model refuses every operation, so that the search ends.
+func search(model porcupine.NondeterministicModel, operations []porcupine.Operation) porcupine.CheckResult {
+	step, steps := model.Step, 0
+	model.Step = func(state, input, output any) []any {
+		if steps++; steps > searchSteps {
+			return nil
+		}
+		return step(state, input, output)
+	}
+	switch {
+	case porcupine.CheckOperations(model.ToModel(), operations):
+		return porcupine.Ok
+	case steps > searchSteps:
+		return porcupine.Unknown
+	}
+	return porcupine.Illegal
 }
 
 func judge(records []record) (porcupine.CheckResult, string) {
@@ -289,7 +310,7 @@ func judge(records []record) (porcupine.CheckResult, string) {
 		}
 		one := porcupine.Unknown
 		if answered <= longest {
-			one = porcupine.CheckOperationsTimeout(model.ToModel(), operations, searchLimit)
+			one = search(model, operations)
 		}
 		if one == porcupine.Illegal {
 			return one, at.name

@@ -19,14 +19,14 @@ timeout 60 go mod download 2> "$work/download" || {
     cat "$work/download" >&2
     skip "Porcupine's module is not here and cannot be downloaded"
 }
-timeout 120 go build -o "$work/porcupine" .
+go build -o "$work/porcupine" .
 
 for seed in $(seq 1 "$seeds"); do
     # The sim test reports lives that break a rule. This test only compares the verdicts.
-    timeout 60 "$sim" --seeds 1 --from "$seed" --without jump,access,convert,programs --history "$work/life_$seed.jsonl" > "$work/out" || {
+    "$sim" --seeds 1 --from "$seed" --without jump,access,convert,programs --history "$work/life_$seed.jsonl" > "$work/out" || {
         cat "$work/out"
         exit 1
     }
 done
-timeout 100 "$work/porcupine" "$sources"/sim/bad/*.jsonl "$sources"/sim/good/*.jsonl "$work"/life_*.jsonl |
+"$work/porcupine" "$sources"/sim/bad/*.jsonl "$sources"/sim/good/*.jsonl "$work"/life_*.jsonl |
     sed "s|$work/||; s|$sources/||"
