@@ -79,7 +79,7 @@ final class Callbacks {
             try {
               task.run();
               return;
-            } catch (OutOfMemoryError | InternalError noMemory) { // the JDK wraps some
+            } catch (OutOfMemoryError | InternalError noMemory) {
               pause();
             }
           }
@@ -92,13 +92,16 @@ final class Callbacks {
       try {
         execute(task);
         return;
-      } catch (OutOfMemoryError noMemory) {
+      } catch (OutOfMemoryError | InternalError noMemory) {
         pause();
       }
     }
   }
 
-  /** Waits for the next attempt after a lack of memory, and needs none itself. */
+  /**
+   * Waits for the next attempt after a lack of memory, and needs none itself. The JDK reports that
+   * lack as an InternalError if it was linking a call, so catch both errors.
+   */
   static void pause() {
     LockSupport.parkNanos(PAUSE_NANOS);
   }
@@ -109,7 +112,7 @@ final class Callbacks {
     }
     try {
       THREADS.execute(Callbacks::work);
-    } catch (OutOfMemoryError noThread) {
+    } catch (OutOfMemoryError | InternalError noThread) {
       SUMMONED.set(false);
     }
     LockSupport.unpark(summoner);

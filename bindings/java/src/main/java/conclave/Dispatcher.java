@@ -65,7 +65,7 @@ final class Dispatcher {
         Callbacks.execute(agent::close);
       }
       ended.join();
-    } catch (VirtualMachineError noMemory) {
+    } catch (OutOfMemoryError | InternalError noMemory) {
       agent.close(); // this needs none
     }
   }
@@ -135,7 +135,7 @@ final class Dispatcher {
       if (receiver != null) {
         receiver.receive(answer);
       }
-    } catch (VirtualMachineError noMemory) { // the JDK wraps some in an InternalError
+    } catch (OutOfMemoryError | InternalError noMemory) {
       boolean isResult = answer.kind() == Abi.COMPLETION_DONE;
       if (receiver == null || !isResult && answer.get(Abi.ANSWER_SIZE) <= REPEATED_EVENT_BYTES) {
         return false;
@@ -152,7 +152,7 @@ final class Dispatcher {
       try {
         receiver.fail(thrown);
         return;
-      } catch (VirtualMachineError noMemory) {
+      } catch (OutOfMemoryError | InternalError noMemory) {
         awaitMemory();
       }
     }
@@ -163,7 +163,7 @@ final class Dispatcher {
       try {
         receivers.values().forEach(receiver -> fail(receiver, Failure.exception(Abi.CLOSED)));
         receivers.clear();
-      } catch (VirtualMachineError noMemory) {
+      } catch (OutOfMemoryError | InternalError noMemory) {
         awaitMemory();
       }
     }
