@@ -10,7 +10,6 @@ void work();
 
 void guards_that_end_at_once(Client &client, PolledClient &polled) {
     if (client.try_lock("x")) work();                 // Keep it in a variable
-    if (client.try_lock("x").has_value()) work();     // Keep it in a variable
     if (!client.elect("x", "")) return;               // Keep it in a variable
     while (!polled.lock_all({"x", "y"})) continue;    // Keep it in a variable
     if (client.lock("x")->held()) work();             // Keep it in a variable
@@ -31,7 +30,6 @@ void futures(std::future<Result<Lock>> &result, std::future<Lock> &lock) {
 }
 
 void other_temporaries(Client &client, Transaction &parts) {
-    PutOptions().lease(client.lease("x").value());                   // Keep it in a variable
     parts.then(txn::put("x", "", client.lease("x").value()));        // Keep it in a variable
     auto lock = Client::open()->lock("x");                           // Keep it in a variable
     for (auto &entry : client.keys("x")->entries) entry.key.clear(); // Write `.value().`
@@ -50,3 +48,11 @@ bool correct_code(Client &client, const Lease &lease, std::vector<Result<Lock>> 
     return std::all_of(all.begin(), all.end(), std::mem_fn(&Result<Lock>::has_value)) &&
            std::mem_fn(&Lock::held)(lock);
 }
+
+// These have had their types since 0.7.0.
+bool (Result<Lock>::*has_value)() const noexcept = &Result<Lock>::has_value;
+bool (Result<Lock>::*is_true)() const noexcept = &Result<Lock>::operator bool;
+Lock *(Result<Lock>::*arrow)() = &Result<Lock>::operator->;
+const Page *(Result<Page>::*const_arrow)() const = &Result<Page>::operator->;
+PutOptions &(PutOptions::*put_lease)(const Lease &) noexcept = &PutOptions::lease;
+txn::Action (*put_action)(std::string_view, std::string_view, const Lease &) noexcept = &txn::put;

@@ -173,7 +173,9 @@ class PutOptions : public WriteOptions<PutOptions> {
     /// it writes only a new key.
     PutOptions &if_version(std::uint64_t version) noexcept { return compare(version); }
     /// The cluster deletes the key when this lease ends.
-    PutOptions &lease(detail::LeaseOfKey under) noexcept { return call_.lease = under.item, *this; }
+    PutOptions &lease(const Lease &under) noexcept {
+        return call_.lease = detail::Access::raw(under), *this;
+    }
     /// The cluster deletes the key after this time, which must be more than zero.
     PutOptions &ttl(Duration time) noexcept {
         has_zero_ttl_ = time.ms() == 0;

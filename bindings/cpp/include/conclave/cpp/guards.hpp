@@ -257,21 +257,6 @@ class CONCLAVE_NODISCARD(CONCLAVE_TEMPORARY_GUARD) Lease : public Hold {
     }
 };
 
-namespace detail {
-
-// A parameter that takes what `const Lease &` takes, but warns of a temporary.
-struct LeaseOfKey {
-    LeaseOfKey() noexcept : item(Access::raw(Lease())) {}
-    template <class T, class = std::enable_if_t<std::is_convertible_v<T, const Lease &>>>
-    LeaseOfKey(T &&lease) noexcept
-        : item(Access::raw(static_cast<const Lease &>(std::forward<T>(lease)))) {}
-    [[deprecated(CONCLAVE_TEMPORARY_GUARD)]] LeaseOfKey(Lease &&lease) noexcept
-        : item(Access::raw(lease)) {}
-
-    std::uint64_t item;
-};
-
-} // namespace detail
 } // namespace Conclave
 
 #endif

@@ -149,101 +149,78 @@ template <class T, class... Types> constexpr bool is_one_of = (std::is_same_v<T,
 template <class T> constexpr bool is_guard = is_one_of<T, Lock, Leadership, Lease, Subscription>;
 template <class T> constexpr bool is_client = is_one_of<T, Client, PolledClient>;
 template <class T> constexpr bool has_list = is_one_of<T, Page, Outcome>;
-template <bool Condition> using If = std::enable_if_t<Condition, int>;
 
-// Result::has_value().
-template <bool IsGuard> class Presence {
-  public:
-    explicit Presence(bool is_present) noexcept : is_present_(is_present) {}
-    bool has_value() const noexcept { return is_present_; }
+// The result of `->` on a temporary Result.
+template <class T> struct Temporary {
+    template <class U = T, std::enable_if_t<is_guard<U>, int> = 0>
+    [[deprecated(CONCLAVE_TEMPORARY_GUARD)]] T *operator->() const noexcept {
+        return value;
+    }
+    template <class U = T, std::enable_if_t<is_client<U>, int> = 0>
+    [[deprecated("this client closes at once, and loses its locks. Keep it in a variable")]] T *
+    operator->() const noexcept {
+        return value;
+    }
+    template <class U = T, std::enable_if_t<has_list<U>, int> = 0>
+    [[deprecated("this list ends before a loop over it begins. Write `.value().` for `->`")]] T *
+    operator->() const noexcept {
+        return value;
+    }
+    operator T *() const noexcept { return value; }
 
-  private:
-    bool is_present_;
+    T *value;
 };
 
-// For a guard, it warns of a temporary. It is an object, because an overloaded function would break
-// programs that pass `&Result<Lock>::has_value` to an algorithm.
-template <> class Presence<true> {
-  public:
-    explicit Presence(bool is_present) noexcept : has_value{is_present} {}
-    struct Flag {
-        bool operator()() const &noexcept { return is_present; }
-        [[deprecated(CONCLAVE_TEMPORARY_GUARD)]] bool operator()() const &&noexcept {
-            return is_present;
-        }
-        operator bool() const noexcept { return is_present; }
-        bool is_present;
-    };
-    Flag has_value;
-};
+template <class T>
+using Arrow = std::conditional_t<is_guard<T> || is_client<T> || has_list<T>, Temporary<T>, T *>;
 
 } // namespace detail
 
-/// A value or an Error, like `std::expected`. Test it before you use the value: `has_value()` is
-/// true if the call has succeeded.
+/// A value or an Error, like `std::expected`. Test it before you use the value.
 ///
 /// If there is no value, value(), `*` and `->` throw an Exception. With `-fno-exceptions`, they
 /// print the error and abort.
 ///
-/// The compiler warns if you test a temporary Result whose guard ends at once, and if `->` reaches
-/// into a temporary guard, client or list.
-template <class T>
-class CONCLAVE_NODISCARD(CONCLAVE_UNUSED_RESULT) Result
-    : public detail::Presence<detail::is_guard<T>> {
-    using Presence = detail::Presence<detail::is_guard<T>>;
-
+/// The compiler warns if a condition is a temporary Result whose guard ends at once, and if `->`
+/// reaches into a temporary guard, client or list.
+template <class T> class CONCLAVE_NODISCARD(CONCLAVE_UNUSED_RESULT) Result {
   public:
     /// A success.
-    Result(T &&value) noexcept : Presence(true), value_(std::move(value)) {}
+    Result(T &&value) noexcept : value_(std::move(value)), has_value_(true) {}
     /// A success.
-    Result(const T &value) : Presence(true), value_(value) {}
+    Result(const T &value) : value_(value), has_value_(true) {}
     /// A failure.
-    Result(const Error &error) noexcept : Presence(false), error_(error) {}
+    Result(const Error &error) noexcept : error_(error), has_value_(false) {}
 
     /// @cond
-    Result(Result &&other) noexcept : Presence(other) { construct(std::move(other)); }
-    Result(const Result &other) : Presence(other) { construct(other); }
+    Result(Result &&other) noexcept { construct(std::move(other)); }
+    Result(const Result &other) { construct(other); }
     Result &operator=(Result other) noexcept {
         destroy();
-        Presence::operator=(other);
         construct(std::move(other));
         return *this;
     }
     ~Result() { destroy(); }
 
-    template <class U = T, detail::If<detail::is_guard<U>> = 0>
-    [[deprecated(CONCLAVE_TEMPORARY_GUARD)]] explicit operator bool() const &&noexcept {
-        return this->has_value();
+    // For temporaries. The general operators have other template parameters, so they need no `&`,
+    // which would change the types of programs' pointers to them.
+    template <class U = T, std::enable_if_t<detail::is_guard<U>, int> = 0>
+    [[deprecated(CONCLAVE_TEMPORARY_GUARD)]] explicit operator bool() &&noexcept {
+        return has_value_;
     }
-    template <class U = T, detail::If<detail::is_guard<U>> = 0>
-    [[deprecated(CONCLAVE_TEMPORARY_GUARD)]] T *operator->() && {
-        return &value();
-    }
-    template <class U = T, detail::If<detail::is_client<U>> = 0>
-    [[deprecated("this client closes at once, and loses its locks. Keep it in a variable")]] T *
-    operator->() && {
-        return &value();
-    }
-    template <class U = T, detail::If<detail::has_list<U>> = 0>
-    [[deprecated("this list ends before a loop over it begins. Write `.value().` for `->`")]] T *
-    operator->() && {
-        return &value();
-    }
-    template <class U = T,
-              detail::If<!detail::is_guard<U> && !detail::is_client<U> && !detail::has_list<U>> = 0>
-    T *operator->() && {
-        return &value();
-    }
+    detail::Arrow<T> operator->() && { return {&value()}; }
     /// @endcond
 
+    /// True if the call has succeeded.
+    bool has_value() const noexcept { return has_value_; }
     /// True if the call has succeeded. A `Result<bool>` has no such conversion, because
     /// `if (client.check_token(name, stale))` would be true: ask has_value() and value() instead.
     template <class U = T, class = std::enable_if_t<!std::is_same_v<U, bool>>>
-    explicit operator bool() const &noexcept {
-        return this->has_value();
+    explicit operator bool() const noexcept {
+        return has_value_;
     }
     /// The error. After a success, it has the status "ok" and none of the kinds.
-    const Error &error() const noexcept { return this->has_value() ? detail::no_error() : error_; }
+    const Error &error() const noexcept { return has_value_ ? detail::no_error() : error_; }
 
     /// @name The value
     /// @{
@@ -255,28 +232,30 @@ class CONCLAVE_NODISCARD(CONCLAVE_UNUSED_RESULT) Result
     T &operator*() & { return value(); }
     const T &operator*() const & { return value(); }
     T operator*() && { return std::move(value()); }
-    T *operator->() & { return &value(); }
-    const T *operator->() const & { return &value(); }
+    template <class = void> T *operator->() { return &value(); }
+    template <class = void> const T *operator->() const { return &value(); }
     /// @}
 
   private:
     void demand_value() const {
-        if (!this->has_value()) detail::lacks_value(error_);
+        if (!has_value_) detail::lacks_value(error_);
     }
     template <class Other> void construct(Other &&other) {
-        if (this->has_value())
+        has_value_ = other.has_value_;
+        if (has_value_)
             new (&value_) T(std::forward<Other>(other).value_);
         else
             new (&error_) Error(other.error_);
     }
     void destroy() noexcept {
-        if (this->has_value()) value_.~T();
+        if (has_value_) value_.~T();
     }
 
     union { // std::variant would take much longer to compile
         T value_;
         Error error_;
     };
+    bool has_value_;
 };
 
 /// A success without a value, or an Error.

@@ -120,9 +120,16 @@ inline Action put(std::string_view key, std::string_view text) noexcept {
 }
 
 /// Writes a key that ends with this lease.
-inline Action put(std::string_view key, std::string_view text, detail::LeaseOfKey lease) noexcept {
-    return {detail::step_of(CONCLAVE_DO_PUT, key, text, lease.item)};
+inline Action put(std::string_view key, std::string_view text, const Lease &lease) noexcept {
+    return {detail::step_of(CONCLAVE_DO_PUT, key, text, detail::Access::raw(lease))};
 }
+
+/// @cond
+[[deprecated(CONCLAVE_TEMPORARY_GUARD)]] inline Action
+put(std::string_view key, std::string_view text, Lease &&lease) noexcept {
+    return put(key, text, lease);
+}
+/// @endcond
 
 /// Writes a key that ends after this time, which must be more than zero.
 inline Action put(std::string_view key, std::string_view text, Duration ttl) noexcept {
