@@ -528,6 +528,10 @@ static bool is_in_use(const struct background *background) {
            (background->caller != 0 && pthread_getspecific(driven));
 }
 
+bool background_tells_close(const struct background *background) {
+    return background->notifiers.closes;
+}
+
 bool background_stop(struct background *background) {
     if (!take_mutex(background)) return false;
     bool in_use = is_in_use(background);

@@ -28,6 +28,8 @@ enum conclave_status background_start(conclave_t *ring, char *error);
 // Waits for the thread, and clears `background` in all handles. False: the handles are in use by a call
 // or callback that may never return, so they can't be freed. The thread goes on.
 bool background_stop(struct background *background);
+// True: background_stop() has begun to tell the program that all its leases and grants are lost.
+bool background_tells_close(const struct background *background);
 
 // A thread that has the lock can take it again.
 void background_lock(struct background *background);

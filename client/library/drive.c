@@ -131,7 +131,11 @@ int conclave_timeout_ms(const conclave_t *handle) {
 // Ends the open operations, so that nothing is renewed, and threads that wait for them return.
 static void finish_closing(conclave_t *handle) {
     if (handle->closed) return;
-    handle->closed = handle->calling_back = true;
+    handle->calling_back = true;
+    // The calls that kept the handle in use may have got grants since conclave_close().
+    if (handle->background && background_tells_close(handle->background))
+        engine_tell_losses(handle->engine, handle_now_ns(), true);
+    handle->closed = true;
     engine_close(handle->engine);
     handle->calling_back = false;
 }

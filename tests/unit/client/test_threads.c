@@ -253,6 +253,57 @@ static void a_close_tells_losses_before_it_waits_for_a_callback(void **state) {
     conclave_close(driven);
 }
 
+struct latecomer {
+    conclave_t *handle;
+    struct leader leader;
+    atomic_bool is_inside, may_go_on, has_second;
+};
+
+static void note_second(void *context, const struct conclave_result *result) {
+    ((struct latecomer *)context)->has_second = result->status == CONCLAVE_OK;
+}
+
+// The second use of a kept lock needs no packet, so it is granted before the handle's next round.
+static void acquire_after_the_close(void *context, const struct conclave_result *result) {
+    struct latecomer *late = context;
+    late->is_inside = true;
+    for (int i = 0; i < 30000 && !late->may_go_on; i++) (void)usleep(1000);
+    (void)conclave_grant_acquire_start(late->handle, "late", &late->leader.options, note_second,
+                                       late);
+}
+
+static void count_loss(void *context, const struct conclave_grant *grant,
+                       enum conclave_status reason) {
+    ((struct leader *)context)->grant_losses += reason == CONCLAVE_CLOSED;
+}
+
+static void *wait_for_handle(void *handle) {
+    (void)conclave_time(handle, NULL);
+    return NULL;
+}
+
+// A handle that is in use is never freed, so its callbacks' state must stay too.
+static void a_grant_during_a_close_is_told_lost(void **state) {
+    static struct latecomer late;
+    pthread_t waiter;
+    late.handle = conclave_handles_for(open_shared(), "late");
+    ok(conclave_report_all_losses(late.handle));
+    late.leader.options = (struct conclave_grant_options){
+        .kind = CONCLAVE_SHARED, .keep_ms = 600000, .on_lost = count_loss, .context = &late.leader};
+    late.leader.options.lease = live_lease(late.handle, 600000);
+    ok(conclave_grant_acquire_start(late.handle, "late", &late.leader.options,
+                                    acquire_after_the_close, &late));
+    for (int i = 0; i < 30000 && !late.is_inside; i++) (void)usleep(1000);
+    assert_int_equal(pthread_create(&waiter, NULL, wait_for_handle, late.handle), 0);
+    (void)usleep(200000);
+    conclave_close(late.handle);
+    late.may_go_on = true;
+    assert_int_equal(pthread_join(waiter, NULL), 0);
+    for (int i = 0; i < 5000 && late.leader.grant_losses < 2; i++) (void)usleep(1000);
+    assert_true(late.has_second);
+    assert_int_equal(late.leader.grant_losses, 2);
+}
+
 #define CHAIN 4
 
 struct chain {
@@ -323,6 +374,7 @@ SUITE(client_threads) {
         cmocka_unit_test(a_loss_passes_a_blocked_callback),
         cmocka_unit_test(a_loss_passes_a_run_of_short_callbacks),
         cmocka_unit_test(a_close_tells_losses_before_it_waits_for_a_callback),
+        cmocka_unit_test(a_grant_during_a_close_is_told_lost),
         cmocka_unit_test(a_loss_passes_other_blocked_losses),
         cmocka_unit_test(structs_of_other_releases),
     };
