@@ -152,9 +152,7 @@ static void poll_urgently_at(struct engine_claim *claim, uint64_t time_ns) {
 static void wait_for_event(struct engine_locks *locks, struct engine_claim *claim) {
     claim->state = CLAIM_QUEUED;
     claim->poll_is_urgent = false;
-    claim->poll_ns =
-        locks->requests->now_ns + requests_jitter(locks->requests, claim->poll_interval_ns);
-    claim->poll_ns -= claim->poll_ns % POLL_NS_STEP;
+    claim->poll_ns = requests_routine_time(locks->requests, claim->poll_interval_ns);
     claim->poll_interval_ns =
         min_u64(2 * claim->poll_interval_ns,
                 requests_are_subscribed(locks->requests) ? POLL_NS_SUBSCRIBED : POLL_NS_MAX);

@@ -10,8 +10,6 @@
 #define POLL_NS_FIRST      (100 * MS_NS)
 #define POLL_NS_MAX        SECOND_NS
 #define POLL_NS_SUBSCRIBED (30 * SECOND_NS) // instead, while the leader repeats its events
-// Polls are due at multiples of this time, so that those of many claims share datagrams.
-#define POLL_NS_STEP (20 * MS_NS)
 // With more claims than POLL_FEW, polls take turns: POLL_ROUND of them in each POLL_ROUND_NS.
 #define POLL_FEW      64u
 #define POLL_ROUND    32u

@@ -93,6 +93,11 @@ uint64_t requests_jitter(struct engine_requests *requests, uint64_t ns) {
     return ns - ns / 4 + requests_random(requests) % (ns / 2 + 1);
 }
 
+uint64_t requests_routine_time(struct engine_requests *requests, uint64_t ns) {
+    uint64_t time_ns = requests->now_ns + requests_jitter(requests, ns);
+    return time_ns - time_ns % (20 * MS_NS);
+}
+
 uint64_t requests_backoff(struct engine_requests *requests, uint64_t first_ns, uint64_t max_ns,
                           uint32_t times) {
     uint64_t ns = first_ns;

@@ -97,6 +97,9 @@ static inline void requests_advance(struct engine_requests *requests, uint64_t n
 uint64_t requests_random(struct engine_requests *requests);
 // ns, up to a quarter more or less, so that clients don't act at the same moment.
 uint64_t requests_jitter(struct engine_requests *requests, uint64_t ns);
+// The time after that pause, rounded down to a multiple of 20 ms. So the routine messages of a
+// handle share datagrams, and those of a host wake a sleeping node once.
+uint64_t requests_routine_time(struct engine_requests *requests, uint64_t ns);
 // first_ns, doubled `times` times, at most max_ns; with jitter.
 uint64_t requests_backoff(struct engine_requests *requests, uint64_t first_ns, uint64_t max_ns,
                           uint32_t times);

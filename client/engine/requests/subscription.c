@@ -8,10 +8,9 @@
 
 #define RENEW_NS     (5 * SECOND_NS) // a node keeps it for 10 s
 #define OLD_NODE_NS  (30 * SECOND_NS)
-#define FOLLOWERS_NS (10 * MS_NS) // a program that ends at once needs no channels to them
-#define TRIES_MAX    3u           // then the node is taken to have forgotten it
-// All handles of a host renew at the same moments, so that a sleeping node wakes once for many.
-#define RENEW_STEP_NS (20 * MS_NS)
+#define FOLLOWERS_NS (10 * MS_NS)  // a program that ends at once needs no channels to them
+#define TRIES_MAX    3u            // then the node is taken to have forgotten it
+#define LEADER_NS    (750 * MS_NS) // below a second, even with the jitter's quarter
 
 // An acknowledgement of its own would delay each hand-over of a busy lock. So it waits this long
 // for a request, once so many events in a row were followed by one. The program may not drive its
@@ -66,9 +65,9 @@ static void send_acknowledgement(struct engine_requests *requests,
 // ---------------------------------------------------------------- subscribing
 
 // All nodes can forget their subscribers at once, and this client can get another address. So the
-// leader is asked at least once a second, whatever the jitter adds.
+// leader is asked at least once a second.
 static uint64_t renewal_ns(const struct engine_requests *requests, uint32_t index) {
-    return index == requests->leader ? 750 * MS_NS : RENEW_NS;
+    return index == requests->leader ? LEADER_NS : RENEW_NS;
 }
 
 static void set_generation(struct engine_requests *requests, uint32_t index, uint16_t generation) {
@@ -89,8 +88,7 @@ void subscription_reply(struct engine_requests *requests, uint32_t from,
     if (endpoint->subscribe_tries > 0) { // otherwise the node only tells of a new leader
         uint64_t pause_ns =
             reply->status == WIRE_BAD_REQUEST ? OLD_NODE_NS : renewal_ns(requests, from);
-        endpoint->subscribe_ns = requests->now_ns + requests_jitter(requests, pause_ns);
-        endpoint->subscribe_ns -= endpoint->subscribe_ns % RENEW_STEP_NS;
+        endpoint->subscribe_ns = requests_routine_time(requests, pause_ns);
     }
     endpoint->subscribe_tries = 0;
     set_generation(requests, from, reply->status == WIRE_OK ? reply->detail : 0);
