@@ -69,13 +69,14 @@ static bool takes_input(const struct rpc_call *call) {
            (call->stage < CALL_HANDLED || call->route->method->kind == RPC_STREAM);
 }
 
-void call_receive(struct rpc_call *call, struct bytes bytes) {
-    if (!takes_input(call)) return;
+bool call_receive(struct rpc_call *call, struct bytes bytes) {
+    if (!takes_input(call)) return false;
     call->uninvited_bytes += bytes.length;
-    if (call->is_shed) return;
+    if (call->is_shed) return true;
     buffer_add(&call->input, bytes);
     budget_check_arrival(call);
     call_wake(call);
+    return true;
 }
 
 void call_end_input(struct rpc_call *call) {

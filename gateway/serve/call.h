@@ -133,8 +133,8 @@ static inline bool call_is_urgent(const struct rpc_call *call) { // pages are fo
 struct rpc_call *call_create(struct connection *connection);
 // Names are in lower case. The method and the path have their names of HTTP/2.
 void request_add_header(struct rpc_call *call, const char *name, const char *value);
-void request_begin(struct rpc_call *call); // the headers are complete
-void call_receive(struct rpc_call *call, struct bytes bytes);
+void request_begin(struct rpc_call *call);                    // the headers are complete
+bool call_receive(struct rpc_call *call, struct bytes bytes); // false: it takes no more input
 void call_end_input(struct rpc_call *call);
 // Moves the first bytes of call->output to the output of the connection.
 void call_move_output(struct rpc_call *call, size_t length);

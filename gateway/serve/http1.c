@@ -111,7 +111,7 @@ static int on_head(llhttp_t *parser) {
 }
 
 static int on_body(llhttp_t *parser, const char *data, size_t length) {
-    call_receive(session_of(parser)->call, (struct bytes){(const uint8_t *)data, length});
+    (void)call_receive(session_of(parser)->call, (struct bytes){(const uint8_t *)data, length});
     return 0;
 }
 

@@ -63,10 +63,13 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
     return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
 }
 
+// Some clients read an early answer only after they have sent their whole request. So the stream's
+// window opens again for data that is dropped.
 static int on_data(nghttp2_session *session, uint8_t flags, int32_t stream, const uint8_t *data,
                    size_t length, void *context) {
     struct rpc_call *call = call_of(session, stream);
-    if (call != NULL) call_receive(call, (struct bytes){data, length});
+    if (call != NULL && !call_receive(call, (struct bytes){data, length}))
+        return nghttp2_session_consume(session, stream, length);
     return nghttp2_session_consume_connection(session, length);
 }
 

@@ -156,6 +156,17 @@ class Json(ServerTest):
         client.send(short, b"{}", end=True)
         self.assertEqual(client.finish(short).headers[":status"], "403")
 
+    def test_a_refused_upload_can_be_finished_in_http2(self):
+        """curl and Java's HttpClient look at the refusal only then."""
+        client, size = self.server.http2(), 5_000_000
+        headers = {"content-type": "text/plain", "origin": "null", "content-length": str(size)}
+        number = client.begin("/v3/echo", headers)
+        self.assertEqual(client.finish(number).headers[":status"], "403")
+        client.streams[number].ended = False
+        client.send(number, bytes(size), end=True)
+        client.sync()
+        self.assertEqual(self.server.metric("received_bytes_total") // size, 1)
+
     def test_a_refusal_that_waits_outlasts_a_late_admission(self):
         client = self.server.http2()
         headers = {"content-type": "application/json", "content-length": "2", "token": "later", "grpc-timeout": "50m"}
