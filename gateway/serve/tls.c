@@ -10,9 +10,6 @@
 #include "logging.h"
 #include "serve/authorities.h"
 
-// For TLS 1.2. HTTP/2 forbids all others: RFC 9113, section 9.2.2.
-#define CIPHERS "ECDHE+AESGCM:ECDHE+CHACHA20"
-
 struct versions { // of the three files
     struct {
         uint64_t inode, bytes;
@@ -86,10 +83,30 @@ static int refuse_password(char *password, int room, int writing, void *context)
     return -1;
 }
 
+// For TLS 1.2. HTTP/2 forbids most others: RFC 9113, section 9.2.2.
+static bool suits_http2(const SSL_CIPHER *cipher) {
+    int kind = SSL_CIPHER_get_cipher_nid(cipher);
+    return SSL_CIPHER_get_kx_nid(cipher) == NID_kx_ecdhe &&
+           (kind == NID_aes_128_gcm || kind == NID_aes_256_gcm || kind == NID_chacha20_poly1305);
+}
+
+// A new context has the policy of the host's openssl.cnf. This only takes away from that.
+static void narrow_policy(SSL_CTX *context) {
+    const STACK_OF(SSL_CIPHER) *ciphers = SSL_CTX_get_ciphers(context);
+    g_autoptr(GString) names = g_string_new(NULL);
+    for (int i = 0; i < sk_SSL_CIPHER_num(ciphers); i++) {
+        const SSL_CIPHER *cipher = sk_SSL_CIPHER_value(ciphers, i);
+        if (suits_http2(cipher)) g_string_append_printf(names, "%s:", SSL_CIPHER_get_name(cipher));
+    }
+    bool has_ciphers = names->len > 0 && SSL_CTX_set_cipher_list(context, names->str) == 1;
+    long oldest = has_ciphers ? TLS1_2_VERSION : TLS1_3_VERSION;
+    if (SSL_CTX_get_min_proto_version(context) < oldest)
+        SSL_CTX_set_min_proto_version(context, oldest);
+}
+
 // Sessions are not resumed, so each connection shows a certificate that is valid now.
 static void configure(SSL_CTX *context) {
-    SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
-    SSL_CTX_set_cipher_list(context, CIPHERS);
+    narrow_policy(context);
     SSL_CTX_set_options(context,
                         SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET | SSL_OP_IGNORE_UNEXPECTED_EOF);
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);

@@ -51,6 +51,29 @@ class Tls(ServerTest):
         other.sync()
         self.assert_survives_a_full_socket(server, other)
 
+    def accepted_in_tls_1_2(self, policy, ciphers):
+        path = Path(self.folder, "openssl.cnf")
+        path.write_text(f"openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = c\n[c]\n{policy}\n")
+        server, accepted = self.serve_tls(OPENSSL_CONF=path), []
+        self.assert_alive(server.http2())
+        for cipher in ciphers:
+            context = tls_client(self.authority)
+            context.maximum_version = ssl.TLSVersion.TLSv1_2
+            context.set_ciphers(cipher)
+            with contextlib.suppress(ssl.SSLError, ConnectionError), Address(server.port, tls=context).connect():
+                accepted.append(cipher)
+        return accepted
+
+    def test_the_policy_of_the_host_is_only_narrowed(self):
+        gcm, chacha, cbc = ("ECDHE-ECDSA-" + name for name in ("AES128-GCM-SHA256", "CHACHA20-POLY1305", "AES128-SHA"))
+        for policy, accepted in {
+            "": [gcm, chacha],
+            "MinProtocol = TLSv1.3": [],
+            "CipherString = DEFAULT:!CHACHA20": [gcm],
+            "CipherString = " + cbc: [],
+        }.items():
+            self.assertEqual(self.accepted_in_tls_1_2(policy, [gcm, chacha, cbc]), accepted, policy)
+
     def test_certificates_of_clients(self):
         alice, stranger = make_certificate(self.folder, "alice", self.authority), make_certificate(self.folder, "eve")
         optional, required = (self.serve_tls(authority=self.authority, required=flag) for flag in (0, 1))
