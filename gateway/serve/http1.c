@@ -10,7 +10,7 @@ struct http1_session {
     struct rpc_call *call;
     struct buffer name, value; // of the header that is arriving. The path comes first
     size_t head_bytes;
-    bool is_in_body, is_after_return;
+    bool is_in_target, is_in_body, is_after_return;
     bool expects_continue, is_chunked, is_last;
     bool has_responded;
     size_t chunk_left;
@@ -58,6 +58,7 @@ static int on_begin(llhttp_t *parser) {
     g_assert(session->call == NULL);
     session->call = call_create(parser->data);
     session->expects_continue = session->has_responded = false;
+    session->is_in_target = true;
     buffer_add_text(&session->name, ":path");
     connection_set_waiting(parser->data, true);
     return 0;
@@ -80,6 +81,7 @@ static int on_value(llhttp_t *parser, const char *text, size_t length) {
 
 static int on_value_end(llhttp_t *parser) {
     struct http1_session *session = session_of(parser);
+    session->is_in_target = false;
     if (session->is_in_body) return 0;
     g_autofree char *name = g_ascii_strdown(as_text(&session->name), -1);
     const char *value = g_strchomp(as_text(&session->value));
@@ -141,12 +143,24 @@ static size_t parse(struct connection *connection, struct bytes bytes) {
     return bytes.length;
 }
 
+// Go's server accepts bytes beyond ASCII in a target, and curl sends them. llhttp needs escapes.
+static bool needs_escape(const struct http1_session *session, uint8_t byte) {
+    return byte >= 0x80 && (session->call == NULL || session->is_in_target);
+}
+
+static void parse_escaped(struct connection *connection, uint8_t byte) {
+    char escape[sizeof "%FF"];
+    g_snprintf(escape, sizeof escape, "%%%02X", byte);
+    parse(connection, bytes_of_text(escape));
+}
+
 // Releases of llhttp differ in what may end a line, and some can be made to see other lines than a
 // proxy has seen. So they only get CR LF. As with etcd, a client may leave out the CR.
 static size_t parse_head(struct connection *connection, struct bytes bytes) {
     struct http1_session *session = connection->session;
     size_t length = 0;
-    while (length < bytes.length && bytes.data[length] != '\r' && bytes.data[length] != '\n')
+    while (length < bytes.length && bytes.data[length] != '\r' && bytes.data[length] != '\n' &&
+           !needs_escape(session, bytes.data[length]))
         length++;
     session->head_bytes += MAX(length, 1);
     if (session->head_bytes > HEAD_BYTES_MAX)
@@ -157,6 +171,8 @@ static size_t parse_head(struct connection *connection, struct bytes bytes) {
         refuse(connection, 400, "CR without LF");
     else if (length > 0)
         parse(connection, bytes_head(bytes, length));
+    else if (bytes.data[0] != '\r')
+        parse_escaped(connection, bytes.data[0]);
     session->is_after_return = bytes.data[0] == '\r';
     return MAX(length, 1);
 }

@@ -68,6 +68,13 @@ class Requests(ConsulTest):
             reply = self.client("GET", path)
             self.assertEqual((reply.status, reply.headers["Location"]), (301, "/v1/" + clean))
 
+    def test_a_target_may_have_plain_utf_8(self):
+        request = f"PUT /v1/kv/{self.top}größe?ä HTTP/1.0\r\nX-Note: é\r\nContent-Length: 2\r\n\r\nü"
+        self.assertIn(b" 200 OK", Address(self.gateway.port).exchange(request.encode()))
+        self.assertEqual(self.client("GET", f"kv/{self.top}gr%C3%B6%C3%9Fe?raw").body.decode(), "ü")
+        for line in b"PUT /v1/kv/\xff HTTP/1.0", b"\xc3PUT /v1/kv/a HTTP/1.0", b"PUT /v1/kv/a HTTP/1.0\xc3":
+            self.assertIn(b" 400 Bad", Address(self.gateway.port).exchange(line + b"\r\n\r\n"))
+
     def test_malformed_transactions(self):
         bodies = [b"", b"[", b"{}", b"[1]", b"\xef\xbb\xbf[]", b"[" * 3000, [operation("set", "a", Other=1)]]
         bodies += [[operation("set", "a", Flags=flags)] for flags in [-1, 2**64, 1.5, "1", [str(2**63)]]]
