@@ -32,8 +32,8 @@ enum http_verb { VERB_OTHER, VERB_POST, VERB_GET, VERB_HEAD };
 struct request_head { // the texts are in the call's arena, or NULL
     enum http_verb verb;
     char *path, *token, *authorization, *encoding, *origin;
-    char *verb_name, *host;   // only in plain HTTP
-    uint64_t announced_bytes; // of the body
+    char *verb_name, *host, *more[RPC_MORE_HEADERS]; // only in plain HTTP
+    uint64_t announced_bytes;                        // of the body
     uint64_t timeout_ns;
     bool is_grpc, has_timeout, has_bad_timeout, requires_leader, is_too_large;
     bool has_short_body; // by its content-length. The client can send it without waiting

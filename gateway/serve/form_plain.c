@@ -44,6 +44,7 @@ struct plain_request plain_request(const struct rpc_call *call) {
                                   head->path,
                                   head->host,
                                   head->origin,
+                                  head->more,
                                   head->announced_bytes,
                                   call->begin_ns,
                                   {message != NULL ? message->body : NULL, call->request_bytes}};

@@ -15,6 +15,7 @@ struct plain_request {         // it points into the call
     const char *verb;          // "GET"
     const char *target;        // the path and the query, still encoded
     const char *host, *origin; // these headers, or NULL
+    char *const *more_headers; // the same for those that the service names
     uint64_t announced_bytes;  // of the body. 0: none, or the client has not said it
     uint64_t began_ns;         // by node_clock_ns()
     struct bytes body;         // only for the handler

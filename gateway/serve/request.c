@@ -73,6 +73,9 @@ static void add_plain_header(struct rpc_call *call, const char *name, const char
         keep(call, &head->authorization, value + strlen(BEARER));
     if (is(name, call_service(call)->token_header) && value[0] != 0)
         keep(call, &head->token, value);
+    for (size_t i = 0; i < RPC_MORE_HEADERS; i++)
+        if (g_strcmp0(name, call_service(call)->more_headers[i]) == 0)
+            keep(call, &head->more[i], value);
     if (is(name, "content-length")) read_length(head, value);
 }
 

@@ -68,6 +68,8 @@ struct rpc_page { // the answer to a GET
     char *body; // the caller frees it with g_free()
 };
 
+#define RPC_MORE_HEADERS 2u
+
 struct rpc_service {
     const struct rpc_method *methods;
     size_t method_count;
@@ -81,6 +83,7 @@ struct rpc_service {
     // Only for a service in plain HTTP (plain.h).
     size_t (*choose_method)(const char *target); // its place in `methods`
     const char *token_header;                    // in lower case, for rpc_token()
+    const char *more_headers[RPC_MORE_HEADERS];  // in lower case, for plain_request()
 };
 
 // ---------------------------------------------------------------- what a call has

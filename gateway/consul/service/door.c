@@ -128,5 +128,7 @@ struct rpc_service consul_service(struct consul *consul) {
                                 release,
                                 .share_of = share_of,
                                 .choose_method = choose_method,
-                                .token_header = "x-consul-token"};
+                                .token_header = "x-consul-token",
+                                .more_headers = {[CONSUL_HEADER_NAMESPACE] = "x-consul-namespace",
+                                                 [CONSUL_HEADER_PARTITION] = "x-consul-partition"}};
 }

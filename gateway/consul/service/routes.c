@@ -72,9 +72,16 @@ static void refuse_verb(struct consul_call *call, const struct consul_route *rou
 
 // ---------------------------------------------------------------- calls with one
 
-static bool is_other(const struct consul_call *call, const char *parameter, const char *own) {
-    const char *value = consul_parameter(&call->target, parameter);
+static bool is_other(const char *value, const char *own) {
     return value != NULL && value[0] != 0 && strcmp(value, own) != 0;
+}
+
+static bool names_tenant(const struct consul_call *call) {
+    char *const *headers = call->request.more_headers;
+    return is_other(consul_parameter(&call->target, "ns"), "") ||
+           is_other(consul_parameter(&call->target, "partition"), "default") ||
+           is_other(headers[CONSUL_HEADER_NAMESPACE], "") ||
+           is_other(headers[CONSUL_HEADER_PARTITION], "default");
 }
 
 // A call without a login can only have a path for the status.
@@ -82,11 +89,11 @@ static void begin(struct consul_call *call, const struct consul_route *route,
                   const struct consul_handler *handler) {
     const struct consul *consul = call->consul;
     call->subject = call->target.path + strlen(route->path);
-    if (is_other(call, "ns", "") || is_other(call, "partition", "default")) {
+    if (names_tenant(call)) {
         consul_refuse(call, 400, "Bad request: Conclave has no namespaces and no partitions");
     } else if (route->missing != NULL && call->subject[0] == 0) {
         consul_refuse(call, 400, "%s", route->missing);
-    } else if (is_other(call, "dc", consul->options->datacenter)) {
+    } else if (is_other(consul_parameter(&call->target, "dc"), consul->options->datacenter)) {
         consul_refuse(call, 500, "No path to datacenter");
     } else if (call->pipeline.upstream != NULL &&
                consul->keyspace->barrier.level < FEATURE_SHARED_KEYS) {

@@ -82,6 +82,8 @@ bool consul_has_lost_cluster(const struct consul *consul);
 
 // ---------------------------------------------------------------- door.c and routes.c
 
+enum { CONSUL_HEADER_NAMESPACE, CONSUL_HEADER_PARTITION }; // in plain_request.more_headers
+
 struct rpc_service consul_service(struct consul *consul);
 void consul_logins_review(struct consul *consul); // several times a second
 void consul_route(struct rpc_call *rpc, const ProtobufCMessage *message);

@@ -75,6 +75,17 @@ class Requests(ConsulTest):
         for line in b"PUT /v1/kv/\xff HTTP/1.0", b"\xc3PUT /v1/kv/a HTTP/1.0", b"PUT /v1/kv/a HTTP/1.0\xc3":
             self.assertIn(b" 400 Bad", Address(self.gateway.port).exchange(line + b"\r\n\r\n"))
 
+    def test_headers_name_no_other_tenant(self):
+        cases = [
+            ("Namespace", "a", 400),
+            ("Partition", "a", 400),
+            ("Namespace", "", 404),
+            ("Partition", "default", 404),
+        ]
+        for name, value, status in cases:
+            self.client.headers = {"X-Consul-" + name: value}
+            self.assertEqual(self.client("GET", "kv/" + self.key).status, status)
+
     def test_malformed_transactions(self):
         bodies = [b"", b"[", b"{}", b"[1]", b"\xef\xbb\xbf[]", b"[" * 3000, [operation("set", "a", Other=1)]]
         bodies += [[operation("set", "a", Flags=flags)] for flags in [-1, 2**64, 1.5, "1", [str(2**63)]]]
