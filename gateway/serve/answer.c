@@ -135,6 +135,7 @@ void rpc_set_state(struct rpc_call *call, const struct rpc_hooks *hooks, void *s
     static const struct rpc_hooks none;
     call->hooks = hooks != NULL ? hooks : &none;
     call->state = state;
+    if (call->connection->is_deaf) connection_touch(call->connection); // see http1.c
     call_wake(call);
 }
 

@@ -237,8 +237,18 @@ static void respond(struct http1_session *session, struct buffer *out) {
     if (session->has_responded && session->is_chunked) buffer_add_text(out, "0\r\n\r\n");
 }
 
+// A client that has ended its side gets the answers to its complete requests. But it may also have
+// closed the socket, so no call may wait for it.
+static void end_if_deserted(struct connection *connection) {
+    const struct rpc_call *call = ((const struct http1_session *)connection->session)->call;
+    bool has_input = buffer_length(&connection->input) > 0;
+    if (call == NULL || (!call->is_answered && call->hooks != NULL) ||
+        (!call->input_has_ended && !has_input))
+        connection->is_ending = true;
+}
+
 // After an early answer, the rest of the request is read and dropped, so that the client can finish writing.
-static void produce(struct connection *connection) {
+static void advance_call(struct connection *connection) {
     struct http1_session *session = connection->session;
     if (session->call == NULL) return;
     if (!session->has_responded) respond(session, &connection->output);
@@ -254,6 +264,11 @@ static void produce(struct connection *connection) {
     session->is_in_body = false;
     llhttp_resume(&session->parser);
     connection_parse(connection);
+}
+
+static void produce(struct connection *connection) {
+    advance_call(connection);
+    if (connection->is_deaf) end_if_deserted(connection);
 }
 
 // ---------------------------------------------------------------- sessions
@@ -280,6 +295,11 @@ static void stop(struct connection *connection) {
     if (session->call == NULL) connection->is_ending = true;
 }
 
+// Consul runs the requests of such a client. etcd cancels them.
+static void finish_input(struct connection *connection) {
+    if (!connection->is_plain) connection_break(connection);
+}
+
 static void close_session(struct connection *connection) {
     struct http1_session *session = connection->session;
     buffer_clear(&session->name);
@@ -287,5 +307,10 @@ static void close_session(struct connection *connection) {
     g_free(session);
 }
 
-const struct connection_protocol http1 = {open_session, receive, produce,      NULL,
-                                          invite,       stop,    close_session};
+const struct connection_protocol http1 = {.open = open_session,
+                                          .receive = receive,
+                                          .produce = produce,
+                                          .invite = invite,
+                                          .stop = stop,
+                                          .close = close_session,
+                                          .finish_input = finish_input};

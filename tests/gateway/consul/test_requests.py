@@ -1,7 +1,9 @@
 """What is the same for all requests: paths, verbs, sizes, and web pages."""
 
 import json
+import re
 import shutil
+import socket
 import subprocess
 import unittest
 
@@ -85,6 +87,22 @@ class Requests(ConsulTest):
         for name, value, status in cases:
             self.client.headers = {"X-Consul-" + name: value}
             self.assertEqual(self.client("GET", "kv/" + self.key).status, status)
+
+    def statuses_after_half_close(self, *requests):
+        with Address(self.gateway.port).connect() as connection:
+            connection.sendall("".join(requests).encode())
+            connection.shutdown(socket.SHUT_WR)
+            return re.findall(r"HTTP/1.1 (\d+)", connection.makefile().read())
+
+    def test_a_client_that_ends_its_side_gets_its_answers(self):
+        put = f"PUT /v1/kv/{self.key} HTTP/1.1\r\nContent-Length: 2\r\n\r\n"
+        get = f"GET /v1/kv/{self.key}?%s HTTP/1.1\r\n\r\n"
+        self.assertEqual(self.statuses_after_half_close(get % "", put + "ab", get % ""), ["404", "200", "200"])
+        self.assertEqual(self.statuses_after_half_close(put + "cd", put + "e"), ["200"])
+        self.assertEqual(self.statuses_after_half_close(get % "", put[:20]), ["200"])
+        self.assertEqual(self.client("GET", f"kv/{self.key}?raw").body, b"cd")
+        self.assertEqual(self.statuses_after_half_close(get % f"index={2**63}"), [])
+        eventually(lambda: self.gateway.metric("consul_blocked") == 0)
 
     def test_malformed_transactions(self):
         bodies = [b"", b"[", b"{}", b"[1]", b"\xef\xbb\xbf[]", b"[" * 3000, [operation("set", "a", Other=1)]]
