@@ -41,7 +41,8 @@ gateway_common_dep = declare_dependency(include_directories: inc_gateway, depend
 gateway_core_includes = [inc_gateway, inc_public, inc_wire, inc_engine]
 gateway_core_dep = declare_dependency(include_directories: gateway_core_includes, dependencies: gateway_common_dep,
   link_with: static_library('gateway_core',
-    'mirror/catalog.c', 'mirror/history.c', 'mirror/image.c', 'mirror/mirror.c', 'mirror/names.c', 'mirror/waits.c',
+    'mirror/catalog.c', 'mirror/history.c', 'mirror/image.c', 'mirror/mirror.c', 'mirror/names.c',
+    'mirror/tombstones.c', 'mirror/waits.c',
     'mirror/watchers.c', 'mirror/work.c',
     'commit/backlog.c', 'commit/job.c', 'commit/upstream.c', 'commit/plan.c', 'commit/range_set.c', 'commit/rights.c',
     'commit/bids.c', 'commit/denials.c', 'commit/batch.c', 'commit/lanes.c', 'commit/leases.c', 'commit/store.c', 'commit/store_plan.c',

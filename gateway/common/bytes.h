@@ -45,6 +45,12 @@ static inline bool bytes_begin_with(struct bytes bytes, struct bytes prefix) {
     return bytes_equal(bytes_head(bytes, prefix.length), prefix);
 }
 
+static inline size_t bytes_count_shared(struct bytes a, struct bytes b) { // at their beginning
+    size_t count = 0;
+    while (count < a.length && count < b.length && a.data[count] == b.data[count]) count++;
+    return count;
+}
+
 static inline bool range_ends_after(struct range range, struct bytes name) {
     return range.to.length == 0 || bytes_compare(name, range.to) < 0;
 }

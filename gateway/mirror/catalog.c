@@ -80,18 +80,18 @@ void *catalog_next(struct catalog_place *place) {
     return place->leaf != NULL ? place->leaf->entries[place->at++].name : NULL;
 }
 
-// ---------------------------------------------------------------- changing
-
-static uint32_t shared_bytes(struct bytes a, struct bytes b) {
-    uint32_t count = 0;
-    while (count < a.length && count < b.length && a.data[count] == b.data[count]) count++;
-    return count;
+void *catalog_before(struct catalog_place place) {
+    while (place.at == 0 && place.leaf->previous != NULL)
+        place = (struct catalog_place){place.leaf->previous, place.leaf->previous->count};
+    return place.at > 0 ? place.leaf->entries[place.at - 1].name : NULL;
 }
+
+// ---------------------------------------------------------------- changing
 
 // After its range has changed.
 static void renew_heads(struct leaf *leaf) {
     leaf->shared = leaf->previous != NULL && leaf->next != NULL
-                       ? shared_bytes(*leaf->previous->end, *leaf->end)
+                       ? (uint32_t)bytes_count_shared(*leaf->previous->end, *leaf->end)
                        : 0;
     for (uint32_t i = 0; i < leaf->count; i++)
         leaf->entries[i].head = head_of(leaf, *leaf->entries[i].name);
@@ -108,7 +108,7 @@ static void split(struct catalog *set, struct leaf *upper) {
     const uint32_t half = LEAF_NAMES / 2;
     struct bytes below = *upper->entries[half - 1].name, above = *upper->entries[half].name;
     struct leaf *lower = g_new(struct leaf, 1);
-    *lower = (struct leaf){bytes_copy(bytes_head(above, shared_bytes(below, above) + 1)),
+    *lower = (struct leaf){bytes_copy(bytes_head(above, bytes_count_shared(below, above) + 1)),
                            upper->previous, upper, .count = half};
     memcpy(lower->entries, upper->entries, half * sizeof(struct catalog_entry));
     shift(upper, half, 0);

@@ -32,5 +32,6 @@ void catalog_remove(struct catalog *set, struct bytes name);      // one that is
 struct catalog_place catalog_seek(const struct catalog *set,
                                   struct bytes from); // the first that is not lower
 void *catalog_next(struct catalog_place *place);      // NULL at the end
+void *catalog_before(struct catalog_place place);     // the name before a sought place, or NULL
 
 #endif

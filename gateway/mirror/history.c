@@ -86,7 +86,9 @@ static void forget_first(struct mirror *mirror) {
     }
     history->forgotten = event->modified;
     g_clear_pointer(&event->older, mirror_free_versions);
-    if (event->number == 0 && event->key->newest == event) mirror_remove_key(mirror, event->key);
+    if (event->number != 0 || event->key->newest != event) return;
+    if (!event->key->internal) tombstones_add(mirror, event);
+    mirror_remove_key(mirror, event->key);
 }
 
 bool history_trim(struct mirror *mirror) {

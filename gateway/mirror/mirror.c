@@ -20,6 +20,7 @@ struct mirror *mirror_create(struct bytes prefix, uint64_t history_bytes) {
     };
     catalog_init(&mirror->keys);
     catalog_init(&mirror->internal);
+    catalog_init(&mirror->tombstones.set);
     mirror_set_slice(mirror, SLICE_UNITS);
     return mirror;
 }
@@ -71,6 +72,9 @@ void mirror_reset(struct mirror *mirror, bool other_cluster) {
     g_tree_remove_all(mirror->bound);
     empty_catalog(mirror, &mirror->keys);
     empty_catalog(mirror, &mirror->internal);
+    (void)catalog_free_some(&mirror->tombstones.set, g_free, SIZE_MAX);
+    catalog_init(&mirror->tombstones.set);
+    mirror->tombstones.since = 0;
     metrics[GAUGE_MIRROR_KEYS] = 0;
     waits_wake(mirror);
 }
@@ -80,6 +84,7 @@ void mirror_free(struct mirror *mirror) {
     mirror_reset(mirror, false);
     (void)catalog_free_some(&mirror->keys, free_key, SIZE_MAX);
     (void)catalog_free_some(&mirror->internal, free_key, SIZE_MAX);
+    (void)catalog_free_some(&mirror->tombstones.set, g_free, SIZE_MAX);
     g_slist_free(mirror->listeners);
     g_tree_unref(mirror->bound);
     g_hash_table_unref(mirror->long_names);
@@ -346,6 +351,7 @@ void mirror_open(struct mirror *mirror, uint64_t horizon, uint64_t floor) {
     g_tree_foreach(mirror->bound, renew_lease_id, mirror);
     mirror->state.horizon = max_u64(mirror->state.horizon, horizon);
     mirror->state.floor = max_u64(mirror->state.floor, floor);
+    mirror->tombstones.since = max_u64(mirror->tombstones.since, horizon);
     mirror->state.open = true;
 }
 

@@ -8,6 +8,7 @@
 //   history.c   old versions, and pins    watchers.h  those who follow the history
 //   names.h     how the cluster stores long names, lease ids and the compaction
 //   catalog.h   finds keys by their names
+//   tombstones.c  when each tree of keys last lost one
 //   work.h      long work, in slices
 //   image.h     the mirror as a stream of bytes, for its file and for other gateways
 #ifndef CONCLAVE_GATEWAY_MIRROR_H
@@ -115,6 +116,16 @@ uint64_t mirror_last_change(const struct mirror *mirror, struct bytes name);
 // The last version that has ended by its TTL or lease after this revision. NULL: the history has none.
 const struct version *mirror_expired_after(const struct mirror *mirror, struct bytes name,
                                            uint64_t revision);
+
+// From now on, the deletions of keys with this prefix leave a trace when the history forgets them.
+// The caller keeps the prefix.
+void mirror_keep_tombstones(struct mirror *mirror, struct bytes scope);
+struct tree_deletions {
+    uint64_t newest; // the revision of the last forgotten one, or 0
+    uint64_t since;  // up to this revision, there may have been any others
+};
+// For a prefix within that scope. It leaves out deletions that are older than all of its keys.
+struct tree_deletions mirror_tree_deletions(const struct mirror *mirror, struct bytes prefix);
 
 // Visits the keys of a range in their order, including deleted ones. The mirror must not change meanwhile.
 struct cursor {

@@ -38,6 +38,12 @@ struct work {
     bool runs_waits, has_stopped;
 };
 
+struct tombstones {
+    struct bytes scope; // the prefix of the keys that get them. All zeros: none do
+    struct catalog set;
+    uint64_t since; // the deletions up to this revision may have none
+};
+
 struct mirror {
     struct mirror_state state;
     struct bytes prefix;
@@ -46,6 +52,7 @@ struct mirror {
     GHashTable *lease_keys;        // the version that gives a lease its id, by the cluster's lease
     GTree *bound;                  // newest versions that have a lease, by lease and name
     struct history history;
+    struct tombstones tombstones;
     struct watchers watchers;
     GSList *listeners;
     GQueue waits; // sorted by position
@@ -74,6 +81,9 @@ uint64_t history_find(const struct history *history,
                       uint64_t revision); // first event from there on
 bool history_trim(struct mirror *mirror); // true: there is more to forget
 void history_clear(struct history *history);
+
+// tombstones.c
+void tombstones_add(struct mirror *mirror, const struct version *deletion); // before its key goes
 
 // waits.c
 void waits_wake(struct mirror *mirror); // after the state has changed

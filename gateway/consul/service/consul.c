@@ -113,6 +113,7 @@ struct consul *consul_create(struct event_base *loop, struct server *server,
     batcher_open(&consul->batcher, &consul_batch_hooks);
     consul->batcher.keyspace = keyspace;
     (void)renewals_hold(keyspace);
+    mirror_keep_tombstones(keyspace->mirror, options->prefix);
     mirror_listen(keyspace->mirror, &consul->listener);
     event_add(consul->tick, &(struct timeval){.tv_usec = TICK_US});
     server_serve_plain(server, &consul->service);

@@ -110,7 +110,7 @@ void consul_queries_review(struct consul *consul) {
 void consul_query_look(struct consul_call *call) {
     struct consul_query *query = (struct consul_query *)call;
     unblock(query);
-    if (query->birth != call->consul->keyspace->birth) query->index = 0;
+    if (query->birth != call->consul->keyspace->birth) query->index = query->seen_index = 0;
     if (rpc_is_abandoned(call->rpc))
         consul_finish(call);
     else if (call->consul->sweeper == NULL ||
@@ -182,6 +182,7 @@ void consul_query_begin(struct consul_query *query, void (*read)(struct consul_q
     struct consul_call *call = &query->call;
     const char *error = read_options(query);
     query->read = read;
+    query->seen_index = query->index;
     query->birth = call->consul->keyspace->birth;
     query->needs_cluster = !query->is_stale || query->index != 0;
     query->in_queries.data = query;

@@ -16,6 +16,7 @@ struct consul_query {
     // Reads the mirror with current rights, and calls consul_query_block() or _answer().
     void (*read)(struct consul_query *query);
     uint64_t index;       // the client has seen this one. 0: it must not block, or not any more
+    uint64_t seen_index;  // the same, also after it has blocked
     uint64_t deadline_ns; // by node_clock_ns()
     uint64_t birth;       // of the cluster when it began. Another one does not know the index
     bool is_stale;

@@ -1,8 +1,8 @@
 // What queries read: an entry, the entries or names with a prefix, and sessions. See query.h.
 //
-// The mirror forgets deletions before its horizon. So a client whose index is older may have missed
-// one, and is answered at once. If nothing has changed since the horizon, the answer has the
-// present revision as its index. The horizon itself would be too old again a moment later.
+// A client whose index is older than what the mirror knows of deletions may have missed one, and is
+// answered at once. For a tree with keys, tombstones reach back to the mirror's load. For a missing
+// key or an empty tree, only the history does, so their index is the present revision.
 #include "commit/denials.h"
 #include "common/tables.h"
 #include "query.h"
@@ -102,6 +102,23 @@ static void list_key(struct consul_listing *listing, const struct mirror_key *ke
     consul_entry_to_json(layout_of(query), &entry, &listing->out);
 }
 
+// A client with this index has seen all changes of the tree.
+static uint64_t oldest_current_index(const struct consul_listing *listing) {
+    const struct mirror *mirror = layout_of(listing->query)->mirror;
+    if (listing->changed == 0) return mirror_state(mirror)->horizon;
+    const struct tree_deletions deletions = mirror_tree_deletions(mirror, *listing->query->name);
+    return MAX(listing->changed, MAX(deletions.newest, deletions.since));
+}
+
+// Gateways that have loaded at different times give an old tree different indexes. Programs take
+// each new index for a change, so a client keeps its own one while that is current.
+static uint64_t index_of(const struct consul_listing *listing) {
+    uint64_t present = present_of(&listing->state), seen = listing->query->seen_index;
+    if (listing->changed == 0) return present;
+    uint64_t index = oldest_current_index(listing);
+    return index <= listing->state.horizon && seen <= present ? MAX(index, seen) : index;
+}
+
 static void answer_listing(struct consul_listing *listing) {
     struct consul_query *query = listing->query;
     bool is_empty = buffer_length(&listing->out) == 0;
@@ -110,10 +127,7 @@ static void answer_listing(struct consul_listing *listing) {
     struct plain_response response = {is_found ? 200 : 404, is_found ? CONSUL_JSON_TYPE : NULL,
                                       .body = listing->out};
     listing->out = (struct buffer){0};
-    consul_query_answer(query,
-                        listing->changed > listing->state.horizon ? listing->changed
-                                                                  : present_of(&listing->state),
-                        &response);
+    consul_query_answer(query, index_of(listing), &response);
 }
 
 static void forget_walk(struct consul_listing *listing) {
@@ -123,8 +137,8 @@ static void forget_walk(struct consul_listing *listing) {
     g_clear_pointer(&listing->last, g_free);
 }
 
-// With an index, it has only looked for a change. The pin keeps no earlier deletion, so the horizon
-// at the end of the walk counts.
+// With an index, it has only looked for a change. The pin keeps no earlier deletion, so what
+// the mirror has forgotten by the end of the walk counts.
 static void end_listing(struct consul_listing *listing, uint16_t status) {
     struct consul_query *query = listing->query;
     struct mirror *mirror = query->call.consul->keyspace->mirror;
@@ -133,7 +147,7 @@ static void end_listing(struct consul_listing *listing, uint16_t status) {
         consul_fail(&query->call, status);
     } else if (query->index == 0) {
         answer_listing(listing);
-    } else if (query->index >= MAX(listing->changed, mirror_state(mirror)->horizon)) {
+    } else if (query->index >= oldest_current_index(listing)) {
         consul_query_block(query, listing->state.revision);
     } else {
         query->index = 0;

@@ -77,6 +77,29 @@ class Queries(ConsulTest):
             client.put("filler", b"%d" % reply.index)
             self.block("kv/" + self.key, gateway, index=reply.index, **parameters)
 
+    def test_an_old_tree_keeps_its_index(self):
+        """Spring Cloud Consul refreshes its application whenever the index is another one."""
+
+        def index_after_other_changes(**parameters):
+            for number in range(8):
+                client.put(f"{self.top}tree{number}", bytes(400_000))
+                client.delete(f"{self.top}tree{number}")
+            return client("GET", f"kv/{self.top}tree/", recurse=True, wait="1ms", **parameters).index
+
+        client = self.connect(self.another_gateway("[mirror]\nhistory = 1MiB"))
+        for name in "a", "b/1", "b/2":
+            client.put(f"{self.top}tree/{name}")
+        index = client.get(self.top + "tree/b/2")["ModifyIndex"]
+        for name in "b/1", "b/2":
+            self.assertEqual([index_after_other_changes(), index_after_other_changes(index=index)], [index] * 2)
+            client.delete(f"{self.top}tree/{name}")
+            before, index = index, self.peer("GET", f"kv/{self.top}tree/", recurse=True).index
+            self.assertGreater(index, before)
+            self.assertEqual(index_after_other_changes(index=before), index)
+        client.put(self.key)
+        later = client.get(self.key)["ModifyIndex"]  # as from a newer gateway
+        self.assertEqual(index_after_other_changes(index=later), later)
+
     def test_queries_for_sessions(self):
         session = self.client.session()
         of_one, of_all = self.block("session/info/" + session), self.block("session/list")
