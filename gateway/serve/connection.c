@@ -43,10 +43,24 @@ static const char *host_text(const union socket_address *address, char text[INET
                                     : inet_ntop(AF_INET6, v6, text, INET6_ADDRSTRLEN);
 }
 
-char *connection_peer_host(const struct connection *connection) {
+static union socket_address peer_of(int fd) {
     union socket_address peer = {0};
-    (void)getpeername(socket_of(connection), &peer.any, &(socklen_t){sizeof peer});
+    (void)getpeername(fd, &peer.any, &(socklen_t){sizeof peer});
+    return peer;
+}
+
+char *connection_peer_host(const struct connection *connection) {
+    const union socket_address peer = peer_of(socket_of(connection));
     return g_strdup(host_text(&peer, (char[INET6_ADDRSTRLEN]){0}));
+}
+
+char *connection_peer_address(const struct connection *connection) {
+    const union socket_address peer = peer_of(socket_of(connection));
+    char room[INET6_ADDRSTRLEN];
+    const char *host = host_text(&peer, room);
+    bool is_v6 = strchr(host, ':') != NULL;
+    return g_strdup_printf("%s%s%s:%u", is_v6 ? "[" : "", host, is_v6 ? "]" : "",
+                           ntohs(peer.v4.sin_port));
 }
 
 static void report_tls_failure(struct connection *connection) {
@@ -254,9 +268,8 @@ void connection_set_waiting(struct connection *connection, bool waiting) {
 }
 
 static uint64_t network_of_peer(int fd) {
-    union socket_address peer = {0};
+    const union socket_address peer = peer_of(fd);
     uint64_t network;
-    (void)getpeername(fd, &peer.any, &(socklen_t){sizeof peer});
     if (peer.any.sa_family != AF_INET6) return peer.v4.sin_addr.s_addr;
     if (IN6_IS_ADDR_V4MAPPED(&peer.v6.sin6_addr)) return peer.v6.sin6_addr.s6_addr32[3];
     memcpy(&network, &peer.v6.sin6_addr, sizeof network);

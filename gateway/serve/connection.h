@@ -85,6 +85,7 @@ const char *connection_own_url(struct connection *connection);
 struct bytes connection_certificates(struct connection *connection); // as rpc_certificates()
 // Free these with g_free(). The subject of a verified certificate is as in RFC 2253, or NULL.
 char *connection_peer_host(const struct connection *connection);
+char *connection_peer_address(const struct connection *connection); // HOST:PORT
 char *connection_peer_subject(const struct connection *connection);
 void connection_stop(struct connection *connection, const char *why); // for its streams
 void connection_break(struct connection *connection);

@@ -6,13 +6,16 @@
 #define MODE    "standalone"                            // each gateway looks like a whole service
 
 static void print_clients(const struct zookeeper *zookeeper, struct buffer *out) {
-    buffer_add_text(out, "Clients:\n");
     for (const GList *link = zookeeper->clients.head;
          link != NULL && !users_must_log_in(zookeeper->users); link = link->next) {
         const struct zk_client *client = link->data;
         if (client->connection == NULL) continue;
-        g_autofree char *host = connection_peer_host(client->connection);
-        buffer_print(out, " /%s[1](queued=%u)\n", host, client->pipeline.requests.length);
+        g_autofree char *address = connection_peer_address(client->connection);
+        buffer_print(out, " /%s[1](queued=%u", address, client->pipeline.requests.length);
+        if (client->is_served)
+            buffer_print(out, ",sid=0x%" PRIx64 ",to=%" PRIu64, client->session.id,
+                         client->session.record.timeout_ms);
+        buffer_add_text(out, ")\n");
     }
     buffer_add_text(out, "\n");
 }
@@ -35,7 +38,10 @@ static uint64_t count_sent(void) {
 // Programs parse these lines, and some need that of the latency. The gateway does not measure it.
 static void print_server(const struct zookeeper *zookeeper, struct buffer *out, bool with_clients) {
     buffer_add_text(out, "Zookeeper version: " VERSION ", built on 1970-01-01 00:00 UTC\n");
-    if (with_clients) print_clients(zookeeper, out);
+    if (with_clients) {
+        buffer_add_text(out, "Clients:\n");
+        print_clients(zookeeper, out);
+    }
     buffer_print(out,
                  "Latency min/avg/max: 0/0.0/0\nReceived: %" PRIu64 "\nSent: %" PRIu64
                  "\nConnections: %u\nOutstanding: %" PRIu64 "\nZxid: 0x%" PRIx64 "\nMode: " MODE
@@ -88,12 +94,14 @@ static void print_answer(const struct zk_client *client, const char *word, struc
         buffer_add_text(out, serves ? "rw" : "null");
     else if (is_among(word, "ruok"))
         buffer_add_text(out, serves ? "imok" : "");
-    else if (!is_among(word, "conf mntr srvr stat"))
+    else if (!is_among(word, "conf cons mntr srvr stat"))
         buffer_print(out, "%s is not executed because it is not in the whitelist.\n", word);
     else if (!serves)
         buffer_add_text(out, "This ZooKeeper instance is not currently serving requests\n");
     else if (is_among(word, "conf"))
         print_settings(client, out);
+    else if (is_among(word, "cons"))
+        print_clients(zookeeper, out);
     else if (is_among(word, "mntr"))
         print_figures(zookeeper, out);
     else

@@ -146,6 +146,8 @@ class Packets(ZooKeeperTest):
         self.assertEqual((ask(port, "ruok"), ask(port, "isro")), ("imok", "rw"))
         self.assertIn(f"\nNode count: {self.client('count', '/') + 1}\n", ask(port, "srvr"))
         self.assertIn("\nClients:\n /127.0.0.1", ask(port, "stat"))
+        own = rf" /127.0.0.1:{self.client.socket.getsockname()[1]}\[1\]\(queued=0,sid={self.client.session.id:#x},"
+        self.assertRegex(ask(port, "cons"), own)
         self.assertIn("\nzk_server_state\tstandalone\n", ask(port, "mntr"))
         self.assertIn(f"clientPort={port}\n", ask(port, "conf"))
         self.assertRegex(ask(port, "envi"), r"zookeeper.version=3\.9\.\d+-conclave")
