@@ -120,13 +120,13 @@ static void take_grant(void *context, uint16_t status, int64_t id, uint64_t ttl_
         refuse(greeting, NULL);
 }
 
-// Renewals begin after a quarter of the timeout, so the lease has that much more.
 static void open_session(struct zk_greeting *greeting) {
     struct zk_session *session = &greeting->client->session;
     g_autofree char *note = g_strdup_printf("ZooKeeper session 0x%" PRIx64, session->id);
     hash_password((struct bytes){greeting->password, ZK_PASSWORD_BYTES}, session->record.hash);
-    const struct lease_order order = {name_of(greeting), (session->record.timeout_ms * 5 + 3) / 4,
-                                      record_of(greeting), note};
+    uint64_t ttl_ms = session->record.timeout_ms + zk_slack_ms(session->record.timeout_ms);
+    session->record.safe_timeout_ms = ttl_ms * 4 / 5;
+    const struct lease_order order = {name_of(greeting), ttl_ms, record_of(greeting), note};
     lease_grant_named(upstream_of(greeting), &order, take_grant, greeting);
 }
 
@@ -152,7 +152,8 @@ static void plan_move(struct job *job) {
         !zk_session_record_read(lease_record(key), &old) ||
         memcmp(old.hash, session->record.hash, sizeof old.hash) != 0)
         return;
-    session->record.timeout_ms = old.timeout_ms; // the lease has it too
+    session->record.timeout_ms = old.timeout_ms; // the lease's TTL cannot change
+    session->record.safe_timeout_ms = old.safe_timeout_ms;
     lease_plan_record(&job->plan, name_of(greeting), session->lease, record_of(greeting));
 }
 

@@ -1,13 +1,17 @@
 // Keeps the session of a connected client alive, and ends the connection when the session is gone,
 // has moved, or is in doubt. greeting.c opens it.
 //
-// With the timeout T, the lease lasts for 5/4 T after a renewal began. Any activity renews it once
-// the last renewal is older than T/4. So a session lasts for T after the last packet.
+// With the timeout T, the lease lasts for T and a slack after a renewal began. Any activity renews
+// it once the last renewal is older than the slack. So a session lasts for T after the last packet.
 #include "commit/renewals.h"
 #include "service.h"
 
 static uint64_t timeout_of(const struct zk_session *session) {
     return session->record.timeout_ms * MS_NS;
+}
+
+static uint64_t slack_of(const struct zk_session *session) {
+    return zk_slack_ms(session->record.timeout_ms) * MS_NS;
 }
 
 static struct lease_name name_of(const struct zk_client *client) {
@@ -31,7 +35,8 @@ bool zk_session_is_own(const struct zk_client *client) {
 static bool is_certain_at(const struct zk_client *client, uint64_t now_ns) {
     const struct zk_session *session = &client->session;
     if (session->lease == 0 || !client->is_served || session->is_closing) return true;
-    return now_ns + timeout_of(session) * 2 / 3 < session->renewed_ns + timeout_of(session) * 5 / 4;
+    uint64_t end_ns = session->renewed_ns + timeout_of(session) + slack_of(session);
+    return now_ns + timeout_of(session) * 2 / 3 < end_ns;
 }
 
 bool zk_session_is_certain(const struct zk_client *client) {
@@ -66,8 +71,7 @@ static void take_renewal(void *context, uint16_t status, int64_t id, uint64_t tt
 static void renew_if_due(struct zk_client *client) {
     struct zk_session *session = &client->session;
     if (session->lease == 0 || session->renewal_ns != 0 || session->is_closing ||
-        client->pipeline.is_over ||
-        session->heard_ns < session->renewed_ns + timeout_of(session) / 4)
+        client->pipeline.is_over || session->heard_ns < session->renewed_ns + slack_of(session))
         return;
     session->renewal_ns = zk_now_ns(client->zookeeper);
     renewals_start(client->zookeeper->keyspace->renewals, client->pipeline.upstream,

@@ -106,16 +106,28 @@ bool zk_record_read(struct bytes value, uint64_t revision, struct zk_record *rec
 
 #define ZK_HASH_BYTES 32u
 
-struct zk_session_record { // every identity can read it
-    uint64_t connection;   // a random number of the one that has the session
-    uint64_t timeout_ms;
+struct zk_session_record {       // every identity can read it
+    uint64_t connection;         // a random number of the one that has the session
+    uint64_t safe_timeout_ms;    // at most four fifths of its lease's TTL
     uint8_t hash[ZK_HASH_BYTES]; // the SHA-256 of its password
+    // Gateways of 0.7.0 neither read nor write this. They use `safe_timeout_ms` as the timeout.
+    uint64_t timeout_ms;
 };
-static_assert(sizeof(struct zk_session_record) == 48, "no padding");
+static_assert(sizeof(struct zk_session_record) == 56, "no padding");
+
+#define ZK_SLACK_MS_MAX 2000u // ZooKeeper's tick
+
+// The TTL of a session's lease is its timeout and this slack. The client's activity renews the
+// lease once the last renewal is older than the slack.
+static inline uint64_t zk_slack_ms(uint64_t timeout_ms) {
+    return MIN((timeout_ms + 3) / 4, ZK_SLACK_MS_MAX);
+}
 
 static inline bool zk_session_record_read(struct bytes bytes, struct zk_session_record *record) {
-    if (bytes.length >= sizeof *record) memcpy(record, bytes.data, sizeof *record);
-    return bytes.length >= sizeof *record;
+    if (bytes.length < offsetof(struct zk_session_record, timeout_ms)) return false;
+    memcpy(record, bytes.data, MIN(bytes.length, sizeof *record));
+    if (bytes.length < sizeof *record) record->timeout_ms = record->safe_timeout_ms;
+    return true;
 }
 
 #endif

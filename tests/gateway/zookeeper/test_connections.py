@@ -1,6 +1,7 @@
 """Sessions on a working cluster, bad packets, slow readers, and the commands of four letters."""
 
 import io
+import json
 import socket
 import time
 
@@ -75,6 +76,14 @@ class Sessions(ZooKeeperTest):
         self.assertEqual([self.peer.await_event() for _ in range(2)], [("created", path), ("deleted", path)])
         self.assertGreaterEqual(time.monotonic() - began, 3)
         self.assert_closed(silent)
+
+    def test_a_lease_outlasts_the_timeout_by_two_seconds_at_most(self):
+        for timeout_ms, ttl_ms in (6000, 7500), (300_000, 302_000):
+            client = self.connect(self.gateway, timeout_ms=timeout_ms)
+            path = client("create", f"{self.top}/{timeout_ms}", b"", OPEN, EPHEMERAL)
+            lease = json.loads(self.native("get", "zookeeper" + path, "-w", "json"))["lease"]
+            self.assertEqual(json.loads(self.native("lease", "ttl", str(lease), "-w", "json"))["ttl_ms"], ttl_ms)
+            self.assertEqual(self.connect(self.other, session=client.session).timeout_ms, timeout_ms)
 
     def test_reads_alone_keep_a_session(self):
         client, end = self.connect(self.gateway, timeout_ms=6000), time.monotonic() + 9
