@@ -313,12 +313,17 @@ void mirror_unlisten(struct mirror *mirror, const struct mirror_listener *listen
 }
 
 static void tell_listeners(const struct mirror *mirror, const struct version *event) {
+    const struct history *history = &mirror->history;
+    bool is_last = history->visible + 1 == history_end(history) ||
+                   history_at(history, history->visible + 1)->modified != event->modified;
     for (const GSList *each = mirror->listeners; each != NULL; each = each->next) {
         const struct mirror_listener *listener = each->data;
         if (event->key->internal)
             listener->hear(listener->context, event);
         else if (listener->hear_key != NULL)
             listener->hear_key(listener->context, event);
+        if (is_last && listener->heard_revision != NULL)
+            listener->heard_revision(listener->context, event->modified);
     }
 }
 

@@ -164,6 +164,7 @@ struct mirror_listener { // the caller's memory. Its functions must not change k
     void (*missed)(void *context);             // the mirror is reset, so it may miss some
     void *context;
     void (*hear_key)(void *context, const struct version *event); // of any other key. May be NULL
+    void (*heard_revision)(void *context, uint64_t revision); // after its last event. May be NULL
 };
 void mirror_listen(struct mirror *mirror, const struct mirror_listener *listener);
 void mirror_unlisten(struct mirror *mirror, const struct mirror_listener *listener);

@@ -42,6 +42,7 @@ struct zookeeper {
     GQueue clients;
     GHashTable *sessions; // the clients that have a lease, by the id of their session
     struct zk_watches watches;
+    GHashTable *unseen_births; // of events.c
     struct zk_sweeper sweeper;
     uint64_t started_ns;
 };
@@ -175,6 +176,7 @@ void zk_watches_fire(struct zk_watches *watches, enum zk_event event, struct byt
 
 void zk_events_hear(void *zookeeper, const struct version *event);     // of an internal key
 void zk_events_hear_key(void *zookeeper, const struct version *event); // of any other
+void zk_events_end_revision(void *zookeeper, uint64_t revision);
 // Sends those that have waited. False: the rights of its user are not current.
 bool zk_events_flush(struct zk_client *client);
 // The same, before a reply that is ready. That needs no rights unless an event waits.

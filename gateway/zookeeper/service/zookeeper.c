@@ -44,10 +44,13 @@ static void lose_mirror(void *context) {
 struct zookeeper *zookeeper_create(struct event_base *loop,
                                    const struct zookeeper_options *options) {
     struct zookeeper *zookeeper = g_new(struct zookeeper, 1);
-    *zookeeper = (struct zookeeper){
-        options, loop, .listener = {zk_events_hear, lose_mirror, zookeeper, zk_events_hear_key},
-        .tick = event_new(loop, -1, EV_PERSIST, tick, zookeeper),
-        .sessions = table_of_numbers(NULL)};
+    *zookeeper = (struct zookeeper){options,
+                                    loop,
+                                    .listener = {zk_events_hear, lose_mirror, zookeeper,
+                                                 zk_events_hear_key, zk_events_end_revision},
+                                    .tick = event_new(loop, -1, EV_PERSIST, tick, zookeeper),
+                                    .sessions = table_of_numbers(NULL),
+                                    .unseen_births = table_of_bytes_with_values(g_free, NULL)};
     batcher_open(&zookeeper->batcher, &zk_batch_hooks);
     zk_watches_open(&zookeeper->watches);
     return zookeeper;
@@ -94,6 +97,7 @@ void zookeeper_free(struct zookeeper *zookeeper) {
     zk_index_clear(&zookeeper->tree);
     batcher_close(&zookeeper->batcher);
     g_hash_table_unref(zookeeper->sessions);
+    g_hash_table_unref(zookeeper->unseen_births);
     event_free(zookeeper->tick);
     g_free(zookeeper);
 }

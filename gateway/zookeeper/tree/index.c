@@ -192,6 +192,7 @@ void zk_index_hear(struct zk_tree *tree, const struct version *event,
     if (existed && !is_built_in && after == NULL) note_loss(entry->parent, event->modified);
     tree->changed = event->modified;
     tree->ephemerals -= existed && before != NULL && before->owner != 0;
+    uint32_t old_births = entry->births;
     take_record(tree, entry, after);
     bool is_reborn =
         before != NULL && after != NULL && before->created != after->created && !is_built_in;
@@ -199,6 +200,9 @@ void zk_index_hear(struct zk_tree *tree, const struct version *event,
     change.was_deleted = existed && (!entry->exists || is_reborn);
     change.was_created = entry->exists && (!existed || is_reborn);
     change.sets = after != NULL ? MIN(after->sets, CONCLAVE_LONG_STEPS_MAX) : 0;
-    if (change.was_deleted || change.was_created || change.sets > 0) tell(context, &change);
+    if (existed && !is_reborn && entry->births > old_births)
+        change.births = MIN(entry->births - old_births, CONCLAVE_LONG_STEPS_MAX);
+    if (change.was_deleted || change.was_created || change.sets > 0 || change.births > 0)
+        tell(context, &change);
     prune(tree, entry);
 }

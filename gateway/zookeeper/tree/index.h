@@ -41,7 +41,8 @@ uint64_t zk_index_most_births(struct zk_tree *tree);
 
 struct zk_change { // what one revision has done to a node, in this order
     bool was_deleted, was_created;
-    uint64_t sets; // of its data
+    uint64_t sets;   // of its data
+    uint64_t births; // of children, also those that it has deleted again. 0 for a new node
     uint64_t revision;
     struct bytes path;
 };

@@ -54,6 +54,18 @@ class Watches(ZooKeeperTest):
         self.peer("set", self.top, b"")
         self.assertEqual(self.client.take_events(), [])
 
+    def test_a_child_that_one_multi_creates_and_deletes_is_an_event_of_its_parent(self):
+        """Solr's touchChildren() sends that, to wake the watchers."""
+        a, b = self.top + "/a", self.top + "/b"
+        touch, event = [("create", a), ("delete", a)], ("children", self.top)
+        self.peer("children", self.top, True)
+        self.client("multi", touch)
+        self.assertEqual(self.peer.take_events(), [event])
+        self.peer("add_watch", self.top, PERSISTENT)
+        for operations in touch, [("create", b), *touch * 2], [*touch, ("delete", b)], [("create", b)]:
+            self.client("multi", operations)
+            self.assertEqual(self.peer.take_events(), [event] * len(operations))
+
     def test_removing_one_kind_of_watch_leaves_the_other(self):
         self.client.pipeline(("get", self.top, True), ("children", self.top, True))
         self.assertIsNone(self.client("remove_watches", self.top, OF_DATA))
