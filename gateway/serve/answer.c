@@ -123,7 +123,7 @@ void rpc_finish(struct rpc_call *call, enum rpc_code code, const char *text) {
     g_assert(call->stage < CALL_FINISHED && code < RPC_CODES);
     g_assert(code != RPC_OK || call->encoder == NULL);
     if (code == RPC_OK && call->wanted_bytes > 0 && !call->is_answered) {
-        postponed_add(call);
+        call_postpone(call);
         return;
     }
     call->stage = CALL_FINISHED;

@@ -100,7 +100,7 @@ void call_free(struct rpc_call *call) {
     struct connection *connection = call->connection;
     leave_queue(call);
     share_cancel(&call->pace);
-    postponed_remove(call);
+    postponed_remove(&call->room);
     budget_return(call);
     buffer_clear(&call->input);
     arena_clear(&call->arena);
@@ -200,6 +200,25 @@ static void introduce(struct rpc_call *call) {
     call_service(call)->admit(call_service(call)->context, call);
 }
 
+static void take_room(struct room_wait *room) {
+    struct rpc_call *call = OBJECT_OF(room, rpc_call, room);
+    if (call->is_answered) return;
+    g_assert(call->stage == CALL_POSTPONED);
+    budget_reserve(call, call->wanted_bytes);
+    call->wanted_bytes = 0;
+    call->stage = CALL_RESUMED;
+    call_wake(call);
+}
+
+void call_postpone(struct rpc_call *call) {
+    g_assert(call->stage == CALL_HANDLED && !call_streams(call) && call_output_bytes(call) == 0);
+    call->stage = CALL_POSTPONED;
+    call->hooks = NULL;
+    call->state = NULL;
+    call->room = (struct room_wait){call->connection, call->wanted_bytes, take_room};
+    postponed_add(&call->room);
+}
+
 static void repeat(struct rpc_call *call) {
     call->stage = CALL_HANDLED;
     call->route->method->handle(call, call->request);
@@ -226,7 +245,7 @@ static void release(struct rpc_call *call) {
     call->stage = CALL_RELEASED;
     call->share = NULL;
     share_cancel(&call->pace);
-    postponed_remove(call);
+    postponed_remove(&call->room);
     if (call->is_admitted && call_service(call)->release != NULL)
         call_service(call)->release(call_service(call)->context, call->user);
     buffer_clear(&call->input);

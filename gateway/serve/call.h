@@ -47,7 +47,7 @@ struct json_scan { // the search for the end of a JSON object
 
 struct rpc_call {
     struct connection *connection;
-    GList link, ready_link, postponed_link;
+    GList link, ready_link;
     enum call_stage stage;
     GQueue *queue; // that has its ready_link, or NULL
     struct held held;
@@ -80,6 +80,7 @@ struct rpc_call {
     bool is_measured;        // by the encoder
     size_t reserved_bytes;   // in the budget, for a response that is not complete yet
     size_t wanted_bytes;     // of a response that was dropped, because it had no room
+    struct room_wait room;   // for these
     bool is_answered;        // nothing more is added to it
     bool is_full;            // it has had too much output, and not all of that has left
     int http_status;
@@ -150,8 +151,7 @@ void call_announce(struct rpc_call *call); // it has more output, or its answer
 void call_drop_output(struct rpc_call *call);
 bool call_find_room(struct rpc_call *call, size_t bytes); // false: the response is not wanted now
 
-void postponed_add(struct rpc_call *call);
-void postponed_remove(struct rpc_call *call); // it need not be postponed
+void call_postpone(struct rpc_call *call); // until its wanted_bytes have room
 
 void call_answer(struct rpc_call *call, enum rpc_code code,
                  const char *text); // the first one counts
@@ -178,7 +178,6 @@ bool budget_check_input(struct rpc_call *call);
 void budget_check_arrival(struct rpc_call *call);
 void budget_shed(struct rpc_call *call);                  // fails it
 void budget_reserve(struct rpc_call *call, size_t bytes); // for its response, until it is answered
-void budget_note_taken(struct connection *connection, size_t bytes); // of the output of a call
 // The half of budget_has_room() that is about the connection alone.
 bool budget_is_within_share(const struct connection *connection, enum direction direction,
                             size_t own);

@@ -105,6 +105,18 @@ void budget_note_flush(struct connection *connection);
 size_t budget_share(const struct connection *connection); // the most that it may hold
 // May it hold what it holds now? `own`: the bytes of the message that needs room. Slow readers are disconnected first.
 bool budget_has_room(struct connection *connection, enum direction direction, size_t own);
+void budget_note_taken(struct connection *connection, size_t bytes); // of its output
 bool budget_must_stall(struct connection *connection); // until its client has read all output
+
+// postponed.c: a read whose response had no room waits for it, and then runs again.
+struct room_wait { // the caller's memory
+    struct connection *connection;
+    size_t bytes;
+    // The room is there. This must reserve it, or all that wait would run, and most of them in vain.
+    void (*resume)(struct room_wait *wait);
+    GList link; // its data is NULL unless it waits
+};
+void postponed_add(struct room_wait *wait);
+void postponed_remove(struct room_wait *wait); // it need not be waiting
 
 #endif

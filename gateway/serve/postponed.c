@@ -4,19 +4,10 @@
 
 #define RETRY_NS (10 * MS_NS)
 
-static void leave(struct rpc_call *call) {
-    g_queue_unlink(&call->connection->server->postponed, &call->postponed_link);
-    call->postponed_link.data = NULL;
-}
-
-// The room is reserved, or all that wait would run, and most of them in vain.
-static void resume(struct rpc_call *call) {
-    g_assert(call->stage == CALL_POSTPONED);
-    leave(call);
-    budget_reserve(call, call->wanted_bytes);
-    call->wanted_bytes = 0;
-    call->stage = CALL_RESUMED;
-    call_wake(call);
+void postponed_remove(struct room_wait *wait) {
+    if (wait->link.data == NULL) return;
+    g_queue_unlink(&wait->connection->server->postponed, &wait->link);
+    wait->link.data = NULL;
 }
 
 static void retry(int fd, short what, void *context) {
@@ -24,36 +15,28 @@ static void retry(int fd, short what, void *context) {
     // By share: the bytes that the server as a whole has refused, which takes long to find out.
     g_autoptr(GHashTable) refused = g_hash_table_new(NULL, NULL);
     for (GList *link = server->postponed.head, *next; link != NULL; link = next) {
-        struct rpc_call *call = link->data;
-        size_t bytes = call->wanted_bytes;
-        size_t refused_bytes =
-            GPOINTER_TO_SIZE(g_hash_table_lookup(refused, call->connection->share));
+        struct room_wait *wait = link->data;
+        struct connection *connection = wait->connection;
+        size_t refused_bytes = GPOINTER_TO_SIZE(g_hash_table_lookup(refused, connection->share));
         next = link->next;
-        if (call->is_answered || call->connection->is_crowded ||
-            (refused_bytes != 0 && bytes >= refused_bytes / 2) ||
-            !budget_is_within_share(call->connection, OUTPUT, bytes))
+        if (connection->is_crowded || (refused_bytes != 0 && wait->bytes >= refused_bytes / 2) ||
+            !budget_is_within_share(connection, OUTPUT, wait->bytes))
             continue;
-        if (budget_has_room(call->connection, OUTPUT, bytes))
-            resume(call);
-        else
-            g_hash_table_insert(refused, call->connection->share, GSIZE_TO_POINTER(bytes));
+        if (budget_has_room(connection, OUTPUT, wait->bytes)) {
+            postponed_remove(wait);
+            wait->resume(wait);
+        } else {
+            g_hash_table_insert(refused, connection->share, GSIZE_TO_POINTER(wait->bytes));
+        }
     }
     if (server->postponed.length > 0) timer_start(server->retry, RETRY_NS);
 }
 
-void postponed_add(struct rpc_call *call) {
-    struct server *server = call->connection->server;
-    g_assert(call->stage == CALL_HANDLED && !call_streams(call) && call_output_bytes(call) == 0);
+void postponed_add(struct room_wait *wait) {
+    struct server *server = wait->connection->server;
     metrics[COUNT_READS_POSTPONED]++;
-    call->stage = CALL_POSTPONED;
-    call->hooks = NULL;
-    call->state = NULL;
-    call->postponed_link.data = call;
-    g_queue_push_tail_link(&server->postponed, &call->postponed_link);
+    wait->link.data = wait;
+    g_queue_push_tail_link(&server->postponed, &wait->link);
     if (server->retry == NULL) server->retry = evtimer_new(server->loop, retry, server);
     if (server->postponed.length == 1) timer_start(server->retry, RETRY_NS);
-}
-
-void postponed_remove(struct rpc_call *call) {
-    if (call->postponed_link.data != NULL) leave(call);
 }

@@ -24,12 +24,10 @@ static unsigned searches_in_one_retry(size_t last_bytes) {
     struct server server = {.loop = event_base_new(), .options = &options};
     struct connection connections[] = {{.server = &server, .share = share_open("red")},
                                        {.server = &server, .share = share_open("blue")}};
-    g_autofree struct rpc_call *calls = g_new0(struct rpc_call, READS);
+    struct room_wait waits[READS];
     for (size_t i = 0; i < READS; i++) {
-        calls[i].connection = &connections[i % 2];
-        calls[i].stage = CALL_HANDLED;
-        calls[i].wanted_bytes = i == READS - 1 ? last_bytes : MIB;
-        postponed_add(&calls[i]);
+        waits[i] = (struct room_wait){&connections[i % 2], i == READS - 1 ? last_bytes : MIB};
+        postponed_add(&waits[i]);
     }
     for (searches = 0; searches == 0;) event_base_loop(server.loop, EVLOOP_ONCE);
     assert_int_equal(server.postponed.length, READS);
