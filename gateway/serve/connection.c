@@ -241,6 +241,7 @@ static void write_output(struct connection *connection) {
         if (length == 0) break;
         metrics[COUNT_SENT_BYTES] += length;
         buffer_drop(output, length);
+        if (connection->calls.length == 0) budget_note_taken(connection, length); // calls do that
     }
     if (protocol != NULL && protocol->written != NULL) protocol->written(connection);
 }

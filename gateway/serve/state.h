@@ -44,7 +44,7 @@ struct server {
     GQueue dirty;                        // connections for connection_flush()
     struct fair_queue urgent, ready;     // calls for call_advance()
     uint64_t busy_ns;                    // with those that are ready, since the last flush
-    GQueue postponed;                    // calls, see postponed.c
+    GQueue postponed;                    // struct room_wait
     struct event *retry;                 // for them. NULL: there was none yet
     GQueue observers;                    // the connections of status ports, the oldest first
     GQueue guests;                       // connections beyond the limit, likewise. See seats.c

@@ -59,6 +59,8 @@ static void wind_up(struct zk_client *client) {
     zk_end(client);
     while (zk_head(client) != NULL) zk_finish_head(client);
     share_cancel(&client->pace);
+    postponed_remove(&client->room);
+    client->reserved_bytes = 0;
     zk_watch_remove_all(client);
     g_clear_pointer(&client->inbox, g_byte_array_unref);
     zk_send(client);
@@ -101,23 +103,24 @@ static bool pay(struct zk_client *client, struct zk_request *request) {
 }
 
 static bool must_stall(struct zk_client *client) {
-    client->is_stalled = client->connection != NULL && (client->output->len >= HELD_BYTES ||
-                                                        budget_must_stall(client->connection));
+    client->is_stalled =
+        client->connection != NULL && client->reserved_bytes == 0 &&
+        (client->output->len >= HELD_BYTES || budget_must_stall(client->connection));
     return client->is_stalled;
 }
 
 // False: the request waits.
 static bool serve(struct zk_client *client, struct zk_request *request) {
     int32_t type = request->form == ZK_WELL_FORMED ? request->operation.type : 0;
-    if (client->is_stalled || must_stall(client) || !pay(client, request)) return false;
+    bool waits = client->is_stalled || client->room.link.data != NULL;
+    if (waits || must_stall(client) || !pay(client, request)) return false;
     if (zk_needs_commit(request)) {
         pipeline_join_lane(&client->pipeline, false);
     } else if (type == ZK_SYNC && !request->has_waited) {
         await(client, take_barrier, upstream_sync);
     } else if (type == ZK_CLOSE_SESSION) {
         zk_session_close(client);
-    } else {
-        zk_answer(client, request);
+    } else if (zk_answer(client, request)) {
         zk_finish_head(client);
         return true;
     }

@@ -31,10 +31,11 @@ void zk_finish_head(struct zk_client *client) {
 
 void zk_account(struct zk_client *client) {
     if (client->connection == NULL) return;
+    size_t output = buffer_length(&client->connection->output) + client->output->len +
+                    (client->inbox != NULL ? client->inbox->len : 0);
     budget_hold(client->connection,
                 (struct held){client->request_bytes + client->partial.room + client->watch_bytes,
-                              buffer_length(&client->connection->output) + client->output->len +
-                                  (client->inbox != NULL ? client->inbox->len : 0)});
+                              output + client->reserved_bytes, .reserved = client->reserved_bytes});
 }
 
 // ---------------------------------------------------------------- reading
@@ -47,11 +48,13 @@ static void refuse_rest(struct zk_client *client, enum metric reason) {
     buffer_clear(&client->partial);
 }
 
-// A session must not end because its user's quota holds other requests up, now or after the first
-// of them. Clients don't care about the place of this reply.
+// A session must not end because its user's quota or a lack of room holds other requests up, now or
+// after the first of them. Clients don't care about the place of this reply.
 static void take_free_ping(struct zk_client *client, struct zk_request *ping) {
     client->has_pinged = ping->queued.is_paid = true;
-    if (zk_head(client) == ping || !share_is_paced(pipeline_share(&client->pipeline))) return;
+    bool may_wait = share_is_paced(pipeline_share(&client->pipeline)) ||
+                    client->connection->server->postponed.length > 0;
+    if (zk_head(client) == ping || !may_wait) return;
     zk_end_reply(client->output, zk_begin_reply(client->output, ping->xid), 0, ZK_OK);
     g_queue_unlink(&client->pipeline.requests, &ping->queued.link);
     client->request_bytes -= bytes_of_request(ping);
@@ -159,6 +162,7 @@ static void stop(struct connection *connection) {
 static void close_client(struct connection *connection) {
     struct zk_client *client = connection->session;
     buffer_clear(&client->partial);
+    postponed_remove(&client->room);
     budget_hold(connection, (struct held){0});
     client->connection = NULL;
     client->is_stalled = false;

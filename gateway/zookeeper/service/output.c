@@ -6,7 +6,7 @@
 #define KEPT_BYTES (4 * KIB) // of the memory for output
 
 static void forget_output(struct zk_client *client) {
-    if (client->output->len > KEPT_BYTES)
+    if (client->output->len > KEPT_BYTES || client->room.link.data != NULL) // it had a large reply
         g_free(g_byte_array_steal(client->output, NULL));
     else
         g_byte_array_set_size(client->output, 0);

@@ -11,7 +11,34 @@ struct zk_reading {
     GByteArray *out;
     bool is_last;       // the connection ends after this reply
     uint32_t acl_parts; // see struct zk_view
+    size_t reply_at;    // in `out`
+    bool lacks_room;    // for the reply. So the request must have no effect, and runs again later
 };
+
+// ---------------------------------------------------------------- room
+
+static bool find_room(struct zk_reading *reading) {
+    const struct zk_client *client = reading->client;
+    reading->lacks_room =
+        client->connection != NULL && client->reserved_bytes == 0 &&
+        !budget_has_room(client->connection, OUTPUT, reading->out->len - reading->reply_at);
+    return !reading->lacks_room;
+}
+
+static void take_room(struct room_wait *room) {
+    struct zk_client *client = OBJECT_OF(room, zk_client, room);
+    client->reserved_bytes = room->bytes;
+    zk_account(client);
+    zk_poke(client);
+}
+
+static void postpone(const struct zk_reading *reading) {
+    struct zk_client *client = reading->client;
+    client->room =
+        (struct room_wait){client->connection, reading->out->len - reading->reply_at, take_room};
+    g_byte_array_set_size(reading->out, (guint)reading->reply_at);
+    postponed_add(&client->room);
+}
 
 // ---------------------------------------------------------------- permissions
 
@@ -97,7 +124,7 @@ static enum zk_error get_data(const struct zk_reading *reading,
     else
         jute_write_bytes(reading->out, node.data);
     zk_write_stat(reading->out, &stat);
-    return watch(reading, operation, ZK_WATCH_DATA);
+    return ZK_OK;
 }
 
 static enum zk_error get_children(const struct zk_reading *reading,
@@ -110,7 +137,7 @@ static enum zk_error get_children(const struct zk_reading *reading,
     for (const GList *link = entry != NULL ? entry->children.head : NULL; link; link = link->next)
         jute_write_bytes(reading->out, zk_path_label(((const struct zk_entry *)link->data)->path));
     if (operation->type == ZK_GET_CHILDREN_2) write_stat(reading, &node);
-    return watch(reading, operation, ZK_WATCH_CHILDREN);
+    return ZK_OK;
 }
 
 static enum zk_error count_descendants(const struct zk_reading *reading,
@@ -144,7 +171,6 @@ static enum zk_error read_several(const struct zk_reading *reading, struct bytes
     guint first = reading->out->len;
     for (struct zk_operation next; zk_next_operation(&list, &next);) {
         guint at = reading->out->len;
-        next.watches = false;
         zk_write_result(reading->out, next.type);
         enum zk_error error = (next.type == ZK_GET_DATA ? get_data : get_children)(reading, &next);
         if (error != ZK_OK) zk_write_failure(g_byte_array_set_size(reading->out, at), error);
@@ -221,23 +247,31 @@ static enum zk_error authenticate(struct zk_reading *reading,
 
 // ---------------------------------------------------------------- requests
 
+// For the replies that can be much larger than their request.
+static enum zk_error finish_large(struct zk_reading *reading, const struct zk_operation *operation,
+                                  enum zk_error error) {
+    if (error != ZK_OK || !find_room(reading)) return error;
+    return watch(reading, operation,
+                 operation->type == ZK_GET_DATA ? ZK_WATCH_DATA : ZK_WATCH_CHILDREN);
+}
+
 static enum zk_error run(struct zk_reading *reading, const struct zk_operation *operation) {
     switch (operation->type) {
     case ZK_EXISTS:
         return exists(reading, operation);
     case ZK_GET_DATA:
-        return get_data(reading, operation);
+        return finish_large(reading, operation, get_data(reading, operation));
     case ZK_GET_CHILDREN:
     case ZK_GET_CHILDREN_2:
-        return get_children(reading, operation);
+        return finish_large(reading, operation, get_children(reading, operation));
     case ZK_COUNT_DESCENDANTS:
         return count_descendants(reading, operation);
     case ZK_GET_ACL:
-        return get_acl(reading, operation);
+        return finish_large(reading, operation, get_acl(reading, operation));
     case ZK_MULTI_READ:
-        return read_several(reading, operation->list);
+        return finish_large(reading, operation, read_several(reading, operation->list));
     case ZK_GET_EPHEMERALS:
-        return list_ephemerals(reading, operation->path);
+        return finish_large(reading, operation, list_ephemerals(reading, operation->path));
     case ZK_ADD_WATCH:
         return add_watch(reading, operation);
     case ZK_CHECK_WATCHES:
@@ -270,7 +304,7 @@ static bool prepare(struct zk_client *client, const struct zk_request *request) 
            zk_events_catch_up(client, &request->operation);
 }
 
-void zk_answer(struct zk_client *client, const struct zk_request *request) {
+bool zk_answer(struct zk_client *client, const struct zk_request *request) {
     struct share *share = pipeline_share(&client->pipeline);
     uint64_t began_ns = share_work_clock_ns(share);
     struct zk_reading reading = {client, zk_view_of_present(&client->zookeeper->tree),
@@ -278,18 +312,20 @@ void zk_answer(struct zk_client *client, const struct zk_request *request) {
     reading.view.acl_parts = &reading.acl_parts;
     if (!prepare(client, request)) {
         zk_end(client);
-        return;
+        return true;
     }
-    size_t at = zk_begin_reply(reading.out, request->xid);
+    reading.reply_at = zk_begin_reply(reading.out, request->xid);
     enum zk_error error = request->form == ZK_UNKNOWN_TYPE ? ZK_UNIMPLEMENTED
                           : request->form == ZK_BAD_BODY   ? ZK_MALFORMED
                                                            : run(&reading, &request->operation);
     bool has_zxid = !reading.is_last && request->operation.type != ZK_AUTH;
-    zk_end_reply(reading.out, at, has_zxid ? zk_last_zxid(client->zookeeper) : 0, error);
-    size_t length = reading.out->len - at;
+    zk_end_reply(reading.out, reading.reply_at, has_zxid ? zk_last_zxid(client->zookeeper) : 0,
+                 error);
+    size_t length = reading.out->len - reading.reply_at;
     share_charge(share, share_work_clock_ns(share) - began_ns + length * SHARE_BYTE_NS);
-    if (client->connection != NULL && !budget_has_room(client->connection, OUTPUT, length))
-        zk_end_for(client, COUNT_RESPONSES_SHED);
+    client->reserved_bytes = 0;
+    if (reading.lacks_room) postpone(&reading);
     zk_send(client);
     if (reading.is_last) zk_end(client);
+    return !reading.lacks_room;
 }

@@ -81,9 +81,11 @@ struct zk_client {
     size_t missing;        // ... that lacks so many bytes
     size_t request_bytes;
     bool has_read_all;
-    bool must_leave; // after the requests that have begun
-    bool is_stalled; // until the client has read more
-    bool has_pinged; // since the last review. A further ping counts against the quota
+    bool must_leave;       // after the requests that have begun
+    bool is_stalled;       // until the client has read more
+    bool has_pinged;       // since the last review. A further ping counts against the quota
+    struct room_wait room; // for the reply to its first request
+    size_t reserved_bytes; // for that reply, after the wait
     struct share_wait pace;
     struct upstream_wait wait;
 
@@ -145,8 +147,8 @@ void zk_sessions_hear(struct zookeeper *zookeeper, const struct version *event);
 
 // ---------------------------------------------------------------- reads.c and writes.c
 
-// Adds the reply for a request that changes no node and need not wait.
-void zk_answer(struct zk_client *client, const struct zk_request *request);
+// Adds the reply for a request that changes no node. False: it waits for room, and a poke follows.
+bool zk_answer(struct zk_client *client, const struct zk_request *request);
 // May its user see that this node exists, its stat and its children?
 bool zk_may_see(const struct zk_client *client, struct bytes path);
 

@@ -137,6 +137,31 @@ class Packets(ZooKeeperTest):
             self.assertEqual(other("get", self.top)[1].length, 500_000)
         self.assertEqual({slow.read()[1].length for _ in range(400)}, {500_000})
 
+    def test_a_read_waits_for_room_and_pings_pass_it(self):
+        """Two clients overfill the buffers for a second, until they count as slow readers."""
+
+        def has_passed_the_read():
+            *slow, last, bystander = (self.connect(gateway) for _ in range(4))
+            before = gateway.metric("reads_postponed_total")
+            for each in slow:
+                each.send(("multi_read", [("get", self.top)] * 40))
+                each.file.read(1)
+            last.send(("get", self.top, True))
+            bystander("ping")  # so the gateway has looked at the read
+            last.send(("ping",))
+            replies = [last.read(), last.read()]
+            for each in slow:
+                each.close()
+            self.assertEqual([len(reply[0]) for reply in replies if reply], [1_000_000])
+            last("set", self.top, bytes(1_000_000))
+            self.assertEqual(last.take_events(), [("changed", self.top)])
+            return replies[0] is None and gateway.metric("reads_postponed_total") > before
+
+        gateway = self.another_gateway(PATIENT + "[limits]\nbuffers = 64MiB")
+        self.client("set", self.top, bytes(1_000_000))
+        eventually(has_passed_the_read, "a ping to pass a read that waits")
+        self.assertEqual(gateway.metric("responses_shed_total"), 0)
+
     def test_a_watcher_that_does_not_read_loses_its_connection(self):
         gateway = self.another_gateway(PATIENT + "[limits]\nbuffers = 64MiB")
         slow, other = self.connect(gateway), self.connect(gateway)
