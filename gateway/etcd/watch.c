@@ -7,8 +7,6 @@
 #include "view.h"
 
 #define NO_WATCH (-1)
-// The memory of all watches. It has room for more than a million with usual keys.
-#define GATEWAY_BYTES_MAX (1024 * MIB)
 #define CHECKED_WATCHES_MAX                                                                        \
     10000u               // beyond this, the next tick answers all requests for progress together
 #define WATCH_BYTES 512u // without its range
@@ -255,7 +253,7 @@ static const char *find_refusal(const struct watch_stream *stream, const struct 
         return "mvcc: duplicate watch ID provided on the WatchStream";
     if (!share_may_watch(watch->watcher.share, 1)) return etcd_error_text(ETCD_WATCH_QUOTA);
     return share_has_room(watch->watcher.share, SHARE_WATCH_BYTES, bytes_of(watch),
-                          GATEWAY_BYTES_MAX)
+                          SHARE_WATCH_BYTES_MAX)
                ? NULL
                : "conclave: watches take too much memory. Close some, or use another gateway";
 }

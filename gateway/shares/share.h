@@ -43,11 +43,13 @@ enum resource {
     SHARE_OUTPUT_BYTES,
     SHARE_UPLOAD_BYTES,  // of large commits in its own room
     SHARE_WATCHES,       // watches, observers, subscriptions, and the keys of blocked commands
-    SHARE_WATCH_BYTES,   // of etcd's watches
+    SHARE_WATCH_BYTES,   // of etcd's and ZooKeeper's watches
     SHARE_SEARCH_BYTES,  // of patterns with several stars
     SHARE_TRACKED_BYTES, // of CLIENT TRACKING
     SHARE_RESOURCES
 };
+
+#define SHARE_WATCH_BYTES_MAX (1024 * MIB) // for all shares together
 
 void share_hold(struct share *share, enum resource resource, int64_t change);
 uint64_t share_held(const struct share *share, enum resource resource);

@@ -34,7 +34,7 @@ void zk_account(struct zk_client *client) {
     size_t output = buffer_length(&client->connection->output) + client->output->len +
                     (client->inbox != NULL ? client->inbox->len : 0);
     budget_hold(client->connection,
-                (struct held){client->request_bytes + client->partial.room + client->watch_bytes,
+                (struct held){client->request_bytes + client->partial.room,
                               output + client->reserved_bytes, .reserved = client->reserved_bytes});
 }
 

@@ -92,9 +92,8 @@ struct zk_client {
     GByteArray *output; // that it has not been allowed to send yet
 
     GHashTable *watches; // NULL, or struct zk_watch by its struct zk_watched
-    size_t watch_bytes;
-    uint64_t visit;    // in which it has last got an event
-    GByteArray *inbox; // NULL, or events that wait for its user's rights
+    uint64_t visit;      // in which it has last got an event
+    GByteArray *inbox;   // NULL, or events that wait for its user's rights
 };
 
 static inline uint64_t zk_now_ns(const struct zookeeper *zookeeper) {

@@ -26,10 +26,11 @@ void zk_watches_close(struct zk_watches *watches) {
 }
 
 static void count(struct zk_client *client, size_t path_bytes, int64_t change) {
-    share_hold(pipeline_share(&client->pipeline), SHARE_WATCHES, change);
-    client->watch_bytes += (size_t)change * (WATCH_BYTES + path_bytes);
+    struct share *share = pipeline_share(&client->pipeline);
+    share_hold(share, SHARE_WATCHES, change);
+    share_hold(share, SHARE_WATCH_BYTES, change * (int64_t)(WATCH_BYTES + path_bytes));
+    metrics[GAUGE_WATCH_BYTES] = shares_total(SHARE_WATCH_BYTES);
     metrics[GAUGE_ZOOKEEPER_WATCHES] += (uint64_t)change;
-    zk_account(client);
 }
 
 // Without a mode it is freed, and so is a path without a watch.
@@ -53,9 +54,15 @@ static struct zk_watch *find(const struct zk_client *client, struct bytes path) 
 }
 
 static bool has_room(struct zk_client *client, struct bytes path) {
-    bool has = share_may_watch(pipeline_share(&client->pipeline), 1) &&
-               (client->connection == NULL ||
-                budget_has_room(client->connection, INPUT, client->watch_bytes + path.length));
+    struct share *share = pipeline_share(&client->pipeline);
+    bool has_memory =
+        share_has_room(share, SHARE_WATCH_BYTES, WATCH_BYTES + path.length, SHARE_WATCH_BYTES_MAX);
+    if (!has_memory && client->connection != NULL)
+        server_warn(client->connection->server,
+                    "refused a watch of ZooKeeper, because all watches take %llu MiB. Run more "
+                    "gateways, so that the others have room for the watches of one that fails",
+                    SHARE_WATCH_BYTES_MAX / MIB);
+    bool has = has_memory && share_may_watch(share, 1);
     metrics[COUNT_ZOOKEEPER_OVERSIZED] += !has;
     return has;
 }

@@ -66,6 +66,16 @@ class Watches(ZooKeeperTest):
             self.client("multi", operations)
             self.assertEqual(self.peer.take_events(), [event] * len(operations))
 
+    def test_watches_take_no_room_from_requests(self):
+        gateway = self.another_gateway(PATIENT + "[limits]\nbuffers = 64MiB")
+        client = self.connect(gateway)
+        for batch in range(15):  # a connection may hold 16 MiB of requests
+            paths = [f"/{batch}-{number}-".ljust(16_000, "x") for number in range(100)]
+            self.assertEqual(set(client.pipeline(*[("exists", path, True) for path in paths])), {Error.NO_NODE})
+        self.assertEqual(gateway.metric("watch_bytes"), 1500 * 16_200)
+        client.close()
+        eventually(lambda: gateway.metric("watch_bytes") == 0)
+
     def test_removing_one_kind_of_watch_leaves_the_other(self):
         self.client.pipeline(("get", self.top, True), ("children", self.top, True))
         self.assertIsNone(self.client("remove_watches", self.top, OF_DATA))
