@@ -26,7 +26,7 @@ struct consul *consul_create(struct event_base *loop, struct server *server,
                              struct cluster *cluster, struct users *users,
                              const struct consul_options *options);
 bool consul_is_ready(const struct consul *consul); // for server_start()
-// May the gateway's own identity release the locks of ended sessions? Ask when it is ready.
+// May the gateway's own identity release all locks that its clients can take? Ask when it is ready.
 bool consul_may_sweep(const struct consul *consul);
 // Runs the requests that have arrived. Call it before each cluster_flush().
 void consul_flush(struct consul *consul);

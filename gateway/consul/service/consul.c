@@ -124,11 +124,19 @@ bool consul_is_ready(const struct consul *consul) {
     return consul->fresh_ns != 0;
 }
 
-bool consul_may_sweep(const struct consul *consul) {
+static bool may_sweep_all(const struct consul *consul) {
     uint8_t room[CONSUL_PREFIX_MAX];
     struct range all = range_of_prefix(consul->layout.prefix, room);
     return upstream_may(consul->keyspace->own, WIRE_MAY_READ, all) &&
            upstream_may(consul->keyspace->own, WIRE_MAY_WRITE, all);
+}
+
+bool consul_sweeps_part(const struct consul *consul) {
+    return !users_must_log_in(consul->users) && !may_sweep_all(consul);
+}
+
+bool consul_may_sweep(const struct consul *consul) {
+    return !users_must_log_in(consul->users) || may_sweep_all(consul);
 }
 
 bool consul_has_work(const struct consul *consul) {

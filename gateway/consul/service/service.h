@@ -132,6 +132,8 @@ void consul_keep(struct consul *consul, struct upstream *upstream, int64_t numbe
 void consul_keeper_review(struct consul *consul, uint64_t now_ns); // several times a second
 void consul_keeper_clear(struct consul *consul);
 
+// Do all clients have the gateway's identity, and may that write only some entries?
+bool consul_sweeps_part(const struct consul *consul);
 // There is a sweeper while the mirror is open. A new one looks at all records.
 void consul_sweeper_begin(struct consul *consul);
 void consul_sweeper_end(struct consul *consul); // there need not be one

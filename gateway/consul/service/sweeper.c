@@ -1,6 +1,7 @@
 // Settles the entries whose session has ended, and deletes void records (data/changes.h). It uses
 // the gateway's own identity, but the entries and their lock-delays count for their owners. All
-// gateways do that, and the guards let one of them win.
+// gateways do that, and the guards let one of them win. A gateway for one application settles
+// only the entries that it may write.
 #include "common/tables.h"
 #include "logging.h"
 #include "serve/state.h"
@@ -23,7 +24,8 @@ struct consul_sweep {
     struct consul_sweeper *sweeper; // NULL: that has ended meanwhile
     struct consul_writer writer;
     GPtrArray *names;
-    guint planned; // of these
+    guint planned;   // of these
+    bool is_partial; // it leaves out those that it may not write
 };
 
 struct consul_sweeper {
@@ -35,6 +37,7 @@ struct consul_sweeper {
     uint64_t pause_ns;          // until then it begins none
     uint64_t denied_ns;         // until then it does not ask for what only gateways may do
     bool has_warned;            // of that
+    uint64_t rights_change;     // of the gateway, when it last looked at all ended sessions
 };
 
 static const struct mirror *mirror_of(const struct consul_sweeper *sweeper) {
@@ -133,15 +136,28 @@ void consul_sweeper_hear_key(struct consul_sweeper *sweeper, const struct versio
                                                 mirror_state(mirror)->complete));
 }
 
+static void add_locks_if_ended(gpointer number, gpointer value, gpointer sweeper) {
+    const struct consul_holder *holder = value;
+    GHashTableIter each;
+    g_hash_table_iter_init(&each, holder->names);
+    for (gpointer name; holder->has_ended && g_hash_table_iter_next(&each, &name, NULL);)
+        add_due(sweeper, *(struct bytes *)name);
+}
+
 void consul_sweeper_hear_end(struct consul_sweeper *sweeper, int64_t session) {
     struct consul_holder *holder = g_hash_table_lookup(sweeper->holders, &session);
-    GHashTableIter each;
     if (holder == NULL) return;
     holder->has_ended = true;
-    g_hash_table_iter_init(&each, holder->names);
-    for (gpointer name; g_hash_table_iter_next(&each, &name, NULL);)
-        add_due(sweeper, *(struct bytes *)name);
+    add_locks_if_ended(NULL, holder, sweeper);
     forget_if_done(sweeper, holder);
+}
+
+// With other rights, it may be able to write the entries that it has left out.
+static void review_rights(struct consul_sweeper *sweeper) {
+    uint64_t change = sweeper->consul->keyspace->own->rights_change;
+    if (change != sweeper->rights_change)
+        g_hash_table_foreach(sweeper->holders, add_locks_if_ended, sweeper);
+    sweeper->rights_change = change;
 }
 
 // ---------------------------------------------------------------- commits
@@ -151,13 +167,16 @@ static void plan_sweep(struct job *job) {
     struct key_store *store = &sweep->writer.store;
     consul_writer_close(&sweep->writer);
     consul_writer_open(&sweep->writer, &sweep->consul->layout, job->upstream);
-    store->is_of_gateway =
-        sweep->sweeper != NULL && consul_now_ns(sweep->consul) >= sweep->sweeper->denied_ns;
+    sweep->is_partial = consul_sweeps_part(sweep->consul);
+    store->is_of_gateway = !sweep->is_partial && sweep->sweeper != NULL &&
+                           consul_now_ns(sweep->consul) >= sweep->sweeper->denied_ns;
     for (sweep->planned = 0; sweep->planned < sweep->names->len && store->totals.bytes < BYTES_MAX;
-         sweep->planned++)
-        consul_settle(
-            &sweep->writer,
-            whole_name(job->plan.mirror, *(struct bytes *)sweep->names->pdata[sweep->planned]));
+         sweep->planned++) {
+        struct bytes name =
+            whole_name(job->plan.mirror, *(struct bytes *)sweep->names->pdata[sweep->planned]);
+        if (!sweep->is_partial || store_may(job->upstream, WIRE_MAY_WRITE, name))
+            consul_settle(&sweep->writer, name);
+    }
     store_check(store);
     if (store->failure == STORE_GOOD) consul_writer_plan(&sweep->writer, &job->plan);
 }
@@ -200,7 +219,7 @@ static void finish_sweep(struct job *job, uint16_t status) {
     sweeper->most = NAMES_MAX;
     metrics[COUNT_CONSUL_SWEEPS] += job->committed;
     metrics[GAUGE_CONSUL_UNSWEPT] -= names->len;
-    if (job->committed && !asked_as_gateway) warn_of_denial(sweeper);
+    if (job->committed && !asked_as_gateway && !sweep->is_partial) warn_of_denial(sweeper);
     if (status == WIRE_DENIED && failure == STORE_GOOD && asked_as_gateway)
         sweeper->denied_ns = consul_now_ns(sweeper->consul) + DENIED_NS;
     else if (status != WIRE_OK)
@@ -216,6 +235,7 @@ bool consul_sweeper_has_work(const struct consul_sweeper *sweeper) {
 
 // It needs no barrier, because the mirror reports each later change.
 void consul_sweeper_work(struct consul_sweeper *sweeper) {
+    review_rights(sweeper);
     if (!consul_sweeper_has_work(sweeper)) return;
     struct consul_sweep *sweep = sweeper->sweep = g_new(struct consul_sweep, 1);
     *sweep = (struct consul_sweep){{sweeper->consul->keyspace->own, plan_sweep, finish_sweep,
@@ -238,7 +258,8 @@ void consul_sweeper_begin(struct consul *consul) {
     struct cursor cursor = mirror_cursor(mirror, range_of_prefix(prefix, end), true);
     consul->sweeper = g_new(struct consul_sweeper, 1);
     *consul->sweeper =
-        (struct consul_sweeper){consul, table_of_numbers(free_holder), .most = NAMES_MAX};
+        (struct consul_sweeper){consul, table_of_numbers(free_holder), .most = NAMES_MAX,
+                                .rights_change = consul->keyspace->own->rights_change};
     for (const struct version *record;
          (record = cursor_next(&cursor, mirror_state(mirror)->complete));)
         take_record(consul->sweeper, record);

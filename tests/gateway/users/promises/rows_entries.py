@@ -7,6 +7,7 @@ from harness.faults import paused
 from harness.waiting import eventually
 from hog import metric
 from table import is_denied, raises, row
+from world import User
 
 SINGLE_VERBS = "get get-or-empty check-index check-session check-not-exists set cas lock unlock delete delete-cas"
 
@@ -174,6 +175,31 @@ def a_gateway_that_the_nodes_do_not_know_pays_only_for_lock_delays(case):
     assert holders(door, case.mine) == [None]
     assert [usage(case, each)["keys"] for each in (door.user.name, name)] == [2, 1]
     assert "Add it to [security] gateways" in case.gateway.log()
+
+
+@row(only=lambda kind: kind is Consul)
+def a_gateway_for_one_application_releases_its_locks(case):
+    rules = "read:apart/", f"write:apart/{case.mine.removeprefix('consul/')}"
+    own = case.user(*rules)
+    case.use_gateway(own.file, users="identity = gateway", consul="prefix = apart/")
+    door = case.open(User("", None))
+    session = door.grant()
+    door.put(case.mine + "lock", "1", acquire=session)
+    assert is_denied(door.put, case.theirs + "key", "1")
+    door.end_lease(session)
+    assert holders(door, case.mine) == [None]
+    assert "cannot release" not in case.gateway.log()
+
+    door.put(case.mine + "later", "1", acquire=door.grant())
+    case.admin("role", "set", own.name, "read:apart/")
+    eventually(lambda: is_denied(door.put, case.mine + "key", "1"), "the smaller role")
+    leases = json.loads(case.admin("lease", "list", "-w", "json"))["leases"]
+    for lease in leases:
+        if lease.get("identity") == own.name and lease["ttl_ms"] >= 3_600_000:
+            case.admin("lease", "revoke", str(lease["lease"]))
+    assert door.leases() == [] and holders(door, case.mine + "later") != [None]
+    case.admin("role", "set", own.name, *rules)
+    eventually(lambda: holders(door, case.mine + "later") == [None], "the release")
 
 
 @row(only=Consul)

@@ -70,7 +70,7 @@ class World(ExitStack):
         """`sections` has further lines for each section of its file."""
         credentials = credentials or "cluster/gateway-11/gateway.pem"
         protocols, sections = ["redis", "zookeeper"], {"security": f"credentials = {credentials}", **sections}
-        if credentials.startswith("cluster/"):  # Consul needs the role of a real gateway
+        if credentials.startswith("cluster/") or "consul" in sections:  # with logins, it needs a gateway's role
             protocols.append("consul")
             sections = {"consul": "body = 1MiB\nmin_ttl = 1s", **sections}
         settings = GATEWAY_SETTINGS + "".join(f"[{name}]\n{lines}\n" for name, lines in sections.items())
