@@ -178,11 +178,13 @@ static void finish_review(struct job *job, uint16_t status) {
     if (!job->committed) return;
     registrar->work_ns = 0;
     if (time->sets) time->must_set = false;
-    if (!time->sets && time->step_ns <= DAY_NOISE_NS) return;
+    if (!time->sets && ABS(time->step_ns) <= DAY_NOISE_NS) return;
     metrics[COUNT_CLOCK_STEPS]++;
     log_line(LEVEL_INFO, "moved the gateways' time of day by %+.3f s, %s",
              (double)time->step_ns / SECOND_NS,
-             time->sets ? "to this machine's" : "which the cluster's time has missed");
+             time->sets          ? "to this machine's"
+             : time->step_ns < 0 ? "because the clocks that it had followed were corrected"
+                                 : "which the cluster's time has missed");
 }
 
 void register_set_day(struct registrar *registrar) {

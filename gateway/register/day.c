@@ -9,6 +9,7 @@
 #define MS            ((int64_t)1000000)
 #define DRIFT_DIVISOR 1000u // the bound of docs/reference/semantics.md
 #define SLEW_NS       (100 * MS)
+#define RETURN_NS     (24 * 3600 * 1000 * MS)
 
 int64_t day_carry_on(int64_t day_ns, uint64_t elapsed_ns) {
     return day_ns + (int64_t)(elapsed_ns - elapsed_ns / DRIFT_DIVISOR);
@@ -32,10 +33,32 @@ static int64_t lead_ns(const struct register_clock *clock, const struct day_view
     return view->has_time ? MAX(clock->doubt_ns - view->doubt_ns, 0) : 0;
 }
 
-static int64_t find_step_ns(const struct day_view *view, bool is_current, int64_t lost_ns) {
-    if (lost_ns > (is_current ? DAY_NOISE_NS : 0)) return lost_ns;
-    bool all_are_ahead = view->skew_count > 0 && view->skews_ns[0] > 2 * DAY_RIGHT_NS;
-    return all_are_ahead && view->was_right ? view->skews_ns[0] : 0;
+static int64_t returnable_ns(const struct register_clock *clock, int64_t shown_ns) {
+    return shown_ns - clock->followed_at_ns < RETURN_NS ? MIN(clock->followed_ns, shown_ns - 1) : 0;
+}
+
+// By how much the clocks of all machines have jumped. It is at least -back_ns.
+static int64_t find_jump_ns(const struct day_view *view, int64_t back_ns) {
+    if (view->skew_count == 0) return 0;
+    int64_t lowest_ns = view->skews_ns[0], highest_ns = view->skews_ns[view->skew_count - 1];
+    if (lowest_ns > 2 * DAY_RIGHT_NS) return view->was_right ? lowest_ns : 0;
+    return highest_ns < -2 * DAY_RIGHT_NS ? MAX(highest_ns, -back_ns) : 0;
+}
+
+// Sets the time of `next`, and returns its step.
+static int64_t take_step(const struct register_clock *clock, const struct day_view *view,
+                         struct register_clock *next) {
+    int64_t shown_ns = MIN(register_clock_day_ns(clock, view->cluster_ns), REGISTER_TIME_NS_MAX);
+    int64_t lost_ns = view->own_ns - shown_ns - lead_ns(clock, view);
+    int64_t back_ns = returnable_ns(clock, shown_ns);
+    bool has_lost = lost_ns > (day_is_current(clock, view->birth, view->term) ? DAY_NOISE_NS : 0);
+    int64_t step_ns = has_lost ? lost_ns : find_jump_ns(view, back_ns);
+    next->day_ns = MIN(shown_ns + step_ns, REGISTER_TIME_NS_MAX);
+    int64_t followed_ns = has_lost && view->has_time ? 0 : next->day_ns - shown_ns;
+    next->followed_ns = back_ns + followed_ns;
+    next->followed_at_ns = followed_ns != 0 ? next->day_ns : clock->followed_at_ns;
+    next->epoch += step_ns < 0;
+    return step_ns;
 }
 
 bool day_revise(const struct register_clock *clock, const struct day_view *view,
@@ -53,11 +76,8 @@ bool day_revise(const struct register_clock *clock, const struct day_view *view,
     if (clock == NULL) return true;
     if (view->skew_count > 1)
         qsort(view->skews_ns, view->skew_count, sizeof *view->skews_ns, compare_skews);
-    int64_t shown_ns = MIN(register_clock_day_ns(clock, view->cluster_ns), REGISTER_TIME_NS_MAX);
-    int64_t step_ns =
-        find_step_ns(view, is_current, view->own_ns - shown_ns - lead_ns(clock, view));
+    int64_t step_ns = take_step(clock, view, next);
     int64_t left_ns = clock->slew_ns - register_clock_slewed_ns(clock, view->cluster_ns);
-    next->day_ns = MIN(shown_ns + step_ns, REGISTER_TIME_NS_MAX);
-    next->slew_ns = step_ns <= DAY_NOISE_NS ? median_of(view->skews_ns, view->skew_count) : 0;
+    next->slew_ns = ABS(step_ns) <= DAY_NOISE_NS ? median_of(view->skews_ns, view->skew_count) : 0;
     return !is_current || step_ns != 0 || ABS(next->slew_ns - left_ns) > SLEW_NS;
 }

@@ -9,6 +9,9 @@
 //   2. The clocks of all machines are ahead, although one was right a moment ago. So the machines
 //      were suspended, or their clocks were set.
 //
+// A step that rests on machines' clocks can be their mistake. If they are all set back within a
+// day, the clock returns with them, but by no more than it has followed them.
+//
 // Every other difference from the median of the machines' clocks is slewed away.
 #ifndef CONCLAVE_GATEWAY_DAY_H
 #define CONCLAVE_GATEWAY_DAY_H

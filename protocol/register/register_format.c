@@ -52,9 +52,10 @@ static const struct number_fields entry_numbers = {FIELD_ADDRESS + 1, COUNT(entr
                                                    entry_offsets};
 
 #define IN_CLOCK(member) offsetof(struct register_clock, member)
-static const size_t clock_offsets[] = {IN_CLOCK(birth),      IN_CLOCK(term),   IN_CLOCK(epoch),
-                                       IN_CLOCK(cluster_ns), IN_CLOCK(day_ns), IN_CLOCK(slew_ns),
-                                       IN_CLOCK(doubt_ns)};
+static const size_t clock_offsets[] = {
+    IN_CLOCK(birth),      IN_CLOCK(term),        IN_CLOCK(epoch),
+    IN_CLOCK(cluster_ns), IN_CLOCK(day_ns),      IN_CLOCK(slew_ns),
+    IN_CLOCK(doubt_ns),   IN_CLOCK(followed_ns), IN_CLOCK(followed_at_ns)};
 static const struct number_fields clock_numbers = {1, COUNT(clock_offsets), clock_offsets};
 
 // ---------------------------------------------------------------- names
@@ -273,6 +274,8 @@ bool register_read_clock(const uint8_t *value, size_t length, struct register_cl
     return is_within(clock->cluster_ns, 0, REGISTER_TIME_NS_MAX) &&
            is_within(clock->day_ns, 1, REGISTER_TIME_NS_MAX) &&
            is_within(clock->doubt_ns, 0, REGISTER_TIME_NS_MAX) &&
+           is_within(clock->followed_ns, 0, REGISTER_TIME_NS_MAX) &&
+           is_within(clock->followed_at_ns, 0, REGISTER_TIME_NS_MAX) &&
            is_within(clock->slew_ns, -REGISTER_TIME_NS_MAX, REGISTER_TIME_NS_MAX);
 }
 

@@ -120,9 +120,12 @@ bool register_advertises(const struct register_entry *entry, enum register_proto
 // little faster or slower than cluster time, until it has gained `slew_ns`.
 struct register_clock {
     uint64_t birth, term; // of the cluster. Its time loses nothing while they stay the same
-    uint64_t epoch;       // rises when an operator sets the time. Only then can it go back
+    uint64_t epoch;       // rises when the time is set. Only then can it go back
     int64_t cluster_ns, day_ns, slew_ns;
     int64_t doubt_ns; // at most so much time went uncounted, in all changes of the term together
+    // It has jumped forward by so much only because machines' clocks said so, the last time to
+    // that time of day. Release 0.7.0 drops both.
+    int64_t followed_ns, followed_at_ns;
 };
 #define REGISTER_SLEW_DIVISOR 2000 // it gains or loses one part in so many
 

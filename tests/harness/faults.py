@@ -119,6 +119,7 @@ def preloaded(library, **variables):
     return dict(LD_PRELOAD=program(library), ASAN_OPTIONS=options, **variables)
 
 
-def wrong_clock(ahead_s):
+def wrong_clock(ahead_s, while_exists=None):
     """The `env` of a process whose time of day is wrong. The test depends on `wrong_clock`."""
-    return preloaded("tests/gateway/trial/libwrong_clock.so", CLOCK_AHEAD_S=ahead_s)
+    flag = {"CLOCK_WRONG_WHILE": while_exists} if while_exists else {}
+    return preloaded("tests/gateway/trial/libwrong_clock.so", CLOCK_AHEAD_S=ahead_s, **flag)

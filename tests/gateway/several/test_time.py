@@ -35,6 +35,17 @@ class Clocks(ServiceTest):
         right.send_signal(signal.SIGUSR2)
         eventually(lambda: time_of(clients[1]) < time.time() + HOUR / 2)
 
+    def test_a_passing_error_of_all_clocks_passes(self):
+        flag = self.cluster.folder / "wrong"
+        gateways = [self.gateway(number, env=wrong_clock(HOUR, flag)) for number in (1, 2)]
+        time.sleep(1)  # they compare their clocks meanwhile
+        flag.touch()
+        eventually(lambda: all(time_of(each.connect()) > time.time() + HOUR / 2 for each in gateways))
+        flag.unlink()
+        eventually(lambda: all(abs(time_of(each.connect()) - time.time()) < 60 for each in gateways))
+        end = int(time.time()) + 600
+        self.assertEqual([each.connect()("SET", "lock", 1, "NX", "EXAT", end) for each in gateways], ["OK", None])
+
     def test_a_script_reads_the_time_behind_a_barrier_even_at_a_lone_gateway(self):
         gateway = self.gateway(1)
         client, before = gateway.connect(), gateway.metric("barriers_total")

@@ -1,4 +1,5 @@
 // For LD_PRELOAD: puts a program's time of day ahead by $CLOCK_AHEAD_S, which may be negative.
+// With $CLOCK_WRONG_WHILE, that lasts only while this file exists.
 //
 // It asks the kernel itself. libfaketime looks up libc's functions at its first call, which can
 // come from inside a sanitizer's allocator.
@@ -10,22 +11,28 @@
 
 #pragma GCC visibility push(default)
 
-static long ahead_s;
+static long error_s;
+static const char *flag;
 
 __attribute__((constructor)) static void read_setting(void) {
     const char *text = getenv("CLOCK_AHEAD_S");
-    if (text != NULL) ahead_s = strtol(text, NULL, 10);
+    if (text != NULL) error_s = strtol(text, NULL, 10);
+    flag = getenv("CLOCK_WRONG_WHILE");
+}
+
+static long ahead_s(void) {
+    return flag == NULL || access(flag, F_OK) == 0 ? error_s : 0;
 }
 
 int clock_gettime(clockid_t clock, struct timespec *now) {
     if (syscall(SYS_clock_gettime, clock, now) != 0) return -1;
-    if (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE) now->tv_sec += ahead_s;
+    if (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE) now->tv_sec += ahead_s();
     return 0;
 }
 
 int gettimeofday(struct timeval *restrict now, void *restrict zone) {
     if (syscall(SYS_gettimeofday, now, zone) != 0) return -1;
-    now->tv_sec += ahead_s;
+    now->tv_sec += ahead_s();
     return 0;
 }
 

@@ -1,4 +1,4 @@
-// The clock steps only over time that has passed, and never goes back by itself.
+// The clock steps only over time that has passed, and takes back only what it has followed.
 #include <glib.h>
 
 #include "register/day.h"
@@ -89,7 +89,39 @@ static void it_follows_machines_that_were_suspended(void **state) {
     assert_int_equal(step(SKEWS(view, 3600 * S, 0)), -1);
 }
 
-static void only_an_operator_sets_it_back(void **state) {
+// Some time after `clock` was stored, the machines' clocks differ from it by so much.
+static int64_t step_from(struct register_clock clock, int64_t later_ns, int64_t skew_ns,
+                         int64_t other_skew_ns) {
+    struct day_view view = {1,
+                            clock.term,
+                            (uint64_t)(clock.cluster_ns + later_ns),
+                            .own_ns = clock.day_ns + later_ns,
+                            .has_time = true,
+                            .was_right = skew_ns > 0};
+    clock.slew_ns = 0;
+    view = SKEWS(view, skew_ns, other_skew_ns);
+    return day_revise(&clock, &view, &next) ? next.day_ns - view.own_ns : 0;
+}
+
+static void it_returns_with_clocks_that_are_corrected(void **state) {
+    assert_true(step_from(stored, S, 3600 * S, 3600 * S) == 3600 * S);
+    const struct register_clock ahead = next;
+    assert_true(step_from(ahead, S, -3600 * S, 0) == 0);
+    assert_true(step_from(ahead, 25 * 3600 * S, -3600 * S, -3600 * S) == 0);
+    assert_true(step_from(ahead, S, -600 * S, -3600 * S) == -600 * S);
+    assert_true(next.epoch == 1 && next.slew_ns == 0);
+    assert_true(step_from(next, S, -9000 * S, -9000 * S) == -3000 * S);
+    assert_true(step_from(next, S, -9000 * S, -9000 * S) == 0);
+}
+
+static void it_never_gives_back_an_outage_that_a_gateway_has_counted(void **state) {
+    assert_true(step(running(2, 60 * S)) == 60 * S);
+    assert_true(step_from(next, S, -60 * S, -60 * S) == 0);
+    assert_true(step(fresh(2, 60 * S)) == 60 * S);
+    assert_true(step_from(next, S, -60 * S, -60 * S) == -60 * S);
+}
+
+static void otherwise_only_an_operator_sets_it_back(void **state) {
     g_autoptr(GRand) random = g_rand_new_with_seed(1);
     for (int i = 0; i < 10000; i++) {
         struct day_view view =
@@ -111,7 +143,9 @@ SUITE(register_day) {
         cmocka_unit_test(a_new_gateway_moves_it_only_if_nobody_else_can),
         cmocka_unit_test(it_slews_towards_most_machines),
         cmocka_unit_test(it_follows_machines_that_were_suspended),
-        cmocka_unit_test(only_an_operator_sets_it_back),
+        cmocka_unit_test(it_returns_with_clocks_that_are_corrected),
+        cmocka_unit_test(it_never_gives_back_an_outage_that_a_gateway_has_counted),
+        cmocka_unit_test(otherwise_only_an_operator_sets_it_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
