@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base.h"
+#include "clocks.h"
 #include "dev_gateway.h"
 #include "dev_keys.h"
 #include "groups_status.h"
@@ -47,7 +48,7 @@ struct dev {
     uint32_t groups;
     uint32_t base_port;
     uint64_t status_port; // as in struct dev_options
-    bool memory, bft;
+    bool memory, bft, large_numbers;
     enum topology_idle idle;
     char data[CONFIG_DATA_DIR_BYTES - 16]; // leaves room for "/node9"
     bool temporary;
@@ -91,6 +92,10 @@ static uint32_t port_of(const struct dev *dev, uint32_t number) {
     return dev->base_port + number * dev->groups;
 }
 
+static uint64_t read_date_ns(void) {
+    return clock_read_ns(CLOCK_REALTIME);
+}
+
 static void fill_config(const struct dev *dev, uint32_t number, struct config *config) {
     config_defaults(config);
     struct node_options *o = &config->node;
@@ -109,6 +114,7 @@ static void fill_config(const struct dev *dev, uint32_t number, struct config *c
     o->segment_bytes = DEV_SEGMENT_BYTES;
     o->history_bytes = DEV_HISTORY_BYTES;
     o->history_grows = true;
+    if (dev->large_numbers) o->date_ns = read_date_ns;
     o->limits.sessions = 4096; // keys and leases keep their defaults, for etcd's clients
     o->limits.locks = 8192;
     o->limits.claims = 16384;
@@ -360,6 +366,7 @@ int dev_run(const struct dev_options *options) {
         .gateway.instances = (uint32_t)options->redis_instances,
         .memory = options->durability == DEV_MEMORY,
         .bft = options->protocol == DEV_BFT,
+        .large_numbers = options->large_numbers,
         .idle = (enum topology_idle)options->idle,
     };
     struct dev_port *ports = dev.gateway.ports;

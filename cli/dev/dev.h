@@ -2,6 +2,7 @@
 #ifndef CONCLAVE_CLI_DEV_H
 #define CONCLAVE_CLI_DEV_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "register_protocols.h"
@@ -21,6 +22,7 @@ struct dev_options {
     uint64_t redis_instances;
     unsigned durability, idle, protocol; // indices in the lists above
     const char *data;                    // directory; "": a temporary one
+    bool large_numbers;
 };
 
 // Runs until SIGINT, SIGTERM or SIGHUP. Returns the exit code: 0 stopped by a signal, 1 could not

@@ -37,6 +37,9 @@ static const struct option_spec options[] = {
     {0, "durability", DEV_DURABILITIES, OPTION_CHOICE, AT(durability), 0, 0,
      "disk (default): acknowledged changes survive a restart, as in production; memory: faster, "
      "but nothing survives a restart"},
+    {0, "large-numbers", NULL, OPTION_FLAG, AT(large_numbers), 0, 0,
+     "begin tokens, revisions and indexes at 16 digits, as in production, and not at 0; has no "
+     "effect on existing data"},
     {0, "idle", DEV_IDLES, OPTION_CHOICE, AT(idle), 0, 0,
      "sleep (default) needs little CPU time; yield and spin answer sooner, but keep one CPU busy"},
     {0},
