@@ -47,7 +47,7 @@ gateway_core_dep = declare_dependency(include_directories: gateway_core_includes
     'commit/backlog.c', 'commit/job.c', 'commit/upstream.c', 'commit/plan.c', 'commit/range_set.c', 'commit/rights.c',
     'commit/bids.c', 'commit/denials.c', 'commit/batch.c', 'commit/lanes.c', 'commit/leases.c', 'commit/store.c', 'commit/store_plan.c',
     'commit/renewals.c', 'commit/turns.c',
-    'follow/feeder.c', 'follow/large.c', 'follow/scan.c', 'follow/stream.c',
+    'follow/feeder.c', 'follow/large.c', 'follow/scan.c', 'follow/stream.c', 'follow/verifier.c',
     include_directories: gateway_core_includes, dependencies: [glib, logging_dep]))
 subdir('register')
 subdir('serve')

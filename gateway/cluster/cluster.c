@@ -99,7 +99,8 @@ static void tell(void *context, enum feeder_news news, uint16_t status) {
         [FEEDER_BEHIND] = "the nodes no longer have the events that it lacks. If that happens "
                           "often, raise their [limits] history",
         [FEEDER_OTHER_CLUSTER] = "the cluster has been restored or set up again",
-        [FEEDER_OTHER_RIGHTS] = "roles have changed, and may have hidden keys from the gateway"};
+        [FEEDER_OTHER_RIGHTS] = "roles have changed, and may have hidden keys from the gateway",
+        [FEEDER_WRONG_COPY] = "it differs from the nodes"};
     struct cluster *cluster = context;
     if (news == FEEDER_OPENED) {
         update_gauges(cluster);

@@ -6,6 +6,7 @@
 #include "mirror/work.h"
 #include "scan.h"
 #include "stream.h"
+#include "verifier.h"
 
 #define HEARTBEAT_NS (500 * MS_NS) // between barriers while no client causes any
 #define RETRY_NS     (200 * MS_NS)
@@ -31,6 +32,9 @@ struct feeder {
     struct feeder_source source;
     uint64_t loan_term; // of the cluster, when this load last began to borrow. 0: it has not
     bool has_gap;       // it cannot continue. The next barrier tells why
+    bool is_copy;       // the mirror has come from a file or a loan, and has not opened yet
+    bool shuns_loans;   // the last copy was wrong, and the other gateways may have the same
+    struct verifier *verifier;
     struct stream *stream;
     struct scan *scan;
     uint64_t from;              // the first revision of the stream
@@ -61,7 +65,8 @@ static void enter(struct feeder *feeder, enum phase phase) {
 static void start_over(struct feeder *feeder, enum way way, bool other_cluster) {
     enter(feeder, ASKS);
     feeder->way = way;
-    feeder->has_gap = false;
+    feeder->has_gap = feeder->is_copy = false;
+    verifier_cancel(feeder->verifier);
     feeder->content = (struct image_content){0};
     mirror_reset(mirror_of(feeder), other_cluster);
     ask(feeder);
@@ -71,6 +76,7 @@ static void lose_mirror(struct feeder *feeder, enum feeder_news why) {
     metrics[COUNT_MIRROR_RELOADS]++;
     feeder->tell(feeder->context, why, WIRE_OK);
     feeder->loan_term = 0;
+    feeder->shuns_loans = why == FEEDER_WRONG_COPY;
     start_over(feeder, REPLAY, why == FEEDER_OTHER_CLUSTER);
 }
 
@@ -100,6 +106,8 @@ static void try_opening(struct feeder *feeder) {
     mirror_open(mirror, feeder->content.horizon, feeder->content.floor);
     feeder->way = CONTINUE;
     enter(feeder, FOLLOWS);
+    if (feeder->is_copy) verifier_begin(feeder->verifier);
+    feeder->is_copy = false;
     feeder->tell(feeder->context, FEEDER_OPENED, WIRE_OK);
 }
 
@@ -186,6 +194,7 @@ static void on_borrowed(void *context, struct image_content content) {
         return;
     }
     feeder->content = content;
+    feeder->is_copy = true;
     enter(feeder, ASKS);
     ask(feeder);
 }
@@ -193,7 +202,8 @@ static void on_borrowed(void *context, struct image_content content) {
 // A loan needs the cluster, so an election can spoil it. Only then is it tried again.
 static bool try_borrowing(struct feeder *feeder) {
     uint64_t term = feeder->keyspace->barrier.term;
-    if (feeder->source.borrow == NULL || feeder->loan_term == term) return false;
+    if (feeder->source.borrow == NULL || feeder->shuns_loans || feeder->loan_term == term)
+        return false;
     feeder->loan_term = term;
     enter(feeder, BORROWS);
     feeder->source.borrow(feeder->source.context, on_borrowed, feeder);
@@ -287,6 +297,8 @@ struct feeder *feeder_create(struct keyspace *keyspace, struct image_content con
     struct feeder *feeder = g_new(struct feeder, 1);
     enum way way = content.origin.birth != 0 ? CONTINUE : REPLAY;
     *feeder = (struct feeder){keyspace, tell, context, ASKS, way, content, source};
+    feeder->is_copy = way == CONTINUE;
+    feeder->verifier = verifier_create(keyspace);
     keyspace_set_birth(keyspace, content.origin.birth);
     keyspace->turns = turns_create(keyspace);
     return feeder;
@@ -298,6 +310,7 @@ void feeder_tick(struct feeder *feeder) {
     if (feeder->phase == STOPPED) return;
     keyspace_tick(keyspace);
     turns_tick(keyspace->turns);
+    if (!verifier_tick(feeder->verifier, now_ns)) lose_mirror(feeder, FEEDER_WRONG_COPY);
     if (now_ns >= feeder->retry_ns) feeder->retry_ns = 0;
     if (feeder->phase == ASKS || (feeder->phase == SETTLES && feeder->target.birth == 0) ||
         now_ns >= keyspace->barrier_ns + HEARTBEAT_NS ||
@@ -312,11 +325,13 @@ struct origin feeder_origin(const struct feeder *feeder) {
 
 void feeder_stop(struct feeder *feeder) {
     enter(feeder, STOPPED);
+    verifier_cancel(feeder->verifier);
     turns_stop(feeder->keyspace->turns);
     mirror_stop(mirror_of(feeder));
 }
 
 void feeder_free(struct feeder *feeder) {
     g_clear_pointer(&feeder->keyspace->turns, turns_free);
+    verifier_free(feeder->verifier);
     g_free(feeder);
 }

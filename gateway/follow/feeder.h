@@ -7,7 +7,8 @@
 //   - It borrows the image of another gateway, and continues that.
 //   - It follows the events from the newest change on, and reads all keys meanwhile.
 //   - The same, from now on.
-// The mirror opens when it has reached a barrier that was sent after that.
+// The mirror opens when it has reached a barrier that was sent after that. What has come
+// from a file or another gateway is then compared with the nodes (verifier.h).
 #ifndef CONCLAVE_GATEWAY_FEEDER_H
 #define CONCLAVE_GATEWAY_FEEDER_H
 
@@ -22,6 +23,7 @@ enum feeder_news {
     FEEDER_BEHIND,        // the mirror is emptied, since the nodes no longer have its next events
     FEEDER_OTHER_CLUSTER, // ... since the cluster has been restored or set up again
     FEEDER_OTHER_RIGHTS,  // ... since the gateway may have missed keys, after a change of roles
+    FEEDER_WRONG_COPY,    // ... since it differs from the nodes
 };
 typedef void (*feeder_news_fn)(void *context, enum feeder_news news, uint16_t status);
 

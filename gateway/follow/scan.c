@@ -15,13 +15,18 @@ struct scan {
     void *context;
     uint32_t scanners;
     GQueue fetching; // the scanners that read a large value
+    // Only for a paced one
+    scan_take_fn *take;
+    int64_t allowance;
+    GQueue resting; // the scanners that wait for it
 };
 
 struct scanner {
     struct scan *scan;
     uint8_t mode;
     struct stored_name from, to;
-    uint64_t left; // keys, as far as the last page knew
+    uint64_t left;     // keys, as far as the last page knew
+    uint64_t asked_at; // the mirror's `complete`, before the page was read
     _Alignas(8) uint8_t page[WIRE_ANSWER_MAX];
     uint32_t at, length;
     uint8_t *large; // the value of the key at `at`
@@ -59,6 +64,18 @@ static void begin_scanner(struct scan *scan, uint8_t mode, struct range range) {
     read_page(scanner);
 }
 
+// False: the scanner rests, and then reads its page again.
+static bool pay(struct scanner *scanner, uint32_t requests) {
+    struct scan *scan = scanner->scan;
+    if (scan->take == NULL) return true;
+    if (scan->allowance > 0) {
+        scan->allowance -= requests;
+        return true;
+    }
+    g_queue_push_tail(&scan->resting, scanner);
+    return false;
+}
+
 // ---------------------------------------------------------------- pages
 
 // NULL at the end of the page.
@@ -78,6 +95,7 @@ static struct bytes value_of(const struct wire_key *key) {
 }
 
 static void load_key(struct scanner *scanner, const struct wire_key *key, struct bytes value) {
+    const struct scan *scan = scanner->scan;
     bool is_large = (key->form & WIRE_FORM_LARGE) && value.length > 0; // and not gone
     const struct record record = {.name = name_of(key),
                                   .value = value,
@@ -88,7 +106,10 @@ static void load_key(struct scanner *scanner, const struct wire_key *key, struct
                                   .form = key->form & ~WIRE_FORM_LARGE,
                                   .internal = (scanner->mode & WIRE_SCAN_INTERNAL) != 0,
                                   .upload = is_large ? large_of(value_of(key)).upload : 0};
-    mirror_load(scanner->scan->upstream->keyspace->mirror, &record);
+    if (scan->take == NULL)
+        mirror_load(scan->upstream->keyspace->mirror, &record);
+    else if (is_large || !(key->form & WIRE_FORM_LARGE))
+        scan->take(scan->context, &record, scanner->asked_at);
     scanner->from = names_store((struct bytes){0}, record.name);
     scanner->mode |= WIRE_SCAN_AFTER;
     scanner->at += PADDED((uint32_t)sizeof *key + key->name_length + key->value_length);
@@ -158,14 +179,16 @@ static void load_page(struct scanner *scanner) {
     for (const struct wire_key *key;
          (key = key_at(scanner->page, scanner->at, scanner->length)) != NULL;) {
         if (key->form & WIRE_FORM_LARGE) {
-            fetch_large(scanner, key);
+            if (pay(scanner, 1 + large_of(value_of(key)).length / WIRE_VALUE_MAX))
+                fetch_large(scanner, key);
             return;
         }
         load_key(scanner, key, value_of(key));
     }
     if (scanner->left == 0 || scanner->at == 0)
         end_scanner(scanner, WIRE_OK);
-    else if (scanner->left >= SPLIT_KEYS && scanner->scan->scanners < SCANNERS_MAX)
+    else if (scanner->left >= SPLIT_KEYS && scanner->scan->scanners < SCANNERS_MAX &&
+             scanner->scan->take == NULL)
         ask(scanner,
             (struct engine_call){.mode = WIRE_SCAN_NAMES, .count = 1, .skip = scanner->left / 2},
             take_middle);
@@ -184,7 +207,8 @@ static void take_page(void *context, const struct engine_result *result) {
 }
 
 static void read_page(struct scanner *scanner) {
-    ask(scanner, (struct engine_call){0}, take_page);
+    scanner->asked_at = mirror_state(scanner->scan->upstream->keyspace->mirror)->complete;
+    if (pay(scanner, 1)) ask(scanner, (struct engine_call){0}, take_page);
 }
 
 // ---------------------------------------------------------------- the whole scan
@@ -205,9 +229,10 @@ void scan_begin_internal(struct upstream *upstream, struct bytes head, struct sc
     leave(scan);
 }
 
-void scan_begin(struct upstream *upstream, struct scan **handle,
-                void (*done)(void *context, uint16_t status), void *context) {
+void scan_begin_paced(struct upstream *upstream, struct scan **handle, scan_take_fn *take,
+                      void (*done)(void *context, uint16_t status), void *context) {
     struct scan *scan = create(upstream, handle, done, context);
+    scan->take = take;
     uint8_t end[NAMES_PREFIX_MAX];
     const uint8_t shared[] = {WIRE_INTERNAL_SHARED, WIRE_INTERNAL_SHARED + 1};
     struct range own = range_of_prefix(mirror_prefix(upstream->keyspace->mirror), end);
@@ -218,11 +243,26 @@ void scan_begin(struct upstream *upstream, struct scan **handle,
     leave(scan);
 }
 
+void scan_begin(struct upstream *upstream, struct scan **handle,
+                void (*done)(void *context, uint16_t status), void *context) {
+    scan_begin_paced(upstream, handle, NULL, done, context);
+}
+
+void scan_allow(struct scan *scan, uint32_t more, uint32_t most) {
+    scan->allowance = MIN(scan->allowance + more, most);
+    scan->scanners++; // it lives until leave()
+    while (scan->allowance > 0 && scan->resting.length > 0)
+        read_page(g_queue_pop_head(&scan->resting));
+    leave(scan);
+}
+
 void scan_abandon(struct scan **handle) {
     struct scan *scan = g_steal_pointer(handle);
     if (scan == NULL) return;
     scan->handle = NULL;
-    // The last of these calls can free the scan.
+    scan->scanners++; // it lives until leave()
+    while (scan->resting.length > 0) end_scanner(g_queue_pop_head(&scan->resting), WIRE_OK);
     for (guint left = scan->fetching.length; left > 0; left--)
         engine_give_up_call(scan->upstream->engine, g_queue_peek_head(&scan->fetching));
+    leave(scan);
 }

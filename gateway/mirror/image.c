@@ -99,19 +99,11 @@ static void write_record(struct image_writer *writer, GByteArray *out, enum kind
 
 #define BYTES_OF(object) ((struct bytes){(const uint8_t *)&(object), sizeof(object)})
 
-// The shared keys also say who has the leases of other prefixes. A gateway that gets the image may
-// have no right to read those.
-static bool is_foreign(const struct mirror *mirror, const struct mirror_key *key) {
-    struct bytes name = key->name;
-    int64_t id;
-    return key->internal && name.length > 1 && name.data[0] == WIRE_INTERNAL_SHARED &&
-           name.data[1] == 'l' && !names_read_lease(mirror->prefix, name, &id);
-}
-
 // `version` may be NULL. To leave it out is work too, so that brings the end nearer.
 static void write_version(struct image_writer *writer, GByteArray *out, enum kind kind,
                           const struct version *version) {
-    if (version == NULL || is_foreign(writer->mirror, version->key)) {
+    if (version == NULL ||
+        (version->key->internal && mirror_is_foreign(writer->mirror, version->key->name))) {
         writer->end -= MIN(writer->end, SKIP_BYTES);
         return;
     }

@@ -239,6 +239,17 @@ static void withdraw(struct mirror *mirror, struct version *version) {
     *version = (struct version){version->key, version->older, .modified = version->modified};
 }
 
+// Gives a record with a long name that name, and its own value. The caller frees the result.
+static uint8_t *unwrap(const struct mirror *mirror, struct bytes stored, struct record *record) {
+    size_t length;
+    if (stored.length != WIRE_NAME_MAX ||
+        (record->form & WIRE_FORM_TAG & ~NAMES_TAG_COLLECTION) != NAMES_TAG_LONG)
+        return NULL;
+    uint8_t *whole = names_take_header(mirror->prefix, stored, &record->value, &length);
+    if (whole != NULL) record->name = (struct bytes){whole, length};
+    return whole;
+}
+
 // A native client can overwrite a long name's key with a plain value, and the other way round. For the mirror,
 // one key is then deleted and another one written.
 static void store_maybe_long(struct mirror *mirror, struct bytes stored, struct record record,
@@ -249,12 +260,10 @@ static void store_maybe_long(struct mirror *mirror, struct bytes stored, struct 
     if (known == NULL && record.number == 0)
         mirror->state.floor = max_u64(mirror->state.floor, record.modified + 1);
     g_autofree uint8_t *whole = NULL;
-    size_t length;
     if (record.number == 0 && known != NULL)
         record.name = known->name;
-    else if ((record.form & WIRE_FORM_TAG & ~NAMES_TAG_COLLECTION) == NAMES_TAG_LONG &&
-             (whole = names_take_header(mirror->prefix, stored, &record.value, &length)) != NULL)
-        record.name = (struct bytes){whole, length};
+    else
+        whole = unwrap(mirror, stored, &record);
     if (known != NULL && known->newest->number != 0 && !bytes_equal(known->name, record.name)) {
         if (record.number > 1) record.created = known->newest->created;
         if (known->newest->modified == record.modified && !known->newest->in_history)
@@ -300,6 +309,41 @@ bool mirror_apply_kept(struct mirror *mirror, const struct record *record) {
     metrics[COUNT_MIRROR_EVENTS]++;
     mirror_store(mirror, &whole, true);
     return true;
+}
+
+static bool is_lease_record(struct bytes name) {
+    return name.length > 1 && name.data[0] == WIRE_INTERNAL_SHARED && name.data[1] == 'l';
+}
+
+bool mirror_is_foreign(const struct mirror *mirror, struct bytes name) {
+    return is_lease_record(name) && !names_read_lease(mirror->prefix, name, &(int64_t){0});
+}
+
+// Whether the nodes show the grantor in a lease's record depends on their settings.
+static bool agrees(const struct version *version, const struct record *record) {
+    bool has_same_value =
+        record->internal && is_lease_record(record->name)
+            ? names_read_number(version_value(version)) == names_read_number(record->value)
+            : bytes_equal(version_value(version), record->value);
+    return has_same_value && version->created == record->created &&
+           version->number == record->number && version->lease == record->lease &&
+           version->form == record->form;
+}
+
+bool mirror_confirm(struct mirror *mirror, const struct record *stored, uint64_t asked_at) {
+    struct record record = *stored;
+    if (!record.internal) record.name = bytes_after(stored->name, mirror->prefix.length);
+    uint8_t *whole = record.internal ? NULL : unwrap(mirror, stored->name, &record);
+    const struct mirror_key *key = catalog_find(keys_of(mirror, record.internal), record.name);
+    struct version *version = key != NULL ? key->newest : NULL;
+    while (version != NULL && version->modified > record.modified) version = version->older;
+    bool is_known = version != NULL && version->modified == record.modified;
+    if (is_known) version->is_confirmed = agrees(version, &record);
+    g_free(whole);
+    if (record.internal && mirror_is_foreign(mirror, record.name)) return true;
+    // Otherwise it may be yet to come, or forgotten.
+    return is_known ? version->is_confirmed
+                    : record.modified > asked_at || mirror->history.forgotten > asked_at;
 }
 
 // ---------------------------------------------------------------- revisions

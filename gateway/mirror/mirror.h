@@ -39,6 +39,7 @@ struct version { // of a key. It is also the event that made it
     uint32_t length;
     uint8_t form; // WIRE_FORM_TAG and WIRE_FORM_EXPIRES. Of a deletion: the key has expired
     bool in_history;
+    bool is_confirmed; // by mirror_confirm()
     uint8_t value[];
 };
 
@@ -75,6 +76,9 @@ void mirror_load(struct mirror *mirror, const struct record *record); // only be
 void mirror_apply(struct mirror *mirror, const struct record *record);
 // The same for an event that keeps the key's large value. False: the mirror does not have the record's upload.
 bool mirror_apply_kept(struct mirror *mirror, const struct record *record);
+// Compares the mirror with a key that the nodes had after `complete` was `asked_at`. False: it
+// certainly differs. That the mirror has an older version can also show by the lack of `is_confirmed`.
+bool mirror_confirm(struct mirror *mirror, const struct record *record, uint64_t asked_at);
 // All events up to `complete` have been applied. `changed` and `access` are as in feed.h, or lower.
 void mirror_advance(struct mirror *mirror, uint64_t complete, uint64_t changed, uint64_t access);
 // The mirror is exact from the revision `horizon` on, and has all events from `floor` on. It may be read now.

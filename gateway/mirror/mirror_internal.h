@@ -66,6 +66,9 @@ static inline struct slice work_slice(const struct mirror *mirror) {
 // mirror.c
 // Like mirror_load() and mirror_apply(), for a record that has its whole name, without the prefix.
 void mirror_store(struct mirror *mirror, const struct record *record, bool is_event);
+// Does this internal key say who has a lease of another prefix? Images leave those out, because a
+// gateway that gets one may have no right to read them.
+bool mirror_is_foreign(const struct mirror *mirror, struct bytes name);
 void mirror_free_versions(struct version *version); // and all older ones
 void mirror_remove_key(struct mirror *mirror, struct mirror_key *key);
 

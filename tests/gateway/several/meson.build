@@ -4,6 +4,7 @@ hide = executable('hide', 'hide.c', dependencies: gateway_cluster_dep,
 slow_sender = shared_module('slow_sender', 'slow_sender.c', override_options: ['b_sanitize=none'],
   c_args: preload_args)
 service_classes = {
+  'copies': ['Copies'],
   'members': ['Members', 'Faults', 'Full'],
   'health': ['Gone', 'Faults'],
   'history': ['Loans', 'Faults'],

@@ -1,0 +1,153 @@
+// See verifier.h.
+#include "verifier.h"
+
+#include "common/metrics.h"
+#include "common/tables.h"
+#include "logging.h"
+#include "scan.h"
+
+#define REQUEST_NS     (2 * MS_NS) // between two requests to the nodes, on average
+#define BURST_REQUESTS 2000u       // so a small mirror is done at once
+#define RETRY_NS       SECOND_NS
+#define WALK_KEYS      16384u // in one tick
+#define SHOWN_BYTES    255u   // of a name
+
+enum verifier_phase { IDLE, MUST_SCAN, SCANS, MUST_SYNC, SYNCS, WALKS_KEYS, WALKS_INTERNAL };
+
+struct verifier {
+    struct keyspace *keyspace;
+    enum verifier_phase phase;
+    bool differs;
+    uint64_t copied; // later versions have come from the nodes
+    struct scan *scan;
+    uint64_t paid_ns, retry_ns;
+    struct upstream_wait wait;
+    bool is_waiting;    // it can be the wait of a cancelled comparison
+    struct bytes *next; // the name at which the walk goes on. NULL: the first
+};
+
+static void enter(struct verifier *verifier, enum verifier_phase phase) {
+    verifier->phase = phase;
+    g_clear_pointer(&verifier->next, g_free);
+    metrics[GAUGE_MIRROR_VERIFYING] = phase != IDLE;
+}
+
+static void note_difference(struct verifier *verifier, struct bytes name, bool is_internal) {
+    if (verifier->differs) return;
+    g_autoptr(GString) text = g_string_new(NULL);
+    for (size_t i = 0; i < MIN(name.length, SHOWN_BYTES); i++) {
+        bool is_plain = g_ascii_isprint(name.data[i]) && !strchr("\"\\", name.data[i]);
+        g_string_append_printf(text, is_plain ? "%c" : "\\x%02x", name.data[i]);
+    }
+    verifier->differs = true;
+    metrics[COUNT_MIRROR_DIFFERENCES]++;
+    log_line(LEVEL_WARNING,
+             "the mirror differs from the nodes in the %skey \"%s\", and clients may have read "
+             "that. Check the memory and the disk of the gateway that the copy has come from",
+             is_internal ? "internal " : "", text->str);
+}
+
+static void end_step(struct verifier *verifier, uint16_t status, enum verifier_phase next,
+                     enum verifier_phase again) {
+    enter(verifier, status == WIRE_OK ? next : again);
+    if (status == WIRE_OK) return;
+    metrics[COUNT_LOAD_RETRIES]++;
+    verifier->retry_ns = upstream_now_ns(verifier->keyspace->own) + RETRY_NS;
+}
+
+// ---------------------------------------------------------------- the nodes' keys
+
+static void take_key(void *context, const struct record *record, uint64_t asked_at) {
+    struct verifier *verifier = context;
+    if (!mirror_confirm(verifier->keyspace->mirror, record, asked_at))
+        note_difference(verifier, record->name, record->internal);
+}
+
+static void take_end_of_scan(void *verifier, uint16_t status) {
+    end_step(verifier, status, MUST_SYNC, MUST_SCAN);
+}
+
+static void begin_scan(struct verifier *verifier, uint64_t now_ns) {
+    enter(verifier, SCANS);
+    verifier->paid_ns = now_ns;
+    scan_begin_paced(verifier->keyspace->own, &verifier->scan, take_key, take_end_of_scan,
+                     verifier);
+    scan_allow(verifier->scan, BURST_REQUESTS, BURST_REQUESTS);
+}
+
+static void pace_scan(struct verifier *verifier, uint64_t now_ns) {
+    uint64_t requests = (now_ns - verifier->paid_ns) / REQUEST_NS;
+    verifier->paid_ns += requests * REQUEST_NS;
+    scan_allow(verifier->scan, (uint32_t)MIN(requests, BURST_REQUESTS), BURST_REQUESTS);
+}
+
+// ---------------------------------------------------------------- the mirror's keys
+
+static void take_barrier(void *context, uint16_t status) {
+    struct verifier *verifier = context;
+    verifier->is_waiting = false;
+    if (verifier->phase == SYNCS) end_step(verifier, status, WALKS_KEYS, MUST_SYNC);
+}
+
+static void begin_sync(struct verifier *verifier) {
+    if (verifier->is_waiting) return;
+    enter(verifier, SYNCS);
+    verifier->is_waiting = true;
+    verifier->wait = (struct upstream_wait){.done = take_barrier, .context = verifier};
+    upstream_sync(verifier->keyspace->own, &verifier->wait);
+}
+
+static void walk(struct verifier *verifier) {
+    bool is_internal = verifier->phase == WALKS_INTERNAL;
+    g_autofree struct bytes *from = g_steal_pointer(&verifier->next);
+    const struct range rest = {from != NULL ? *from : (struct bytes){0}};
+    struct cursor cursor = mirror_cursor(verifier->keyspace->mirror, rest, is_internal);
+    const struct mirror_key *key = cursor_next_key(&cursor);
+    for (uint32_t left = WALK_KEYS; key != NULL && left > 0; left--) {
+        const struct version *version = key->newest;
+        if (version->number != 0 && version->modified <= verifier->copied && !version->is_confirmed)
+            note_difference(verifier, key->name, is_internal);
+        key = cursor_next_key(&cursor);
+    }
+    if (key != NULL)
+        verifier->next = bytes_copy(key->name);
+    else
+        enter(verifier, is_internal ? IDLE : WALKS_INTERNAL);
+}
+
+// ---------------------------------------------------------------- driving
+
+struct verifier *verifier_create(struct keyspace *keyspace) {
+    struct verifier *verifier = g_new(struct verifier, 1);
+    *verifier = (struct verifier){keyspace};
+    return verifier;
+}
+
+void verifier_begin(struct verifier *verifier) {
+    verifier->copied = mirror_state(verifier->keyspace->mirror)->complete;
+    begin_scan(verifier, upstream_now_ns(verifier->keyspace->own));
+}
+
+void verifier_cancel(struct verifier *verifier) {
+    scan_abandon(&verifier->scan);
+    verifier->differs = false;
+    enter(verifier, IDLE);
+}
+
+bool verifier_tick(struct verifier *verifier, uint64_t now_ns) {
+    if (verifier->differs || now_ns < verifier->retry_ns) return !verifier->differs;
+    if (verifier->phase == MUST_SCAN)
+        begin_scan(verifier, now_ns);
+    else if (verifier->phase == SCANS)
+        pace_scan(verifier, MAX(now_ns, verifier->paid_ns));
+    else if (verifier->phase == MUST_SYNC)
+        begin_sync(verifier);
+    else if (verifier->phase >= WALKS_KEYS)
+        walk(verifier);
+    return !verifier->differs;
+}
+
+void verifier_free(struct verifier *verifier) {
+    g_free(verifier->next);
+    g_free(verifier);
+}
