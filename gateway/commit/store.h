@@ -22,6 +22,7 @@ enum store_failure {
     STORE_TOO_MANY_CHANGES,
     // Only protocols set these.
     STORE_LOCK_DELAY,
+    STORE_CLUSTER_FULL,
     STORE_NEEDS_COMMIT, // a script has asked for the revision of a key that does not exist yet
     STORE_OUT_OF_TIME,
     STORE_OUT_OF_MEMORY,

@@ -89,6 +89,14 @@ static void await(struct zk_client *client, void (*done)(void *context, uint16_t
     begin(client->pipeline.upstream, &client->wait);
 }
 
+// Nothing could stop the write of a client that has left, and been told that its session is over.
+static void take_stored(void *context, uint16_t status) {
+    struct zk_client *client = context;
+    if (zk_has_left(client) || !zk_session_is_own(client)) status = WIRE_NO_LEASE;
+    if (status == WIRE_OK) zk_session_follow(client);
+    take_barrier(client, status == WIRE_FULL ? WIRE_OK : status);
+}
+
 // ---------------------------------------------------------------- one request
 
 // False: it waits. The end of a session is free. The buffers no longer count what a closed
@@ -114,7 +122,14 @@ static bool serve(struct zk_client *client, struct zk_request *request) {
     int32_t type = request->form == ZK_WELL_FORMED ? request->operation.type : 0;
     bool waits = client->is_stalled || client->room.link.data != NULL;
     if (waits || must_stall(client) || !pay(client, request)) return false;
-    if (zk_needs_commit(request)) {
+    if (zk_needs_commit(request) && zk_session_needs_room(&client->session) &&
+        !request->has_waited) {
+        client->pipeline.is_busy = true;
+        if (zk_has_left(client))
+            take_stored(client, WIRE_NO_LEASE);
+        else
+            zk_session_store(client, take_stored, client);
+    } else if (zk_needs_commit(request)) {
         pipeline_join_lane(&client->pipeline, false);
     } else if (type == ZK_SYNC && !request->has_waited) {
         await(client, take_barrier, upstream_sync);

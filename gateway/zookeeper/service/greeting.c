@@ -6,14 +6,11 @@
 #include "commit/renewals.h"
 #include "service.h"
 
-#define READING_SESSION 1 // a bit of the id
-
 struct zk_greeting {
     struct job job;
     struct zk_client *client;
     struct zk_hello hello;
     uint8_t password[ZK_PASSWORD_BYTES]; // of a new session
-    uint64_t began_ns;                   // of the grant or the renewal
 };
 
 static struct zookeeper *zookeeper_of(const struct zk_greeting *greeting) {
@@ -37,11 +34,6 @@ static void hash_password(struct bytes password, uint8_t hash[ZK_HASH_BYTES]) {
     g_autoptr(GChecksum) sum = g_checksum_new(G_CHECKSUM_SHA256);
     g_checksum_update(sum, password.data, (gssize)password.length);
     g_checksum_get_digest(sum, hash, &(gsize){ZK_HASH_BYTES});
-}
-
-// Such a client may be at another gateway by now. Its old hello must not take its session away.
-static bool has_left(const struct zk_client *client) {
-    return client->connection == NULL || client->connection->is_deaf || client->pipeline.is_over;
 }
 
 // ---------------------------------------------------------------- the three ends
@@ -87,9 +79,7 @@ static void welcome(struct zk_greeting *greeting) {
     zk_write_welcome(client->output, hello);
     zk_finish_head(client);
     client->is_served = true;
-    session->renewed_ns = greeting->began_ns;
-    if (session->lease != 0)
-        g_hash_table_replace(client->zookeeper->sessions, &session->id, client);
+    if (session->lease != 0) zk_session_follow(client);
     if (client->connection != NULL) connection_set_waiting(client->connection, false);
     zk_session_touch(client);
     zk_send(client);
@@ -98,36 +88,19 @@ static void welcome(struct zk_greeting *greeting) {
 
 // ---------------------------------------------------------------- a new session
 
-static void take_view(void *context, uint16_t status) {
-    struct zk_greeting *greeting = context;
-    struct zk_session *session = &greeting->client->session;
-    session->lease = lease_find_usable(zookeeper_of(greeting)->tree.mirror, name_of(greeting));
-    if (status == WIRE_OK && session->lease != 0)
+// Without room it is not stored yet, so that its client can still read, and make room.
+static void take_stored(void *greeting, uint16_t status) {
+    metrics[COUNT_ZOOKEEPER_UNSTORED] += status == WIRE_FULL;
+    if (status == WIRE_OK || status == WIRE_FULL)
         welcome(greeting);
     else
         refuse(greeting, NULL);
 }
 
-static void take_grant(void *context, uint16_t status, int64_t id, uint64_t ttl_ms) {
-    struct zk_greeting *greeting = context;
-    greeting->client->wait = (struct upstream_wait){take_view, greeting};
-    if (status == WIRE_OK)
-        upstream_sync(upstream_of(greeting), &greeting->client->wait);
-    else if (status == WIRE_FULL)
-        refuse(greeting, "a session needs a lease and a key, but the cluster is full or its user "
-                         "has reached a quota");
-    else
-        refuse(greeting, NULL);
-}
-
 static void open_session(struct zk_greeting *greeting) {
-    struct zk_session *session = &greeting->client->session;
-    g_autofree char *note = g_strdup_printf("ZooKeeper session 0x%" PRIx64, session->id);
-    hash_password((struct bytes){greeting->password, ZK_PASSWORD_BYTES}, session->record.hash);
-    uint64_t ttl_ms = session->record.timeout_ms + zk_slack_ms(session->record.timeout_ms);
-    session->record.safe_timeout_ms = ttl_ms * 4 / 5;
-    const struct lease_order order = {name_of(greeting), ttl_ms, record_of(greeting), note};
-    lease_grant_named(upstream_of(greeting), &order, take_grant, greeting);
+    hash_password((struct bytes){greeting->password, ZK_PASSWORD_BYTES},
+                  greeting->client->session.record.hash);
+    zk_session_store(greeting->client, take_stored, greeting);
 }
 
 // ---------------------------------------------------------------- an old session
@@ -148,7 +121,7 @@ static void plan_move(struct job *job) {
     const struct version *key = lease_plan_read(&job->plan, name_of(greeting));
     struct zk_session_record old;
     session->lease = lease_find_usable(job->plan.mirror, name_of(greeting));
-    if (has_left(greeting->client) || session->lease == 0 ||
+    if (zk_has_left(greeting->client) || session->lease == 0 ||
         !zk_session_record_read(lease_record(key), &old) ||
         memcmp(old.hash, session->record.hash, sizeof old.hash) != 0)
         return;
@@ -160,8 +133,8 @@ static void plan_move(struct job *job) {
 // The cluster denies the session of another identity.
 static void finish_move(struct job *job, uint16_t status) {
     struct zk_greeting *greeting = (struct zk_greeting *)job;
-    greeting->began_ns = zk_now_ns(zookeeper_of(greeting));
-    if (has_left(greeting->client))
+    greeting->client->session.renewed_ns = zk_now_ns(zookeeper_of(greeting));
+    if (zk_has_left(greeting->client))
         refuse(greeting, NULL);
     else if (status == WIRE_OK && job->committed)
         renewals_start(job->upstream->keyspace->renewals, job->upstream, name_of(greeting),
@@ -202,15 +175,14 @@ static void choose_session(struct zk_greeting *greeting) {
     const struct zk_hello *hello = &greeting->hello;
     struct zk_session *session = &greeting->client->session;
     bool only_reads = upstream->secure && !rights_have_any(&upstream->rights, WIRE_MAY_WRITE);
-    int64_t new_id = (lease_draw_id() & ~(int64_t)READING_SESSION) | 2 | only_reads;
+    int64_t new_id = (lease_draw_id() & ~(int64_t)ZK_READING_SESSION) | 2 | only_reads;
     session->id = hello->session != 0 ? hello->session : new_id;
     session->record.connection = (uint64_t)lease_draw_id();
     session->record.timeout_ms = CLAMP((uint32_t)MAX(hello->timeout_ms, 0), options->min_timeout_ms,
                                        options->max_timeout_ms);
-    greeting->began_ns = zk_now_ns(zookeeper_of(greeting));
     if (getrandom(greeting->password, ZK_PASSWORD_BYTES, 0) != ZK_PASSWORD_BYTES)
         refuse(greeting, "the system gives no random numbers");
-    else if (only_reads != (session->id & READING_SESSION))
+    else if (only_reads != (session->id & ZK_READING_SESSION))
         tell_expired(greeting);
     else if (only_reads)
         admit_reader(greeting);
@@ -223,7 +195,7 @@ static void choose_session(struct zk_greeting *greeting) {
 static void take_barrier(void *context, uint16_t status) {
     struct zk_greeting *greeting = context;
     int64_t seen = greeting->hello.last_zxid >> ZXID_PLACE_BITS;
-    if (status != WIRE_OK || has_left(greeting->client))
+    if (status != WIRE_OK || zk_has_left(greeting->client))
         refuse(greeting, NULL);
     else if (seen > (int64_t)zookeeper_of(greeting)->keyspace->barrier_index)
         refuse(greeting, "it has seen a higher zxid than this cluster has. Restart the client");

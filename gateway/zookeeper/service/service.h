@@ -58,9 +58,12 @@ struct zk_request {
     uint8_t packet[];
 };
 
+#define ZK_READING_SESSION 1 // a bit of the id: its user may only read
+
 struct zk_session {
     int64_t id;
-    uint64_t lease; // 0: its user may only read, so the cluster does not know the session
+    uint64_t lease; // 0: the cluster does not know it. Its user may only read, or there was no room
+    struct upstream_wait storing; // of zk_session_store()
     struct zk_session_record record;
     uint64_t heard_ns;   // when the client was last active
     uint64_t renewed_ns; // when the last renewal began that has succeeded
@@ -136,6 +139,18 @@ void zk_end_for(struct zk_client *client, enum metric reason); // and counts tha
 
 void zk_greet(struct zk_client *client); // its first request is the hello. It is busy until done
 
+// Such a client may be at another gateway by now. Its old packets must not take its session away.
+static inline bool zk_has_left(const struct zk_client *client) {
+    return client->connection == NULL || client->connection->is_deaf || client->pipeline.is_over;
+}
+static inline bool zk_session_needs_room(const struct zk_session *session) {
+    return session->lease == 0 && !(session->id & ZK_READING_SESSION);
+}
+
+// Gets a lease and a key for the session. The client must be busy until `done`.
+void zk_session_store(struct zk_client *client, void (*done)(void *context, uint16_t status),
+                      void *context);
+void zk_session_follow(struct zk_client *client);       // it has a lease, so events can end it
 bool zk_session_is_own(const struct zk_client *client); // by the mirror's newest word
 // Will it last for as long as the client believes that, after getting a byte now?
 bool zk_session_is_certain(const struct zk_client *client);

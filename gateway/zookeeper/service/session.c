@@ -54,6 +54,43 @@ void zk_sessions_hear(struct zookeeper *zookeeper, const struct version *event) 
     zk_drop_connection(client);
 }
 
+// ---------------------------------------------------------------- storing
+
+void zk_session_follow(struct zk_client *client) {
+    g_hash_table_replace(client->zookeeper->sessions, &client->session.id, client);
+}
+
+static void take_view(void *context, uint16_t status) {
+    struct zk_client *client = context;
+    struct zk_session *session = &client->session;
+    if (status == WIRE_OK)
+        session->lease = lease_find_usable(client->zookeeper->tree.mirror, name_of(client));
+    if (status == WIRE_OK && session->lease == 0) status = WIRE_NO_LEASE;
+    session->storing.done(session->storing.context, status);
+}
+
+static void take_grant(void *context, uint16_t status, int64_t id, uint64_t ttl_ms) {
+    struct zk_client *client = context;
+    client->wait = (struct upstream_wait){take_view, client};
+    if (status == WIRE_OK)
+        upstream_sync(client->pipeline.upstream, &client->wait);
+    else
+        take_view(client, status);
+}
+
+void zk_session_store(struct zk_client *client, void (*done)(void *context, uint16_t status),
+                      void *context) {
+    struct zk_session *session = &client->session;
+    g_autofree char *note = g_strdup_printf("ZooKeeper session 0x%" PRIx64, session->id);
+    uint64_t ttl_ms = (timeout_of(session) + slack_of(session)) / MS_NS;
+    session->storing = (struct upstream_wait){done, context};
+    session->record.safe_timeout_ms = ttl_ms * 4 / 5;
+    session->renewed_ns = zk_now_ns(client->zookeeper);
+    const struct bytes record = {(const uint8_t *)&session->record, sizeof session->record};
+    const struct lease_order order = {name_of(client), ttl_ms, record, note};
+    lease_grant_named(client->pipeline.upstream, &order, take_grant, client);
+}
+
 // ---------------------------------------------------------------- renewals
 
 static void take_renewal(void *context, uint16_t status, int64_t id, uint64_t ttl_ms) {

@@ -60,6 +60,10 @@ static enum zk_error error_of_store(const struct zk_client *client, const struct
         return explain(client, ZK_TIMEOUT,
                        "the cluster has been restored with a lock-delay. Until that ends, it gets "
                        "no ephemeral node");
+    if (failure == STORE_CLUSTER_FULL)
+        return explain(client, ZK_QUOTA_EXCEEDED,
+                       "its session needs a lease and a key, but the cluster is full or its user "
+                       "has reached a quota. Until there is room, it can only read and delete");
     if (failure != STORE_DENIED) return refuse_size(client);
     denials_report(store->upstream, &store->denial);
     return ZK_NO_AUTH;
@@ -107,6 +111,22 @@ static void run_change(struct zk_writer *writer, const struct zk_request *reques
     zk_end_reply(writer->reply, at, 0, zk_run_change(writer, &request->operation));
 }
 
+static bool only_deletes(const struct zk_operation *request) {
+    if (request->type != ZK_MULTI) return request->type == ZK_DELETE;
+    struct zk_operation operation;
+    for (struct jute_reader list = {request->list}; zk_next_operation(&list, &operation);)
+        if (operation.type != ZK_DELETE && operation.type != ZK_CHECK) return false;
+    return true;
+}
+
+// For a request that changes something.
+static void limit_session_without_lease(struct zk_client *client, struct zk_batch *batch) {
+    if (!zk_session_needs_room(&client->session)) // its user has been allowed to write meanwhile
+        zk_end_for(client, COUNT_ZOOKEEPER_LOST);
+    else if (!only_deletes(&batch->request->operation))
+        store_fail(&batch->store, STORE_CLUSTER_FULL);
+}
+
 static bool run(struct batch *common, struct batch_member *of, struct queued_request *queued) {
     struct zk_batch *batch = (struct zk_batch *)common;
     struct zk_member *member = (struct zk_member *)of;
@@ -129,13 +149,13 @@ static bool run(struct batch *common, struct batch_member *of, struct queued_req
                                        member->stats};
     if (of->count == 0 && !zk_session_is_own(client)) zk_end_for(client, COUNT_ZOOKEEPER_LOST);
     if (client->pipeline.is_over) return false;
+    if (zk_session_needs_room(&client->session) && !batch->request->has_waited) return false;
     store->totals.guards += of->count == 0; // for the session
     run_change(&batch->writer, batch->request);
     store_check(store);
-    // Its user has been allowed to write meanwhile, and now needs a session with a lease.
     if (client->session.lease == 0 && store->failure == STORE_GOOD &&
         store->totals.actions > store->totals_before.actions)
-        zk_end_for(client, COUNT_ZOOKEEPER_LOST);
+        limit_session_without_lease(client, batch);
     return !client->pipeline.is_over && !batch->writer.must_wait;
 }
 

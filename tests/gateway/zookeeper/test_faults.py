@@ -232,7 +232,6 @@ class Full(FaultTest):
         replies = filler.pipeline(*[("create", f"/{number}") for number in range(self.keys)])
         self.assertEqual((replies[0], replies[-1]), ("/0", Error.QUOTA_EXCEEDED))
         self.cluster.run("put", "last", "1")  # a node needs two keys
-        self.assertRaises(EOFError, gateway.connect)
         self.assertEqual(client("exists", "/0").version, 0)
         with other.counting("renewals") as rises:
             client = self.keep(self.resume(other, client), other, TIMEOUT_S / 2)
@@ -241,6 +240,24 @@ class Full(FaultTest):
         self.assertIsNone(client("delete", "/0"))
         self.assertEqual(client("create", "/again"), "/again")
         self.assertIsNone(client("close"))
+
+    def test_a_new_client_reads_and_makes_room_and_then_has_an_ordinary_session(self):
+        filler = self.connect(self.gateway())
+        filler.pipeline(*[("create", f"/{number}") for number in range(self.keys)])
+        self.cluster.run("put", "last", "1")  # a node needs two keys
+        gateway = self.gateway()
+        client, leaver = self.connect(gateway, timeout_ms=40000), self.connect(gateway)
+        self.assertEqual(gateway.metric("zookeeper_unstored_total"), 2)
+        self.assertEqual(client("exists", "/0").version, 0)
+        self.assertEqual(client("create", "/lock", b"", OPEN, EPHEMERAL), Error.QUOTA_EXCEEDED)
+        self.assertEqual(client("set", "/0", b""), Error.QUOTA_EXCEEDED)
+        self.assertIn("it can only read and delete", gateway.log())
+        self.assertEqual(self.connect(gateway, session=leaver.session).timeout_ms, 0)
+
+        self.assertEqual(client.pipeline(*[("delete", f"/{number}") for number in range(9)]), [None] * 9)
+        self.assertEqual(client("create", "/lock", b"", OPEN, EPHEMERAL), "/lock")
+        self.assertIsNone(self.resume(gateway, client)("close"))
+        self.assertEqual(self.connect(gateway)("exists", "/lock"), Error.NO_NODE)
 
 
 class Fairness(FaultTest):
