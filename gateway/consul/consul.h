@@ -17,6 +17,7 @@ struct consul_options {  // must outlive the service
     const char *hosts;   // further names of a listener on loopback, separated by commas
     uint64_t body_bytes; // the most that a request may have
     uint64_t min_ttl_ns; // of a session
+    bool checks_host;    // serfHealth also ends a session that has a TTL
 };
 
 struct consul;

@@ -78,6 +78,8 @@ static const struct config_key keys[] = {
     // The defaults are Consul's kv_max_value_size and session_ttl_min.
     RANGE(consul, "body", SIZE, body_bytes, "512KiB", 4 * KIB, 1500 * KIB),
     RANGE(consul, "min_ttl", DURATION, min_ttl_ns, "10s", SECOND_NS, 24 * HOUR_NS),
+    {"consul", "host_check", CONFIG_KIND_CHOICE, FIELD(consul.checks_host), .fallback = "off",
+     .choices = {"off", "on"}},
 
     RANGE(service, "ttl", DURATION, ttl_ns, "5s", 2 * SECOND_NS, 600 * SECOND_NS),
     RANGE(service, "history_timeout", DURATION, history_ns, "60s", 0, HOUR_NS),

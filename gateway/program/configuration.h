@@ -64,6 +64,7 @@ struct configuration {
         char prefix[CONFIGURATION_PREFIX_MAX + 1], hosts[CONFIGURATION_LIST_BYTES];
         char node[CONFIGURATION_NAME_BYTES], datacenter[CONFIGURATION_NAME_BYTES];
         uint64_t body_bytes, min_ttl_ns;
+        bool checks_host;
     } consul;
     struct {
         uint64_t ttl_ns, history_ns;

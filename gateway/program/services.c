@@ -45,7 +45,8 @@ static struct consul_options consul_options_of(const struct configuration *confi
                                    configuration->consul.datacenter,
                                    configuration->consul.hosts,
                                    configuration->consul.body_bytes,
-                                   configuration->consul.min_ttl_ns};
+                                   configuration->consul.min_ttl_ns,
+                                   configuration->consul.checks_host};
 }
 
 // ---------------------------------------------------------------- starting

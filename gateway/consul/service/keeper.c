@@ -1,5 +1,6 @@
-// A session with the check serfHealth and no TTL lasts as long as its agent. So the gateway that
-// has made it renews it, with the credentials of its user.
+// A session with the check serfHealth lasts at most as long as its agent. So it has a short lease,
+// which its gateway renews with the credentials of its user. With a TTL that takes the setting
+// `host_check`, and each gateway that has heard from the client renews it until the TTL is over.
 #include "commit/renewals.h"
 #include "service.h"
 
@@ -9,12 +10,26 @@ struct consul_kept {
     int64_t number;
     struct upstream *upstream;
     uint64_t due_ns; // UINT64_MAX: a renewal is open
+    uint64_t end_ns; // it needs no renewal that begins later. UINT64_MAX: it has no TTL
+    uint64_t asked_ns, answered_ns;
     bool is_over;
 };
 
-void consul_keep(struct consul *consul, struct upstream *upstream, int64_t number) {
-    struct consul_kept *kept = g_new(struct consul_kept, 1);
-    *kept = (struct consul_kept){number, upstream, consul_now_ns(consul) + RENEWAL_NS};
+void consul_keep(struct consul *consul, struct upstream *upstream, int64_t number,
+                 uint64_t life_ns) {
+    uint64_t now_ns = consul_now_ns(consul);
+    uint64_t end_ns = life_ns != 0 ? now_ns + life_ns - CONSUL_KEPT_MS * MS_NS : UINT64_MAX;
+    struct consul_kept *kept = g_hash_table_lookup(consul->kept, &number);
+    if (kept != NULL) {
+        kept->end_ns = end_ns;
+        kept->is_over = false;
+        if (kept->due_ns == UINT64_MAX || kept->upstream == upstream) return;
+        users_release(consul->users, kept->upstream); // its client has new credentials
+        g_hash_table_remove(consul->kept, &number);
+    }
+    kept = g_new(struct consul_kept, 1);
+    *kept =
+        (struct consul_kept){number, upstream, now_ns + RENEWAL_NS, end_ns, .answered_ns = now_ns};
     users_keep(consul->users, upstream);
     g_hash_table_insert(consul->kept, &kept->number, kept);
 }
@@ -24,8 +39,14 @@ static void take_renewal(void *context, uint16_t status, int64_t number, uint64_
     struct consul_kept *kept = context;
     bool is_user_gone =
         kept->upstream->is_refused && kept->upstream != kept->upstream->keyspace->own;
-    kept->is_over = lease_is_gone(status) || is_user_gone;
-    kept->due_ns = upstream_now_ns(kept->upstream) + RENEWAL_NS;
+    uint64_t now_ns = upstream_now_ns(kept->upstream), gap_ns = now_ns - kept->answered_ns;
+    // Its client could not renew either, if the cluster or this gateway has stalled.
+    if (kept->end_ns != UINT64_MAX && (status != WIRE_OK || gap_ns > 2 * RENEWAL_NS))
+        kept->end_ns += gap_ns;
+    kept->is_over = lease_is_gone(status) || is_user_gone ||
+                    (status == WIRE_OK && kept->asked_ns >= kept->end_ns);
+    kept->answered_ns = now_ns;
+    kept->due_ns = now_ns + RENEWAL_NS;
 }
 
 static gboolean forget_if_over(gpointer number, gpointer value, gpointer consul) {
@@ -43,6 +64,7 @@ void consul_keeper_review(struct consul *consul, uint64_t now_ns) {
         struct consul_kept *kept = value;
         if (now_ns < kept->due_ns) continue;
         kept->due_ns = UINT64_MAX;
+        kept->asked_ns = now_ns;
         renewals_start(consul->keyspace->renewals, kept->upstream,
                        consul_name_of_session(&consul->layout, kept->number), take_renewal, kept);
     }

@@ -1,7 +1,7 @@
 // Creates, renews and destroys sessions.
 //
 // Consul ends a session twice its TTL after the last renewal, and clients rely on that. So that is
-// the time of its lease.
+// the time of its lease, unless keeper.c renews a shorter one.
 #include <event2/event_struct.h>
 
 #include "commit/renewals.h"
@@ -14,6 +14,7 @@ struct consul_session_call {
     struct consul_call call;
     struct consul_id id;
     bool is_kept;      // by this gateway
+    uint64_t life_ms;  // twice its TTL. 0: it has none
     bool has_synced;   // the mirror has every session that the client can know
     struct buffer out; // the reply to a renewal
     struct event *timer;
@@ -22,6 +23,10 @@ struct consul_session_call {
 
 static struct lease_name name_of(const struct consul_session_call *asked) {
     return consul_name_of_session(&asked->call.consul->layout, asked->id.number);
+}
+
+static uint64_t life_ms_of(int64_t ttl_ns) {
+    return (2 * (uint64_t)ttl_ns + MS_NS - 1) / MS_NS;
 }
 
 static void clear(struct consul_call *call) {
@@ -41,7 +46,7 @@ static void take_grant(void *context, uint16_t status, int64_t number, uint64_t 
         return;
     }
     if (asked->is_kept && !rpc_is_abandoned(call->rpc))
-        consul_keep(call->consul, call->pipeline.upstream, number);
+        consul_keep(call->consul, call->pipeline.upstream, number, asked->life_ms * MS_NS);
     consul_id_write(asked->id, id);
     g_autofree char *json = g_strdup_printf("{\"ID\":\"%s\"}", id);
     metrics[COUNT_CONSUL_CREATED]++;
@@ -53,7 +58,10 @@ static void grant(struct consul_session_call *asked, const struct consul_session
     struct upstream *upstream = asked->call.pipeline.upstream;
     char id[CONSUL_ID_BYTES];
     asked->id = (struct consul_id){lease_draw_id(), (uint64_t)lease_draw_id()};
-    asked->is_kept = wish->ttl_ns == 0 && wish->has_check;
+    asked->life_ms = life_ms_of(wish->ttl_ns);
+    bool outlasts_host =
+        asked->call.consul->options->checks_host && asked->life_ms > CONSUL_KEPT_MS;
+    asked->is_kept = wish->has_check && (asked->life_ms == 0 || outlasts_host);
     const struct consul_session session = {{asked->id.proof,
                                             consul_owner_of(asked->id.proof, upstream->identity),
                                             wish->lock_delay_ns, wish->deletes, wish->has_check},
@@ -63,9 +71,9 @@ static void grant(struct consul_session_call *asked, const struct consul_session
     g_autoptr(GByteArray) record = consul_session_write(&session);
     consul_id_write(asked->id, id);
     g_autofree char *note = g_strconcat("Consul session ", id, NULL);
-    uint64_t ttl_ms = wish->ttl_ns != 0 ? (2 * (uint64_t)wish->ttl_ns + MS_NS - 1) / MS_NS
-                      : asked->is_kept  ? CONSUL_KEPT_MS
-                                        : CONCLAVE_LONG_TTL_MS_MAX;
+    uint64_t ttl_ms = asked->is_kept        ? CONSUL_KEPT_MS
+                      : asked->life_ms != 0 ? asked->life_ms
+                                            : CONCLAVE_LONG_TTL_MS_MAX;
     const struct lease_order order = {name_of(asked), ttl_ms, {record->data, record->len}, note};
     lease_grant_named(upstream, &order, take_grant, asked);
 }
@@ -124,6 +132,9 @@ static void take_renewal(void *context, uint16_t status, int64_t number, uint64_
     } else if (status != WIRE_OK) {
         consul_fail(&asked->call, status);
     } else {
+        if (ttl_ms == CONSUL_KEPT_MS && asked->life_ms > ttl_ms)
+            consul_keep(asked->call.consul, asked->call.pipeline.upstream, number,
+                        asked->life_ms * MS_NS);
         asked->out = (struct buffer){0};
         consul_reply(&asked->call, &response);
     }
@@ -135,6 +146,10 @@ static void renew(struct consul_call *call) {
     enum finding finding = find(asked, &session, renew);
     if (finding == MISSING) take_renewal(asked, WIRE_NO_LEASE, 0, 0);
     if (finding != FOUND) return;
+    int64_t ttl_ns = 0;
+    g_autofree char *error =
+        session.ttl[0] != 0 ? consul_read_duration(session.ttl, &ttl_ns) : NULL;
+    asked->life_ms = error == NULL ? life_ms_of(CLAMP(ttl_ns, 0, TTL_NS_MAX)) : 0;
     buffer_add_text(&asked->out, "[");
     consul_session_to_json(&session, &asked->out);
     buffer_add_text(&asked->out, "]");

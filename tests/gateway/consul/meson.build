@@ -1,5 +1,5 @@
 # Consul's API, with a client that shows replies as they are. tests/gateway/clients has real ones.
-foreach name : ['keys', 'sessions', 'queries', 'requests', 'operations']
+foreach name : ['keys', 'sessions', 'queries', 'requests', 'operations', 'host_check']
   test('consul_' + name, python_test, args: [meson.project_build_root(), files('test_' + name + '.py')],
     depends: redis_programs, suite: ['cluster', name == 'keys' ? [] : 'ci'], timeout: 300, priority: 5)
 endforeach
