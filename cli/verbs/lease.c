@@ -14,11 +14,11 @@ static const struct column columns[] = {
     {"remaining_ms", "REMAINING", COLUMN_MS, false},
     {NULL, NULL, COLUMN_TEXT, false},
 };
-enum { LEASE, TTL, REMAINING };
+enum { LEASE, TTL, REMAINING, HOLDER };
 
 struct lease_options {
     struct cli *cli;
-    bool once;
+    bool once, shows_holder;
     uint64_t delay_ms;
     uint64_t number;
     char what[40];
@@ -190,6 +190,27 @@ const struct verb verb_lease_revoke = {
     .run = run_revoke,
 };
 
+static int print_with_holder(const struct lease_options *lease, uint64_t ttl_ms,
+                             uint64_t remaining_ms) {
+    const struct column all[] = {
+        columns[LEASE], columns[TTL], columns[REMAINING], HOLDER_COLUMNS, {0}};
+    struct records records;
+    records_begin(&records, all);
+    struct cell *cells = records_add(&records);
+    cell_number(&cells[LEASE], lease->number);
+    cell_number(&cells[TTL], ttl_ms);
+    cell_number(&cells[REMAINING], remaining_ms);
+    enum conclave_status status = holder_ask(lease->cli, lease->number, &cells[HOLDER], NULL);
+    if (status == CONCLAVE_OK)
+        status = holder_identify(lease->cli, &records, 0, LEASE, HOLDER + HOLDER_IDENTITY);
+    if (status != CONCLAVE_OK) {
+        records_end(&records);
+        return report_failure(lease, status);
+    }
+    cli_print(&records, NULL, NULL);
+    return EXIT_DONE;
+}
+
 static int run_ttl(struct cli *cli, struct args *args) {
     struct lease_options lease = {.cli = cli};
     int ends = begin_lease_verb(&lease, args);
@@ -198,13 +219,20 @@ static int run_ttl(struct cli *cli, struct args *args) {
     enum conclave_status status =
         conclave_lease_ttl(cli->handle, lease.number, &remaining_ms, &ttl_ms);
     if (status != CONCLAVE_OK) return report_failure(&lease, status);
+    if (lease.shows_holder) return print_with_holder(&lease, ttl_ms, remaining_ms);
     print_lease(&lease, &ttl_ms, &remaining_ms);
     return EXIT_DONE;
 }
 
+static const struct option_spec ttl_options[] = {
+    {0, "holder", NULL, OPTION_FLAG, offsetof(struct lease_options, shows_holder), 0, 0,
+     "also show the host and the program that have it"},
+    {0},
+};
 const struct verb verb_lease_ttl = {
     .name = "lease ttl",
     .words = "LEASE",
+    .options = ttl_options,
     .summary = "show the remaining time of a lease",
     .example = "  $ conclave lease ttl 1885657522765966\n"
                "  1885657522765966 ttl=1m remaining=48.3s\n",

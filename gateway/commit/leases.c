@@ -91,11 +91,14 @@ void lease_grant_named(struct upstream *upstream, const struct lease_order *orde
     *grant =
         (struct grant_job){{upstream, plan_grant, finish_grant}, order->name,  order->ttl_ms,
                            .record = bytes_copy(order->record),  .done = done, .context = context};
+    char note[WIRE_NOTE_MAX]; // no process, user and program
+    int length = order->host == NULL ? 0
+                                     : g_snprintf(note, sizeof note, "%c%s%c%c%c%s", 0, order->host,
+                                                  0, 0, 0, order->title);
     const struct engine_call call = {.op = WIRE_OP_LEASE_GRANT,
                                      .mode = lease_flags(upstream),
-                                     .value = order->note,
-                                     .value_length =
-                                         (uint16_t)(order->note != NULL ? strlen(order->note) : 0),
+                                     .value = note,
+                                     .value_length = (uint16_t)length,
                                      .ttl_ms = order->ttl_ms};
     uint16_t status = upstream_call(upstream, &call, take_lease, grant);
     if (status != WIRE_OK) finish_grant(&grant->job, status);

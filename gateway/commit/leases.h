@@ -24,8 +24,8 @@ int64_t lease_draw_id(void); // above 0
 struct lease_order {
     struct lease_name name;
     uint64_t ttl_ms;
-    struct bytes record; // for the key. It is copied, like the note
-    const char *note;    // for the cluster's list of leases. May be NULL
+    struct bytes record;      // for the key. It is copied, like the texts
+    const char *title, *host; // of the client. They make the lease's note. NULL: it has none
 };
 // WIRE_CONFLICT: the id is in use. `done` may be called at once, here and below.
 typedef void lease_granted_fn(void *context, uint16_t status, int64_t id, uint64_t ttl_ms);

@@ -18,10 +18,11 @@ static void reply_granted(void *call, uint16_t status, int64_t id, uint64_t ttl_
 
 void lease_grant_call(struct rpc_call *call, const ProtobufCMessage *message) {
     const Etcd__LeaseGrantRequest *request = (const void *)message;
+    g_autofree char *host = rpc_peer_host(call);
     if (request->ttl > TTL_S_MAX)
         etcd_finish(call, ETCD_TTL_TOO_LARGE);
     else
-        lease_grant_id(rpc_user(call), request->id, request->ttl, reply_granted, call);
+        lease_grant_id(rpc_user(call), request->id, request->ttl, host, reply_granted, call);
 }
 
 // The barrier brings the revision in which the lease's keys were deleted.

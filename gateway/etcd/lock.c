@@ -207,8 +207,9 @@ static void begin(struct rpc_call *call, ProtobufCBinaryData name, int64_t lease
     } else if (lease != 0) {
         write_key(claim);
     } else {
+        g_autofree char *host = rpc_peer_host(call);
         long_call_hold(&claim->long_call);
-        lease_grant_id(claim->long_call.upstream, 0, DEFAULT_TTL_S, take_lease, claim);
+        lease_grant_id(claim->long_call.upstream, 0, DEFAULT_TTL_S, host, take_lease, claim);
     }
 }
 

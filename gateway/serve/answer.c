@@ -29,6 +29,10 @@ uint64_t rpc_network(const struct rpc_call *call) {
     return call->connection->network;
 }
 
+char *rpc_peer_host(const struct rpc_call *call) {
+    return connection_peer_host(call->connection);
+}
+
 bool rpc_requires_leader(const struct rpc_call *call) {
     return call->head.requires_leader;
 }

@@ -98,6 +98,7 @@ const char *rpc_token(const struct rpc_call *call);
 struct bytes rpc_certificates(const struct rpc_call *call);
 // The same number for all clients at one IPv4 address, or in one IPv6 /64.
 uint64_t rpc_network(const struct rpc_call *call);
+char *rpc_peer_host(const struct rpc_call *call);      // the caller frees it
 bool rpc_requires_leader(const struct rpc_call *call); // the metadata `hasleader` is "true"
 // "http://HOST:PORT" or "https://...": the address at which the client has reached this listener.
 const char *rpc_own_url(const struct rpc_call *call);

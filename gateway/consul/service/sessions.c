@@ -70,11 +70,13 @@ static void grant(struct consul_session_call *asked, const struct consul_session
                                            wish->ttl};
     g_autoptr(GByteArray) record = consul_session_write(&session);
     consul_id_write(asked->id, id);
-    g_autofree char *note = g_strconcat("Consul session ", id, NULL);
+    g_autofree char *title = g_strconcat("Consul session ", id, NULL);
+    g_autofree char *host = rpc_peer_host(asked->call.rpc);
     uint64_t ttl_ms = asked->is_kept        ? CONSUL_KEPT_MS
                       : asked->life_ms != 0 ? asked->life_ms
                                             : CONCLAVE_LONG_TTL_MS_MAX;
-    const struct lease_order order = {name_of(asked), ttl_ms, {record->data, record->len}, note};
+    const struct lease_order order = {
+        name_of(asked), ttl_ms, {record->data, record->len}, title, host};
     lease_grant_named(upstream, &order, take_grant, asked);
 }
 

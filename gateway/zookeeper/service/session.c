@@ -81,13 +81,14 @@ static void take_grant(void *context, uint16_t status, int64_t id, uint64_t ttl_
 void zk_session_store(struct zk_client *client, void (*done)(void *context, uint16_t status),
                       void *context) {
     struct zk_session *session = &client->session;
-    g_autofree char *note = g_strdup_printf("ZooKeeper session 0x%" PRIx64, session->id);
+    g_autofree char *title = g_strdup_printf("ZooKeeper session 0x%" PRIx64, session->id);
+    g_autofree char *host = connection_peer_host(client->connection);
     uint64_t ttl_ms = (timeout_of(session) + slack_of(session)) / MS_NS;
     session->storing = (struct upstream_wait){done, context};
     session->record.safe_timeout_ms = ttl_ms * 4 / 5;
     session->renewed_ns = zk_now_ns(client->zookeeper);
     const struct bytes record = {(const uint8_t *)&session->record, sizeof session->record};
-    const struct lease_order order = {name_of(client), ttl_ms, record, note};
+    const struct lease_order order = {name_of(client), ttl_ms, record, title, host};
     lease_grant_named(client->pipeline.upstream, &order, take_grant, client);
 }
 

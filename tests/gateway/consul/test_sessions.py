@@ -19,6 +19,11 @@ class Sessions(ConsulTest):
         self.assertEqual(self.peer("GET", "session/node/here").json, reply.json)
         self.assertIn(reply.json[0], self.peer("GET", "session/list").json)
 
+    def test_the_lease_of_a_session_names_its_host(self):
+        session = self.client.session()
+        newest = max((line.split()[0] for line in self.native("lease", "list").splitlines()), key=int)
+        self.assertRegex(self.native("lease", "ttl", newest, "--holder"), f"host=127.0.0.1 note=.*{session}")
+
     def test_one_that_is_gone_or_half_right(self):
         gone, live = self.client.session(), self.client.session()
         self.peer.destroy(gone)

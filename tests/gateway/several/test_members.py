@@ -5,6 +5,11 @@ from harness.waiting import eventually
 
 
 class Members(ServiceTest):
+    def test_a_lease_names_the_host_of_its_client(self):
+        self.gateway(1).post("lease/grant", TTL=60)
+        newest = max((line.split()[0] for line in self.native("lease", "list").splitlines()), key=int)
+        self.assertIn("host=127.0.0.1", self.native("lease", "ttl", newest, "--holder"))
+
     def test_the_metrics_are_right_as_soon_as_it_is_ready(self):
         for number in 1, 2, 3:
             gateway = self.gateway(number)

@@ -71,7 +71,7 @@ static void take_revoked(void *world, uint16_t status, int64_t id,
 
 static void grant_id(struct host *host, int64_t id) {
     told.open++;
-    lease_grant_id(&host->upstream, id, TTL_S + id % 2, take_answer, host->world);
+    lease_grant_id(&host->upstream, id, TTL_S + id % 2, NULL, take_answer, host->world);
     await_answers(host->world);
 }
 

@@ -199,7 +199,7 @@ void user_step(struct user *user) {
     user->least = world->newest_seen;
     uint64_t what = DRAW(world, 100);
     if (what == 0)
-        lease_grant_id(&host->upstream, -1 - (int64_t)DRAW(world, 3), 2, take_lease, user);
+        lease_grant_id(&host->upstream, -1 - (int64_t)DRAW(world, 3), 2, NULL, take_lease, user);
     else if (what == 1)
         lease_send(&host->upstream, WIRE_OP_LEASE_REVOKE,
                    names_of_etcd(-1 - (int64_t)DRAW(world, 3)), take_revoked, user);
