@@ -3,7 +3,7 @@
 // Output slows its source down first: a call is congested if it has much output, or if its
 // connection has. Beyond that, response.c decides. Large messages lose their room earlier than
 // small ones, so that locks and leases keep working. If all memory for output is taken, slow
-// readers lose their connections.
+// readers lose their connections. A client behind a crowded link is none.
 //
 // What one response has beyond the usual size is bulk. Bulk counts only against other bulk, so a
 // large list does not stop the calls beside it.
@@ -184,6 +184,8 @@ static struct connection *find_worst(const struct buffer_need *need, size_t *lea
          link = link->next) {
         struct connection *other = link->data;
         size_t held = amount(other->held, need->direction, need->own);
+        if (is_slow(other, now_ns) && connection_waits_for_network(other))
+            other->behind_since_ns = now_ns;
         if (other->stage == CONNECTION_BROKEN ||
             (other->stage == CONNECTION_CLOSED && must_yield(need, other, now_ns))) {
             *leaving += held;

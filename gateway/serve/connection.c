@@ -1,6 +1,7 @@
 // See connection.h.
 #include <arpa/inet.h>
 #include <errno.h>
+#include <linux/tcp.h>
 #include <openssl/err.h>
 #include <unistd.h>
 
@@ -47,6 +48,17 @@ static union socket_address peer_of(int fd) {
     union socket_address peer = {0};
     (void)getpeername(fd, &peer.any, &(socklen_t){sizeof peer});
     return peer;
+}
+
+// A client that does not read closes its window. Linux before 5.4 does not tell, and leaves a 0.
+bool connection_waits_for_network(const struct connection *connection) {
+    const uint32_t silence_ms_max = 10000; // several retransmissions on a crowded link
+    struct tcp_info info = {0};
+    if (connection->stage == CONNECTION_CLOSED) return false;
+    (void)getsockopt(socket_of(connection), IPPROTO_TCP, TCP_INFO, &info,
+                     &(socklen_t){sizeof info});
+    return info.tcpi_snd_wnd > 0 && info.tcpi_snd_wnd >= info.tcpi_snd_mss &&
+           info.tcpi_notsent_bytes > 0 && info.tcpi_last_ack_recv < silence_ms_max;
 }
 
 char *connection_peer_host(const struct connection *connection) {

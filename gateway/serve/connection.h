@@ -83,6 +83,8 @@ void connection_flush(struct connection *connection);
 void connection_set_waiting(struct connection *connection, bool waiting);
 const char *connection_own_url(struct connection *connection);
 struct bytes connection_certificates(struct connection *connection); // as rpc_certificates()
+// Would its client take more output, if the network were faster?
+bool connection_waits_for_network(const struct connection *connection);
 // Free these with g_free(). The subject of a verified certificate is as in RFC 2253, or NULL.
 char *connection_peer_host(const struct connection *connection);
 char *connection_peer_address(const struct connection *connection); // HOST:PORT

@@ -2,14 +2,17 @@
 
 import itertools
 import statistics
+import subprocess
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 from base import PATIENT
 from harness.cases import ClusterTest
 from harness.clients.zookeeper import EPHEMERAL, OPEN, SEQUENTIAL, Error, ask, encode
 from harness.faults import cut_off, paused
+from harness.network import needs_own_network
 from harness.waiting import PATIENCE_S, eventually
 
 TIMEOUT_S = 6
@@ -258,6 +261,25 @@ class Full(FaultTest):
         self.assertEqual(client("create", "/lock", b"", OPEN, EPHEMERAL), "/lock")
         self.assertIsNone(self.resume(gateway, client)("close"))
         self.assertEqual(self.connect(gateway)("exists", "/lock"), Error.NO_NODE)
+
+
+@needs_own_network
+class Herd(FaultTest):
+    def test_clients_behind_a_crowded_link_stay_connected(self):
+        gateway = self.start_gateway("zookeeper", settings=PATIENT + "[limits]\nbuffers = 64MiB")
+        for command in [
+            "ip link set lo mtu 1500",
+            "tc qdisc add dev lo root handle 1: htb",
+            "tc class add dev lo parent 1: classid 1:1 htb rate 100mbit burst 1mb",
+            f"tc filter add dev lo parent 1: protocol ip u32 match ip sport {gateway.port} 0xffff flowid 1:1",
+        ]:
+            subprocess.run(command.split(), check=True, capture_output=True)
+        clients = [self.connect(gateway) for _ in range(200)]
+        clients[0]("create", "/config", bytes(900_000))
+        with ThreadPoolExecutor(len(clients)) as pool:
+            lengths = set(pool.map(lambda client: len(client("get", "/config")[0]), clients))
+        self.assertEqual(lengths, {900_000})
+        self.assertGreater(gateway.metric("reads_postponed_total"), 0)
 
 
 class Fairness(FaultTest):
