@@ -51,7 +51,9 @@ static enum zk_error explain(const struct zk_client *client, enum zk_error error
 }
 
 static enum zk_error refuse_size(const struct zk_client *client) {
-    return explain(client, ZK_BAD_ARGUMENTS, "it changes more than one commit can. Split it");
+    return explain(client, ZK_BAD_ARGUMENTS,
+                   "a multi can have about 4,000 creations, 2,700 deletions or 2,000 sets, and "
+                   "fewer with long ACLs. Split it");
 }
 
 static enum zk_error error_of_store(const struct zk_client *client, const struct key_store *store,
@@ -71,7 +73,10 @@ static enum zk_error error_of_store(const struct zk_client *client, const struct
 
 // ZK_OK: the protocol has no error for this.
 static enum zk_error error_of_cluster(const struct zk_client *client, uint16_t status) {
-    if (status == WIRE_FULL) return ZK_QUOTA_EXCEEDED;
+    if (status == WIRE_FULL)
+        return explain(client, ZK_QUOTA_EXCEEDED,
+                       "the cluster or its user's quota has no room for it, or its session already "
+                       "has 32,767 ephemeral znodes. A znode takes two keys");
     if (status == WIRE_TOO_LARGE) return refuse_size(client);
     return status == WIRE_DENIED ? ZK_NO_AUTH : ZK_OK;
 }
