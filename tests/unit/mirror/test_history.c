@@ -82,12 +82,48 @@ static void waits_end_with_their_revision_their_deadline_or_a_reset(void **state
     mirror_free(mirror);
 }
 
+static const char *const tree_names[] = {"t/",    "t/a", "t/aa", "t/ab", "t/aba",
+                                         "t/abb", "t/b", "t/ba", "t/bb"};
+
+// 0: the tree has no key.
+static uint64_t last_change_of_tree(const struct mirror *mirror, const char *prefix) {
+    uint8_t room[8];
+    struct cursor cursor = mirror_cursor(mirror, range_of_prefix(TEXT(prefix), room), false);
+    uint64_t last = mirror_tree_deletions(mirror, TEXT(prefix)).newest;
+    bool has_key = false;
+    for (const struct mirror_key *key; (key = cursor_next_key(&cursor)) != NULL;) {
+        last = MAX(last, key->newest->modified);
+        has_key |= key->newest->number != 0;
+    }
+    return has_key ? last : 0;
+}
+
+static void a_tree_keeps_its_last_change_when_deletions_are_forgotten(void **state) {
+    g_autoptr(GRand) random = g_rand_new_with_seed(1);
+    struct mirror *mirror = open_mirror(KIB / 4);
+    uint64_t changes[G_N_ELEMENTS(tree_names)] = {0}; // of each tree
+    mirror_keep_tombstones(mirror, TEXT("t/"));
+    for (uint64_t revision = 2; revision < 20000; revision++) {
+        const char *name = tree_names[g_rand_int_range(random, 0, G_N_ELEMENTS(tree_names))];
+        change(mirror, revision, name, has(mirror, revision, name, NULL) ? "v" : NULL);
+        work(mirror);
+        for (size_t i = 0; i < G_N_ELEMENTS(tree_names); i++) {
+            if (g_str_has_prefix(name, tree_names[i])) changes[i] = revision;
+            uint64_t last = last_change_of_tree(mirror, tree_names[i]);
+            if (last != 0) assert_int_equal(last, changes[i]);
+        }
+    }
+    assert_true(mirror_state(mirror)->horizon > 19990);
+    mirror_free(mirror);
+}
+
 SUITE(mirror_history) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_revision_is_shown_only_when_it_is_complete),
         cmocka_unit_test(a_compaction_frees_deleted_keys_and_is_no_change),
         cmocka_unit_test(the_history_stays_within_its_memory_unless_it_is_pinned),
         cmocka_unit_test(events_do_not_undo_what_a_later_page_has_loaded),
+        cmocka_unit_test(a_tree_keeps_its_last_change_when_deletions_are_forgotten),
         cmocka_unit_test(waits_end_with_their_revision_their_deadline_or_a_reset),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
