@@ -73,7 +73,9 @@ build() {
     say "compiling $dir"
     compile "$dir" || compiled=''
     if [ -z "$compiled" ] && has_werror "$dir" && grep -qF '[-Werror' "$dir.log"; then
+        mv "$dir.log" "$dir.errors.log"
         reconfigure "$dir" -Dwerror=false
+        mv "$dir.errors.log" "$dir.log"
         if [ -z "${build_strictly:-}" ] && compile "$dir"; then compiled=yes; fi
     fi
     if [ -z "$compiled" ]; then
