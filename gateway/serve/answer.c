@@ -53,6 +53,10 @@ bool rpc_is_abandoned(const struct rpc_call *call) {
     return call->is_answered;
 }
 
+bool rpc_may_be_abandoned(const struct rpc_call *call) {
+    return call->is_answered || call->connection->is_deaf;
+}
+
 void *rpc_state(const struct rpc_call *call) {
     return call->state;
 }

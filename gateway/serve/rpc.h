@@ -119,6 +119,8 @@ void rpc_finish(struct rpc_call *call, enum rpc_code code, const char *text); //
 bool rpc_send_slice(struct rpc_call *call, const ProtobufCMessage *response);
 // Has the client gone, or its deadline passed? Then long work for the call can stop.
 bool rpc_is_abandoned(const struct rpc_call *call);
+// Also true if the client has only ended its side, because that looks the same as a close.
+bool rpc_may_be_abandoned(const struct rpc_call *call);
 static inline void rpc_reply(struct rpc_call *call, const ProtobufCMessage *response) {
     rpc_send(call, response);
     rpc_finish(call, RPC_OK, NULL);

@@ -45,7 +45,7 @@ static void take_grant(void *context, uint16_t status, int64_t number, uint64_t 
         consul_fail(call, status);
         return;
     }
-    if (asked->is_kept && !rpc_is_abandoned(call->rpc))
+    if (asked->is_kept && !rpc_may_be_abandoned(call->rpc))
         consul_keep(call->consul, call->pipeline.upstream, number, asked->life_ms * MS_NS);
     consul_id_write(asked->id, id);
     g_autofree char *json = g_strdup_printf("{\"ID\":\"%s\"}", id);

@@ -5,6 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from base import ConsulTest
 from harness.clients.consul import operation
+from harness.faults import paused
 from harness.waiting import eventually
 
 
@@ -111,6 +112,17 @@ class Sessions(ConsulTest):
         self.assertEqual(gateway.metric("consul_kept"), 1)
         self.client.destroy(kept)
         eventually(lambda: gateway.metric("consul_kept") == 0)
+
+    def test_the_gateway_does_not_renew_a_session_whose_client_has_left_before_the_answer(self):
+        gateway = self.another_gateway()
+        client = self.connect(gateway)
+        with paused(self.cluster):
+            client.send("PUT", "session/create")
+            client.close()
+            gateway.metric("consul_kept")  # so the gateway has seen both
+        eventually(lambda: gateway.metric("consul_created_total") == 1)
+        time.sleep(1)  # the gauge follows within a tick
+        self.assertEqual(gateway.metric("consul_kept"), 0)
 
     def test_a_new_gateway_sweeps_what_ended_while_none_ran(self):
         gateway = self.another_gateway("prefix = alone/\nmin_ttl = 1s")
