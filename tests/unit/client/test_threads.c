@@ -254,6 +254,7 @@ static void a_close_tells_losses_before_it_waits_for_a_callback(void **state) {
 }
 
 struct latecomer {
+    conclave_handles_t *handles;
     conclave_t *handle;
     struct leader leader;
     atomic_bool is_inside, may_go_on, has_second;
@@ -286,7 +287,8 @@ static void *wait_for_handle(void *handle) {
 static void a_grant_during_a_close_is_told_lost(void **state) {
     static struct latecomer late;
     pthread_t waiter;
-    late.handle = conclave_handles_for(open_shared(), "late");
+    late.handles = open_shared();
+    late.handle = conclave_handles_for(late.handles, "late");
     ok(conclave_report_all_losses(late.handle));
     late.leader.options = (struct conclave_grant_options){
         .kind = CONCLAVE_SHARED, .keep_ms = 600000, .on_lost = count_loss, .context = &late.leader};
