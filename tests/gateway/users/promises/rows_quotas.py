@@ -33,7 +33,10 @@ def leases(case):
     door = case.door(quota="leases=1")
     lease = door.grant()
     with raises(Full):
-        door.grant()
+        if case.kind is ZooKeeper:
+            door.lock(case.mine + "lock")  # a further session opens, but can own nothing
+        else:
+            door.grant()
     door.renew(lease)
     door.end_lease(lease)
     door.grant()
