@@ -10,7 +10,6 @@
 #define BURST_REQUESTS 2000u       // so a small mirror is done at once
 #define RETRY_NS       SECOND_NS
 #define WALK_KEYS      16384u // in one tick
-#define SHOWN_BYTES    255u   // of a name
 
 enum verifier_phase { IDLE, MUST_SCAN, SCANS, MUST_SYNC, SYNCS, WALKS_KEYS, WALKS_INTERNAL };
 
@@ -34,17 +33,13 @@ static void enter(struct verifier *verifier, enum verifier_phase phase) {
 
 static void note_difference(struct verifier *verifier, struct bytes name, bool is_internal) {
     if (verifier->differs) return;
-    g_autoptr(GString) text = g_string_new(NULL);
-    for (size_t i = 0; i < MIN(name.length, SHOWN_BYTES); i++) {
-        bool is_plain = g_ascii_isprint(name.data[i]) && !strchr("\"\\", name.data[i]);
-        g_string_append_printf(text, is_plain ? "%c" : "\\x%02x", name.data[i]);
-    }
+    char shown[LOG_NAME_BYTES];
     verifier->differs = true;
     metrics[COUNT_MIRROR_DIFFERENCES]++;
     log_line(LEVEL_WARNING,
-             "the mirror differs from the nodes in the %skey \"%s\", and clients may have read "
+             "the mirror differs from the nodes in the %skey %s, and clients may have read "
              "that. Check the memory and the disk of the gateway that the copy has come from",
-             is_internal ? "internal " : "", text->str);
+             is_internal ? "internal " : "", log_quote(name.data, name.length, shown));
 }
 
 static void end_step(struct verifier *verifier, uint16_t status, enum verifier_phase next,
