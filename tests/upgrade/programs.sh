@@ -7,6 +7,7 @@
 build=$(cd "$1" && pwd)
 cd "$(dirname "$0")/../.." || exit 1
 old=$build/released/$RELEASED.library
+[ "$2" != abi ] || old+=-abi
 suites=(live call recipes follower handles fork threads program large kept)
 declare -A outdated=()
 if [ "$RELEASED" = 1d3f1e13cb68 ]; then
@@ -22,12 +23,24 @@ build_library() { # SOURCE BUILD
     { [ -e "$2/build.ninja" ] || meson setup "$2" "$1" -Dserver=disabled -Dbench=false -Doptimization=0; } &&
         meson compile -C "$2" conclave:shared_library
 }
+# Two reserved fields have got a name, and a new field lies in padding. A suppression for them would also hide every
+# other change of their structs.
+apply_compatible_changes() {
+    sed -i 's/\breserved2\b/revoke_on_exit/' include/conclave.h client/library/handle.c
+    sed -i 's/bool stopped;/bool stopped, requires_quorum;/' include/conclave/recipes.h
+    echo '_Static_assert(sizeof(struct conclave_observer) == 1352, "the released size");' >> client/library/handle.c
+    [ -e include/conclave/agent.h ] || return 0
+    sed -i '0,/\breserved\b/s//revoke_on_exit/' include/conclave/agent.h client/agent/agent.c
+}
 build_released_library() {
     needs_released_commit
     mkdir -p "$old/source"
     (
         flock 9
-        [ -e "$old/build/build.ninja" ] || git archive "$RELEASED" | tar x -C "$old/source" || exit
+        if [ ! -e "$old/build/build.ninja" ]; then
+            git archive "$RELEASED" | tar x -C "$old/source" || exit
+            [ "$case" != abi ] || (cd "$old/source" && apply_compatible_changes) || exit
+        fi
         build_library "$old/source" "$old/build"
     ) 9> "$old/lock" >> "$old/log" 2>&1 || die "the library of $RELEASED could not be built: see $old/log"
 }
