@@ -6,7 +6,7 @@
 # No build file of the product names a path outside its folder. It uses the variables of other folders instead.
 project('conclave', 'c',
   # conclave.h repeats this number: see docs/versions.md. Scripts read the next line.
-  version: '0.7.0',
+  version: '0.8.0',
   meson_version: '>= 1.0.0',
   default_options: [
     'c_std=gnu17', 'cpp_std=gnu++17',

@@ -211,7 +211,7 @@ void conclave_close(conclave_t *handle);
 // hold. CONCLAVE_OK, _BAD_REQUEST (the handle has no `background`), _SYSTEM.
 enum conclave_status conclave_report_all_losses(conclave_t *handle);
 
-// The number of this release, such as "0.7.0".
+// The number of this release, such as "0.8.0".
 const char *conclave_version(void);
 
 // ---------------------------------------------------------------- calls
@@ -561,8 +561,8 @@ uint64_t conclave_client_counter(const conclave_t *handle, uint32_t index);
 
 // The release of these headers. A program may run with a later library: see conclave_version().
 #define CONCLAVE_VERSION_MAJOR 0
-#define CONCLAVE_VERSION_MINOR 7
+#define CONCLAVE_VERSION_MINOR 8
 #define CONCLAVE_VERSION_PATCH 0
-#define CONCLAVE_VERSION       "0.7.0"
+#define CONCLAVE_VERSION       "0.8.0"
 
 #endif

@@ -4,7 +4,7 @@
 #define CONCLAVE_RELEASE_NUMBER_H
 
 #define RELEASE_MAJOR 0u
-#define RELEASE_MINOR 7u
+#define RELEASE_MINOR 8u
 #define RELEASE_PATCH 0u
 
 #endif

@@ -5,7 +5,7 @@
 
   <groupId>conclave</groupId>
   <artifactId>conclave-client</artifactId>
-  <version>0.7.0</version>
+  <version>0.8.0</version>
   <name>Conclave client</name>
   <description>Locks, leases, elections, keys and watches of a Conclave cluster</description>
 

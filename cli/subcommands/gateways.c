@@ -200,7 +200,7 @@ const struct subcommand subcommand_gateway_list = {
             "None can below feature level 13.",
     .example = "  $ conclave gateway list -w table\n"
                "  GATEWAY   STATE    VERSION  ETCD\n"
-               "  gw1:2379  running  0.7.0    https://10.0.0.11:2379\n",
+               "  gw1:2379  running  0.8.0    https://10.0.0.11:2379\n",
     .exits = 1u << EXIT_UNREACHABLE | 1u << EXIT_REFUSED,
     .run_words = run_list,
 };

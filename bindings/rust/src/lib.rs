@@ -76,7 +76,7 @@ pub use shared::Shared;
 pub use values::{Committed, Decision, Entry, Event, Keys, Leader, Policy, Space, What, Written};
 pub use watch::{Observer, Watch};
 
-/// The release of the C library, such as `"0.7.0"`.
+/// The release of the C library, such as `"0.8.0"`.
 pub fn version() -> &'static str {
     // SAFETY: The function returns a string literal.
     unsafe { agent::literal(ffi::conclave_version()) }

@@ -45,7 +45,7 @@ inline const char *to_string(What what) noexcept {
     return conclave_what_name(static_cast<conclave_what>(what));
 }
 
-/// The release of the library that the program runs with, such as "0.7.0".
+/// The release of the library that the program runs with, such as "0.8.0".
 inline const char *version() noexcept {
     return conclave_version();
 }

@@ -3,7 +3,7 @@ package conclave;
 
 /** The constants of the C headers, without the prefix CONCLAVE_. */
 final class Abi {
-  static final String VERSION = "0.7.0";
+  static final String VERSION = "0.8.0";
   static final int ERROR_BYTES = 256;
   static final int LARGE_MAX = 1572864;
   static final int SEQUENTIAL_DIGITS = 20;
