@@ -201,56 +201,47 @@ public final class PolledClient implements AutoCloseable {
 
   /** Acquires a lock. The result has its token. */
   public long lock(CharSequence name, LockOptions options, long context) {
-    call().lock(name, withoutListener(options));
-    return start(context);
+    return start(call().lock(name, withoutListener(options)), context);
   }
 
   /** Acquires several exclusive locks at the same moment. The result has their token. */
   public long lock(List<? extends CharSequence> names, LockOptions options, long context) {
-    call().lock(names, withoutListener(options));
-    return start(context);
+    return start(call().lock(names, withoutListener(options)), context);
   }
 
   /** Campaigns in an election. The result has the token. */
   public long elect(CharSequence name, Bytes value, ElectionOptions options, long context) {
-    call().elect(name, value, options);
-    return start(context);
+    return start(call().elect(name, value, options), context);
   }
 
   /** Opens a lease. The result has its id as {@link Completion#lease}. */
   public long lease(CharSequence name, LeaseOptions options, long context) {
-    call().lease(name, options);
-    return start(context);
+    return start(call().lease(name, options), context);
   }
 
   /** Releases a lock, leadership or lease. Unlike {@link #end}, it reports the cluster's answer. */
   public long release(long item, long context) {
-    call().release(item);
-    return start(context);
+    return start(call().release(item), context);
   }
 
   /** Makes a shared lock exclusive. The result has the new token. */
   public long upgrade(long item, Duration wait, long context) {
-    call().upgrade(item, Arguments.millis(wait));
-    return start(context);
+    return start(call().upgrade(item, Arguments.millis(wait)), context);
   }
 
   /** Makes an exclusive lock shared. */
   public long downgrade(long item, long context) {
-    call().downgrade(item);
-    return start(context);
+    return start(call().downgrade(item), context);
   }
 
   /** Changes the value of a leadership. */
   public long proclaim(long item, Bytes value, long context) {
-    call().proclaim(item, value);
-    return start(context);
+    return start(call().proclaim(item, value), context);
   }
 
   /** Reads the token, value and lease of a leader. {@link Failure#NOT_FOUND}: there is none. */
   public long leader(CharSequence name, long context) {
-    call().leader(name);
-    return start(context);
+    return start(call().leader(name), context);
   }
 
   /**
@@ -258,26 +249,22 @@ public final class PolledClient implements AutoCloseable {
    * later one. Token 0: nobody leads.
    */
   public long observe(CharSequence name, ObserveOptions options, long context) {
-    call().observe(name, options);
-    return start(context);
+    return start(call().observe(name, options), context);
   }
 
   /** Asks whether a token holds the lock. {@link Failure#LOCK_LOST}: it does not. */
   public long checkToken(CharSequence name, long token, long context) {
-    call().checkToken(name, token);
-    return start(context);
+    return start(call().checkToken(name, token), context);
   }
 
   /** Asks whether a token leads the election. {@link Failure#LOCK_LOST}: it does not. */
   public long checkLeader(CharSequence name, long token, long context) {
-    call().checkLeader(name, token);
-    return start(context);
+    return start(call().checkLeader(name, token), context);
   }
 
   /** Reads a key, as row 0 of the result. {@link Failure#NOT_FOUND}: it is missing. */
   public long get(Bytes key, long context) {
-    call().getKey(key);
-    return start(context);
+    return start(call().getKey(key), context);
   }
 
   /**
@@ -285,76 +272,65 @@ public final class PolledClient implements AutoCloseable {
    * after}, and pass the last key while the result has {@link Completion#more}.
    */
   public long keys(Bytes prefix, Bytes after, long context) {
-    call().keys(prefix, after);
-    return start(context);
+    return start(call().keys(prefix, after), context);
   }
 
   /** As {@link #keys}, for a range. */
   public long scan(Bytes start, Bytes end, Bytes after, long context) {
-    call().scan(start, end, after);
-    return start(context);
+    return start(call().scan(start, end, after), context);
   }
 
   /** Writes a key. The result has the revision and the version. */
   public long put(Bytes key, Bytes value, WriteOptions options, long context) {
-    call().put(key, value, options);
-    return start(context);
+    return start(call().put(key, value, options), context);
   }
 
   /** Creates a key whose name is the prefix, and the revision of the result in 20 digits. */
   public long putSequential(Bytes prefix, Bytes value, WriteOptions options, long context) {
-    call().putSequential(prefix, value, options);
-    return start(context);
+    return start(call().putSequential(prefix, value, options), context);
   }
 
   /** Deletes a key. {@link Failure#NOT_FOUND}: it was missing. */
   public long delete(Bytes key, WriteOptions options, long context) {
-    call().delete(key, options);
-    return start(context);
+    return start(call().delete(key, options), context);
   }
 
   /** Adds to a number. The result has the sum. */
   public long add(Bytes key, long addend, WriteOptions options, long context) {
-    call().addTo(key, addend, options);
-    return start(context);
+    return start(call().addTo(key, addend, options), context);
   }
 
   /** Runs a transaction. The result has {@link Completion#succeeded}, and a row for each action. */
   public long transaction(Transaction transaction, long context) {
-    call().transaction(Abi.AGENT_TRANSACT, transaction);
-    return start(context);
+    return start(call().transaction(Abi.AGENT_TRANSACT, transaction), context);
   }
 
   /** Runs a transaction in which a false condition is a failure. The result has the revision. */
   public long commit(Transaction transaction, long context) {
-    call().transaction(Abi.AGENT_COMMIT, transaction);
-    return start(context);
+    return start(call().transaction(Abi.AGENT_COMMIT, transaction), context);
   }
 
   /** Proposes a value. The result has the decided value, and {@link Completion#ours}. */
   public long decide(CharSequence name, Bytes value, long context) {
-    call().decide(name, value);
-    return start(context);
+    return start(call().decide(name, value), context);
   }
 
   /** Reads the value of a decision. {@link Failure#NOT_FOUND}: there is none. */
   public long decided(CharSequence name, long context) {
-    call().decided(name);
-    return start(context);
+    return start(call().decided(name), context);
   }
 
   /** Opens a watch. It has events and perhaps an end, but no result. */
   public long watch(Bytes name, WatchOptions options, long context) {
-    call().watch(name, options);
-    return start(context);
+    return start(call().watch(name, options), context);
   }
 
-  private long start(long context) {
-    int status = agent.start(call.with(Abi.CALL_CONTEXT, context));
+  private long start(Call written, long context) {
+    int status = agent.start(written.with(Abi.CALL_CONTEXT, context));
     if (status != Abi.OK) {
-      throw call.refusal(status);
+      throw written.refusal(status);
     }
-    return call.item();
+    return written.item();
   }
 
   private static LockOptions withoutListener(LockOptions options) {
