@@ -260,11 +260,7 @@ public final class Client implements AutoCloseable {
   /** Gives the lock and the result to a thread for callbacks, unless the result is done before. */
   private <T> CompletableFuture<T> whenLocked(
       String name, LockOptions options, BiConsumer<Lock, CompletableFuture<T>> user) {
-    Lock kept = session.reuse(name, options);
-    CompletableFuture<Lock> granted =
-        kept != null
-            ? CompletableFuture.completedFuture(kept)
-            : requests.lock(call -> call.lock(name, options), options).future();
+    CompletableFuture<Lock> granted = lockAsync(name, options);
     CompletableFuture<T> result = new CompletableFuture<>();
     result.whenComplete((value, thrown) -> granted.cancel(false));
     granted.whenCompleteAsync(
