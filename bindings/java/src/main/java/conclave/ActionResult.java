@@ -51,10 +51,6 @@ public final class ActionResult {
     return sum;
   }
 
-  static Failure failureOf(int status) {
-    return status == Abi.TOO_LARGE ? Failure.UNKNOWN_OUTCOME : Failure.of(status);
-  }
-
   private void requireRead(int unread) {
     if (status == unread) {
       throw new UnknownOutcomeException(

@@ -177,7 +177,8 @@ public final class Completion {
    * Failure#UNKNOWN_OUTCOME} if it has happened, but its result could not be read in time.
    */
   public Failure rowFailure(int row) {
-    return ActionResult.failureOf((int) answer().cell(row, Abi.ROW_STATUS));
+    int status = (int) answer().cell(row, Abi.ROW_STATUS);
+    return status == Abi.TOO_LARGE ? Failure.UNKNOWN_OUTCOME : Failure.of(status);
   }
 
   /** Returns the length of the name of a key that was read. */

@@ -28,7 +28,7 @@ abstract class Request<T> extends Item {
   }
 
   private void start() {
-    session.start(this::encode, this);
+    session.start(this::encode, this, 0);
   }
 
   /** Where it can, it also waits for the outcome, or for an interrupt if that may end it. */

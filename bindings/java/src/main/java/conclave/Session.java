@@ -57,13 +57,8 @@ final class Session {
     };
   }
 
-  /** Starts a call whose completions the dispatcher gives to the item. */
-  void start(Consumer<Call> encoder, Item item) {
-    start(encoder, item, 0);
-  }
-
   /**
-   * Starts a call whose result goes to the waiter, unless that is 0.
+   * Starts a call whose result goes to the waiter. If that is 0, the item gets the completions.
    *
    * @return false if the agent has refused it. The item has then failed
    */
