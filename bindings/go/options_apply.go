@@ -65,15 +65,13 @@ func (r *request) apply(options []Option, allowed optionKind) {
 		case o.kind&^allowed != 0:
 			r.refuse("This call does not take the option " + o.kind.String() + ". It takes: " +
 				allowed.String() + ".")
-		case o.kind&(tryOptions|electOptions) != 0:
-			r.applyToHold(o)
 		default:
-			r.applyToKeys(o)
+			r.applyOne(o)
 		}
 	}
 }
 
-func (r *request) applyToHold(o *Option) {
+func (r *request) applyOne(o *Option) {
 	switch number := o.number; o.kind {
 	case optionWait:
 		r.waitMs = number
@@ -104,11 +102,6 @@ func (r *request) applyToHold(o *Option) {
 		r.policy = uint32(number)
 	case optionPriority:
 		r.priority = uint32(number)
-	}
-}
-
-func (r *request) applyToKeys(o *Option) {
-	switch number := o.number; o.kind {
 	case optionElection:
 		r.flags |= _CONCLAVE_AGENT_ELECTION
 	case optionIfToken:
