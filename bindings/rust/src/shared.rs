@@ -9,7 +9,7 @@ use crate::agent::Agent;
 use crate::answer::{Answer, Reply};
 use crate::call::{Call, Item, Steps};
 use crate::client::Client;
-use crate::dispatch::{Dispatcher, Routes, Slot, WakeQueue};
+use crate::dispatch::{Dispatcher, Slot, WakeQueue};
 use crate::error::Result;
 use crate::ffi;
 use crate::hold::Hold;
@@ -109,7 +109,8 @@ impl Client {
             // SAFETY: `fill_slot` does not run after a refusal, so the reference is still ours.
             .inspect_err(|_| drop(unsafe { Arc::from_raw(context) }))?;
         if let Some(mut routes) = routes {
-            listen_if_wanted(&mut routes, call, item);
+            // The agent remembers a loss until the guard asks, but not that a lock is wanted.
+            routes.holds.insert(item, Arc::default());
         }
         Ok((item, slot))
     }
@@ -133,16 +134,9 @@ impl Client {
         let routes = call.tells_wanted().then(|| self.dispatcher().routes());
         let (item, token) = self.agent().reuse(call, 0)?;
         if let Some(mut routes) = routes {
-            listen_if_wanted(&mut routes, call, item);
+            routes.holds.insert(item, Arc::default());
         }
         Some((item, token))
-    }
-}
-
-/// The agent remembers a loss until the guard asks for it, but not that a lock is wanted.
-fn listen_if_wanted(routes: &mut Routes, call: &Call<'_>, item: Item) {
-    if call.tells_wanted() {
-        routes.holds.insert(item, Arc::default());
     }
 }
 
