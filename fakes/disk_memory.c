@@ -165,41 +165,33 @@ static int memory_register(struct disk *disk, void *const *buffers, const uint32
     return 0;
 }
 
-static struct operation *add(struct disk *disk) {
+// `content` is NULL for a read.
+static bool submit(struct disk *disk, struct operation o, const void *content) {
     struct disk_memory *m = memory_of(disk);
-    if (m->pending_count + m->done_count == DISK_QUEUE) return NULL;
-    struct operation *o = &m->pending[m->pending_count++];
-    memset(o, 0, sizeof *o);
-    return o;
-}
-
-static void land_scratch(struct disk *disk, uint32_t file) {
-    const struct disk_memory *m = memory_of(disk);
-    if (m->files[file].scratch) disk_memory_land(disk, m->pending_count - 1);
+    if (m->pending_count + m->done_count == DISK_QUEUE) return false;
+    if (content != NULL) {
+        o.copy = malloc(o.bytes);
+        if (o.copy == NULL) abort();
+        memcpy(o.copy, content, o.bytes);
+    }
+    m->pending[m->pending_count++] = o;
+    if (m->files[o.file].scratch) disk_memory_land(disk, m->pending_count - 1);
+    return true;
 }
 
 static bool memory_submit_write(struct disk *disk, uint32_t file, uint64_t offset,
                                 const void *buffer, uint32_t bytes, uint64_t cookie) {
     assert(offset % 4096 == 0 && bytes % 4096 == 0 && (uintptr_t)buffer % 4096 == 0);
-    struct operation *o = add(disk);
-    if (o == NULL) return false;
-    *o = (struct operation){
+    const struct operation o = {
         .write = true, .file = file, .offset = offset, .bytes = bytes, .cookie = cookie};
-    o->copy = malloc(bytes);
-    if (o->copy == NULL) abort();
-    memcpy(o->copy, buffer, bytes);
-    land_scratch(disk, file);
-    return true;
+    return submit(disk, o, buffer);
 }
 
 static bool memory_submit_read(struct disk *disk, uint32_t file, uint64_t offset, void *buffer,
                                uint32_t bytes, uint64_t cookie) {
-    struct operation *o = add(disk);
-    if (o == NULL) return false;
-    *o = (struct operation){
+    const struct operation o = {
         .file = file, .offset = offset, .bytes = bytes, .cookie = cookie, .buffer = buffer};
-    land_scratch(disk, file);
-    return true;
+    return submit(disk, o, NULL);
 }
 
 static uint32_t memory_poll(struct disk *disk, struct disk_completion *completions, uint32_t max) {
