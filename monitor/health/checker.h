@@ -42,6 +42,8 @@ __attribute__((format(printf, 5, 6))) void checker_emit_as(struct checker *check
 bool checker_has_explained(const struct checker *checker, uint16_t node);
 // The node has links, and none of them works.
 bool checker_is_cut_off(const struct health_node *node);
+// The node reports this WIRE_PROGRESS_* state for the member `id`.
+bool checker_sees(const struct health_node *node, uint16_t id, uint32_t state);
 
 // How soon a certificate expires. Unless the result is END_FAR, `date` gets the expiry as text.
 enum expiry { END_FAR, END_SOON, END_IMMINENT, END_PAST };

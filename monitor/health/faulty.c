@@ -4,13 +4,8 @@
 #include "checker.h"
 
 static bool accuses(const struct health_node *node, uint16_t id) {
-    const struct wire_report *report = &node->report;
-    for (uint32_t i = 0; node->answer == HEALTH_REPORT && report->status.flags & WIRE_STATUS_BFT &&
-                         i < report->members.count;
-         i++)
-        if (report->members.list[i].id == id)
-            return report->followers[i].progress.state == WIRE_PROGRESS_LIES;
-    return false;
+    return node->answer == HEALTH_REPORT && node->report.status.flags & WIRE_STATUS_BFT &&
+           checker_sees(node, id, WIRE_PROGRESS_LIES);
 }
 
 static void check_accused(struct checker *checker, uint16_t id, uint32_t faults) {

@@ -2,6 +2,7 @@
 #include "base.h"
 #include "byzantine.h"
 #include "checker.h"
+#include "members.h"
 
 // A faulty node can claim any term. So a leader that more than f nodes name comes first.
 static bool is_backed(const struct health_group *group, const struct health_node *leader) {
@@ -67,15 +68,16 @@ bool health_states_differ(const struct health_node *a, const struct health_node 
            one->applied == other->applied && one->state_hash != other->state_hash;
 }
 
-static bool misses(const struct wire_report *report, uint16_t id) {
-    for (uint32_t i = 0; i < report->members.count; i++)
-        if (report->members.list[i].id == id)
-            return report->followers[i].progress.state == WIRE_PROGRESS_SILENT;
-    return false;
+bool checker_sees(const struct health_node *node, uint16_t id, uint32_t state) {
+    const struct wire_report *report = &node->report;
+    const struct wire_member *member = members_find(&report->members, id);
+    return member != NULL &&
+           report->followers[member - report->members.list].progress.state == state;
 }
 
 bool health_is_blocked(const struct health_node *a, const struct health_node *b) {
-    return a->id != b->id && (misses(&a->report, b->id) || misses(&b->report, a->id));
+    return a->id != b->id && (checker_sees(a, b->id, WIRE_PROGRESS_SILENT) ||
+                              checker_sees(b, a->id, WIRE_PROGRESS_SILENT));
 }
 
 void health_take_members(struct health_group *group) {
@@ -93,7 +95,7 @@ void health_take_members(struct health_group *group) {
 }
 
 const struct wire_follower *health_follower(const struct health_group *group, uint16_t id) {
-    for (uint32_t i = 0; group->knows_followers && i < group->members.count; i++)
-        if (group->members.list[i].id == id) return &group->followers[i];
-    return NULL;
+    if (!group->knows_followers) return NULL;
+    const struct wire_member *member = members_find(&group->members, id);
+    return member != NULL ? &group->followers[member - group->members.list] : NULL;
 }
