@@ -18,7 +18,7 @@ from ._connection import Link
 from ._errors import Busy, Conflict, Error, Full, InvalidArgument, LockLost, Unavailable, UnknownOutcome
 from ._errors import error_of, invalid
 from ._native import Answer
-from ._values import LeaseId, deadline_of, decode_text, encode_text, in_range, to_ms
+from ._values import LeaseId, deadline_of, decode_text, encode_text, in_range, is_over, to_ms
 from ._waiting import Origin, block, suspend
 from ._watchdog import Loop
 from ._worker import NO_MEMORY, RETRY_S, Pending, Task, until, worker
@@ -373,7 +373,7 @@ class Grant(Lease):
                 return await self._acquire(end)
             except Error as error:
                 self._close()
-                if error.status not in _PASSING or (end is not None and time.monotonic() >= end):
+                if error.status not in _PASSING or is_over(end):
                     raise
 
     async def _take(self) -> Token:

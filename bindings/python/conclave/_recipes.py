@@ -8,7 +8,6 @@ from __future__ import annotations
 import contextlib
 import ctypes
 import functools
-import time
 from typing import Awaitable, Callable
 
 from . import _keys, _reading, _native, txn
@@ -18,7 +17,7 @@ from ._events import Subscription
 from ._grants import AnyLease, Grant, Terms, lease_for
 from ._native import Answer
 from ._transactions import transaction
-from ._values import OMITTED, Omitted, Value, deadline_of, encode_text, given, in_int64, in_range, to_ms
+from ._values import OMITTED, Omitted, Value, deadline_of, encode_text, given, in_int64, in_range, is_over, to_ms
 from ._worker import Cancelled, Pending, Task, until
 
 Condition = Callable[[], Awaitable[int]]  # 0: not yet
@@ -40,7 +39,7 @@ async def _check_until(link: Link, name: str, prefix: bool, end: float | None, c
             changed = Pending()
             if found := await condition():
                 return found
-            if not await until(changed, end) or (end is not None and time.monotonic() >= end):
+            if not await until(changed, end) or is_over(end):
                 raise Busy(
                     f"The time to wait for '{name}' is over: try again, or pass a longer `wait`.", "wait_timeout"
                 )
@@ -55,7 +54,7 @@ async def _wait(link: Link, name: str, prefix: bool, wait: float | None, conditi
             try:
                 return await _check_until(link, name, prefix, end, condition)
             except (Compacted, Unavailable) as error:
-                if isinstance(error, Unavailable) and end is not None and time.monotonic() >= end:
+                if isinstance(error, Unavailable) and is_over(end):
                     raise
 
     return await link.within(wait, persist)

@@ -8,6 +8,7 @@ from typing import Awaitable, Callable, Container, Hashable, Optional
 
 from . import _native
 from ._errors import Error, Full, error_of
+from ._values import is_over
 from ._worker import Pending, T, until, worker
 
 # Asks the cluster, and waits there until this time of time.monotonic(). None: for ever.
@@ -132,11 +133,11 @@ class Waits:
                 try:
                     return (await self.try_once(attempt),)
                 except Error as error:
-                    if error.status not in temporary or _is_over(end):
+                    if error.status not in temporary or is_over(end):
                         raise
                 self._end_rotation(permit)
                 await until(place, end, line.released, permit := self._rotation.take())
-                if _is_over(end) and not self.tries.has_room:  # a last try would come too late
+                if is_over(end) and not self.tries.has_room:  # a last try would come too late
                     raise error_of(_native.WAIT_TIMEOUT)
             return None
         finally:
@@ -157,12 +158,8 @@ class Waits:
                 try:
                     return await attempt(end)
                 except Full as error:
-                    if error.status != "limit" or _is_over(give_up_at) or _is_over(end or None):
+                    if error.status != "limit" or is_over(give_up_at) or is_over(end or None):
                         raise
                 await until(Pending(), time.monotonic() + _ROTATION_S)
 
         return repeat
-
-
-def _is_over(end: float | None) -> bool:
-    return end is not None and time.monotonic() >= end

@@ -219,6 +219,10 @@ def deadline_of(what: str, seconds: float | None) -> float | None:
     return None if seconds is None else time.monotonic() + to_ms(what, seconds) / 1000
 
 
+def is_over(deadline: float | None) -> bool:
+    return deadline is not None and time.monotonic() >= deadline
+
+
 def choice(what: str, word: str, words: tuple[str, ...]) -> int:
     if word not in words:
         raise invalid(f"{what} must be one of {', '.join(words)}, not {word!r}.")
