@@ -84,39 +84,34 @@ static void check_space(struct qualify_report *report, uint16_t node,
                 (double)disk->log_bytes / MIB, (double)snapshots_bytes / MIB);
 }
 
-void check_disks_of_hosts(struct qualify_report *report) {
-    for (uint32_t i = 0; i < report->gathered->count; i++) {
-        const struct results *results = report->gathered->hosts[i].results;
-        uint16_t node = report->gathered->hosts[i].node;
-        if (results == NULL) continue;
-        const struct disk_results *disk = &results->is.disk;
-        check_space(report, node, results);
-        if (disk->ring.count == 0) continue;
-        check_drive(report, node, results);
-        if (!results->is.is_durable) continue;
-        check_iops_limit(report, node, results);
-        if (disk->in_memory)
-            report_find(report, GRADE_BROKEN, "disk.in_memory", node,
-                        "Move [node] data_dir to ext4 or XFS on a local drive.",
-                        "On node %u, %s is in memory, so a reboot erases the node's data.", node,
-                        results->says.directory);
-        if (disk->skips_syncs)
-            report_find(report, GRADE_IMPROVABLE, "disk.unsynced", node,
-                        "Move [node] data_dir to ext4 or XFS. Or start the cluster, and measure it "
-                        "with conclave-bench.",
-                        "On node %u, %s is on Btrfs or ZFS, which may skip the syncs of temporary "
-                        "files. So real writes and locks can be much slower than these figures.",
-                        node, results->says.directory);
-        if (spread_has(&disk->ring, POINT_P90) &&
-            disk->ring.ns[POINT_P50] > 2 * disk->plain.ns[POINT_P50] + RING_SPARE_NS)
-            report_find(report, GRADE_IMPROVABLE, "disk.ring", node,
-                        "The stage sleeps, or competes for its CPU with other threads or with the "
-                        "kernel's work for the disk. Give it another CPU in [topology] wal, or set "
-                        "idle = yield.",
-                        "On node %u, the wal stage needs %s for a write that a blocking call does "
-                        "in %s.",
-                        node, TIME(disk->ring.ns[POINT_P50]), TIME(disk->plain.ns[POINT_P50]));
-    }
+void check_disk_of(struct qualify_report *report, uint16_t node, const struct results *results) {
+    const struct disk_results *disk = &results->is.disk;
+    check_space(report, node, results);
+    if (disk->ring.count == 0) return;
+    check_drive(report, node, results);
+    if (!results->is.is_durable) return;
+    check_iops_limit(report, node, results);
+    if (disk->in_memory)
+        report_find(report, GRADE_BROKEN, "disk.in_memory", node,
+                    "Move [node] data_dir to ext4 or XFS on a local drive.",
+                    "On node %u, %s is in memory, so a reboot erases the node's data.", node,
+                    results->says.directory);
+    if (disk->skips_syncs)
+        report_find(report, GRADE_IMPROVABLE, "disk.unsynced", node,
+                    "Move [node] data_dir to ext4 or XFS. Or start the cluster, and measure it "
+                    "with conclave-bench.",
+                    "On node %u, %s is on Btrfs or ZFS, which may skip the syncs of temporary "
+                    "files. So real writes and locks can be much slower than these figures.",
+                    node, results->says.directory);
+    if (spread_has(&disk->ring, POINT_P90) &&
+        disk->ring.ns[POINT_P50] > 2 * disk->plain.ns[POINT_P50] + RING_SPARE_NS)
+        report_find(report, GRADE_IMPROVABLE, "disk.ring", node,
+                    "The stage sleeps, or competes for its CPU with other threads or with the "
+                    "kernel's work for the disk. Give it another CPU in [topology] wal, or set "
+                    "idle = yield.",
+                    "On node %u, the wal stage needs %s for a write that a blocking call does "
+                    "in %s.",
+                    node, TIME(disk->ring.ns[POINT_P50]), TIME(disk->plain.ns[POINT_P50]));
 }
 
 static bool is_disturbed(const struct cpu_results *cpu) {
@@ -136,8 +131,7 @@ static const char *advice_for(const struct results *results, const struct cpu_re
            "tick: 'conclave tune' says how. In a virtual machine, ask for dedicated cores.";
 }
 
-static void check_cpus_of(struct qualify_report *report, uint16_t node,
-                          const struct results *results) {
+void check_cpus_of(struct qualify_report *report, uint16_t node, const struct results *results) {
     const struct cpu_results *worst = NULL;
     uint32_t disturbed = 0;
     char name[48] = "a thread on any CPU", others[64] = "";
@@ -157,11 +151,4 @@ static void check_cpus_of(struct qualify_report *report, uint16_t node,
                 node, name, report_percent(worst->paused_ns, worst->watched_ns),
                 TIME(worst->pauses.ns[POINT_MAX]), others,
                 deposes ? " The longest pause would cause an election." : "");
-}
-
-void check_cpus_of_hosts(struct qualify_report *report) {
-    for (uint32_t i = 0; i < report->gathered->count; i++) {
-        const struct gathered_host *host = &report->gathered->hosts[i];
-        if (host->results != NULL) check_cpus_of(report, host->node, host->results);
-    }
 }

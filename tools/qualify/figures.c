@@ -91,12 +91,8 @@ static void add_locks(struct qualify_report *report, uint16_t node, const struct
 }
 
 void figures_add_all(struct qualify_report *report) {
-    static void (*const adders[FIGURE_KINDS])(
-        struct qualify_report *, uint16_t, const struct results *) = {add_round_trips, add_writes,
-                                                                      add_pauses, add_locks};
-    const struct gathered *gathered = report->gathered;
-    for (enum figure_kind kind = 0; kind < FIGURE_KINDS; kind++)
-        for (uint32_t i = 0; i < gathered->count; i++)
-            if (gathered->hosts[i].results != NULL)
-                adders[kind](report, gathered->hosts[i].node, gathered->hosts[i].results);
+    report_each_host(report, add_round_trips);
+    report_each_host(report, add_writes);
+    report_each_host(report, add_pauses);
+    report_each_host(report, add_locks);
 }

@@ -30,14 +30,21 @@ void report_find(struct qualify_report *report, enum qualify_grade grade, const 
     va_end(list);
 }
 
+void report_each_host(struct qualify_report *report, report_host_fn visit) {
+    for (uint32_t i = 0; i < report->gathered->count; i++) {
+        const struct gathered_host *host = &report->gathered->hosts[i];
+        if (host->results != NULL) visit(report, host->node, host->results);
+    }
+}
+
 void report_make(struct qualify_report *report, const struct gathered *gathered) {
     report->gathered = gathered;
     report->figure_count = report->finding_count = 0;
     figures_add_all(report);
     check_hosts(report);
     check_network(report);
-    check_disks_of_hosts(report);
-    check_cpus_of_hosts(report);
+    report_each_host(report, check_disk_of);
+    report_each_host(report, check_cpus_of);
     check_locks(report);
 }
 

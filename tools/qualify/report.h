@@ -45,6 +45,10 @@ enum qualify_grade report_grade(const struct qualify_report *report);
 
 // ---------------------------------------------------------------- for figures.c and check_*.c
 
+// Visits each host whose results have arrived.
+typedef void (*report_host_fn)(struct qualify_report *, uint16_t node, const struct results *);
+void report_each_host(struct qualify_report *report, report_host_fn visit);
+
 void figures_add_all(struct qualify_report *report);
 // Counts the probes of this kind that did not arrive. Without the other end's results, probes whose
 // answers were lost count too.
@@ -58,8 +62,8 @@ __attribute__((format(printf, 6, 7))) void report_find(struct qualify_report *re
                                                        const char *format, ...);
 void check_hosts(struct qualify_report *report);
 void check_network(struct qualify_report *report);
-void check_disks_of_hosts(struct qualify_report *report);
-void check_cpus_of_hosts(struct qualify_report *report);
+void check_disk_of(struct qualify_report *report, uint16_t node, const struct results *results);
+void check_cpus_of(struct qualify_report *report, uint16_t node, const struct results *results);
 void check_locks(struct qualify_report *report);
 
 // "85 us", "4.2 ms". Valid until the end of the block.
