@@ -220,7 +220,8 @@ static uint32_t receive_for_node(struct port *port, uint64_t now_ns, struct pack
     return filled + receive_loopback(exchange, packets + filled, room - filled);
 }
 
-uint32_t exchange_poll(struct exchange *exchange, uint64_t now_ns) {
+uint32_t exchange_poll(void *context, uint64_t now_ns) {
+    struct exchange *exchange = context;
     struct packet *packets[PACKET_BURST];
     for (uint32_t i = 0; i < PACKET_BURST; i++) packets[i] = &exchange->spare[i];
     exchange->handled = 0;

@@ -41,8 +41,9 @@ struct exchange {
 
 // The caller must have set the groups, own_endpoint and the meeting. The rest must be zero.
 void exchange_begin(struct exchange *exchange);
-// The poll function of a stage, while there is no node. Returns the amount of work done.
-uint32_t exchange_poll(struct exchange *exchange, uint64_t now_ns);
+// The poll function of a stage, with the exchange as its context, while there is no node. Returns
+// the amount of work done.
+uint32_t exchange_poll(void *context, uint64_t now_ns);
 // Polls the port of a group, so that the port handles ARP and passes frames on, and drops its
 // datagrams.
 void exchange_discard(struct exchange *exchange, uint32_t group, uint64_t now_ns);

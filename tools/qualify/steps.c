@@ -82,10 +82,6 @@ void run_stop_stages(struct topology **topology) {
     *topology = NULL;
 }
 
-static uint32_t poll_exchange(void *context, uint64_t now_ns) {
-    return exchange_poll(context, now_ns);
-}
-
 static int exchange_fd(void *context) {
     struct port *port = &((struct exchange *)context)->port;
     return port->ops->wait_fd(port);
@@ -93,7 +89,7 @@ static int exchange_fd(void *context) {
 
 void run_poll_exchange(struct qualify_run *run, bool as_stage) {
     const struct topology_stage stage = {
-        .name = "port", .context = &run->exchange, .poll = poll_exchange, .wait_fd = exchange_fd};
+        .name = "port", .context = &run->exchange, .poll = exchange_poll, .wait_fd = exchange_fd};
     int cpu = as_stage ? run_cpu(&run->first.topology.port) : -1;
     char error[256];
     run_stop_stages(&run->poller);
