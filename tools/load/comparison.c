@@ -55,20 +55,11 @@ static struct load_spread spread_of(double *values, uint32_t count) {
                                 .most = values[count - 1]};
 }
 
-struct load_spread comparison_latency(const struct load_series *series) {
-    double values[ROUNDS_MAX];
-    for (uint32_t i = 0; i < series->rounds; i++) values[i] = series->round[i].p50_us;
-    return spread_of(values, series->rounds);
-}
-
-struct load_spread comparison_rate(const struct load_series *series) {
-    double values[ROUNDS_MAX];
-    for (uint32_t i = 0; i < series->rounds; i++) values[i] = series->round[i].rate;
-    return spread_of(values, series->rounds);
-}
-
 struct load_spread comparison_figure(const struct load_series *series, enum load_shape shape) {
-    return shape == SHAPE_MANY ? comparison_rate(series) : comparison_latency(series);
+    double values[ROUNDS_MAX];
+    for (uint32_t i = 0; i < series->rounds; i++)
+        values[i] = shape == SHAPE_MANY ? series->round[i].rate : series->round[i].p50_us;
+    return spread_of(values, series->rounds);
 }
 
 struct load_spread comparison_ratio(const struct comparison *comparison, uint32_t system,

@@ -82,9 +82,8 @@ const char *comparison_load_text(const struct load_arguments *arguments, enum lo
 // Adds a round. Returns false, and adds only the errors, if no operation has succeeded.
 bool comparison_add(struct load_series *series, const struct measurement *measurement);
 
-struct load_spread comparison_latency(const struct load_series *series); // the p50 of the rounds
-struct load_spread comparison_rate(const struct load_series *series);
-// The main figure of a load: the rate with many clients, otherwise the p50.
+// The rounds' rate for SHAPE_MANY, and otherwise their p50: the main figure of such a load. The
+// series may be that of any load.
 struct load_spread comparison_figure(const struct load_series *series, enum load_shape shape);
 // How many times as fast Conclave was in the same rounds: by rate with many clients, else by p50.
 struct load_spread comparison_ratio(const struct comparison *comparison, uint32_t system,

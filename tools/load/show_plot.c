@@ -123,11 +123,14 @@ static void put_latencies(const struct comparison *comparison, enum load_shape s
 
 static void put_rates(const struct comparison *comparison, FILE *file) {
     double most = 1, step = (double)AREA_WIDTH / comparison->count;
-    for (uint32_t i = 0; i < comparison->count; i++)
-        most = fmax(most, comparison_rate(&comparison->systems[i].series[SHAPE_MANY]).most);
+    struct load_spread rates[SYSTEMS_MAX];
+    for (uint32_t i = 0; i < comparison->count; i++) {
+        rates[i] = comparison_figure(&comparison->systems[i].series[SHAPE_MANY], SHAPE_MANY);
+        most = fmax(most, rates[i].most);
+    }
     double scale = (BOTTOM - TOP - LINE) / most;
     for (uint32_t i = 0; i < comparison->count; i++) {
-        struct load_spread rate = comparison_rate(&comparison->systems[i].series[SHAPE_MANY]);
+        struct load_spread rate = rates[i];
         double x = SHAPE_MANY * PANEL + LEFT + step * (i + 0.5), top = BOTTOM - rate.most * scale;
         put_text(x, BOTTOM + 17, "text-anchor='middle' font-size='11'",
                  comparison->systems[i].target->title, file);
