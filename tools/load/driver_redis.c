@@ -188,7 +188,7 @@ static void redis_poll(struct load_driver *driver, uint64_t wait_ns) {
 
 static void redis_close(struct load_driver *driver) {
     struct redis_driver *r = (struct redis_driver *)driver;
-    for (uint32_t i = 0; r->connections != NULL && i < r->options.connections; i++) {
+    for (uint32_t i = 0; i < r->options.connections; i++) {
         redis_disconnect(&r->connections[i].client);
         free(r->connections[i].ring);
     }

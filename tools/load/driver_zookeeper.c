@@ -9,7 +9,6 @@
 struct zookeeper_slot {
     struct zookeeper_driver *owner;
     zhandle_t *handle;
-    enum load_op op;
     bool exists;             // LOAD_PUT: its node exists
     char path[PATH_BYTES];   // of a lock, or of the parent of a queue
     char node[PATH_BYTES];   // this client's node in the queue
@@ -149,7 +148,6 @@ static void zookeeper_start(struct load_driver *driver, const struct load_call *
     struct zookeeper_slot *slot = &z->slots[call->slot];
     zhandle_t *handle = slot->handle;
     int rc = ZOK;
-    slot->op = call->op;
     snprintf(slot->path, sizeof slot->path, "%s/%" PRIu32, z->parent, call->name);
     switch (call->op) {
     case LOAD_TAKE:
