@@ -57,22 +57,22 @@ void collection_reply_item(struct reply *reply, struct items *items, size_t at, 
 
 // ---------------------------------------------------------------- shared commands
 
-void collection_reply_length(struct run *run, enum value_type type) {
+void collection_reply_length(struct run *run) {
     SCOPED_COLLECTION(collection);
-    if (collection_open(&collection, run, run->args[1], type))
+    if (collection_open(&collection, run, run->args[1], run->command->type))
         reply_integer(run->reply, (int64_t)collection_length(&collection));
 }
 
-void collection_reply_presence(struct run *run, enum value_type type) {
+void collection_reply_presence(struct run *run) {
     SCOPED_COLLECTION(collection);
-    if (collection_open(&collection, run, run->args[1], type))
+    if (collection_open(&collection, run, run->args[1], run->command->type))
         reply_integer(run->reply, items_find(collection.items, run->args[2]) != NULL);
 }
 
-void collection_remove_names(struct run *run, enum value_type type) {
+void collection_remove_names(struct run *run) {
     SCOPED_COLLECTION(collection);
     int64_t removed = 0;
-    if (!collection_open(&collection, run, run->args[1], type)) return;
+    if (!collection_open(&collection, run, run->args[1], run->command->type)) return;
     for (uint32_t i = 2; i < run->count; i++)
         removed += items_remove_name(collection.items, run->args[i]);
     collection_save(&collection);

@@ -36,9 +36,4 @@ size_t collection_random_position(const struct items *items); // the items must 
 void collection_reply_head(struct reply *reply, size_t count, bool with_values);
 void collection_reply_item(struct reply *reply, struct items *items, size_t at, bool with_value);
 
-// Commands that several types share. The key is the first argument.
-void collection_reply_length(struct run *run, enum value_type type);
-void collection_reply_presence(struct run *run, enum value_type type); // of the second argument
-void collection_remove_names(struct run *run, enum value_type type);   // all further arguments
-
 #endif

@@ -211,8 +211,8 @@ static void replace_target(struct run *run, struct items *result) {
     }
 }
 
-static void run_combination(struct run *run, enum value_type type, enum operation operation,
-                            enum result kind) {
+static void run_combination(struct run *run, enum operation operation, enum result kind) {
+    enum value_type type = run->command->type;
     g_autoptr(GArray) sources = g_array_new(false, false, sizeof(struct weighted_set));
     struct combination combination = {run, type, operation, kind, .sources = sources};
     g_array_set_clear_func(sources, clear_source);
@@ -228,57 +228,29 @@ static void run_combination(struct run *run, enum value_type type, enum operatio
 }
 
 void set_union(struct run *run) {
-    run_combination(run, TYPE_SET, UNION, RESULT_REPLY);
+    run_combination(run, UNION, RESULT_REPLY);
 }
 
 void set_store_union(struct run *run) {
-    run_combination(run, TYPE_SET, UNION, RESULT_STORE);
+    run_combination(run, UNION, RESULT_STORE);
 }
 
 void set_intersection(struct run *run) {
-    run_combination(run, TYPE_SET, INTERSECTION, RESULT_REPLY);
+    run_combination(run, INTERSECTION, RESULT_REPLY);
 }
 
 void set_store_intersection(struct run *run) {
-    run_combination(run, TYPE_SET, INTERSECTION, RESULT_STORE);
+    run_combination(run, INTERSECTION, RESULT_STORE);
 }
 
 void set_count_intersection(struct run *run) {
-    run_combination(run, TYPE_SET, INTERSECTION, RESULT_COUNT);
+    run_combination(run, INTERSECTION, RESULT_COUNT);
 }
 
 void set_difference(struct run *run) {
-    run_combination(run, TYPE_SET, DIFFERENCE, RESULT_REPLY);
+    run_combination(run, DIFFERENCE, RESULT_REPLY);
 }
 
 void set_store_difference(struct run *run) {
-    run_combination(run, TYPE_SET, DIFFERENCE, RESULT_STORE);
-}
-
-void sorted_union(struct run *run) {
-    run_combination(run, TYPE_SORTED_SET, UNION, RESULT_REPLY);
-}
-
-void sorted_store_union(struct run *run) {
-    run_combination(run, TYPE_SORTED_SET, UNION, RESULT_STORE);
-}
-
-void sorted_intersection(struct run *run) {
-    run_combination(run, TYPE_SORTED_SET, INTERSECTION, RESULT_REPLY);
-}
-
-void sorted_store_intersection(struct run *run) {
-    run_combination(run, TYPE_SORTED_SET, INTERSECTION, RESULT_STORE);
-}
-
-void sorted_count_intersection(struct run *run) {
-    run_combination(run, TYPE_SORTED_SET, INTERSECTION, RESULT_COUNT);
-}
-
-void sorted_difference(struct run *run) {
-    run_combination(run, TYPE_SORTED_SET, DIFFERENCE, RESULT_REPLY);
-}
-
-void sorted_store_difference(struct run *run) {
-    run_combination(run, TYPE_SORTED_SET, DIFFERENCE, RESULT_STORE);
+    run_combination(run, DIFFERENCE, RESULT_STORE);
 }

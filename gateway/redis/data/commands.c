@@ -24,6 +24,10 @@
 #define ONE_KEY    1, 1, 1
 #define TWO_KEYS   1, 2, 1
 #define ALL_KEYS   1, -1, 1
+#define OF_HASH    .type = TYPE_HASH
+#define OF_LIST    .type = TYPE_LIST
+#define OF_SET     .type = TYPE_SET
+#define OF_ZSET    .type = TYPE_SORTED_SET
 
 const struct command commands[] = {
 #define COMMAND(...) {__VA_ARGS__},

@@ -29,14 +29,6 @@ void hash_get_many(struct run *run) {
     for (uint32_t i = 2; i < run->count; i++) reply_field(&hash, run->args[i]);
 }
 
-void hash_has(struct run *run) {
-    collection_reply_presence(run, TYPE_HASH);
-}
-
-void hash_length(struct run *run) {
-    collection_reply_length(run, TYPE_HASH);
-}
-
 void hash_value_length(struct run *run) {
     SCOPED_COLLECTION(hash);
     if (!open_hash(&hash, run)) return;
@@ -99,10 +91,6 @@ void hash_set_if_new(struct run *run) {
     if (is_new) set_field(&hash, run->args[2], run->args[3]);
     collection_save(&hash);
     reply_integer(run->reply, is_new);
-}
-
-void hash_remove(struct run *run) {
-    collection_remove_names(run, TYPE_HASH);
 }
 
 void hash_add_integer(struct run *run) {

@@ -28,10 +28,6 @@ static bool open_span(struct collection *list, struct run *run, struct span *spa
 
 // ---------------------------------------------------------------- reading
 
-void list_length(struct run *run) {
-    collection_reply_length(run, TYPE_LIST);
-}
-
 void list_get(struct run *run) {
     SCOPED_COLLECTION(list);
     int64_t index = 0;

@@ -86,6 +86,7 @@ struct command {
     int arity; // the number of arguments with the name. Negative: at least that many
     unsigned flags;
     int first_key, last_key, key_step; // for COMMAND
+    enum value_type type;              // only if the function serves several types
 };
 
 #define COMMAND(name, function, ...) void function(struct run *run);

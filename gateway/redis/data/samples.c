@@ -36,10 +36,13 @@ static bool read_count(struct run *run, const char *word, int64_t *count) {
 }
 
 // With a negative count, an item can come several times.
-static void reply_sample(struct run *run, enum value_type type, const char *word) {
+void sample_collection(struct run *run) {
+    static const char *const words[TYPES] = {
+        [TYPE_HASH] = "withvalues", [TYPE_SORTED_SET] = "withscores"};
     SCOPED_COLLECTION(collection);
+    enum value_type type = run->command->type;
     int64_t count = 0;
-    if ((run->count > 2 && !read_count(run, word, &count)) ||
+    if ((run->count > 2 && !read_count(run, words[type], &count)) ||
         !collection_open(&collection, run, run->args[1], type))
         return;
     struct items *items = collection.items;
@@ -52,16 +55,4 @@ static void reply_sample(struct run *run, enum value_type type, const char *word
         reply_independent(run, items, (size_t)ABS(count), run->count == 4);
     else
         reply_different(run, items, min_u64((uint64_t)count, length), run->count == 4);
-}
-
-void sample_set(struct run *run) {
-    reply_sample(run, TYPE_SET, NULL);
-}
-
-void sample_hash(struct run *run) {
-    reply_sample(run, TYPE_HASH, "withvalues");
-}
-
-void sample_sorted_set(struct run *run) {
-    reply_sample(run, TYPE_SORTED_SET, "withscores");
 }

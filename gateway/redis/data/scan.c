@@ -188,8 +188,9 @@ void scan_some(struct run *run) {
 }
 
 // It comes as one page, like a small collection of Redis.
-static void scan_collection(struct run *run, enum value_type type) {
+void scan_collection(struct run *run) {
     SCOPED_COLLECTION(collection);
+    enum value_type type = run->command->type;
     struct reply strings = {0};
     struct scan_command scan = whole_scan(run);
     int64_t cursor;
@@ -204,16 +205,4 @@ static void scan_collection(struct run *run, enum value_type type) {
         scan.found += type != TYPE_SET ? 2 : 1;
     }
     reply_page(run->reply, 0, &strings, scan.found);
-}
-
-void scan_hash(struct run *run) {
-    scan_collection(run, TYPE_HASH);
-}
-
-void scan_set(struct run *run) {
-    scan_collection(run, TYPE_SET);
-}
-
-void scan_sorted_set(struct run *run) {
-    scan_collection(run, TYPE_SORTED_SET);
 }

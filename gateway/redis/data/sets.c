@@ -5,20 +5,12 @@ static bool open_set(struct collection *set, struct run *run) {
     return collection_open(set, run, run->args[1], TYPE_SET);
 }
 
-void set_length(struct run *run) {
-    collection_reply_length(run, TYPE_SET);
-}
-
 void set_members(struct run *run) {
     SCOPED_COLLECTION(set);
     if (!open_set(&set, run)) return;
     reply_set(run->reply, collection_length(&set));
     for (size_t i = 0; i < collection_length(&set); i++)
         reply_string(run->reply, items_at(set.items, i)->name);
-}
-
-void set_has(struct run *run) {
-    collection_reply_presence(run, TYPE_SET);
 }
 
 void set_has_many(struct run *run) {
@@ -37,10 +29,6 @@ void set_add(struct run *run) {
         if (items_find(set.items, run->args[i]) == NULL) items_add(set.items, run->args[i]);
     collection_save(&set);
     reply_integer(run->reply, (int64_t)(collection_length(&set) - before));
-}
-
-void set_remove(struct run *run) {
-    collection_remove_names(run, TYPE_SET);
 }
 
 void set_move(struct run *run) {

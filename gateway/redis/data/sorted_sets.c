@@ -9,10 +9,6 @@ static bool open_set(struct collection *set, struct run *run) {
 
 // ---------------------------------------------------------------- reading
 
-void sorted_length(struct run *run) {
-    collection_reply_length(run, TYPE_SORTED_SET);
-}
-
 static void reply_score(struct reply *reply, const struct item *item) {
     if (item != NULL)
         reply_double(reply, item->value);
@@ -54,10 +50,6 @@ void sorted_reverse_rank(struct run *run) {
 }
 
 // ---------------------------------------------------------------- writing
-
-void sorted_remove(struct run *run) {
-    collection_remove_names(run, TYPE_SORTED_SET);
-}
 
 struct zadd_options {
     bool if_new, if_present, if_greater, if_less, counts_changes, increments;
