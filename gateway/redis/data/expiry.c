@@ -53,13 +53,11 @@ static bool read_conditions(struct run *run, struct conditions *conditions) {
     }
     if (conditions->if_none &&
         (conditions->if_any || conditions->if_longer || conditions->if_shorter))
-        reply_error(run->reply,
-                    "ERR NX and XX, GT or LT options at the same time are not compatible");
-    else if (conditions->if_longer && conditions->if_shorter)
-        reply_error(run->reply, "ERR GT and LT options at the same time are not compatible");
-    else
-        return true;
-    return false;
+        return reply_error(run->reply,
+                           "ERR NX and XX, GT or LT options at the same time are not compatible");
+    if (conditions->if_longer && conditions->if_shorter)
+        return reply_error(run->reply, "ERR GT and LT options at the same time are not compatible");
+    return true;
 }
 
 static bool conditions_hold(struct conditions conditions, int64_t left_ms, int64_t new_ms) {

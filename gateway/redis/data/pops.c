@@ -44,10 +44,8 @@ static bool read_timeout(struct run *run) {
     long double seconds;
     if (!number_read_long_double(run->args[run->count - 1], &seconds))
         return reply_error(run->reply, "ERR timeout is not a float or out of range");
-    if (seconds < 0 || seconds * 1000 >= 0x1p63L) { // that overflows in Redis
-        reply_error(run->reply, "ERR timeout is negative");
-        return false;
-    }
+    if (seconds < 0 || seconds * 1000 >= 0x1p63L) // that overflows in Redis
+        return reply_error(run->reply, "ERR timeout is negative");
     run->wait_ms = (uint64_t)ceill(MIN(seconds * 1000, (long double)CONCLAVE_LONG_TTL_MS_MAX));
     return true;
 }

@@ -58,9 +58,8 @@ bool run_read_count(struct run *run, uint32_t at, int64_t *number) {
 }
 
 bool run_read_amount(struct run *run, uint32_t at, const char *option, int64_t *number) {
-    bool is_good = number_read_integer(run->args[at], number) && *number >= 0;
-    if (!is_good) reply_error(run->reply, "ERR %s can't be negative", option);
-    return is_good;
+    if (number_read_integer(run->args[at], number) && *number >= 0) return true;
+    return reply_error(run->reply, "ERR %s can't be negative", option);
 }
 
 bool run_check_pattern(struct run *run, struct bytes pattern) {

@@ -24,15 +24,13 @@ static bool read_count(struct run *run, const char *word, int64_t *count) {
     if (word == NULL && run->count > 3) return run_refuse_syntax(run);
     if (!run_read_integer(run, 2, count)) return false;
     if (*count == INT64_MIN)
-        reply_error(run->reply, "ERR value is out of range, value must between "
-                                "-9223372036854775807 and 9223372036854775807");
-    else if (run->count > 4 || (run->count == 4 && !run_has_word(run, 3, word)))
-        run_refuse_syntax(run);
-    else if (run->count == 4 && ABS(*count) > INT64_MAX / 2)
-        reply_error(run->reply, "ERR value is out of range");
-    else
-        return true;
-    return false;
+        return reply_error(run->reply, "ERR value is out of range, value must between "
+                                       "-9223372036854775807 and 9223372036854775807");
+    if (run->count > 4 || (run->count == 4 && !run_has_word(run, 3, word)))
+        return run_refuse_syntax(run);
+    if (run->count == 4 && ABS(*count) > INT64_MAX / 2)
+        return reply_error(run->reply, "ERR value is out of range");
+    return true;
 }
 
 // With a negative count, an item can come several times.

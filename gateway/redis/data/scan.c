@@ -137,9 +137,8 @@ static bool read_cursor(struct run *run, uint32_t at, int64_t *cursor) {
     char *end;
     errno = 0;
     *cursor = (int64_t)strtoull(copy, &end, 10);
-    bool is_good = *end == 0 && errno != ERANGE && !g_ascii_isspace(copy[0]);
-    if (!is_good) reply_error(run->reply, "ERR invalid cursor");
-    return is_good;
+    if (*end == 0 && errno != ERANGE && !g_ascii_isspace(copy[0])) return true;
+    return reply_error(run->reply, "ERR invalid cursor");
 }
 
 static bool read_options(struct run *run, uint32_t first, bool takes_type,
