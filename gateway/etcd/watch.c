@@ -155,14 +155,10 @@ static void compacted(struct watcher *watcher) {
 
 // A client continues after the revision of a notification. So all its events must be sent, and the watch must
 // not begin later.
-static bool is_up_to_date(gpointer id, gpointer value, gpointer unused) {
+static gboolean is_behind(gpointer id, gpointer value, gpointer unused) {
     const struct watch *watch = value;
-    return watcher_has_all(&watch->watcher) &&
-           watch->start <= (int64_t)mirror_state(mirror_of(watch->stream))->revision + 1;
-}
-
-static gboolean is_behind(gpointer id, gpointer watch, gpointer unused) {
-    return !is_up_to_date(id, watch, unused);
+    return !watcher_has_all(&watch->watcher) ||
+           watch->start > (int64_t)mirror_state(mirror_of(watch->stream))->revision + 1;
 }
 
 static void send_progress(struct watch_stream *stream, int64_t id) {
@@ -215,7 +211,7 @@ static void ask_for_progress(struct watch_stream *stream) {
 
 static void notify(gpointer id, gpointer value, gpointer unused) {
     struct watch *watch = value;
-    if (watch->notify && !watch->had_events && is_up_to_date(id, watch, NULL))
+    if (watch->notify && !watch->had_events && !is_behind(id, watch, NULL))
         send_progress(watch->stream, watch->id);
     watch->had_events = false;
 }
