@@ -111,18 +111,14 @@ static bool take_nodes(struct recover *r) {
     for (uint16_t i = 0; i < r->count; i++) self |= r->nodes[i] == r->found.node;
     if (self) return true;
     if (r->count == 0)
-        output_error("usage", "The directory no longer has the list of the cluster's nodes: add "
-                              "it, for example --nodes 1,2,3.");
-    else if (!r->nodes_text)
-        output_error("usage",
-                     "The directory belongs to node %u, which was not a voter. Name the voters of "
-                     "the new cluster with --nodes, and include node %u.",
-                     r->found.node, r->found.node);
-    else
-        output_error("usage",
-                     "--nodes must include node %u, because the data directory belongs to it.",
-                     r->found.node);
-    return false;
+        return usage_refuse("The directory no longer has the list of the cluster's nodes: add "
+                            "it, for example --nodes 1,2,3.");
+    if (!r->nodes_text)
+        return usage_refuse("The directory belongs to node %u, which was not a voter. Name the "
+                            "voters of the new cluster with --nodes, and include node %u.",
+                            r->found.node, r->found.node);
+    return usage_refuse("--nodes must include node %u, because the data directory belongs to it.",
+                        r->found.node);
 }
 
 #define LIST_BYTES (RECOVERY_NODES_MAX * 7 + 1)

@@ -69,11 +69,10 @@ static bool check_parameters(const struct credentials_parameters *wanted, unsign
     char *text = config_text(wanted, node, wanted->data_dir ? wanted->data_dir : "data", 1);
     bool valid = config_parse(config, "options", text, strlen(text), &errors);
     free(text);
-    const char *why = valid ? NULL : strchr(errors.list[0].text, '[');
-    if (!valid)
-        output_error("usage", "No node would start with these options: %s.",
-                     why ? why : errors.list[0].text);
-    return valid;
+    if (valid) return true;
+    const char *why = strchr(errors.list[0].text, '[');
+    return usage_refuse("No node would start with these options: %s.",
+                        why ? why : errors.list[0].text);
 }
 
 static bool is_local(const struct config *config) {

@@ -277,15 +277,12 @@ static bool check_identity(const struct gateway_parameters *wanted, const struct
     const char *prefix = wanted->pre_shared ? "" : model->security.uri_prefix;
     if (!check_name(wanted->identity)) return false;
     if (strlen(wanted->identity) > WIRE_IDENTITY_MAX)
-        output_error("usage", "--identity can have at most 128 bytes.");
-    else if (strncmp(wanted->identity, prefix, strlen(prefix)) != 0)
-        output_error("usage",
-                     "The nodes have [security] uri_prefix: choose a name that begins with '%s', "
-                     "and give it to --identity.",
-                     prefix);
-    else
-        return true;
-    return false;
+        return usage_refuse("--identity can have at most 128 bytes.");
+    if (strncmp(wanted->identity, prefix, strlen(prefix)) == 0) return true;
+    return usage_refuse(
+        "The nodes have [security] uri_prefix: choose a name that begins with '%s', "
+        "and give it to --identity.",
+        prefix);
 }
 
 static void warn_of_listing(const struct gateway_parameters *wanted, const struct config *model) {

@@ -193,18 +193,14 @@ static bool begins_rotation(int step, int last) {
 static bool check_step(const struct rotation_walk *walk, int last) {
     const int step = (int)walk->step;
     if (walk->key != AUTHORITY_KEYS && step != ROTATION_TRUST)
-        output_error("usage", "--key-type belongs to step 1, which makes the new authority.");
-    else if (begins_rotation(step, last) || (last >= 0 && (step == last || step == last + 1)))
+        return usage_refuse("--key-type belongs to step 1, which makes the new authority.");
+    if (begins_rotation(step, last) || (last >= 0 && (step == last || step == last + 1)))
         return true;
-    else if (last <= 0 || last == ROTATION_END)
-        output_error("usage", "No rotation is under way in %s: begin with step 1.",
-                     walk->directory);
-    else
-        output_error("usage",
-                     "The last step was %d. Repeat it, or go on with step %d when its files are in "
-                     "use everywhere.",
-                     last, last + 1);
-    return false;
+    if (last <= 0 || last == ROTATION_END)
+        return usage_refuse("No rotation is under way in %s: begin with step 1.", walk->directory);
+    return usage_refuse("The last step was %d. Repeat it, or go on with step %d when its files are "
+                        "in use everywhere.",
+                        last, last + 1);
 }
 
 static bool prepare(const struct rotation_walk *walk, char error[256]) { // makes the new keys

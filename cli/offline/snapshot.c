@@ -56,11 +56,9 @@ static bool read_config(const char *path, struct config *config) {
             output_error("usage", "%s", errors.list[i].text);
         return false;
     }
-    if (config->node.memory)
-        output_error(
-            "usage",
-            "A backup cannot be restored with durability = memory: set durability = disk.");
-    return !config->node.memory;
+    if (!config->node.memory) return true;
+    return usage_refuse(
+        "A backup cannot be restored with durability = memory: set durability = disk.");
 }
 
 static void print_next(const struct config *config) {

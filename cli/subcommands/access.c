@@ -16,10 +16,9 @@ bool access_take_name(const char *what, const char *text, char *name, size_t mos
     if (!check_name(text)) return false;
     size_t length = strlen(text);
     if (length > most)
-        output_error("usage", "The name of %s can have at most %zu bytes.", what, most);
-    else
-        memcpy(name, text, length + 1);
-    return length <= most;
+        return usage_refuse("The name of %s can have at most %zu bytes.", what, most);
+    memcpy(name, text, length + 1);
+    return true;
 }
 
 // A repetition does no harm, so after a failure the user can run the command again.
@@ -73,15 +72,12 @@ static bool parse_rule(const char *text, struct conclave_rule *rule) {
     if (*at == ':' && !check_prefix(++at)) return false;
     (void)snprintf(rule->prefix, sizeof rule->prefix, "%s", at);
     if (*at && at[strlen(at) - 1] == '*')
-        output_error("usage",
-                     "'%s' has a wildcard, but a rule takes a plain prefix: leave out the *.",
-                     text);
-    else if (*at && rule->permissions >= CONCLAVE_MAY_MONITOR)
-        output_error("usage", "monitor, admin and backup concern the whole cluster: give them a "
-                              "rule without a prefix.");
-    else
-        return true;
-    return false;
+        return usage_refuse(
+            "'%s' has a wildcard, but a rule takes a plain prefix: leave out the *.", text);
+    if (*at && rule->permissions >= CONCLAVE_MAY_MONITOR)
+        return usage_refuse("monitor, admin and backup concern the whole cluster: give them a "
+                            "rule without a prefix.");
+    return true;
 }
 
 static enum conclave_status set_role(conclave_t *handle, void *role) {

@@ -40,22 +40,17 @@ static bool options_fit(const struct lock_options *lock, const struct words *wor
             return usage_refuse("Lock '%s' is named twice: name each lock once.", words->word[i]);
         }
     }
-    if (lock->shared && lock->permits) {
-        output_error(
-            "usage",
+    if (lock->shared && lock->permits)
+        return usage_refuse(
             "--shared and --permits cannot be combined: a name is either a lock or a semaphore.");
-    } else if (words->count > CONCLAVE_ALL_MAX) {
-        output_error("usage",
-                     "At most %d locks can be acquired together: use fewer locks, each of which "
-                     "protects more.",
-                     CONCLAVE_ALL_MAX);
-    } else if (words->count > 1 && (lock->shared || lock->permits)) {
-        output_error("usage", "Several names can only be locked exclusively: leave out --shared "
-                              "and --permits, or run one conclave lock inside another.");
-    } else {
-        return true;
-    }
-    return false;
+    if (words->count > CONCLAVE_ALL_MAX)
+        return usage_refuse("At most %d locks can be acquired together: use fewer locks, each of "
+                            "which protects more.",
+                            CONCLAVE_ALL_MAX);
+    if (words->count > 1 && (lock->shared || lock->permits))
+        return usage_refuse("Several names can only be locked exclusively: leave out --shared "
+                            "and --permits, or run one conclave lock inside another.");
+    return true;
 }
 
 static int run_lock(struct cli *cli, struct args *args) {

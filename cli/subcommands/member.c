@@ -170,12 +170,10 @@ static bool parse_node(const char *text, uint16_t *id, const char **address) {
 static bool parse_rank(const char *text, uint32_t *rank) {
     static_assert(CONCLAVE_RANK_MAX == 9, "a rank has one digit");
     if (strcmp(text, "none") == 0) return true;
-    bool is_rank = text[0] >= '1' && text[0] <= '9' && text[1] == 0;
-    if (is_rank)
-        *rank = (uint32_t)(text[0] - '0');
-    else
-        output_error("usage", "'%s' is not a rank: write 1 (the best) to 9, or none.", text);
-    return is_rank;
+    if (text[0] < '1' || text[0] > '9' || text[1] != 0)
+        return usage_refuse("'%s' is not a rank: write 1 (the best) to 9, or none.", text);
+    *rank = (uint32_t)(text[0] - '0');
+    return true;
 }
 
 static bool parse_words(struct member_options *request, const struct words *words) {
@@ -186,8 +184,8 @@ static bool parse_words(struct member_options *request, const struct words *word
         return parse_node(words->word[0], &change->id,
                           change->action == CONCLAVE_MEMBER_ADD ? &change->address : NULL);
     if (!request->with)
-        output_error("usage", "--with ID@HOST:PORT is missing: the node that takes its place.");
-    return request->with && parse_node(words->word[0], &change->old, NULL) &&
+        return usage_refuse("--with ID@HOST:PORT is missing: the node that takes its place.");
+    return parse_node(words->word[0], &change->old, NULL) &&
            parse_node(request->with, &change->id, &change->address);
 }
 
