@@ -14,9 +14,8 @@
 
 // ---------------------------------------------------------------- numbers
 
-// Reads the digits at the beginning of the text. Returns how many there are. A number that does not
-// fit into 64 bits becomes UINT64_MAX.
-static size_t take_digits(const char *text, uint64_t *number) {
+// A number that does not fit into 64 bits becomes UINT64_MAX.
+bool number_of(const char *text, uint64_t *number) {
     size_t digits = 0;
     uint64_t value = 0;
     bool over = false;
@@ -26,11 +25,6 @@ static size_t take_digits(const char *text, uint64_t *number) {
         over |= __builtin_add_overflow(value, digit, &value);
     }
     *number = over ? UINT64_MAX : value;
-    return digits;
-}
-
-bool number_of(const char *text, uint64_t *number) {
-    size_t digits = take_digits(text, number);
     return digits > 0 && text[digits] == 0;
 }
 
@@ -73,19 +67,13 @@ bool parse_duration(const char *what, const char *text, uint64_t min_ms, uint64_
                     uint64_t *ms) {
     uint64_t value;
     if (!duration_of(text, &value)) {
-        uint64_t number;
-        size_t digits = take_digits(text, &number);
-        if (digits > 0 && text[digits] == 0) {
-            output_error("usage",
-                         "%s '%s' has no unit: write %ss for seconds, or %sms for milliseconds.",
-                         what, text, text, text);
-        } else {
-            output_error("usage",
-                         "%s '%s' is not a duration: write numbers with the units d, h, m, s or "
-                         "ms, for example 500ms, 1.5s, 2m or 1h30m.",
-                         what, text);
-        }
-        return false;
+        if (number_of(text, &value))
+            return usage_refuse(
+                "%s '%s' has no unit: write %ss for seconds, or %sms for milliseconds.", what, text,
+                text, text);
+        return usage_refuse("%s '%s' is not a duration: write numbers with the units d, h, m, s or "
+                            "ms, for example 500ms, 1.5s, 2m or 1h30m.",
+                            what, text);
     }
     if (value < min_ms || value > max_ms) {
         char least[DURATION_BYTES], most[DURATION_BYTES];
