@@ -128,23 +128,21 @@ bool is_utf16(const char *text, size_t length) {
 bool tokens_read(struct tokens *tokens, const char *text, size_t length, const char *separators) {
     // Each word needs one more byte for its final zero: that of the space before it, or the extra
     // one at the end.
-    *tokens = (struct tokens){.bytes = malloc(length + 2)};
+    *tokens = (struct tokens){.bytes = allocated(malloc(length + 2))};
     struct line_reader reader = {.at = text,
                                  .end = text + length,
                                  .separators = separators,
                                  .line = 1,
                                  .column = 1,
                                  .to = tokens->bytes};
-    if (!tokens->bytes) output_no_memory();
     if (length >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0) reader.at += 3; // byte order mark
     if (is_utf16(text, length)) reader.trouble = "This is UTF-16: save the text as UTF-8.";
     size_t room = 0;
     for (skip_space(&reader); reader.at < reader.end && !reader.trouble; skip_space(&reader)) {
         if ((size_t)tokens->count >= room) {
             room = 2 * (size_t)tokens->count + 16;
-            tokens->list = reallocarray(tokens->list, room, sizeof *tokens->list);
+            tokens->list = allocated(reallocarray(tokens->list, room, sizeof *tokens->list));
         }
-        if (!tokens->list) output_no_memory();
         take_word(&reader, &tokens->list[tokens->count++]);
     }
     tokens->trouble = reader.trouble;

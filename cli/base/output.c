@@ -113,12 +113,10 @@ void records_begin(struct records *records, const struct column *columns) {
 
 struct cell *records_add(struct records *records) {
     size_t columns = records->column_count, count = records->count;
-    struct cell *cells = records->cells;
     if ((count & (count - 1)) == 0) // the room doubles at each power of two
-        cells = reallocarray(cells, (count > 0 ? 2 * count : 1) * columns, sizeof *cells);
-    if (!cells) output_no_memory();
-    records->cells = cells;
-    struct cell *added = cells + records->count++ * columns;
+        records->cells = allocated(reallocarray(
+            records->cells, (count > 0 ? 2 * count : 1) * columns, sizeof *records->cells));
+    struct cell *added = records->cells + records->count++ * columns;
     memset(added, 0, columns * sizeof *added);
     return added;
 }

@@ -181,10 +181,8 @@ struct candidates {
 static void add_candidate(void *context, const char *candidate) {
     struct candidates *candidates = context;
     candidates->list =
-        reallocarray(candidates->list, candidates->count + 1, sizeof *candidates->list);
-    if (candidates->list)
-        candidates->list[candidates->count] = strdup(candidates->list ? candidate : "");
-    if (!candidates->list || !candidates->list[candidates->count++]) output_no_memory();
+        allocated(reallocarray(candidates->list, candidates->count + 1, sizeof *candidates->list));
+    candidates->list[candidates->count++] = allocated(strdup(candidate));
 }
 
 static char *next_candidate(const char *text, int again) { // the caller's

@@ -83,11 +83,9 @@ static enum conclave_status describe_claims(struct claims *claims) {
 
 // {"name": ..., "count": ..., KEY: [...]} for JSON. Returns the exit status.
 static int print_claims(struct claims *claims, const char *key) {
-    json_t *object = NULL;
     enum conclave_status status = describe_claims(claims);
-    if (output_manner.format == OUTPUT_JSON)
-        object = allocated(
-            json_pack("{s:s, s:I}", "name", claims->name, "count", (json_int_t)claims->count));
+    json_t *object = allocated(
+        json_pack("{s:s, s:I}", "name", claims->name, "count", (json_int_t)claims->count));
     cli_print(&claims->records, object, key);
     if (status == CONCLAVE_OK) return EXIT_DONE;
     return (int)cli_failed(claims->cli, "The list does not describe all clients", status);

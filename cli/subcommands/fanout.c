@@ -35,8 +35,7 @@ static enum exit_status add_node(struct cli *cli, struct fanout *fanout,
     };
     struct fanout_node *node = &fanout->nodes[fanout->count++];
     *node = (struct fanout_node){
-        .endpoint = strdup(choice->given), .named = true, .status = CONCLAVE_TIMEOUT};
-    if (!node->endpoint) output_no_memory();
+        .endpoint = allocated(strdup(choice->given)), .named = true, .status = CONCLAVE_TIMEOUT};
     memcpy(node->address, choice->address, sizeof node->address);
     if (choice->silent || choice->late) return EXIT_DONE;
     // The whole list has been checked, so a bad endpoint is a name that does not resolve at the moment.

@@ -118,14 +118,10 @@ static int list_keys(struct cli *cli, struct get *get, const char *prefix, size_
         return (int)cli_failed(
             cli, get->decisions ? "Cannot list the decisions" : "Cannot list the keys", status);
     }
-    json_t *object = NULL;
-    if (output_manner.format == OUTPUT_JSON) {
-        // Each group has its own revisions.
-        object =
-            json_pack("{s:s, s:I, s:o}", "prefix", shown, "count", (json_int_t)count, "revision",
-                      one_group ? json_integer((json_int_t)revision) : json_null());
-        if (!object) output_no_memory();
-    }
+    // Each group has its own revisions.
+    json_t *object = allocated(
+        json_pack("{s:s, s:I, s:o}", "prefix", shown, "count", (json_int_t)count, "revision",
+                  one_group ? json_integer((json_int_t)revision) : json_null()));
     cli_print(&get->records, object, get->decisions ? "decisions" : "keys");
     return EXIT_DONE;
 }

@@ -64,14 +64,13 @@ static const char *text_of(const struct cell *cell) {
 
 char *holder_text(const struct cell *cells) {
     const struct cell *note = &cells[HOLDER_NOTE];
-    char *text = NULL;
+    char *text;
     if (!cells[HOLDER_PID].present)
-        text = strdup("a client that does not describe itself");
-    else if (asprintf(&text, "%s (process %ju of %s on %s%s%s)", text_of(&cells[HOLDER_PROGRAM]),
-                      (uintmax_t)cells[HOLDER_PID].number, text_of(&cells[HOLDER_USER]),
-                      text_of(&cells[HOLDER_HOST]), note->present ? ", note: " : "",
-                      note->present ? note->text : "") < 0)
-        text = NULL;
-    if (!text) output_no_memory();
+        return allocated(strdup("a client that does not describe itself"));
+    if (asprintf(&text, "%s (process %ju of %s on %s%s%s)", text_of(&cells[HOLDER_PROGRAM]),
+                 (uintmax_t)cells[HOLDER_PID].number, text_of(&cells[HOLDER_USER]),
+                 text_of(&cells[HOLDER_HOST]), note->present ? ", note: " : "",
+                 note->present ? note->text : "") < 0)
+        output_no_memory();
     return text;
 }

@@ -189,7 +189,7 @@ static int run_ok_to_stop(struct cli *cli, struct args *args) {
     int ends = cli_read(cli, args, &request, &words);
     if (ends >= 0) return ends;
     if (!parse_node(&request, words.word[0])) return EXIT_USAGE;
-    if (!(request.reasons = json_array())) output_no_memory();
+    request.reasons = allocated(json_array());
     cli->group = NULL; // a node stops in all groups
     enum exit_status status = await_answer(cli, &request);
     if (status == EXIT_DONE || json_array_size(request.reasons) != 0)

@@ -244,7 +244,7 @@ static int show_status(struct survey *survey, const struct status *status) {
     struct findings findings = {.strict = status->strict};
     struct health_verdict verdict = {0};
     for (uint32_t i = 0; json && i < HEALTH_SEVERITIES; i++)
-        if (!(findings.lists[i] = json_array())) output_no_memory();
+        findings.lists[i] = allocated(json_array());
     if (!json && !brief) print_nodes(survey, status, NULL); // the problems come below
     enum exit_status reached = fanout_reached(survey->cli, &survey->fanouts);
     if (reached == EXIT_DONE) verdict = health_evaluate(&survey->cluster, add_finding, &findings);

@@ -62,9 +62,8 @@ static void show_text(const struct top *top, const json_t *view) {
     const struct winsize size = terminal_size();
     char *lines = NULL;
     size_t length;
-    const struct top_screen screen = {open_memstream(&lines, &length), size.ws_col,
+    const struct top_screen screen = {allocated(open_memstream(&lines, &length)), size.ws_col,
                                       output_has_colours()};
-    if (!screen.out) output_no_memory();
     top_screen_print(&screen, view);
     if (fclose(screen.out) != 0) output_no_memory();
     if (top->redraws)

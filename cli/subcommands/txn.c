@@ -142,10 +142,8 @@ static uint32_t print_txn_result(const struct txn_text *txn, const struct concla
         add_result(&records, txn, index, shown);
         lost += shown->status != CONCLAVE_OK && shown->status != CONCLAVE_NOT_FOUND;
     }
-    json_t *object = NULL;
-    if (output_manner.format == OUTPUT_JSON)
-        object = allocated(json_pack("{s:b, s:I}", "succeeded", result->succeeded, "revision",
-                                     (json_int_t)result->revision));
+    json_t *object = allocated(json_pack("{s:b, s:I}", "succeeded", result->succeeded, "revision",
+                                         (json_int_t)result->revision));
     cli_print(&records, object, "results");
     return lost;
 }
