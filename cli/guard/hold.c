@@ -277,8 +277,7 @@ static int open_and_hold(void *context) {
     struct hold *hold = context;
     enum exit_status opened = hold_open_handle(hold);
     int exit_status = opened == EXIT_DONE ? get_and_hold(hold) : hold_exit(hold, (int)opened);
-    conclave_close(hold->cli->handle); // close it here, because open operations still use `hold`
-    hold->cli->handle = NULL;
+    cli_close(hold->cli); // here, because open operations still use `hold`
     network_end(&hold->cli->network);
     return exit_status;
 }

@@ -108,8 +108,7 @@ static _Noreturn void run_here(const struct shell *shell, char **words, int coun
 }
 
 static void take_status(struct shell *shell, int status) {
-    finish_line(shell,
-                WIFSIGNALED(status) ? EXIT_SIGNAL_BASE + WTERMSIG(status) : WEXITSTATUS(status));
+    finish_line(shell, command_exit_status(status));
     if (WIFSIGNALED(status)) (void)putchar('\n'); // after ^C
 }
 

@@ -142,8 +142,7 @@ static int run_keepalive(struct cli *cli, struct args *args) {
     struct outcome adopting = {0};
     if (!loop_begin(&loop, cli->handle)) return EXIT_SYSTEM;
     int exit_status = keep_lease(&lease, &loop, &adopting);
-    conclave_close(cli->handle); // close it here, because an open operation still uses `adopting`
-    cli->handle = NULL;
+    cli_close(cli); // here, because an open operation still uses `adopting`
     return exit_status;
 }
 

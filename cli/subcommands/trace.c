@@ -342,9 +342,7 @@ static enum exit_status trace_members(struct trace_run *tracer, struct survey *s
     enum conclave_status status = collect_traces(tracer);
     survey_reports(survey);
     exit_status = show_traces(tracer, status);
-    conclave_close(
-        tracer->cli->handle); // close it here, because open operations still use the tracer
-    tracer->cli->handle = NULL;
+    cli_close(tracer->cli); // here, because open operations still use the tracer
     return exit_status;
 }
 
