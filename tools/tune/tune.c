@@ -53,20 +53,19 @@ static enum exit_status status_of_report(const struct tune_report *report, bool 
     return report_count(report, GRADE_UNKNOWN) > 0 ? EXIT_ABSENT : EXIT_DONE;
 }
 
-static enum exit_status no_such_check(const char *only) {
-    return usage_error(
-        "No check '%s' applies to this configuration. Without --only, the command lists "
-        "those that do.",
-        text_shown(only));
-}
-
-static enum exit_status apply(const struct source *source, const struct tune_options *given,
-                              struct changes *changes) {
+// With `changes`, it applies the fixes first, and reports on the host as it is afterwards.
+static enum exit_status report_on_host(const struct source *source,
+                                       const struct tune_options *given, struct changes *changes) {
     struct tune_report report = examine(source, given->only);
-    if (!report.first) return no_such_check(given->only);
-    changes_apply(changes, &report);
-    report = examine(source, given->only);
-    print_result(&report, changes->done);
+    if (!report.first)
+        return usage_error("No check '%s' applies to this configuration. Without --only, the "
+                           "command lists those that do.",
+                           text_shown(given->only));
+    if (changes) {
+        changes_apply(changes, &report);
+        report = examine(source, given->only);
+    }
+    print_result(&report, changes ? changes->done : NULL);
     return status_of_report(&report, given->strict);
 }
 
@@ -77,7 +76,7 @@ static enum exit_status change_host(const struct source *source, const struct tu
         changes_undo(&changes);
         print_result(NULL, changes.done);
     } else if (status == EXIT_DONE) {
-        status = apply(source, given, &changes);
+        status = report_on_host(source, given, &changes);
     }
     changes_close(&changes);
     return changes.failed ? EXIT_SYSTEM : changes.refused ? EXIT_REFUSED : status;
@@ -112,14 +111,10 @@ static const char *find_source(const struct tune_options *given, struct source *
 static enum exit_status tune(const struct tune_options *given) {
     struct source source = {0};
     const char *mistake = find_source(given, &source);
-    if (mistake) output_error("usage", "%s", mistake);
-    if (mistake || (!given->undo && !(source.config = read_config(given->config))))
-        return EXIT_USAGE;
+    if (mistake) return usage_error("%s", mistake);
+    if (!given->undo && !(source.config = read_config(given->config))) return EXIT_USAGE;
     if (given->apply || given->undo) return change_host(&source, given);
-    struct tune_report report = examine(&source, given->only);
-    if (!report.first) return no_such_check(given->only);
-    print_result(&report, NULL);
-    return status_of_report(&report, given->strict);
+    return report_on_host(&source, given, NULL);
 }
 
 static int run_tune(struct cli *cli, struct args *args) {
