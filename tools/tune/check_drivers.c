@@ -6,10 +6,6 @@
 
 #define DROP_INS "/etc/systemd/system/conclave.service.d"
 
-static bool is_installed(const struct net_facts *net, const char *name) {
-    return net->installed && text_among(name, net->installed);
-}
-
 // ---------------------------------------------------------------- the driver
 
 static const char *package_of(const char *name, unsigned abi) {
@@ -23,7 +19,7 @@ static const char *package_of(const char *name, unsigned abi) {
 static const char *missing_packages(const struct net_facts *net, const char *vendor) {
     const char *packages = NULL;
     for (const struct driver *driver = card_drivers; driver->name; driver++)
-        if (card_driver_serves(driver, vendor) && !is_installed(net, driver->name))
+        if (card_driver_serves(driver, vendor) && !text_among(driver->name, net->installed))
             packages = text_join(packages, " ", package_of(driver->name, net->abi));
     return packages;
 }
@@ -47,7 +43,7 @@ static void check_virtual_driver(const struct net_facts *net, const struct card 
                                  const char *name, struct tune_report *report) {
     struct check *check = report_add(report, "net.dpdk_driver", card->name, "installed");
     check->current = name;
-    if (is_installed(net, name)) return;
+    if (text_among(name, net->installed)) return;
     if (!net->plugins.text) return check_unknown(check, net->plugins);
     check->current = text_of("%s is missing", name);
     check_fail(check, GRADE_BROKEN, NULL,

@@ -84,8 +84,7 @@ static void check_clock_source(const struct system_facts *system, struct tune_re
     if (!check_word(check, system->clock_source)) return;
     check->current = system->clock_source.text;
     if (text_among(check->current, fast)) return;
-    struct texts offered =
-        text_split(system->clock_sources.text ? system->clock_sources.text : "", " ");
+    struct texts offered = text_split(system->clock_sources.text, " ");
     for (size_t i = 0; i < offered.count && !check->settings; i++)
         if (text_among(offered.at[i], fast))
             check_write(check, system->clock_source.path, check->current, offered.at[i]);

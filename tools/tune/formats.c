@@ -40,12 +40,8 @@ bool format_cpus(const char *text, cpu_set_t *cpus) {
     return true;
 }
 
-static struct texts lines_of(const char *text) {
-    return text_split(text ? text : "", "\n");
-}
-
 const char *format_field(const char *text, const char *label) {
-    struct texts lines = lines_of(text);
+    struct texts lines = text_split(text, "\n");
     for (size_t i = 0; i < lines.count; i++)
         if (text_starts(lines.at[i], label))
             return text_split(lines.at[i] + strlen(label), " \t").at[0];
@@ -90,7 +86,7 @@ static bool contains(const char *directory, const char *path) {
 
 // Of two mounts at the same point, the later one hides the other.
 bool format_mount_of(const char *text, const char *path, struct mount *mount) {
-    struct texts lines = lines_of(text);
+    struct texts lines = text_split(text, "\n");
     struct mount next;
     bool found = false;
     for (size_t i = 0; i < lines.count; i++) {
@@ -102,7 +98,7 @@ bool format_mount_of(const char *text, const char *path, struct mount *mount) {
 }
 
 bool format_has_mount(const char *text, const char *type) {
-    struct texts lines = lines_of(text);
+    struct texts lines = text_split(text, "\n");
     struct mount mount;
     for (size_t i = 0; i < lines.count; i++)
         if (read_mount(lines.at[i], &mount) && strcmp(mount.type, type) == 0) return true;
@@ -113,7 +109,7 @@ bool format_has_mount(const char *text, const char *type) {
 
 // If version 1 has the controller, version 2 does not.
 const char *format_cgroup(const char *text, const char *controller) {
-    struct texts lines = lines_of(text);
+    struct texts lines = text_split(text, "\n");
     const char *unified = NULL;
     for (size_t i = 0; i < lines.count; i++) {
         const char *names = strchr(lines.at[i], ':'), *path = names ? strchr(++names, ':') : NULL;
@@ -127,7 +123,7 @@ const char *format_cgroup(const char *text, const char *controller) {
 
 const char *format_route(const char *text, uint32_t ip) {
     enum { INTERFACE = 0, DESTINATION = 1, MASK = 7 };
-    struct texts lines = lines_of(text);
+    struct texts lines = text_split(text, "\n");
     const char *best = NULL;
     int longest = -1;
     for (size_t i = 0; i < lines.count; i++) {
@@ -144,7 +140,7 @@ const char *format_route(const char *text, uint32_t ip) {
 }
 
 struct texts format_row(const char *text, const char *word) {
-    struct texts lines = lines_of(text);
+    struct texts lines = text_split(text, "\n");
     for (size_t i = 0; i < lines.count; i++) {
         struct texts row = text_split(lines.at[i], " \t");
         if (row.count > 0 &&
@@ -157,7 +153,7 @@ struct texts format_row(const char *text, const char *word) {
 // ---------------------------------------------------------------- units
 
 bool format_unit_has(const char *text, const char *key, const char *words) {
-    struct texts lines = lines_of(text);
+    struct texts lines = text_split(text, "\n");
     for (size_t i = 0; i < lines.count; i++) {
         struct texts row = text_split(lines.at[i], "= \t\r\"");
         for (size_t j = 1; j < row.count && strcmp(row.at[0], key) == 0; j++)
@@ -187,7 +183,7 @@ const char *format_pmd(const char *text, const char *vendor, const char *device)
 }
 
 const char *format_argument(const char *arguments, const char *key) {
-    struct texts parts = text_split(arguments ? arguments : "", ",");
+    struct texts parts = text_split(arguments, ",");
     const char *value = NULL;
     for (size_t i = 0; i < parts.count; i++)
         if (text_starts(parts.at[i], text_of("%s=", key))) value = parts.at[i] + strlen(key) + 1;

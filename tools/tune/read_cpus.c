@@ -49,7 +49,7 @@ static bool is_cgroup(const char *directory) {
 static struct quota read_quota(const char *root, const char *directory) {
     struct fact file = root_read(root, text_of("%s/cpu.max", directory));
     if (file.error != ENOENT) {
-        struct texts words = text_split(file.text ? file.text : "", " ");
+        struct texts words = text_split(file.text, " ");
         return words.count == 2 ? (struct quota){file, words.at[0], words.at[1]}
                                 : (struct quota){.file = file};
     }

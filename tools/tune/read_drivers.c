@@ -22,7 +22,7 @@ static void read_library(const char *root, const char *path, struct net_facts *n
     if (!text_starts(file, LIBRARY) || !root_has(root, path)) return;
     file += strlen(LIBRARY);
     const char *name = text_of("%.*s", (int)strcspn(file, "."), file);
-    if (!*name || (net->installed && text_among(name, net->installed))) return;
+    if (!*name || text_among(name, net->installed)) return;
     net->installed = text_join(net->installed, " ", name);
     struct texts lines = {0};
     for (uint32_t i = 0; i < net->count; i++) {
@@ -118,7 +118,7 @@ static void read_service(const struct source *source, struct service_facts *serv
 
 void read_drivers(const struct source *source, struct net_facts *net) {
     const char *root = software_root(source->root);
-    struct texts more = text_split(net->eal.plugins ? net->eal.plugins : "", " ");
+    struct texts more = text_split(net->eal.plugins, " ");
     net->abi = DPDK_ABI_NUMBER;
     net->plugins = root_resolve(root, DPDK_PLUGINS);
     for (size_t i = 0; i < more.count; i++) read_plugins(root, more.at[i], net);

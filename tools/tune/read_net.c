@@ -30,7 +30,7 @@ static bool has_address(const char *name) {
 
 // Each interface that is up has link-local and multicast rows. They are no sign of use.
 static bool has_ipv6_row(struct fact table, const char *name) {
-    struct texts lines = text_split(table.text ? table.text : "", "\n");
+    struct texts lines = text_split(table.text, "\n");
     for (size_t i = 0; i < lines.count; i++)
         if (!text_starts(lines.at[i], "fe80") && !text_starts(lines.at[i], "ff") &&
             format_row(lines.at[i], name).count > 0)

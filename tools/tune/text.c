@@ -99,6 +99,7 @@ const char *text_cpus(const cpu_set_t *cpus) {
 }
 
 struct texts text_split(const char *text, const char *separators) {
+    if (!text) text = "";
     struct texts parts = {.at = text_allocate(strlen(text) / 2 + 1, sizeof *parts.at)};
     char *rest = NULL;
     for (char *part = strtok_r(text_of("%s", text), separators, &rest); part;

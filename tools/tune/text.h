@@ -25,7 +25,8 @@ struct texts {
     size_t count;
     const char **at;
 };
-struct texts text_split(const char *text, const char *separators); // without empty parts
+// Leaves out empty parts. NULL counts as an empty text, also as the list of text_among().
+struct texts text_split(const char *text, const char *separators);
 bool text_starts(const char *text, const char *prefix);
 // Is `word` one of the words in `list`, which blanks or commas separate?
 bool text_among(const char *word, const char *list);
