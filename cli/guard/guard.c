@@ -30,6 +30,7 @@
 
 static struct {
     sigset_t passed_on; // the signals that conclave passes on
+    sigset_t awaited;   // these, SIGCHLD and MESSAGE
     sigset_t mask;      // that conclave was started with
     pid_t conclave, reaper;
     pid_t session;
@@ -105,10 +106,7 @@ static int read_signal(const struct signalfd_siginfo *info) { // 0: ignored, or 
 }
 
 bool guard_loop_begin(struct loop *loop, conclave_t *handle) {
-    sigset_t set = guard.passed_on;
-    (void)sigaddset(&set, SIGCHLD);
-    (void)sigaddset(&set, MESSAGE);
-    if (!loop_begin_with(loop, handle, &set)) return false;
+    if (!loop_begin_with(loop, handle, &guard.awaited)) return false;
     loop->read_signal = read_signal;
     return true;
 }
@@ -209,13 +207,10 @@ static bool is_leave_message(const siginfo_t *info) {
 
 // Passes on signals and messages until the guard has ended. True: it has sent MESSAGE_LEAVE.
 static bool relay_to_guard(pid_t child, int *status) {
-    sigset_t set = guard.passed_on;
-    (void)sigaddset(&set, SIGCHLD);
-    (void)sigaddset(&set, MESSAGE);
     siginfo_t info;
     bool leaves = false;
     while (!reap(child, status)) {
-        int came = sigwaitinfo(&set, &info);
+        int came = sigwaitinfo(&guard.awaited, &info);
         if (came <= 0 || came == SIGCHLD) continue;
         if (is_leave_message(&info))
             leaves = true;
@@ -224,7 +219,8 @@ static bool relay_to_guard(pid_t child, int *status) {
         else
             send_message(child, came | MESSAGE_OF_REAPER);
     }
-    while (sigtimedwait(&set, &info, &(struct timespec){0}) > 0) leaves |= is_leave_message(&info);
+    while (sigtimedwait(&guard.awaited, &info, &(struct timespec){0}) > 0)
+        leaves |= is_leave_message(&info);
     return leaves;
 }
 
@@ -260,11 +256,11 @@ static void die_of_interrupt(void) {
     (void)sigprocmask(SIG_UNBLOCK, &set, NULL);
 }
 
-static int wait_for_command(pid_t reaper, const sigset_t *set, const struct guard_calls *calls) {
+static int wait_for_command(pid_t reaper, const struct guard_calls *calls) {
     bool typed = false, interrupted = false;
     int exit_status, status;
     for (siginfo_t info;;) {
-        int came = sigwaitinfo(set, &info);
+        int came = sigwaitinfo(&guard.awaited, &info);
         if (came == SIGCHLD && reap(reaper, &status)) {
             exit_status = WIFSIGNALED(status) ? GUARD_KILLED : WEXITSTATUS(status);
             break;
@@ -291,14 +287,14 @@ int guard_run(const struct guard_calls *calls) {
     guard.passed_on =
         loop_signals((const int[]){SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, 0});
     guard.conclave = getpid();
-    sigset_t set = guard.passed_on;
-    (void)sigaddset(&set, SIGCHLD);
-    (void)sigaddset(&set, MESSAGE);
+    guard.awaited = guard.passed_on;
+    (void)sigaddset(&guard.awaited, SIGCHLD);
+    (void)sigaddset(&guard.awaited, MESSAGE);
     (void)signal(SIGCHLD, SIG_DFL); // ignoring it would lose exit statuses
-    (void)sigprocmask(SIG_BLOCK, &set, &guard.mask);
+    (void)sigprocmask(SIG_BLOCK, &guard.awaited, &guard.mask);
     (void)fflush(stdout);
     pid_t reaper = fork();
     if (reaper == 0) reaper_main(calls);
-    if (reaper > 0) return wait_for_command(reaper, &set, calls);
+    if (reaper > 0) return wait_for_command(reaper, calls);
     return fail_with(EXIT_SYSTEM, "system", "Cannot start a process: %s.", strerror(errno));
 }
