@@ -62,23 +62,18 @@ const struct subcommand subcommand_decide = {
 };
 
 // Options of decided and forget: one decision, or all with a prefix.
-struct choice {
-    bool prefix;
-};
-
 static const struct option_spec choice_options[] = {
-    {0, "prefix", NULL, OPTION_FLAG, offsetof(struct choice, prefix), 0, 0,
-     "all decisions whose names begin with NAME"},
+    {0, "prefix", NULL, OPTION_FLAG, 0, 0, 0, "all decisions whose names begin with NAME"},
     {0},
 };
 
 static int run_decided(struct cli *cli, struct args *args) {
-    struct choice choice = {0};
+    bool prefix = false;
     struct words words;
-    int ends = cli_read(cli, args, &choice, &words);
+    int ends = cli_read(cli, args, &prefix, &words);
     if (ends >= 0) return ends;
     struct decision decision = {.name = words.count ? words.word[0] : ""};
-    if (choice.prefix) {
+    if (prefix) {
         if (!check_prefix(decision.name)) return EXIT_USAGE;
         enum exit_status listing = cli_open_prefix(cli, decision.name);
         return listing == EXIT_DONE ? keys_list(cli, decision.name, true) : (int)listing;
@@ -112,15 +107,15 @@ const struct subcommand subcommand_decided = {
 };
 
 static int run_forget(struct cli *cli, struct args *args) {
-    struct choice choice = {0};
+    bool prefix = false;
     struct words words;
-    int ends = cli_read(cli, args, &choice, &words);
+    int ends = cli_read(cli, args, &prefix, &words);
     if (ends >= 0) return ends;
     const char *name = words.word[0];
-    if (choice.prefix ? !check_prefix(name) : !check_name(name)) return EXIT_USAGE;
-    enum exit_status opened = choice.prefix ? cli_open_prefix(cli, name) : cli_open_for(cli, name);
+    if (prefix ? !check_prefix(name) : !check_name(name)) return EXIT_USAGE;
+    enum exit_status opened = prefix ? cli_open_prefix(cli, name) : cli_open_for(cli, name);
     if (opened != EXIT_DONE) return (int)opened;
-    if (choice.prefix) return keys_delete(cli, name, strlen(name), true);
+    if (prefix) return keys_delete(cli, name, strlen(name), true);
     enum conclave_status status = conclave_forget(cli->handle, name, 0);
     if (status != CONCLAVE_NOT_FOUND)
         return status == CONCLAVE_OK ? EXIT_DONE : (int)cli_failed(cli, "The decision", status);

@@ -8,25 +8,20 @@
 
 // ---------------------------------------------------------------- get
 
-struct proving {
-    bool election;
-};
-
 static int run_get(struct cli *cli, struct args *args) {
-    struct proving proving = {0};
+    bool election = false;
     struct conclave_proof proof;
     struct words words;
     uint64_t token;
     char text[2 * CONCLAVE_PROOF_BYTES + 1] = "";
-    int ends = cli_read(cli, args, &proving, &words);
+    int ends = cli_read(cli, args, &election, &words);
     if (ends >= 0) return ends;
     if (!check_name(words.word[0]) || !parse_number("TOKEN", words.word[1], 1, UINT64_MAX, &token))
         return EXIT_USAGE;
     enum exit_status opened = cli_open_for(cli, words.word[0]);
     if (opened != EXIT_DONE) return (int)opened;
-    enum conclave_status status =
-        (proving.election ? conclave_proof_of_election
-                          : conclave_proof_of_lock)(cli->handle, words.word[0], token, &proof);
+    enum conclave_status status = (election ? conclave_proof_of_election : conclave_proof_of_lock)(
+        cli->handle, words.word[0], token, &proof);
     if (status == CONCLAVE_BAD_REQUEST)
         return usage_error(
             "Only a cluster in the Byzantine mode gives proofs, and the credentials must "
@@ -172,10 +167,9 @@ const struct subcommand subcommand_proof_get = {
     .name = "proof get",
     .words = "NAME TOKEN",
     .summary = "have the nodes sign that a token holds a lock",
-    .options = (const struct option_spec[]){{0, "election", NULL, OPTION_FLAG,
-                                             offsetof(struct proving, election), 0, 0,
-                                             "NAME is an election"},
-                                            {0}},
+    .options =
+        (const struct option_spec[]){
+            {0, "election", NULL, OPTION_FLAG, 0, 0, 0, "NAME is an election"}, {0}},
     .help = "Prints the proof as one line. A resource can check it without trusting you or any "
             "single node. The cluster must be in the Byzantine mode.",
     .example = "  $ conclave lock disk -- sh -c 'conclave proof get disk $CONCLAVE_TOKEN'\n",
