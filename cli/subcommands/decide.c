@@ -76,7 +76,7 @@ static int run_decided(struct cli *cli, struct args *args) {
     if (prefix) {
         if (!check_prefix(decision.name)) return EXIT_USAGE;
         enum exit_status listing = cli_open_prefix(cli, decision.name);
-        return listing == EXIT_DONE ? keys_list(cli, decision.name, true) : (int)listing;
+        return listing == EXIT_DONE ? decisions_list(cli, decision.name) : (int)listing;
     }
     if (!words.count)
         return usage_error("NAME is missing. To list all decisions: conclave decided --prefix.");

@@ -126,8 +126,8 @@ static int list_keys(struct cli *cli, struct get *get, const char *prefix, size_
     return EXIT_DONE;
 }
 
-int keys_list(struct cli *cli, const char *prefix, bool decisions) {
-    struct get get = {.decisions = decisions};
+int decisions_list(struct cli *cli, const char *prefix) {
+    struct get get = {.decisions = true};
     records_begin(&get.records, key_columns);
     return list_keys(cli, &get, prefix, strlen(prefix), prefix);
 }

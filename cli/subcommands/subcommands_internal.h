@@ -164,9 +164,9 @@ int transaction_failed(struct cli *cli, const char *what, enum conclave_status s
 // Prints the result of put or del: their `finish` in struct change.
 int key_changed(struct cli *cli, const struct change *change);
 
-// keys_list() prints all keys (or decisions) that begin with the prefix. keys_delete() deletes (or
-// forgets) them one by one, and prints how many. Both return the exit status.
-int keys_list(struct cli *cli, const char *prefix, bool decisions);
+// decisions_list() prints all decisions that begin with the prefix. keys_delete() deletes such keys
+// (or forgets decisions) one by one, and prints how many. Both return the exit status.
+int decisions_list(struct cli *cli, const char *prefix);
 int keys_delete(struct cli *cli, const char *prefix, size_t length, bool decisions);
 
 // Warns if the open group has internal keys with this prefix that no gateway needs (internal.c).

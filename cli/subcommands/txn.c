@@ -219,12 +219,7 @@ static int run_txn(struct cli *cli, const struct words *words) {
         text = input = read_input(&length);
         if (!input) return EXIT_USAGE;
     }
-    bool good = true;
-    if (text) {
-        good = read_tokens(&tokens, text, length);
-    } else {
-        good = take_words(&tokens, words);
-    }
+    bool good = text ? read_tokens(&tokens, text, length) : take_words(&tokens, words);
     struct txn_text *txn = allocated(malloc(sizeof *txn));
     good = good && read_txn(txn, &tokens, text);
     int exit_status = good ? run_text(cli, txn) : EXIT_USAGE;

@@ -108,14 +108,11 @@ static int run_for(struct watch_options *watch, const struct cell *cells,
 
 static int run_waiting(struct watch_options *watch) {
     struct records *waiting = &watch->waiting;
-    if (waiting->count == 0) return 0;
     int ending = 0;
     for (size_t i = 0; i < waiting->count && !ending; i++) {
         ending = run_for(watch, &waiting->cells[i * waiting->column_count], waiting->columns);
     }
-    const struct column *columns = waiting->columns;
-    records_end(waiting);
-    records_begin(waiting, columns);
+    records_cut(waiting, 0);
     return ending;
 }
 
