@@ -52,6 +52,9 @@ static inline uint32_t wire_large_parts(uint32_t length) {
     return (length + WIRE_VALUE_MAX - 1) / WIRE_VALUE_MAX;
 }
 
+// The head and each part of an upload take a record. A cluster has one for so many [limits] pieces.
+#define WIRE_PIECES_PER_RECORD 8u
+
 // (13) A large value is *retired* when its key changes or is deleted. READ_PART still reads it,
 // with the key's name, for wire_retired_ms(). It also stays for WIRE_UPLOAD_IDLE_MS after a GET of
 // a commit has named it. The cluster frees retired values earlier, those that end soonest first,

@@ -21,7 +21,7 @@ static bool leaves_reserve(const struct machine *m, uint32_t pieces, uint32_t re
     uint32_t reserve = min_u32(limit / 64, RESERVE_PIECES_MAX);
     uint32_t used_records = m->upload_records - m->retired.records;
     return free_pieces(m) >= pieces + reserve &&
-           used_records + records + reserve / PIECES_PER_RECORD <= upload_records_max(limit);
+           used_records + records + reserve / WIRE_PIECES_PER_RECORD <= upload_records_max(limit);
 }
 
 bool reserve_is_intact(const struct machine *m) {

@@ -423,9 +423,8 @@ static inline uint32_t decisions_max(uint32_t limit) {
 }
 
 // From FEATURE_COMMITS on, the heads and parts of uploads have this much room in the table of keys.
-#define PIECES_PER_RECORD 8u
 static inline uint32_t upload_records_max(uint32_t pieces) {
-    return pieces / PIECES_PER_RECORD + 64;
+    return pieces / WIRE_PIECES_PER_RECORD + 64;
 }
 // The parts of steps have this much room in addition, so that a long commit can empty a full table.
 static inline uint32_t step_pieces_max(uint32_t pieces) {

@@ -7,11 +7,10 @@
 #include "commit.h"
 
 // As in the state machine, which the importer does not link. A test compares the counts.
-#define PIECE_BYTES       60
-#define NAME_INLINE       38
-#define PIECES_PER_RECORD 8
-#define RESERVE_MAX       65536        // pieces that large values must leave free
-#define UPLOAD_BYTES_MAX  (512u << 10) // the writer sends 256 packets at once
+#define PIECE_BYTES      60
+#define NAME_INLINE      38
+#define RESERVE_MAX      65536        // pieces that large values must leave free
+#define UPLOAD_BYTES_MAX (512u << 10) // the writer sends 256 packets at once
 
 static int64_t pieces_for(size_t bytes) {
     return (int64_t)(bytes + PIECE_BYTES - 1) / PIECE_BYTES;
@@ -52,7 +51,7 @@ char *room_shortage(const struct room_need *need, const struct wire_fill usage[W
     int64_t pieces = usage[WIRE_FILL_PIECES].used + need->pieces;
     if (need->records > 0)
         pieces = MAX(pieces + MIN(pieces / 63 + 1, RESERVE_MAX),
-                     (usage[WIRE_FILL_RECORDS].used + need->records) * PIECES_PER_RECORD);
+                     (usage[WIRE_FILL_RECORDS].used + need->records) * WIRE_PIECES_PER_RECORD);
     check(text, "keys", usage[WIRE_FILL_KEYS].used + need->keys, usage[WIRE_FILL_KEYS], 1 << 22);
     check(text, "pieces", pieces, usage[WIRE_FILL_PIECES], 1 << 26);
     check(text, "leases", usage[WIRE_FILL_LEASES].used + need->leases, usage[WIRE_FILL_LEASES],
