@@ -121,37 +121,25 @@ static bool take_nodes(struct recover *r) {
                         r->found.node);
 }
 
-#define LIST_BYTES (RECOVERY_NODES_MAX * 7 + 1)
-// Lists all nodes except `but` (0: all nodes).
-static const char *nodes_text(const uint16_t *nodes, uint16_t count, uint16_t but,
-                              char text[LIST_BYTES]) {
-    int length = 0;
-    text[0] = 0;
-    for (uint16_t i = 0; i < count; i++)
-        if (nodes[i] != but) length += sprintf(text + length, "%s%u", length ? ", " : "", nodes[i]);
-    return text;
-}
-
 static void print_found(const struct recover *r) {
-    char nodes[LIST_BYTES];
+    char nodes[STORED_NODES_BYTES];
     stored_print_directory(r->directory, &r->found);
     if (r->found.unfinished)
         (void)puts("  An earlier recovery was interrupted. This one continues it.");
     (void)printf(
-        "\nA new cluster of node%s %s will start with this data.\n"
+        "\nA new cluster of %s will start with this data.\n"
         "  Missing   changes that the cluster confirmed after this newest entry. Another disk\n"
         "            may have them: compare with conclave cluster inspect DIR...\n"
         "  Included  the last changes in the log, even if no client was told that they succeeded.\n"
         "  The old cluster ends. If most of its disks still work, start their nodes instead:\n"
         "  then nothing is missing.\n",
-        r->count == 1 ? "" : "s", nodes_text(r->nodes, r->count, 0, nodes));
+        stored_nodes_text(r->nodes, r->count, 0, nodes));
     (void)fflush(stdout);
 }
 
 static void print_next(const struct recover *r) {
-    char others[LIST_BYTES];
+    char others[STORED_NODES_BYTES];
     uint64_t above = 0;
-    (void)nodes_text(r->nodes, r->count, r->found.node, others);
     for (uint32_t i = 0; i < r->made.groups; i++)
         if (r->made.group[i].number > above) above = r->made.group[i].number;
     (void)printf("\nDone. New tokens and revisions are above %" PRIu64 ".\n\nNext\n", above);
@@ -160,8 +148,8 @@ static void print_next(const struct recover *r) {
         (void)printf("  %d. In the configuration, set [cluster] nodes to exactly these ids.\n",
                      step++);
     if (r->count > 1)
-        (void)printf("  %d. On node%s %s, move the old data directory aside. Do not delete it.\n",
-                     step++, r->count > 2 ? "s" : "", others);
+        (void)printf("  %d. On %s, move the old data directory aside. Do not delete it.\n", step++,
+                     stored_nodes_text(r->nodes, r->count, r->found.node, others));
     (void)printf("  %d. Start %s.\n", step++,
                  r->count > 1 ? "all nodes. The others copy the data of this one" : "the node");
     (void)printf("  %d. conclave status -w table\n", step);

@@ -73,14 +73,6 @@ static void print_next(const struct config *config) {
         (void)puts("  Start the node.");
 }
 
-#define IDS_BYTES (WIRE_MEMBERS_MAX * 7 + 8)
-static const char *ids_text(const uint16_t *ids, uint16_t count, char text[IDS_BYTES]) {
-    int length = sprintf(text, count == 1 ? "node" : "nodes");
-    for (uint16_t i = 0; i < count; i++)
-        length += sprintf(text + length, "%s %u", i > 0 ? "," : "", ids[i]);
-    return text;
-}
-
 static bool has_same_members(const struct backup_target *target, const struct backup_summary *old) {
     uint16_t common = 0;
     for (uint16_t i = 0; i < target->node_count; i++)
@@ -91,13 +83,13 @@ static bool has_same_members(const struct backup_target *target, const struct ba
 
 // The configuration of a seed node often lists fewer nodes than its cluster has had since.
 static void tell_members(const struct backup_target *target, const struct backup_summary *old) {
-    char now[IDS_BYTES], before[IDS_BYTES];
-    (void)ids_text(target->nodes, target->node_count, now);
+    char now[STORED_NODES_BYTES], before[STORED_NODES_BYTES];
+    (void)stored_nodes_text(target->nodes, target->node_count, 0, now);
     if (!target->bft && old->member_count > 0 && !has_same_members(target, old))
         output_error("warning",
                      "The new cluster has %s, as in [cluster] nodes, but the old one had %s. To "
                      "change that, use 'conclave member' when the cluster runs.",
-                     now, ids_text(old->members, old->member_count, before));
+                     now, stored_nodes_text(old->members, old->member_count, 0, before));
     else if (output_manner.format != OUTPUT_JSON)
         (void)fprintf(stderr, "\nThe new cluster has %s, as in [cluster] nodes.\n", now);
 }

@@ -20,6 +20,14 @@ const char *stored_time_text(int64_t seconds, char text[STORED_TIME_BYTES]) {
     return text;
 }
 
+const char *stored_nodes_text(const uint16_t *ids, uint16_t count, uint16_t but,
+                              char text[STORED_NODES_BYTES]) {
+    int length = sprintf(text, count - (but != 0) == 1 ? "node" : "nodes");
+    for (int i = 0, listed = 0; i < count; i++)
+        if (ids[i] != but) length += sprintf(text + length, "%s %u", listed++ ? "," : "", ids[i]);
+    return text;
+}
+
 enum exit_status stored_failed(const char *path, const char *between, enum recovery_result result,
                                const char *reason) {
     static const struct {

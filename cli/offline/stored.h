@@ -7,6 +7,12 @@
 
 #define STORED_TIME_BYTES 32
 const char *stored_time_text(int64_t seconds, char text[STORED_TIME_BYTES]); // local time
+
+// "node 2" or "nodes 1, 3". Leaves out `but`, which is one of the ids, or else 0.
+#define STORED_NODES_BYTES (WIRE_MEMBERS_MAX * 7 + 8)
+const char *stored_nodes_text(const uint16_t *ids, uint16_t count, uint16_t but,
+                              char text[STORED_NODES_BYTES]);
+
 // Prints "PATH BETWEEN REASON." as an error, and returns the exit status.
 enum exit_status stored_failed(const char *path, const char *between, enum recovery_result result,
                                const char *reason);
