@@ -73,12 +73,6 @@ void help_overview(const struct subcommand_entry *subcommands) {
 
 // ---------------------------------------------------------------- one
 
-static void print_exits(const struct subcommand *subcommand) {
-    if (!subcommand->exits) return;
-    (void)puts("\nExit status, in addition to those of every subcommand (conclave --help)");
-    exit_status_list(subcommand->exits);
-}
-
 static void print_title(const struct subcommand *subcommand) {
     (void)printf("conclave %s%s%s\n", subcommand->name, subcommand->words ? " " : "",
                  subcommand->words ? subcommand->words : "");
@@ -95,7 +89,10 @@ void help_subcommand(const struct subcommand *subcommand) {
         (void)putchar('\n');
         print_wrapped(subcommand->help, 0, 0);
     }
-    print_exits(subcommand);
+    if (subcommand->exits) {
+        (void)puts("\nExit status, in addition to those of every subcommand (conclave --help)");
+        exit_status_list(subcommand->exits);
+    }
     if (subcommand->example) (void)printf("\nExample\n%s", subcommand->example);
 }
 

@@ -109,15 +109,11 @@ void gateways_print(const struct health_gateways *gateways) {
 
 static struct health_gateways found; // too large for the stack
 
-static enum exit_status open_first_group(struct cli *cli) {
+static int run_list(struct cli *cli, const struct words *words) {
     found.count = 0;
     found.is_cut = false;
     cli->group = NULL;
-    return cli_open(cli);
-}
-
-static int run_list(struct cli *cli, const struct words *words) {
-    enum exit_status opened = open_first_group(cli);
+    enum exit_status opened = cli_open(cli);
     if (opened != EXIT_DONE) return (int)opened;
     do {
         enum conclave_status status = gateways_read(cli->handle, &found);
@@ -167,7 +163,8 @@ static enum conclave_status forget_in_group(conclave_t *handle, struct dismissal
 }
 
 static int run_forget(struct cli *cli, const struct words *words) {
-    enum exit_status opened = open_first_group(cli);
+    cli->group = NULL;
+    enum exit_status opened = cli_open(cli);
     if (opened != EXIT_DONE) return (int)opened;
     struct dismissal dismissal = {words->word[0]};
     do {

@@ -94,15 +94,7 @@ void gateways_print(const struct health_gateways *gateways);
     IDENTITY_COLUMN,                                                                               \
     {"note", "NOTE", COLUMN_TEXT, false}
 // clang-format on
-enum {
-    HOLDER_HOST,
-    HOLDER_PID,
-    HOLDER_USER,
-    HOLDER_PROGRAM,
-    HOLDER_IDENTITY,
-    HOLDER_NOTE,
-    HOLDER_CELLS
-};
+enum { HOLDER_HOST, HOLDER_PID, HOLDER_USER, HOLDER_PROGRAM, HOLDER_IDENTITY, HOLDER_NOTE };
 
 // `cells` are those of HOLDER_COLUMNS. What is not known stays absent.
 void holder_fill(struct cell *cells, const struct conclave_holder *holder);
