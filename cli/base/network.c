@@ -60,8 +60,7 @@ enum exit_status network_open(struct network *network, const struct conclave_opt
         expiry_follow(credentials_of(network));
         return EXIT_DONE;
     }
-    output_error(conclave_status_name(status), "%s", error);
-    return exit_status_of(status);
+    return fail_with(exit_status_of(status), conclave_status_name(status), "%s", error);
 }
 
 void network_await_names(const char *endpoints, uint64_t until_ms) {

@@ -312,10 +312,8 @@ static enum exit_status prepare_reaper(struct hold *hold) {
                          MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (hold->guarded == MAP_FAILED) output_no_memory();
     enum conclave_status status = conclave_open(&options, &hold->spare, error);
-    if (status != CONCLAVE_OK) {
-        output_error(conclave_status_name(status), "%s", error);
-        return exit_status_of(status);
-    }
+    if (status != CONCLAVE_OK)
+        return fail_with(exit_status_of(status), conclave_status_name(status), "%s", error);
     if (!hold->cli->network.options.eal ||
         conclave_lease_ttl(hold->spare, NO_SUCH_LEASE, NULL, NULL) != CONCLAVE_TIMEOUT)
         return EXIT_DONE;

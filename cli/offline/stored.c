@@ -40,8 +40,7 @@ enum exit_status stored_failed(const char *path, const char *between, enum recov
         [RECOVERY_FAILED] = {"system", EXIT_SYSTEM},
         [RECOVERY_DAMAGED] = {"damaged", EXIT_DAMAGED},
     };
-    output_error(kinds[result].kind, "%s %s%s.", path, between, reason);
-    return kinds[result].status;
+    return fail_with(kinds[result].status, kinds[result].kind, "%s %s%s.", path, between, reason);
 }
 
 // ---------------------------------------------------------------- a data directory

@@ -25,11 +25,10 @@ static enum exit_status list_voters(struct cli *cli, struct member_listing *list
     if (status == EXIT_DONE) status = fanout_reached(cli, &survey.fanouts);
     if (status == EXIT_DONE) survey_reports(&survey);
     listing->groups = 1;
-    if (status == EXIT_DONE && !survey_voters(&survey, listing->group)) {
-        output_error("refused", "No node tells its members: the cluster has not started yet, or "
-                                "does not accept this identity. See 'conclave status'.");
-        status = EXIT_REFUSED;
-    }
+    if (status == EXIT_DONE && !survey_voters(&survey, listing->group))
+        status = fail_with(EXIT_REFUSED, "refused",
+                           "No node tells its members: the cluster has not started yet, or "
+                           "does not accept this identity. See 'conclave status'.");
     survey_end(&survey);
     return status;
 }
@@ -215,8 +214,7 @@ static enum exit_status send_change(struct cli *cli, struct member_options *requ
                          "No final answer came in time, so the change may or may not happen: "
                          "repeat the command.");
     if (!error[0]) return cli_admin_failed(cli, "The change of members", status);
-    output_error(conclave_status_name(status), "%s", error);
-    return exit_status_of(status);
+    return fail_with(exit_status_of(status), conclave_status_name(status), "%s", error);
 }
 
 // What this change still waits for, in any group. NULL: nothing.

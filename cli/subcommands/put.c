@@ -43,16 +43,14 @@ int transaction_failed(struct cli *cli, const char *what, enum conclave_status s
         return (int)cli_failed(cli, what, status);
     if (status == CONCLAVE_BAD_REQUEST && result->step == CONCLAVE_NO_STEP)
         return (int)cli_admin_failed(cli, what, status);
-    if (status == CONCLAVE_BAD_REQUEST) {
-        output_error("bad_request",
-                     "%s changes a key twice, so nothing was changed: name each key once.", what);
-    } else {
-        output_error("too_large",
+    if (status == CONCLAVE_BAD_REQUEST)
+        return fail_with(exit_status_of(status), "bad_request",
+                         "%s changes a key twice, so nothing was changed: name each key once.",
+                         what);
+    return fail_with(exit_status_of(status), "too_large",
                      "%s deletes more than %d keys at once, so nothing was changed: use smaller "
                      "ranges, or conclave del --prefix without --atomic.",
                      what, CONCLAVE_RANGE_KEYS_MAX);
-    }
-    return (int)exit_status_of(status);
 }
 
 // ---------------------------------------------------------------- fences, also for del.c

@@ -154,10 +154,9 @@ static uint32_t print_txn_result(const struct txn_text *txn, const struct concla
 static int report_failure(struct cli *cli, const struct txn_text *txn, enum conclave_status status,
                           const struct conclave_result *result) {
     char what[64] = "The transaction";
-    if (status == CONCLAVE_TOO_LARGE && result && result->reason) {
-        output_error("too_large", "Nothing was changed. %s", result->reason);
-        return (int)exit_status_of(status);
-    }
+    if (status == CONCLAVE_TOO_LARGE && result && result->reason)
+        return fail_with(exit_status_of(status), "too_large", "Nothing was changed. %s",
+                         result->reason);
     if (result && result->step != CONCLAVE_NO_STEP && status != CONCLAVE_BAD_REQUEST) {
         int action = (int)result->step - txn->condition_count;
         if (action >= txn->then_count) action -= txn->then_count;
