@@ -11,12 +11,12 @@ if(NOT CONCLAVE_OPENSSL_INCLUDE_DIR)
 endif()
 
 # scripts/bindings writes these lists.
-foreach(list sources includes flags)
+foreach(list includes flags)
   file(STRINGS "bindings/c/${list}.txt" conclave_${list})
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "bindings/c/${list}.txt")
 endforeach()
 
-add_library(conclave_c STATIC ${conclave_sources})
+add_library(conclave_c STATIC bindings/c/library.c security/openssl_load.c)
 # The other project's unity builds are not tested.
 set_target_properties(conclave_c PROPERTIES OUTPUT_NAME conclave POSITION_INDEPENDENT_CODE ON UNITY_BUILD OFF)
 # BEFORE: the other project may have headers of the same names.

@@ -10,6 +10,7 @@ package sources
 import "embed"
 
 //go:embed base/*.h
+//go:embed bindings/c/*.c
 //go:embed bindings/c/*.h
 //go:embed client/agent/*.c
 //go:embed client/agent/*.h

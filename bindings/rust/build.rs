@@ -71,22 +71,22 @@ fn compile_library() {
     for flag in list("flags") {
         build.flag(flag.as_str());
     }
-    let mut sources = list("sources");
     let mut libraries = vec!["dl".to_string()];
     if env::var_os("CARGO_FEATURE_LINK_OPENSSL").is_some() {
-        sources.retain(|source| source != "security/openssl_load.c");
-        sources.push("security/openssl_link.c".into());
+        build.file(watched("security/openssl_link.c"));
         libraries.extend(find_openssl(&mut build));
     } else {
         let advice = r#""enable the feature link-openssl of conclave-client""#;
         build.define("OPENSSL_LINK_ADVICE", advice);
+        build.file(watched("security/openssl_load.c"));
     }
+    watched("client"); // not all of its folders are include folders
     let prefix = watched("bindings/c/prefix.h");
     let compiled = build
         .flag("-include")
         .flag(prefix.to_string_lossy().as_ref())
         .includes(list("includes").iter().map(|folder| watched(folder)))
-        .files(sources.iter().map(|source| watched(source)))
+        .file(watched("bindings/c/library.c"))
         .warnings(false)
         .try_compile("conclave");
     if let Err(error) = compiled {

@@ -192,10 +192,10 @@ def c_lines(headers: Headers) -> Iterator[str]:
 
 
 def check_links(root: Path) -> None:
-    for name in "sources", "includes":
-        for path in (root / f"bindings/c/{name}.txt").read_text().split():
-            if not (root / "bindings/rust/c" / path).exists():
-                raise SystemExit(f"Cargo would not find {path}: add a link to its folder in bindings/rust/c")
+    sources = re.findall(r'"\.\./\.\./(.*)"', (root / "bindings/c/library.c").read_text())
+    for path in sources + (root / "bindings/c/includes.txt").read_text().split():
+        if not (root / "bindings/rust/c" / path).exists():
+            raise SystemExit(f"Cargo would not find {path}: add a link to its folder in bindings/rust/c")
 
 
 def files(root: Path) -> dict[str, str]:

@@ -14,7 +14,7 @@ FILES = {
     "client/unrelated.c": "int unrelated;\n",
     "build/protocol/wire/release_number.h": "",
     "bindings/new/generate.py": "def files(root):\n"
-    "    return {'bindings/new/list': (root / 'bindings/c/sources.txt').read_text()}\n",
+    "    return {'bindings/new/list': (root / 'bindings/c/includes.txt').read_text()}\n",
 }
 # Its own functions and variables have the names of inner ones.
 PROGRAM = "int conclave_a(void), openssl = 2;\nint load(void) { return 3; }\nint main(void) { return conclave_a(); }\n"
@@ -31,9 +31,10 @@ class Bindings(CheckoutTest):
         self.assertRegex(self.run_line("meson setup build && ninja -C build && scripts/bindings"), "^0: ")
 
     def test_a_program_keeps_its_own_names(self):
-        self.assertEqual((self.root / "bindings/new/list").read_text(), "client/a.c\nsecurity/openssl_load.c\n")
+        self.assertEqual((self.root / "bindings/new/list").read_text(), "bindings/c\nsecurity\n")
+        self.assertNotIn("unrelated", (self.root / "bindings/c/library.c").read_text())
         self.write("main.c", PROGRAM)
-        line = f"{COMPILE} $(cat bindings/c/sources.txt) && cc main.c *.o && ./a.out"
+        line = f"{COMPILE} bindings/c/library.c security/openssl_load.c && cc main.c *.o && ./a.out"
         self.assertEqual(self.run_line(line), "1: ")
 
     def test_stale_files(self):
