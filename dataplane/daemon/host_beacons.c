@@ -62,21 +62,20 @@ void host_watch_leader(struct host *host, uint64_t now_ns) {
 static enum log_level report_unreachable(struct host *host, char text[HOST_REPORT_BYTES]) {
     uint64_t beacon = atomic_exchange(&host->unreachable_beacon, 0);
     if (beacon == 0) return LEVEL_NONE;
-    snprintf(text, HOST_REPORT_BYTES,
-             "%s: cannot send to the leader's beacon %s: %s. Until it can, this node needs an "
-             "election timeout to notice a crash. Check the routes, and [cluster] beacons",
-             host->name, endpoint_text(beacon, (char[ENDPOINT_TEXT_BYTES]){0}),
-             strerror(atomic_load(&host->unreachable_errno)));
-    return LEVEL_WARNING;
+    return host_say(host, text, LEVEL_WARNING,
+                    "cannot send to the leader's beacon %s: %s. Until it can, this node needs an "
+                    "election timeout to notice a crash. Check the routes, and [cluster] beacons",
+                    endpoint_text(beacon, (char[ENDPOINT_TEXT_BYTES]){0}),
+                    strerror(atomic_load(&host->unreachable_errno)));
 }
 
 enum log_level host_report_beacon(struct host *host, char text[HOST_REPORT_BYTES]) {
     uint64_t beacon = atomic_exchange(&host->beacon_probe.distrusted, 0);
     if (beacon == 0) return report_unreachable(host, text);
-    snprintf(text, HOST_REPORT_BYTES,
-             "%s: UDP port %s was reported as closed while its node was leading. So this node "
-             "needs an election timeout to notice a crash of that leader. Check the firewalls, and "
-             "[cluster] beacons",
-             host->name, endpoint_text(beacon, (char[ENDPOINT_TEXT_BYTES]){0}));
-    return LEVEL_WARNING;
+    return host_say(
+        host, text, LEVEL_WARNING,
+        "UDP port %s was reported as closed while its node was leading. So this node "
+        "needs an election timeout to notice a crash of that leader. Check the firewalls, and "
+        "[cluster] beacons",
+        endpoint_text(beacon, (char[ENDPOINT_TEXT_BYTES]){0}));
 }

@@ -33,10 +33,10 @@ enum log_level host_report_hold(struct host *host, char text[HOST_REPORT_BYTES])
     if (!is_news || behind) return LEVEL_NONE;
     host->reported.holds = holds;
     host->reported.held_level = now->health.level;
-    snprintf(text, HOST_REPORT_BYTES,
-             holds ? "%s: holds the feature level at %u, because its data directory has the file "
-                     "'" HOLD_FILE "'. To finish the upgrade: conclave upgrade confirm"
-                   : "%s: no longer holds the feature level, which is %u now",
-             host->name, now->health.level);
-    return LEVEL_INFO;
+    return host_say(host, text, LEVEL_INFO,
+                    holds
+                        ? "holds the feature level at %u, because its data directory has the file "
+                          "'" HOLD_FILE "'. To finish the upgrade: conclave upgrade confirm"
+                        : "no longer holds the feature level, which is %u now",
+                    now->health.level);
 }

@@ -105,6 +105,9 @@ static inline bool ids_contain(const uint16_t *ids, uint32_t count, uint16_t id)
 }
 
 uint64_t host_clock(void *context); // node_clock_ns(); context is not used
+// Writes a line for the log, which begins with the host's name. Returns `level`.
+enum log_level host_say(const struct host *host, char text[HOST_REPORT_BYTES], enum log_level level,
+                        const char *format, ...) __attribute__((format(printf, 4, 5)));
 bool host_has_other_groups(const struct host *host);
 void host_find_numa_nodes(struct host *host);  // from the stages' CPUs
 void host_place_memory(struct host *host);     // moves it to the stages' NUMA nodes, once open

@@ -2,12 +2,23 @@
 #include "host_report.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 
 #include "config_internal.h"
 #include "gso.h"
 #include "host_internal.h"
 #include "members.h"
 #include "number_clock.h"
+
+enum log_level host_say(const struct host *host, char text[HOST_REPORT_BYTES], enum log_level level,
+                        const char *format, ...) {
+    size_t used = (size_t)sprintf(text, "%s: ", host->name);
+    va_list list;
+    va_start(list, format);
+    vsnprintf(text + used, HOST_REPORT_BYTES - used, format, list);
+    va_end(list);
+    return level;
+}
 
 // ---------------------------------------------------------------- at start
 
@@ -165,29 +176,26 @@ void host_log_counters(const struct host *host) {
 
 // ---------------------------------------------------------------- role and leader
 
-static void write_role(const struct host *host, const struct wire_status *now,
-                       char text[HOST_REPORT_BYTES]) {
+static enum log_level say_role(const struct host *host, const struct wire_status *now,
+                               enum log_level level, char text[HOST_REPORT_BYTES]) {
     const char *recovering =
         now->flags & WIRE_STATUS_RECOVERING ? "; recovering, does not vote yet" : "";
     if (now->role == WIRE_ROLE_LEADER)
-        snprintf(text, HOST_REPORT_BYTES, "%s: leader, term %" PRIu64 "%s", host->name, now->term,
-                 recovering);
-    else if (now->leader != 0)
-        snprintf(text, HOST_REPORT_BYTES, "%s: follows node %u, term %" PRIu64 "%s", host->name,
-                 now->leader, now->term, recovering);
-    else if (now->flags & WIRE_STATUS_RECOVERING) // report_wait() says why
-        snprintf(text, HOST_REPORT_BYTES,
-                 "%s: knows no leader, term %" PRIu64 "; does not vote yet", host->name, now->term);
-    else if (now->nodes == 1)
-        snprintf(text, HOST_REPORT_BYTES, "%s: not yet leader, term %" PRIu64, host->name,
-                 now->term);
-    else
-        snprintf(text, HOST_REPORT_BYTES,
-                 "%s: knows no leader, term %" PRIu64
-                 "; at least %u of the %u nodes must run, reach each other, and write their logs",
-                 host->name, now->term,
-                 now->flags & WIRE_STATUS_BFT ? bft_quorum_of(now->nodes) : now->nodes / 2u + 1,
-                 now->nodes);
+        return host_say(host, text, level, "leader, term %" PRIu64 "%s", now->term, recovering);
+    if (now->leader != 0)
+        return host_say(host, text, level, "follows node %u, term %" PRIu64 "%s", now->leader,
+                        now->term, recovering);
+    if (now->flags & WIRE_STATUS_RECOVERING) // report_wait() says why
+        return host_say(host, text, level, "knows no leader, term %" PRIu64 "; does not vote yet",
+                        now->term);
+    if (now->nodes == 1)
+        return host_say(host, text, level, "not yet leader, term %" PRIu64, now->term);
+    return host_say(
+        host, text, level,
+        "knows no leader, term %" PRIu64
+        "; at least %u of the %u nodes must run, reach each other, and write their logs",
+        now->term, now->flags & WIRE_STATUS_BFT ? bft_quorum_of(now->nodes) : now->nodes / 2u + 1,
+        now->nodes);
 }
 
 enum log_level host_report_role(struct host *host, char text[HOST_REPORT_BYTES]) {
@@ -205,8 +213,7 @@ enum log_level host_report_role(struct host *host, char text[HOST_REPORT_BYTES])
     host->reported.any = true;
     *before = now;
     if (same) return LEVEL_NONE;
-    write_role(host, &now, text);
-    return now.leader != 0 || starts ? LEVEL_INFO : LEVEL_WARNING;
+    return say_role(host, &now, now.leader != 0 || starts ? LEVEL_INFO : LEVEL_WARNING, text);
 }
 
 // ---------------------------------------------------------------- nodes without all of their data
@@ -225,20 +232,18 @@ static enum log_level report_wait(struct host *host, char text[HOST_REPORT_BYTES
         memcpy(before->on, now.on, sizeof now.on);
         before->since_ns = now_ns;
         before->logged = false;
-        if (over)
-            snprintf(text, HOST_REPORT_BYTES,
-                     "%s: the problem above is solved, and this node takes part again", host->name);
-        return over ? LEVEL_INFO : LEVEL_NONE;
+        if (!over) return LEVEL_NONE;
+        return host_say(host, text, LEVEL_INFO,
+                        "the problem above is solved, and this node takes part again");
     }
     if (now.wait == WIRE_WAIT_NOTHING || before->logged || now_ns - before->since_ns < WAIT_NS)
         return LEVEL_NONE;
+    before->logged = true;
     char why[HEALTH_TEXT_BYTES];
     health_text_wait(&host->config.node, &now, node_recovered(host->node)->trouble, why);
     bool votes = now.state == WIRE_DISK_WHOLE && now.wait != WIRE_WAIT_REMOVED;
-    snprintf(text, HOST_REPORT_BYTES, "%s: %s: %s", host->name,
-             votes ? "cannot lead" : "does not vote", why);
-    before->logged = true;
-    return LEVEL_WARNING;
+    return host_say(host, text, LEVEL_WARNING, "%s: %s", votes ? "cannot lead" : "does not vote",
+                    why);
 }
 
 static enum log_level report_follower_repair(struct host *host, char text[HOST_REPORT_BYTES]) {
@@ -251,20 +256,19 @@ static enum log_level report_follower_repair(struct host *host, char text[HOST_R
     for (uint32_t i = 0; i < WIRE_HEALTH_NODES; i++) {
         if (reported[i] == 0 || ids_contain(now->health.lost, WIRE_HEALTH_NODES, reported[i]))
             continue;
-        snprintf(text, HOST_REPORT_BYTES, "%s: node %u is up to date and votes again", host->name,
-                 reported[i]);
+        uint16_t id = reported[i];
         reported[i] = 0;
-        return LEVEL_INFO;
+        return host_say(host, text, LEVEL_INFO, "node %u is up to date and votes again", id);
     }
     for (uint32_t i = 0; i < WIRE_HEALTH_NODES && now->health.lost[i] != 0; i++) {
         uint32_t free = 0;
         if (ids_contain(reported, WIRE_HEALTH_NODES, now->health.lost[i])) continue;
         while (free < WIRE_HEALTH_NODES - 1 && reported[free] != 0) free++;
         reported[free] = now->health.lost[i];
-        snprintf(text, HOST_REPORT_BYTES,
-                 "%s: node %u came back without all of its data; the leader is sending it the rest",
-                 host->name, reported[free]);
-        return LEVEL_WARNING;
+        return host_say(
+            host, text, LEVEL_WARNING,
+            "node %u came back without all of its data; the leader is sending it the rest",
+            reported[free]);
     }
     return LEVEL_NONE;
 }
@@ -298,9 +302,8 @@ static enum log_level report_hand_over(struct host *host, char text[HOST_REPORT_
     const struct node_hand_over now = host->seen.hand_over;
     if (now.count == host->reported.hand_overs) return LEVEL_NONE;
     host->reported.hand_overs = now.count;
-    snprintf(text, HOST_REPORT_BYTES, "%s: hands the lead to node %u, which has a better rank",
-             host->name, now.to);
-    return LEVEL_INFO;
+    return host_say(host, text, LEVEL_INFO, "hands the lead to node %u, which has a better rank",
+                    now.to);
 }
 
 static enum log_level report_lies(struct host *host, char text[HOST_REPORT_BYTES]) {
@@ -309,34 +312,28 @@ static enum log_level report_lies(struct host *host, char text[HOST_REPORT_BYTES
     if (now.accused != before->accused) {
         int voter = __builtin_ctzll(now.accused ^ before->accused);
         before->accused |= 1u << voter;
-        snprintf(text, HOST_REPORT_BYTES,
-                 "%s: has caught node %" PRIu64
-                 " lying. The counters bft.lies_* say how. See docs/operating/byzantine.md",
-                 host->name, host->config.node.bft.keys->list.voters[voter].id);
-        return LEVEL_ERROR;
+        return host_say(host, text, LEVEL_ERROR,
+                        "has caught node %" PRIu64
+                        " lying. The counters bft.lies_* say how. See docs/operating/byzantine.md",
+                        host->config.node.bft.keys->list.voters[voter].id);
     }
     if (now.repairs == before->repairs) return LEVEL_NONE;
     before->repairs = now.repairs;
-    snprintf(text, HOST_REPORT_BYTES,
-             "%s: its state differs from that of the other nodes, so it takes theirs. Check this "
-             "host's memory, and report a bug",
-             host->name);
-    return LEVEL_ERROR;
+    return host_say(
+        host, text, LEVEL_ERROR,
+        "its state differs from that of the other nodes, so it takes theirs. Check this "
+        "host's memory, and report a bug");
 }
 
 static enum log_level report_snapshots(struct host *host, char text[HOST_REPORT_BYTES]) {
     int32_t error = host->seen.snapshot_error;
     if (error == host->reported.snapshot_error) return LEVEL_NONE;
     host->reported.snapshot_error = error;
-    if (error == 0) {
-        snprintf(text, HOST_REPORT_BYTES, "%s: has no more failed snapshots", host->name);
-        return LEVEL_INFO;
-    }
-    snprintf(text, HOST_REPORT_BYTES,
-             "%s: cannot write a snapshot to %s (%s). Check the disk and ulimit -f. See "
-             "docs/operating/disks.md",
-             host->name, host->config.data_dir, strerror(error));
-    return LEVEL_ERROR;
+    if (error == 0) return host_say(host, text, LEVEL_INFO, "has no more failed snapshots");
+    return host_say(host, text, LEVEL_ERROR,
+                    "cannot write a snapshot to %s (%s). Check the disk and ulimit -f. See "
+                    "docs/operating/disks.md",
+                    host->config.data_dir, strerror(error));
 }
 
 static enum log_level report_disk(struct host *host, char text[HOST_REPORT_BYTES]) {
@@ -344,28 +341,24 @@ static enum log_level report_disk(struct host *host, char text[HOST_REPORT_BYTES
     bool full = (now->status.flags & WIRE_STATUS_DISK_FULL) != 0;
     if (now->damages != host->reported.damages) {
         host->reported.damages = now->damages;
-        snprintf(text, HOST_REPORT_BYTES,
-                 "%s: found damaged data in %s, and writes a new snapshot that replaces it. "
-                 "Nothing is lost, but check the disk",
-                 host->name, host->config.data_dir);
-        return LEVEL_WARNING;
+        return host_say(host, text, LEVEL_WARNING,
+                        "found damaged data in %s, and writes a new snapshot that replaces it. "
+                        "Nothing is lost, but check the disk",
+                        host->config.data_dir);
     }
     if (full == host->reported.disk_full) return LEVEL_NONE;
     host->reported.disk_full = full;
-    if (!full) {
-        snprintf(text, HOST_REPORT_BYTES, "%s: the disk of %s has enough space again", host->name,
-                 host->config.data_dir);
-        return LEVEL_INFO;
-    }
+    if (!full)
+        return host_say(host, text, LEVEL_INFO, "the disk of %s has enough space again",
+                        host->config.data_dir);
     char amount[48] = "some space"; // if it was a write that has failed
     if (host->lacking_bytes != 0)
         snprintf(amount, sizeof amount, "at least %" PRIu64 " MiB",
                  (host->lacking_bytes >> 20) + 1);
-    snprintf(text, HOST_REPORT_BYTES,
-             "%s: the disk of %s is full. If too many disks are full, the cluster soon "
-             "refuses new keys and locks. Free %s; no restart is needed",
-             host->name, host->config.data_dir, amount);
-    return LEVEL_ERROR;
+    return host_say(host, text, LEVEL_ERROR,
+                    "the disk of %s is full. If too many disks are full, the cluster soon "
+                    "refuses new keys and locks. Free %s; no restart is needed",
+                    host->config.data_dir, amount);
 }
 
 // A budget that the node has found rises and falls a little all the time, which is no news.
@@ -376,17 +369,16 @@ static enum log_level report_write_budget(struct host *host, char text[HOST_REPO
     *before = now;
     if (given != WRITE_BUDGET_AUTO) {
         if (now * wire_group_count(host->config.node.group) <= given) return LEVEL_NONE;
-        snprintf(text, HOST_REPORT_BYTES,
-                 "%s: its share of [wal] write_budget is too low for elections, so it makes up to "
-                 "%" PRIu64 " writes a second. Raise that budget or [raft] election",
-                 host->name, now);
-        return LEVEL_WARNING;
+        return host_say(
+            host, text, LEVEL_WARNING,
+            "its share of [wal] write_budget is too low for elections, so it makes up to "
+            "%" PRIu64 " writes a second. Raise that budget or [raft] election",
+            now);
     }
-    snprintf(text, HOST_REPORT_BYTES,
-             "%s: the disk of %s seems to limit its operations, so this node makes at most "
-             "%" PRIu64 " writes a second for now. See docs/operating/disks.md",
-             host->name, host->config.data_dir, now);
-    return LEVEL_INFO;
+    return host_say(host, text, LEVEL_INFO,
+                    "the disk of %s seems to limit its operations, so this node makes at most "
+                    "%" PRIu64 " writes a second for now. See docs/operating/disks.md",
+                    host->config.data_dir, now);
 }
 
 // ---------------------------------------------------------------- members that do not answer
@@ -412,8 +404,7 @@ static enum log_level report_return(struct host *host, char text[HOST_REPORT_BYT
         bool has_left =
             now->members.version != 0 && (member == NULL || member->goal == WIRE_GOAL_GONE);
         if (!before.logged || !now->knows_silent || has_left) continue;
-        snprintf(text, HOST_REPORT_BYTES, "%s: node %u answers again", host->name, before.id);
-        return LEVEL_INFO;
+        return host_say(host, text, LEVEL_INFO, "node %u answers again", before.id);
     }
     return LEVEL_NONE;
 }
@@ -432,10 +423,9 @@ static enum log_level report_silent(struct host *host, char text[HOST_REPORT_BYT
         }
         if (entry->logged || now_ns - entry->since_ns < SILENT_NS) continue;
         entry->logged = true;
-        snprintf(text, HOST_REPORT_BYTES,
-                 "%s: node %u has not answered for %u s: check that it runs, and its network",
-                 host->name, id, (unsigned)(SILENT_NS / SECOND_NS));
-        return LEVEL_WARNING;
+        return host_say(host, text, LEVEL_WARNING,
+                        "node %u has not answered for %u s: check that it runs, and its network",
+                        id, (unsigned)(SILENT_NS / SECOND_NS));
     }
     return LEVEL_NONE;
 }
@@ -456,25 +446,21 @@ static enum log_level report_other_nodes(struct host *host, char text[HOST_REPOR
     host->reported.compared = now->members.version;
     for (uint32_t i = 0; i < o->node_count; i++)
         same &= members_find(&now->members, o->nodes[i].id) != NULL;
-    snprintf(text, HOST_REPORT_BYTES,
-             "%s: [cluster] nodes differs from the cluster's members, which count. Update the "
-             "file, because a node with an "
-             "empty disk depends on it. To change the members, use 'conclave member'",
-             host->name);
-    return same ? LEVEL_NONE : LEVEL_WARNING;
+    return host_say(host, text, same ? LEVEL_NONE : LEVEL_WARNING,
+                    "[cluster] nodes differs from the cluster's members, which count. Update the "
+                    "file, because a node with an empty disk depends on it. To change the members, "
+                    "use 'conclave member'");
 }
 
 static enum log_level report_limits(struct host *host, char text[HOST_REPORT_BYTES]) {
     bool spare = (host->seen.status.flags & WIRE_STATUS_SPARE) != 0;
     if (spare == host->reported.spare) return LEVEL_NONE;
     host->reported.spare = spare;
-    snprintf(
-        text, HOST_REPORT_BYTES,
-        spare ? "%s: this node's [limits] are larger than the cluster's. The cluster's limits "
+    return host_say(
+        host, text, spare ? LEVEL_WARNING : LEVEL_INFO,
+        spare ? "this node's [limits] are larger than the cluster's. The cluster's limits "
                 "grow when all nodes run with the same [limits], and the feature level is not held"
-              : "%s: the cluster's limits have grown to this node's [limits]",
-        host->name);
-    return spare ? LEVEL_WARNING : LEVEL_INFO;
+              : "the cluster's limits have grown to this node's [limits]");
 }
 
 static enum log_level report_lock_delay(struct host *host, char text[HOST_REPORT_BYTES]) {
@@ -482,10 +468,10 @@ static enum log_level report_lock_delay(struct host *host, char text[HOST_REPORT
     bool news = closed_ms != 0 && !host->reported.closed;
     host->reported.closed = closed_ms != 0;
     if (!news) return LEVEL_NONE;
-    snprintf(text, HOST_REPORT_BYTES,
-             "%s: the cluster was restored with --lock-delay, and grants no lock for another %u s",
-             host->name, (closed_ms + 999) / 1000);
-    return LEVEL_WARNING;
+    return host_say(
+        host, text, LEVEL_WARNING,
+        "the cluster was restored with --lock-delay, and grants no lock for another %u s",
+        (closed_ms + 999) / 1000);
 }
 
 #define STRANGER_NS (60 * SECOND_NS)
@@ -499,17 +485,16 @@ static enum log_level report_foreign_packets(struct host *host, char text[HOST_R
     *last_ns = now_ns;
     endpoint_text(endpoint, from);
     if (cluster == own)
-        snprintf(text, HOST_REPORT_BYTES,
-                 "%s: refuses packets from %s, which has a different number of groups or different "
-                 "ports. [cluster] must be the same on all nodes",
-                 host->name, from);
-    else
-        snprintf(text, HOST_REPORT_BYTES,
-                 "%s: refuses packets from %s, which belongs to cluster 0x%" PRIx64
-                 "; this node belongs to 0x%" PRIx64
-                 ". Nodes of one cluster need the same [cluster] id",
-                 host->name, from, cluster, own);
-    return LEVEL_WARNING;
+        return host_say(
+            host, text, LEVEL_WARNING,
+            "refuses packets from %s, which has a different number of groups or different "
+            "ports. [cluster] must be the same on all nodes",
+            from);
+    return host_say(host, text, LEVEL_WARNING,
+                    "refuses packets from %s, which belongs to cluster 0x%" PRIx64
+                    "; this node belongs to 0x%" PRIx64
+                    ". Nodes of one cluster need the same [cluster] id",
+                    from, cluster, own);
 }
 
 // A node that has moved is accepted after a moment, so only a refusal that lasts is reported.
@@ -524,18 +509,16 @@ static enum log_level report_wrong_address(struct host *host, char text[HOST_REP
     before->due_ns = now->heard_ns + STRANGER_NS;
     char from[ENDPOINT_TEXT_BYTES], expected[ENDPOINT_TEXT_BYTES];
     if (now->id == host->config.node.id)
-        snprintf(text, HOST_REPORT_BYTES,
-                 "%s: refuses packets from %s, which uses the same id. Each node needs its own "
-                 "[node] id",
-                 host->name, endpoint_text(now->from, from));
-    else
-        snprintf(text, HOST_REPORT_BYTES,
-                 "%s: refuses packets from %s, which says that it is node %" PRIu64
-                 ". This node expects node %" PRIu64
-                 " at %s. Check its address in [cluster] nodes on both nodes",
-                 host->name, endpoint_text(now->from, from), now->id, now->id,
-                 endpoint_text(now->expected, expected));
-    return LEVEL_WARNING;
+        return host_say(host, text, LEVEL_WARNING,
+                        "refuses packets from %s, which uses the same id. Each node needs its own "
+                        "[node] id",
+                        endpoint_text(now->from, from));
+    return host_say(host, text, LEVEL_WARNING,
+                    "refuses packets from %s, which says that it is node %" PRIu64
+                    ". This node expects node %" PRIu64
+                    " at %s. Check its address in [cluster] nodes on both nodes",
+                    endpoint_text(now->from, from), now->id, now->id,
+                    endpoint_text(now->expected, expected));
 }
 
 // ---------------------------------------------------------------- tokens
@@ -547,18 +530,16 @@ static enum log_level report_tokens_ahead(struct host *host, char text[HOST_REPO
     uint64_t ahead_s = number_ahead_s(number, date_ns), *told = &host->reported.ahead_number;
     if (*told != 0 && number <= number_clock(date_ns)) {
         *told = 0;
-        snprintf(text, HOST_REPORT_BYTES, "%s: the tokens are behind the clock again", host->name);
-        return LEVEL_INFO;
+        return host_say(host, text, LEVEL_INFO, "the tokens are behind the clock again");
     }
     if (ahead_s == 0 || (*told != 0 && number < *told + NUMBER_ABOVE_MARGIN / 2)) return LEVEL_NONE;
     *told = number;
-    snprintf(text, HOST_REPORT_BYTES,
-             "%s: the tokens are %" PRIu64 " s ahead of this machine's clock. Until it catches up, "
-             "a cluster that replaces this one would have lower tokens: give it %" PRIu64
-             " as [cluster] tokens_above%s",
-             host->name, ahead_s, number,
-             host->config.node.memory ? "" : ", or as --above of a restore or recovery");
-    return LEVEL_WARNING;
+    return host_say(host, text, LEVEL_WARNING,
+                    "the tokens are %" PRIu64 " s ahead of this machine's clock. Until it "
+                    "catches up, a cluster that replaces this one would have lower tokens: give it "
+                    "%" PRIu64 " as [cluster] tokens_above%s",
+                    ahead_s, number,
+                    host->config.node.memory ? "" : ", or as --above of a restore or recovery");
 }
 
 static enum log_level report_low_tokens(struct host *host, char text[HOST_REPORT_BYTES]) {
@@ -568,11 +549,10 @@ static enum log_level report_low_tokens(struct host *host, char text[HOST_REPORT
         now->number >= host->config.tokens_above)
         return LEVEL_NONE;
     host->reported.low_tokens = true;
-    snprintf(text, HOST_REPORT_BYTES,
-             "%s: the tokens are at %" PRIu64 ", below [cluster] tokens_above. It counts only for "
-             "a new cluster, and all nodes need it at their first start",
-             host->name, now->number);
-    return LEVEL_WARNING;
+    return host_say(host, text, LEVEL_WARNING,
+                    "the tokens are at %" PRIu64 ", below [cluster] tokens_above. It counts "
+                    "only for a new cluster, and all nodes need it at their first start",
+                    now->number);
 }
 
 // ---------------------------------------------------------------- links
