@@ -39,13 +39,6 @@ static const struct {
     [CONFIG_WIDE_AREA] = {1500000000, 16384},
 };
 
-void config_fill_profile(struct config *config) {
-    struct node_options *o = &config->node;
-    if (o->election_ns == 0) o->election_ns = profiles[config->profile].election_ns;
-    if (o->window_entries == 0)
-        o->window_entries = min_u32(profiles[config->profile].window_entries, o->log_entries);
-}
-
 // More than a round trip. With an election timeout above the default, the nodes may be far apart.
 static uint64_t answer_ns(const struct config *config) {
     uint64_t election_ns = config->node.election_ns;
@@ -58,7 +51,9 @@ static uint64_t answer_ns(const struct config *config) {
 
 void config_derive(struct config *config) {
     struct node_options *o = &config->node;
-    config_fill_profile(config);
+    if (o->election_ns == 0) o->election_ns = profiles[config->profile].election_ns;
+    if (o->window_entries == 0)
+        o->window_entries = min_u32(profiles[config->profile].window_entries, o->log_entries);
     // Five heartbeats in an election timeout: four may be lost before a follower starts an
     // election. In whole microseconds, the smallest unit in a file.
     if (o->heartbeat_ns == 0) o->heartbeat_ns = o->election_ns / 5 / 1000 * 1000;
@@ -132,9 +127,8 @@ bool config_parse(struct config *config, const char *name, const char *text, siz
     config_defaults(config);
     memset(errors, 0, sizeof *errors);
     bool readable = config_read_lines(&reader);
-    config_fill_profile(config);
-    if (readable) config_check(&reader);
     config_derive(config);
+    if (readable) config_check(&reader);
     return errors->count == 0;
 }
 

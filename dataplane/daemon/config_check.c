@@ -140,17 +140,9 @@ static void check_log_sizes(struct config_reader *reader) {
         (unsigned long long)c->node.log_bytes / 1024, (unsigned long long)wal / 1024);
 }
 
-// The address of a DPDK port. 0: it is a name.
-static uint64_t own_endpoint(const struct config *c) {
-    if (c->listen != 0) return c->listen;
-    for (uint32_t i = 0; i < c->node.node_count; i++)
-        if (c->node.nodes[i].id == c->node.id) return c->node.nodes[i].endpoint;
-    return 0;
-}
-
 static void check_ip_router(struct config_reader *reader) {
     const struct config *c = reader->config;
-    uint64_t own = own_endpoint(c);
+    uint64_t own = config_bound_endpoint(c); // 0: it is a name
     char why[ROUTES_TEXT_BYTES];
     if (c->port.type != CONFIG_DPDK || !was_accepted(reader, "port", "prefix_length")) return;
     if (own != 0 && !(own & ENDPOINT_IPV6) && c->port.prefix_length > 32)
@@ -170,7 +162,7 @@ static void check_addresses(struct config_reader *reader) {
     if (c->listen != 0 && !endpoint_is_unicast(c->listen))
         config_error(reader, line, "node", "listen",
                      "a DPDK port has exactly one address; allowed: that address");
-    uint64_t own = own_endpoint(c);
+    uint64_t own = config_bound_endpoint(c); // 0: it is a name
     for (uint32_t i = 0; own != 0 && i < c->node.node_count; i++)
         if (c->node.nodes[i].endpoint != 0 && (c->node.nodes[i].endpoint ^ own) & ENDPOINT_IPV6)
             config_error(reader, config_key_line(c, "cluster", "nodes"), "cluster", "nodes",

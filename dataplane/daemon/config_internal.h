@@ -27,8 +27,7 @@ bool config_key_applies(const struct config *config, const struct config_key *ke
 const struct config_key *config_find(const char *section, const char *name);
 uint32_t config_key_line(const struct config *config, const char *section, const char *name);
 
-void config_fill_profile(struct config *config); // sets the times that the file does not set
-void config_check(struct config_reader *reader);
+void config_check(struct config_reader *reader); // after config_derive()
 
 // ---------------------------------------------------------------- config_routes.c
 // Finds addresses that the node cannot use or reach, and says what to do. Each function returns
