@@ -5,14 +5,12 @@
 
 static bool was_accepted(const struct config_reader *reader, const char *section,
                          const char *name) {
-    uint32_t count;
-    return (reader->bad >> (config_find(section, name) - config_keys(&count)) & 1) == 0;
+    return (reader->bad >> (config_find(section, name) - reader->table.keys) & 1) == 0;
 }
 
 static void require_keys(struct config_reader *reader) {
-    uint32_t count;
-    const struct config_key *keys = config_keys(&count);
-    for (uint32_t i = 0; i < count; i++) {
+    const struct config_key *keys = reader->table.keys;
+    for (uint32_t i = 0; i < reader->table.count; i++) {
         if (!keys[i].required || reader->lines[i] != 0) continue;
         char range[128];
         config_describe_range(&keys[i], range, sizeof range);
@@ -23,10 +21,9 @@ static void require_keys(struct config_reader *reader) {
 
 static void check_port_keys(struct config_reader *reader) {
     const struct config *config = reader->config;
-    uint32_t count;
-    const struct config_key *keys = config_keys(&count);
+    const struct config_key *keys = reader->table.keys;
     if (!was_accepted(reader, "port", "type")) return;
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = 0; i < reader->table.count; i++) {
         if (reader->lines[i] == 0 || keys[i].port == CONFIG_ANY_PORT ||
             config_key_applies(config, &keys[i]))
             continue;
@@ -62,16 +59,15 @@ static void refuse_names(struct config_reader *reader, const char *key) {
 // A [security] section must never leave a node open by mistake.
 static void check_security(struct config_reader *reader) {
     struct config *config = reader->config;
-    uint32_t count;
-    const struct config_key *keys = config_keys(&count);
+    const struct config_key *keys = reader->table.keys;
     uint32_t off_line =
         config->security.pre_shared ? 0 : config_key_line(config, "security", "pre_shared");
     if (off_line != 0 && config_key_line(config, "security", "credentials") == 0)
         config_error(
             reader, off_line, "security", "pre_shared",
             "off needs a certificate; add credentials = FILE, see docs/operating/security.md");
-    for (uint32_t i = 0;
-         i < count && off_line == 0 && config_key_line(config, "security", "secret") == 0; i++)
+    bool is_open = off_line == 0 && config_key_line(config, "security", "secret") == 0;
+    for (uint32_t i = 0; is_open && i < reader->table.count; i++)
         if (config->line[i] != 0 && keys[i].secure)
             config_error(
                 reader, config->line[i], keys[i].section, keys[i].name,
@@ -225,7 +221,6 @@ static void check_group_cpus(struct config_reader *reader) {
     } stages[] = {{"port", &c->topology.port},
                   {"consensus", &c->topology.consensus},
                   {"wal", &c->topology.wal}};
-    if (!was_accepted(reader, "cluster", "groups")) return;
     for (uint32_t i = 0; i < 3; i++) {
         uint32_t count = stages[i].cpus->count;
         if (count <= 1 || count == c->groups) continue;
@@ -245,6 +240,7 @@ static void check_groups(struct config_reader *reader) {
             reader, config_key_line(c, "node", "data_dir"), "node", "data_dir",
             "too long, because each group needs a directory below it; allowed: at most %zu bytes",
             sizeof c->data_dir - CONFIG_GROUP_DIR_BYTES - 1);
+    check_group_cpus(reader);
 }
 
 static void check_consensus(struct config_reader *reader) {
@@ -293,5 +289,4 @@ void config_check(struct config_reader *reader) {
     check_addresses(reader);
     check_cpus(reader);
     check_groups(reader);
-    check_group_cpus(reader);
 }
