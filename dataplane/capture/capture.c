@@ -30,10 +30,6 @@ struct capture_sources { // one for each group
     struct capture_ring *rings[WIRE_GROUPS_MAX];
 };
 
-struct capture_totals {
-    uint64_t frames, dropped;
-};
-
 // The thread of one capture. It writes the frames of all rings to the pipe, oldest first.
 struct capture_writer {
     struct capture_sources sources;
@@ -189,18 +185,16 @@ static void *write_capture(void *context) {
 static struct capture_writer *capture_writer_start(const struct capture_sources *sources,
                                                    int pipe) {
     struct capture_writer *writer = calloc(1, sizeof *writer);
-    int error = ENOMEM;
-    if (writer != NULL) {
-        writer->sources = *sources;
-        writer->pipe = pipe;
-        writer->dropped_before = dropped_by_ports(sources);
-        for (uint32_t i = 0; i < sources->count; i++) // what the last capture has left
-            while (capture_ring_oldest(sources->rings[i]) != NULL)
-                capture_ring_remove(sources->rings[i]);
-        (void)fcntl(pipe, F_SETPIPE_SZ, PIPE_BYTES);
-        set_rings(sources, true);
-        error = pthread_create(&writer->thread, NULL, write_capture, writer);
-    }
+    if (writer == NULL) return NULL;
+    writer->sources = *sources;
+    writer->pipe = pipe;
+    writer->dropped_before = dropped_by_ports(sources);
+    for (uint32_t i = 0; i < sources->count; i++) // what the last capture has left
+        while (capture_ring_oldest(sources->rings[i]) != NULL)
+            capture_ring_remove(sources->rings[i]);
+    (void)fcntl(pipe, F_SETPIPE_SZ, PIPE_BYTES);
+    set_rings(sources, true);
+    int error = pthread_create(&writer->thread, NULL, write_capture, writer);
     if (error == 0) return writer;
     set_rings(sources, false);
     free(writer);
@@ -212,16 +206,6 @@ static struct capture_writer *capture_writer_start(const struct capture_sources 
 static void capture_writer_end(struct capture_writer *writer) {
     set_rings(&writer->sources, false);
     if (writer->ended_ns == 0) writer->ended_ns = node_clock_ns();
-}
-
-// Ends the writer, waits for its thread, and frees it.
-static struct capture_totals capture_writer_close(struct capture_writer *writer) {
-    capture_writer_end(writer);
-    pthread_join(writer->thread, NULL);
-    struct capture_totals totals = {writer->frames,
-                                    dropped_by_ports(&writer->sources) - writer->dropped_before};
-    free(writer);
-    return totals;
 }
 
 // ---------------------------------------------------------------- looking for the pipe
@@ -289,11 +273,15 @@ static void begin(struct capture *capture, uint64_t now_ns) {
              capture->path, strerror(error));
 }
 
+// Ends the writer, waits for its thread, and frees it.
 static void finish(struct capture *capture) {
-    struct capture_totals totals = capture_writer_close(capture->writer);
-    capture->writer = NULL;
+    struct capture_writer *writer = capture->writer;
+    capture_writer_end(writer);
+    pthread_join(writer->thread, NULL);
     log_line(LEVEL_INFO, "capture: ended after %" PRIu64 " frames; %" PRIu64 " were left out",
-             totals.frames, totals.dropped);
+             writer->frames, dropped_by_ports(&writer->sources) - writer->dropped_before);
+    free(writer);
+    capture->writer = NULL;
 }
 
 void capture_poll(struct capture *capture, uint64_t now_ns) {
