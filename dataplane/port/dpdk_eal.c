@@ -75,32 +75,24 @@ static int add_defaults(int count) {
 
 static void describe_failure(int reason, char error[256]) {
     char cause[DPDK_ADVICE_BYTES];
-    if (reason == EALREADY) {
+    if (reason == EALREADY)
         snprintf(error, 256, "the program has already started DPDK: pass a queue instead of eal");
-        return;
-    }
-    // ENOTSUP: a driver could not start its device.
-    if ((reason == ENOTSUP && dpdk_advise(NULL, cause)) ||
-        (reason == EINVAL && dpdk_advise_on_addresses(cause))) {
+    else if ((reason == ENOTSUP && dpdk_advise(NULL, cause)) || // a driver could not start its card
+             (reason == EINVAL && dpdk_advise_on_addresses(cause)))
         snprintf(error, 256, "DPDK did not start: %s", cause);
-        return;
-    }
-    if (reason == ENOTSUP && dpdk_eal_missing_module() != NULL) {
+    else if (reason == ENOTSUP && dpdk_eal_missing_module() != NULL)
         snprintf(error, 256, "DPDK did not start: %s", dpdk_eal_missing_module());
-        return;
-    }
-    if (reason == EINVAL) {
+    else if (reason == EINVAL)
         snprintf(
             error, 256,
             "DPDK refused its arguments \"%.120s\": its message above says why. Correct [port] eal",
             given);
-        return;
-    }
-    snprintf(error, 256,
-             "DPDK did not start (%s). Reserve hugepages (`conclave tune --config FILE --only "
-             "memory.hugepages --apply`) or use --no-huge. Each process needs its own "
-             "--file-prefix. Details: CONCLAVE_EAL_LOG=debug",
-             rte_strerror(reason));
+    else
+        snprintf(error, 256,
+                 "DPDK did not start (%s). Reserve hugepages (`conclave tune --config FILE --only "
+                 "memory.hugepages --apply`) or use --no-huge. Each process needs its own "
+                 "--file-prefix. Details: CONCLAVE_EAL_LOG=debug",
+                 rte_strerror(reason));
 }
 
 // New threads inherit the mask. Faults stay unblocked: EAL catches SIGBUS when it tests hugepages.

@@ -31,20 +31,17 @@ static uint32_t find_only_device(uint16_t ids[PORT_DPDK_DEVICES_MAX], char error
         ids[0] = (uint16_t)rte_eth_find_next_owned_by(0, RTE_ETH_DEV_NO_OWNER);
         return 1;
     }
-    if (rte_eth_dev_count_avail() == 0 && dpdk_advise(NULL, cause)) {
+    list_devices(names, sizeof names);
+    if (rte_eth_dev_count_avail() > 1)
+        snprintf(error, 256, "DPDK found several devices: %s. Set [port] device to the ones to use",
+                 names);
+    else if (dpdk_advise(NULL, cause))
         snprintf(error, 256, "DPDK found no network device: %s", cause);
-        return 0;
-    }
-    if (rte_eth_dev_count_avail() == 0) {
+    else
         snprintf(error, 256,
                  "DPDK found no network device. If one failed, DPDK's messages above say why. "
                  "Otherwise %s",
                  advice());
-        return 0;
-    }
-    list_devices(names, sizeof names);
-    snprintf(error, 256, "DPDK found several devices: %s. Set [port] device to the ones to use",
-             names);
     return 0;
 }
 
