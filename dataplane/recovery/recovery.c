@@ -168,26 +168,19 @@ static uint32_t open_groups(const char *directory, open_fn open, struct disk *di
     return groups;
 }
 
-static int64_t newest_write_s(const char *directory) {
-    DIR *files = opendir(directory);
-    struct dirent *entry;
-    struct stat info;
-    int64_t newest = 0;
-    while (files != NULL && (entry = readdir(files)) != NULL)
-        if (strcmp(entry->d_name, "lock") != 0 &&
-            fstatat(dirfd(files), entry->d_name, &info, 0) == 0 && S_ISREG(info.st_mode) &&
-            info.st_mtime > newest)
-            newest = info.st_mtime;
-    if (files != NULL) closedir(files);
-    return newest;
-}
-
-static int64_t newest_group_write_s(const char *directory, uint32_t groups) {
+static int64_t newest_write_s(const char *directory, uint32_t groups) {
     int64_t newest = 0;
     for (uint32_t i = 0; i < groups; i++) {
         char path[RECOVERY_PATH_BYTES];
-        int64_t written_s = newest_write_s(recovery_group_directory(directory, i, path));
-        if (written_s > newest) newest = written_s;
+        struct stat info;
+        DIR *files = opendir(recovery_group_directory(directory, i, path));
+        if (files == NULL) continue;
+        for (const struct dirent *entry; (entry = readdir(files)) != NULL;)
+            if (strcmp(entry->d_name, "lock") != 0 &&
+                fstatat(dirfd(files), entry->d_name, &info, 0) == 0 && S_ISREG(info.st_mode) &&
+                info.st_mtime > newest)
+                newest = info.st_mtime;
+        closedir(files);
     }
     return newest;
 }
@@ -204,7 +197,7 @@ enum recovery_result recovery_inspect(const char *directory, struct recovery *fo
     *found = (struct recovery){0};
     if (groups == 0) return result_for_errno(errno);
     enum recovery_result result = recovery_inspect_on(disks, groups, found, error);
-    found->written_s = newest_group_write_s(directory, groups);
+    found->written_s = newest_write_s(directory, groups);
     close_groups(disks, groups);
     return result;
 }
@@ -226,8 +219,7 @@ enum recovery_result recovery_run(const char *directory, const struct recovery_p
     uint32_t groups = open_groups(directory, disk_uring_open, disks, error);
     if (groups == 0) return RECOVERY_FAILED;
     struct recovery_plan dated = *plan;
-    recovery_set_dates(&dated, newest_group_write_s(directory, groups),
-                       clock_read_ns(CLOCK_REALTIME));
+    recovery_set_dates(&dated, newest_write_s(directory, groups), clock_read_ns(CLOCK_REALTIME));
     enum recovery_result result = recovery_run_on(disks, groups, cluster_uid, &dated, error);
     close_groups(disks, groups);
     ownership_transfer(directory, groups, began);
