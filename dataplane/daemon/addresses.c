@@ -1,6 +1,7 @@
 // Resolves the host names in [cluster] nodes, at the start and later again. See addresses.h.
 #include "addresses.h"
 
+#include "clocks.h"
 #include "config_internal.h"
 #include "harden.h"
 #include "host_internal.h"
@@ -100,7 +101,7 @@ static void set_addresses_in_groups(struct groups *groups, uint16_t id,
 
 void addresses_refresh(struct addresses *addresses, struct groups *groups) {
     const struct config *config = host_config(groups->hosts[0]);
-    uint64_t now_ns = host_clock(NULL);
+    uint64_t now_ns = node_clock_ns();
     struct resolved result;
     for (uint32_t i = 0; i < config->node.node_count; i++)
         if (names_take(&addresses->lookup, i, &result))

@@ -96,19 +96,14 @@ static void log_counters(const struct groups *groups, const struct topology *top
 }
 
 // Role and leader also go to systemd, which shows them in `systemctl status`.
-static void log_role(struct host *host) {
-    char text[HOST_REPORT_BYTES];
-    enum log_level level = host_report_role(host, text);
-    if (level == LEVEL_NONE) return;
-    log_line(level, "%s", text);
-    sd_notifyf(0, "STATUS=%s", text);
-}
-
 static void log_news(struct host *host) {
     char text[HOST_REPORT_BYTES];
-    log_role(host);
-    for (enum log_level level; (level = host_report_next(host, text)) != LEVEL_NONE;)
+    enum log_level level = host_report_role(host, text);
+    if (level != LEVEL_NONE) {
         log_line(level, "%s", text);
+        sd_notifyf(0, "STATUS=%s", text);
+    }
+    while ((level = host_report_next(host, text)) != LEVEL_NONE) log_line(level, "%s", text);
 }
 
 static bool log_failure(const struct host *host) {

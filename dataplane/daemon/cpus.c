@@ -39,11 +39,6 @@ bool cpus_leave_to_stages(const struct config *config) {
     return CPU_COUNT(&own) > 0 && sched_setaffinity(0, sizeof own, &own) == 0;
 }
 
-uint32_t cpus_named(const struct config *config) {
-    cpu_set_t named = cpus_named_set(config);
-    return (uint32_t)CPU_COUNT(&named);
-}
-
 uint32_t cpus_usable(const struct config *config) {
     cpu_set_t own = own_cpus(), named = cpus_named_set(config);
     CPU_OR(&own, &own, &named);

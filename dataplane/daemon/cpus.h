@@ -24,7 +24,6 @@ struct cpus_plan {
 // Plans `wanted` polling threads. Unless `fixed`, plans fewer if CPUs or quota are short.
 struct cpus_plan cpus_plan(uint32_t wanted, bool fixed, uint32_t cpus, uint64_t quota);
 cpu_set_t cpus_named_set(const struct config *config); // the CPUs in [topology]
-uint32_t cpus_named(const struct config *config);      // their number
 // The number of CPUs of this thread and of [topology] together.
 uint32_t cpus_usable(const struct config *config);
 

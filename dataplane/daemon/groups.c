@@ -26,7 +26,8 @@ void groups_close(struct groups *groups) {
 // How many threads the configuration asks for.
 static uint32_t wanted_threads(const struct config *config) {
     if (config->topology.threads == CONFIG_SEPARATE) return 3 * config->groups;
-    return config->topology.port.count > 0 ? cpus_named(config) : config->groups;
+    cpu_set_t named = cpus_named_set(config);
+    return config->topology.port.count > 0 ? (uint32_t)CPU_COUNT(&named) : config->groups;
 }
 
 static bool has_fixed_threads(const struct config *config) {

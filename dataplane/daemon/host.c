@@ -27,7 +27,7 @@
 // neither a disk nor the network takes much longer.
 #define LATE_ACK_NS (100 * US_NS)
 
-uint64_t host_clock(void *context) {
+static uint64_t host_clock(void *context) {
     return node_clock_ns();
 }
 
@@ -94,7 +94,7 @@ static bool load_node(struct node *node, char error[256]) {
     bool read = node_read_disk(node, error);
     atomic_store(&loading.done, true);
     if (helped) pthread_join(thread, NULL);
-    if (!read || !node_recover(node, host_clock(NULL), error)) return false;
+    if (!read || !node_recover(node, node_clock_ns(), error)) return false;
     node_provide_memory(node);
     node_reserve_space(node, node_state_bytes(node));
     return true;
@@ -217,7 +217,8 @@ void host_close(struct host *host) {
         node_rest(host->node);
         node_close(host->node);
     }
-    host_close_beacons(host);
+    if (host->beacon >= 0) close(host->beacon);
+    beacon_probe_close(&host->beacon_probe);
     if (host->port != NULL) host->port->ops->close(host->port);
     if (host->disk != NULL) host->disk->ops->close(host->disk);
     free(host);

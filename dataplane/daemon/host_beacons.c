@@ -1,7 +1,6 @@
 // Connects beacon_probe.h to a node. The consensus thread makes its system calls only when the
 // leader is new or missed.
 #include <string.h>
-#include <unistd.h>
 
 #include "host_internal.h"
 
@@ -22,11 +21,6 @@ void host_open_beacon(struct host *host) {
              "%s: cannot bind its beacon %s: %s. If this node crashes, the others will need an "
              "election timeout to notice. Check [cluster] beacons",
              host->name, endpoint_text(own, (char[ENDPOINT_TEXT_BYTES]){0}), reason);
-}
-
-void host_close_beacons(struct host *host) {
-    if (host->beacon >= 0) close(host->beacon);
-    beacon_probe_close(&host->beacon_probe);
 }
 
 static uint64_t beacon_of(const struct host *host, uint16_t id) {

@@ -104,7 +104,6 @@ static inline bool ids_contain(const uint16_t *ids, uint32_t count, uint16_t id)
     return false;
 }
 
-uint64_t host_clock(void *context); // node_clock_ns(); context is not used
 // Writes a line for the log, which begins with the host's name. Returns `level`.
 enum log_level host_say(const struct host *host, char text[HOST_REPORT_BYTES], enum log_level level,
                         const char *format, ...) __attribute__((format(printf, 4, 5)));
@@ -118,8 +117,7 @@ struct host_snapshot host_snapshot(const struct host *host);
 // Tells the node whether to hold the feature level. The first group's directory decides for all.
 void host_follow_hold(struct host *host, const struct host *first);
 enum log_level host_report_hold(struct host *host, char text[HOST_REPORT_BYTES]);
-void host_open_beacon(struct host *host); // one for all groups
-void host_close_beacons(struct host *host);
+void host_open_beacon(struct host *host);                   // one for all groups
 void host_watch_leader(struct host *host, uint64_t now_ns); // after each poll of consensus
 enum log_level host_report_beacon(struct host *host, char text[HOST_REPORT_BYTES]);
 

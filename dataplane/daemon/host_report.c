@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 
+#include "clocks.h"
 #include "config_internal.h"
 #include "gso.h"
 #include "host_internal.h"
@@ -224,7 +225,7 @@ enum log_level host_report_role(struct host *host, char text[HOST_REPORT_BYTES])
 
 static enum log_level report_wait(struct host *host, char text[HOST_REPORT_BYTES]) {
     struct wire_health now = host->seen.health;
-    uint64_t now_ns = host_clock(NULL);
+    uint64_t now_ns = node_clock_ns();
     struct host_reported_wait *before = &host->reported.wait;
     if (now.wait != before->wait || memcmp(now.on, before->on, sizeof now.on) != 0) {
         bool over = before->logged && now.wait == WIRE_WAIT_NOTHING;
@@ -412,7 +413,7 @@ static enum log_level report_return(struct host *host, char text[HOST_REPORT_BYT
 static enum log_level report_silent(struct host *host, char text[HOST_REPORT_BYTES]) {
     enum log_level level = report_return(host, text);
     if (level != LEVEL_NONE) return level;
-    uint64_t now_ns = host_clock(NULL);
+    uint64_t now_ns = node_clock_ns();
     for (uint32_t i = 0; i < WIRE_MEMBERS_MAX && host->seen.silent[i] != 0; i++) {
         uint16_t id = host->seen.silent[i];
         struct host_reported_silence *entry = place_of(host, id);
@@ -477,7 +478,7 @@ static enum log_level report_lock_delay(struct host *host, char text[HOST_REPORT
 #define STRANGER_NS (60 * SECOND_NS)
 
 static enum log_level report_foreign_packets(struct host *host, char text[HOST_REPORT_BYTES]) {
-    uint64_t endpoint, cluster, now_ns = host_clock(NULL), *last_ns = &host->reported.stranger_ns;
+    uint64_t endpoint, cluster, now_ns = node_clock_ns(), *last_ns = &host->reported.stranger_ns;
     bool lately = *last_ns != 0 && now_ns - *last_ns < STRANGER_NS;
     if (lately || !node_take_stranger(host->node, &endpoint, &cluster)) return LEVEL_NONE;
     char from[ENDPOINT_TEXT_BYTES];
@@ -561,7 +562,7 @@ static enum log_level report_links(struct host *host, char text[HOST_REPORT_BYTE
     struct port *port = host->port;
     char news[PORT_TEXT_BYTES];
     enum log_level level =
-        port->ops->watch != NULL ? port->ops->watch(port, host_clock(NULL), news) : LEVEL_NONE;
+        port->ops->watch != NULL ? port->ops->watch(port, node_clock_ns(), news) : LEVEL_NONE;
     if (level != LEVEL_NONE)
         snprintf(text, HOST_REPORT_BYTES, "node %u: %s", host->config.node.id, news);
     return level;
