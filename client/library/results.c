@@ -51,51 +51,34 @@ static char *copy_into_room(struct result_room *room, const void *bytes, uint32_
 }
 
 const char *handle_table_name(uint16_t status, uint16_t detail) {
+    static const char *const names[] = {
+        [WIRE_TABLE_SESSION] = "sessions",
+        [WIRE_TABLE_LEASE] = "leases",
+        [WIRE_TABLE_LOCK] = "locks",
+        [WIRE_TABLE_CLAIM] = "claims",
+        [WIRE_TABLE_KEY] = "keys",
+        [WIRE_TABLE_PIECE] = "pieces",
+        [WIRE_TABLE_LEASE_CLAIMS] = "claims of this lease",
+        [WIRE_TABLE_DECISION] = "decisions",
+        [WIRE_TABLE_LEASE_KEYS] = "keys of this lease",
+        [WIRE_TABLE_DISK] = "disk",
+        [WIRE_TABLE_PRINCIPAL] = "roles and identities",
+        [WIRE_TABLE_REVOCATION] = "revocations",
+    };
     if (status != WIRE_FULL) return NULL;
-    switch (detail) {
-    case WIRE_TABLE_SESSION:
-        return "sessions";
-    case WIRE_TABLE_LEASE:
-        return "leases";
-    case WIRE_TABLE_LOCK:
-        return "locks";
-    case WIRE_TABLE_CLAIM:
-        return "claims";
-    case WIRE_TABLE_KEY:
-        return "keys";
-    case WIRE_TABLE_PIECE:
-        return "pieces";
-    case WIRE_TABLE_LEASE_CLAIMS:
-        return "claims of this lease";
-    case WIRE_TABLE_DECISION:
-        return "decisions";
-    case WIRE_TABLE_LEASE_KEYS:
-        return "keys of this lease";
-    case WIRE_TABLE_DISK:
-        return "disk";
-    case WIRE_TABLE_PRINCIPAL:
-        return "roles and identities";
-    case WIRE_TABLE_REVOCATION:
-        return "revocations";
-    default:
-        return detail >= WIRE_TABLE_QUOTA && detail < WIRE_TABLE_QUOTA + WIRE_QUOTAS ? "quota"
-                                                                                     : "unknown";
-    }
+    if (detail < sizeof names / sizeof *names && names[detail]) return names[detail];
+    bool is_quota = detail >= WIRE_TABLE_QUOTA && detail < WIRE_TABLE_QUOTA + WIRE_QUOTAS;
+    return is_quota ? "quota" : "unknown";
 }
 
 static const char *role_name(uint8_t role) {
-    switch (role) {
-    case WIRE_ROLE_FOLLOWER:
-        return "follower";
-    case WIRE_ROLE_PRECANDIDATE:
-        return "precandidate";
-    case WIRE_ROLE_CANDIDATE:
-        return "candidate";
-    case WIRE_ROLE_LEADER:
-        return "leader";
-    default:
-        return "unknown";
-    }
+    static const char *const names[] = {
+        [WIRE_ROLE_FOLLOWER] = "follower",
+        [WIRE_ROLE_PRECANDIDATE] = "precandidate",
+        [WIRE_ROLE_CANDIDATE] = "candidate",
+        [WIRE_ROLE_LEADER] = "leader",
+    };
+    return role < sizeof names / sizeof *names ? names[role] : "unknown";
 }
 
 static void take_node(struct conclave_node *to, const struct wire_status *from) {
@@ -125,36 +108,16 @@ static void take_node(struct conclave_node *to, const struct wire_status *from) 
 }
 
 static const char *wait_name(uint16_t wait) {
-    switch (wait) {
-    case WIRE_WAIT_NOTHING:
-        return NULL;
-    case WIRE_WAIT_FIRST_START:
-        return "first_start";
-    case WIRE_WAIT_COPY:
-        return "copied_disk";
-    case WIRE_WAIT_OPERATOR:
-        return "most_disks_lost";
-    case WIRE_WAIT_MEMBERS:
-        return "other_nodes";
-    case WIRE_WAIT_CLUSTER_UID:
-        return "other_cluster";
-    case WIRE_WAIT_JOIN:
-        return "not_added";
-    case WIRE_WAIT_REMOVED:
-        return "removed";
-    case WIRE_WAIT_ADDRESS:
-        return "other_address";
-    case WIRE_WAIT_ENTRIES:
-        return "damaged_entries";
-    case WIRE_WAIT_SETTINGS:
-        return "other_log_size";
-    case WIRE_WAIT_RESTORE:
-        return "quorum_lost";
-    case WIRE_WAIT_BOOTSTRAP:
-        return "bootstrap_off";
-    default:
-        return "needs_leader";
-    }
+    static const char *const names[] = {
+        [WIRE_WAIT_FIRST_START] = "first_start",   [WIRE_WAIT_COPY] = "copied_disk",
+        [WIRE_WAIT_OPERATOR] = "most_disks_lost",  [WIRE_WAIT_MEMBERS] = "other_nodes",
+        [WIRE_WAIT_CLUSTER_UID] = "other_cluster", [WIRE_WAIT_JOIN] = "not_added",
+        [WIRE_WAIT_REMOVED] = "removed",           [WIRE_WAIT_ADDRESS] = "other_address",
+        [WIRE_WAIT_ENTRIES] = "damaged_entries",   [WIRE_WAIT_SETTINGS] = "other_log_size",
+        [WIRE_WAIT_RESTORE] = "quorum_lost",       [WIRE_WAIT_BOOTSTRAP] = "bootstrap_off",
+    };
+    if (wait == WIRE_WAIT_NOTHING) return NULL;
+    return wait < sizeof names / sizeof *names && names[wait] ? names[wait] : "needs_leader";
 }
 
 static_assert(CONCLAVE_NODES_MAX == WIRE_HEALTH_NODES, "the same lists");
