@@ -12,19 +12,19 @@ enum conclave_status conclave_put_start(conclave_t *handle, const char *name, co
         call.version = options->version;
         call.lease = options->lease;
     }
-    return handle_start_key(handle, &call, name, value, value_length, done, context);
+    return handle_start_named(handle, &call, name, value, value_length, done, context);
 }
 
 enum conclave_status conclave_get_start(conclave_t *handle, const char *name, conclave_done_fn done,
                                         void *context) {
     struct engine_call call = {.op = WIRE_OP_GET, .mode = WIRE_SPACE_KEY};
-    return handle_start_key(handle, &call, name, NULL, 0, done, context);
+    return handle_start_named(handle, &call, name, NULL, 0, done, context);
 }
 
 enum conclave_status conclave_delete_start(conclave_t *handle, const char *name, uint64_t version,
                                            conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_DELETE, .version = version};
-    return handle_start_key(handle, &call, name, NULL, 0, done, context);
+    return handle_start_named(handle, &call, name, NULL, 0, done, context);
 }
 
 enum conclave_status conclave_range_start(conclave_t *handle, const char *prefix, const char *after,

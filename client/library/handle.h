@@ -315,9 +315,9 @@ static inline bool handle_bytes_fit(const void *name, size_t length) { // the na
 }
 
 // ---- keys.c: like handle_start(), for names that are C strings
-enum conclave_status handle_start_key(conclave_t *handle, struct engine_call *call,
-                                      const char *name, const void *value, uint32_t value_length,
-                                      conclave_done_fn done, void *context);
+enum conclave_status handle_start_named(conclave_t *handle, struct engine_call *call,
+                                        const char *name, const void *value, uint32_t value_length,
+                                        conclave_done_fn done, void *context);
 enum conclave_status handle_start_range(conclave_t *handle, uint8_t mode, const char *prefix,
                                         const char *after, uint32_t max, conclave_done_fn done,
                                         void *context);

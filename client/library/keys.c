@@ -2,9 +2,9 @@
 #include "blocking.h"
 #include "common/name.h"
 
-enum conclave_status handle_start_key(conclave_t *handle, struct engine_call *call,
-                                      const char *name, const void *value, uint32_t value_length,
-                                      conclave_done_fn done, void *context) {
+enum conclave_status handle_start_named(conclave_t *handle, struct engine_call *call,
+                                        const char *name, const void *value, uint32_t value_length,
+                                        conclave_done_fn done, void *context) {
     uint32_t length;
     if (!handle_take_name(name, &length)) return CONCLAVE_BAD_REQUEST;
     if (value_length > CONCLAVE_VALUE_MAX) return CONCLAVE_TOO_LARGE;
@@ -18,13 +18,13 @@ enum conclave_status handle_start_key(conclave_t *handle, struct engine_call *ca
 enum conclave_status conclave_add_start(conclave_t *handle, const char *name, int64_t addend,
                                         conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_ADD, .addend = (uint64_t)addend};
-    return handle_start_key(handle, &call, name, NULL, 0, done, context);
+    return handle_start_named(handle, &call, name, NULL, 0, done, context);
 }
 
 enum conclave_status conclave_raise_start(conclave_t *handle, const char *name, int64_t least,
                                           conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_RAISE, .least = (uint64_t)least};
-    return handle_start_key(handle, &call, name, NULL, 0, done, context);
+    return handle_start_named(handle, &call, name, NULL, 0, done, context);
 }
 
 enum conclave_status handle_start_range(conclave_t *handle, uint8_t mode, const char *prefix,
@@ -57,20 +57,20 @@ enum conclave_status conclave_decisions_start(conclave_t *handle, const char *pr
 enum conclave_status conclave_forget_start(conclave_t *handle, const char *name, uint64_t revision,
                                            conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_FORGET, .revision = revision};
-    return handle_start_key(handle, &call, name, NULL, 0, done, context);
+    return handle_start_named(handle, &call, name, NULL, 0, done, context);
 }
 
 enum conclave_status conclave_decide_start(conclave_t *handle, const char *name, const void *value,
                                            uint32_t value_length, conclave_done_fn done,
                                            void *context) {
     struct engine_call call = {.op = WIRE_OP_DECIDE};
-    return handle_start_key(handle, &call, name, value, value_length, done, context);
+    return handle_start_named(handle, &call, name, value, value_length, done, context);
 }
 
 enum conclave_status conclave_decided_start(conclave_t *handle, const char *name,
                                             conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_GET, .mode = WIRE_SPACE_DECISION};
-    return handle_start_key(handle, &call, name, NULL, 0, done, context);
+    return handle_start_named(handle, &call, name, NULL, 0, done, context);
 }
 
 size_t conclave_prefix_end(const void *prefix, size_t length, char end[CONCLAVE_NAME_MAX]) {

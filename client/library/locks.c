@@ -39,16 +39,6 @@ FLATTENED enum conclave_status handle_release(conclave_t *handle, uint8_t space,
         engine_release(handle->engine, handle_now_ns(), &release, target.done, target.call));
 }
 
-// Starts an operation that is a single request with a name.
-static enum conclave_status start_call(conclave_t *handle, struct engine_call call,
-                                       const char *name, conclave_done_fn done, void *context) {
-    uint32_t length;
-    if (!handle_take_name(name, &length)) return CONCLAVE_BAD_REQUEST;
-    call.name = name;
-    call.name_length = (uint8_t)length;
-    return handle_start(handle, &call, done, context);
-}
-
 // ---------------------------------------------------------------- locks
 
 enum conclave_status handle_acquire_all(conclave_t *handle, const char *const *names,
@@ -91,7 +81,7 @@ conclave_lock_release_under_start(conclave_t *handle, const char *name, uint64_t
 enum conclave_status conclave_lock_check_start(conclave_t *handle, const char *name, uint64_t token,
                                                conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_CHECK, .mode = WIRE_SPACE_LOCK, .token = token};
-    return start_call(handle, call, name, done, context);
+    return handle_start_named(handle, &call, name, NULL, 0, done, context);
 }
 
 enum conclave_status conclave_lock_force_release_start(conclave_t *handle, const char *name,
@@ -99,19 +89,19 @@ enum conclave_status conclave_lock_force_release_start(conclave_t *handle, const
                                                        void *context) {
     struct engine_call call = {
         .op = WIRE_OP_FORCE_RELEASE, .mode = WIRE_SPACE_LOCK, .token = token};
-    return start_call(handle, call, name, done, context);
+    return handle_start_named(handle, &call, name, NULL, 0, done, context);
 }
 
 enum conclave_status conclave_lock_holders_start(conclave_t *handle, const char *name,
                                                  conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_HOLDERS, .mode = WIRE_SPACE_LOCK};
-    return start_call(handle, call, name, done, context);
+    return handle_start_named(handle, &call, name, NULL, 0, done, context);
 }
 
 enum conclave_status conclave_lock_queue_start(conclave_t *handle, const char *name, uint64_t skip,
                                                conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_QUEUE, .mode = WIRE_SPACE_LOCK, .skip = skip};
-    return start_call(handle, call, name, done, context);
+    return handle_start_named(handle, &call, name, NULL, 0, done, context);
 }
 
 // ---------------------------------------------------------------- elections
@@ -119,14 +109,9 @@ enum conclave_status conclave_lock_queue_start(conclave_t *handle, const char *n
 enum conclave_status conclave_proclaim_start(conclave_t *handle, const char *name, uint64_t token,
                                              const void *value, uint32_t value_length,
                                              conclave_done_fn done, void *context) {
-    struct engine_call call = {
-        .op = WIRE_OP_PROCLAIM,
-        .token = token,
-        .value = value,
-        .value_length = (uint16_t)value_length,
-    };
+    struct engine_call call = {.op = WIRE_OP_PROCLAIM, .token = token};
     if (value_length > CONCLAVE_VALUE_MAX) return CONCLAVE_TOO_LARGE;
-    return start_call(handle, call, name, done, context);
+    return handle_start_named(handle, &call, name, value, value_length, done, context);
 }
 
 enum conclave_status conclave_resign_start(conclave_t *handle, const char *name, uint64_t token,
@@ -137,14 +122,14 @@ enum conclave_status conclave_resign_start(conclave_t *handle, const char *name,
 enum conclave_status conclave_leader_start(conclave_t *handle, const char *name,
                                            conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_LEADER};
-    return start_call(handle, call, name, done, context);
+    return handle_start_named(handle, &call, name, NULL, 0, done, context);
 }
 
 enum conclave_status conclave_election_check_start(conclave_t *handle, const char *name,
                                                    uint64_t token, conclave_done_fn done,
                                                    void *context) {
     struct engine_call call = {.op = WIRE_OP_CHECK, .mode = WIRE_SPACE_ELECTION, .token = token};
-    return start_call(handle, call, name, done, context);
+    return handle_start_named(handle, &call, name, NULL, 0, done, context);
 }
 
 enum conclave_status conclave_election_force_release_start(conclave_t *handle, const char *name,
@@ -152,18 +137,18 @@ enum conclave_status conclave_election_force_release_start(conclave_t *handle, c
                                                            void *context) {
     struct engine_call call = {
         .op = WIRE_OP_FORCE_RELEASE, .mode = WIRE_SPACE_ELECTION, .token = token};
-    return start_call(handle, call, name, done, context);
+    return handle_start_named(handle, &call, name, NULL, 0, done, context);
 }
 
 enum conclave_status conclave_election_holders_start(conclave_t *handle, const char *name,
                                                      conclave_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_HOLDERS, .mode = WIRE_SPACE_ELECTION};
-    return start_call(handle, call, name, done, context);
+    return handle_start_named(handle, &call, name, NULL, 0, done, context);
 }
 
 enum conclave_status conclave_election_queue_start(conclave_t *handle, const char *name,
                                                    uint64_t skip, conclave_done_fn done,
                                                    void *context) {
     struct engine_call call = {.op = WIRE_OP_QUEUE, .mode = WIRE_SPACE_ELECTION, .skip = skip};
-    return start_call(handle, call, name, done, context);
+    return handle_start_named(handle, &call, name, NULL, 0, done, context);
 }
