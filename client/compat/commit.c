@@ -68,8 +68,6 @@ enum conclave_status conclave_scan_run(conclave_t *handle, const struct conclave
                                      .room = room,
                                      .room_bytes = room_bytes};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_scan_start, handle, scan);
-    if (status != CONCLAVE_OK) return status;
-    store_list(&waiter, listed, count);
-    store(revision, waiter.result.index);
-    return status;
+    if (status == CONCLAVE_OK) store(revision, waiter.result.index);
+    return store_list(&waiter, status, listed, count);
 }

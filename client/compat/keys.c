@@ -89,10 +89,8 @@ enum conclave_status conclave_range_with_revision(conclave_t *handle, const char
         .list = keys, .max = max, .room = room, .room_bytes = room_bytes};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_range_start, handle, prefix, after, max, names_only);
-    if (status != CONCLAVE_OK) return status;
-    store_list(&waiter, listed, count);
-    store(revision, waiter.result.index);
-    return status;
+    if (status == CONCLAVE_OK) store(revision, waiter.result.index);
+    return store_list(&waiter, status, listed, count);
 }
 
 enum conclave_status conclave_range(conclave_t *handle, const char *prefix, const char *after,

@@ -13,8 +13,7 @@ enum conclave_status conclave_lease_grant_start(conclave_t *handle, uint64_t ttl
 enum conclave_status conclave_lease_grant(conclave_t *handle, uint64_t ttl_ms, uint64_t *lease) {
     struct blocking_waiter waiter = {0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lease_grant_start, handle, ttl_ms);
-    if (status == CONCLAVE_OK) store(lease, waiter.result.lease);
-    return status;
+    return store_if_ok(status, lease, waiter.result.lease);
 }
 
 // ---------------------------------------------------------------- locks
@@ -252,6 +251,5 @@ enum conclave_status conclave_lock_upgrade(conclave_t *handle, const char *name,
     struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_lock_upgrade_start, handle, name, lease, token, wait_ms);
-    if (status == CONCLAVE_OK) store(new_token, waiter.result.token);
-    return status;
+    return store_if_ok(status, new_token, waiter.result.token);
 }

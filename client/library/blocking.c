@@ -175,16 +175,14 @@ enum conclave_status conclave_lease_grant_with(conclave_t *handle,
     struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_lease_grant_with_start, handle, options);
-    if (status == CONCLAVE_OK) store(lease, waiter.result.lease);
-    return status;
+    return store_if_ok(status, lease, waiter.result.lease);
 }
 
 enum conclave_status conclave_lease_keepalive(conclave_t *handle, uint64_t lease,
                                               uint64_t *ttl_ms) {
     struct blocking_waiter waiter = {0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lease_keepalive_start, handle, lease);
-    if (status == CONCLAVE_OK) store(ttl_ms, waiter.result.ttl_ms);
-    return status;
+    return store_if_ok(status, ttl_ms, waiter.result.ttl_ms);
 }
 
 enum conclave_status conclave_lease_revoke(conclave_t *handle, uint64_t lease) {
@@ -210,8 +208,7 @@ enum conclave_status conclave_lease_open(conclave_t *handle,
     // A lease that was lost while the program was busy frees its slot first.
     if (!handle_calls_back(handle)) conclave_process(handle);
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lease_open_start, handle, options);
-    if (status == CONCLAVE_OK) store(lease, waiter.result.lease);
-    return status;
+    return store_if_ok(status, lease, waiter.result.lease);
 }
 
 enum conclave_status conclave_lease_adopt(conclave_t *handle, uint64_t lease,
@@ -220,8 +217,7 @@ enum conclave_status conclave_lease_adopt(conclave_t *handle, uint64_t lease,
     struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_lease_adopt_start, handle, lease, options);
-    if (status == CONCLAVE_OK) store(ttl_ms, waiter.result.ttl_ms);
-    return status;
+    return store_if_ok(status, ttl_ms, waiter.result.ttl_ms);
 }
 
 enum conclave_status conclave_lease_close(conclave_t *handle, uint64_t lease) {
@@ -243,26 +239,11 @@ enum conclave_status conclave_lease_list(conclave_t *handle, uint64_t *next,
                                          uint32_t *listed, uint64_t *count) {
     struct blocking_waiter waiter = {.list = leases, .max = max};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lease_list_start, handle, *next);
-    if (status != CONCLAVE_OK) return status;
-    *next = waiter.result.next;
-    store_list(&waiter, listed, count);
-    return status;
+    if (status == CONCLAVE_OK) *next = waiter.result.next;
+    return store_list(&waiter, status, listed, count);
 }
 
 // ---------------------------------------------------------------- locks and elections
-
-static enum conclave_status store_count(const struct blocking_waiter *waiter,
-                                        enum conclave_status status, uint64_t *count) {
-    if (status == CONCLAVE_OK) store(count, waiter->result.count);
-    return status;
-}
-
-static enum conclave_status store_claims(const struct blocking_waiter *waiter,
-                                         enum conclave_status status, uint32_t *listed,
-                                         uint64_t *count) {
-    if (status == CONCLAVE_OK) store_list(waiter, listed, count);
-    return status;
-}
 
 enum conclave_status conclave_lock_release(conclave_t *handle, const char *name, uint64_t token) {
     return conclave_lock_release_under(handle, name, token, 0);
@@ -287,7 +268,7 @@ enum conclave_status conclave_lock_force_release(conclave_t *handle, const char 
     struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_lock_force_release_start, handle, name, token);
-    return store_count(&waiter, status, lost);
+    return store_if_ok(status, lost, waiter.result.count);
 }
 
 enum conclave_status conclave_lock_holders(conclave_t *handle, const char *name,
@@ -295,7 +276,7 @@ enum conclave_status conclave_lock_holders(conclave_t *handle, const char *name,
                                            uint32_t *listed, uint64_t *count) {
     struct blocking_waiter waiter = {.list = claims, .max = claims ? max : 0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lock_holders_start, handle, name);
-    return store_claims(&waiter, status, listed, count);
+    return store_list(&waiter, status, listed, count);
 }
 
 enum conclave_status conclave_lock_queue(conclave_t *handle, const char *name, uint64_t skip,
@@ -303,7 +284,7 @@ enum conclave_status conclave_lock_queue(conclave_t *handle, const char *name, u
                                          uint32_t *listed, uint64_t *count) {
     struct blocking_waiter waiter = {.list = claims, .max = claims ? max : 0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lock_queue_start, handle, name, skip);
-    return store_claims(&waiter, status, listed, count);
+    return store_list(&waiter, status, listed, count);
 }
 
 enum conclave_status conclave_election_check(conclave_t *handle, const char *name, uint64_t token,
@@ -319,7 +300,7 @@ enum conclave_status conclave_election_force_release(conclave_t *handle, const c
     struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_election_force_release_start, handle, name, token);
-    return store_count(&waiter, status, lost);
+    return store_if_ok(status, lost, waiter.result.count);
 }
 
 enum conclave_status conclave_election_holders(conclave_t *handle, const char *name,
@@ -327,7 +308,7 @@ enum conclave_status conclave_election_holders(conclave_t *handle, const char *n
                                                uint32_t *listed, uint64_t *count) {
     struct blocking_waiter waiter = {.list = claims, .max = claims ? max : 0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_election_holders_start, handle, name);
-    return store_claims(&waiter, status, listed, count);
+    return store_list(&waiter, status, listed, count);
 }
 
 enum conclave_status conclave_election_queue(conclave_t *handle, const char *name, uint64_t skip,
@@ -336,7 +317,7 @@ enum conclave_status conclave_election_queue(conclave_t *handle, const char *nam
     struct blocking_waiter waiter = {.list = claims, .max = claims ? max : 0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_election_queue_start, handle, name, skip);
-    return store_claims(&waiter, status, listed, count);
+    return store_list(&waiter, status, listed, count);
 }
 
 enum conclave_status conclave_proclaim(conclave_t *handle, const char *name, uint64_t token,
@@ -377,8 +358,7 @@ enum conclave_status conclave_node_counters(conclave_t *handle, uint32_t endpoin
     struct blocking_waiter waiter = {.list = counters, .max = counters ? max : 0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_node_counters_start, handle, endpoint, skip);
-    if (status == CONCLAVE_OK) store_list(&waiter, listed, count);
-    return status;
+    return store_list(&waiter, status, listed, count);
 }
 
 enum conclave_status conclave_node_traces(conclave_t *handle, uint32_t endpoint, uint64_t from,
@@ -388,8 +368,7 @@ enum conclave_status conclave_node_traces(conclave_t *handle, uint32_t endpoint,
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_node_traces_start, handle, endpoint, from);
     if (status != CONCLAVE_OK) return status;
-    store_list(&waiter, listed, NULL);
     // The caller can read the traces that did not fit with the next call.
     if (next != NULL) *next = waiter.result.next - (waiter.result.count - waiter.result.listed);
-    return status;
+    return store_list(&waiter, status, listed, NULL);
 }

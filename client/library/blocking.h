@@ -75,10 +75,17 @@ static inline enum conclave_status store_token(const struct blocking_waiter *wai
     if (tells) store(token, waiter->result.token);
     return status;
 }
-static inline void store_list(const struct blocking_waiter *waiter, uint32_t *listed,
-                              uint64_t *count) {
-    if (listed) *listed = waiter->result.listed;
-    store(count, waiter->result.count);
+// These two store only after CONCLAVE_OK, and return the status.
+static inline enum conclave_status store_if_ok(enum conclave_status status, uint64_t *to,
+                                               uint64_t value) {
+    if (status == CONCLAVE_OK) store(to, value);
+    return status;
+}
+static inline enum conclave_status store_list(const struct blocking_waiter *waiter,
+                                              enum conclave_status status, uint32_t *listed,
+                                              uint64_t *count) {
+    if (status == CONCLAVE_OK && listed) *listed = waiter->result.listed;
+    return store_if_ok(status, count, waiter->result.count);
 }
 
 #endif

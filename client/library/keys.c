@@ -107,8 +107,7 @@ enum conclave_status conclave_time(conclave_t *handle, uint64_t *time_ms) {
     struct blocking_waiter waiter = {0};
     const struct engine_call call = {.op = WIRE_OP_BARRIER};
     enum conclave_status status = WAIT_FOR(&waiter, handle_start, handle, &call);
-    if (status == CONCLAVE_OK) store(time_ms, waiter.result.time_ms);
-    return status;
+    return store_if_ok(status, time_ms, waiter.result.time_ms);
 }
 
 enum conclave_status conclave_decide(conclave_t *handle, const char *name, const void *value,
