@@ -4,28 +4,30 @@
 
 static_assert(sizeof((struct conclave_txn *)0)->bytes == WIRE_VALUE_MAX, "a value");
 
-// Returns zeroed space for one part with its texts. NULL: it does not fit, or there was a mistake
+static void note_mistake(struct conclave_txn *txn) {
+    if (txn->status == CONCLAVE_OK) txn->status = CONCLAVE_BAD_REQUEST;
+}
+
+// Appends a compare or an action with its texts. False: it does not fit, or there was a mistake
 // before.
-static uint8_t *add_part(struct conclave_txn *txn, uint32_t head, uint32_t name_length,
-                         uint32_t value_length) {
-    if (txn->status != CONCLAVE_OK) return NULL;
+static bool add_part(struct conclave_txn *txn, const void *head, uint32_t head_bytes,
+                     const char *name, uint32_t name_length, const void *value,
+                     uint32_t value_length) {
+    if (txn->status != CONCLAVE_OK) return false;
     if (txn->length == 0) txn->length = sizeof(struct wire_txn);
     uint32_t count = txn->compares + txn->thens + txn->elses;
-    uint64_t bytes = PADDED((uint64_t)head + name_length + value_length);
+    uint64_t bytes = PADDED((uint64_t)head_bytes + name_length + value_length);
     if (count >= WIRE_TXN_MAX || txn->length + bytes > sizeof txn->bytes) {
         txn->status = CONCLAVE_TOO_LARGE;
-        return NULL;
+        return false;
     }
     uint8_t *part = (uint8_t *)txn->bytes + txn->length;
     memset(part, 0, bytes);
+    memcpy(part, head, head_bytes);
+    memcpy(part + head_bytes, name, name_length);
+    if (value_length) memcpy(part + head_bytes + name_length, value, value_length);
     txn->length += (uint32_t)bytes;
-    return part;
-}
-
-static void put_text(uint8_t *to, const char *name, uint32_t name_length, const void *value,
-                     uint32_t value_length) {
-    memcpy(to, name, name_length);
-    if (value_length) memcpy(to + name_length, value, value_length);
+    return true;
 }
 
 // ---------------------------------------------------------------- compares
@@ -34,17 +36,11 @@ static void add_compare(struct conclave_txn *txn, struct wire_compare compare, c
                         const void *value, uint32_t value_length) {
     uint32_t length;
     bool late = txn->thens || txn->in_else; // conditions come first
-    if (!handle_take_name(name, &length) || late || compare.relation >= WIRE_RELATIONS) {
-        if (txn->status == CONCLAVE_OK) txn->status = CONCLAVE_BAD_REQUEST;
-        return;
-    }
-    uint8_t *part = add_part(txn, sizeof compare, length, value_length);
-    if (!part) return;
+    if (!handle_take_name(name, &length) || late || compare.relation >= WIRE_RELATIONS)
+        note_mistake(txn);
     compare.name_length = (uint8_t)length;
     compare.value_length = (uint16_t)value_length;
-    memcpy(part, &compare, sizeof compare);
-    put_text(part + sizeof compare, name, length, value, value_length);
-    txn->compares++;
+    if (add_part(txn, &compare, sizeof compare, name, length, value, value_length)) txn->compares++;
 }
 
 void conclave_txn_if_version(struct conclave_txn *txn, const char *name,
@@ -83,16 +79,10 @@ void conclave_txn_if_leader(struct conclave_txn *txn, const char *name, uint64_t
 static void add_action(struct conclave_txn *txn, struct wire_action action, const char *name,
                        const void *value, uint32_t value_length) {
     uint32_t length;
-    if (!handle_take_name(name, &length)) {
-        if (txn->status == CONCLAVE_OK) txn->status = CONCLAVE_BAD_REQUEST;
-        return;
-    }
-    uint8_t *part = add_part(txn, sizeof action, length, value_length);
-    if (!part) return;
+    if (!handle_take_name(name, &length)) note_mistake(txn);
     action.name_length = (uint8_t)length;
     action.value_length = (uint16_t)value_length;
-    memcpy(part, &action, sizeof action);
-    put_text(part + sizeof action, name, length, value, value_length);
+    if (!add_part(txn, &action, sizeof action, name, length, value, value_length)) return;
     if (txn->in_else) {
         txn->elses++;
     } else {
@@ -112,7 +102,7 @@ void conclave_txn_put(struct conclave_txn *txn, const char *name, const void *va
         action.lease = options->lease;
         bool possible =
             SIZED_FITS(options) && options->how < CONCLAVE_PUT_SEQUENTIAL && options->version == 0;
-        if (!possible && txn->status == CONCLAVE_OK) txn->status = CONCLAVE_BAD_REQUEST;
+        if (!possible) note_mistake(txn);
     }
     add_action(txn, action, name, value, value_length);
 }
@@ -127,7 +117,7 @@ void conclave_txn_add(struct conclave_txn *txn, const char *name, int64_t addend
 }
 
 void conclave_txn_else(struct conclave_txn *txn) {
-    if (txn->in_else && txn->status == CONCLAVE_OK) txn->status = CONCLAVE_BAD_REQUEST;
+    if (txn->in_else) note_mistake(txn);
     txn->in_else = 1;
 }
 
