@@ -31,8 +31,8 @@ enum conclave_status conclave_commit_start(conclave_t *handle, const struct conc
 
 enum conclave_status conclave_scan_start(conclave_t *handle, const struct conclave_scan *scan,
                                          conclave_done_fn done, void *context) {
-    if (!SIZED_FITS(scan) || !handle_bytes_fit(scan->from, scan->from_length) ||
-        !handle_bytes_fit(scan->to, scan->to_length))
+    if (!SIZED_FITS(scan) || !name_fits(scan->from, scan->from_length) ||
+        !name_fits(scan->to, scan->to_length))
         return CONCLAVE_BAD_REQUEST;
     const struct engine_call call = {
         .op = WIRE_OP_SCAN,

@@ -24,8 +24,7 @@ enum conclave_status conclave_read_start(conclave_t *handle, const void *name, s
                                                true, buffer,      buffer_bytes};
     struct handle_target target;
     struct engine_task task;
-    if (!done || name_length == 0 || !handle_bytes_fit(name, name_length) ||
-        (!buffer && buffer_bytes))
+    if (!done || name_length == 0 || !name_fits(name, name_length) || (!buffer && buffer_bytes))
         return CONCLAVE_BAD_REQUEST;
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     if (!handle_take_task(handle, done, context, &target, &task)) return CONCLAVE_LIMIT;

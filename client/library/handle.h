@@ -15,6 +15,7 @@
 #include "background.h"
 #include "base.h"
 #include "cancel.h"
+#include "common/name.h"
 #include "endpoints.h"
 #include "engine.h"
 #include "gateway_api.h"
@@ -310,9 +311,6 @@ void handle_drop_blocking(conclave_t *handle, pthread_t thread);
 void handle_give_up(conclave_t *handle, bool leases_too);
 void handle_close_unwanted(conclave_t *handle, uint64_t lease); // the lease's opening was abandoned
 bool handle_take_name(const char *name, uint32_t *length);      // false: its length is invalid
-static inline bool handle_bytes_fit(const void *name, size_t length) { // the name may be empty
-    return length <= CONCLAVE_NAME_MAX && (name || length == 0);
-}
 
 // ---- keys.c: like handle_start(), for names that are C strings
 enum conclave_status handle_start_named(conclave_t *handle, struct engine_call *call,

@@ -138,7 +138,7 @@ static enum conclave_status start_write(conclave_t *handle, const struct conclav
     if (!options) options = &none;
     if (key_calls_check_options(options, action->kind) ||
         (action->value_length > 0 && !action->value) ||
-        !handle_bytes_fit(action->name, action->name_length))
+        !name_fits(action->name, action->name_length))
         return CONCLAVE_BAD_REQUEST;
     bool is_large = action->value_length > CONCLAVE_VALUE_MAX;
     if (is_large && options->how == CONCLAVE_PUT_SEQUENTIAL) return CONCLAVE_TOO_LARGE;
@@ -184,7 +184,7 @@ static const char foreign_grant[] =
     "The grant belongs to another handle: use that one, or CONCLAVE_IF_LOCK with its token.";
 
 static bool is_name(const void *name, size_t length) {
-    return length > 0 && handle_bytes_fit(name, length);
+    return length > 0 && name_fits(name, length);
 }
 
 static const char *explain_write(const conclave_t *handle, uint8_t kind, const void *name,

@@ -258,8 +258,7 @@ static void proceed(struct key_watch *watch) {
 }
 
 static bool key_watch_is_sound(const struct conclave_key_watch *wanted) {
-    return SIZED_FITS(wanted) && wanted->on_event &&
-           handle_bytes_fit(wanted->name, wanted->name_length) &&
+    return SIZED_FITS(wanted) && wanted->on_event && name_fits(wanted->name, wanted->name_length) &&
            (wanted->prefix || wanted->name_length > 0) && !(wanted->present && wanted->from) &&
            (wanted->buffer || wanted->buffer_bytes == 0);
 }

@@ -1,6 +1,5 @@
 // Numbers, decisions, the time of the cluster, and the ends of ranges.
 #include "blocking.h"
-#include "common/name.h"
 
 enum conclave_status handle_start_named(conclave_t *handle, struct engine_call *call,
                                         const char *name, const void *value, uint32_t value_length,

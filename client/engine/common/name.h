@@ -64,6 +64,9 @@ TEXT_INLINE void text_copy(char *to, const char *from, size_t length) {
     }
 }
 
+static inline bool name_fits(const void *name, size_t length) { // the name may be empty
+    return length <= WIRE_NAME_MAX && (name || length == 0);
+}
 static inline struct name_view name_view(uint8_t space, const char *text, uint32_t length) {
     return (struct name_view){text, length, text_hash(text, length), space};
 }

@@ -114,10 +114,6 @@ struct key_task {
     _Alignas(8) uint8_t answer[WIRE_ANSWER_MAX];
 };
 
-static inline bool name_fits(const void *name, size_t length) { // the name may be empty
-    return length <= WIRE_NAME_MAX && (name || length == 0);
-}
-
 // ---- task.c
 void task_prepare(const struct engine_task *given, struct engine_transfers *transfers);
 // Takes the status of the task's first step. After a failure, frees the task's memory.
