@@ -72,16 +72,10 @@ uint16_t fetch_start(struct engine_transfers *transfers, const char *name, uint3
     return start(transfers, &kind, name, name_length, large, buffer, order);
 }
 
-// It counts as a change, so that a child process does not free what its parent reads.
-static const struct transfer_kind freeing = {fetch_next_request, take_part, WIRE_OP_UPLOAD};
-
 uint16_t fetch_pinned_start(struct engine_transfers *transfers, const char *name,
                             uint32_t name_length, struct wire_large large, void *buffer,
                             struct transfer_parameters order) {
-    return start(transfers, &freeing, name, name_length, large, buffer, order);
-}
-
-uint16_t fetch_results_start(struct engine_transfers *transfers, struct wire_large results,
-                             void *buffer, struct transfer_parameters order) {
-    return start(transfers, &freeing, "", 0, results, buffer, order);
+    // It counts as a change, so that a child process does not free what its parent reads.
+    static const struct transfer_kind kind = {fetch_next_request, take_part, WIRE_OP_UPLOAD};
+    return start(transfers, &kind, name, name_length, large, buffer, order);
 }

@@ -223,8 +223,9 @@ static uint16_t fetch_results(struct key_task *task, struct wire_outcome outcome
     if (status != WIRE_OK || outcome.length > WIRE_RESULTS_MAX) return WIRE_TOO_LARGE;
     uint8_t *results = scratch_allocate(&task->scratch, outcome.length);
     if (!results) return TASK_NO_MEMORY;
-    status = fetch_results_start(
-        task->transfers, (struct wire_large){outcome.upload, outcome.length}, results, order);
+    status =
+        fetch_pinned_start(task->transfers, "", 0,
+                           (struct wire_large){outcome.upload, outcome.length}, results, order);
     if (status != WIRE_OK) return status;
     txn->results = results;
     txn->results_length = outcome.length;

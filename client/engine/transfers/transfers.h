@@ -63,13 +63,11 @@ uint16_t commit_start(struct engine_transfers *transfers, const struct conclave_
                       uint32_t count, enum wire_commit mode, struct transfer_parameters order);
 uint16_t fetch_start(struct engine_transfers *transfers, const char *name, uint32_t name_length,
                      struct wire_large large, void *buffer, struct transfer_parameters order);
-// Fetches a value that the cluster keeps (pins) for a commit's get, and then unpins it.
+// Fetches a value that the cluster keeps (pins) for a commit's get, and then unpins it. With an
+// empty name, fetches the stored results of a commit, and then drops them.
 uint16_t fetch_pinned_start(struct engine_transfers *transfers, const char *name,
                             uint32_t name_length, struct wire_large large, void *buffer,
                             struct transfer_parameters order);
-// Fetches the stored results of a commit, and then drops them.
-uint16_t fetch_results_start(struct engine_transfers *transfers, struct wire_large results,
-                             void *buffer, struct transfer_parameters order);
 // Gives up the transfer, or the single request, that has this context.
 void transfer_give_up(struct engine_transfers *transfers, const void *context);
 
