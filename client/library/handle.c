@@ -80,10 +80,6 @@ uint64_t handle_draw_random(void *context) {
     return handle_now_ns() * 0x9e3779b97f4a7c15ull + (uint64_t)getpid();
 }
 
-static uint32_t or_default(uint32_t value, uint32_t otherwise) {
-    return value ? value : otherwise;
-}
-
 static bool handle_set_error(char *error, const char *sentence) {
     (void)snprintf(error, CONCLAVE_ERROR_BYTES, "%s", sentence);
     return false;
@@ -102,7 +98,7 @@ static bool convert_options(conclave_t *handle, const struct opening *opening,
     if (from->timeout_ms > CONCLAVE_TTL_MS_MAX) {
         return handle_set_error(error, "The timeout is too long: use at most 24 hours.");
     }
-    uint64_t timeout_ns = or_default(from->timeout_ms, 5000) * MS_NS;
+    uint64_t timeout_ns = (from->timeout_ms ?: 5000) * MS_NS;
     if (opening->own)
         endpoints_copy(&handle->endpoints, &opening->own->endpoints);
     else if (!endpoints_parse(&handle->endpoints, from->endpoints,
@@ -115,10 +111,10 @@ static bool convert_options(conclave_t *handle, const struct opening *opening,
         .group = from->group,
         .name_hash = from->name ? wire_name_hash(from->name, (uint32_t)strlen(from->name)) : 0,
         .timeout_ns = timeout_ns,
-        .operations = or_default(from->operations, 64),
-        .leases = or_default(from->leases, 64),
-        .locks = or_default(from->locks, 256),
-        .watches = or_default(from->watches, 64),
+        .operations = from->operations ?: 64,
+        .leases = from->leases ?: 64,
+        .locks = from->locks ?: 256,
+        .watches = from->watches ?: 64,
         .draw_random = handle_draw_random,
         .notice = tell_notice,
         .taken = tell_taken,
