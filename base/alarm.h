@@ -34,8 +34,7 @@ static inline int alarm_set(struct alarm *alarm, uint64_t now_ns, uint64_t wait_
         *alarm = (struct alarm){.is_open = true, .fd = fd};
     }
     if (alarm->time_ns > now_ns && alarm->time_ns <= time_ns) return alarm->fd;
-    const struct itimerspec time = {
-        .it_value = {(time_t)(time_ns / SECOND_NS), (long)(time_ns % SECOND_NS)}};
+    const struct itimerspec time = {.it_value = clock_timespec(time_ns)};
     if (timerfd_settime(alarm->fd, TFD_TIMER_ABSTIME, &time, NULL) != 0) return -1;
     alarm->time_ns = time_ns;
     return alarm->fd;

@@ -19,6 +19,10 @@ static inline uint64_t clock_read_ns(clockid_t clock) {
     return (uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec;
 }
 
+static inline struct timespec clock_timespec(uint64_t ns) {
+    return (struct timespec){(time_t)(ns / SECOND_NS), (long)(ns % SECOND_NS)};
+}
+
 // Both clocks also count the time in which the machine was suspended. That is the difference
 // between CLOCK_BOOTTIME and CLOCK_MONOTONIC, which are slewed alike. The difference is measured
 // again only after the kernel has updated its coarse wall clock, which is much cheaper to read.

@@ -102,8 +102,7 @@ static bool closes_circle(const struct background *background) {
 }
 
 static struct timespec time_after(uint64_t wait_ns) {
-    uint64_t end_ns = clock_read_ns(CLOCK_MONOTONIC) + wait_ns;
-    return (struct timespec){(time_t)(end_ns / SECOND_NS), (long)(end_ns % SECOND_NS)};
+    return clock_timespec(clock_read_ns(CLOCK_MONOTONIC) + wait_ns);
 }
 
 // With the mutex, as are the next two functions.

@@ -224,11 +224,7 @@ nfds_t handle_ring_polls(conclave_t *handle, struct pollfd polls[HANDLE_POLLS_MA
 }
 
 bool handle_sleep(struct pollfd *polls, nfds_t count, uint64_t until_ns) {
-    uint64_t ns = sleep_ns(until_ns);
-    struct timespec time = {
-        .tv_sec = (time_t)(ns / SECOND_NS),
-        .tv_nsec = (long)(ns % SECOND_NS),
-    };
+    const struct timespec time = clock_timespec(sleep_ns(until_ns));
     return ppoll(polls, count, &time, NULL) >= 0 || errno != EINTR;
 }
 
@@ -300,7 +296,7 @@ void handle_await(conclave_t *handle, uint64_t wait_ns) {
 
 // The kernel keeps the end of this sleep through a pause. False: a signal came.
 static bool sleep_for(uint64_t ns) {
-    const struct timespec time = {(time_t)(ns / SECOND_NS), (long)(ns % SECOND_NS)};
+    const struct timespec time = clock_timespec(ns);
     return clock_nanosleep(CLOCK_BOOTTIME, 0, &time, NULL) != EINTR;
 }
 

@@ -11,6 +11,7 @@
 #include <sys/syscall.h>
 #include <time.h>
 
+#include "clocks.h"
 #include "handle.h"
 #include "result_copy.h"
 
@@ -297,7 +298,7 @@ static const struct conclave_completion *take_now(conclave_queue_t *queue, bool 
 
 // False: a signal has come.
 static bool await_completion(conclave_queue_t *queue, uint64_t wait_ns) {
-    const struct timespec wait = {(time_t)(wait_ns / SECOND_NS), (long)(wait_ns % SECOND_NS)};
+    const struct timespec wait = clock_timespec(wait_ns);
     return syscall(SYS_futex, &queue->taker_waits, FUTEX_SLEEP, 1, &wait) == 0 || errno != EINTR;
 }
 
