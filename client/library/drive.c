@@ -117,8 +117,7 @@ static uint64_t due_ns(const conclave_t *handle) {
 // How long to sleep in order to be awake at this time.
 static uint64_t sleep_ns(uint64_t time_ns) {
     uint64_t now_ns = time_ns != 0 ? handle_now_ns() : 0;
-    uint64_t ns = time_ns > now_ns ? clock_safe_wait_ns(time_ns - now_ns) : 0;
-    return ns < SLEEP_NS_MAX ? ns : SLEEP_NS_MAX;
+    return time_ns > now_ns ? min_u64(clock_safe_wait_ns(time_ns - now_ns), SLEEP_NS_MAX) : 0;
 }
 
 int conclave_timeout_ms(const conclave_t *handle) {
@@ -199,8 +198,7 @@ void handle_process_ring(conclave_t *handle) {
 uint64_t handle_ring_due_ns(const conclave_t *handle) {
     uint64_t first_ns = due_ns(handle);
     for (const conclave_t *each = handle->next; each != handle; each = each->next) {
-        uint64_t time_ns = due_ns(each);
-        if (time_ns < first_ns) first_ns = time_ns;
+        first_ns = min_u64(first_ns, due_ns(each));
     }
     return first_ns;
 }

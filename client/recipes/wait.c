@@ -30,7 +30,7 @@ static enum conclave_status wait_for_change(conclave_t *handle, const struct see
         if (changes->any) return CONCLAVE_QUEUED;
         uint64_t now_ns = handle_now_ns();
         if (now_ns >= end_ns) return CONCLAVE_WAIT_TIMEOUT;
-        handle_await(handle, end_ns - now_ns < HANDLE_ROUND_NS ? end_ns - now_ns : HANDLE_ROUND_NS);
+        handle_await(handle, min_u64(end_ns - now_ns, HANDLE_ROUND_NS));
     }
     return CONCLAVE_CANCELLED;
 }

@@ -16,8 +16,7 @@
 static uint64_t silent_since_ns(const struct engine_requests *requests) {
     const struct engine_request *oldest = request_oldest_unanswered(requests);
     if (!oldest) return NEVER;
-    uint64_t heard_ns = requests->endpoints[requests->leader].heard_ns;
-    return heard_ns > oldest->silent_ns ? heard_ns : oldest->silent_ns;
+    return max_u64(requests->endpoints[requests->leader].heard_ns, oldest->silent_ns);
 }
 
 // The requests go to a node only because it is next in turn. There may be many such addresses, each
@@ -41,11 +40,10 @@ static uint64_t question_due_ns(const struct engine_requests *requests) {
                                               : SEEK_NS_FIRST;
         if (is_a_poor_guess(requests)) trip_ns = 0;
         if (requests->endpoint_count > 1) since_ns = silent_since_ns(requests);
-        first_ns = time_add(since_ns, trip_ns > SEEK_NS_MIN ? trip_ns : SEEK_NS_MIN);
+        first_ns = time_add(since_ns, max_u64(trip_ns, SEEK_NS_MIN));
     }
     if (since_ns == NEVER || requests->seek_asked_ns < first_ns) return first_ns;
-    uint64_t so_far_ns = requests->seek_asked_ns - since_ns;
-    return requests->seek_asked_ns + (so_far_ns > SEEK_NS_MIN ? so_far_ns : SEEK_NS_MIN);
+    return requests->seek_asked_ns + max_u64(requests->seek_asked_ns - since_ns, SEEK_NS_MIN);
 }
 
 static void on_leader_named(void *context, const struct engine_result *result) {
