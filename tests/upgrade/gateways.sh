@@ -2,11 +2,21 @@
 # A secure cluster with two gateways is upgraded with its feature level held, goes back, and is upgraded for good. All
 # files are from the released commit. Meanwhile clients of etcd and Redis write, watch, and hold a lock.
 #
-#   tests/upgrade/gateways.sh BUILD
+#   tests/upgrade/gateways.sh BUILD [all]
+#
+# With `all`, which needs release 0.7.0, so do clients of ZooKeeper and Consul, and clients of that release in six
+# languages (load.py and canary.c).
 . "$(dirname "$0")/lib.sh"
 needs_gateways "$1"
 umask 077
-upgrade_prepare "$1" gateway/program/conclave-gateway
+LOAD=$PWD/tests/upgrade/load.py ALL=${2:-} LANGUAGES=() OTHERS=()
+[ -z "$ALL" ] || LANGUAGES=(python cpp rust java go) OTHERS=(zookeeper consul "${LANGUAGES[@]}")
+upgrade_prepare "$1" gateway/program/conclave-gateway ${ALL:+"$OLD_CANARY" python/_conclave.so client/libconclave.so.0.7.0}
+declare -A DRIVERS
+for language in "${LANGUAGES[@]}"; do
+    DRIVERS[$language]=$("$OLD.source/tests/conformance/$language/driver.sh" "$OLD" | tail -n 1) ||
+        { [ $? = 77 ] && skip "${DRIVERS[$language]#SKIPPED: }"; } || die "the driver for $language could not be built"
+done
 cluster_secure "$OLD"
 cd "$CLUSTER_DIR" || exit
 ETCD=(--endpoints 'https://127.0.0.1:2379,https://127.0.0.2:2379' --cacert listener.crt --cert app.pem --key app.pem)
@@ -23,7 +33,8 @@ make_files() {
         printf '%b\n' "[cluster]\nendpoints = $ENDPOINTS\ntimeout = 60s" "[security]\ncredentials = gateway.pem" \
             "[mirror]\ndata_dir = $PWD/mirror$number" "[etcd]\nlisten = 127.0.0.$number:2379" \
             "[redis]\nlisten = 127.0.0.$number:6379" \
-            "[tls]\ncertificate = listener.crt\nkey = listener.key\nclient_authority = clients.crt" > gateway$number.ini
+            "[tls]\ncertificate = listener.crt\nkey = listener.key\nclient_authority = clients.crt" \
+            ${ALL:+"[zookeeper]\nlisten = 127.0.0.$number:2181" "[consul]\nlisten = 127.0.0.$number:8501"} > gateway$number.ini
     done
 }
 start_gateway() { BIN=$2 gateway_start "$1" --config "gateway$1.ini"; } # NUMBER BUILD
@@ -55,14 +66,37 @@ keep_writing() { # PROTOCOL
 has_more_lines() { [ "$(wc -l < "$1")" -gt "$2" ]; } # FILE LINES
 load_goes_on() {
     local file
-    for file in etcd redis watched; do eventually "lines in $file" has_more_lines $file $(($(wc -l < $file) + 3)); done
+    for file in etcd redis watched "${OTHERS[@]}"; do
+        eventually "lines in $file" has_more_lines "$file" $(($(wc -l < "$file") + 3))
+    done
+}
+declare -A OTHER_PID
+others_start() {
+    local name driver=()
+    canaries_add "$OLD" c
+    holder_start "$OLD" idle
+    for name in "${OTHERS[@]}"; do
+        eval "driver=(${DRIVERS[$name]:+env ${DRIVERS[$name]}})"
+        LD_LIBRARY_PATH=$OLD/client start_in_net "$LOAD" "$name" "${driver[@]}" > "$name"
+        OTHER_PID[$name]=$!
+        BACKGROUND+=($!)
+    done
+}
+others_end() {
+    local name
+    for name in "${OTHERS[@]}"; do
+        wait "${OTHER_PID[$name]}" || die "the client '$name' has failed"
+        say "acknowledged writes of $name: $(wc -l < "$name")"
+    done
+    canaries_stop
+    holder_stop idle
 }
 lacks_none() { [ -z "$(comm -23 <(sort "$1") <(sort -u "$2"))" ]; } # EXPECTED FOUND
 
 make_files
 old_start 1 2 3
 cluster_wait_leader
-printf '%s\n' 'role set mirror read:' 'identity set gateway mirror' 'role set app read,write:' 'identity set app app' |
+printf '%s\n' 'role set mirror read: write:consul/' 'identity set gateway mirror' 'role set app read,write,lock:' 'identity set app app' |
     old_conclave shell --stop-on-error > /dev/null
 for number in 1 2; do start_gateway $number "$OLD"; done
 touch etcd redis
@@ -74,6 +108,7 @@ start_in_net env etcdctl "${ETCD[@]}" lock held > holder
 BACKGROUND+=($!)
 eventually "the lock" [ -s holder ]
 [ "$(redis 1 SET held me NX PX 3600000)" = OK ] || die "Redis' lock is not free"
+[ -z "$ALL" ] || others_start
 load_goes_on
 
 say "nodes and gateways are upgraded, and the level is held"
@@ -94,8 +129,10 @@ eventually "the new level" level_has_risen
 load_goes_on
 replace_gateways "$NEW"
 
+[ -z "$ALL" ] || sleep $((2 * TTL_S + 1)) # only leases that are still renewed outlast this
 touch enough
 wait "${BACKGROUND[@]:0:2}"
+[ -z "$ALL" ] || others_end
 for number in 1 2; do
     long_timeout_etcdctl --endpoints https://127.0.0.$number:2379 "${ETCD[@]:2}" get --prefix load/ --keys-only > stored
     lacks_none etcd stored || die "gateway $number lacks keys of etcd"
@@ -107,7 +144,7 @@ for protocol in etcd redis; do eventually "an event for each write of $protocol"
 grep '^load/' watched | sort | uniq -d | (! grep .) || die "the watch has repeated these events"
 [ "$(long_timeout_etcdctl "${ETCD[@]}" get --prefix held/ --keys-only | grep .)" = "$(head -n 1 holder)" ] || die "etcd's lock is lost"
 say "acknowledged writes: $(wc -l < etcd) of etcd, $(wc -l < redis) of Redis"
-kill "${BACKGROUND[@]:2}"
+kill "${BACKGROUND[@]:2:2}"
 gateways_stop
 states_equal
 cluster_test_end

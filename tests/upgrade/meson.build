@@ -10,6 +10,7 @@ upgrade_tests = {
   '9ae3a60_back': ['9ae3a60e4fcf', 10, 'release', 'back.sh', []],
   '9ae3a60_in_memory': ['9ae3a60e4fcf', 10, 'release', 'rolling.sh', ['followers', 'memory']],
   '9ae3a60_certificates': ['9ae3a60e4fcf', 60, 'release', 'secure.sh', ['certificates']],
+  '9ae3a60_gateways': ['9ae3a60e4fcf', 120, 'release', 'gateways.sh', ['all']],
   '9ae3a60_scripts': ['9ae3a60e4fcf', 40, 'release', 'scripts.sh', []],
   '1d3f1e1_followers_first': ['1d3f1e13cb68', 70, 'ci', 'rolling.sh', ['followers']],
   '1d3f1e1_certificates': ['1d3f1e13cb68', 60, 'release', 'secure.sh', ['certificates']],
