@@ -15,7 +15,7 @@ if [ ! -f "$prefix/lib/pkgconfig/openssl.pc" ]; then
 fi
 
 probe=tests/gateway/serve/probe_server gateway=gateway/program/conclave-gateway
-build_targets="$probe $gateway" build_strictly=yes build build-openssl "-Dpkg_config_path=$prefix/lib/pkgconfig"
+build_targets="$probe $gateway client/conclave" build_strictly=yes build build-openssl "-Dpkg_config_path=$prefix/lib/pkgconfig"
 for program in build-openssl/$probe build-openssl/$gateway; do
     [[ $(ldd "$program") == *"$prefix/lib/libssl.so"* ]] || die "$program does not use the OpenSSL in $prefix"
 done
