@@ -44,6 +44,7 @@ expect 0 conclave snapshot save "$backup"
 
 say "the released command saves what only the new level has"
 expect 0 brancher pausable
+[ "$2" = bft ] || expect 0 conclave member rank 1 1
 conclave put taken "$(seq -s, 1000)" > /dev/null
 results=$(brancher begin taken)
 conclave put pinned "$(seq -s, 1000)" > /dev/null

@@ -95,7 +95,8 @@ expect 0 conclave upgrade confirm
 eventually "the new feature level" nodes_show '.level == .supports and (.holds | not)'
 expect 0 conclave upgrade confirm
 expect 0 conclave member rank 2 1
-expect 0 old_conclave snapshot save "$CLUSTER_DIR/ranked"
+ends_with 1 'later release' old_conclave snapshot save "$CLUSTER_DIR/later" ||
+    die "a command before 0.6.0 has not refused the new level: $(cat "$CLUSTER_DIR/said")"
 many_operations "$NEW" confirmed
 compare_states
 
