@@ -17,6 +17,8 @@ if [ "${1:-}" = --from ]; then
     for name in test_a_commit_is_long_and_atomic test_values_that_do_not_fit_into_one_answer; do
         sed -i "/^    def $name(/i\\    @unittest.skip('it asserts a limit that transactions no longer have')" "$tests"/*.py
     done
+    # The old page cannot name new methods.
+    sed -i '/for name in methods(conclave.Client) + errors/s/ if not / if name != "alive" and not /' "$tests/test_manual.py"
     export CONCLAVE_CLI=$build/client/conclave
 fi
 

@@ -16,6 +16,8 @@ if [ "$RELEASED" = 1d3f1e13cb68 ]; then
     outdated=([program]=a_call_waits_for_a_running_callback [large]=several_large_values_of_one_revision_stay_in_order)
 else
     suites+=(stack grants queue keys agent)
+    # This expects that a shared agent refuses an acquire beyond `waits`. It now serves the acquire.
+    outdated=([agent]=the_limit_of_waits_is_named)
 fi
 
 # abidiff needs the debug information that the other builds leave out.
