@@ -86,6 +86,7 @@ struct agent_item {
     uint64_t id;
     uint8_t state;             // enum agent_state
     uint8_t operation;         // enum conclave_agent_operation
+    uint8_t weight;            // with AGENT_RUNNING: its share of the group's `running`
     enum conclave_status loss; // the reason, with AGENT_PARTLY and AGENT_LOST
     void *context;
     conclave_agent_fn done;

@@ -15,11 +15,21 @@ static enum conclave_status give_up(const struct agent_item *item, uint64_t subj
 
 static void on_done(void *context, const struct conclave_result *answer);
 
+// A release takes an operation of the handle for each name. A shared agent counts them all, so that
+// further calls wait, and the handle refuses none.
+static uint8_t weight_of(conclave_agent_t *agent, const struct conclave_agent_call *call) {
+    if (call->operation != CONCLAVE_AGENT_RELEASE || agent->options.polled) return 1;
+    const struct agent_item *held = agent_item_find(agent, call->item);
+    bool is_grant = held && held->operation == CONCLAVE_AGENT_ACQUIRE;
+    return is_grant ? 1 + (uint8_t)held->claim.options.more_count : 1;
+}
+
 static enum conclave_status run(struct agent_item *item, const struct conclave_agent_call *call,
                                 const char **reason) {
     item->state = AGENT_RUNNING;
+    item->weight = weight_of(item->agent, call);
     enum conclave_status status = agent_send(item, call, on_done, reason);
-    item->group->running += status == CONCLAVE_OK;
+    if (status == CONCLAVE_OK) item->group->running += item->weight;
     return status == CONCLAVE_LIMIT ? give_up(item, call->item, status) : status;
 }
 
@@ -100,7 +110,7 @@ static void on_done(void *context, const struct conclave_result *answer) {
     struct agent_item *item = context;
     struct agent_group *group = item->group;
     if (item->agent->has_ended) return;
-    group->running--;
+    group->running -= item->weight;
     if (item->state == AGENT_DROPPED) {
         agent_item_free(item);
     } else if (item->operation == CONCLAVE_AGENT_ADD || item->operation == CONCLAVE_AGENT_COMMIT) {
@@ -138,7 +148,7 @@ void agent_run_cancel(struct agent_item *item) {
         item->state = AGENT_DROPPED;
     } else {
         (void)conclave_abandon(group->handle, item);
-        group->running--;
+        group->running -= item->weight;
         agent_item_free(item);
         if (!(atomic_load(&group->agent->gate) & AGENT_CLOSED)) run_parked(group);
     }

@@ -411,6 +411,23 @@ static void a_polled_agent_names_the_limit_of_waits(void **state) {
     (void)start(LOCK("{a}free"));
 }
 
+// Together they need more operations than the handle has.
+static void releases_of_many_names_wait_for_room(void **state) {
+    enum { COUNT = 64 };
+    uint64_t held[COUNT];
+    char texts[CONCLAVE_ALL_MAX][32];
+    struct conclave_bytes names[CONCLAVE_ALL_MAX];
+    reopen((struct conclave_agent_options){.operations = COUNT, .waits = 1, .watches = 1});
+    for (int i = 0; i < COUNT; i++) {
+        for (uint32_t k = 0; k < CONCLAVE_ALL_MAX; k++)
+            names[k] = (struct conclave_bytes){texts[k], sprintf(texts[k], "{a}many%d.%u", i, k)};
+        held[i] = hold(CALL(ACQUIRE, .name = names[0], .more_names = names + 1,
+                            .more_count = CONCLAVE_ALL_MAX - 1));
+    }
+    for (int i = 0; i < COUNT; i++) (void)start(CALL(RELEASE, .item = held[i]));
+    for (int i = 0; i < COUNT; i++) ok(conclave_agent_take(agent, WAIT_MS)->status);
+}
+
 static void an_observer_counts_as_a_watch_and_ends_in_any_state(void **state) {
     const struct conclave_agent_call *observe = CALL(OBSERVE, .name = TEXT("{a}observed"));
     reopen((struct conclave_agent_options){.watches = 1, .operations = 1, .polled = true});
@@ -589,6 +606,7 @@ SUITE(client_agent) {
         TEST(a_watchdog_notices_that_nobody_takes),
         TEST(an_observer_counts_as_a_watch_and_ends_in_any_state),
         TEST(a_polled_agent_names_the_limit_of_waits),
+        TEST(releases_of_many_names_wait_for_room),
         TEST(thousands_wait_for_one_name_in_their_order),
         TEST(thousands_of_each_kind_are_served),
         TEST(thousands_of_names_are_held_at_once),
