@@ -17,7 +17,7 @@ static void on_done(void *context, const struct conclave_result *answer);
 
 // A release takes an operation of the handle for each name. A shared agent counts them all, so that
 // further calls wait, and the handle refuses none.
-static uint8_t weight_of(conclave_agent_t *agent, const struct conclave_agent_call *call) {
+static uint8_t operations_of(conclave_agent_t *agent, const struct conclave_agent_call *call) {
     if (call->operation != CONCLAVE_AGENT_RELEASE || agent->options.polled) return 1;
     const struct agent_item *held = agent_item_find(agent, call->item);
     bool is_grant = held && held->operation == CONCLAVE_AGENT_ACQUIRE;
@@ -27,7 +27,7 @@ static uint8_t weight_of(conclave_agent_t *agent, const struct conclave_agent_ca
 static enum conclave_status run(struct agent_item *item, const struct conclave_agent_call *call,
                                 const char **reason) {
     item->state = AGENT_RUNNING;
-    item->weight = weight_of(item->agent, call);
+    item->weight = operations_of(item->agent, call);
     enum conclave_status status = agent_send(item, call, on_done, reason);
     if (status == CONCLAVE_OK) item->group->running += item->weight;
     return status == CONCLAVE_LIMIT ? give_up(item, call->item, status) : status;
