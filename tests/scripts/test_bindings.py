@@ -55,3 +55,9 @@ class Bindings(CheckoutTest):
         for number, path in enumerate(("client/a.c", "security/openssl_load.c")):
             self.write(path, FILES[path] + f"static int count;\nint next{number}(void) {{ return count++; }}\n")
         self.assertRegex(self.run_line("ninja -C build && scripts/bindings"), "(?s)^1: .*the static variable count")
+
+    def test_two_static_functions_of_one_name(self):
+        self.write("client/meson.build", FILES["client/meson.build"].replace("'a.c'", "'a.c', 'b.c'"))
+        for name in "ab":
+            self.write(f"client/{name}.c", f"static int one(void) {{ return 1; }}\nint (*{name})(void) = one;\n")
+        self.assertRegex(self.run_line("ninja -C build && scripts/bindings"), "(?s)^1: .*not compile as one file.*one")
