@@ -20,8 +20,8 @@ static void on_done(void *context, const struct conclave_result *answer);
 static uint8_t operations_of(conclave_agent_t *agent, const struct conclave_agent_call *call) {
     if (call->operation != CONCLAVE_AGENT_RELEASE || agent->options.polled) return 1;
     const struct agent_item *held = agent_item_find(agent, call->item);
-    bool is_grant = held && held->operation == CONCLAVE_AGENT_ACQUIRE;
-    return is_grant ? 1 + (uint8_t)held->claim.options.more_count : 1;
+    if (!held || held->operation != CONCLAVE_AGENT_ACQUIRE) return 1;
+    return 1 + (uint8_t)held->claim.options.more_count;
 }
 
 static enum conclave_status run(struct agent_item *item, const struct conclave_agent_call *call,
