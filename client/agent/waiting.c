@@ -232,7 +232,8 @@ static bool pause_after_limit(struct agent_group *group) {
     uint64_t now_ns = handle_now_ns();
     if (now_ns > waits->paused_until_ns + SECOND_NS) waits->refused_since_ns = now_ns;
     bool has_time_left = now_ns - waits->refused_since_ns < group->handle->timeout_ns;
-    waits->paused_until_ns = has_time_left ? now_ns + ROTATION_NS : now_ns;
+    waits->paused_until_ns = now_ns;
+    if (has_time_left) waits->paused_until_ns += ROTATION_NS;
     return has_time_left;
 }
 
