@@ -40,12 +40,12 @@ struct host_security {
     bool has_file;
     bool cluster_changed;
     atomic_bool stops;
-    sem_t steps; // wakes the handshaker's thread
+    _Atomic uint64_t failures; // to use the current version of the credentials
+    sem_t steps;               // wakes the handshaker's thread
     // Of the handshaker's thread.
     pthread_t thread;
     bool started;
     uint64_t credentials;        // their version when they were last read
-    uint64_t failures;           // to use that version
     uint64_t looked_s, warned_s; // the last look at the credentials; the last expiry warning
     struct handshake_log log;
 };
