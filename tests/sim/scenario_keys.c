@@ -59,6 +59,29 @@ void play_removed_node_is_expelled(struct scenario *s) {
     scenario_settle(s);
 }
 
+// The answer to a removed node is counted too, but has no ticket.
+static uint64_t node_tickets(const struct scenario *s) {
+    return s->sim->stats.keys[SIM_NODE_TICKETS] - s->sim->stats.keys[SIM_EXPELLED];
+}
+
+// Node 3 misses the removal of node 4, and gives the thief a node's ticket. The key of that ticket
+// stays in use, so only the table of members can end the ticket.
+void play_late_node_ticket_ends(struct scenario *s) {
+    scenario_seal(s);
+    struct caller *c = scenario_cluster(s, 4, LARGE_LOGS, 1);
+    AWAIT(s, 1000, s->sim->members.table.version != 0);
+    scenario_run(s, 1500);
+    scenario_isolate(s, 3);
+    remove_node(c, 4);
+    scenario_run(s, 200); // the other nodes learn of it
+    uint64_t issued = node_tickets(s);
+    for (uint32_t ms = 0; ms < 10000 && node_tickets(s) == issued; ms++) run_with_thief(s, 1);
+    GIVEN(s, node_tickets(s) > issued);
+    scenario_heal(s);
+    run_with_thief(s, 5 * GRACE_MS);
+    GIVEN(s, sim_handshaker_has_expelled(scenario_machine(s, 3), 4));
+}
+
 // Node 3 makes a new key when it learns of its removal, and is robbed only then.
 void play_late_theft_opens_no_member(struct scenario *s) {
     struct caller *c = begin(s);

@@ -84,6 +84,7 @@ void play_new_credentials_go_unused(struct scenario *s);
 
 // scenario_keys.c
 void play_removed_node_is_expelled(struct scenario *s);
+void play_late_node_ticket_ends(struct scenario *s);
 void play_late_theft_opens_no_member(struct scenario *s);
 void play_tickets_survive_power_cut(struct scenario *s);
 void play_dropped_authority_ends(struct scenario *s);
@@ -93,6 +94,7 @@ void play_uncertified_waits_for_keys(struct scenario *s);
     {"only-voter-waits-for-keys", "the only voter does not wait for a member to open its file", play_only_voter_waits_for_keys}, \
     {"uncertified-waits-for-keys", "nor does a node whose certificate was taken out", play_uncertified_waits_for_keys}, \
     {"removed-node-is-expelled", "neither a removed node nor a thief with its files gets in", play_removed_node_is_expelled}, \
+    {"late-node-ticket-ends", "a removed node's ticket ends when its issuer learns of the removal", play_late_node_ticket_ends}, \
     {"late-theft-opens-no-member", "no member accepts a key that a node has made after its removal", play_late_theft_opens_no_member}, \
     {"tickets-survive-power-cut", "after a restart of all nodes, a client needs no handshake", play_tickets_survive_power_cut}, \
     {"dropped-authority-ends", "the tickets of an authority end when the nodes no longer trust it", play_dropped_authority_ends}
