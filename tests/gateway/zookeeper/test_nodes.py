@@ -151,9 +151,11 @@ class Lag(ZooKeeperTest):
         self.assertEqual(self.late(("create", self.top + "/a"), lambda: self.client("delete", self.top)), Error.NO_NODE)
 
     def test_a_check_notices_a_native_put(self):
-        multi = ("multi", [("check", self.top, 0), ("create", self.top + "/a")])
-        reply = self.late(multi, lambda: self.native("put", "zookeeper" + self.top, "native"))
-        self.assertEqual(reply, [Error.BAD_VERSION, Error.NOT_TRIED])
+        for version in range(20):  # sometimes the gateway hears of the put first, and needs no guard
+            multi = ("multi", [("check", self.top, version), ("create", self.top + "/a")])
+            reply = self.late(multi, lambda: self.native("put", "zookeeper" + self.top, "native"))
+            self.assertEqual(reply, [Error.BAD_VERSION, Error.NOT_TRIED])
+            self.assertEqual(self.peer("exists", self.top).version, version + 1)
 
     def test_a_stat_counts_no_child_whose_session_has_ended(self):
         for request in [("set", self.top, b""), ("set_acl", self.top, OPEN)]:
