@@ -6,9 +6,9 @@
 
 #define GRACE_MS 1200u // of keys, by the fast wall clock
 
-static struct caller *begin(struct scenario *s) {
+static struct caller *begin(struct scenario *s, uint32_t nodes) {
     scenario_seal(s);
-    struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
+    struct caller *c = scenario_cluster(s, nodes, LARGE_LOGS, 1);
     AWAIT(s, 1000, s->sim->members.table.version != 0);
     scenario_run(s, 1500); // the nodes have each other's keys, and have stored them
     return c;
@@ -43,7 +43,7 @@ static void run_with_thief(struct scenario *s, uint32_t ms) {
 
 // Node 3 goes on running, and has a channel to each of the others.
 void play_removed_node_is_expelled(struct scenario *s) {
-    struct caller *c = begin(s);
+    struct caller *c = begin(s, 3);
     const uint64_t *counts = s->sim->stats.keys;
     uint64_t token = caller_acquire(c, "held");
     scenario_isolate(s, 3);
@@ -67,10 +67,7 @@ static uint64_t node_tickets(const struct scenario *s) {
 // Node 3 misses the removal of node 4, and gives the thief a node's ticket. The key of that ticket
 // stays in use, so only the table of members can end the ticket.
 void play_late_node_ticket_ends(struct scenario *s) {
-    scenario_seal(s);
-    struct caller *c = scenario_cluster(s, 4, LARGE_LOGS, 1);
-    AWAIT(s, 1000, s->sim->members.table.version != 0);
-    scenario_run(s, 1500);
+    struct caller *c = begin(s, 4);
     scenario_isolate(s, 3);
     remove_node(c, 4);
     scenario_run(s, 200); // the other nodes learn of it
@@ -84,7 +81,7 @@ void play_late_node_ticket_ends(struct scenario *s) {
 
 // Node 3 makes a new key when it learns of its removal, and is robbed only then.
 void play_late_theft_opens_no_member(struct scenario *s) {
-    struct caller *c = begin(s);
+    struct caller *c = begin(s, 3);
     const uint64_t *counts = s->sim->stats.keys;
     remove_node(c, 3);
     AWAIT(s, 3 * GRACE_MS, sim_handshaker_has_expelled(scenario_machine(s, 3), 3));
@@ -100,7 +97,7 @@ void play_late_theft_opens_no_member(struct scenario *s) {
 }
 
 void play_tickets_survive_power_cut(struct scenario *s) {
-    struct caller *c = begin(s);
+    struct caller *c = begin(s, 3);
     for (uint16_t id = 1; id <= 3; id++) scenario_crash(s, id, ALL_LANDS);
     uint64_t issued = s->sim->stats.keys[SIM_CLIENT_TICKETS];
     for (uint16_t id = 1; id <= 2; id++) scenario_restart(s, id);
@@ -112,7 +109,7 @@ void play_tickets_survive_power_cut(struct scenario *s) {
 
 // The client is silent meanwhile, and then comes to another node with its old ticket.
 void play_dropped_authority_ends(struct scenario *s) {
-    struct caller *c = begin(s);
+    struct caller *c = begin(s, 3);
     uint64_t issued = s->sim->stats.keys[SIM_CLIENT_TICKETS];
     for (uint32_t step = 0; step < 3; step++) AWAIT(s, 1000, sim_seal_rotate(s->sim->seal));
     scenario_run(s, 500 + GRACE_MS);
@@ -123,7 +120,7 @@ void play_dropped_authority_ends(struct scenario *s) {
 
 // Nobody is left who could open the file of node 1.
 void play_only_voter_waits_for_keys(struct scenario *s) {
-    struct caller *c = begin(s);
+    struct caller *c = begin(s, 3);
     remove_node(c, 3);
     remove_node(c, 2);
     uint64_t issued = s->sim->stats.keys[SIM_CLIENT_TICKETS];
@@ -135,7 +132,7 @@ void play_only_voter_waits_for_keys(struct scenario *s) {
 }
 
 void play_uncertified_waits_for_keys(struct scenario *s) {
-    struct caller *c = begin(s);
+    struct caller *c = begin(s, 3);
     for (uint16_t id = 1; id <= 3; id++) scenario_crash(s, id, ALL_LANDS);
     sim_seal_use_secret(s->sim->seal);
     for (uint16_t id = 1; id <= 3; id++) scenario_restart(s, id);
