@@ -3,7 +3,7 @@
 //
 // A new, restored or recovered cluster does not know all numbers of the cluster before it. It takes
 // its first number from the date instead. That is high enough if the old cluster has not overtaken
-// this clock, which means at most NUMBERS_PER_SECOND commands on average since it began.
+// this clock. A Raft leader delays commands to prevent that (raft/serve/paced.c).
 #ifndef CONCLAVE_NUMBER_CLOCK_H
 #define CONCLAVE_NUMBER_CLOCK_H
 

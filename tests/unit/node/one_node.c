@@ -35,7 +35,8 @@ static struct {
     uint32_t nodes;
     uint32_t log_entries;
     uint64_t scrub_ns;
-    uint32_t voters; // nodes that vote. Together with this node, they are a majority
+    uint64_t date_offset_ns; // 0: the node has no date
+    uint32_t voters;         // nodes that vote. Together with this node, they are a majority
     bool hold, may_fail;
     bool silent, keep_hellos;
     uint32_t silent_one;
@@ -183,6 +184,14 @@ void one_hold_up(uint64_t ns) {
     f.held_up_ns = ns;
 }
 
+uint64_t one_date_ns(void) {
+    return f.now_ns + f.date_offset_ns;
+}
+
+void one_set_date(uint64_t date_ns) {
+    f.date_offset_ns = date_ns - f.now_ns;
+}
+
 static bool try_boot(char error[256]) {
     struct node_options options = {.cluster = ONE_CLUSTER,
                                    .id = ONE_ID,
@@ -203,6 +212,7 @@ static bool try_boot(char error[256]) {
                                    .scrub_step_ns = f.scrub_ns,
                                    .seed = 1,
                                    .ticks = ticks,
+                                   .date_ns = f.date_offset_ns != 0 ? one_date_ns : NULL,
                                    .clock = look_again,
                                    .port = &f.port,
                                    .disk = f.disk};

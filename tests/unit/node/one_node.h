@@ -37,6 +37,8 @@ struct disk *one_disk(void);
 void one_hold_disk(bool hold); // true: writes wait until it is called with false
 void one_may_fail(void);       // without this, the test fails if the node fails
 uint64_t one_now(void);
+void one_set_date(uint64_t date_ns); // the node has no date until it restarts after such a call
+uint64_t one_date_ns(void);
 uint64_t one_counter(const char *name); // for example "node.snapshots"
 uint64_t one_who(uint32_t number);      // its endpoint
 

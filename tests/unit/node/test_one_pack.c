@@ -1,4 +1,5 @@
 // Packs at a whole node: when a leader makes them, and what depends on the numbers of commands.
+#include "number_clock.h"
 #include "one_fixture.h"
 #include "suite.h"
 
@@ -151,6 +152,59 @@ static void a_backup_has_the_revision_that_was_asked_for(void **state) {
     assert_int_equal(announce_backup(first + 1), first + 20);
 }
 
+// ---------------------------------------------------------------- the rate of tokens
+
+#define DATE_NS ((NUMBER_EPOCH_S + 1000000) * SECOND_NS)
+
+static void begin_behind_clock(int64_t ms) {
+    one_set_date(DATE_NS);
+    one_restart();
+    begin();
+    uint64_t since_ns = (number() - number_clock(DATE_NS)) * SECOND_NS / NUMBERS_PER_SECOND;
+    one_set_date(DATE_NS + since_ns + (uint64_t)ms * MS_NS);
+}
+
+static void put_for_a_round(uint32_t count) {
+    one_forget();
+    while (count-- > 0) change(ONE_CLIENT, (struct wire_request){.op = WIRE_OP_PUT}, "k");
+    one_run(1);
+    if (one_count(2, WIRE_APPEND) > 0) one_ack_all(term);
+}
+
+// Offers about twice the clock's rate. Returns the rise of the tokens, in percent of the clock's.
+static uint64_t flood(void) {
+    uint64_t first = number(), clock = number_clock(one_date_ns());
+    for (uint32_t round = 0; round < 500; round++) put_for_a_round(160);
+    return 100 * (number() - first) / (number_clock(one_date_ns()) - clock);
+}
+
+static void tokens_behind_the_clock_rise_at_any_rate(void **state) {
+    begin_behind_clock(1000);
+    assert_in_range(flood(), 130, 200);
+    assert_int_equal(one_counter("node.paced_tokens"), 0);
+}
+
+// The next cluster takes its first token from the clock.
+static void tokens_do_not_overtake_the_clock(void **state) {
+    begin_behind_clock(2);
+    flood();
+    uint64_t clock = number_clock(one_date_ns()), millisecond = NUMBERS_PER_SECOND / 1000;
+    assert_in_range(number(), clock - millisecond, clock + millisecond / 2);
+}
+
+static void tokens_ahead_of_the_clock_rise_at_its_rate(void **state) {
+    begin_behind_clock(-3600000);
+    assert_in_range(flood(), 80, 103);
+    assert_true(one_counter("node.paced_tokens") > 0);
+}
+
+static void a_command_that_waits_for_the_clock_needs_no_further_event(void **state) {
+    begin_behind_clock(-3600000);
+    while (sequence < 5000 && one_counter("node.paced_tokens") == 0) put_for_a_round(250);
+    for (uint32_t i = 0; i < 10 && node_wake_consensus(one_node()) == 0; i++) put_for_a_round(0);
+    assert_in_range(node_wake_consensus(one_node()), one_now() + 1, one_now() + MS_NS / 4);
+}
+
 SUITE(one_pack) {
     const struct CMUnitTest tests[] = {
         THREE(a_lower_level_has_no_packs),
@@ -161,6 +215,10 @@ SUITE(one_pack) {
         THREE(all_commands_of_a_refused_pack_are_refused),
         THREE(a_watch_from_the_beginning_misses_nothing),
         THREE(a_backup_has_the_revision_that_was_asked_for),
+        THREE(tokens_behind_the_clock_rise_at_any_rate),
+        THREE(tokens_do_not_overtake_the_clock),
+        THREE(tokens_ahead_of_the_clock_rise_at_its_rate),
+        THREE(a_command_that_waits_for_the_clock_needs_no_further_event),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -141,6 +141,7 @@ void raft_service_settle_proposals(struct raft_service *service) {
     if (proposals->count == 0) return;
     for (uint32_t i = 0; i < effects->proposed; made += proposals->commands[i++])
         remember_clients(service, effects->proposed_first + i, made, proposals->commands[i]);
+    raft_service_limit_token_rate(service, (uint32_t)(made - proposals->made));
     for (; made < proposals->made + proposals->count; made++) refuse_proposal(service, made);
     proposals->count = proposals->own_count = proposals->entries = 0;
     proposals->pack_bytes = proposals->pack.length = 0;

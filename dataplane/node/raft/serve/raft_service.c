@@ -99,12 +99,10 @@ void raft_service_stepped(struct raft_service *service) {
 }
 
 uint64_t raft_service_wake_ns(const struct raft_service *service) {
-    bool due = raft_service_paced_due(service) || raft_service_apply_due(service) ||
-               raft_service_reads_due(service);
-    if (due) return 0;
+    if (raft_service_apply_due(service) || raft_service_reads_due(service)) return 0;
     return min_u64(
         min_u64(raft_service_maintenance_wake_ns(service), service_wake_ns(service->shared)),
-        raft_service_tries_wake_ns(service));
+        min_u64(raft_service_tries_wake_ns(service), raft_service_paced_wake_ns(service)));
 }
 
 const char *raft_service_check(const struct raft_service *service) {

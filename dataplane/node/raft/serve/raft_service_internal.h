@@ -1,7 +1,7 @@
 // The state of raft_service.h, and the files that share it:
 //
 //   requests.c  where each request goes           callers.c      when its sender can be checked
-//   propose.c   commands for the log              paced.c        commands that wait for the disks
+//   propose.c   commands for the log              paced.c        commands that must wait
 //   apply.c     committed entries                 tries.c        tries that wait for kept locks
 //   reads.c     linearizable reads                seek.c         clients that miss their leader
 //   maintenance.c    what a leader proposes by itself  state_limit.c  full disks
@@ -65,8 +65,15 @@ struct pending_replies {           // the clients that get a reply when their co
 
 #define PACED_BYTES(log_bytes) ((log_bytes) / 16)
 
+struct token_rate {
+    uint64_t from_ns;  // commands wait until then
+    uint32_t commands; // proposed since `from_ns` was set
+};
+
 struct paced_commands {
+    struct token_rate rate;
     bool pacing;         // new commands must wait
+    bool for_clock;      // `rate` was the last reason for that
     uint32_t first, end; // offsets in `queue`
     uint64_t stall_ns;   // commits have stalled if none has happened for this long
     uint8_t *queue;      // for each command the client's endpoint, then the request
@@ -189,7 +196,9 @@ static inline bool raft_service_may_release(const struct raft_service *service) 
 bool raft_service_is_stalled(const struct raft_service *service); // commits are overdue
 // Would a command of the leader itself get into the log now?
 bool raft_service_takes_own(const struct raft_service *service, uint32_t length);
-bool raft_service_paced_due(const struct raft_service *service); // a command could be proposed now
+uint64_t raft_service_paced_wake_ns(const struct raft_service *service);
+// After commands have entered the log. Delays the next ones if tokens rise too fast.
+void raft_service_limit_token_rate(struct raft_service *service, uint32_t proposed);
 // False: too many commands wait already.
 bool raft_service_pace(struct raft_service *service, uint64_t endpoint,
                        const struct wire_request *request);
