@@ -53,6 +53,7 @@ static struct {
     struct store_request append, hard, snapshot;
     uint64_t last, durable, term, body;
     uint64_t written; // end of the newest append: a cut only matters once it is overwritten
+    uint64_t highest_snapshot;
     uint64_t bodies[INDEX_MAX]; // newest entry that was appended at an index
     bool damaged;               // something other than a crash has changed bytes
     bool invented;
@@ -93,8 +94,11 @@ static void take_remnant(void *context, const struct store_remnant *remnant) {
 
 // If damage cuts the log, and more damage hides what has replaced its rest, that rest can come back
 // behind a snapshot. The store must then report the damage: see store_replay().
+//
+// A second flip can undo the first. The start then finds a snapshot that the last one had to skip.
 static void check_entries(uint64_t reached) {
     uint64_t covered = f.found.snapshot_index;
+    if (f.cut && covered <= f.highest_snapshot) f.written = max_u64(f.written, covered);
     bool newest = reached <= f.written, reported = f.store->shown.loss;
     MUST(f.first_seen <= covered + 1 || f.found.damaged);
     for (uint64_t i = f.first_seen; i > 0 && i <= f.last_seen; i++) {
@@ -186,6 +190,7 @@ static void snapshot(bool install, uint32_t writes) {
     f.snapshot.snapshot.install = install;
     f.snapshot.bytes = 5000;
     MUST(store_submit(f.store, &f.snapshot));
+    f.highest_snapshot = max_u64(f.highest_snapshot, index);
     if (install) f.written = f.last = index;
     if (writes == UINT32_MAX) {
         settle();
@@ -361,7 +366,7 @@ static void prepare(void) {
     f.append.type = STORE_APPEND;
     f.hard.type = STORE_HARD_STATE;
     f.snapshot.type = STORE_SNAPSHOT_WRITE;
-    f.last = f.written = f.durable = f.body = 0;
+    f.last = f.written = f.durable = f.body = f.highest_snapshot = 0;
     f.term = 1;
     f.damaged = f.invented = f.cut = false;
 }
