@@ -12,7 +12,7 @@ build_fuzzers() {
 fuzz() { # NAME
     mkdir "$work/corpus-$1"
     "build-fuzz/tests/fuzz/fuzz_$1" -max_total_time="$seconds" -verbosity=0 -print_final_stats=0 \
-        "$work/corpus-$1" "tests/fuzz/corpus/$1" > "build-fuzz/fuzz_$1.log" 2>&1 && return
+        -artifact_prefix=build-fuzz/ "$work/corpus-$1" "tests/fuzz/corpus/$1" > "build-fuzz/fuzz_$1.log" 2>&1 && return
     tail -n 30 "build-fuzz/fuzz_$1.log"
     return 1
 }
