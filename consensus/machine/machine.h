@@ -362,6 +362,8 @@ uint32_t machine_level(const struct machine *machine); // the cluster's feature 
 bool machine_has(const struct machine *machine, enum feature feature);
 uint64_t machine_cluster_uid(const struct machine *machine); // 0: none yet
 uint32_t machine_room_kib(const struct machine *machine);    // state limit for full disks; 0: none
+// The cluster UID that this entry gives to a cluster without one. 0: it gives none.
+uint64_t machine_entry_cluster_uid(uint8_t type, const void *data, uint32_t length);
 // The date of the last complete backup, in seconds since 1970, by the clock of the client that has
 // saved it. 0: none is known, as always below the level of FEATURE_BACKUP_DATE.
 uint32_t machine_last_backup_s(const struct machine *machine);

@@ -107,6 +107,16 @@ void level_raise(struct machine *m, const struct wire_request *request,
     level_reach(m, (uint32_t)request->level);
 }
 
+uint64_t machine_entry_cluster_uid(uint8_t type, const void *data, uint32_t length) {
+    const struct wire_request *request = data;
+    struct wire_level given;
+    if (type != RAFT_ENTRY_COMMAND || length != sizeof *request + sizeof given ||
+        request->op != WIRE_OP_RAISE_LEVEL)
+        return 0;
+    memcpy(&given, request + 1, sizeof given);
+    return given.cluster_uid;
+}
+
 // ---------------------------------------------------------------- newest acknowledged entries
 
 static bool is_newer(const struct wire_seen *a, const struct wire_seen *b) {

@@ -71,6 +71,40 @@ static void entries_go_to_who_had_the_same(void **state) {
     assert_int_equal(one_counter("node.mends_refused"), 2);
 }
 
+static void take_cluster_uid(uint64_t index, uint64_t uid) {
+    struct {
+        struct wire_request request;
+        struct wire_level level;
+    } raise = {.request = {.head = {.type = WIRE_REQUEST, .length = sizeof raise},
+                           .op = WIRE_OP_RAISE_LEVEL,
+                           .value_length = sizeof raise.level,
+                           .level = 1},
+               .level = {.cluster_uid = uid}};
+    struct raft_entry entry = {.term = 1,
+                               .time_ns = index,
+                               .data = &raise,
+                               .length = sizeof raise,
+                               .type = RAFT_ENTRY_COMMAND};
+    one_append(2, 2, index - 1, 1, 0, &entry);
+    one_run(10);
+    assert_int_equal(raft_durable(raft()), index);
+}
+
+// Power has failed in a new cluster, before this node had saved the UID.
+static void the_log_shows_the_cluster_uid(void **state) {
+    take(1, 0, 1);
+    take_cluster_uid(2, 77);
+    take_cluster_uid(3, 99); // only the first one counts
+    restart_with_rotten(0, 0);
+    cluster_uid = 99;
+    ask(2, 1, 3, 1);
+    assert_null(one_newest(3, WIRE_REPAIR));
+    cluster_uid = 77;
+    ask(2, 1, 3, 1);
+    cluster_uid = 0;
+    expect_answer(2, 1, 2);
+}
+
 static void entries_behind_the_damage_are_offered(void **state) {
     follow();
     restart_with_rotten(2, 5);
@@ -137,6 +171,22 @@ static void a_cut_log_is_repaired(void **state) {
     one_wait(1000);
     assert_int_not_equal(one_count(2, WIRE_VOTE), 0);
     assert_int_equal(one_count(2, WIRE_REPAIR), 0);
+}
+
+static void a_log_is_repaired_before_the_cluster_uid_is_saved(void **state) {
+    take(1, 0, 1);
+    take_cluster_uid(2, 77);
+    for (uint64_t i = 3; i <= 5; i++) take(i, 1, 1);
+    one_others_are(&(struct wire_hello){.state = WIRE_DISK_WHOLE, .cluster_uid = 77}, false);
+    restart_with_rotten(3, 3);
+    expect_question(3, 1, 4, 1);
+    assert_int_equal(asked.cluster_uid, 77);
+    asked.cluster_uid = 99;
+    bring(3, 1, 1);
+    assert_int_equal(raft_last(raft()), 2);
+    asked.cluster_uid = 77;
+    bring(3, 1, 1);
+    expect_log("11111");
 }
 
 static void two_gaps_are_repaired_before_anything_is_written(void **state) {
@@ -225,8 +275,10 @@ static void it_rests_while_a_leader_is_heard(void **state) {
 SUITE(one_repair) {
     const struct CMUnitTest tests[] = {
         THREE(entries_go_to_who_had_the_same),
+        THREE(the_log_shows_the_cluster_uid),
         THREE(entries_behind_the_damage_are_offered),
         THREE(a_cut_log_is_repaired),
+        THREE(a_log_is_repaired_before_the_cluster_uid_is_saved),
         THREE(two_gaps_are_repaired_before_anything_is_written),
         THREE(the_newest_entry_is_repaired),
         THREE(what_was_replaced_does_not_come_back),

@@ -25,6 +25,19 @@
 #define SLICE_ELECTIONS 3u
 #define STUCK_SLICES    3u // after the time slice of the last node
 
+// Indexes and terms identify entries only within one cluster. If power fails just after a cluster
+// has begun, a node may have the UID only in its log.
+static bool is_own_cluster(const struct membership *membership, uint64_t cluster_uid) {
+    const struct raft *raft = membership->raft;
+    uint64_t own = membership->core->cluster_uid;
+    if (own == cluster_uid) return true;
+    for (uint64_t i = raft_first(raft); own == 0 && i <= raft_last(raft); i++) {
+        struct raft_entry entry = raft_entry_at(raft, i);
+        own = machine_entry_cluster_uid(entry.type, entry.data, entry.length);
+    }
+    return own == cluster_uid;
+}
+
 // ---------------------------------------------------------------- at start
 
 // Memory for the remnants. 0: the log was not cut, or can't be repaired.
@@ -116,7 +129,9 @@ static void ask_for_gap(struct membership *membership) {
                                                  : raft_term_at(membership->raft, before);
         out->next = repair->next;
         out->next_term = repair->next_term;
-        out->cluster_uid = membership->core->cluster_uid;
+        uint64_t theirs = peer->hello.said.cluster_uid;
+        out->cluster_uid =
+            is_own_cluster(membership, theirs) ? theirs : membership->core->cluster_uid;
         comms_flush(membership->comms);
         core_count(membership->core, CONSENSUS_COUNT_REPAIRS_ASKED, 1);
     }
@@ -268,9 +283,8 @@ static struct raft_entry offered_entry(const struct membership *membership,
 
 static void answer_with_entries(struct membership *membership, const struct wire_repair *in,
                                 struct route back) {
-    struct offer offer = in->cluster_uid == membership->core->cluster_uid
-                             ? find_offer(membership, in)
-                             : (struct offer){0};
+    struct offer offer = is_own_cluster(membership, in->cluster_uid) ? find_offer(membership, in)
+                                                                     : (struct offer){0};
     bool differs = offer.asked_term != 0 && offer.asked_term != in->prev_term;
     uint32_t bytes = 0, count = 0;
     if (offer.first == 0 && !differs) {
@@ -314,7 +328,7 @@ void membership_on_repair(struct membership *membership, const struct wire_repai
     }
     // Ignore answers that are not for this gap.
     if (!repair->active || repair->joined || in->next != repair->next ||
-        in->next_term != repair->next_term || in->cluster_uid != membership->core->cluster_uid ||
+        in->next_term != repair->next_term || !is_own_cluster(membership, in->cluster_uid) ||
         !take_answer(&repair->remnants, in))
         return;
     repair->progress_ns = repair->due_ns = membership->core->now_ns;
