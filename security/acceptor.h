@@ -28,7 +28,7 @@ struct account {   // all channels of one identity or node
     uint32_t first, last; // slots, oldest first
     // For the caller, who limits the rate of requests. Zero in a new account.
     _Atomic uint32_t per_second;
-    uint64_t busy_until_ns[6]; // a token bucket for each kind of request
+    uint64_t busy_until_ns[7]; // a token bucket for each kind of request
 };
 
 struct accepted {             // one channel

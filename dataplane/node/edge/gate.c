@@ -11,7 +11,8 @@
 
 // What an identity can always send, apart from its quota. Each kind has a budget of its own, so that
 // nothing else takes the place of a renewal, or of the session that it needs. Without barriers and
-// its feed, a gateway would take its own quota for the loss of the cluster.
+// its feed, a gateway would take its own quota for the loss of the cluster. It needs a user's rights
+// before it renews a lease for that user, and only they tell it of the user's quota.
 enum budget {
     BUDGET_QUOTA,
     BUDGET_RENEWALS,
@@ -19,13 +20,12 @@ enum budget {
     BUDGET_SESSIONS,
     BUDGET_BARRIERS,
     BUDGET_FEEDS,
+    BUDGET_RIGHTS,
     BUDGETS
 };
-static const uint32_t budget_per_second[BUDGETS] = {[BUDGET_RENEWALS] = 10000,
-                                                    [BUDGET_RELEASES] = 10000,
-                                                    [BUDGET_SESSIONS] = 100,
-                                                    [BUDGET_BARRIERS] = 100,
-                                                    [BUDGET_FEEDS] = 100};
+static const uint32_t budget_per_second[BUDGETS] = {
+    [BUDGET_RENEWALS] = 10000, [BUDGET_RELEASES] = 10000, [BUDGET_SESSIONS] = 100,
+    [BUDGET_BARRIERS] = 100,   [BUDGET_FEEDS] = 100,      [BUDGET_RIGHTS] = 100};
 static_assert(sizeof((struct account){0}.busy_until_ns) == BUDGETS * sizeof(uint64_t),
               "an account has a time for each");
 
@@ -268,6 +268,7 @@ static enum budget budget_of(const struct wire_request *request) {
         return BUDGET_SESSIONS;
     if (request->op == WIRE_OP_BARRIER) return BUDGET_BARRIERS;
     if (request->op == WIRE_OP_FEED) return BUDGET_FEEDS;
+    if (request->op == WIRE_OP_RIGHTS) return BUDGET_RIGHTS;
     if (!wire_op_is_vital(request->op)) return BUDGET_QUOTA;
     return wire_operation(request->op)->urgency == WIRE_RENEWAL ? BUDGET_RENEWALS : BUDGET_RELEASES;
 }

@@ -193,6 +193,7 @@ static void nothing_takes_the_place_of_a_renewal_or_its_session(void **state) {
     assert_int_equal(passing(&account, optional), 0);
     assert_in_range(passing(&account, (struct wire_request){.op = WIRE_OP_BARRIER}), 10, 11);
     assert_in_range(passing(&account, (struct wire_request){.op = WIRE_OP_FEED}), 10, 11);
+    assert_in_range(passing(&account, (struct wire_request){.op = WIRE_OP_RIGHTS}), 10, 11);
     assert_in_range(passing(&account, (struct wire_request){.op = WIRE_OP_RELEASE}), 1000, 1001);
     assert_in_range(passing(&account, (struct wire_request){.op = WIRE_OP_SESSION_OPEN}), 10, 11);
     assert_in_range(passing(&account, (struct wire_request){.op = WIRE_OP_LEASE_KEEPALIVE}), 1000,

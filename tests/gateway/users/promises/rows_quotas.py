@@ -183,6 +183,19 @@ def renewals_pass_the_requests_that_wait(case):
     assert metric(case, "requests_paced") > 0
 
 
+@row(only=(Etcd, Consul))
+def renewals_pass_when_native_clients_use_up_a_new_quota(case):
+    case.use_gateway()
+    frontend = case.frontend()
+    lease = frontend.grant()
+    set_quota(case, frontend.user, "requests=1")  # the gateway must now read the user's rights again
+    reads = [in_background(case.world.run, frontend.user.file, "get", case.mine) for _ in range(30)]
+    eventually(lambda: sum(read.done() for read in reads) >= 2, "two reads")
+    frontend.renew(lease)
+    assert sum(read.done() for read in reads) < 10, "the renewal has waited among the reads"
+    set_quota(case, frontend.user)
+
+
 @row(only=Redis)
 def only_renewals_of_redis_pass_the_requests_that_wait(case):
     case.use_gateway()
