@@ -56,8 +56,11 @@ bool sim_disk_damage(struct disk *disk, bool rot) {
     struct sim_file *f = pick_place(d, &offset);
     if (f == NULL || d->doomed) return false;
     struct sim_ledger before = d->on.ledger;
-    // An unreadable sector is a trace in itself.
-    if (rot) ledger_damaged(&d->on.ledger, f->name, offset, SIM_SECTOR);
+    // An unreadable sector is a trace in itself, but it may have been the evidence of other damage.
+    if (rot)
+        ledger_damaged(&d->on.ledger, f->name, offset, SIM_SECTOR);
+    else
+        ledger_unreadable(&d->on.ledger, f->name, offset);
     if (d->machine->node == NULL && ledger_blind(&d->on.ledger)) { // a crash could not be prevented
         d->on.ledger = before;
         return false;
