@@ -70,6 +70,7 @@ struct sim_machine { // a host with its node
     uint32_t larger;       // how much larger its lease limit is from the next start on
     uint16_t listed_count; // its [cluster] nodes; 0: it has never started
     uint16_t listed[SIM_MACHINES_MAX];
+    bool readdressed;     // it has changed its address at some time
     uint64_t resolves_to; // what its name resolves to
     uint64_t resolves_ns; // until then; 0: it is up to date
 };

@@ -184,6 +184,7 @@ bool sim_readdress(struct sim *sim) {
     if (machine->absent || (machine->node != NULL && !sim_crash(sim, machine))) return false;
     sim_net_move(sim->net, machine->endpoint, machine->endpoint ^ OTHER_NETWORK);
     machine->endpoint ^= OTHER_NETWORK;
+    machine->readdressed = true;
     if (sim->members.moves++ > 0) machine->listed_count = 0;
     machine->resolves_ns = sim->now_ns + 1 + sim_draw(sim, 1000 * SIM_MS);
     sim_trace(sim, "node %u has a new address", machine->id);
@@ -229,16 +230,29 @@ static bool depends_on_its_list(const struct sim_machine *machine) {
            (machine->lacks || cluster.roster.cluster_uid == 0);
 }
 
+static bool is_other_voter(const struct sim_machine *machine, uint16_t id) {
+    return id != machine->id && member_votes(members_find(&machine->sim->members.table, id));
+}
+
+// The others learn a node's new address only from its own messages. For that it must know one of them.
+static bool has_moved_without_contact(const struct sim_machine *machine) {
+    if (!machine->readdressed || machine->sim->bft != NULL) return false;
+    const struct raft *raft = node_raft(machine->node);
+    const struct wire_members *table = raft_members(raft);
+    for (uint32_t i = 0; i < table->count; i++)
+        if (is_other_voter(machine, table->list[i].id)) return false;
+    return raft_leader(raft) == 0 && machine->sim->members.table.count > 1;
+}
+
 // A node with a certificate talks only to the nodes in its list until it knows the members. If
-// they have all left, its log says so, and the operator updates the list.
+// they have all left, its log says so, and the operator updates the list. The same goes for a node
+// that has moved after all voters in its table have left.
 static void update_list(struct sim *sim, struct sim_machine *machine) {
-    if (sim->seal == NULL || machine->node == NULL || !depends_on_its_list(machine) ||
-        members_find(&sim->members.table, machine->id) == NULL)
+    if (machine->node == NULL || members_find(&sim->members.table, machine->id) == NULL) return;
+    if (!(sim->seal != NULL && depends_on_its_list(machine)) && !has_moved_without_contact(machine))
         return;
     for (uint32_t i = 0; i < machine->listed_count; i++)
-        if (machine->listed[i] != machine->id &&
-            member_votes(members_find(&sim->members.table, machine->listed[i])))
-            return;
+        if (is_other_voter(machine, machine->listed[i])) return;
     if (sim_draw(sim, 200) == 0 && sim_crash(sim, machine)) machine->listed_count = 0;
 }
 
