@@ -220,14 +220,15 @@ static void switch_off(struct sim *sim, struct sim_machine *machine) {
 }
 
 // Damage to both copies of its hard state makes a Raft node like a new one. The first entries that
-// such a node gets need not have a table.
+// such a node gets need not have a table. A first member is also like a new one if it has been away
+// since before the first entry.
 static bool depends_on_its_list(const struct sim_machine *machine) {
-    bool may_be_damaged = machine->sim->bft == NULL && sim_disk_faulty(machine->disk);
-    if (!machine->lacks && !may_be_damaged) return false;
+    bool raft = machine->sim->bft == NULL;
+    bool lacks = machine->lacks || (raft && replica_last(node_replica(machine->node)) == 0);
+    if (!lacks && !(raft && sim_disk_faulty(machine->disk))) return false;
     struct handshaker_cluster cluster;
     node_cluster(machine->node, &cluster);
-    return cluster.roster.members.version == 0 &&
-           (machine->lacks || cluster.roster.cluster_uid == 0);
+    return cluster.roster.members.version == 0 && (lacks || cluster.roster.cluster_uid == 0);
 }
 
 static bool is_other_voter(const struct sim_machine *machine, uint16_t id) {
