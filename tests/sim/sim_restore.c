@@ -88,6 +88,16 @@ static bool is_possible(struct sim *sim, const struct sim_machine *seed_node) {
            sim_disk_well(seed_node->disk) && raft_durable(node_raft(seed_node->node)) > 0;
 }
 
+// A restore may undo the entry that made the cluster refuse an abandoned change. Its client has had
+// the answer, and does not ask again. The other abandoned changes are still checked.
+static void forget_refused_changes(struct sim *sim) {
+    for (uint32_t i = 0; i < sim->workload->client_count; i++) {
+        struct key_call *calls = sim->workload->clients[i].abandoned;
+        for (struct key_call *call = calls; call < calls + CLIENT_ABANDONED; call++)
+            if (!sim_would_accept(sim, call->session, call->sequence)) call->sequence = 0;
+    }
+}
+
 bool sim_restore(struct sim *sim) {
     struct sim_machine *seed_node = &sim->machines[sim->options.seed % sim->node_count];
     if (!is_possible(sim, seed_node)) return false;
@@ -98,6 +108,7 @@ bool sim_restore(struct sim *sim) {
     }
     uint32_t closed_ms = sim_draw(sim, 2) == 0 ? CLIENT_TTL_MAX_MS : 0;
     sim_check_history(sim);
+    forget_refused_changes(sim);
     for (uint32_t i = 0; i < sim->node_count; i++) (void)sim_crash(sim, &sim->machines[i]);
     if (sim_draw(sim, 4) != 0) sim_disk_copy(seed_node->disk, sim->restored.saved);
     sim_restore_on(sim, seed_node, closed_ms);
