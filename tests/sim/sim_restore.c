@@ -89,12 +89,12 @@ static bool is_possible(struct sim *sim, const struct sim_machine *seed_node) {
 }
 
 // A restore may undo the entry that made the cluster refuse an abandoned change. Its client has had
-// the answer, and does not ask again. The other abandoned changes are still checked.
-static void forget_refused_changes(struct sim *sim) {
+// the answer, and does not ask again. So no change counts as later than it. It still must not be resent.
+static void excuse_refused_changes(struct sim *sim) {
     for (uint32_t i = 0; i < sim->workload->client_count; i++) {
         struct key_call *calls = sim->workload->clients[i].abandoned;
         for (struct key_call *call = calls; call < calls + CLIENT_ABANDONED; call++)
-            if (!sim_would_accept(sim, call->session, call->sequence)) call->sequence = 0;
+            if (!sim_would_accept(sim, call->session, call->sequence)) call->order = UINT64_MAX;
     }
 }
 
@@ -108,7 +108,7 @@ bool sim_restore(struct sim *sim) {
     }
     uint32_t closed_ms = sim_draw(sim, 2) == 0 ? CLIENT_TTL_MAX_MS : 0;
     sim_check_history(sim);
-    forget_refused_changes(sim);
+    excuse_refused_changes(sim);
     for (uint32_t i = 0; i < sim->node_count; i++) (void)sim_crash(sim, &sim->machines[i]);
     if (sim_draw(sim, 4) != 0) sim_disk_copy(seed_node->disk, sim->restored.saved);
     sim_restore_on(sim, seed_node, closed_ms);
