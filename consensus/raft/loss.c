@@ -24,7 +24,7 @@ void raft_begin_loss(const struct raft *raft, struct raft_loss *loss) {
 void raft_begin_early_heartbeat(struct raft *raft, struct raft_loss *loss) {
     RAFT_COUNT(raft, EARLY_HEARTBEATS);
     raft->context++;
-    if (loss->check_context == 0) loss->check_context = raft->context;
+    raft_begin_loss_check(raft, loss);
     loss->due_ns = UINT64_MAX;
     loss->backoff++;
 }
@@ -32,12 +32,12 @@ void raft_begin_early_heartbeat(struct raft *raft, struct raft_loss *loss) {
 // For the first reply after an early heartbeat: was a message lost, or the timeout too short?
 static void check_for_loss(const struct raft *raft, struct raft_loss *loss,
                            const struct raft_message *reply) {
-    bool is_writing = loss->awaits_disk && !(reply->flags & WIRE_APPEND_REJECTED) &&
+    bool is_writing = loss->checks_disk && !(reply->flags & WIRE_APPEND_REJECTED) &&
                       reply->append_reply.match < reply->append_reply.hint;
     if (reply->append_reply.context >= loss->check_context && !is_writing) {
         loss->suspected = true;
     } else {
-        uint64_t *timeout_ns = &loss->timeout_ns[loss->awaits_disk];
+        uint64_t *timeout_ns = &loss->timeout_ns[loss->checks_disk];
         *timeout_ns = min_u64(*timeout_ns << loss->backoff, 2 * raft->options.heartbeat_ns);
         loss->backoff = 0;
     }

@@ -67,6 +67,7 @@ struct raft_loss {          // detects messages to or from one peer that were lo
     uint64_t sent, lost;    // recent messages
     uint8_t backoff;        // how often the timeout is doubled
     bool awaits_disk;       // the awaited reply comes only after a write
+    bool checks_disk;       // awaits_disk when check_context was set
     bool suspected;         // of a loss, which is not counted yet
 };
 
@@ -390,6 +391,12 @@ static inline void raft_await_reply(const struct raft *raft, struct raft_loss *l
         return;
     loss->due_ns = raft->now_ns + timeout_ns;
     loss->awaits_disk = awaits_disk;
+}
+// A reply is overdue, and the current context goes out. An earlier check that is still open stays.
+static inline void raft_begin_loss_check(const struct raft *raft, struct raft_loss *loss) {
+    if (loss->check_context != 0) return;
+    loss->check_context = raft->context;
+    loss->checks_disk = loss->awaits_disk;
 }
 
 // read.c

@@ -71,8 +71,7 @@ static bool send_append(struct raft *raft, struct raft_peer *peer, uint32_t limi
     message->append.context = raft->context;
     message->append.count = count;
     if (peer->context_sent < raft->context) {
-        if (peer->context_acked < peer->context_sent && peer->loss.check_context == 0)
-            peer->loss.check_context = raft->context;
+        if (peer->context_acked < peer->context_sent) raft_begin_loss_check(raft, &peer->loss);
         peer->context_sent = raft->context;
     }
     peer->loss.sent++;

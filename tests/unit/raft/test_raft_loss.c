@@ -120,6 +120,19 @@ static void test_a_slow_disk_does_not_delay_reads(void **state) {
     early_heartbeat_after(RAFT_RESEND_NS);
 }
 
+// The read changes what the leader waits for, but not what the early heartbeat was for.
+static void test_a_read_during_a_slow_write_shows_no_loss(void **state) {
+    struct raft_message entry = propose(1);
+    answer(early_heartbeat_after(RAFT_RESEND_NS), entry.append.prev_index);
+    struct raft_message early = early_heartbeat_after(2 * RAFT_RESEND_NS);
+    struct raft_message read = ask_for_read();
+    answer(early, entry.append.prev_index);
+    answer(read, entry.append.prev_index);
+    assert_int_equal(counted(RAFT_COUNT_MESSAGES_LOST), 0);
+    ask_for_read();
+    early_heartbeat_after(RAFT_RESEND_NS);
+}
+
 static void test_a_silent_follower_gets_only_a_few(void **state) {
     propose(1);
     for (uint64_t ns = 0; ns < ELECTION; ns += RAFT_RESEND_NS) pass_ns(RAFT_RESEND_NS);
@@ -215,6 +228,7 @@ SUITE(raft_loss) {
         LEADING(test_a_lost_reply_does_not_lengthen_the_timeout),
         LEADING(test_a_late_reply_lengthens_it_for_a_while),
         LEADING(test_a_slow_disk_does_not_delay_reads),
+        LEADING(test_a_read_during_a_slow_write_shows_no_loss),
         LEADING(test_a_silent_follower_gets_only_a_few),
         LEADING(test_a_resting_leader_sets_no_timer),
         LEADING(test_a_gap_halves_the_window_once),
