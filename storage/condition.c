@@ -47,9 +47,14 @@ static enum store_condition choose_condition(const struct store *store,
     bool memory = store->options.memory || (store->found.hard_flags & HARD_STATE_MEMORY);
     if (store->found.end_lost || (memory && recovered->existed)) return STORE_LOST;
     enum store_condition condition = recorded_condition(store, recovered);
+    if (condition != STORE_WHOLE) return condition;
+    // Like a copy, the directory looks intact, but may lack its newest writes without any sign.
+    if (log_end_is_damaged(store)) {
+        condition_trouble(recovered, "log-end is damaged");
+        return STORE_MOVED;
+    }
     uint64_t left = store->found.more.identity, now = store->more.identity;
-    return condition == STORE_WHOLE && left != 0 && now != 0 && left != now ? STORE_MOVED
-                                                                            : condition;
+    return left != 0 && now != 0 && left != now ? STORE_MOVED : STORE_WHOLE;
 }
 
 static uint64_t random_disk_id(const struct store_options *options) {
@@ -68,9 +73,8 @@ static void explain_condition(struct store_recovered *recovered) {
     size_t length = strlen(recovered->trouble);
     const char *text = "; no data was lost, and this node has repaired it";
     if (recovered->condition == STORE_MOVED) {
-        condition_trouble(
-            recovered,
-            "the files of this node were copied or restored, or the file 'lock' was deleted");
+        condition_trouble(recovered, "the files of this node were copied or restored, the file "
+                                     "'lock' was deleted, or 'log-end' was damaged");
         length = strlen(recovered->trouble);
         text = ": the node does not vote until the other nodes confirm that nothing is missing";
     }
@@ -98,6 +102,7 @@ void condition_evaluate(struct store *store, struct store_recovered *recovered) 
     more->floor_index = recovered->floor_index;
     recovered->damaged =
         (recovered->condition == STORE_LOST && !o->memory) || recovered->floor_index > 0;
+    recovered->copied = recovered->condition == STORE_MOVED && !log_end_is_damaged(store);
     more->magic = HARD_EXTENSION_MAGIC;
     more->bytes = sizeof *more;
     more->condition = (uint16_t)recovered->condition;

@@ -7,6 +7,8 @@
 // No write waits for it. For the same reason, it also has the sequence of the newest hard state.
 //
 // The two copies are written in turn, so a power failure leaves at least the older one.
+// Each start leaves two valid copies. If one is damaged later, it may have been the only evidence of
+// a loss: see log_end_is_damaged().
 #include "store_internal.h"
 
 static bool read_copy(struct store *store, uint32_t copy, struct log_end_block *block) {
@@ -24,10 +26,18 @@ int log_end_open(struct store *store, char *error) {
     struct log_end_block copies[2];
     int result = store_open_file(store, STORE_FILE_LOG_END, "log-end", 2ull * STORE_BLOCK, error);
     if (result < 0) return result;
-    for (uint32_t i = 0; i < 2; i++)
-        if (read_copy(store, i, &copies[i]) && copies[i].number > store->end.mark.number)
+    for (uint32_t i = 0; i < 2; i++) {
+        if (!read_copy(store, i, &copies[i]))
+            store->found.bad_marks++;
+        else if (copies[i].number > store->end.mark.number)
             store->end.mark = copies[i];
+    }
     return 0;
+}
+
+// Nothing shows whether the missing copy was the newer one. Format 1 does not have the file.
+bool log_end_is_damaged(const struct store *store) {
+    return store->found.bad_marks > 0 && store->found.more.magic != 0;
 }
 
 // Does a chain that ends with this batch reach the recorded end of the log?
@@ -96,11 +106,13 @@ int log_end_settle(struct store *store, char *error) { // at start: marks where 
     const struct log_end_block *mark = &store->end.mark;
     const struct wal *wal = &store->wal;
     store->hard_durable = store->hard_sequence;
-    if (mark->number > 0 && mark->running == wal->boot_count && mark->sequence == wal->durable &&
+    bool intact = store->found.bad_marks == 0;
+    if (intact && mark->running == wal->boot_count && mark->sequence == wal->durable &&
         mark->hash == wal->last_hash && mark->hard_state == store->hard_durable &&
         mark->snapshots >= store->snapshot.header.sequence && !(mark->flags & LOG_END_CLOSED))
         return 0;
     int32_t result = write_mark(store, 0);
+    if (!intact && result == (int32_t)STORE_BLOCK) result = write_mark(store, 0); // the other copy
     if (result == (int32_t)STORE_BLOCK) return 0;
     snprintf(error, STORE_ERROR_BYTES, "cannot write log-end: %s: check the disk",
              strerror(result < 0 ? -result : EIO));

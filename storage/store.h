@@ -88,7 +88,7 @@ struct store_options {
 enum store_condition {
     STORE_BLANK, // never used for a vote or an acknowledgement: a new or an emptied directory
     STORE_WHOLE, // has its term and vote. If the log was cut, there is a floor
-    STORE_MOVED, // the files were copied or restored, perhaps from an old backup
+    STORE_MOVED, // the files may be out of date: they are a copy, or log-end is damaged
     STORE_LOST,  // the directory was used, but the vote or the end of the log is missing
 };
 #define STORE_TROUBLE_BYTES 200u
@@ -102,6 +102,7 @@ struct store_recovered {
     enum store_condition condition;
     bool existed; // the directory was used before
     bool damaged; // STORE_LOST or a floor: the vote or acknowledged entries may be missing
+    bool copied;  // STORE_MOVED, and not because this start has found log-end damaged
     uint64_t term;
     uint16_t vote;
     // If the log ends before the highest entry that is known to have existed: that entry. The node

@@ -204,6 +204,7 @@ struct store {
         struct hard_state_extension more;   // zeros: written by format 1
         bool used;                          // a node has completed a start here before
         bool members_whole;                 // both copies of `members` are valid
+        uint32_t bad_marks;                 // copies in log-end that are not valid
         int64_t sizes[DISK_FILES_MAX];      // -1: missing
         uint64_t segment_bytes;             // size of the segments when they were created
         uint64_t there[STORE_SEGMENTS_MAX]; // bytes of each segment that existed
@@ -308,6 +309,8 @@ void evidence_evaluate(struct store *store, struct store_recovered *recovered);
 
 // log_end.c
 int log_end_open(struct store *store, char *error);
+// Is a copy missing that may have shown a longer log, or a newer hard state?
+bool log_end_is_damaged(const struct store *store);
 // A chain whose last batch is this one: does it reach the recorded end of the log?
 bool log_end_fits(const struct store *store, uint64_t boot_count, uint64_t sequence);
 // Did recovery cut the log before this batch, which follows a batch with this hash?

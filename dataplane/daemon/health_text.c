@@ -128,9 +128,9 @@ void health_text_wait(const struct node_options *options, const struct wire_heal
         break;
     case WIRE_WAIT_COPY:
         snprintf(text, HEALTH_TEXT_BYTES,
-                 "its data directory was copied or restored, so it may lack entries that this node "
-                 "has acknowledged. The node votes again when a leader has brought it up to date, "
-                 "or when all nodes run. Waiting for %s",
+                 "its data directory was copied, restored or damaged, so it may lack entries that "
+                 "this node has acknowledged. The node votes again when a leader has brought it up "
+                 "to date, or when all nodes run. Waiting for %s",
                  on);
         break;
     case WIRE_WAIT_LEADER:

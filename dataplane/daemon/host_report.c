@@ -74,8 +74,7 @@ static void log_security(const struct host *host) {
 
 static void log_recovered(const struct store_recovered *found) {
     if (found->trouble[0] != 0)
-        log_line(LEVEL_WARNING, "  %-11s %s",
-                 found->condition == STORE_MOVED ? "COPIED" : "DAMAGED", found->trouble);
+        log_line(LEVEL_WARNING, "  %-11s %s", found->copied ? "COPIED" : "DAMAGED", found->trouble);
     if (!found->existed) {
         log_line(LEVEL_INFO, "  recovered   nothing: first start with this directory");
         return;

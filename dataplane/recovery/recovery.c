@@ -55,7 +55,7 @@ static void describe_group(const struct recovery_state *state, struct recovery_g
     group->snapshot_bytes = found->snapshot_bytes;
     group->torn_bytes = found->torn_bytes;
     group->lost = found->condition == STORE_LOST;
-    group->copied = found->condition == STORE_MOVED;
+    group->copied = found->copied;
     snprintf(group->trouble, sizeof group->trouble, "%.*s", (int)strcspn(found->trouble, ":;"),
              found->trouble);
     if (found->floor_term < state->last_term ||

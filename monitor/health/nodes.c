@@ -77,8 +77,8 @@ static const char *node_list_text(const uint16_t ids[WIRE_HEALTH_NODES], char te
 
 static const char *const reasons[] = {
     [WIRE_WAIT_FIRST_START] = "A new cluster starts when all its nodes run. Waiting for %s.",
-    [WIRE_WAIT_COPY] = "Its data directory was copied or restored. It votes again when a leader "
-                       "has brought it up to date, or when all nodes run. Waiting for %s.",
+    [WIRE_WAIT_COPY] = "Its data directory was copied, restored or damaged. It votes again when a "
+                       "leader has brought it up to date, or when all nodes run. Waiting for %s.",
     [WIRE_WAIT_LEADER] = "Its disk has lost data. It votes again when a leader has brought it up "
                          "to date, which needs ",
     [WIRE_WAIT_OPERATOR] =

@@ -59,8 +59,13 @@ say "the directory of a stopped node"
 expect 8 conclave doctor "$data"
 sed -i 's/^scrub = .*/scrub = 0s/' "$CLUSTER_DIR/node3.ini"
 cluster_stop 3
+dd if=/dev/zero of="$data/log-end" bs=512 count=1 conv=notrunc status=none
+expect 14 conclave doctor "$data"
+said 'log-end is damaged'
 cluster_start 3
 wait_caught_up 3
+grep -q 'DAMAGED *log-end is damaged' "$CLUSTER_DIR/node3.log" || die "the node's log does not name log-end"
+eventually "node 3 to vote again" conclave member ok-to-stop 1
 damage_log
 cluster_stop 3
 before=$(bytes_of "$data")

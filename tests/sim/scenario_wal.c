@@ -42,8 +42,20 @@ static void rot(struct scenario *s, uint16_t id, const char *what) {
     scenario_broken(s, "%s is not in the log of node %u", what, id);
 }
 
+// Nodes 2 and 3 start, and later node 1, which has the only intact copy of the grant.
+static void start_without_the_grant(struct scenario *s, struct caller *c, uint64_t token) {
+    scenario_restart(s, 2);
+    scenario_restart(s, 3);
+    scenario_run(s, 1000);
+    MUST(s, scenario_leader(s) == 0 || caller_holder(c, "the-lock-that-rots") == token,
+         "a majority with a damaged log has elected an acknowledged grant away");
+    scenario_restart(s, 1);
+    MUST(s, caller_holder(c, "the-lock-that-rots") == token, "an acknowledged grant is gone");
+    scenario_settle(s);
+}
+
 // Nodes 1 and 2 have a grant that node 3 never got. All nodes stop. The grant is damaged in the
-// middle of node 2's log. Nodes 2 and 3 start.
+// middle of node 2's log.
 void play_damage_is_no_crash(struct scenario *s) {
     struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
     scenario_crash(s, 3, ALL_LANDS);
@@ -53,13 +65,43 @@ void play_damage_is_no_crash(struct scenario *s) {
     scenario_crash(s, 1, ALL_LANDS);
     scenario_crash(s, 2, ALL_LANDS);
     rot(s, 2, "the-lock-that-rots");
-    scenario_restart(s, 2);
-    scenario_restart(s, 3);
-    scenario_run(s, 1000);
-    MUST(s, scenario_leader(s) == 0 || caller_holder(c, "the-lock-that-rots") == token,
-         "a majority with a damaged log has elected an acknowledged grant away");
+    start_without_the_grant(s, c, token);
+}
+
+static void rot_newer_mark(struct scenario *s, uint16_t id) {
+    struct disk *disk = scenario_machine(s, id)->disk;
+    union {
+        struct log_end_block mark;
+        uint8_t block[STORE_BLOCK];
+    } copies[2];
+    GIVEN(s, sim_disk_peek(disk, "log-end", copies, sizeof copies) == sizeof copies);
+    sim_disk_poke(disk, "log-end", (copies[1].mark.number > copies[0].mark.number) * STORE_BLOCK,
+                  0);
+}
+
+// The same in node 2's newest batch. The only copy of log-end that shows this batch is damaged too.
+void play_damaged_mark_hides_loss(struct scenario *s) {
+    struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
+    scenario_crash(s, 3, ALL_LANDS);
+    uint64_t token = caller_acquire(c, "the-lock-that-rots");
+    scenario_crash(s, 1, ALL_LANDS);
+    scenario_run(s, 10); // for the mark
+    scenario_crash(s, 2, ALL_LANDS);
+    rot(s, 2, "the-lock-that-rots");
+    rot_newer_mark(s, 2);
+    start_without_the_grant(s, c, token);
+}
+
+// The only node has nobody to ask. It must not stop for a damaged copy of log-end.
+void play_damaged_mark_alone(struct scenario *s) {
+    struct caller *c = scenario_cluster(s, 1, LARGE_LOGS, 1);
+    uint64_t token = caller_acquire(c, "a");
+    scenario_crash(s, 1, ALL_LANDS);
+    rot_newer_mark(s, 1);
     scenario_restart(s, 1);
-    MUST(s, caller_holder(c, "the-lock-that-rots") == token, "an acknowledged grant is gone");
+    GIVEN(s, node_recovered(scenario_machine(s, 1)->node)->trouble[0] != 0);
+    AWAIT(s, 500, scenario_leader(s) == 1);
+    MUST(s, caller_holder(c, "a") == token, "an acknowledged grant is gone");
     scenario_settle(s);
 }
 

@@ -132,6 +132,8 @@ void play_token_reuse_restore(struct scenario *s);
 void play_wal_directory_fsync(struct scenario *s);
 void play_torn_tail_boots(struct scenario *s);
 void play_damage_is_no_crash(struct scenario *s);
+void play_damaged_mark_hides_loss(struct scenario *s);
+void play_damaged_mark_alone(struct scenario *s);
 void play_late_write_lands(struct scenario *s);
 void play_remnants_not_offered(struct scenario *s);
 void play_fsync_failure(struct scenario *s);
@@ -142,6 +144,8 @@ void play_full_log_behind_window(struct scenario *s);
     {"wal-directory-fsync", "after a power failure, acknowledged files still have their names", play_wal_directory_fsync}, \
     {"torn-tail-boots", "a node starts after a torn write, with all acknowledged entries", play_torn_tail_boots}, \
     {"damage-is-no-crash", "a node with a damaged log does not help to elect a leader without acknowledged entries", play_damage_is_no_crash}, \
+    {"damaged-mark-hides-loss", "nor does it if the evidence in log-end is damaged too", play_damaged_mark_hides_loss}, \
+    {"damaged-mark-alone", "a single node goes on with a damaged copy of log-end", play_damaged_mark_alone}, \
     {"late-write-lands", "a node waits for the writes of its killed predecessor", play_late_write_lands}, \
     {"remnants-not-offered", "logs with several damaged places each repair each other", play_remnants_not_offered}, \
     {"fsync-failure", "a failed write is never acknowledged", play_fsync_failure}, \

@@ -8,6 +8,8 @@
 // A mark after each write would show it, but would cost a second write. The existing mark is
 // written a little later. The ledger knows when a disk is in this state. Then the run does not let
 // its machine stop until a later batch has left evidence.
+//
+// A mark that is damaged or missing still counts as evidence, because its node notices the damage.
 #include "sim_ledger.h"
 
 #include <stdlib.h>
@@ -78,7 +80,6 @@ void ledger_unreadable(struct sim_ledger *ledger, const char *file, uint64_t off
     uint64_t block = offset / STORE_BLOCK;
     if (segment >= 0 && block < LEDGER_BLOCKS)
         ledger->proof[segment][block] = (struct ledger_batch){0};
-    if (is_mark(file, offset)) ledger->mark[block] = (struct ledger_batch){0};
 }
 
 void ledger_reported(struct sim_ledger *ledger, const char *file, const void *content) {
@@ -112,7 +113,6 @@ void ledger_damaged(struct sim_ledger *ledger, const char *file, uint64_t offset
             ledger->proof[segment][block] = (struct ledger_batch){0};
         }
         if (strcmp(file, "hard-state") == 0 && block < 2) ledger->hard_copy[block] = 0;
-        if (is_mark(file, at)) ledger->mark[block] = (struct ledger_batch){0};
     }
 }
 
@@ -122,8 +122,6 @@ void ledger_gone(struct sim_ledger *ledger, const char *file, uint64_t offset) {
         ledger->owner[segment][block] = ledger->proof[segment][block] = (struct ledger_batch){0};
     for (uint64_t copy = offset / STORE_BLOCK; copy < 2 && strcmp(file, "hard-state") == 0; copy++)
         ledger->hard_copy[copy] = 0;
-    for (uint64_t copy = offset / STORE_BLOCK; copy < 2 && strcmp(file, "log-end") == 0; copy++)
-        ledger->mark[copy] = (struct ledger_batch){0};
 }
 
 void ledger_set_back(struct sim_ledger *ledger, const struct sim_ledger *copy, const char *file) {

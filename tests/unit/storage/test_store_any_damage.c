@@ -78,8 +78,9 @@ static void check(uint32_t i, enum kind kind) {
     uint64_t reached = f.last > f.found.snapshot_index ? f.last : f.found.snapshot_index;
     bool log = reached == ENTRIES || f.found.floor_index == ENTRIES;
     bool vote = f.found.term == 4 && f.found.vote == 2;
-    if (f.found.condition == STORE_LOST || (f.found.condition == STORE_WHOLE && log && vote))
-        return;
+    bool kept = f.found.condition == STORE_WHOLE ||
+                (f.found.condition == STORE_MOVED && files[i] == STORE_FILE_LOG_END);
+    if (f.found.condition == STORE_LOST || (kept && log && vote)) return;
     fail_msg("file %u, damage %u: condition %u, log to %lu, floor %lu, term %lu, vote %u", files[i],
              kind, f.found.condition, (unsigned long)reached, (unsigned long)f.found.floor_index,
              (unsigned long)f.found.term, f.found.vote);

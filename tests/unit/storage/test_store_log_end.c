@@ -108,20 +108,51 @@ static void test_a_stop_with_a_write_under_way(void **state) {
     expect(STORE_WHOLE, 11, 0);
 }
 
-// The mark itself is lost, torn or old: then it is as without it.
-static void test_a_lost_mark_does_no_harm(void **state) {
-    (void)state;
-    for (uint32_t what = 0; what < 3; what++) {
+enum mark_damage { FLIPPED, ZEROED, UNREADABLE, REMOVED, MARK_DAMAGES };
+
+static void damage_mark(uint64_t number, enum mark_damage damage) {
+    uint64_t offset = number % 2 * STORE_BLOCK;
+    uint8_t *copy = disk_memory_file(f.disk, STORE_FILE_LOG_END, 0) + offset;
+    if (damage == FLIPPED) copy[30] ^= 1;
+    if (damage == ZEROED) memset(copy, 0, 512);
+    if (damage == UNREADABLE) disk_memory_unreadable(f.disk, STORE_FILE_LOG_END, offset);
+    if (damage == REMOVED) disk_memory_remove(f.disk, STORE_FILE_LOG_END);
+}
+
+// The log looks like a shorter one, and the only mark that knew better is damaged too.
+static void test_a_damaged_mark_may_hide_a_loss(void **state) {
+    for (enum mark_damage damage = 0; damage < MARK_DAMAGES; damage++) {
         teardown(NULL);
         setup(NULL);
         ten_entries();
         mark();
-        uint8_t *file = disk_memory_file(f.disk, STORE_FILE_LOG_END, 0);
-        if (what == 0) disk_memory_remove(f.disk, STORE_FILE_LOG_END);
-        if (what > 0) file[(what - 1) * 4096 + 30] ^= 1;
+        memset(disk_memory_file(f.disk, 0, 0) + 9 * 4096, 0, 512);
+        damage_mark(f.store->end.mark.number, damage);
+        boot();
+        expect(STORE_MOVED, 9, 0);
+        assert_non_null(strstr(f.found.trouble, "log-end is"));
+        assert_false(f.found.copied);
+        boot(); // the mark is repaired, but the condition stays
+        expect(STORE_MOVED, 9, 0);
+    }
+}
+
+// Nothing shows which copy was the newer one. The node keeps its log, and repairs the copy even if
+// it has nothing new to record.
+static void test_a_damaged_mark_is_repaired(void **state) {
+    for (uint32_t what = 0; what < 2 * MARK_DAMAGES; what++) {
+        teardown(NULL);
+        setup(NULL);
+        ten_entries();
+        boot();
+        damage_mark(what % 2, what / 2);
+        boot();
+        expect(STORE_MOVED, 10, 0);
+        disk_memory_unreadable(f.disk, 0, UINT64_MAX); // a device repairs a sector that is written
+        hard_state(1, 0, false);
         boot();
         expect(STORE_WHOLE, 10, 0);
-        assert_int_equal(f.found.trouble[0] != 0, what == 0);
+        assert_string_equal(f.found.trouble, "");
     }
 }
 
@@ -219,7 +250,8 @@ SUITE(store_log_end) {
         TEST(test_an_older_copy_of_a_segment),
         TEST(test_an_orderly_stop_tells_the_end),
         TEST(test_a_stop_with_a_write_under_way),
-        TEST(test_a_lost_mark_does_no_harm),
+        TEST(test_a_damaged_mark_may_hide_a_loss),
+        TEST(test_a_damaged_mark_is_repaired),
         TEST(test_an_old_mark_binds_nobody),
         TEST(test_a_failed_mark_ends_the_store),
         TEST(test_appends_pass_the_mark),
