@@ -382,12 +382,8 @@ static bool returns_whole(struct scenario *s, uint16_t id) {
     return sim_machine_whole(scenario_machine(s, id));
 }
 
-// Node 1 keeps its log in memory, and lists only nodes that have left.
-void play_damaged_node_has_old_list(struct scenario *s) {
-    scenario_seal(s);
-    s->sim->memory = true;
-    struct caller *c = three_of_five(s);
-    struct sim_machine *machine = scenario_machine(s, 1);
+// Nodes 4 and 5 replace nodes 2 and 3. Node 1 keeps its list of the first three.
+static void replace_all_but_node_1(struct scenario *s, struct caller *c) {
     for (uint16_t old = 2, id = 4; id <= 5; old++, id++) {
         scenario_machine(s, id)->absent = false;
         scenario_restart(s, id);
@@ -396,15 +392,68 @@ void play_damaged_node_has_old_list(struct scenario *s) {
         scenario_run(s, 500);
         scenario_crash(s, old, ALL_LANDS);
     }
-    machine->lacks = false; // so it keeps its list
+    scenario_machine(s, 1)->lacks = false;
+}
+
+static void await_new_list(struct scenario *s, uint16_t id) {
+    const struct sim_machine *machine = scenario_machine(s, id);
+    for (uint32_t i = 0; i < 10000 && machine->node != NULL; i++) sim_members_step(s->sim);
+    MUST(s, machine->node == NULL, "the operator does not update the list of node %u", id);
+}
+
+// Node 1 keeps its log in memory, and lists only nodes that have left.
+void play_damaged_node_has_old_list(struct scenario *s) {
+    scenario_seal(s);
+    s->sim->memory = true;
+    struct caller *c = three_of_five(s);
+    struct sim_machine *machine = scenario_machine(s, 1);
+    replace_all_but_node_1(s, c);
     scenario_crash(s, 1, ALL_LANDS);
     MUST(s, returns_whole(s, 1), "node 1 has forgotten the members without any damage");
     scenario_crash(s, 1, ALL_LANDS);
     for (uint32_t i = 0; i < 2; i++) sim_disk_poke(machine->disk, "hard-state", i * STORE_BLOCK, 0);
     MUST(s, !returns_whole(s, 1) && replica_recovering(node_replica(machine->node)),
          "node 1 trusts nodes that may have been removed");
-    for (uint32_t i = 0; i < 10000 && machine->node != NULL; i++) sim_members_step(s->sim);
-    MUST(s, machine->node == NULL && returns_whole(s, 1), "the operator does not get node 1 back");
+    await_new_list(s, 1);
+    MUST(s, returns_whole(s, 1), "the operator does not get node 1 back");
+}
+
+// Node 1 helps to found the cluster, but crashes before it has stored that it is whole.
+void play_first_member_has_old_list(struct scenario *s) {
+    scenario_seal(s);
+    scenario_begin_with_spares(s, 3, 5, LARGE_LOGS);
+    s->only_candidate = 2;
+    sim_disk_hold(scenario_machine(s, 1)->disk, "hard-state");
+    AWAIT(s, 1000, scenario_leader(s) == 2);
+    scenario_crash(s, 1, NOTHING_LANDS);
+    sim_disk_hold(scenario_machine(s, 1)->disk, NULL);
+    s->only_candidate = 0;
+    struct caller *c = caller_join(s, 60000);
+    AWAIT(s, 1000, s->sim->members.table.version != 0);
+    replace_all_but_node_1(s, c);
+    GIVEN(s, !returns_whole(s, 1) && table_at(s, 1)->version == 0);
+    await_new_list(s, 1);
+    MUST(s, returns_whole(s, 1) && scenario_applied(s, 1) > 0, "a new list does not help node 1");
+}
+
+// Node 1 returns at a new address, and is needed for a majority with node 4. Neither knows where the
+// other one is.
+void play_moved_node_has_old_list(struct scenario *s) {
+    struct caller *c = three_of_five(s);
+    struct sim_machine *machine = scenario_machine(s, 1);
+    scenario_crash(s, 1, ALL_LANDS);
+    scenario_elect(s, 2);
+    replace_all_but_node_1(s, c);
+    uint64_t token = caller_acquire(c, "a");
+    scenario_run(s, 50);
+    scenario_crash(s, 5, ALL_LANDS);
+    sim_net_move(s->sim->net, machine->endpoint, machine->endpoint + 1);
+    machine->endpoint++;
+    machine->readdressed = true;
+    GIVEN(s, returns_whole(s, 1) && scenario_leader(s) == 0);
+    await_new_list(s, 1);
+    MUST(s, returns_whole(s, 1) && scenario_leader(s) != 0, "a new list does not help node 1");
+    MUST(s, caller_holder(c, "a") == token, "the lock is lost");
 }
 
 static void return_after_removal(struct scenario *s, struct caller *c, uint16_t id) {

@@ -463,6 +463,8 @@ void play_damage_hides_third_voter(struct scenario *s);
 void play_seed_node_refuses_new_voter(struct scenario *s);
 void play_equal_sums_hide_table(struct scenario *s);
 void play_damaged_node_has_old_list(struct scenario *s);
+void play_first_member_has_old_list(struct scenario *s);
+void play_moved_node_has_old_list(struct scenario *s);
 void play_unlisted_removed_node_gets_in(struct scenario *s);
 void play_own_removal_says_no_more(struct scenario *s);
 void play_own_removal_raises_version(struct scenario *s);
@@ -472,7 +474,9 @@ void play_own_removal_raises_version(struct scenario *s);
     {"seed-node-refuses-new-voter", "a secure node with all its data needs no table to accept a new voter", play_seed_node_refuses_new_voter}, \
     {"equal-sums-hide-table", "a new node gets the table, whatever the sum of the ids in its list", play_equal_sums_hide_table}, \
     {"unlisted-removed-node-gets-in", "it accepts no node whose removal it has stored, or may have lost", play_unlisted_removed_node_gets_in}, \
-    {"damaged-node-has-old-list", "only after damage does a member need a new list", play_damaged_node_has_old_list}, \
+    {"damaged-node-has-old-list", "a member that knows the table needs a new list only after damage", play_damaged_node_has_old_list}, \
+    {"first-member-has-old-list", "a new list brings back a first member that never became whole", play_first_member_has_old_list}, \
+    {"moved-node-has-old-list", "a new list brings back a moved node that knows no member", play_moved_node_has_old_list}, \
     {"damage-hides-second-voter", "a damaged node asks a voter that its cut log lacks", play_damage_hides_second_voter}, \
     {"damage-hides-third-voter", "so do two damaged nodes of three", play_damage_hides_third_voter}, \
     {"limit-applied-after-election", "a new leader lifts a limit that it commits itself", play_limit_applied_after_election}, \

@@ -220,12 +220,14 @@ static void switch_off(struct sim *sim, struct sim_machine *machine) {
 }
 
 // Damage to both copies of its hard state makes a Raft node like a new one. The first entries that
-// such a node gets need not have a table. A first member is also like a new one if it has been away
-// since before the first entry.
+// such a node gets need not have a table. A first member is also like a new one if it has crashed
+// before it became whole.
 static bool depends_on_its_list(const struct sim_machine *machine) {
     bool raft = machine->sim->bft == NULL;
-    bool lacks = machine->lacks || (raft && replica_last(node_replica(machine->node)) == 0);
-    if (!lacks && !(raft && sim_disk_faulty(machine->disk))) return false;
+    bool faulty = sim_disk_faulty(machine->disk);
+    bool lacks =
+        machine->lacks || (raft && !faulty && replica_recovering(node_replica(machine->node)));
+    if (!lacks && !(raft && faulty)) return false;
     struct handshaker_cluster cluster;
     node_cluster(machine->node, &cluster);
     return cluster.roster.members.version == 0 && (lacks || cluster.roster.cluster_uid == 0);
