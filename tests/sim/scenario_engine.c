@@ -178,6 +178,40 @@ static void delay_acquire(struct program *e, const char *name, uint64_t lease) {
     GIVEN(e->scenario, e->results == results + 1 && e->result.status == WIRE_UNKNOWN);
 }
 
+static void start_put(struct program *e, const char *value) {
+    const struct engine_call call = {
+        .op = WIRE_OP_PUT, .name = "k", .name_length = 1, .value = value, .value_length = 1};
+    GIVEN(e->scenario,
+          engine_start(e->engine, e->scenario->sim->now_ns, &call, program_answered, e) == WIRE_OK);
+}
+
+// A put is given up, and a later one succeeds. A copy of the first arrives after the cluster was
+// restored from a state that has the second.
+void play_late_put_after_restore(struct scenario *s) {
+    struct program e;
+    struct caller *other = scenario_cluster(s, 3, LARGE_LOGS, 1);
+    (void)program_open_with_lease(&e, s);
+    e.keeps = WIRE_OP_PUT;
+    start_put(&e, "1");
+    program_run(&e, PROGRAM_TIMEOUT_MS + 1);
+    GIVEN(s, e.kept_count > 0 && e.result.status == WIRE_UNKNOWN);
+    e.keeps = 0;
+    start_put(&e, "2");
+    program_run(&e, 100);
+    GIVEN(s, e.result.status == WIRE_OK);
+    for (uint16_t id = 1; id <= 3; id++) scenario_crash(s, id, ALL_LANDS);
+    sim_restore_on(s->sim, scenario_machine(s, 1), 0);
+    for (uint16_t id = 1; id <= 3; id++) scenario_restart(s, id);
+    AWAIT(s, 3000, scenario_leader(s) == 1);
+    program_deliver_kept(&e);
+    scenario_run(s, 100);
+    const struct answer *found =
+        caller_call(other, &(struct ask){.op = WIRE_OP_GET, .mode = WIRE_SPACE_KEY, .name = "k"});
+    MUST(s, found->status == WIRE_OK && found->value[sizeof(struct wire_key) + 1] == '2',
+         "a put that was given up has undone a later one");
+    free(e.engine);
+}
+
 // An acquire is delayed for so long that it ends as unknown, and its owner keeps the lease. The
 // request arrives either before the engine reaches the cluster again, or after a later try was refused.
 void play_late_grant(struct scenario *s) {

@@ -317,6 +317,7 @@ void play_crowd_misses_leader(struct scenario *s);
 // scenario_engine.c
 void play_release_overtaken(struct scenario *s);
 void play_late_grant(struct scenario *s);
+void play_late_put_after_restore(struct scenario *s);
 void play_relay_begins_late(struct scenario *s);
 void play_idle_client_loses_cluster(struct scenario *s);
 void play_watch_stays_with_one_node(struct scenario *s);
@@ -326,6 +327,7 @@ void play_emptied_node_tells_level(struct scenario *s);
     {"watch-stays-with-one-node", "a watch returns to nodes that were silent", play_watch_stays_with_one_node}, \
     {"idle-client-loses-cluster", "a client with a watch or a lease follows nodes that move one after the other", play_idle_client_loses_cluster}, \
     {"relay-begins-late", "a follower passes requests on soon after 300 ms, with any number of nodes", play_relay_begins_late}, \
+    {"late-put-after-restore", "a restored state still refuses a change that was given up before it", play_late_put_after_restore}, \
     {"late-grant", "a lock does not stay held after its acquire has ended as unknown", play_late_grant}, \
     {"release-overtaken", "a client that acquires a lock while it releases it gets a new grant", play_release_overtaken}
 
