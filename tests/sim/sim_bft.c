@@ -4,6 +4,7 @@
 
 #include "requests/agree.h"
 #include "sim_internal.h"
+#include "snapshot/snapshot_protocol.h"
 #include "stage/stage_consensus.h"
 
 static struct sim *current;
@@ -204,11 +205,22 @@ static bool is_in_touch(const struct sim *sim, const struct bft *bft) {
     return true;
 }
 
+static const struct stage_consensus *stage_of(const struct sim_machine *machine) {
+    const char *core = node_replica(machine->node)->bft->options.crypto.keys;
+    return (const void *)(core - offsetof(struct stage_consensus, core));
+}
+
+// A node pauses after a failed checkpoint, even if its disk has room again. If it has reached the next
+// checkpoint, it applies nothing meanwhile, and as a primary it proposes nothing.
+static bool awaits_checkpoint_retry(const struct sim_machine *machine) {
+    const struct stage_consensus *stage = stage_of(machine);
+    return stage->snapshots->taker.retry_ns > stage->core.now_ns &&
+           machine_applied(stage->machine) < bft_commit(stage->core.replica.bft);
+}
+
 // A narrow path stays so. It loses long frames until some rounds of probes have found that out.
 static bool knows_its_paths(const struct sim *sim, const struct sim_machine *machine) {
-    const char *core = node_replica(machine->node)->bft->options.crypto.keys;
-    const struct stage_consensus *stage =
-        (const void *)(core - offsetof(struct stage_consensus, core));
+    const struct stage_consensus *stage = stage_of(machine);
     for (uint32_t voter = 0; voter < sim->bft->voters; voter++) {
         const struct sim_machine *other = &sim->machines[voter];
         const struct peer *peer = peers_find(&stage->comms->peers, other->id);
@@ -228,7 +240,7 @@ static void check_progress(struct sim *sim) {
         if (machine->node != NULL) cores.list[cores.count++] = node_replica(machine->node)->bft;
         cores.calm = cores.calm && machine->node != NULL &&
                      is_in_touch(sim, node_replica(machine->node)->bft) &&
-                     knows_its_paths(sim, machine);
+                     knows_its_paths(sim, machine) && !awaits_checkpoint_retry(machine);
     }
     const char *broken = progress_check(progress, &cores, sim->now_ns);
     if (broken != NULL)
