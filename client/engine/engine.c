@@ -158,7 +158,15 @@ bool engine_postpone_send(struct engine *engine) {
     return admit_postpones(&engine->requests);
 }
 
+// The first watch or claim needs a tick, which asks for the members and subscribes.
+static bool has_begun_to_listen(const struct engine *engine) {
+    const struct engine_requests *requests = &engine->requests;
+    return (!requests->had_watches && requests->open_watches > 0) ||
+           (!requests->expected_events && locks_expect_events(&engine->locks));
+}
+
 uint64_t engine_next_timeout(const struct engine *engine) {
+    if (has_begun_to_listen(engine)) return engine->requests.now_ns;
     return min_u64(min_u64(requests_next_ns(&engine->requests), locks_next_ns(&engine->locks)),
                    timers_next_ns(&engine->watches.timers));
 }

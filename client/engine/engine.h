@@ -13,10 +13,11 @@
 // reported. Reads can be repeated freely.
 //
 // How to drive the engine: call engine_tick(), and then engine_send() until it returns false, after
-// every start of an operation, after every datagram received, and when engine_next_timeout() has
-// come. Callbacks run inside engine_receive(), engine_tick() and engine_close(). They may start
-// operations. A function that starts an operation calls no callback. The state is consistent during a
-// callback, and none of it is on the stack: engine_forked() works even if the callback never returns.
+// every datagram received, and when engine_next_timeout() has come. After the start of an
+// operation, engine_send() is enough. Callbacks run inside engine_receive(), engine_tick() and
+// engine_close(). They may start operations. A function that starts an operation calls no callback.
+// The state is consistent during a callback, and none of it is on the stack: engine_forked() works
+// even if the callback never returns.
 //
 // The engine has four parts, and each has its own state. requests/ talks to the cluster. locks/,
 // watches/ and transfers/ use it, and know nothing of each other. engine.c connects them.

@@ -76,7 +76,9 @@ void requests_begin(struct engine_requests *requests, const struct requests_hook
 void requests_tick(struct engine_requests *requests, bool expects_events) {
     seek_tick(requests);
     requests->early.is_due = requests->early.due_ns <= requests->now_ns;
-    if (requests->open_watches > 0 || expects_events) members_tick(requests);
+    requests->had_watches = requests->open_watches > 0;
+    requests->expected_events = expects_events;
+    if (requests->had_watches || expects_events) members_tick(requests);
     // In the Byzantine mode all nodes know the client's address, and all of them send each event.
     requests->subscription.is_due = expects_events && !requests_agree(requests) &&
                                     requests_is_due(requests, requests->subscription.next_ns);

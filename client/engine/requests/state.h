@@ -338,6 +338,7 @@ struct engine_requests {
 
     // The parts above keep these up to date.
     uint32_t open_watches;
+    bool had_watches, expected_events; // at the last tick
     // Watches that do not know their first revision yet. While there are any, no new request of the
     // caller may be sent, so that they report what the request changes.
     uint32_t starting_watches;
