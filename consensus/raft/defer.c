@@ -77,6 +77,10 @@ bool raft_defers(const struct raft *raft, const struct raft_peer *peer) {
            raft_members_committed(raft);
 }
 
+uint64_t raft_deferral_end_ns(const struct raft *raft, const struct raft_peer *peer) {
+    return raft_defers(raft, peer) ? peer->heard_ns + raft->options.election_ns + 1 : UINT64_MAX;
+}
+
 static bool batch_is_full(const struct raft *raft, const struct raft_peer *peer) {
     return raft_commands(raft, peer->next - 1, raft->log.last) >= RAFT_BATCH_COMMANDS ||
            raft_log_share(&raft->log, peer->next - 1, BATCH_LOG_PARTS) > 0;

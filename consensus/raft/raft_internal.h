@@ -373,6 +373,7 @@ void raft_choose_needed(struct raft *raft); // who gets entries at once, after a
 void raft_time_acks(struct raft *raft);     // in each step of a leader, before it sends
 uint64_t raft_ack_deadline_ns(const struct raft *raft);
 bool raft_defers(const struct raft *raft, const struct raft_peer *peer); // it gets batches
+uint64_t raft_deferral_end_ns(const struct raft *raft, const struct raft_peer *peer); // if silent
 bool raft_hold_batch(struct raft *raft, struct raft_peer *peer); // true: send the peer nothing now
 void raft_on_deferrable(struct raft *raft, bool deferrable);
 

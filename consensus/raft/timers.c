@@ -190,7 +190,7 @@ uint64_t raft_wake_ns(const struct raft *raft) {
     wake_ns = min_u64(wake_ns, min_u64(raft->notice_due_ns, disk_deadline_ns(raft)));
     wake_ns = min_u64(wake_ns, commit_deadline_ns(raft));
     for (const struct raft_peer *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++)
-        wake_ns = min_u64(wake_ns, peer->loss.due_ns);
+        wake_ns = min_u64(wake_ns, min_u64(peer->loss.due_ns, raft_deferral_end_ns(raft, peer)));
     wake_ns = min_u64(wake_ns, min_u64(stall_transfer_ns(raft), raft_ack_deadline_ns(raft)));
     return min_u64(wake_ns, min_u64(raft->transfer_deadline_ns, raft->timeout_now_due_ns));
 }

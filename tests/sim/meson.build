@@ -29,7 +29,7 @@ test('scenarios', sim, env: unfilled, args: '--scenarios', suite: 'sim', timeout
 # The same seed must give the same run.
 test('sim_twice', sim, args: ['--twice', '--seeds', '15', '--from', '5000'], suite: ['sim', 'ci'], timeout: 120, priority: 10)
 # A stage that is polled before its wake-up time must do nothing, so the runs stay the same.
-test('sim_check_wake', sim, args: ['--check-wake', '--seeds', '40', '--from', '6000'], suite: ['sim', 'release'], timeout: 120)
+test('sim_check_wake', sim, args: ['--check-wake', '--seeds', '200', '--from', '6000'], suite: ['sim', 'release'], timeout: 480)
 # The Byzantine mode, with adversaries. Its runs take twice as long.
 bft_seeds = get_option('b_sanitize') == 'none' ? 150 : 20
 test('sim_bft', sim, env: unfilled, args: ['--bft', '--seeds', (bft_seeds / 5).to_string()], suite: 'sim', timeout: 480, priority: 20)
