@@ -6,7 +6,6 @@
 // In each new term, one gateway stores its count. That is always a little low, because nobody knows
 // when exactly a barrier was answered. A new gateway has only the stored clock, so all others give
 // up their own counts for it too. Redis' clients wait for that.
-#include "day.h"
 #include "registrar.h"
 
 #define LATELY_NS (10 * SECOND_NS)
@@ -117,15 +116,20 @@ static struct day_view view_of(struct registrar *registrar, uint64_t sent_ns) {
                             .doubt_ns = time->clock.doubt_ns,
                             .has_time = time->has_time,
                             .was_right = time->right_ns != 0 && now_ns < time->right_ns + LATELY_NS,
+                            .all_have_jumped = true,
                             .must_set = time->must_set,
                             .skews_ns = g_new(int64_t, members->len + 1)};
     for (guint i = 0; i < members->len; i++) {
         const struct registry_member *member = members->pdata[i];
-        if (!member->is_own && member->entry.has_time)
-            view.skews_ns[view.skew_count++] = member->entry.skew_ms * (int64_t)MS_NS;
+        if (member->is_own || !member->entry.has_time) continue;
+        view.skews_ns[view.skew_count++] = member->entry.skew_ms * (int64_t)MS_NS;
+        view.all_have_jumped &= member->entry.has_jumped != 0;
     }
     view.others_have_time = view.skew_count > 0;
-    if (time->has_time) view.skews_ns[view.skew_count++] = clock_skew_ns(registrar);
+    if (!time->has_time) return view;
+    int64_t skew_ns = clock_skew_ns(registrar);
+    view.skews_ns[view.skew_count++] = skew_ns;
+    view.all_have_jumped &= day_has_jumped(time->baseline, time->epoch, skew_ns);
     return view;
 }
 
@@ -207,6 +211,7 @@ static void compare_machine(struct registrar *registrar, uint64_t now_ns) {
     int64_t skew_ns = clock_skew_ns(registrar);
     if (!time->has_time || !keyspace_has_leader(registrar->keyspace)) return;
     metrics[GAUGE_CLOCK_SKEW] = (uint64_t)ABS(skew_ns) / MS_NS;
+    time->baseline = day_track(time->baseline, time->epoch, skew_ns);
     if (ABS(skew_ns) <= DAY_RIGHT_NS) time->right_ns = now_ns;
     if (ABS(skew_ns) <= DAY_RIGHT_NS / 2) time->is_wrong = false;
     if (time->is_wrong || ABS(skew_ns) <= DAY_RIGHT_NS) return;

@@ -19,6 +19,18 @@ bool day_is_current(const struct registry_clock *clock, uint64_t cluster_uid, ui
     return clock != NULL && clock->cluster_uid == cluster_uid && clock->term == term;
 }
 
+struct day_baseline day_track(struct day_baseline baseline, uint64_t epoch, int64_t skew_ns) {
+    bool is_off_baseline = baseline.is_known && baseline.epoch == epoch &&
+                           ABS(skew_ns - baseline.skew_ns) > DAY_RIGHT_NS;
+    return is_off_baseline && ABS(skew_ns) > DAY_RIGHT_NS
+               ? baseline
+               : (struct day_baseline){true, epoch, skew_ns};
+}
+
+bool day_has_jumped(struct day_baseline baseline, uint64_t epoch, int64_t skew_ns) {
+    return skew_ns > day_track(baseline, epoch, skew_ns).skew_ns;
+}
+
 static int compare_skews(const void *a, const void *b) {
     return ORDER_OF(*(const int64_t *)a, *(const int64_t *)b);
 }
@@ -42,7 +54,8 @@ static int64_t returnable_ns(const struct registry_clock *clock, int64_t shown_n
 static int64_t find_jump_ns(const struct day_view *view, int64_t back_ns) {
     if (view->skew_count == 0) return 0;
     int64_t lowest_ns = view->skews_ns[0], highest_ns = view->skews_ns[view->skew_count - 1];
-    if (lowest_ns > 2 * DAY_RIGHT_NS) return view->was_right ? lowest_ns : 0;
+    if (lowest_ns > 2 * DAY_RIGHT_NS)
+        return view->was_right && view->all_have_jumped ? lowest_ns : 0;
     return highest_ns < -2 * DAY_RIGHT_NS ? MAX(highest_ns, -back_ns) : 0;
 }
 

@@ -183,11 +183,12 @@ static bool update_entry(struct registrar *registrar, uint64_t now_ns) {
     struct registry_listing *listing = &registrar->listing;
     struct registry_entry *entry = &listing->entry;
     uint64_t horizon = mirror_state(registrar->keyspace->mirror)->horizon;
-    int64_t skew_ms = clock_skew_ns(registrar) / (int64_t)MS_NS;
-    skew_ms = CLAMP(skew_ms, -REGISTRY_SKEW_MS_MAX, REGISTRY_SKEW_MS_MAX);
+    int64_t skew_ns = clock_skew_ns(registrar);
+    int64_t skew_ms = CLAMP(skew_ns / (int64_t)MS_NS, -REGISTRY_SKEW_MS_MAX, REGISTRY_SKEW_MS_MAX);
+    bool has_jumped = day_has_jumped(registrar->time.baseline, registrar->time.epoch, skew_ns);
     bool is_urgent = !listing->is_written || listing->written_ns == 0 ||
                      entry->has_time != registrar->time.has_time ||
-                     ABS(entry->skew_ms - skew_ms) > 1000 ||
+                     ABS(entry->skew_ms - skew_ms) > 1000 || entry->has_jumped != has_jumped ||
                      entry->certificate_end_s != metrics[GAUGE_TLS_EXPIRY] ||
                      entry->credentials_end_s != metrics[GAUGE_CREDENTIALS_EXPIRY] ||
                      entry->warnings != metrics[GAUGE_WARNINGS];
@@ -197,6 +198,7 @@ static bool update_entry(struct registrar *registrar, uint64_t now_ns) {
     entry->horizon = horizon;
     entry->has_time = registrar->time.has_time;
     entry->skew_ms = skew_ms;
+    entry->has_jumped = has_jumped;
     entry->certificate_end_s = metrics[GAUGE_TLS_EXPIRY];
     entry->credentials_end_s = metrics[GAUGE_CREDENTIALS_EXPIRY];
     entry->certificate_begin_s = metrics[GAUGE_TLS_BEGIN];

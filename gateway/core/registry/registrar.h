@@ -3,6 +3,7 @@
 #define CONCLAVE_GATEWAY_REGISTRAR_H
 
 #include "commit/job.h"
+#include "day.h"
 #include "logging.h"
 #include "registry.h"
 
@@ -43,6 +44,7 @@ struct timekeeper {              // of the gateways' common time of day
     uint64_t at_ns;              // ... at this moment
     uint64_t barrier_ns; // of the keyspace, at the last barrier used. 0: use that barrier again
     uint64_t right_ns;   // when the machine's clock last agreed
+    struct day_baseline baseline;
     struct {
         uint64_t cluster_uid, term, end_ns;
     } wait; // of clients, for the clock of this term

@@ -46,6 +46,22 @@ class Clocks(ServiceTest):
         end = int(time.time()) + 600
         self.assertEqual([each.connect()("SET", "lock", 1, "NX", "EXAT", end) for each in gateways], ["OK", None])
 
+    def test_the_time_jumps_only_when_a_clock_that_was_ahead_all_along_has_jumped_too(self):
+        flags = [self.cluster.folder / name for name in ("first", "second")]
+        right = self.gateway(1, env=wrong_clock(HOUR, flags[0]))
+        ahead = self.gateway(2, env=wrong_clock(HOUR) | wrong_clock(HOUR, flags[1]))
+        time.sleep(1)  # they compare their clocks meanwhile
+        flags[0].touch()
+        eventually(lambda: "s ahead of the gateways' time" in right.log())
+        time.sleep(1)  # a step would follow at once
+        self.assertAlmostEqual(time_of(ahead.connect()), time.time(), delta=HOUR / 2)
+
+        flags[0].unlink()
+        time.sleep(1)
+        for flag in flags:
+            flag.touch()
+        eventually(lambda: time_of(ahead.connect()) > time.time() + HOUR / 2)
+
     def test_a_script_reads_the_time_behind_a_barrier_even_at_a_lone_gateway(self):
         gateway = self.gateway(1)
         client, before = gateway.connect(), gateway.metric("barriers_total")

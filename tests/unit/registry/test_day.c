@@ -84,9 +84,28 @@ static void it_slews_towards_most_machines(void **state) {
 
 static void it_follows_machines_that_were_suspended(void **state) {
     struct day_view view = running(1, 0);
-    view.was_right = true;
+    view.was_right = view.all_have_jumped = true;
     assert_int_equal(step(SKEWS(view, 3601 * S, 3600 * S)), 3600 * S);
     assert_int_equal(step(SKEWS(view, 3600 * S, 0)), -1);
+}
+
+static void a_clock_that_was_ahead_all_along_confirms_no_jump(void **state) {
+    struct day_view view = running(1, 0);
+    view.was_right = true;
+    assert_int_equal(step(SKEWS(view, 3600 * S, 10 * S, 20 * S)), 0);
+}
+
+static void only_a_sudden_rise_of_the_skew_is_a_jump(void **state) {
+    struct day_baseline baseline = {0};
+    for (int64_t skew_ns = 10 * S; skew_ns <= 20 * S; skew_ns += S / 10) { // it drifts
+        assert_false(day_has_jumped(baseline, 0, skew_ns));
+        baseline = day_track(baseline, 0, skew_ns);
+    }
+    assert_true(day_has_jumped(day_track(baseline, 0, 30 * S), 0, 30 * S));
+    assert_false(day_has_jumped(day_track(baseline, 0, 30 * S), 0, 20 * S));
+    assert_false(day_has_jumped(day_track(baseline, 0, -30 * S), 0, 20 * S));
+    assert_false(day_has_jumped(baseline, 1, 30 * S)); // the service's clock was set back
+    assert_true(day_has_jumped(day_track(baseline, 0, 0), 0, 10 * S)); // it was corrected before
 }
 
 // Some time after `clock` was stored, the machines' clocks differ from it by so much.
@@ -97,7 +116,8 @@ static int64_t step_from(struct registry_clock clock, int64_t later_ns, int64_t 
                             (uint64_t)(clock.cluster_ns + later_ns),
                             .own_ns = clock.day_ns + later_ns,
                             .has_time = true,
-                            .was_right = skew_ns > 0};
+                            .was_right = skew_ns > 0,
+                            .all_have_jumped = skew_ns > 0};
     clock.slew_ns = 0;
     view = SKEWS(view, skew_ns, other_skew_ns);
     return day_revise(&clock, &view, &next) ? next.day_ns - view.own_ns : 0;
@@ -128,6 +148,7 @@ static void otherwise_only_an_operator_sets_it_back(void **state) {
             running(1 + g_rand_boolean(random), g_rand_int_range(random, -99, 99) * S);
         view.has_time = g_rand_boolean(random);
         view.was_right = g_rand_boolean(random);
+        view.all_have_jumped = g_rand_boolean(random);
         assert_true(step(SKEWS(view, g_rand_int_range(random, -99, 99) * S)) >= -1);
         assert_int_equal(next.epoch, 0);
     }
@@ -143,6 +164,8 @@ SUITE(registry_day) {
         cmocka_unit_test(a_new_gateway_moves_it_only_if_nobody_else_can),
         cmocka_unit_test(it_slews_towards_most_machines),
         cmocka_unit_test(it_follows_machines_that_were_suspended),
+        cmocka_unit_test(a_clock_that_was_ahead_all_along_confirms_no_jump),
+        cmocka_unit_test(only_a_sudden_rise_of_the_skew_is_a_jump),
         cmocka_unit_test(it_returns_with_clocks_that_are_corrected),
         cmocka_unit_test(it_never_gives_back_an_outage_that_a_gateway_has_counted),
         cmocka_unit_test(otherwise_only_an_operator_sets_it_back),
