@@ -21,6 +21,7 @@ released_build() { # BUILD [TARGET...]
     mkdir -p "$home"
     (
         flock 9
+        umask 022 # whatever the first test has: a later one may run the programs as another user
         if [ ! -e "$OLD/build.ninja" ]; then
             rm -rf "$OLD.source" "$OLD"
             mkdir "$OLD.source"
