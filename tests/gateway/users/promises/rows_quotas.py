@@ -330,6 +330,8 @@ def a_gateway_above_its_own_quota_keeps_its_clients(case):
     own = case.user("read:", f"write:{case.mine}", with_password=False)
     case.use_gateway(own.file, users="identity = gateway", cluster="timeout = 3s")
     frontends = [case.open(User("", None)) for _ in range(120)]
+    for frontend in frontends:
+        frontend.get(case.mine)  # all handshakes at once would take the CPUs for seconds
     set_quota(case, own, "requests=20")
     frontends[0].get(case.mine)  # now the gateway knows the quota
 
