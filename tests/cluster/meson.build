@@ -202,10 +202,11 @@ foreach port : ['udp', 'net_af_xdp']
     depends: [conclaved, conclave_cli, conclave_bench], suite: ['cluster', 'release'], timeout: cluster_timeout,
     is_parallel: false)
 endforeach
+# `disk` runs alone: a thread that waits for a CPU cannot see that the stalls come at even intervals.
 foreach fault : ['loss', 'mtu', 'disk', 'cpu', 'silent']
   foreach port : ['udp', 'net_af_xdp']
     test('qualify_@0@_@1@'.format(fault, port), find_program('qualify_faults.sh'),
       args: [meson.project_build_root(), port, fault], depends: conclave_cli, suite: ['cluster', 'release'],
-      timeout: cluster_timeout, priority: 12)
+      timeout: cluster_timeout, priority: 12, is_parallel: fault != 'disk')
   endforeach
 endforeach
