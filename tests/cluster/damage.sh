@@ -26,6 +26,12 @@ PY
 newest_segment() { # NODE
     ls -t "$CLUSTER_DIR/data$1"/wal-*.seg | head -n 1
 }
+# A node counts as faulty until it votes again, and the cluster tolerates only one such node.
+start_and_recover() { # NODE
+    cluster_start "$1"
+    wait_caught_up "$1"
+    wait_recovered "$1"
+}
 
 ledger_start
 wait_commits 1000
@@ -36,8 +42,7 @@ cluster_kill "$node"
 segment=$(newest_segment "$node")
 at=$(last_block "$segment")
 overwrite "$segment" $((at + 100)) 64
-cluster_start "$node"
-wait_caught_up "$node"
+start_and_recover "$node"
 
 node=$(a_follower)
 say "node $node: the middle of its log is damaged"
@@ -45,15 +50,13 @@ cluster_kill "$node"
 segment=$(newest_segment "$node")
 at=$(($(last_block "$segment") / 2 / 4096 * 4096))
 overwrite "$segment" $((at + 40)) 200
-cluster_start "$node"
-wait_caught_up "$node"
+start_and_recover "$node"
 
 node=$(a_follower)
 say "node $node: one copy of term and vote is damaged"
 cluster_kill "$node"
 overwrite "$CLUSTER_DIR/data$node/hard-state" 16 64
-cluster_start "$node"
-wait_caught_up "$node"
+start_and_recover "$node"
 
 # Damage to the newest batch looks like an interrupted write, so the node drops that batch. No data is lost if
 # another node that votes has the batch. So this test waits until all logs are equal. docs/internals/storage-format.md, "What a

@@ -22,7 +22,6 @@ check_two_nodes() { # WORD: two of three nodes must give right answers or none
     conclave lock "vault/$1" --try --timeout 1s -- true 2> "$CLUSTER_DIR/error" || status=$?
     [ $status = 3 ] || [ $status = 7 ] || die "the lock is held, so exit status 3 or 7 was expected, not $status"
 }
-has_recovered() { [ "$(status_field "$1" recovering)" = no ]; } # NODE
 # Node $away is down. The other two acknowledge a key and a lock. Then node $victim loses its data.
 lose_and_repair() { # WORD, COMMAND that damages the directory of node $victim
     acknowledge "$1"
@@ -37,7 +36,7 @@ lose_and_repair() { # WORD, COMMAND that damages the directory of node $victim
     cluster_wait_leader
     [ "$(conclave get acknowledged)" = "$1" ] || die "the key is not what was acknowledged"
     [ "$(holder_token "vault/$1")" = "$token" ] || die "the lock is no longer held with token $token"
-    eventually "node $victim to recover" has_recovered "$victim"
+    wait_recovered "$victim"
     wait_caught_up "$victim"
     next=$(conclave lock "next/$1" -- printenv CONCLAVE_TOKEN)
     [ "$next" -gt "$token" ] || die "token $next follows token $token"

@@ -92,6 +92,8 @@ wait_caught_up() { # NODE: waits until it has applied all that the leader has ap
     applied=$(leader_field applied)
     eventually "node $1 to catch up" has_applied "$1" $((applied > 0 ? applied : 1))
 }
+has_recovered() { [ "$(status_field "$1" recovering)" = no ]; } # NODE
+wait_recovered() { eventually "node $1 to recover" has_recovered "$1"; } # NODE: waits until it votes again
 
 answers_or_has_ended() { ! running "$1" || answers_status "$1"; }
 # For tests in which these nodes must not elect a leader: waits until they are up, and then for ten election timeouts.
