@@ -4,7 +4,7 @@
 conclave_engine = static_library('conclave_engine',
   'engine/engine.c', 'engine/operations.c', 'engine/cluster.c', 'engine/writes.c', 'engine/keys.c',
   'engine/common/counters.c', 'engine/common/entry.c', 'engine/common/timers.c',
-  'engine/requests/admit.c', 'engine/requests/agree.c', 'engine/requests/agree_watch.c',
+  'engine/requests/admit.c', 'engine/requests/agree.c', 'engine/requests/agree_feed.c', 'engine/requests/agree_watch.c',
   'engine/requests/members.c', 'engine/requests/paths.c', 'engine/requests/problem.c', 'engine/requests/question.c',
   'engine/requests/receive.c', 'engine/requests/reply.c', 'engine/requests/request.c', 'engine/requests/requests.c',
   'engine/requests/retired.c', 'engine/requests/retry.c', 'engine/requests/revoked.c', 'engine/requests/round_trip.c',

@@ -39,6 +39,7 @@
 #include "../../client/engine/requests/abandoned.c"
 #include "../../client/engine/requests/admit.c"
 #include "../../client/engine/requests/agree.c"
+#include "../../client/engine/requests/agree_feed.c"
 #include "../../client/engine/requests/agree_watch.c"
 #include "../../client/engine/requests/early_copy.c"
 #include "../../client/engine/requests/gso.c"

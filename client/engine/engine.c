@@ -50,6 +50,7 @@ static const struct requests_hooks hooks = {
     .process_copied = on_copied,
     .event = engine_on_event,
     .feed_frame = on_feed_frame,
+    .feed_ended = feed_ended,
     .holds_back = holds_back,
     .renews = renews,
     .watch_opened_ago_ns = watch_opened_ago_ns,

@@ -28,6 +28,16 @@ bool agree_send(struct engine_requests *requests, struct engine_datagram *datagr
 
 // ---------------------------------------------------------------- replies
 
+struct ballot ballot_of(const struct engine_requests *requests,
+                        const struct engine_request *request) {
+    const struct agreement *agreement = &requests->agreement;
+    uint32_t nodes = requests->options.voter_count;
+    size_t first = (size_t)(request - requests->slots) * nodes;
+    return (struct ballot){agreement->replies + first, agreement->values + first,
+                           requests->options.voters,   request->replied,
+                           bft_faults_of(nodes) + 1,   bft_quorum_of(nodes)};
+}
+
 void ballot_copy(const struct ballot *ballot, uint32_t voter, struct agreed *agreed) {
     agreed->reply = ballot->replies[voter];
     memcpy(&agreed->value, &ballot->values[voter], agreed->reply.value_length);
@@ -137,22 +147,18 @@ static bool take_word(struct agreed *agreed, uint16_t node, const struct wire_re
     return reply->status != WIRE_NOT_LEADER;
 }
 
-static bool agree_take_reply(struct engine_requests *requests, struct engine_request *request,
-                             uint32_t voter, const struct wire_reply *reply) {
+bool agree_take_reply(struct engine_requests *requests, struct engine_request *request,
+                      uint32_t voter, const struct wire_reply *reply) {
     const struct agreement *agreement = &requests->agreement;
-    uint32_t nodes = requests->options.voter_count;
-    size_t first = (size_t)(request - requests->slots) * nodes;
-    struct wire_reply *kept = &agreement->replies[first + voter];
-    struct agree_value *value = &agreement->values[first + voter];
+    request->replied |= 1u << voter;
+    const struct ballot ballot = ballot_of(requests, request);
+    struct wire_reply *kept = &ballot.replies[voter];
+    struct agree_value *value = &ballot.values[voter];
     *kept = *reply;
     if (reply->value_length > 0) memcpy(value, reply + 1, reply->value_length);
     if (reply->op == WIRE_OP_WATCH && reply->status == WIRE_OK && request->wire.revision == 0 &&
         request->wire.ago_ns != 0)
         agree_reduce_moments(kept, value, requests->hooks->watch_opened_ago_ns(request->context));
-    request->replied |= 1u << voter;
-    const struct ballot ballot = {agreement->replies + first, agreement->values + first,
-                                  requests->options.voters,   request->replied,
-                                  bft_faults_of(nodes) + 1,   bft_quorum_of(nodes)};
     if (!decide(&ballot, voter, &request->wire, agreement->agreed)) {
         if (bft_count_voters(ballot.voters) == ballot.weak_quorum && reply->index != 0 &&
             wire_op_is_logged(reply->op))
@@ -200,6 +206,10 @@ const struct wire_head *agree_take(struct engine_requests *requests, uint32_t *e
     struct engine_request *request = request_find_open(requests, reply);
     if (request == NULL) return NULL; // the other nodes were faster
     if (request->endpoint == ROUTE_MAX) *endpoint = request->target;
+    if (reply->op == WIRE_OP_FEED && request->wire.count > 1) {
+        agree_take_frame(requests, request, voter, reply);
+        return NULL;
+    }
     bool counts = wire_op_is_local(reply->op) ? take_word(agreed, requests->frame_source, reply)
                                               : agree_take_reply(requests, request, voter, reply);
     return counts ? &agreed->reply.head : NULL;

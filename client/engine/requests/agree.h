@@ -4,6 +4,7 @@
 //   replies from the log, events, backups   f + 1 equal answers, so one is from a correct node
 //   refusals before the log                 a quorum, because a correct node may be behind
 //   watches                                 the events that f + 1 nodes report, see agree_watch.c
+//                                           and, for answers of several frames, agree_feed.c
 //   status, counters                        a single answer, which is only that node's word
 //
 // The caller must have proved the source of each frame.
@@ -34,11 +35,17 @@ struct agreement {
         struct wire_reply reply;
         struct agree_value value;
     } * agreed;
+    // WIRE_FEED_FRAMES_MAX frames of watches, which wait for the other nodes' copies.
+    struct agreed *frames;
+    struct frame_owner {
+        const struct engine_request *request; // NULL: the frame was never used
+        uint64_t order;
+    } * frame_owners;
 };
 
 struct ballot { // the replies to one request, by voter
-    const struct wire_reply *replies;
-    const struct agree_value *values;
+    struct wire_reply *replies;
+    struct agree_value *values;
     const uint16_t *ids;
     uint32_t voters;              // a bit for each voter that has replied
     uint32_t weak_quorum, quorum; // numbers of voters; the weak quorum is f + 1
@@ -56,7 +63,17 @@ const struct wire_head *agree_take(struct engine_requests *requests, uint32_t *e
 // Fills in the next copy of requests.frame. False: all nodes have their copy.
 bool agree_send(struct engine_requests *requests, struct engine_datagram *datagram);
 bool agree_path_is_narrow(const struct engine_requests *requests); // small MTU to any node
+uint32_t agree_frames_max(const struct engine_requests *requests); // of all watches, from one node
 
+// Counts a vote. True: agreement.agreed has the answer.
+bool agree_take_reply(struct engine_requests *requests, struct engine_request *request,
+                      uint32_t voter, const struct wire_reply *reply);
+// Takes a reply to a FEED that allows several frames, and gives the engine all that is now agreed.
+void agree_take_frame(struct engine_requests *requests, struct engine_request *request,
+                      uint32_t voter, const struct wire_reply *reply);
+
+struct ballot ballot_of(const struct engine_requests *requests,
+                        const struct engine_request *request);
 void ballot_copy(const struct ballot *ballot, uint32_t voter, struct agreed *agreed);
 uint32_t ballot_voters_with(const struct ballot *ballot, uint16_t status); // a bit for each
 // Combines a quorum of answers to a watch, of which no f + 1 are equal. False: it needs more.

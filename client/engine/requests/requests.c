@@ -8,7 +8,8 @@ static void place_agreement(struct engine_requests *requests, struct layout *lay
     agreement->agreed = layout_array(layout, 1, sizeof *agreement->agreed);
     agreement->replies =
         layout_array(layout, requests->request_count, nodes * sizeof *agreement->replies);
-
+    agreement->frame_owners =
+        layout_array(layout, WIRE_FEED_FRAMES_MAX, sizeof *agreement->frame_owners);
     agreement->events = layout_array(layout, AGREE_EVENTS, nodes * sizeof *agreement->events);
 }
 
@@ -34,6 +35,8 @@ size_t requests_place(struct engine_requests *requests, struct layout *layout,
     size_t zeroed = layout->bytes;
     requests->agreement.values =
         layout_array(layout, count, options->voter_count * sizeof(struct agree_value));
+    requests->agreement.frames = layout_array(
+        layout, options->voter_count != 0 ? WIRE_FEED_FRAMES_MAX : 0, sizeof(struct agreed));
     return zeroed;
 }
 

@@ -59,6 +59,8 @@ struct requests_hooks { // what the parts above must hear, or must be asked
     // One frame of the answer to a FEED, a watch's request with several replies. It is still open.
     void (*feed_frame)(struct engine_requests *requests, struct engine_request *feed,
                        const struct wire_reply *reply);
+    // In the Byzantine mode: no frame follows those that came. `watch` is the FEED's context.
+    void (*feed_ended)(void *watch);
     // Asked only while unanswered acquires are being withdrawn. True: this acquire has to wait for
     // that, and is in another queue now.
     bool (*holds_back)(struct engine_requests *requests, struct engine_request *acquire);

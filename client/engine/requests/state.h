@@ -148,7 +148,9 @@ struct engine_request {
     bool doubled;       // a copy other than the last one may have been executed, or may still be
     uint8_t configured; // the caller's question for one node: the endpoint that it has named
     uint8_t early_copies; // among its attempts since the last redirection
+    bool has_frame;       // of a FEED: the nodes have agreed on one, see agree_feed.c
     uint16_t replied;     // voters, see agree.h
+    uint16_t ended;       // of a FEED: voters that have sent their last frame
     uint32_t attempts;
     uint32_t redirects;
     uint32_t redirected_at; // the request's attempts at the last redirection

@@ -1,6 +1,6 @@
 // The questions of watches as WIRE_OP_FEED, whose answers have several frames (feed.h).
 //
-// The engine keeps no frame for later. If one does not begin where the watch is, the question is
+// A watch keeps no frame for later. If one does not begin where the watch is, the question is
 // given up, and the next one begins at the gap. Losses usually mean that a queue on the way is
 // short. So the watch then asks for half as many frames, and for more again after complete answers,
 // as in TCP.
@@ -19,12 +19,12 @@ void feed_set_busy(struct engine_watch *watch, bool busy) {
 }
 
 // The watches share a socket, and one change can concern them all. So those that were not busy
-// before get only one frame.
+// before get only one frame. In the Byzantine mode, all nodes answer.
 static uint16_t frames_for(const struct engine_watch *watch) {
-    if (requests_agree(watch->watches->requests))
-        return 1; // it keeps one of each node, to compare them
-    if (watch_mirrors(watch)) return watch->feed.window;
-    uint32_t share = watch->feed.busy ? WIRE_FEED_FRAMES_MAX / watch->watches->busy_watches : 0;
+    const struct engine_requests *requests = watch->watches->requests;
+    if (watch_mirrors(watch) && !requests_agree(requests)) return watch->feed.window;
+    uint32_t frames = requests_agree(requests) ? agree_frames_max(requests) : WIRE_FEED_FRAMES_MAX;
+    uint32_t share = watch->feed.busy ? frames / watch->watches->busy_watches : 0;
     return (uint16_t)max_u32(1, min_u32(share, watch->feed.window));
 }
 
@@ -89,6 +89,10 @@ static void end_question(struct engine_watch *watch, uint32_t flags) {
         window++;
     watch->feed.window = (uint8_t)min_u32(window, WIRE_FEED_FRAMES_MAX);
     watch_ask_next(watch);
+}
+
+void feed_ended(void *watch) {
+    end_question(watch, 0);
 }
 
 // If the node has more events, its next frame is right behind this one.

@@ -133,7 +133,9 @@ void watch_take_events(struct engine_watch *watch, const struct engine_result *a
     if (last && !(watch_mirrors(watch) && mirror_choose_node(watch, frame)) && empty)
         ask_next_node(watches, watch);
     if (last && answer->index + 1 < watch->revision) set_state(watch, WATCH_CHECKING);
-    if (watch->on_progress && (last || frame->flags & WIRE_FEED_NEWEST))
+    // In the Byzantine mode, any frame may turn out to be the last.
+    if (watch->on_progress &&
+        (last || frame->flags & WIRE_FEED_NEWEST || requests_agree(watches->requests)))
         report_progress(watch, answer, frame != NULL ? frame : &(struct wire_feed){0});
 }
 

@@ -91,6 +91,7 @@ void watch_ask_again(struct engine_watches *watches); // after fork(): the paren
 const char *watch_check_all(const struct engine_watches *watches); // a broken invariant, or NULL
 void feed_take_frame(struct engine_watches *watches, struct engine_request *request,
                      const struct wire_reply *reply);
+void feed_ended(void *watch);
 uint64_t watch_opened_ago_ns(const void *watch); // as the replying node sees it
 
 #endif

@@ -334,6 +334,7 @@ void fake_receive(struct fake_cluster *fake, uint64_t now_ns, uint32_t node, uin
     uint32_t offset = 0;
     for (const struct wire_head *head; (head = wire_next(bytes, &offset)) != NULL;) {
         const struct wire_request *request = (const struct wire_request *)(const void *)head;
+        if (head->type == WIRE_PROBE && fake->byzantine) continue;
         assert(head->type == WIRE_REQUEST);
         assert(wire_request_check(request, head->length, false) == WIRE_OK);
         serve(fake, node, from, request);

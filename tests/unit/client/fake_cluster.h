@@ -53,7 +53,11 @@ struct fake_cluster {
     uint64_t questions[FAKE_NODES]; // watches that each node was asked for
     uint32_t frames_asked;          // by the last FEED
     uint32_t frames_to_loss;        // not 0: of the next frames of FEED, this one is lost
+    uint16_t spare[FAKE_NODES];     // bytes that this node leaves unused in each frame
+    // May change a frame before it is sent.
+    void (*alter_frame)(uint32_t node, struct wire_reply *reply, uint8_t *value);
 
+    bool byzantine; // a FEED needs no proof, and the client may send probes
     bool mute_events;
     bool lacks_feed[FAKE_NODES]; // it runs a release without WIRE_OP_FEED
     bool first_release;          // nodes of the first release: no operations of feature level 1

@@ -32,7 +32,8 @@ static bool add_events(const struct fake_cluster *fake, const struct fake_watche
          event->revision <= reply->index;) {
         uint32_t length = journal_event_bytes(event->name_length, event->value_length);
         if (!is_asked_for(watcher, event)) continue;
-        if (reply->value_length + length > WIRE_ANSWER_MAX) return false;
+        if (reply->value_length + length + fake->spare[watcher->node] > WIRE_ANSWER_MAX)
+            return false;
         memcpy(value + reply->value_length, event, length);
         reply->value_length = (uint16_t)(reply->value_length + length);
         reply->revision = event->revision;
@@ -55,7 +56,7 @@ static struct wire_feed describe_frame(const struct fake_cluster *fake,
                                        (newest ? WIRE_FEED_NEWEST : 0) |
                                        (watcher->node == fake->leader ? WIRE_FEED_LEADS : 0),
                               .changed = newest ? changes.changed : 0,
-                              .access = newest ? changes.access : 0,
+                              .access = changes.access,
                               .time_ns = fake->now_ns,
                               .proof = PROOF + watcher->node};
 }
@@ -82,6 +83,7 @@ static bool send_frame(struct fake_cluster *fake, struct fake_watcher *watcher) 
     memcpy(value, &frame, head);
     watcher->place = (struct journal_place){reply.revision, reply.next_event};
     watcher->frames_sent++;
+    if (fake->alter_frame) fake->alter_frame(watcher->node, &reply, value);
     if (fake->frames_to_loss == 0 || --fake->frames_to_loss > 0)
         fake_send(fake, watcher->node, watcher->from, WIRE_REPLY, &reply, sizeof reply, value,
                   reply.value_length);
@@ -144,7 +146,7 @@ void fake_watch(struct fake_cluster *fake, uint32_t node, uint64_t from,
     if (request->op == WIRE_OP_FEED) {
         struct wire_feed_question question = wire_feed_question_of(request);
         watcher->mirrors = (question.flags & WIRE_FEED_MIRROR) != 0;
-        if (question.proof != PROOF + node) watcher->request.count = 1;
+        if (!fake->byzantine && question.proof != PROOF + node) watcher->request.count = 1;
         fake->frames_asked = request->count;
     }
     answer_watcher(fake, watcher);

@@ -40,9 +40,7 @@ static void on_end(void *context, uint16_t status, uint64_t oldest) {
     seen.status = status;
 }
 
-static struct harness *open_watch(uint64_t seed, bool mirrors) {
-    struct harness *h = harness_open(seed);
-    (void)harness_must_grant(h); // the engine measures the round trip
+static struct harness *open_watch_in(struct harness *h, bool mirrors) {
     seen = (struct seen){.h = h, .offset = h->fake.journal.last};
     const struct engine_watch_options options = {.space = WIRE_SPACE_KEY,
                                                  .prefix = true,
@@ -55,6 +53,12 @@ static struct harness *open_watch(uint64_t seed, bool mirrors) {
                                                  .on_progress = on_progress};
     assert_int_equal(engine_watch_open(h->engine, h->now_ns, &options, &(uint64_t){0}), WIRE_OK);
     return h;
+}
+
+static struct harness *open_watch(uint64_t seed, bool mirrors) {
+    struct harness *h = harness_open(seed);
+    (void)harness_must_grant(h); // the engine measures the round trip
+    return open_watch_in(h, mirrors);
 }
 
 static void put_many(struct harness *h, uint32_t count) {
@@ -262,6 +266,98 @@ static void a_loss_or_a_dead_leader_delays_a_mirror_briefly(void **state) {
     }
 }
 
+// ---------------------------------------------------------------- the Byzantine mode
+
+// The fourth node is silent. The first has one event in each frame, and the others have two.
+static struct harness *open_byzantine_watch(uint64_t seed, bool mirrors, uint64_t latency_ns) {
+    struct engine_options options = harness_options();
+    options.voter_count = 4;
+    for (uint16_t i = 0; i < 4; i++) options.voters[i] = i + 1;
+    struct harness *h = harness_open_with(seed, &options);
+    h->latency_ns = latency_ns;
+    h->fake.byzantine = true;
+    h->fake.spare[0] = HALF_A_FRAME;
+    return open_watch_in(h, mirrors);
+}
+
+static void a_distant_byzantine_watch_keeps_up(void **state) {
+    for (uint32_t mirrors = 0; mirrors < 2; mirrors++) {
+        struct harness *h = open_byzantine_watch(1, mirrors, 5 * MS);
+        harness_run(h, SECOND);
+        for (int written = 1; written <= 2000; written++) {
+            put_many(h, 1);
+            harness_run(h, MS);
+            assert_in_range(written - seen.events, 0, 60);
+        }
+        assert_true(await_events(h, 2000) < 30 * MS);
+        assert_int_equal(seen.progress.complete, fake_revision(&h->fake));
+        harness_run(h, 3 * SECOND);
+        assert_int_equal(h->fake.frames_asked, 1);
+        harness_close(h);
+    }
+}
+
+// A gateway's reads wait for these reports.
+static void a_busy_byzantine_mirror_hears_of_each_frame(void **state) {
+    struct harness *h = open_byzantine_watch(1, true, MS / 10);
+    put_many(h, 9);
+    (void)await_events(h, 9);
+    harness_run(h, MS);
+    h->fake.frozen[1] = h->fake.frozen[2] = fake_revision(&h->fake);
+    put_many(h, 8);
+    h->fake.frozen[1] += 3; // no two nodes have the same newest entry
+    h->fake.frozen[2] += 1;
+    fake_answer_watchers(&h->fake);
+    assert_true(await_events(h, 12) <= MS);
+    assert_int_equal(seen.progress.complete, h->fake.frozen[1]);
+    harness_close(h);
+}
+
+static void falsify_frame(uint32_t node, struct wire_reply *reply, uint8_t *value) {
+    struct wire_feed *frame = (void *)value;
+    if (node != 2) return;
+    uint64_t choice = harness_random(seen.h) % 8, number = harness_random(seen.h);
+    if (choice == 0) value[number % reply->value_length] ^= 1;
+    if (choice == 1) reply->value_length = (uint16_t)(number % reply->value_length);
+    if (choice == 2) reply->value_length = sizeof *frame;
+    if (choice == 3) reply->revision += number % 5;
+    if (choice == 4) frame->from_revision -= number % 5;
+    if (choice == 5) frame->flags ^= (uint32_t)number % 32;
+}
+
+static void a_faulty_node_changes_no_event(void **state) {
+    for (uint64_t seed = 0; seed < 40; seed++) {
+        struct harness *h = open_byzantine_watch(seed, seed % 2, MS);
+        h->fake.alter_frame = falsify_frame;
+        h->loss = seed % 4 < 2 ? 0 : 5;
+        h->duplication = 15;
+        h->reorder = 20;
+        for (uint32_t burst = 0; burst < 10; burst++) {
+            put_many(h, 29);
+            fake_put_both(&h->fake, "k1", "k2");
+            harness_run(h, harness_random(h) % (100 * MS));
+        }
+        (void)await_events(h, 310);
+        assert_false(seen.progress.has_hidden);
+        harness_close(h);
+    }
+}
+
+static void claim_last_frame(uint32_t node, struct wire_reply *reply, uint8_t *value) {
+    if (node != 2) return;
+    ((struct wire_feed *)(void *)value)->flags |= WIRE_FEED_FIRST | WIRE_FEED_LAST;
+    reply->value_length = sizeof(struct wire_feed);
+}
+
+static void a_faulty_node_ends_no_answer(void **state) {
+    struct harness *h = open_byzantine_watch(1, false, MS);
+    h->fake.alter_frame = claim_last_frame;
+    put_many(h, 130);
+    assert_true(await_events(h, 130) < 40 * MS);
+    assert_in_range(questions(h), 6, 7); // one frame, then 32 each time, and the last one waits
+    harness_close(h);
+}
+
 SUITE(client_feed) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(frames_are_lost_repeated_and_reordered),
@@ -277,6 +373,10 @@ SUITE(client_feed) {
         cmocka_unit_test(a_mirror_follows_the_leader),
         cmocka_unit_test(a_mirror_gets_events_without_asking_for_each),
         cmocka_unit_test(a_loss_or_a_dead_leader_delays_a_mirror_briefly),
+        cmocka_unit_test(a_distant_byzantine_watch_keeps_up),
+        cmocka_unit_test(a_busy_byzantine_mirror_hears_of_each_frame),
+        cmocka_unit_test(a_faulty_node_changes_no_event),
+        cmocka_unit_test(a_faulty_node_ends_no_answer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
