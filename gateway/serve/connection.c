@@ -56,8 +56,10 @@ bool connection_waits_for_network(const struct connection *connection) {
     if (connection->stage == CONNECTION_CLOSED) return false;
     (void)getsockopt(socket_of(connection), IPPROTO_TCP, TCP_INFO, &info,
                      &(socklen_t){sizeof info});
-    return info.tcpi_snd_wnd > 0 && info.tcpi_snd_wnd >= info.tcpi_snd_mss &&
-           info.tcpi_notsent_bytes > 0 && info.tcpi_last_ack_recv < silence_ms_max;
+    // The kernel may have sent all that it had before the loop gives it more.
+    bool has_more = info.tcpi_notsent_bytes > 0 || buffer_length(&connection->output) > 0;
+    return info.tcpi_snd_wnd > 0 && info.tcpi_snd_wnd >= info.tcpi_snd_mss && has_more &&
+           info.tcpi_last_ack_recv < silence_ms_max;
 }
 
 char *connection_peer_host(const struct connection *connection) {

@@ -309,8 +309,11 @@ class Herd(FaultTest):
         clients = [self.connect(gateway) for _ in range(200)]
         clients[0]("create", "/config", bytes(900_000))
         with ThreadPoolExecutor(len(clients)) as pool:
-            lengths = set(pool.map(lambda client: len(client("get", "/config")[0]), clients))
-        self.assertEqual(lengths, {900_000})
+            lengths = pool.map(lambda client: len(client("get", "/config")[0]), clients)
+            time.sleep(1)
+            with paused(gateway):  # as on a busy machine, the kernel sends all that it has
+                time.sleep(3)
+            self.assertEqual(set(lengths), {900_000})
         self.assertGreater(gateway.metric("reads_postponed_total"), 0)
 
 
