@@ -1,4 +1,5 @@
 // CuratorLocks lock|latch: InterProcessMutex or LeaderLatch. workload.py describes what a workload gets.
+import java.io.IOException;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import org.apache.curator.framework.CuratorFramework;
@@ -7,6 +8,9 @@ import org.apache.curator.framework.recipes.leader.LeaderLatch;
 import org.apache.curator.framework.recipes.locks.InterProcessMutex;
 import org.apache.curator.framework.state.ConnectionState;
 import org.apache.curator.retry.RetryForever;
+import org.apache.zookeeper.Testable;
+import org.apache.zookeeper.WatchedEvent;
+import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.data.Stat;
 
@@ -37,6 +41,30 @@ public class CuratorLocks {
         protected void handleStateChange(ConnectionState state) {
             if (state == ConnectionState.RECONNECTED && getOurPath() == null) mayReplaceNode = true;
             super.handleStateChange(state);
+        }
+    }
+
+    // Curator gives a session up by injecting its expiry. If the server's handshake arrives at that moment, the client of
+    // ZooKeeper 3.9 hangs for ever, with any server. So this one only tells Curator, which then closes it as usual.
+    static class Handle extends ZooKeeper {
+        Handle(String servers, int timeoutMs, Watcher watcher, boolean readOnly) throws IOException {
+            super(servers, timeoutMs, watcher, readOnly);
+        }
+
+        @Override
+        public Testable getTestable() {
+            Testable original = super.getTestable();
+            return new Testable() {
+                @Override
+                public void injectSessionExpiration() {
+                    queueEvent(new WatchedEvent(Watcher.Event.EventType.None, Watcher.Event.KeeperState.Expired, null));
+                }
+
+                @Override
+                public void queueEvent(WatchedEvent event) {
+                    original.queueEvent(event);
+                }
+            };
         }
     }
 
@@ -99,7 +127,8 @@ public class CuratorLocks {
         System.setProperty("zookeeper.ssl.keyStore.password", "trial");
         System.setProperty("zookeeper.ssl.trustStore.location", "app/ca.crt");
         System.setProperty("zookeeper.ssl.trustStore.type", "PEM");
-        client = CuratorFrameworkFactory.newClient(System.getenv("WORKLOAD_ZOOKEEPER"), TIMEOUT_MS, TIMEOUT_MS, new RetryForever(200));
+        client = CuratorFrameworkFactory.builder().connectString(System.getenv("WORKLOAD_ZOOKEEPER")).zookeeperFactory(Handle::new)
+            .sessionTimeoutMs(TIMEOUT_MS).connectionTimeoutMs(TIMEOUT_MS).retryPolicy(new RetryForever(200)).build();
         client.start();
     }
 
