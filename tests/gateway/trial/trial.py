@@ -4,6 +4,7 @@ one checker evaluates what they have recorded. tests/gateway/trial/README.md des
 
 Exit status: 0 passed, 1 failed, 2 a wrong command line, 77 it cannot run here."""
 import argparse
+import itertools
 import json
 import os
 import shlex
@@ -115,6 +116,13 @@ class Trial:
         except TimedOut:
             return False  # the checker reports it
 
+    def start_workloads(self, names):
+        for name, host in itertools.product(names, HOSTS):
+            workload = WORKLOADS[name]
+            self.history.record(event="started", workload=name, client=host, goal=workload.goal, renews=workload.renews)
+            self.start_client(name, host, workload.command)
+        return self.await_progress(START_S)
+
     def take_step(self, step):
         host = step.number % 3 + 1  # the load's: not that of a gateway with a fault
         has_client = step.load not in ("certificates", "no_load")
@@ -137,14 +145,10 @@ class Trial:
         options = self.options
         self.servers("set_up", options.history, options.nodes or options.build, *(options.gateways * 3)[:3])
         begin = time.monotonic()
-        for name in workloads:
-            for host in HOSTS:
-                workload = WORKLOADS[name]
-                self.history.record(
-                    event="started", workload=name, client=host, goal=workload.goal, renews=workload.renews
-                )
-                self.start_client(name, host, workload.command)
-        if self.await_progress(START_S):
+        # While a dozen JVMs start, a small machine can't renew a lease in time.
+        renewing = [name for name in workloads if WORKLOADS[name].renews]
+        others_run = self.start_workloads(name for name in workloads if name not in renewing)
+        if self.start_workloads(renewing) and others_run:
             for number, step in enumerate(schedule(options.seed, options.faults, options.seconds), 1):
                 what = f"{step.fault} {step.number} for {step.seconds} s, with {step.load}"
                 say(f"{time.monotonic() - begin:6.1f} s  step {number}: {what}")
