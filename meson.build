@@ -9,7 +9,7 @@ project('conclave', 'c',
   version: '0.8.0',
   meson_version: '>= 1.0.0',
   default_options: [
-    'c_std=gnu17', 'cpp_std=gnu++17',
+    'c_std=gnu2x', # C23, under the name that Debian 12's meson and compilers know
     'buildtype=debugoptimized',
     'warning_level=2', # scripts/test makes warnings errors
     'b_pie=true', 'b_ndebug=false',
@@ -21,6 +21,7 @@ add_project_arguments(cc.get_supported_arguments(
   '-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wvla', '-Wpointer-arith',
   '-Wcast-qual', '-Wwrite-strings', '-Wundef', '-Wno-unused-parameter',
   '-Wno-missing-field-initializers', # gcc and clang disagree on when to warn; missing fields are 0
+  '-Wno-unterminated-string-initialization', # names, values and secrets have a length instead of a NUL
   '-fstack-protector-strong', '-fno-common', '-fno-strict-aliasing', '-fno-omit-frame-pointer',
   '-fno-semantic-interposition'), language: 'c')
 # -fno-strict-aliasing: frames are read in place, through structs whose layout is asserted.
@@ -51,7 +52,7 @@ server_cpu_args = host_machine.cpu_family() == 'x86_64' ? ['-march=corei7'] : []
 
 if meson.is_subproject()
   # The other project's choices must not break this code, and neither must the warnings of its compiler.
-  add_project_arguments('-std=gnu17', '-fno-lto', '-Wno-error', language: 'c')
+  add_project_arguments('-std=gnu2x', '-fno-lto', '-Wno-error', language: 'c')
 endif
 
 if get_option('fuzz')

@@ -31,13 +31,13 @@ endforeach
 hops = executable('hops', 'micro/hops.c', 'micro/trio.c',
   include_directories: [inc_engine, inc_library], dependencies: [fakes_dep, node_dep, client_dep])
 
-# Google Benchmark needs C++. Only harness.cc is written in it.
+# Google Benchmark needs C++. Only harness.cc is written in it. Debian 12's meson has no cpp_std for C++23.
 add_languages('cpp', native: false)
 bench_worlds = files('micro/bench_wire.c', 'micro/bench_raft.c', 'micro/burst.c', 'micro/bench_lock.c', 'micro/bench_key.c',
   'micro/bench_commit.c', 'micro/bench_wal.c', 'micro/bench_client.c', 'micro/bench_node.c', 'micro/trio.c',
   'micro/bench_ring.c')
 micro = executable('micro', 'micro/harness.cc', bench_worlds,
-  cpp_args: ['-Wshadow', '-fno-exceptions', profile_args],
+  cpp_args: ['-std=gnu++2b', '-Wshadow', '-fno-exceptions', profile_args],
   include_directories: inc_library, dependencies: [fakes_dep, node_dep, engine_dep, client_dep, dependency('benchmark')])
 
 # Counts the instructions of the same benchmarks. Not with sanitizers, which do not run under valgrind, and

@@ -4,7 +4,7 @@ set -euo pipefail
 ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 HERE=$ROOT/tests/bindings/cpp
 CXX=${CXX:-c++}
-LANGUAGE=(-std=c++17 -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror
+LANGUAGE=(-std=c++2b -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror
     -I "$ROOT/bindings/cpp/include" -I "$ROOT/include")
 # shellcheck source=scripts/lib.sh
 . "$ROOT/scripts/lib.sh"

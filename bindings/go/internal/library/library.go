@@ -3,7 +3,7 @@
 // Package library compiles the C library.
 package library
 
-// #cgo CFLAGS: -std=gnu17
+// #cgo CFLAGS: -std=gnu2x
 // #cgo CFLAGS: -D_GNU_SOURCE
 // #cgo CFLAGS: -D_FILE_OFFSET_BITS=64
 // #cgo CFLAGS: -UNDEBUG
