@@ -1,6 +1,6 @@
 # Only the client, for FetchContent and add_subdirectory(): see docs/guides/cpp.md. Meson builds
 # everything else. The targets have the same names as after find_package(conclave).
-cmake_minimum_required(VERSION 3.16)
+cmake_minimum_required(VERSION 4.4)
 project(conclave LANGUAGES C)
 
 find_package(Threads REQUIRED)

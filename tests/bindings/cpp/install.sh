@@ -5,6 +5,8 @@
 . "$(dirname "$0")/lib.sh"
 needs "$CXX"
 needs cmake
+oldest=$(sed -n 's/^cmake_minimum_required(VERSION \(.*\))/\1/p' "$ROOT/CMakeLists.txt")
+printf '%s\n' "$oldest" "$(cmake --version | awk 'NR == 1 { print $3 }')" | sort -CV || skip "CMake is older than $oldest"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 quietly() { "$@" > "$work/log" 2>&1 || die "$*: $(tail -n 20 "$work/log")"; }
