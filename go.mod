@@ -3,4 +3,4 @@
 // docs/guides/go.md. Nobody can register a name under ".example".
 module conclave.example/conclave.git
 
-go 1.24
+go 1.27
