@@ -116,10 +116,10 @@ fn find_openssl(build: &mut cc::Build) -> Vec<String> {
             build.include(folder);
         } else if let Some(folder) = word.strip_prefix("-L") {
             println!("cargo:rustc-link-search=native={folder}");
-        } else if let Some(name) = word.strip_prefix("-l") {
-            if !["dl", "m", "pthread"].contains(&name) {
-                archives.push(format!("static:-bundle={name}"));
-            }
+        } else if let Some(name) = word.strip_prefix("-l")
+            && !["dl", "m", "pthread"].contains(&name)
+        {
+            archives.push(format!("static:-bundle={name}"));
         }
     }
     archives

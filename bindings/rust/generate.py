@@ -145,7 +145,7 @@ class Headers:
         return fields
 
     def functions(self, names: str) -> Iterator[str]:
-        yield 'extern "C" {'
+        yield 'unsafe extern "C" {'
         for result, name, parameters, macro in re.findall(
             rf"^(\w[\w ]*[ *])({names})\(([^)]*)\)\s*(?:(\w+)\(\w+\))?;", self.code, re.M
         ):

@@ -1,11 +1,11 @@
 //! Owns a `conclave_agent_t`. Those of its functions that both forms of a client use are safe here.
 
-use std::ffi::{c_char, c_void, CStr};
+use std::ffi::{CStr, c_char, c_void};
 use std::ptr;
 use std::time::Duration;
 
 use crate::call::{Call, Item, Steps};
-use crate::error::{explained, result_of, Error, Result, Text};
+use crate::error::{Error, Result, Text, explained, result_of};
 use crate::ffi;
 
 pub(crate) type Callback = unsafe extern "C" fn(*mut c_void, *const ffi::conclave_completion);

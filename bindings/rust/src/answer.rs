@@ -1,11 +1,11 @@
 //! Safe views of what the library delivers.
 
-use std::ffi::{c_void, CStr};
+use std::ffi::{CStr, c_void};
 use std::{fmt, slice};
 
 use crate::agent::optional_text;
 use crate::call::Item;
-use crate::error::{step_of, Error, Result, Text};
+use crate::error::{Error, Result, Text, step_of};
 use crate::ffi;
 use crate::txn::ActionResult;
 use crate::values::{Entry, Event, What};

@@ -4,7 +4,7 @@
 //! loss on a thread of their own.
 
 use std::collections::{HashMap, VecDeque};
-use std::sync::{mpsc, Arc, Mutex, MutexGuard, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, Weak, mpsc};
 use std::thread;
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use crate::error::{Error, Result};
 use crate::ffi;
 use crate::hold::Hold;
 use crate::options::Options;
-use crate::signal::{lock, Signal, WakeTasks};
+use crate::signal::{Signal, WakeTasks, lock};
 use crate::values::Event;
 
 /// The queue of the wake thread. `None` ends that thread.

@@ -15,7 +15,7 @@ use std::sync::Mutex;
 use std::{mem, ptr};
 
 use crate::client::Client;
-use crate::error::{explained, Error, OptionalText, Result};
+use crate::error::{Error, OptionalText, Result, explained};
 use crate::ffi;
 use crate::options::Options;
 use crate::polled::Polled;

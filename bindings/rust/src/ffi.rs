@@ -345,7 +345,7 @@ pub struct conclave_dpdk_options {
     pub rx_descriptors: u32,
 }
 
-extern "C" {
+unsafe extern "C" {
     pub fn conclave_status_name(status: u32) -> *const c_char;
     pub fn conclave_version() -> *const c_char;
     pub fn conclave_client_counter_name(index: u32) -> *const c_char;
@@ -378,7 +378,7 @@ extern "C" {
 }
 
 #[cfg(feature = "dpdk")]
-extern "C" {
+unsafe extern "C" {
     #[link_name = "conclave_dpdk_start_v2"]
     pub fn conclave_dpdk_start(options: *const conclave_dpdk_options, dpdk: *mut *mut conclave_dpdk, error: *mut c_char) -> u32;
     pub fn conclave_dpdk_stop(dpdk: *mut conclave_dpdk);

@@ -31,7 +31,7 @@
 //!
 //! # Building
 //!
-//! The crate needs Linux, and Rust 1.77 or later.
+//! The crate needs Linux, and Rust 1.100 or later.
 //!
 //! | Setting | The C library is |
 //! |---|---|

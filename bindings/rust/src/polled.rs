@@ -48,7 +48,7 @@ use std::any::Any;
 use std::cell::{Cell, RefCell};
 use std::ffi::c_void;
 use std::os::fd::BorrowedFd;
-use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::ptr::NonNull;
 use std::rc::Rc;
 use std::time::Duration;
@@ -56,9 +56,9 @@ use std::{fmt, mem};
 
 use crate::agent::Agent;
 pub use crate::answer::{Answer, Completion, Report};
-use crate::call::{millis, Call, Item, Steps};
+use crate::call::{Call, Item, Steps, millis};
 use crate::client::Client;
-use crate::error::{result_of, Error, Result};
+use crate::error::{Error, Result, result_of};
 use crate::ffi;
 use crate::request::{Change, Upgrade};
 

@@ -69,7 +69,7 @@ pub use lists::List;
 pub use locks::{Acquire, Change, CheckToken, Elect, GetLeader, Observe, OpenLease, Upgrade};
 
 use crate::answer::Reply;
-use crate::error::{none_if, Result};
+use crate::error::{Result, none_if};
 use crate::pending::Finish;
 
 /// For a call whose item ends with its result.

@@ -1,7 +1,7 @@
 //! The shared form of a client, and how it starts calls.
 
 use std::ffi::c_void;
-use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::{fmt, process};
 
@@ -69,7 +69,7 @@ impl Client {
 
     #[inline]
     pub(crate) fn dispatcher(&self) -> &Arc<Dispatcher> {
-        &self.form.0 .0
+        &self.form.0.0
     }
 
     #[inline]

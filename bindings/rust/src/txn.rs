@@ -20,7 +20,7 @@
 
 use std::time::Duration;
 
-use crate::call::{millis, AsLease, Fence, Mistake, Step};
+use crate::call::{AsLease, Fence, Mistake, Step, millis};
 use crate::error::{Error, Result};
 use crate::ffi;
 

@@ -3,7 +3,7 @@
 use std::future::poll_fn;
 use std::iter::FusedIterator;
 use std::sync::Arc;
-use std::task::{ready, Context, Poll};
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use crate::call::{Call, Item, Steps};

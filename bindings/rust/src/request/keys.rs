@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::{plain, unless};
 use crate::answer::Reply;
-use crate::call::{millis, AsLease, Fence, Mistake};
+use crate::call::{AsLease, Fence, Mistake, millis};
 use crate::error::Result;
 use crate::ffi::{self, CONCLAVE_NOT_FOUND};
 use crate::pending::{Finish, Pending};
@@ -203,7 +203,7 @@ fn written(reply: Reply) -> Written {
 }
 
 /// The name in the result of C would end at a zero byte of the prefix.
-fn sequential_name(request: &PutSequential<'_>) -> impl Finish<Vec<u8>> {
+fn sequential_name(request: &PutSequential<'_>) -> impl Finish<Vec<u8>> + use<> {
     let mut name = request.call.name.to_vec();
     plain(move |reply| {
         let digits = ffi::CONCLAVE_SEQUENTIAL_DIGITS;

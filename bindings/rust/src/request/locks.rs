@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::{nothing, plain, unless};
 use crate::answer::Reply;
-use crate::call::{millis, positive_millis, AsLease, Item};
+use crate::call::{AsLease, Item, millis, positive_millis};
 use crate::client::Client;
 use crate::error::Result;
 use crate::ffi;
@@ -184,7 +184,7 @@ impl Acquire<'_, Polled> {
 
 impl Acquire<'_> {
     #[inline]
-    fn guard(&self) -> impl FnOnce(&Client, Item, Result<u64>) -> Result<Lock> {
+    fn guard(&self) -> impl FnOnce(&Client, Item, Result<u64>) -> Result<Lock> + use<> {
         let (is_kept, tells_wanted) = (self.call.keep_ms != 0, self.call.tells_wanted());
         let lease = self.client.lease_of(&self.call);
         move |client, item, token| {
@@ -197,7 +197,7 @@ impl Acquire<'_> {
         }
     }
 
-    fn finish(&self) -> impl Finish<Lock> {
+    fn finish(&self) -> impl Finish<Lock> + use<> {
         let guard = self.guard();
         |client: &_, item, reply: Result<Reply>| guard(client, item, reply.map(|reply| reply.token))
     }
@@ -258,7 +258,7 @@ impl<F> CheckToken<'_, F> {
     }
 }
 
-fn leadership(request: &Elect<'_>) -> impl Finish<Leadership> {
+fn leadership(request: &Elect<'_>) -> impl Finish<Leadership> + use<> {
     let lease = request.client.lease_of(&request.call);
     |client: &_, item, reply: Result<Reply>| {
         let token = reply?.token;

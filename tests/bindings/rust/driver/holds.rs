@@ -2,7 +2,7 @@
 
 use std::future::IntoFuture;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
-use std::sync::{atomic::Ordering::Relaxed, RwLock};
+use std::sync::{RwLock, atomic::Ordering::Relaxed};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -10,11 +10,11 @@ use conclave_client::request::{Acquire, CheckToken, Elect, OpenLease, Upgrade};
 use conclave_client::{
     AsLease, Client, ErrorKind, Fence, Item, Leadership, Lease, Lock, Lost, Policy, Result,
 };
-use jzon::{object, JsonValue};
+use jzon::{JsonValue, object};
 
-use crate::fields::{hex, Fields};
+use crate::fields::{Fields, hex};
 use crate::waiting::Stop;
-use crate::{Answer, Refusal, Table, IS_BLOCKED, WAITS};
+use crate::{Answer, IS_BLOCKED, Refusal, Table, WAITS};
 
 enum Guard {
     Lock(Lock),

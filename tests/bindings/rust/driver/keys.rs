@@ -7,9 +7,9 @@ use std::task::{Context, Poll};
 use conclave_client::request::{Delete, Observe, OpenWatch, Put};
 use conclave_client::txn::{self, Action, ActionResult, Condition, Relation};
 use conclave_client::{Client, Entry, Event, Keys, Leader, Result, Space, Watch};
-use jzon::{object, JsonValue};
+use jzon::{JsonValue, object};
 
-use crate::fields::{hex, Fields};
+use crate::fields::{Fields, hex};
 use crate::holds::{item, until_cancelled};
 use crate::waiting::Stop;
 use crate::{Answer, Table};

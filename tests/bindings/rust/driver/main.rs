@@ -10,12 +10,12 @@ use std::future::{Future, IntoFuture};
 use std::io::{self, BufRead};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::sync::{mpsc, Arc, Mutex};
+use std::sync::{Arc, Mutex, mpsc};
 use std::task::{Context, Waker};
 use std::{process, thread};
 
 use conclave_client::{Client, Error, ErrorKind, Options, Space};
-use jzon::{object, JsonValue};
+use jzon::{JsonValue, object};
 
 use fields::Fields;
 use waiting::{Sleep, Stop};
@@ -105,7 +105,7 @@ fn execute(command: Fields) -> Answer {
         // A str is always valid, but a watch takes the name of a lock as bytes.
         "invalid_text" => drop(client().watch(b"\xff").space(Space::Lock).run()?),
         "lock" | "elect" | "lease" | "leader" | "check" | "race" => {
-            return holds::execute(&client(), command)
+            return holds::execute(&client(), command);
         }
         _ if command.has("hold") => return holds::execute_on_hold(command),
         _ => return keys::execute(&client(), command),

@@ -6,10 +6,10 @@ use std::future::IntoFuture;
 use std::hint::black_box;
 
 use conclave_client::polled::Report;
-use conclave_client::{txn, Client, ErrorKind, Polled, Result};
+use conclave_client::{Client, ErrorKind, Polled, Result, txn};
 
 use crate::polled::{finish, hold, until};
-use crate::{connect, options, HOUR};
+use crate::{HOUR, connect, options};
 
 thread_local! {
     static COUNT: Cell<usize> = const { Cell::new(0) };
@@ -17,11 +17,11 @@ thread_local! {
 
 macro_rules! counted {
     ($($name:ident, $original:ident($($argument:ident: $type:ty),*);)*) => {$(
-        extern "C" {
+        unsafe extern "C" {
             fn $original($($argument: $type),*) -> *mut c_void;
         }
 
-        #[no_mangle]
+        #[unsafe(no_mangle)]
         unsafe extern "C" fn $name($($argument: $type),*) -> *mut c_void {
             COUNT.set(COUNT.get() + 1);
             // SAFETY: It has the same contract as this function.

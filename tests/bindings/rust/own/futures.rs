@@ -4,16 +4,16 @@ use std::future::{Future, IntoFuture};
 use std::panic::resume_unwind;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
-use std::sync::{mpsc, Arc, Mutex};
+use std::sync::{Arc, Mutex, mpsc};
 use std::task::{Context, Wake, Waker};
 use std::thread;
 use std::time::Instant;
 
-use conclave_client::{txn, Client, ErrorKind, Lock, Lost, Pending, Result, Wanted, Watch};
-use futures_lite::future::{block_on, poll_once};
+use conclave_client::{Client, ErrorKind, Lock, Lost, Pending, Result, Wanted, Watch, txn};
 use futures_lite::StreamExt;
+use futures_lite::future::{block_on, poll_once};
 
-use crate::{assert_gets_free, connect, eventually, options, HOUR, WAIT_LIMIT};
+use crate::{HOUR, WAIT_LIMIT, assert_gets_free, connect, eventually, options};
 
 /// A waker that runs a function of the test on the thread that wakes it.
 struct Once(Mutex<Option<Box<dyn FnOnce() + Send>>>);

@@ -2,14 +2,14 @@
 
 use std::future::IntoFuture;
 use std::net::UdpSocket;
-use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::task::Poll;
 use std::time::Duration;
 use std::{fs, thread};
 
-use conclave_client::{txn, ErrorKind, Fence, Lost, Options, Policy, Result, What};
+use conclave_client::{ErrorKind, Fence, Lost, Options, Policy, Result, What, txn};
 
-use crate::{assert_gets_free, connect, eventually, HOUR, WAIT_LIMIT};
+use crate::{HOUR, WAIT_LIMIT, assert_gets_free, connect, eventually};
 
 fn library_threads() -> usize {
     let tasks = fs::read_dir("/proc/self/task").unwrap().flatten();

@@ -1,12 +1,12 @@
 //! The polled form.
 
-use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::{Duration, Instant};
 
 use conclave_client::polled::{Answer, Completion, Report};
-use conclave_client::{txn, Client, ErrorKind, Item, Polled, Result, What};
+use conclave_client::{Client, ErrorKind, Item, Polled, Result, What, txn};
 
-use crate::{assert_gets_free, connect, options, HOUR, WAIT_LIMIT};
+use crate::{HOUR, WAIT_LIMIT, assert_gets_free, connect, options};
 
 /// Polls until the handler returns something.
 pub fn until<T>(client: &Client<Polled>, mut handler: impl FnMut(Completion) -> Option<T>) -> T {
