@@ -15,7 +15,7 @@ test('conformance_short', conformance, args: meson.project_build_root(), kwargs:
 test('conformance_released', find_program('released.sh'), args: meson.project_build_root(),
   kwargs: conformance_short + {'timeout': 600})
 foreach language, variants : {'python': [''], 'cpp': ['', 'asan'], 'rust': ['', 'asan'], 'go': ['', 'race'],
-    'java': ['17', '25']}
+    'java': ['']}
   name = 'conformance_' + language
   own = [meson.current_source_dir() / language / 'own.sh', meson.project_build_root()]
   if language != 'python' # it has the suites `python` and `install`

@@ -61,7 +61,7 @@ try_cpp() {
     local guide gateways=$old/examples/order_gateways
     . tests/bindings/cpp/lib.sh
     prepare "$BUILD" "$(quickest_variant)"
-    OUT=$work VARIANT=(-Wno-error=deprecated-declarations)
+    OUT=$work VARIANT=(-std=c++17 -Wno-error=deprecated-declarations)
     cd "$work"
     join_guide "$old/docs/guides/cpp.md" > guide.cpp
     program guide guide.cpp
@@ -110,7 +110,7 @@ try_java() {
     cd "$old"
     extract_examples "$work/guide"
     path=$CLIENT:$gson:$work
-    "$JDK/bin/javac" "${QUICK[@]/#/-J}" --release 17 -encoding UTF-8 -proc:none -Werror \
+    "$JDK/bin/javac" "${QUICK[@]/#/-J}" --release 25 -encoding UTF-8 -proc:none -Werror \
         -Xlint:all,-path,-try,-deprecation -cp "$path" -d "$work" \
         "$released"/driver/*.java "$work"/guide/*.java
     start_cluster
@@ -135,7 +135,7 @@ try_go() {
 }
 
 try_python() {
-    local guide python=(env "PYTHONPATH=$BUILD/bindings/python/driver" /usr/bin/python3)
+    local guide python=(env "PYTHONPATH=$BUILD/bindings/python/driver" python3)
     tests/bindings/python/driver.sh "$BUILD" > /dev/null # puts the package together
     cd "$work"
     extract_guide python py

@@ -18,7 +18,7 @@ import driver  # noqa: E402
 from case import CASES, Language, Scene, checked_driver  # noqa: E402
 from cluster import KINDS, Cluster, ClusterFailed  # noqa: E402
 
-VARIANTS = {"python": [], "cpp": ["asan"], "rust": ["asan"], "go": ["race"], "java": ["17", "25"], "cli": []}
+VARIANTS = {"python": [], "cpp": ["asan"], "rust": ["asan"], "go": ["race"], "java": [], "cli": []}
 LABELS = [*VARIANTS, *(f"{name}:{variant}" for name in VARIANTS for variant in VARIANTS[name])]
 SIDE_BY_SIDE = 6  # cases
 

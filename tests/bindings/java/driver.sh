@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# driver.sh BUILD [17|25]: builds the driver of the Java client, and prints the command that runs it with that JDK.
+# driver.sh BUILD: builds the driver of the Java client, and prints the command that runs it.
 . "$(dirname "$0")/lib.sh"
 gson=$(find_jar gson google-gson/gson) || skip "Gson is not installed (in Debian: libgoogle-gson-java)"
 use_build "$@"

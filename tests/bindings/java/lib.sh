@@ -11,19 +11,19 @@ STARTED_IN=$PWD
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 QUICK=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:-UsePerfData) # short runs need much less CPU time with these
 
-# Prints the folder of a JDK with this major version. Without one, it takes the first that is new enough.
-find_jdk() { # [MAJOR]
+# Prints the folder of the first JDK that is new enough.
+find_jdk() {
     local folder major compiler
     compiler=$(realpath "$(command -v javac || echo /)")
     for folder in "${JAVA_HOME:-}" "${compiler%/bin/javac}" /usr/lib/jvm/* /usr/lib64/jvm/* /opt/java/* \
         "${HOME:-}"/.sdkman/candidates/java/* "${HOME:-}"/.jdks/*; do
         [ -x "$folder/bin/javac" ] && [ -f "$folder/include/jni.h" ] && [ -f "$folder/release" ] || continue
         major=$(sed -n 's/^JAVA_VERSION="\([0-9]*\).*/\1/p' "$folder/release")
-        [ "${major:-0}" -ge 17 ] && [ "$major" = "${1:-$major}" ] && echo "$folder" && return
+        [ "${major:-0}" -ge 25 ] && echo "$folder" && return
     done
     return 1
 }
-JDK=$(find_jdk) || skip "no JDK 17 or later is installed"
+JDK=$(find_jdk) || skip "no JDK 25 or later is installed"
 
 # Prints the path of a jar that only the tests need.
 find_jar() { # NAME...
@@ -41,22 +41,21 @@ compile() {
     rm -rf "$classes" "$classes.stamp"
     touch "$classes.began"
     mapfile -t sources < <(find "${@:3}" -name '*.java')
-    "$JDK/bin/javac" "${QUICK[@]/#/-J}" --release 17 -encoding UTF-8 -proc:none -Xlint:all,-path,-try -Werror \
+    "$JDK/bin/javac" "${QUICK[@]/#/-J}" --release 25 -encoding UTF-8 -proc:none -Xlint:all,-path,-try -Werror \
         -cp "$2" -d "$classes" "${sources[@]}" >&2
     mv "$classes.began" "$classes.stamp"
 }
 
-# use_build BUILD [MAJOR]: builds the client against that build's library, as Maven would, but much sooner. It sets
+# use_build BUILD: builds the client against that build's library, as Maven would, but much sooner. It sets
 # BUILD, OUT, the client's class path CLIENT, and the command JAVA. The caller has the lock until it calls end_building.
 # shellcheck disable=SC2034 # for the callers
 use_build() {
-    local runtime native
+    local native
     BUILD=$(cd "$STARTED_IN" && realpath "${1:?name the folder of a build}")
-    runtime=$(find_jdk "${2:-}") || skip "JDK $2 is not installed"
     command -v "${CC:-cc}" > /dev/null || skip "no C compiler is installed"
     OUT=$BUILD/bindings/java
     CLIENT=$OUT/client native=$OUT/libconclave-jni.so
-    JAVA=("$runtime/bin/java" --enable-native-access=ALL-UNNAMED "-Dconclave.library=$native")
+    JAVA=("$JDK/bin/java" --enable-native-access=ALL-UNNAMED "-Dconclave.library=$native")
     mkdir -p "$OUT"
     exec 9> "$OUT/lock"
     flock 9

@@ -2,7 +2,7 @@
 # Checks all Java of the client, its tests and its guide with google-java-format and Checkstyle, and builds the reference.
 # With --fix, it formats the files instead. The other scripts compile with all of javac's warnings as errors.
 . "$(dirname "$0")/lib.sh"
-FORMATTER=1.28.0 # later ones need a newer JDK than 17
+FORMATTER=2.0.0
 command -v checkstyle > /dev/null || skip "Checkstyle is not installed"
 out=${BUILD_DIR:-build}/bindings/java/lint
 formatter=$out/google-java-format-$FORMATTER-all-deps.jar

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# own.sh BUILD [17|25]: runs the tests of the Java client, and the examples of its guide, against `conclave dev`.
+# own.sh BUILD: runs the tests of the Java client, and the examples of its guide, against `conclave dev`.
 # With FULL=1, the races have many more rounds.
 [ -n "${OWN_NETWORK:-}" ] || exec "$(dirname "$0")/../../harness/own_network.sh" "$0" "$@"
 . "$(dirname "$0")/lib.sh"

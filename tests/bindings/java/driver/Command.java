@@ -140,11 +140,10 @@ final class Command {
       CompletableFuture<Boolean> begun = new CompletableFuture<>();
       client
           .getAsync(fields.bytes("key"))
-          .whenComplete(
-              (entry, thrown) -> {
-                begun.complete(Thread.currentThread() != caller);
-                pause(begun.join() ? fields.duration("sleep_ms").toNanos() : 0);
-              });
+          .whenComplete((entry, thrown) -> {
+            begun.complete(Thread.currentThread() != caller);
+            pause(begun.join() ? fields.duration("sleep_ms").toNanos() : 0);
+          });
       sleeps = begun;
     } while (!sleeps.join());
   }

@@ -39,13 +39,12 @@ public class CallbacksTest extends WithCluster {
         stages.add(
             client
                 .lockAsync(name, shared)
-                .thenAccept(
-                    lock -> {
-                      client.addAsync(name, 1).join();
-                      entered.release();
-                      gate.join();
-                      lock.release();
-                    }));
+                .thenAccept(lock -> {
+                  client.addAsync(name, 1).join();
+                  entered.release();
+                  gate.join();
+                  lock.release();
+                }));
       }
     }
     entered.acquire(stages.size());
@@ -91,20 +90,17 @@ public class CallbacksTest extends WithCluster {
   /** The close waits a moment for the release, which the silent cluster does not answer. */
   @Test
   public void noticeDoesNotWaitForTheEndOfTheClose() throws Exception {
-    eventually(
-        () -> {
-          Client closing = Client.open(LONG_TIMEOUT);
-          String own = name + System.nanoTime();
-          Lock released = closing.lock(own + "/released", KEPT);
-          Future<Boolean> early =
-              closing.lock(own, LONG).onLost().thenApply(e -> someThreadCloses());
-          return inSilence(
-              () -> {
-                released.release();
-                closing.close();
-                return early.get();
-              });
-        });
+    eventually(() -> {
+      Client closing = Client.open(LONG_TIMEOUT);
+      String own = name + System.nanoTime();
+      Lock released = closing.lock(own + "/released", KEPT);
+      Future<Boolean> early = closing.lock(own, LONG).onLost().thenApply(e -> someThreadCloses());
+      return inSilence(() -> {
+        released.release();
+        closing.close();
+        return early.get();
+      });
+    });
   }
 
   @Test
@@ -115,11 +111,10 @@ public class CallbacksTest extends WithCluster {
     WeakReference<?> weak = new WeakReference<>(notice);
     notice.cancel(false);
     notice = null;
-    eventually(
-        () -> {
-          System.gc();
-          return weak.get() == null;
-        });
+    eventually(() -> {
+      System.gc();
+      return weak.get() == null;
+    });
     client.close();
     assertTrue(other.get() instanceof ClosedException);
   }
@@ -179,10 +174,9 @@ public class CallbacksTest extends WithCluster {
     LockOptions throwing =
         new LockOptions()
             .ttl(HOUR)
-            .onWanted(
-                lock -> {
-                  throw thrown;
-                });
+            .onWanted(lock -> {
+              throw thrown;
+            });
     Thread.setDefaultUncaughtExceptionHandler((thread, error) -> uncaught.complete(error));
     try (Lock lock = client.lock(name, throwing)) {
       client.lockAsync(name, LONG);

@@ -27,11 +27,10 @@ public class GivingUpTest extends WithCluster {
   @Test
   public void collectionReleasesNoLock() throws Exception {
     WeakReference<Object> lock = grantAfterTimeout();
-    eventually(
-        () -> {
-          System.gc();
-          return lock.get() == null;
-        });
+    eventually(() -> {
+      System.gc();
+      return lock.get() == null;
+    });
     Thread.sleep(200); // for a cleaner
     assertTrue(client.tryLock(name).isEmpty());
   }

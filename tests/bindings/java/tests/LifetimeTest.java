@@ -39,12 +39,11 @@ public class LifetimeTest extends WithCluster {
     only[0].withLock(name + "/released", LONG, lock -> lock.onLost().isDone());
     only[0].watch(name).close();
     only[0] = null;
-    eventually(
-        () -> {
-          System.gc();
-          dispatcher.join(100);
-          return !dispatcher.isAlive();
-        });
+    eventually(() -> {
+      System.gc();
+      dispatcher.join(100);
+      return !dispatcher.isAlive();
+    });
   }
 
   @Test
@@ -52,12 +51,11 @@ public class LifetimeTest extends WithCluster {
     client.close();
     long id = dispatcherOf(() -> client = Client.open(LONG_TIMEOUT)).getId();
     ThreadMXBean threads = ManagementFactory.getThreadMXBean();
-    eventually(
-        () -> {
-          long before = threads.getThreadCpuTime(id);
-          client.withLock(name, LONG, lock -> client.put(name, ""));
-          return before > 0 && threads.getThreadCpuTime(id) == before;
-        });
+    eventually(() -> {
+      long before = threads.getThreadCpuTime(id);
+      client.withLock(name, LONG, lock -> client.put(name, ""));
+      return before > 0 && threads.getThreadCpuTime(id) == before;
+    });
   }
 
   @Test
@@ -92,11 +90,10 @@ public class LifetimeTest extends WithCluster {
     lock.release();
     WeakReference<Lock> reference = new WeakReference<>(lock);
     lock = null;
-    eventually(
-        () -> {
-          System.gc();
-          return reference.get() == null;
-        });
+    eventually(() -> {
+      System.gc();
+      return reference.get() == null;
+    });
   }
 
   /** A program that returns from main() with a lock, a wait and a watch. */

@@ -208,25 +208,23 @@ public class PolledTest extends WithCluster {
 
   @Test
   public void otherThreadsAreRefused() {
-    onAnotherThread(
-        () -> {
-          illegal(polled::poll);
-          illegal(polled::close);
-          illegal(() -> polled.get(key, 0));
-          illegal(() -> polled.isHeld(1));
-          illegal(() -> polled.handOver(Thread.currentThread()));
-        });
+    onAnotherThread(() -> {
+      illegal(polled::poll);
+      illegal(polled::close);
+      illegal(() -> polled.get(key, 0));
+      illegal(() -> polled.isHeld(1));
+      illegal(() -> polled.handOver(Thread.currentThread()));
+    });
   }
 
   @Test
   public void anotherThreadTakesOver() throws Exception {
     Thread first = Thread.currentThread();
     Thread second =
-        new Thread(
-            () -> {
-              done(polled.put(key, key, PLAIN, 0));
-              polled.handOver(first);
-            });
+        new Thread(() -> {
+          done(polled.put(key, key, PLAIN, 0));
+          polled.handOver(first);
+        });
     polled.handOver(second);
     illegal(polled::poll);
     second.start();

@@ -2,7 +2,6 @@ import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertThrows;
 import static org.junit.Assert.assertTrue;
-import static org.junit.Assume.assumeTrue;
 
 import conclave.BusyException;
 import conclave.Client;
@@ -86,11 +85,10 @@ public class WaitingTest extends WithCluster {
     ForkJoinPool pool = new ForkJoinPool(1);
     Lock held = client.lock(name, LONG);
     Future<Lock> waiting =
-        pool.submit(
-            () -> {
-              pool.execute(held::release);
-              return client.lock(name, LONG);
-            });
+        pool.submit(() -> {
+          pool.execute(held::release);
+          return client.lock(name, LONG);
+        });
     eventually(waiting::isDone); // get() could run the task on this thread
     waiting.get().release();
     pool.shutdown();
@@ -121,13 +119,12 @@ public class WaitingTest extends WithCluster {
       String own = name + "/" + i;
       long token = client.withLock(own, KEPT, Lock::token);
       users.add(
-          new FutureTask<>(
-              () -> {
-                for (int round = 0; round < 100 * ROUNDS; round++) {
-                  assertEquals(token, (long) client.withLock(own, KEPT, Lock::token));
-                }
-                return null;
-              }));
+          new FutureTask<>(() -> {
+            for (int round = 0; round < 100 * ROUNDS; round++) {
+              assertEquals(token, (long) client.withLock(own, KEPT, Lock::token));
+            }
+            return null;
+          }));
     }
     users.forEach(user -> new Thread(user).start());
     for (Future<Void> user : users) {
@@ -223,16 +220,10 @@ public class WaitingTest extends WithCluster {
     }
   }
 
-  private static ExecutorService virtualThreads() throws ReflectiveOperationException {
-    assumeTrue(Runtime.version().feature() >= 21);
-    return (ExecutorService)
-        Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
-  }
-
   /** own.sh allows only one carrier. */
   @Test
   public void virtualThreadsWaitWithoutCarrier() throws Exception {
-    ExecutorService threads = virtualThreads();
+    ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
     List<Future<?>> waiters = new ArrayList<>();
     try (Watch watch = client.watch(name);
         Lock held = client.lock(name, LONG)) {
@@ -250,7 +241,7 @@ public class WaitingTest extends WithCluster {
 
   @Test
   public void virtualThreadOpensWithoutCarrier() throws Exception {
-    ExecutorService threads = virtualThreads();
+    ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
     silent = new DatagramSocket(0, InetAddress.getByName("127.0.0.1"));
     ClientOptions options =
         new ClientOptions().endpoints("127.0.0.1:" + silent.getLocalPort()).timeout(HOUR);
@@ -264,7 +255,9 @@ public class WaitingTest extends WithCluster {
 
   @Test
   public void virtualThreadCannotPoll() throws Exception {
-    Future<?> opening = virtualThreads().submit(() -> PolledClient.open(LONG_TIMEOUT, done -> {}));
+    Future<?> opening =
+        Executors.newVirtualThreadPerTaskExecutor()
+            .submit(() -> PolledClient.open(LONG_TIMEOUT, done -> {}));
     assertEquals(IllegalStateException.class, failureOf(opening).getClass());
   }
 }

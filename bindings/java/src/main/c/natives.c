@@ -136,8 +136,8 @@ static void java_wake(JNIEnv *env, jclass type, jlong waiter) {
     waiter_wake(at(waiter));
 }
 
-static jboolean java_await(JNIEnv *env, jclass type, jlong waiter) {
-    return waiter_await(at(waiter));
+static void java_await(JNIEnv *env, jclass type, jlong waiter) {
+    waiter_await(at(waiter));
 }
 
 static jobject java_answer_of(JNIEnv *env, jclass type, jlong waiter) {
@@ -206,7 +206,7 @@ static const JNINativeMethod methods[] = {
     {"newWaiter", "()J", java_new_waiter},
     {"freeWaiter", "(J)V", java_free_waiter},
     {"wake", "(J)V", java_wake},
-    {"await", "(J)Z", java_await},
+    {"await", "(J)V", java_await},
     {"answerOf", "(J)Ljava/nio/ByteBuffer;", java_answer_of},
     {"failureOf", "(I)I", java_failure_of},
     {"message", "(IJ)[B", java_message},

@@ -4,7 +4,6 @@
 #include <semaphore.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "frames.h"
 
@@ -51,9 +50,6 @@ void waiter_wake(struct java_waiter *waiter) {
     (void)sem_post(&waiter->woken);
 }
 
-bool waiter_await(struct java_waiter *waiter) {
-    struct timespec end;
-    (void)clock_gettime(CLOCK_REALTIME, &end);
-    end.tv_sec++;
-    return sem_timedwait(&waiter->woken, &end) == 0;
+void waiter_await(struct java_waiter *waiter) {
+    while (sem_wait(&waiter->woken) != 0) continue; // a signal has come
 }

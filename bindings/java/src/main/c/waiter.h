@@ -16,8 +16,7 @@ void waiter_free(struct java_waiter *waiter);
 void waiter_done(void *context, const struct conclave_completion *completion);
 void waiter_wake(struct java_waiter *waiter);
 
-// False: about a second has passed, or a signal has come.
-bool waiter_await(struct java_waiter *waiter);
+void waiter_await(struct java_waiter *waiter);
 // After waiter_done(): the whole frame of frame_answer(). The frame and its reason stay valid until
 // waiter_free(). NULL: there was no memory for a large answer.
 uint64_t *waiter_answer(struct java_waiter *waiter);

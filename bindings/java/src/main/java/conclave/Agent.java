@@ -179,7 +179,7 @@ final class Agent {
 
   static native void wake(long waiter);
 
-  static native boolean await(long waiter);
+  static native void await(long waiter);
 
   static native ByteBuffer answerOf(long waiter);
 

@@ -73,17 +73,16 @@ final class Callbacks {
 
   /** As execute(), for a task that completes a future. It is repeated while the heap is full. */
   static void complete(Runnable task) {
-    execute(
-        () -> {
-          while (true) {
-            try {
-              task.run();
-              return;
-            } catch (OutOfMemoryError | InternalError noMemory) {
-              pause();
-            }
-          }
-        });
+    execute(() -> {
+      while (true) {
+        try {
+          task.run();
+          return;
+        } catch (OutOfMemoryError | InternalError noMemory) {
+          pause();
+        }
+      }
+    });
   }
 
   /** As execute(), and waits while the heap is full. For a task that must release a lock. */

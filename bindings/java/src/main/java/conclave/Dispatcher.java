@@ -77,7 +77,7 @@ final class Dispatcher {
       answer = new Answer();
       // A class whose initialization meets a full heap is unusable for ever.
       Failure.exception(Abi.CLOSED);
-      for (Class<?> type : List.of(Hold.class, Threads.class, What.class)) {
+      for (Class<?> type : List.of(Hold.class, What.class)) {
         MethodHandles.lookup().ensureInitialized(type);
       }
       Callbacks.prepare();

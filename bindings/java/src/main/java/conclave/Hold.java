@@ -158,11 +158,10 @@ public abstract class Hold implements AutoCloseable {
 
   private Request<Void> releasing() {
     Request<Void> request = session.request(call -> call.release(item), Requests::nothing);
-    request.outcome.whenComplete(
-        (nothing, thrown) -> {
-          boolean lost = thrown instanceof LockLostException || thrown instanceof ClosedException;
-          finishEnding(lost ? (ConclaveException) thrown : null);
-        });
+    request.outcome.whenComplete((nothing, thrown) -> {
+      boolean lost = thrown instanceof LockLostException || thrown instanceof ClosedException;
+      finishEnding(lost ? (ConclaveException) thrown : null);
+    });
     return request;
   }
 

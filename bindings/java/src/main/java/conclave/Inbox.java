@@ -75,11 +75,10 @@ final class Inbox<T> extends Item {
 
   void close() {
     end();
-    change(
-        () -> {
-          events.clear();
-          ending = new ClosedException("", "The watch is closed: open another one.");
-        });
+    change(() -> {
+      events.clear();
+      ending = new ClosedException("", "The watch is closed: open another one.");
+    });
   }
 
   T take() throws InterruptedException {
@@ -119,12 +118,11 @@ final class Inbox<T> extends Item {
   /** Never completes the future itself, because a loop of stages would overflow the stack. */
   CompletableFuture<T> promise() {
     CompletableFuture<T> future = new CompletableFuture<>();
-    change(
-        () -> {
-          settlePromise();
-          promised = future;
-          offered = false;
-        });
+    change(() -> {
+      settlePromise();
+      promised = future;
+      offered = false;
+    });
     return future;
   }
 

@@ -397,7 +397,7 @@ public final class PolledClient implements AutoCloseable {
 
   /** A poll would pin a virtual thread to its carrier. */
   private static Thread platformThread(Thread thread) {
-    if (Threads.isVirtual(Objects.requireNonNull(thread))) {
+    if (thread.isVirtual()) {
       throw new IllegalStateException(
           "A polled client needs a platform thread: on a virtual one, use a Client.");
     }

@@ -21,7 +21,7 @@ final class Waiter extends AbstractInterruptibleChannel {
 
   /** A scheduler must know when its thread waits, so that it can run other tasks meanwhile. */
   static boolean suits(Thread thread) {
-    return !(thread instanceof ForkJoinWorkerThread || Threads.isVirtual(thread));
+    return !(thread instanceof ForkJoinWorkerThread || thread.isVirtual());
   }
 
   /**
@@ -58,12 +58,7 @@ final class Waiter extends AbstractInterruptibleChannel {
         if (interruptible) {
           begin();
         }
-        while (!Agent.await(address)) {
-          // In Java 17, a channel can miss an interrupt that comes during begin().
-          if (interruptible && Thread.currentThread().isInterrupted()) {
-            close();
-          }
-        }
+        Agent.await(address);
       } finally {
         if (interruptible) {
           end(false);

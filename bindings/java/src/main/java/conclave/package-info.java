@@ -26,7 +26,7 @@
  * If that folder is mounted with {@code noexec}, set the system property {@code conclave.library}
  * to another folder, or to a copy of the jar's {@code libconclave-jni.so}.
  *
- * <p>Java 24 and later warn about native libraries, unless you start them with {@code
+ * <p>Java warns about native libraries, unless you start it with {@code
  * --enable-native-access=ALL-UNNAMED}, or on the module path {@code
  * --enable-native-access=conclave}.
  */
