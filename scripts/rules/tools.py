@@ -110,7 +110,7 @@ def flake8(tree):
 
 
 def mypy(tree):
-    command = ["mypy", "--strict", "--python-version", "3.9", "--scripts-are-modules", "--cache-dir=build/checks/mypy"]
+    command = ["mypy", "--strict", "--python-version", "3.11", "--scripts-are-modules", "--cache-dir=build/checks/mypy"]
     paths = tree.files("python", check="mypy")
     generators = [path for path in paths if path.endswith("/generate.py")]  # one run takes only one module of a name
     for group in [path for path in paths if path not in generators], *([path] for path in generators):

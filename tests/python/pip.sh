@@ -6,7 +6,7 @@ source=$(cd "$(dirname "$0")/../.." && pwd)
 build=$(realpath "$1")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-"${PYTHON:-/usr/bin/python3}" -m venv "$work/venv"
+"${PYTHON:-python3}" -m venv "$work/venv"
 pip() { "$work/venv/bin/pip" --quiet --disable-pip-version-check "$@"; }
 if ! pip install --retries 1 --timeout 15 gevent; then
     echo "skipped: pip cannot reach a package index"

@@ -13,5 +13,5 @@ done
 # The compiled modules stay in that folder, and halve the time of a start. Threads get no memory of their own, which
 # fill_heap could not reach.
 printf '%q ' env -u PYTHONDONTWRITEBYTECODE "PYTHONPATH=$folder" \
-    GLIBC_TUNABLES=glibc.malloc.arena_max=1:glibc.malloc.tcache_count=0 /usr/bin/python3 "$here/driver.py"
+    GLIBC_TUNABLES=glibc.malloc.arena_max=1:glibc.malloc.tcache_count=0 python3 "$here/driver.py"
 echo
