@@ -100,9 +100,28 @@ static void fall_behind(void) {
         sim_net_cut(sim->net, sim->machines[i].endpoint, sim->machines[0].endpoint, true);
 }
 
-// Node 1 is cut off until the end of the faults, and then hears the adversary first.
+static bool is_no_early_true_chunk(void *context, uint64_t from, uint64_t to, const void *bytes,
+                                   uint32_t length) {
+    _Alignas(8) uint8_t copy[WIRE_FRAME_MAX];
+    const struct wire_frame *frame = memcpy(copy, bytes, length);
+    uint32_t offset = 0;
+    if (frame->source == 0 || from == sim->machines[1].endpoint ||
+        to != sim->machines[0].endpoint || seen.order[ORDER_COUNT_FALSE_CHECKPOINTS] > 0)
+        return true;
+    for (const struct wire_head *head; (head = wire_next(copy, &offset)) != NULL;)
+        if (head->type == WIRE_BFT_CHUNK) return false;
+    return true;
+}
+
+static void fall_behind_and_hear_the_adversary(void) {
+    sim->bft->minds[1].keeps_victims = true; // it has none. They would get no true offer
+    sim_net_set_filter(sim->net, is_no_early_true_chunk, NULL);
+    fall_behind();
+}
+
+// Node 1 is cut off until the end of the faults, and then gets a whole checkpoint from the adversary.
 static void a_false_checkpoint_is_not_loaded(void **state) {
-    simulate((struct sim_bft_script){1u << LIE_CHUNKS}, fall_behind);
+    simulate((struct sim_bft_script){1u << LIE_CHUNKS}, fall_behind_and_hear_the_adversary);
     assert_true(seen.snapshots > 0);
     assert_true(seen.bft[BFT_COUNT_LIES + BFT_LIE_CHECKPOINT] > 0);
 }
