@@ -15,7 +15,8 @@ foreach nodes : ['new', 'old']
 endforeach
 
 revoker_holders = [executable('holder', 'holder.c', dependencies: client_dep),
-  executable('shared_holder', 'holder.c', link_with: libconclave_shared, include_directories: inc_public, dependencies: threads)]
+  executable('shared_holder', 'holder.c', link_with: libconclave_shared, include_directories: inc_public, dependencies: threads,
+    link_args: '-Wl,--enable-new-dtags')] # some linkers put the build's folder before LD_LIBRARY_PATH
 foreach name, classes : {'library': ['Library'], 'clusters': ['Groups', 'Secure'], 'cli': ['CommandLine']}
   test('revoker_' + name, python_test, args: [meson.project_build_root(), files('test_revoker.py'), classes],
     depends: [conclaved, conclave_cli, revoker_holders], suite: ['cluster', 'ci'], timeout: 300)
