@@ -215,9 +215,10 @@ Answer do_block(const Json &command) {
 
 // Json allocates with malloc(), which goes on working.
 Answer do_fill_heap(const Json &command) {
-    const Hold &held = hold(command["hold"]);
+    const Json id = command["hold"];
+    const Hold &held = hold(id);
     is_heap_full = true;
-    notify("full", command["hold"].number(), "");
+    notify("full", id.number(), "");
     while (held.held()) std::this_thread::sleep_for(milliseconds(5));
     std::this_thread::sleep_for(milliseconds(command["sleep_ms"].integer()));
     is_heap_full = false;

@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.Locale;
 
 /** Finds and loads the native library. */
+@SuppressWarnings("restricted") // System.load(): programs allow it with --enable-native-access
 final class NativeLibrary {
   private static final String PROPERTY = "conclave.library";
 
