@@ -1,12 +1,13 @@
 """More acquires than the library has places for."""
 import asyncio
 import contextlib
+import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import conclave
-from conclave import _claims, _connection, _native
+from conclave import _claims, _connection, _native, _waiting, _worker
 import support  # noqa: F401 (it starts the cluster)
 
 CROWD, TTL = 5000, 600
@@ -35,6 +36,34 @@ class MovingQueue(unittest.IsolatedAsyncioTestCase):
                 queue[:0] = range(len(queue) + 1, len(queue) + 31)
 
         await self.listed(move)
+
+
+class BlockedThreads(unittest.TestCase):
+    def timeout_of_a_blocked_call(self):
+        answer, timeouts = _worker.Pending(), []
+
+        def wait(timeout):
+            timeouts.append(timeout)
+            _worker.worker.post(lambda: answer.resolve(None))
+            wait_really(timeout)
+
+        async def work():
+            await answer
+
+        wake, wait_really = _waiting._thread_event()
+        with mock.patch.object(_waiting, "_thread_event", lambda: (wake, wait)):
+            _waiting.block(work)
+        return timeouts[0]
+
+    def test_a_crowd_wakes_no_more_often_than_a_few_and_signals_stay_quick(self):
+        end = threading.Event()
+        with ThreadPoolExecutor(1001) as pool, contextlib.ExitStack() as stack:
+            stack.callback(end.set)
+            self.assertEqual(pool.submit(self.timeout_of_a_blocked_call).result(), 1)
+            for _ in range(1000):
+                pool.submit(end.wait)
+            self.assertGreaterEqual(pool.submit(self.timeout_of_a_blocked_call).result(), 5)
+            self.assertEqual(self.timeout_of_a_blocked_call(), 1)
 
 
 class Waiters(unittest.IsolatedAsyncioTestCase):

@@ -1,6 +1,7 @@
 """How the program waits for the worker, and how the worker calls the program: in a thread, a green thread or a task."""
 from __future__ import annotations
 
+import _thread
 import asyncio
 import atexit
 import contextlib
@@ -14,10 +15,12 @@ from typing import Any, Awaitable, Callable
 
 from ._errors import Error, UnknownOutcome
 from ._green import current_hub
-from ._worker import Callback, T, Task, Work, allocate_lock, start_thread, worker
+from ._worker import Callback, T, Task, Work, allocate_lock, start_thread, thread_id, worker
 
 # A caller looks up this often. It then runs the handler of a signal that went to another thread, and notices a fork.
 _LOOK_UP_S = 1.0
+# For all threads together. Thousands that want the GIL each second would keep it from the worker for minutes.
+_LOOK_UPS_PER_S = 200
 _EXIT_S = 1.0
 _THREAD_START_S = 0.25
 _callback_tasks: set[asyncio.Future[Any]] = set()  # a loop has only weak references to them
@@ -34,6 +37,13 @@ def _thread_event() -> tuple[Callback, Callable[[float], object]]:
     return lock.release, functools.partial(lock.acquire, True)
 
 
+def _thread_look_up_s() -> float:
+    """Only the main thread runs the handlers of signals, so the others can look up less often."""
+    if thread_id() == threading.main_thread().ident:
+        return _LOOK_UP_S
+    return max(_LOOK_UP_S, _thread._count() / _LOOK_UPS_PER_S)
+
+
 def block(work: Work[T]) -> T:
     """Runs a coroutine on the worker. If an exception ends the wait, the coroutine is cancelled."""
     if not can_wait():
@@ -45,7 +55,7 @@ def block(work: Work[T]) -> T:
     try:
         worker.post(task.start)
         while not task.done and process == os.getpid():
-            wait(_LOOK_UP_S)
+            wait(_LOOK_UP_S if hub else _thread_look_up_s())
     except BaseException:
         if process == os.getpid():
             worker.post(task.cancel)
