@@ -44,7 +44,7 @@ class Cancelling:
                 put = asyncio.ensure_future(client.put("state", "old"))
                 await asyncio.sleep(0.2)
                 datagrams.deliver()
-                self.assertEqual(self.cluster.conclave("get", "state"), "old")
+                eventually(lambda: self.cluster.conclave("get", "state") == "old", "the delayed write")
             await put
 
     async def test_a_cancelled_write_undoes_no_later_one(self):
