@@ -11,7 +11,8 @@ skip() {
 }
 command -v go > /dev/null || skip "Go is not installed"
 version=$(GOTOOLCHAIN=local go env GOVERSION) # otherwise it would fetch the Go that the root's go.mod names
-printf '%s\n' go1.22 "$version" | sort --check=quiet --version-sort || skip "$version is older than go1.22"
+oldest=go$(awk '$1 == "go" { print $2 }' "$sources/porcupine/go.mod")
+printf '%s\n' "$oldest" "$version" | sort --check=quiet --version-sort || skip "$version is older than $oldest"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$sources/porcupine"
