@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # own.sh BUILD [asan]: the tests of the C++ client, the programs of its guide, and the order gateways.
-# FULL=1 adds a DPDK port, C++17, all checks of clang-tidy, and the example's mistakes.
+# FULL=1 adds a DPDK port, C++17 and C++20, all checks of clang-tidy, and the example's mistakes.
 [ -n "${OWN_NETWORK:-}" ] || exec "$(dirname "$0")/../../harness/own_network.sh" "$0" "$@"
 # shellcheck source=tests/bindings/cpp/lib.sh
 . "$(dirname "$0")/lib.sh"
@@ -94,9 +94,9 @@ if [[ ${FULL:-} = 1 && $# = 1 ]]; then # no variant changes these
     headline "the example compiles itself"
     PROGRAMS='' gateways 0 '0 sent twice, 0 lost' kill
 
-    headline "each program of the guide alone, and C++17"
+    headline "each program of the guide alone, and the older standards"
     for number in $numbers; do guide_block cpp "$number" | "$CXX" "${LANGUAGE[@]}" -fsyntax-only -xc++ -; done
-    "$CXX" "${LANGUAGE[@]}" -std=c++17 -fsyntax-only "$HERE/driver.cpp"
+    for year in 17 20; do "$CXX" "${LANGUAGE[@]}" -std=c++$year -fsyntax-only "$HERE/driver.cpp"; done
 
     headline "all checks of clang-tidy"
     "$HERE/lint.sh" || [ $? = 77 ]
