@@ -114,7 +114,6 @@ static bool is_no_early_true_chunk(void *context, uint64_t from, uint64_t to, co
 }
 
 static void fall_behind_and_hear_the_adversary(void) {
-    sim->bft->minds[1].keeps_victims = true; // it has none. They would get no true offer
     sim_net_set_filter(sim->net, is_no_early_true_chunk, NULL);
     fall_behind();
 }
