@@ -84,9 +84,16 @@ static bool shows_limit(const struct write_budget *budget) {
            stalls->sum_writes >= PERIOD_WRITES * stalls->periods && (budget->rate != 0 || is_long);
 }
 
+// How much two periods may differ. If a timer ends a cgroup's slice one tick late, a period of
+// 104 ms precedes one of 96 ms. Only long stalls get that much slack, because short ones are common
+// and would match by chance.
+static uint64_t period_slack_ns(const struct write_stalls *stalls) {
+    return max_u64(stalls->period_ns / 16, stalls->length_ns / 8);
+}
+
 static void note_stall(struct write_budget *budget, uint64_t now_ns, uint64_t length_ns) {
     struct write_stalls *stalls = &budget->stalls;
-    uint64_t period_ns = now_ns - stalls->ended_ns, slack_ns = stalls->period_ns / 16;
+    uint64_t period_ns = now_ns - stalls->ended_ns, slack_ns = period_slack_ns(stalls);
     bool overdue = period_ns > (stalls->periods > 1 ? stalls->period_ns + slack_ns : PERIOD_MAX_NS);
     if (!overdue && length_ns < stalls->length_ns / 2) return; // noise between two stalls
     if (stalls->periods == 0 || period_ns > min_u64(stalls->period_ns + slack_ns, PERIOD_MAX_NS) ||

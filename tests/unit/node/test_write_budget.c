@@ -181,6 +181,26 @@ static void test_a_busy_cpu_does_not_hide_a_limit(void **state) {
     assert_int_equal(budget->limit.rate, 500);
 }
 
+// A cgroup's slice of 100 ms ends with a timer, which can be a tick of 4 ms late. Each bit of `late`
+// stands for one slice.
+static void test_late_timers_do_not_hide_a_limit(void **state) {
+    for (uint32_t late = 0; late < 1u << 5; late++) {
+        setup(NULL);
+        uint64_t began_ns = f.now_ns;
+        for (uint32_t slice = 0; slice < 5; slice++) {
+            for (uint32_t write = 0; write < 10; write++) {
+                write_budget_begin_log(budget, f.now_ns);
+                uint64_t ends_ns =
+                    write < 9 ? f.now_ns + WRITE_NS
+                              : began_ns + (100 * (slice + 1) + 4 * (late >> slice & 1)) * MS_NS;
+                while ((f.now_ns += STEP_NS) < ends_ns) write_budget_check(budget, f.now_ns);
+                write_budget_end_log(budget, f.now_ns);
+            }
+        }
+        assert_in_range(budget->limit.rate, 99, 101);
+    }
+}
+
 static void test_a_lower_limit_is_followed(void **state) {
     limit_disk(2000, 100);
     run(2000);
@@ -293,6 +313,7 @@ SUITE(write_budget) {
         TEST(test_limits_are_found_and_kept_to),
         TEST(test_noise_does_not_hide_a_limit),
         TEST(test_a_busy_cpu_does_not_hide_a_limit),
+        TEST(test_late_timers_do_not_hide_a_limit),
         TEST(test_a_lower_limit_is_followed),
         TEST(test_a_budget_outlasts_a_rest_but_not_its_limit),
         TEST(test_short_bursts_outgrow_a_limit_that_is_gone),
