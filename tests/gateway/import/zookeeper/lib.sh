@@ -32,7 +32,7 @@ make_certificates() { # ca, server and reader, in $KEYS
     needs_programs openssl
     KEYS=$CLUSTER_DIR/tls
     mkdir "$KEYS"
-    make_certificate ca
+    make_certificate ca -addext keyUsage=keyCertSign # Python 3.13 and later refuse a CA without it
     for name in server reader; do
         make_certificate $name -CA "$KEYS/ca.crt" -CAkey "$KEYS/ca.key" -addext subjectAltName=IP:127.0.0.1
     done
