@@ -26,6 +26,9 @@ skip() {
 }
 needs_root() { [ $ISOLATED = 1 ] || skip "needs root, and the right to create namespaces, for $*"; } # PURPOSE
 
+# Runs a command in the network of the test's parent, for a build that downloads packages.
+with_outer_network() { if [ $ISOLATED = 1 ]; then nsenter --target $PPID --net "$@"; else "$@"; fi; } # COMMAND...
+
 # All namespaces share the hugepages. Waits until no other test uses them, and keeps it so until this test ends.
 lock_hugepages() {
     local file=/sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages lock

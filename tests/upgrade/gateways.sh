@@ -14,7 +14,7 @@ LOAD=$PWD/tests/upgrade/load.py ALL=${2:-} LANGUAGES=() OTHERS=()
 upgrade_prepare "$1" gateway/program/conclave-gateway ${ALL:+"$OLD_CANARY" python/_conclave.so client/libconclave.so.0.7.0}
 declare -A DRIVERS
 for language in "${LANGUAGES[@]}"; do
-    DRIVERS[$language]=$("$OLD.source/tests/conformance/$language/driver.sh" "$OLD" | tail -n 1) ||
+    DRIVERS[$language]=$(with_outer_network "$OLD.source/tests/conformance/$language/driver.sh" "$OLD" | tail -n 1) ||
         { [ $? = 77 ] && skip "${DRIVERS[$language]#SKIPPED: }"; } || die "the driver for $language could not be built"
 done
 cluster_secure "$OLD"
