@@ -32,9 +32,11 @@ make_certificates() { # ca, server and reader, in $KEYS
     needs_programs openssl
     KEYS=$CLUSTER_DIR/tls
     mkdir "$KEYS"
-    make_certificate ca -addext keyUsage=keyCertSign # Python 3.13 and later refuse a CA without it
+    # Python verifies strictly: a CA needs a key usage, and `openssl req` makes a CA by default.
+    make_certificate ca -addext keyUsage=keyCertSign
     for name in server reader; do
-        make_certificate $name -CA "$KEYS/ca.crt" -CAkey "$KEYS/ca.key" -addext subjectAltName=IP:127.0.0.1
+        make_certificate $name -CA "$KEYS/ca.crt" -CAkey "$KEYS/ca.key" -addext subjectAltName=IP:127.0.0.1 \
+            -addext basicConstraints=CA:FALSE
     done
     cat "$KEYS"/server.{key,crt} > "$KEYS/server.pem"
     TLS=(--zookeeper-cacert "$KEYS/ca.crt" --zookeeper-cert "$KEYS/reader.crt" --zookeeper-key "$KEYS/reader.key")
