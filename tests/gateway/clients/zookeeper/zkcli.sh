@@ -108,7 +108,9 @@ END
 check_tls() {
     local files=$CLUSTER_DIR/app SERVER=127.0.0.1:2281
     cat "$files/tls.key" "$files/tls.crt" > "$files/both.pem"
-    local OPTIONS=(-Dzookeeper.client.secure=true -Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty
+    # Without the first two options, Java prints warnings about Netty among the answers.
+    local OPTIONS=(--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow
+        -Dzookeeper.client.secure=true -Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty
         "-Dzookeeper.ssl.keyStore.location=$files/both.pem" "-Dzookeeper.ssl.trustStore.location=$files/ca.crt"
         -Dzookeeper.ssl.trustStore.type=PEM)
     session << 'END'
