@@ -181,8 +181,8 @@ static void test_a_busy_cpu_does_not_hide_a_limit(void **state) {
     assert_int_equal(budget->limit.rate, 500);
 }
 
-// A cgroup's slice of 100 ms ends with a timer, which can be a tick of 4 ms late. Each bit of `late`
-// stands for one slice.
+// A cgroup's slice of 100 ms ends with a timer, which can be a tick of 4 ms late. Each bit of
+// `late` stands for one slice.
 static void test_late_timers_do_not_hide_a_limit(void **state) {
     for (uint32_t late = 0; late < 1u << 5; late++) {
         setup(NULL);
