@@ -34,6 +34,7 @@ cp "$checkout"/build/{dataplane/conclaved,client/conclave,bench/pingpong} "$root
     *) cp -L "$library" "$root$library" ;;
   esac
 done
+install -D -m 644 /etc/ld.so.cache "$root/etc/ld.so.cache" # for a path outside the loader's default ones
 cp -L "$checkout/build/client/libconclave.so.0" "$root/usr/lib/x86_64-linux-gnu/"
 
 for part in drivers/{vfio,uio,virtio,net,md,block,char} net virt lib crypto arch/x86/crypto; do
