@@ -21,7 +21,6 @@ add_project_arguments(cc.get_supported_arguments(
   '-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wvla', '-Wpointer-arith',
   '-Wcast-qual', '-Wwrite-strings', '-Wundef', '-Wno-unused-parameter',
   '-Wno-missing-field-initializers', # gcc and clang disagree on when to warn; missing fields are 0
-  '-Wno-unterminated-string-initialization', # names, values and secrets have a length instead of a NUL
   '-fstack-protector-strong', '-fno-common', '-fno-strict-aliasing', '-fno-omit-frame-pointer',
   '-fno-semantic-interposition'), language: 'c')
 # -fno-strict-aliasing: frames are read in place, through structs whose layout is asserted.

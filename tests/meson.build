@@ -3,8 +3,12 @@
 #   depends      the programs that it needs beside its arguments. Only these are built for it
 #   priority     about its number of seconds, so that long tests start first
 #   is_parallel  false if it compiles, or needs the machine for itself
+
+# For tests that fill a name or a secret with a string, and leave no room for a NUL.
+unterminated_strings = cc.get_supported_arguments('-Wno-unterminated-string-initialization')
 # Optimizing the unit tests themselves takes longer than running them.
-cmocka = declare_dependency(dependencies: dependency('cmocka'), compile_args: ['-O0', '-U_FORTIFY_SOURCE'])
+cmocka = declare_dependency(dependencies: dependency('cmocka'),
+  compile_args: ['-O0', '-U_FORTIFY_SOURCE', unterminated_strings])
 python_test = find_program('harness/run.sh')
 subdir('harness')
 subdir('model')

@@ -26,12 +26,12 @@ struct wire_request *burst_command(struct burst *b, uint32_t position, uint16_t 
 }
 
 void burst_name(struct wire_request *request, uint64_t number) {
-    static const char beginning[15] = "service/worker/", digits[] = "0123456789abcdef";
+    static const char beginning[] = "service/worker/", digits[] = "0123456789abcdef";
+    const size_t length = sizeof beginning - 1;
     char *name = (char *)(request + 1);
-    memcpy(name, beginning, sizeof beginning);
-    for (uint32_t i = 0; i < 9; i++)
-        name[sizeof beginning + i] = digits[number >> (32 - 4 * i) & 15];
-    request->name_length = sizeof beginning + 9;
+    memcpy(name, beginning, length);
+    for (uint32_t i = 0; i < 9; i++) name[length + i] = digits[number >> (32 - 4 * i) & 15];
+    request->name_length = length + 9;
     request->head.length += 24;
 }
 

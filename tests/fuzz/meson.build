@@ -1,6 +1,6 @@
 # One program per parser. It replays tests/fuzz/corpus/<name>, with small changes to each input. With -Dfuzz=true (clang
 # only) that program is replay_<name>, and fuzz_<name> is libFuzzer's: fuzz_wire -max_total_time=60 tests/fuzz/corpus/wire
-parties_dep = declare_dependency(sources: '../unit/security/parties.c',
+parties_dep = declare_dependency(sources: '../unit/security/parties.c', compile_args: unterminated_strings,
   include_directories: include_directories('../unit/security'), dependencies: [security_dep, wire_dep])
 fuzz_targets = {
   'ticket': parties_dep,

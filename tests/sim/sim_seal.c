@@ -10,7 +10,7 @@
 #include "sim_security.h"
 #include "wire.h"
 
-const struct secrets sim_secrets = {1, {"the secret of simulated clusters"}};
+const struct secrets sim_secrets = {1, {"the secret of the simulation"}};
 static const struct identity client = {.issued_s = 1, .name_length = 6, .name = "client"};
 
 static struct sim_seal *current; // for the functions that the linker puts in the gate's place
