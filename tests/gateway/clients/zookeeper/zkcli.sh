@@ -108,8 +108,8 @@ END
 check_tls() {
     local files=$CLUSTER_DIR/app SERVER=127.0.0.1:2281
     cat "$files/tls.key" "$files/tls.crt" > "$files/both.pem"
-    # Without the first two options, Java prints warnings about Netty among the answers.
-    local OPTIONS=(--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow
+    # Without the first line, Java 25 prints warnings about Netty among the answers. Debian's Java lacks its last option.
+    local OPTIONS=(-XX:+IgnoreUnrecognizedVMOptions --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow
         -Dzookeeper.client.secure=true -Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty
         "-Dzookeeper.ssl.keyStore.location=$files/both.pem" "-Dzookeeper.ssl.trustStore.location=$files/ca.crt"
         -Dzookeeper.ssl.trustStore.type=PEM)
