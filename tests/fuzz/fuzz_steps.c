@@ -134,6 +134,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     delete_all(WIRE_SCAN_INTERNAL, WIRE_STEP_INTERNAL);
     (void)run((struct wire_request){.op = WIRE_OP_SESSION_CLOSE}, ""); // it has the outcomes
     pass_time(WIRE_UPLOAD_IDLE_MS * MS_NS);
+    pass_time(SECOND_NS); // an upload with many parts is freed by several entries, after a pause
     MUST(machine_sizes(machine).keys + machine_sizes(machine).pieces == 0 &&
          !machine_has_deadlines(machine));
     return 0;
