@@ -20,7 +20,7 @@ endif
 if server
   prometheus_dep = declare_dependency(include_directories: [inc_wire, include_directories('prometheus')],
     link_with: static_library('conclave_prometheus', 'prometheus/prometheus.c', include_directories: inc_wire))
-  http_dep = declare_dependency(include_directories: inc_monitor, dependencies: [names_dep, dependency('dl')],
-    link_with: static_library('conclave_http', 'http/http.c',
-      dependencies: [names_dep, dependency('libmicrohttpd').partial_dependency(compile_args: true, includes: true)]))
+  http_uses = [names_dep, dependency('libmicrohttpd')]
+  http_dep = declare_dependency(include_directories: inc_monitor, dependencies: http_uses,
+    link_with: static_library('conclave_http', 'http/http.c', dependencies: http_uses))
 endif
