@@ -1,4 +1,4 @@
-// Replaces backup_state.c in a build without the server, and needs only libc. Such a build has no
+// Replaces backup_state.c in the program `conclave`, and needs only libc. That program has no
 // state machine, so its backups keep the leader's snapshots unchanged. A restore reads those too.
 #include "backup_reader.h"
 

@@ -23,7 +23,7 @@ void backup_begin_summary(const struct backup_reader *reader, struct backup_summ
 bool backup_describe(const struct backup_reader *reader, struct backup_summary *summary,
                      char error[RECOVERY_ERROR]);
 
-// ---- backup_state.c, or backup_plain.c in a build without the server
+// ---- backup_state.c, or backup_plain.c in the program `conclave`
 // Gives `sink` the part of a leader's snapshot that a backup keeps, in several calls.
 typedef bool (*backup_sink_fn)(void *context, const void *bytes, size_t length, char *error);
 bool backup_condense(const uint8_t *stream, uint64_t bytes, backup_sink_fn sink, void *context,

@@ -1,4 +1,4 @@
-# Tools for data at rest: `conclave cluster recover`, and backup files. A build without the server only saves backups.
+# Tools for data at rest: `conclave cluster recover`, and backup files. `conclave` itself only saves backups.
 recovery_includes = [inc_wire, inc_backup, include_directories('.')]
 backup_sources = files('backup_file.c', 'backup_output.c', 'backup_save.c')
 if server
@@ -7,7 +7,7 @@ if server
     include_directories: recovery_includes, dependencies: [machine_dep, storage_dep])
   recovery_dep = declare_dependency(link_with: recovery_lib, include_directories: recovery_includes,
     dependencies: [machine_dep, storage_dep])
-else
-  recovery_dep = declare_dependency(sources: [backup_sources, files('backup_plain.c'), backup_crc_plain_source],
-    include_directories: recovery_includes)
 endif
+# For `conclave`, which has no state machine.
+backup_plain_dep = declare_dependency(sources: [backup_sources, files('backup_plain.c'), backup_crc_plain_source],
+  include_directories: recovery_includes)
