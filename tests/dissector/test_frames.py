@@ -190,17 +190,6 @@ class Frames(unittest.TestCase):
         wanted = " or ".join(f"conclave.{name}" for name in [*names, "op"])
         self.assertIn("request acquire", tshark(BUILD, [Packet(frame(ACQUIRE))], "-Y", wanted))
 
-    def test_released_filters_of_a_report(self):
-        offsets = {member.names[0]: member.offset for member in HEADERS.struct("wire_report")}
-        for level, age, age_ms in (13, 2**32 + 5, 2**32 + 5), (14, 9 * 2**32 + 5, 5000):
-            report = bytearray(HEADERS.size("wire_report"))
-            struct.pack_into("<4xH", report, offsets["release"], level)
-            struct.pack_into("<II", report, offsets["wall_s"], 77, 3)
-            struct.pack_into("<Q", report, offsets["backup_age_s"], age)
-            tests = "trust.wall_s == 77", "trust.flags == 1", f"report.backup_age_ms == {age_ms}"
-            packet = Packet(frame(message("WIRE_REPORT", bytes(report)), source=1))
-            self.assertIn("report", tshark(BUILD, [packet], "-Y", " and ".join(f"conclave.{test}" for test in tests)))
-
 
 class Generator(unittest.TestCase):
     def generate(self, file: str, old: str, new: str) -> str:

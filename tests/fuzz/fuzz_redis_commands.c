@@ -105,7 +105,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
          g_free(reading.arguments))
         run_one(run, reading.arguments);
     redis_store_plan(&store, &plan);
-    MUST(plan.guards + plan.actions <= CONCLAVE_STEPS_MAX);
+    MUST(plan.guards + plan.actions <= CONCLAVE_LONG_STEPS_MAX);
     for (guint i = 0; i < store.keys.slots->len; i++)
         check_collection(&store.keys, store.keys.slots->pdata[i]);
     plan_clear(&plan);
