@@ -9,7 +9,7 @@ project('conclave', 'c',
   version: '0.8.0',
   meson_version: '>= 1.0.0',
   default_options: [
-    'c_std=gnu2x', # C23, under the name that Debian 12's meson and compilers know
+    'c_std=gnu2x', # C23. Debian's meson knows this name, and an old compiler gets as far as the check below
     'buildtype=debugoptimized',
     'warning_level=2', # scripts/test makes warnings errors
     'b_pie=true', 'b_ndebug=false',
@@ -17,12 +17,17 @@ project('conclave', 'c',
   ])
 
 cc = meson.get_compiler('c')
-add_project_arguments(cc.get_supported_arguments(
+compiler_check = import('fs').read('base/compiler_check.h')
+if not cc.compiles(compiler_check, name: 'base/compiler_check.h')
+  error(compiler_check.split('#error "')[1].split('"')[0], 'Then use a new build directory. This one has',
+    cc.get_id(), cc.version() + '.')
+endif
+add_project_arguments(
   '-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wvla', '-Wpointer-arith',
   '-Wcast-qual', '-Wwrite-strings', '-Wundef', '-Wno-unused-parameter',
   '-Wno-missing-field-initializers', # gcc and clang disagree on when to warn; missing fields are 0
   '-fstack-protector-strong', '-fno-common', '-fno-strict-aliasing', '-fno-omit-frame-pointer',
-  '-fno-semantic-interposition'), language: 'c')
+  '-fno-semantic-interposition', language: 'c')
 # -fno-strict-aliasing: frames are read in place, through structs whose layout is asserted.
 # -fno-semantic-interposition: allows inlining of functions that other files can call too.
 if get_option('b_sanitize') == 'none' and get_option('optimization') != '0'
@@ -42,9 +47,9 @@ if get_option('b_pgo') == 'use' and cc.get_id() == 'gcc'
   add_project_arguments(profile_args, language: 'c')
   add_project_link_arguments(profile_args, language: 'c')
 endif
-if host_machine.cpu_family() == 'x86_64'
+if host_machine.cpu_family() == 'x86_64' and cc.get_id() == 'gcc'
   # If gcc knows that a name or a value is short, it copies it with `rep movs`, which is slow to start.
-  add_project_arguments(cc.get_supported_arguments('-mstringop-strategy=libcall'), language: 'c')
+  add_project_arguments('-mstringop-strategy=libcall', language: 'c')
 endif
 # libconclave runs on every processor of its family. The server needs what DPDK needs; base/processor.c checks that.
 server_cpu_args = host_machine.cpu_family() == 'x86_64' ? ['-march=corei7'] : []
@@ -66,7 +71,7 @@ inc_wire = include_directories('base', 'protocol/wire') # shared by clients and 
 inc_engine = include_directories('client/engine')
 inc_library = include_directories('client/library')
 inc_cli_base = include_directories('cli/base')
-inc_cli_tools = include_directories('tools/tune', 'tools/qualify') # linked into the command line
+inc_cli_tools = include_directories('tools/tune', 'tools/qualify') # linked into conclave-tools
 threads = dependency('threads')
 
 # libconclave needs only libc. Tests, examples and benchmarks need the server.
@@ -160,10 +165,6 @@ if not meson.is_subproject()
       install_data(folder / name, install_dir: doc_dir / folder, rename: name, install_mode: 'rw-r--r--')
     endforeach
   endforeach
-  # Where earlier releases had the unit, a plot and the pages.
-  install_data('docs/images/compare.svg', install_dir: doc_dir / 'docs')
-  install_data('packaging/systemd/conclave.service', install_dir: doc_dir / 'scripts')
-  subdir('packaging/manual')
   subdir('packaging')
   if server and get_option('tests')
     subdir('tests/packaging')

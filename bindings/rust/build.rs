@@ -91,8 +91,8 @@ fn compile_library() {
         .try_compile("conclave");
     if let Err(error) = compiled {
         panic!(
-            "Cannot compile libconclave. It needs a C compiler and the headers of OpenSSL 3, which \
-             Debian has in build-essential and libssl-dev. {error}"
+            "Cannot compile libconclave: see the compiler's message above. The library needs a \
+             current C compiler, and the headers of OpenSSL 3 (in Debian: libssl-dev). {error}"
         );
     }
     for library in libraries {

@@ -12,6 +12,7 @@ FILES = {
     "static_library('unrelated', 'unrelated.c')\n",
     "client/a.c": '#include "loader.h"\nint conclave_a(void) { return load(); }\n',
     "client/unrelated.c": "int unrelated;\n",
+    "base/compiler_check.h": "",
     "build/protocol/wire/release_number.h": "",
     "bindings/new/generate.py": "def files(root):\n"
     "    return {'bindings/new/list': (root / 'bindings/c/includes.txt').read_text()}\n",
