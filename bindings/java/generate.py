@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import re
+import runpy
 from pathlib import Path
 
 FOLDER = "bindings/java"
@@ -43,7 +44,8 @@ def enumerators(enum: str, headers: str) -> str:
 
 
 def files(root: Path) -> dict[str, str]:
-    headers = re.sub(r"//.*", "", "".join((root / path).read_text() for path in HEADERS))
+    plain_declarations = runpy.run_path(str(root / "bindings/rust/generate.py"))["plain_declarations"]
+    headers = plain_declarations("".join((root / path).read_text() for path in HEADERS))
     version = find(r'#define CONCLAVE_VERSION +"(.*)"', headers)
     abi = HEAD + f'  static final String VERSION = "{version}";\n'
     abi += "".join(constant(name, int(find(rf"#define {name} +(\d+)u?\s", headers))) for name in MACROS)
