@@ -21,6 +21,19 @@ die() {
 usage() { awk 'NR > 1 { if (!/^#/) exit; sub(/^# ?/, ""); print }' "$0"; }
 
 BUILD_DIR=${BUILD_DIR:-build}
+# shellcheck source=scripts/python_env.sh
+. "$(dirname "${BASH_SOURCE[0]}")/python_env.sh"
+
+# The compiler of the sanitizers and fuzzers. Debian's other programs of LLVM have its ending, as in lld$LLVM_SUFFIX.
+CLANG=clang-22
+LLVM_SUFFIX=${CLANG#clang}
+
+# Fails with a sentence if a tool is too old. Such a check reads the oldest version from the tool's own manifest.
+is_new_enough() { # TOOL VERSION OLDEST
+    printf '%s\n' "$3" "$2" | sort --check=quiet --version-sort && return
+    echo "$1 $2 is older than $3"
+    return 1
+}
 
 # Prints one of ninja's lines every five seconds.
 show_progress() {
@@ -97,6 +110,6 @@ SANITIZED=(-Dbench=false '-Db_sanitize=address,undefined' -Db_lundef=false -Db_p
     -Dc_args=-gline-tables-only)
 configure_sanitized() { # DIR [MESON-OPTION...]
     local linker=bfd
-    if command -v ld.lld > /dev/null; then linker=lld; fi
-    CC=clang CC_LD=$linker configure "$@" -Dwerror=true "${SANITIZED[@]}"
+    if command -v "ld.lld$LLVM_SUFFIX" > /dev/null; then linker=lld; fi
+    CC=$CLANG CC_LD=$linker configure "$@" -Dwerror=true "${SANITIZED[@]}"
 }

@@ -4,7 +4,7 @@
 # Prints what a Debian package provides, as KIND:NAME. Prints nothing for a package that is not listed.
 provided_by() { # PACKAGE
     case $1 in
-    build-essential) echo program:cc program:c++ program:objcopy ;;
+    build-essential) echo program:c++ program:objcopy ;;
     ninja-build) echo program:ninja ;;
     iproute2) echo program:ip ;;
     iputils-ping) echo program:ping ;;
@@ -24,13 +24,13 @@ provided_by() { # PACKAGE
     lua-check) echo program:luacheck ;;
     maven) echo optional-program:mvn ;;
     checkstyle) echo optional-program:checkstyle ;;
-    clang-tidy | doxygen) echo "optional-program:$1" ;;
+    clang-tidy-* | doxygen) echo "optional-program:$1" ;;
     libgtest-dev) echo optional-header:gtest/gtest_prod.h ;;
     libhttp-parser-dev) echo optional-header:http_parser.h ;;
-    lld) echo program:ld.lld ;;
-    llvm) echo program:llvm-symbolizer ;;
-    meson | pkg-config | jq | clang | clang-format | cppcheck | valgrind | shellcheck | python3 | mount | spin | gcovr | \
-        black | cmake | flake8 | mypy | git | openssl | debootstrap | rsync | curl | chromium | mkdocs) echo "program:$1" ;;
+    lld-*) echo "program:ld.$1" ;;
+    llvm-*) echo "program:llvm-symbolizer$LLVM_SUFFIX" ;;
+    meson | pkg-config | jq | "$CLANG" | clang-format | cppcheck | valgrind | shellcheck | mount | spin | gcovr | \
+        git | openssl | debootstrap | rsync | curl | chromium) echo "program:$1" ;;
     dpdk | libdpdk-dev) echo 'library:libdpdk>=21.11' ;;
     liburing-dev) echo 'library:liburing>=2.3' ;;
     libssl-dev) echo 'library:openssl>=3' ;;
@@ -46,8 +46,6 @@ provided_by() { # PACKAGE
     libhiredis-dev) echo optional-header:hiredis/hiredis.h ;;
     libzookeeper-st-dev) echo optional-header:zookeeper/zookeeper.h ;;
     libipsec-mb-dev) echo optional-header:intel-ipsec-mb.h ;;
-    python3-openssl) echo module:OpenSSL ;;
-    python3-markdown-it) echo module:markdown_it ;;
     python3-*) echo "module:${1#python3-}" ;;
     esac
 }

@@ -8,6 +8,7 @@ shift
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$source"
+. scripts/python_env.sh
 if [ "${1:-}" = --from ]; then
     git cat-file -e "$2^{commit}" 2> /dev/null || { echo "SKIPPED: this repository does not contain commit $2"; exit 77; }
     git archive "$2" tests/python docs | tar -x -C "$work"
@@ -26,9 +27,13 @@ fi
 venv=$build/python/venv
 (
     flock 9
-    sha256sum bindings/python/conclave/{*.py,py.typed} "$build/python/_conclave.so" scripts/wheel pyproject.toml /usr/bin/python3 > "$work/sums"
+    sha256sum bindings/python/conclave/{*.py,py.typed} "$build/python/_conclave.so" scripts/wheel pyproject.toml \
+        "$(python3 -c 'import sys; print(sys.executable)')" > "$work/sums"
     cmp -s "$work/sums" "$venv/sums" && exit
-    /usr/bin/python3 -m venv --clear --system-site-packages --without-pip "$venv" # with Debian's pip, gevent and eventlet
+    python3 -m venv --clear --without-pip "$venv"
+    # It takes pip, gevent and eventlet from the environment of scripts/setup.
+    where='import sysconfig; print(sysconfig.get_path("purelib"))'
+    python3 -c "$where" > "$("$venv/bin/python" -c "$where")/outer.pth"
     "$venv/bin/python" -m pip install --quiet --no-index --ignore-installed "$(scripts/wheel "$work" "$build")"
     cp "$work/sums" "$venv"
 ) 9> "$venv.lock"

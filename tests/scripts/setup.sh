@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # On a system without Debian's packages, scripts/setup names what is missing and installs nothing. On Debian, it
-# installs no Java unless the system has a JDK.
+# installs no Java unless the system has a JDK. It refuses an old compiler and an old Python.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . scripts/lib.sh
@@ -9,8 +9,13 @@ trap 'rm -rf "$work"' EXIT
 
 # A system that has everything for the build, apart from the optional headers.
 mkdir "$work/bin" "$work/pc"
-for name in bash dirname sed uname id pkg-config; do ln -s "$(command -v $name)" "$work/bin"; done
-for name in cc c++ objcopy meson ninja ip ping ps jq protoc-c; do ln -s "$(type -P false)" "$work/bin/$name"; done
+for name in bash dirname sed uname id sort pkg-config; do ln -s "$(command -v $name)" "$work/bin"; done
+for name in c++ objcopy meson ninja ip ping ps jq protoc-c; do ln -s "$(type -P false)" "$work/bin/$name"; done
+printf '#!/bin/sh\n[ "$1" != -E ]\n' | install /dev/stdin "$work/bin/cc"
+python() { printf '#!/bin/sh\necho %s "$0"\n' "$1" | install /dev/stdin "$work/bin/python3"; } # VERSION
+python 3.100.0
+export CONCLAVE_PYTHON_ENV=$work/env
+unset CC
 printf '#!/bin/sh\n: > %s/installed\n' "$work" | install /dev/stdin "$work/bin/apt-get"
 library() { printf 'Name: %s\nDescription: x\nVersion: %s\n' "$1" "$2" > "$work/pc/$1.pc"; } # NAME VERSION
 for name in libdpdk liburing jemalloc inih jansson libisal libxxhash libsystemd cmocka benchmark libedit openssl libseccomp libmicrohttpd \
@@ -22,6 +27,9 @@ said() { grep -qF "$1" "$work/said" || die "it did not say '$1': $(cat "$work/sa
 
 setup || die "it refuses a complete system: $(cat "$work/said")"
 ! grep "not checked" "$work/said" || die "add these packages to scripts/needs.sh"
+
+! CC=$(type -P false) setup || die "it accepts a compiler that fails the check"
+said "Conclave needs GCC 16"
 
 rm "$work/bin/ninja" "$work/pc/jansson.pc"
 library liburing 2.2
@@ -53,7 +61,14 @@ wants() { # GROUP PACKAGE
     said ninja-build
     grep -qE " $2( |$)" "$work/said"
 }
-for row in 'build default etcd-client' 'default check cppcheck' 'check ci clang' 'check ci mkdocs' 'ci release spin'; do
+for row in 'build default etcd-client' 'default check cppcheck' "check ci $CLANG" 'check ci mkdocs==[0-9.]+' 'ci release spin'; do
     read -r lower higher package <<< "$row"
     wants "$higher" "$package" && ! wants "$lower" "$package" || die "$package does not begin with the group $higher"
 done
+
+# Only the tests and scripts need Python.
+python 3.14.9
+! PATH=$work/bin ./scripts/setup --group default > "$work/said" 2>&1 || die "it accepts an old Python"
+said "python3 is 3.14.9, but the tests and scripts need Python 3.15"
+wants build meson || die "the build needs Python: $(cat "$work/said")"
+[ ! -e "$work/installed" ] && [ ! -e "$work/env" ] || die "it has installed something"

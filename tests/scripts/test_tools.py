@@ -1,8 +1,29 @@
 """Plants a fault for each tool of scripts/check."""
+
+from unittest import mock
+
 from checkout import CheckoutTest
 from rules import tools
 
 OVERRUN = '#include "size.h"\nint get(void) {\n    int numbers[SIZE] = {0};\n    return numbers[3];\n}\n'
+C23 = """\
+enum kind : uint16_t { SMALL, LARGE };
+constexpr int SIZE = 3;
+[[nodiscard]] enum kind kind_of(int size);
+static const char page[] = {
+#embed "page.txt" suffix(, 0)
+};
+"""
+NEW_PYTHON = """\
+lazy import json
+
+type Pair[T] = tuple[T, T]
+
+
+def first[T](pair: Pair[T]) -> T:
+    print(t"{json.dumps(pair)}")
+    return pair[0]
+"""
 
 
 class Tools(CheckoutTest):
@@ -25,6 +46,25 @@ class Tools(CheckoutTest):
         loop = "void f(int *list) {\n    EACH(one, list) one->a = 0;\n}\n"
         macro = "#define EACH(one, list) for (__typeof__(&list[0]) one = list; one; one++)\n"
         self.refuses(tools.cppcheck, "new/a.c", loop, macro + loop)
+
+    def test_c23_is_formatted_and_analysed(self):
+        self.write("new/page.txt", "")
+        self.refuses(tools.clang_format, "new/a.c", C23 + "int  a;\n", C23)
+        for fault in "int *none = nullptr; return *none;", "int numbers[SIZE] = {}; return numbers[3];":
+            self.refuses(tools.cppcheck, "new/a.c", f"{C23}int get(void) {{ {fault} }}\n", C23)
+
+    def test_old_python_keeps_its_layout_until_it_changes(self):
+        self.write("new/a.py", "a=1\nb = 2\n")
+        self.git("add", ".")
+        self.git("commit", "-m", "old")
+        self.git("tag", "old")
+        with mock.patch.object(tools, "BLACK_23_UNTIL", "old"):
+            self.refuses(tools.black, "new/a.py", "a=1\nb=3\n", "a=1\nb = 3\n")
+            self.refuses(tools.black, "new/b.py", "a=1\n", "a = 1\n")
+
+    def test_the_syntax_of_the_required_python(self):
+        for rule in tools.black, tools.flake8, tools.mypy:
+            self.accepts(rule, "new/a.py", NEW_PYTHON)
 
     def test_stray_settings_exempt_nothing(self):
         self.write("new/.clang-format", "DisableFormat: true\n")

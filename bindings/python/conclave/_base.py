@@ -28,7 +28,7 @@ def documented_as(operation: Callable[..., Any], method: Method) -> Method:
 
 
 def _names_of_lock(name: str | Sequence[str], shared: bool, permits: int, listens: bool) -> list[str]:
-    names = list(name) if isinstance(name, (list, tuple, set, frozenset)) else [name]
+    names: list[Any] = list(name) if isinstance(name, (list, tuple, set, frozenset)) else [name]
     if not 1 <= len(set(names)) == len(names) <= _native.ALL_MAX:
         raise invalid(f"A list of locks has 1 to {_native.ALL_MAX} different names.")
     if permits and shared:

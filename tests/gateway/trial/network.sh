@@ -24,7 +24,7 @@ network_set_up() {
 
 has_link() { ip link show "$1" &> /dev/null; }
 delay_set_up() {
-    /usr/bin/python3 "$HERE/delay.py" near far $FAR_MS &
+    python3 "$HERE/delay.py" near far $FAR_MS &
     # shellcheck disable=SC2034 # of scripts/cluster.sh
     CLUSTER_PID['delay']=$!
     eventually "the line with a delay" has_link far

@@ -108,7 +108,7 @@ set_quota() { conclave identity set app app ${1:+--quota "$1"} > /dev/null; } # 
 cluster_is_full() { ends_with 8 '' conclave put "full/$RANDOM$RANDOM" x; }
 # The client goes on taking each key that becomes free.
 fill_cluster() { # HOST
-    client_start fill "$1" /usr/bin/python3 "$HERE/clients/loads.py" fill 0
+    client_start fill "$1" python3 "$HERE/clients/loads.py" fill 0
     eventually "the cluster to be full" cluster_is_full
 }
 empty_cluster() { # HOST
@@ -118,7 +118,7 @@ empty_cluster() { # HOST
 
 damage_mirror() { # GATEWAY
     grep -q canary-1 "mirror$1/mirror" || die "the file of gateway $1 lacks the key that is to be damaged"
-    PYTHONPATH=$HERE/../.. /usr/bin/python3 -c 'import pathlib, sys; from harness.mirror_file import edit
+    PYTHONPATH=$HERE/../.. python3 -c 'import pathlib, sys; from harness.mirror_file import edit
 edit(pathlib.Path(sys.argv[1]), lambda record: [record.replace(b"canary-1", b"canary-9")])' "mirror$1/mirror"
 }
 shows_canary() { # GATEWAY
