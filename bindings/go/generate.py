@@ -1,7 +1,6 @@
 """For scripts/bindings: the constants of the headers, and the files with which `go build` compiles the C library.
 
 Go compiles only the C files in a package's own folder, so each source has a file there that includes it."""
-from __future__ import annotations
 
 import os
 import re

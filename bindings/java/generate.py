@@ -1,5 +1,4 @@
 """The constants of the Java client, and the version in its pom.xml and its guide. scripts/bindings writes them."""
-from __future__ import annotations
 
 import re
 import runpy

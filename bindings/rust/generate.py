@@ -2,7 +2,6 @@
 
 src/ffi.rs has the declarations. It and layout.c assert the same sizes and offsets, so the two compilers must agree.
 """
-from __future__ import annotations
 
 import re
 from pathlib import Path

@@ -12,7 +12,7 @@ import itertools
 import math
 import time
 import weakref
-from typing import AsyncIterator, Callable, NamedTuple, Optional
+from typing import AsyncIterator, Callable, NamedTuple
 
 from . import _native, _reading, _transactions, txn
 from ._connection import WAITS_MAX, Link
@@ -36,7 +36,7 @@ class Entry(NamedTuple):
     kept_token: Callable[[], int]
 
 
-Outcome = tuple[Optional[Key], bool]  # of a read: the key, and whether the lock was held until its end
+Outcome = tuple[Key | None, bool]  # of a read: the key, and whether the lock was held until its end
 
 
 class _Read(Task[Outcome]):

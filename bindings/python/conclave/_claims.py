@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable
 
 from . import _native
 from ._connection import Link
-from ._errors import Compacted, InvalidArgument, LockLost, NotFound, error_of
+from ._errors import Compacted, LockLost, NotFound, error_of
 from ._grants import own_token
 from ._kept import kept_grant_of
 from ._values import OMITTED, Claim, Holder, Leader, LeaseId, Omitted, Value, decode_text, encode_text, encode_value
@@ -69,7 +69,7 @@ async def _described(link: Link, name: str, item: _native.Item, group: int) -> C
         return claim
     try:
         answer = await link.request(_native.lease_holder, group, claim.lease, reads=True)
-    except (LockLost, InvalidArgument):  # the lease has just ended, or the cluster runs an older release
+    except LockLost:  # the lease has just ended
         return claim
     return claim._replace(holder=holder_of(answer.items[0]))
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 import functools
 import inspect
 import time
-from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generic, Optional, TypeVar
+from typing import TYPE_CHECKING, Any, Callable, Concatenate, Coroutine, Generic, ParamSpec, Self
 
 from . import _cache, _claims, _connection, _grants, _keys, _leases, _reading, _recipes, _transactions
 from ._base import BaseClient, documented_as
@@ -18,11 +18,7 @@ from ._values import Event, Key, Leader, Name, Space, in_seconds
 from ._waiting import block
 from ._worker import T
 
-if TYPE_CHECKING:
-    from typing_extensions import Concatenate, ParamSpec
-
-    P = ParamSpec("P")
-Self = TypeVar("Self", bound="_Iterator[Any]")
+P = ParamSpec("P")
 
 
 class _Iterator(Generic[T]):
@@ -43,13 +39,13 @@ class _Iterator(Generic[T]):
             raise StopIteration
         return taken[0]
 
-    def __iter__(self: Self) -> Self:
+    def __iter__(self) -> Self:
         return self
 
     def close(self) -> None:
         self._events.close()
 
-    def __enter__(self: Self) -> Self:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -64,7 +60,7 @@ class Watch(_Iterator[Event]):
         return taken[0] if (taken := self._take(timeout)) else None
 
 
-class Observer(_Iterator[Optional[Leader]]):
+class Observer(_Iterator[Leader | None]):
     """An iterator over the present leader and each later one, or its new value. None: nobody leads."""
 
     def next(self, timeout: float | None = None) -> Leader | None:

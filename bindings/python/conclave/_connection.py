@@ -5,7 +5,7 @@ import ctypes
 import functools
 import os
 import time
-from typing import Any, Callable, Coroutine, Iterable, NamedTuple, Union
+from typing import Any, Callable, Coroutine, Iterable, NamedTuple
 
 from . import _native
 from ._errors import Error, InvalidArgument, Unanswered, Unavailable, UnknownOutcome, error_of, invalid
@@ -15,8 +15,8 @@ from ._values import in_range, to_ms
 from ._watchdog import Watchdog
 from ._worker import Cancelled, Pending, T, Task, start_thread, until, worker
 
-Endpoints = Union[str, bytes, Iterable[Union[str, bytes, tuple[str, int]]]]
-Path = Union[str, bytes, "os.PathLike[str]"]
+Endpoints = str | bytes | Iterable[str | bytes | tuple[str, int]]
+Path = str | bytes | os.PathLike[str]
 
 DEFAULT_ENDPOINTS = b"127.0.0.1:7100,127.0.0.1:7101,127.0.0.1:7102"
 LEASES_MAX = 8192  # each lock has its own, unless it is kept

@@ -6,7 +6,7 @@ import contextlib
 import ctypes
 import functools
 import os
-from typing import Callable, Generic, Optional, get_args
+from typing import Callable, Generic, get_args
 
 from . import _native, _reading
 from ._claims import leader_of
@@ -224,7 +224,7 @@ def _what(number: int) -> str:
     return decode_text(_native.what_name(number))
 
 
-class Leaders(Stream[Optional[Leader]]):
+class Leaders(Stream[Leader | None]):
     """Reads the leader, and watches the election from there. After a gap in the history it reads again."""
 
     def __init__(self, link: Callable[[], Link], name: str, require_quorum: bool) -> None:

@@ -11,7 +11,7 @@ import functools
 import os
 import sys
 import time
-from typing import Any, Awaitable, Callable, Iterator, NamedTuple, Sequence, Union
+from typing import Any, Awaitable, Callable, Iterator, NamedTuple, Sequence
 
 from . import _native
 from ._connection import Link
@@ -521,7 +521,7 @@ async def downgrade(link: Link, token: Token) -> None:
     await _convertible(token).downgrade()
 
 
-AnyLease = Union[Lease, Token, int]
+AnyLease = Lease | Token | int
 
 
 def grant_of(lease: object) -> Grant | None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 import collections
 import functools
 import time
-from typing import Awaitable, Callable, Container, Hashable, Optional
+from typing import Awaitable, Callable, Container, Hashable
 
 from . import _native
 from ._errors import Error, Full, error_of
@@ -12,7 +12,7 @@ from ._values import is_over
 from ._worker import Pending, T, until, worker
 
 # Asks the cluster, and waits there until this time of time.monotonic(). None: for ever.
-Attempt = Callable[[Optional[float]], Awaitable[T]]
+Attempt = Callable[[float | None], Awaitable[T]]
 
 _ROTATION_TRIES, _ROTATION_S = 16, 0.05
 

@@ -2,7 +2,7 @@
 from __future__ import annotations
 
 import ctypes
-from typing import NamedTuple, Sequence, Union
+from typing import NamedTuple, Sequence
 
 from . import _native, _reading
 from ._connection import Link
@@ -11,8 +11,8 @@ from ._grants import AnyLease, Grant, Token, grant_of, lease_for
 from ._values import LARGE_BYTES_MAX, LONG_TTL_S_MAX, decode_text, encode_name, encode_value, in_int64, in_range, to_ms
 from .txn import Action, Comparison, Unchanged
 
-Fence = Union[Token, Comparison]
-Condition = Union[Fence, Unchanged]
+Fence = Token | Comparison
+Condition = Fence | Unchanged
 _RELATIONS = ("==", "!=", "<", ">")
 _FENCES = {"lock": _native.IF_LOCK, "exclusive": _native.IF_EXCLUSIVE, "leader": _native.IF_LEADER}
 _COMPARISONS = {"version": _native.IF_VERSION, "revision": _native.IF_MODIFIED, "value": _native.IF_VALUE}

@@ -5,12 +5,12 @@ import enum
 import math
 import operator
 import time
-from typing import Any, Literal, NamedTuple, Union
+from typing import Any, Literal, NamedTuple
 
 from ._errors import InvalidArgument, invalid
 
-Value = Union[str, bytes]
-Name = Union[str, bytes]  # of a key. Only bytes can contain a zero byte
+Value = str | bytes
+Name = str | bytes  # of a key. Only bytes can contain a zero byte
 Space = Literal["lock", "election", "key", "decision"]
 Policy = Literal["fifo", "priority", "preempt"]
 NUMBER_MAX = 2**64 - 1

@@ -68,7 +68,7 @@ def block(work: Work[T]) -> T:
     return task.result()
 
 
-class _Woken(asyncio.Future):  # type: ignore[type-arg]
+class _Woken(asyncio.Future[Any]):
     """A cancelled task runs again only in a later round of its loop. By then the program may have made another call."""
 
     on_cancel: Callback

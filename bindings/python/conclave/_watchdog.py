@@ -6,13 +6,12 @@ import contextlib
 import ctypes
 import functools
 import time
-from typing import Union
 
 from . import _native
 from ._green import Hub
 from ._worker import Pending, worker
 
-Loop = Union[asyncio.AbstractEventLoop, Hub]
+Loop = asyncio.AbstractEventLoop | Hub
 
 
 class Watchdog:

@@ -10,7 +10,7 @@ happen, but not after a later write of the client has been acknowledged.
 from __future__ import annotations
 
 import functools
-from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generic, Optional, TypeVar
+from typing import Any, Callable, Concatenate, Coroutine, Generic, ParamSpec, Self
 
 from . import _cache, _claims, _connection, _grants, _keys, _leases, _reading, _recipes, _transactions
 from ._base import BaseClient, documented_as
@@ -22,11 +22,7 @@ from ._values import Event, Key, Leader, Name, Space
 from ._waiting import suspend
 from ._worker import T
 
-if TYPE_CHECKING:
-    from typing_extensions import Concatenate, ParamSpec
-
-    P = ParamSpec("P")
-Self = TypeVar("Self", bound="_Iterator[Any]")
+P = ParamSpec("P")
 
 __all__ = ["AsyncHold", "Client", "Observer", "Watch"]
 
@@ -43,13 +39,13 @@ class _Iterator(Generic[T]):
             await suspend(functools.partial(self._events.wait, None))
         return taken[0]
 
-    def __aiter__(self: Self) -> Self:
+    def __aiter__(self) -> Self:
         return self
 
     def close(self) -> None:
         self._events.close()
 
-    async def __aenter__(self: Self) -> Self:
+    async def __aenter__(self) -> Self:
         await suspend(self._events.opened)
         return self
 
@@ -61,7 +57,7 @@ class Watch(_Iterator[Event]):
     """An iterator over changes: each one once, and in order. `async with` waits until it has begun."""
 
 
-class Observer(_Iterator[Optional[Leader]]):
+class Observer(_Iterator[Leader | None]):
     """An iterator over the present leader and each later one, or its new value. None: nobody leads."""
 
 
