@@ -2,6 +2,7 @@
 # is skipped if the compiler is missing.
 test('conformance_assertions', python_test, args: [meson.project_build_root(), files('test_assertions.py')], suite: ['conformance', 'ci'])
 test('conformance_rust_skips', find_program('rust/skips.sh'), suite: ['conformance', 'ci'])
+test('bindings_compilers', find_program('compilers.sh'), suite: ['conformance', 'ci'], timeout: 180, priority: 20)
 
 conformance = find_program('run.py')
 conformance_needs = [conclaved, conclave_cli, python_native, libconclave_shared, libconclave_static, libconclave_dpdk]
