@@ -28,11 +28,18 @@ BUILD_DIR=${BUILD_DIR:-build}
 CLANG=clang-22
 LLVM_SUFFIX=${CLANG#clang}
 
-# Fails with a sentence if a tool is too old. Such a check reads the oldest version from the tool's own manifest.
+# These fail if a tool is too old, and print the reason. Callers take the oldest version from the tool's own manifest.
 is_new_enough() { # TOOL VERSION OLDEST
     printf '%s\n' "$3" "$2" | sort --check=quiet --version-sort && return
     echo "$1 $2 is older than $3"
     return 1
+}
+
+go_fits() { # GO.MOD
+    local version
+    # Without the variable, an older Go would fetch the one that go.mod names.
+    version=$(GOTOOLCHAIN=local go env GOVERSION 2> /dev/null) || { echo "Go is not installed"; return 1; }
+    is_new_enough Go "${version#go}" "$(awk '$1 == "go" { print $2 }' "$1")"
 }
 
 # Prints one of ninja's lines every five seconds.

@@ -6,7 +6,7 @@
 needs "$CXX"
 needs cmake
 oldest=$(sed -n 's/^cmake_minimum_required(VERSION \(.*\))/\1/p' "$ROOT/CMakeLists.txt")
-printf '%s\n' "$oldest" "$(cmake --version | awk 'NR == 1 { print $3 }')" | sort -CV || skip "CMake is older than $oldest"
+reason=$(is_new_enough CMake "$(cmake --version | awk 'NR == 1 { print $3 }')" "$oldest") || skip "$reason"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 quietly() { "$@" > "$work/log" 2>&1 || die "$*: $(tail -n 20 "$work/log")"; }

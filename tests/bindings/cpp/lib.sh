@@ -4,7 +4,7 @@ set -euo pipefail
 ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 HERE=$ROOT/tests/bindings/cpp
 CXX=${CXX:-c++}
-LANGUAGE=(-std=c++2b -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror
+LANGUAGE=(-std=c++23 -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror
     -I "$ROOT/bindings/cpp/include" -I "$ROOT/include")
 # shellcheck source=scripts/lib.sh
 . "$ROOT/scripts/lib.sh"
@@ -12,7 +12,7 @@ LANGUAGE=(-std=c++2b -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror
 skip() { echo "SKIPPED: $*" && exit 77; }
 needs() { command -v "$1" > /dev/null || skip "$1 is not installed"; } # PROGRAM
 
-quickest_variant() { if command -v clang++ > /dev/null; then echo clang; else echo plain; fi; }
+quickest_variant() { if command -v "clang++$LLVM_SUFFIX" > /dev/null; then echo clang; else echo plain; fi; }
 
 # Sets BUILD, and OUT for the programs.
 prepare() { # BUILD [VARIANT]
@@ -21,7 +21,7 @@ prepare() { # BUILD [VARIANT]
     OUT=$BUILD/bindings/cpp/${2:-plain}
     case ${2:-plain} in
         plain) VARIANT=() ;;
-        clang) VARIANT=() CXX=clang++ ;;
+        clang) VARIANT=() CXX=clang++$LLVM_SUFFIX ;;
         asan) VARIANT=(-D_GLIBCXX_ASSERTIONS -g1 '-fsanitize=address,undefined' -fno-sanitize-recover=all) ;;
         optimized) VARIANT=(-O2) ;;
         *) die "there is no variant '$2': use asan, clang, or none" ;;

@@ -3,7 +3,7 @@
 # clang-tidy is slow, so most of its checks need FULL=1.
 # shellcheck source=tests/bindings/cpp/lib.sh
 . "$(dirname "$0")/lib.sh"
-for tool in clang-format clang-tidy doxygen; do needs $tool; done
+for tool in clang-format "clang-tidy$LLVM_SUFFIX" doxygen; do needs "$tool"; done
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$ROOT"
@@ -18,7 +18,7 @@ awk 'length > 100 { print FILENAME ":" FNR ": more than 100 columns"; long = 1 }
 checks='-*,clang-diagnostic-*,bugprone-use-after-move,bugprone-dangling-handle,misc-definitions-in-headers'
 [ "${FULL:-}" != 1 ] || checks=''
 # The driver instantiates nearly all templates. This also shows that clang compiles them without exceptions.
-clang-tidy --quiet --config-file=bindings/cpp/.clang-tidy --checks="$checks" "$HERE/driver.cpp" -- \
+"clang-tidy$LLVM_SUFFIX" --quiet --config-file=bindings/cpp/.clang-tidy --checks="$checks" "$HERE/driver.cpp" -- \
     "${LANGUAGE[@]}" -fno-exceptions
 
 cd bindings/cpp

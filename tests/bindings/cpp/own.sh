@@ -25,7 +25,7 @@ headline "the tests"
 grep -q 'PASSED  ] [1-9]' "$work/said" || die "no test has run"
 
 headline "the warnings"
-for compiler in g++ clang++; do
+for compiler in g++ "clang++$LLVM_SUFFIX"; do
     command -v $compiler > /dev/null || continue
     $compiler "${LANGUAGE[@]}" -Wno-error -fsyntax-only "$HERE/warnings.cpp" 2> "$work/said" &&
         awk -F: 'FNR == NR { if (sub(/^ .* \/\/ /, "")) expected[FNR] = missing[FNR] = $0; next }

@@ -9,13 +9,12 @@ skip() {
 
 STARTED_IN=$PWD
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
+. scripts/lib.sh
 export GOTOOLCHAIN=local GOWORK=off GOPROXY=off CGO_ENABLED=1 GOFLAGS=-buildvcs=false
 
 check_compilers() {
-    local oldest version
-    command -v go > /dev/null || skip "Go is not installed"
-    oldest=go$(awk '$1 == "go" { print $2 }' go.mod) version=$(cd / && go env GOVERSION)
-    printf '%s\n' "$oldest" "$version" | sort --check=quiet --version-sort || skip "$version is older than $oldest"
+    local reason
+    reason=$(go_fits go.mod) || skip "$reason"
     command -v "$(go env CC | cut -d' ' -f1)" > /dev/null || skip "Go finds no C compiler"
 }
 check_compilers

@@ -11,11 +11,11 @@ skip() { echo "SKIPPED: $1" && exit 77; } # REASON
 needs() { "$@" --version > /dev/null 2>&1 || skip "$* is not installed"; } # COMMAND...
 
 needs_rust() {
-    local oldest found
+    local oldest found reason
     needs cargo
     oldest=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' "$ROOT/bindings/rust/Cargo.toml")
     found=$(rustc -vV | sed -n 's/^release: //p')
-    printf '%s\n' "$oldest" "$found" | sort -CV || skip "Rust $found is older than $oldest"
+    reason=$(is_new_enough Rust "$found" "$oldest") || skip "$reason"
 }
 
 fetch_crates() {
