@@ -34,9 +34,10 @@
 //
 // # Building
 //
-// The package compiles the C library, for which it needs a C compiler and OpenSSL's headers. With
-// the build tag "libconclave" it links an installed libconclave instead, which must be of the same
-// release or a later one. Without cgo or Linux, programs compile, and [Connect] returns an error.
+// The package compiles the C library, for which it needs GCC 16 or clang 22, and OpenSSL's
+// headers. With the build tag "libconclave" it links an installed libconclave instead, which must be
+// of the same release or a later one. Without cgo or Linux, programs compile, and [Connect] returns
+// an error.
 //
 // For credentials, the library loads the system's OpenSSL at run time, which a static program
 // cannot do. The build tag "link_openssl" links OpenSSL instead, and needs pkg-config.

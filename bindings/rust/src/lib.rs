@@ -35,7 +35,7 @@
 //!
 //! | Setting | The C library is |
 //! |---|---|
-//! | none | compiled and linked statically. This needs a C compiler and OpenSSL's headers |
+//! | none | compiled and linked statically. This needs GCC 16 or clang 22, and OpenSSL's headers |
 //! | the feature `link-openssl` | the same, and contains OpenSSL. Otherwise it loads the system's for credentials, which a static program cannot do. This also needs `pkg-config` and `libssl.a` |
 //! | the variable `CONCLAVE_LIB_DIR` | `libconclave.so` in that folder |
 //! | the feature `dpdk` | `libconclave.so` and `libconclave-dpdk.so`, in `CONCLAVE_LIB_DIR` or else where the linker finds them |
