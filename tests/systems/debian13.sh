@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Runs the commands of the README, the tutorial and the C guide's installation as they are printed, with the compilers
-# and libraries of Debian 13.
+# Runs the commands of the README, the tutorial and the C guide's installation as they are printed, with the libraries
+# of Debian 13.
 #
-#   tests/systems/debian13.sh [OPTION...]    options for the README's ./scripts/test; by default --quick
+#   tests/systems/debian13.sh [OPTION...]    options for the README's ./scripts/test; by default only the quick suites
 . tests/systems/lib.sh
 export CLUSTER_HUGEPAGES=0 # they belong to the machine outside
-[ $# != 0 ] || set -- --quick
+[ $# != 0 ] || set -- --only 'unit transcript instructions scripts manual dissector !release'
 
 run_commands() { # PAGE FIRST [LAST]: the page's lines from one pattern to another
     local lines line

@@ -3,6 +3,7 @@
 # musl. So cmocka is compiled from Debian's source, and the code for secure clusters is only compiled.
 . tests/systems/lib.sh
 prefix=/opt/musl
+export REALGCC=gcc # musl-gcc would call Debian's
 
 install_cmocka() (
     cd "$(mktemp -d)"

@@ -17,7 +17,7 @@ cp "$(command -v busybox)" "$root/bin/busybox"
 ln -s /bin/busybox "$root/sbin/modprobe" # the kernel calls it by this path
 rm "$root"/bin/{ip,tc,ping} # the real ones, below, can do more
 for program in ip tc ping lspci dmsetup; do cp "$(PATH=$PATH:/usr/sbin command -v $program)" "$root/usr/bin/"; done
-cp "$checkout"/build/{dataplane/conclaved,client/conclave,bench/pingpong} "$root/usr/local/bin/"
+cp "$checkout"/build/{dataplane/conclaved,client/conclave,client/conclave-tools,bench/pingpong} "$root/usr/local/bin/"
 (cd / && cp -a --parents "${drivers#/}"/pmds-* "$root")
 
 # Every library that one of these needs, at its own path. libgcc_s is loaded later, by pthread_exit.
