@@ -147,7 +147,7 @@ endif
 if not meson.is_subproject()
   # With the same layout as here, so that the links between them work.
   doc_dir = get_option('datadir') / 'doc' / 'conclave'
-  install_data('README.md', 'CONTRIBUTING.md', 'SECURITY.md', install_dir: doc_dir)
+  install_data('README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', install_dir: doc_dir)
   foreach folder : ['docs', 'examples', 'include']
     install_subdir(folder, install_dir: doc_dir, exclude_files: ['meson.build', 'lost.txt'])
   endforeach

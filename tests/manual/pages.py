@@ -17,7 +17,7 @@ VERSIONS = "docs/versions.md"
 
 # Each rule holds for every page, except for those that are named here.
 MAY_BE_LONG = ("docs/reference/", "docs/internals/", "docs/dependencies.md")  # nobody reads them from end to end
-MAY_HAVE_HISTORY = ("docs/reference/upgrading.md", "docs/internals/formats.md")
+MAY_HAVE_HISTORY = ("CHANGELOG.md", "docs/reference/upgrading.md", "docs/internals/formats.md")
 MAY_SAY_OLD_RELEASE = (VERSIONS, "docs/operating/upgrading.md")  # of any release, but not of a particular one
 MAY_NAME_OTHER_PAGES = (
     "tests/manual/",  # its tests invent pages

@@ -61,9 +61,9 @@ class Pages(unittest.TestCase):
 
     def test_history(self):
         for text in "Releases before that", "Nodes of 0.3.0.", "[feature level](../versions.md) 13", "older\nreleases":
-            self.assertIn("belongs in docs/reference/upgrading.md", with_guide(text), text)
+            self.assertIn("belongs in CHANGELOG.md", with_guide(text), text)
         for text in "Release 0.9.0 adds it.", "as in Conclave 0.3":
-            self.assertIn("belongs in docs/reference/upgrading.md", with_guide(text), text)
+            self.assertIn("belongs in CHANGELOG.md", with_guide(text), text)
         self.assertIn("'0.3.0' belongs", problems({"docs/versions.md": "| 0.3.0 |\n\nOnly 0.3.0 lacks it.\n"}))
         self.assertIn("number of a release", problems({"docs/versions.md": "| v0.3.0 |\n"}))
         for text in "jetcd 0.8.7 at 10.0.3.0", "its earlier release of the lock", "```\nlevel 13\n```", "sync level 1":

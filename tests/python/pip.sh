@@ -15,7 +15,7 @@ fi
 
 # A repository with the files of this checkout, even if they are not committed.
 mkdir "$work/repository" "$work/pc"
-tar -C "$source" -c --exclude __pycache__ {README,CONTRIBUTING,SECURITY}.md pyproject.toml meson.build meson_options.txt base bindings cli client dataplane docs \
+tar -C "$source" -c --exclude __pycache__ {README,CHANGELOG,CONTRIBUTING,SECURITY}.md pyproject.toml meson.build meson_options.txt base bindings cli client dataplane docs \
     examples gateway include monitor packaging protocol python scripts security tools \
     tests/{bindings,gateway,mutants,sim,systems,vm} | tar -x -C "$work/repository"
 git -C "$work/repository" init -q -b main
