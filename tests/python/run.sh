@@ -11,16 +11,8 @@ cd "$source"
 . scripts/python_env.sh
 if [ "${1:-}" = --from ]; then
     git cat-file -e "$2^{commit}" 2> /dev/null || { echo "SKIPPED: this repository does not contain commit $2"; exit 77; }
-    git archive "$2" tests/python docs | tar -x -C "$work"
-    tests=$work/tests/python
-    # These assert that a transaction cannot have a TTL, or read a value that it replaces. It can now. Their present
-    # versions assert all the rest.
-    for name in test_a_commit_is_long_and_atomic test_values_that_do_not_fit_into_one_answer; do
-        sed -i "/^    def $name(/i\\    @unittest.skip('it asserts a limit that transactions no longer have')" "$tests"/*.py
-    done
-    # The old page cannot name new methods.
-    sed -i '/for name in methods(conclave.Client) + errors/s/ if not / if name != "alive" and not /' "$tests/test_manual.py"
-    export CONCLAVE_CLI=$build/client/conclave
+    git archive "$2" tests/python tests/harness docs | tar -x -C "$work"
+    ln -s "$source/include" "$work" # a test compares the present package with its headers
 fi
 
 # Tests that run side by side share the environment. The first one after a change makes it anew.
@@ -39,9 +31,16 @@ venv=$build/python/venv
 ) 9> "$venv.lock"
 
 # Python ignores SIGINT if its parent does, and one test needs it.
-if [ "$1" = --from ]; then
-    env --chdir "$tests" --default-signal=INT "$source/tests/harness/own_network.sh" "$venv/bin/python" -B -m unittest
-else
-    # The timeout is shorter than the TTLs whose end a test must not mistake for a release.
+# The timeout is shorter than the TTLs whose end a test must not mistake for a release.
+run() { # FILE [TEST...]
     TEST_PYTHON=$venv/bin/python TIMEOUT_S=${TIMEOUT_S:-30} env --default-signal=INT tests/harness/run.sh "$build" "$@"
+}
+if [ "$1" = --from ]; then
+    cd "$work"
+    for file in tests/python/test_*.py; do
+        # Its other class needs the nodes of a still earlier release.
+        if [[ $file == */test_promises.py ]]; then run "$file" Open SecureWithGroups Byzantine; else run "$file"; fi
+    done
+else
+    run "$@"
 fi
