@@ -360,6 +360,9 @@ struct machine_changes { // numbers of entries. All 0 below the level of FEATURE
 struct machine_changes machine_changes(const struct machine *machine);
 uint32_t machine_level(const struct machine *machine); // the cluster's feature level
 bool machine_has(const struct machine *machine, enum feature feature);
+static inline bool machine_is_served(const struct machine *machine) { // false: it is only replayed
+    return machine_level(machine) >= FEATURE_LEVEL_OLDEST_SERVED;
+}
 uint64_t machine_cluster_uid(const struct machine *machine); // 0: none yet
 uint32_t machine_room_kib(const struct machine *machine);    // state limit for full disks; 0: none
 // The cluster UID that this entry gives to a cluster without one. 0: it gives none.

@@ -25,6 +25,7 @@ struct host_snapshot { // what the consensus thread publishes for other threads
     uint64_t state_bytes;
     uint64_t number;  // the newest token or revision
     uint64_t damages; // how many the background check of the disk has found
+    uint64_t too_old_member; // see node_too_old_member()
     int32_t snapshot_error;
     struct node_byzantine_faults lies; // faulty nodes in the Byzantine mode
     struct node_hand_over hand_over;   // the last transfer of leadership to a better rank
@@ -61,7 +62,7 @@ struct host_reported {
     bool low_tokens;       // the tokens are below [cluster] tokens_above
     uint64_t ahead_number; // in the last warning. 0: the numbers are behind the clock
     uint32_t held_level, hand_overs; // the feature level; transfers of leadership
-    uint64_t damages, write_budget;
+    uint64_t damages, write_budget, too_old_member;
     int32_t snapshot_error;
     struct node_byzantine_faults lies;
     struct wire_members members;
@@ -72,6 +73,11 @@ struct host_reported {
     struct host_reported_place place;
     struct host_reported_silence silent[WIRE_MEMBERS_MAX];
 };
+
+// The ways out for a cluster with a member that is older than the oldest level that is served.
+#define UPGRADE_WAYS_TEXT                                                                          \
+    "Either upgrade all nodes to 0.8.0 first, or stop all nodes and then start them with this "    \
+    "release"
 
 struct host {
     struct config config;
@@ -117,6 +123,7 @@ struct host_snapshot host_snapshot(const struct host *host);
 // Tells the node whether to hold the feature level. The first group's directory decides for all.
 void host_follow_hold(struct host *host, const struct host *first);
 enum log_level host_report_hold(struct host *host, char text[HOST_REPORT_BYTES]);
+enum log_level host_report_too_old(struct host *host, char text[HOST_REPORT_BYTES]);
 void host_open_beacon(struct host *host);                   // one for all groups
 void host_watch_leader(struct host *host, uint64_t now_ns); // after each poll of consensus
 enum log_level host_report_beacon(struct host *host, char text[HOST_REPORT_BYTES]);

@@ -544,7 +544,7 @@ static enum log_level report_tokens_ahead(struct host *host, char text[HOST_REPO
 
 static enum log_level report_low_tokens(struct host *host, char text[HOST_REPORT_BYTES]) {
     const struct host_snapshot *now = &host->seen;
-    if (host->reported.low_tokens || now->health.level < FEATURE_CLUSTER_UID ||
+    if (host->reported.low_tokens || now->health.level < FEATURE_LEVEL_OLDEST_SERVED ||
         now->status.leader == 0 || now->status.applied < now->status.commit ||
         now->number >= host->config.tokens_above)
         return LEVEL_NONE;
@@ -595,6 +595,7 @@ enum log_level host_report_next(struct host *host, char text[HOST_REPORT_BYTES])
         report_lock_delay,
         report_links,
         host_report_hold,
+        host_report_too_old,
         host_report_beacon,
         report_lies,
         report_silent,

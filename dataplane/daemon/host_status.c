@@ -17,6 +17,7 @@ void host_publish(struct host *host, uint64_t now_ns) {
     snapshot.number = machine_number(node_machine(host->node));
     snapshot.lies = node_byzantine_faults(host->node);
     snapshot.hand_over = node_hand_over(host->node);
+    snapshot.too_old_member = node_too_old_member(host->node);
     snapshot.damages = node_damages(host->node);
     snapshot.snapshot_error = node_snapshot_error(host->node);
     snapshot.knows_silent = node_find_silent(host->node, snapshot.silent);

@@ -338,6 +338,9 @@ void node_decline_lead(struct node *node, bool declines) {
 struct node_hand_over node_hand_over(const struct node *node) {
     return node->consensus.core.hand_over;
 }
+uint16_t node_too_old_member(const struct node *node) {
+    return node->consensus.core.too_old_member;
+}
 const struct wire_members *node_members(const struct node *node) {
     return node->consensus.protocol->members(node->consensus.context);
 }

@@ -106,6 +106,8 @@ int32_t node_snapshot_error(const struct node *node); // errno of a recently fai
 uint64_t node_write_budget(const struct node *node);
 
 struct node_hand_over node_hand_over(const struct node *node); // the last one to a preferred leader
+// The last member whose release has kept the cluster at a level that is not served. 0: none.
+uint16_t node_too_old_member(const struct node *node);
 // Who was caught lying in the last hour, and how often this node's state was wrong. Raft: zeros.
 struct node_byzantine_faults node_byzantine_faults(const struct node *node);
 // Takes the next record for the audit log. Each is returned once. False: there is none. Only one

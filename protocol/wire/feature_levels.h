@@ -3,7 +3,10 @@
 // During an upgrade, nodes of two releases apply the same log, and their states must stay equal. So
 // a feature takes effect only when the cluster has its level: ask machine_has(). The leader raises
 // the level when all nodes support it. The features of one release share a level, and the level of
-// a feature never changes. docs/reference/upgrading.md lists the levels for operators.
+// a feature never changes.
+//
+// Levels below FEATURE_LEVEL_OLDEST_SERVED are replayed, and never served: a leader raises the level
+// before it takes a request. Only code that applies old logs or reads old snapshots may name them.
 #ifndef CONCLAVE_FEATURE_LEVELS_H
 #define CONCLAVE_FEATURE_LEVELS_H
 
@@ -80,6 +83,7 @@ enum feature {
     FEATURE_RANKS = 14,         // WIRE_CHANGE_RANK
 };
 
-#define FEATURE_LEVEL_NEWEST 14u // the highest level that this release supports
+#define FEATURE_LEVEL_OLDEST_SERVED 14u // that of release 0.8.0
+#define FEATURE_LEVEL_NEWEST        15u // the highest level that this release supports
 
 #endif

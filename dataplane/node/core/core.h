@@ -42,6 +42,7 @@ struct core {
     atomic_bool holds_level;                                 // the feature level must not rise
     atomic_bool declines_lead;                               // its rank must not make it the leader
     struct node_hand_over hand_over;                         // raft/members/ writes it
+    uint16_t too_old_member; // the last member that has kept the level from being served. 0: none
 
     // The functions below write these.
     atomic_bool review_due;

@@ -56,6 +56,7 @@ bool order_access_may_change(const struct order *order);
 struct order_common {
     uint32_t level; // feature level
     bool limits;    // all nodes have the same limits as this node
+    uint16_t too_old; // a running node that does not support FEATURE_LEVEL_OLDEST_SERVED, or 0
 };
 struct order_common order_common(const struct order *order);
 

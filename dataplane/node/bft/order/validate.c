@@ -18,14 +18,18 @@ static bool are_own_limits(const struct order *order, const void *bytes, uint32_
     return length == sizeof *own && memcmp(bytes, own, length) == 0;
 }
 
-// Every release with this mode has the level of FEATURE_KEPT_LOCKS.
+// A silent node is taken to support FEATURE_LEVEL_OLDEST_SERVED. So is every node of a new cluster,
+// or a faulty one could prevent its start.
 struct order_common order_common(const struct order *order) {
     struct order_common common = {FEATURE_LEVEL_NEWEST, true};
-    for (uint32_t voter = 0; voter < order->core->replica.voters.count; voter++) {
+    uint32_t least = machine_level(order->machine) == 0 ? FEATURE_LEVEL_OLDEST_SERVED : 0;
+    const struct wire_members *voters = &order->core->replica.voters;
+    for (uint32_t voter = 0; voter < voters->count; voter++) {
         const struct wire_bft_state *peer = bft_peer(order->bft, voter, order->core->now_ns);
-        if (peer == NULL) return (struct order_common){FEATURE_KEPT_LOCKS, false};
-        common.level = min_u32(common.level, max_u32(peer->level, FEATURE_KEPT_LOCKS));
-        common.limits &= peer->limits == order->core->limits_mark;
+        uint32_t level = peer != NULL ? max_u32(peer->level, least) : FEATURE_LEVEL_OLDEST_SERVED;
+        if (level < FEATURE_LEVEL_OLDEST_SERVED) common.too_old = voters->list[voter].id;
+        common.level = min_u32(common.level, level);
+        common.limits &= peer != NULL && peer->limits == order->core->limits_mark;
     }
     return common;
 }
@@ -40,12 +44,13 @@ static bool begins_high_enough(const struct order *order, const struct wire_requ
                core_number_clock(order->core);
 }
 
+// A correct primary of release 0.8.0 may propose a level that is not served, so that is no lie.
 static enum validation check_feature_level(const struct order *order,
                                            const struct wire_request *request) {
-    if (request->level < FEATURE_KEPT_LOCKS) return VALIDATION_LIE;
-    bool has_cluster_uid = machine_has(order->machine, FEATURE_CLUSTER_UID);
+    if (request->level < FEATURE_LEVEL_OLDEST_SERVED) return VALIDATION_UNKNOWN;
+    bool has_begun = machine_level(order->machine) != 0;
     return good_if(request->level <= order_common(order).level &&
-                   (has_cluster_uid || begins_high_enough(order, request)));
+                   (has_begun || begins_high_enough(order, request)));
 }
 
 // A checkpoint and a limit of the state are validated against the effect of the previous such
@@ -78,13 +83,15 @@ static enum validation check_own_command(const struct order *order,
     const struct wire_request *request = entry->data;
     if (wire_request_check(request, entry->length, true) != WIRE_OK || request->head.flags != 0)
         return VALIDATION_LIE;
+    // The level never falls, so the command is still valid when it is applied.
+    if (machine_level_of(request) > machine_level(order->machine)) return VALIDATION_UNKNOWN;
     switch (request->op) {
     case WIRE_OP_EXPIRE_LEASES:
     case WIRE_OP_EXPIRE_WAITS:
     case WIRE_OP_EXPIRE_KEYS:
-        return good_if(machine_level_of(request) <= machine_level(order->machine));
+        return VALIDATION_GOOD;
     case WIRE_OP_TICK:
-        return (request->applied | request->state_hash | request->value_length) == 0
+        return (request->applied | request->state_hash | request->value_length | request->count) == 0
                    ? VALIDATION_GOOD
                    : VALIDATION_LIE;
     case WIRE_OP_RAISE_LIMITS:

@@ -17,8 +17,8 @@ static void propose_raises(struct bft_service *service) {
     struct core *core = service->core;
     struct order_common common = order_common(service->order);
     bool level = common.level > machine_level(service->machine);
-    if (!machine_has(service->machine, FEATURE_KEPT_LOCKS)) {
-        (void)service_propose_level(service->shared, common.level);
+    if (!machine_is_served(service->machine)) {
+        if (common.too_old == 0) (void)service_propose_level(service->shared, common.level);
         return;
     }
     if (!may_raise(service) || !(level || (common.limits && machine_has_spare(service->machine))))
@@ -76,11 +76,15 @@ static uint64_t watch_due_ns(const struct bft_service *service) {
     return service->core->restoring ? UINT64_MAX : service->maintenance.watch_ns;
 }
 
-// A backup blames a primary that omits an expiry, a limit of the state, or the first feature level.
+static bool level_is_overdue(const struct bft_service *service) {
+    return !machine_is_served(service->machine) && order_common(service->order).too_old == 0;
+}
+
+// A backup blames a primary that omits an expiry, a limit of the state, or a level that is served.
 static void watch_primary(struct bft_service *service, uint64_t time_ns) {
     uint64_t late_ns = time_ns - min_u64(time_ns, bft_timeout_ns(service->core->replica.bft));
     service->maintenance.watch_ns = service->core->now_ns + service->core->options.heartbeat_ns;
-    bool lacks = !machine_has(service->machine, FEATURE_KEPT_LOCKS) ||
+    bool lacks = level_is_overdue(service) ||
                  checkpoints_limit_is_overdue(service->checkpoints);
     if ((lacks || machine_next_due(service->machine) <= late_ns) &&
         order_may_blame(service->order) && (lacks || is_overdue(service->machine, late_ns)))
@@ -90,6 +94,8 @@ static void watch_primary(struct bft_service *service, uint64_t time_ns) {
 void bft_service_maintenance(struct bft_service *service) {
     const struct core *core = service->core;
     uint64_t time_ns = bft_time(core->replica.bft, core->now_ns);
+    if (!machine_is_served(service->machine))
+        service->core->too_old_member = order_common(service->order).too_old;
     if (!order_can_propose(service->order)) {
         if (core->now_ns >= watch_due_ns(service)) watch_primary(service, time_ns);
         return;

@@ -13,7 +13,7 @@ bool bft_service_admit(void *context, uint64_t endpoint, struct wire_request *re
         return service_ask_to_repeat(service->shared, endpoint, request);
     uint16_t denial = service_stamp_request(service->shared, request, caller);
     if (denial == 0) return true;
-    if (!machine_has(service->machine, FEATURE_ACCESS) ||
+    if (!machine_is_served(service->machine) ||
         replica_recovering(&service->core->replica) || order_access_may_change(service->order))
         return service_ask_to_repeat(service->shared, endpoint, request);
     service_deny(service->shared, endpoint, request, caller, denial);
@@ -90,15 +90,14 @@ static void answer_again(struct bft_service *service, const struct wire_request 
 }
 
 // A read that the roles forbid needs no place in the log. As in bft_service_admit(), the client
-// believes a quorum, so all nodes must be of a release that does this. Other denials depend on
-// leases and claims, and a denied change must use up its sequence number. 0: the log decides.
+// believes a quorum. Other denials depend on leases and claims, and a denied change must use up its
+// sequence number. 0: the log decides.
 static uint16_t find_early_denial(const struct bft_service *service,
                                   const struct wire_request *request) {
     if (wire_op_is_logged(request->op)) return 0;
     uint16_t denial = machine_denial(service->machine, request);
     if (denial == 0 || denial >= WIRE_DENIED_IDENTITY || denial == WIRE_MAY_LOCK) return 0;
-    bool is_sure = machine_level(service->machine) > FEATURE_KEPT_LOCKS &&
-                   !replica_recovering(&service->core->replica) &&
+    bool is_sure = !replica_recovering(&service->core->replica) &&
                    !order_access_may_change(service->order);
     return is_sure ? denial : 0;
 }
@@ -133,13 +132,13 @@ static void submit(struct bft_service *service, uint64_t endpoint,
 // The first command of a cluster sets its level and its first number.
 static bool is_ready_for(const struct bft_service *service, const struct wire_request *request) {
     return !service->core->restoring && machine_level(service->machine) >=
-                                            max_u32(machine_level_of(request), FEATURE_KEPT_LOCKS);
+                                            max_u32(machine_level_of(request), FEATURE_LEVEL_OLDEST_SERVED);
 }
 
 // While an older node is a member or one is down, the level will not rise. A client believes a
 // refusal only from a quorum, so a node that lags can't mislead it.
 static bool lacks_level_for(const struct bft_service *service, const struct wire_request *request) {
-    return !service->core->restoring && machine_has(service->machine, FEATURE_KEPT_LOCKS) &&
+    return !service->core->restoring && machine_is_served(service->machine) &&
            order_common(service->order).level < machine_level_of(request);
 }
 

@@ -76,20 +76,6 @@ const struct wire_members *hello_newer_table(const struct membership *membership
     return raft_log_end_before(hello_log_end(membership), end) ? &other->members : NULL;
 }
 
-// A node that has been silent for a while may come back with an older release, so only recent
-// answers count. On the first start of the cluster, all answers count.
-uint32_t membership_common_level(const struct membership *membership) {
-    uint32_t level = FEATURE_LEVEL_NEWEST;
-    EACH_MEMBER(membership->comms, raft_members(membership->raft), member, peer) {
-        if (membership->core->options.all_new && peer->hello.heard_ns == 0) continue;
-        bool heard = membership->hello_exchange.first_start ? peer->hello.heard_ns != 0
-                                                            : hello_is_fresh(membership, peer);
-        if (!heard) return 0;
-        if (peer->hello.said.level < level) level = peer->hello.said.level;
-    }
-    return level;
-}
-
 // ---------------------------------------------------------------- asking and answering
 
 static void send_hello(struct membership *membership, struct route route, uint32_t flags,
@@ -246,6 +232,8 @@ void membership_on_hello(struct membership *membership, const struct wire_hello 
     // Only an answer ends a hold, because only an answer replaces the level that the node has allowed. It may
     // have returned to the older release.
     peer->hello.holds |= hello->holds != 0;
+    // A question may be stale, so it can only lower the level that the node supports.
+    if (hello->level < peer->hello.said.level) peer->hello.said.level = hello->level;
     // The node has data now, so its earlier answer must not allow a first start.
     if (hello_own_disk(membership) != WIRE_DISK_WHOLE && hello->last_index > 0 &&
         peer->hello.said.last_index == 0)
@@ -348,12 +336,6 @@ uint32_t hello_step(struct membership *membership) {
 }
 
 // ---------------------------------------------------------------- beginning
-
-bool membership_awaits_cluster_uid(const struct membership *membership) {
-    return membership->hello_exchange.first_start &&
-           !machine_has(membership->machine, FEATURE_CLUSTER_UID) &&
-           membership_common_level(membership) >= FEATURE_CLUSTER_UID;
-}
 
 void membership_end_first_start(struct membership *membership) {
     membership->hello_exchange.first_start = false;

@@ -58,8 +58,10 @@ uint64_t membership_wake_ns(const struct membership *membership); // for members
 // ---- The first start, and feature levels
 
 struct wire_release membership_version(const struct membership *membership); // of this node
-// The highest feature level that all nodes support; 0 if one of them has not said it recently.
-uint32_t membership_common_level(const struct membership *membership);
+// The level to which a leader may raise the cluster without a confirmation. 0: none.
+uint32_t membership_allowed_level(const struct membership *membership);
+// A running member that does not support FEATURE_LEVEL_OLDEST_SERVED. 0: there is none.
+uint16_t membership_find_too_old(const struct membership *membership);
 // True: a member holds the feature level. Then the leader proposes nothing by itself that an older
 // release lacks.
 bool membership_level_is_held(const struct membership *membership);
@@ -71,9 +73,6 @@ struct release_survey {       // the feature levels that the members support
 // Asks all members anew. False: call it again, because more answers may come.
 bool membership_survey(struct membership *membership, struct release_survey *survey);
 void membership_end_first_start(struct membership *membership); // the cluster has its feature level
-// True: the cluster has just begun. Its first command must set the cluster UID and the first
-// number, so requests of clients have to wait for it.
-bool membership_awaits_cluster_uid(const struct membership *membership);
 
 // ---- Questions
 

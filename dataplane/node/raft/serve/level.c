@@ -1,7 +1,8 @@
 // The leader raises the feature level: by itself, or when an operator confirms an upgrade that was held.
 //
 // An older release stops at an entry that it does not know. So the level rises only after all nodes
-// have said that they support it.
+// have said that they support it. Below FEATURE_LEVEL_OLDEST_SERVED, a leader does nothing else, and
+// does not wait for members that are down.
 #include "raft_service_internal.h"
 
 // The leader proposes the level again after this time, in case the first proposal was lost.
@@ -19,20 +20,30 @@ static bool propose_level(struct raft_service *service, uint32_t to) {
 }
 
 uint64_t raft_service_level_due_ns(const struct raft_service *service) {
-    if (service->maintenance.level_is_newest || membership_level_is_held(service->membership) ||
-        machine_level(service->machine) >= membership_common_level(service->membership))
+    if (service->maintenance.level_is_newest ||
+        machine_level(service->machine) >= membership_allowed_level(service->membership))
         return UINT64_MAX;
     return next_proposal_ns(service);
+}
+
+// This node cannot serve beside such a member, but the member can. So clients keep their leases.
+static void yield_to_old_member(struct raft_service *service) {
+    uint16_t old = membership_find_too_old(service->membership);
+    if (old == 0) return;
+    service->core->too_old_member = old;
+    (void)membership_hand_over(service->membership, old);
 }
 
 void raft_service_raise_level(struct raft_service *service) {
     struct maintenance *maintenance = &service->maintenance;
     maintenance->level_is_newest = machine_level(service->machine) >= FEATURE_LEVEL_NEWEST;
-    if (machine_has(service->machine, FEATURE_CLUSTER_UID))
+    if (machine_is_served(service->machine))
         membership_end_first_start(service->membership);
+    else
+        yield_to_old_member(service);
     if (maintenance->level_is_newest) core_ask_for_review(service->core);
     if (service->core->now_ns >= raft_service_level_due_ns(service))
-        (void)propose_level(service, membership_common_level(service->membership));
+        (void)propose_level(service, membership_allowed_level(service->membership));
 }
 
 // ---------------------------------------------------------------- confirmation

@@ -30,7 +30,6 @@ static void raise_limits(struct raft_service *service) {
 static uint16_t smallest_log(const struct raft_service *service) {
     const struct node_options *o = &service->core->options;
     uint32_t entries = o->log_entries, bytes = o->log_bytes;
-    if (!machine_has(service->machine, FEATURE_LOG_SIZES)) return 0;
     EACH_MEMBER(service->comms, raft_members(service->raft), member, peer) {
         uint16_t size = peer->reported.log_size ?: machine_log_size(service->machine);
         if (size == 0) continue;
@@ -88,6 +87,7 @@ void raft_service_maintenance(struct raft_service *service) {
     if (!raft_leader_ready(service->raft) || service->core->restoring) return;
     uint64_t time_ns = raft_time(service->raft, service->core->now_ns);
     if (!service->maintenance.level_is_newest) raft_service_raise_level(service);
+    if (!machine_is_served(service->machine)) return;
     service_expire(service->shared, time_ns);
     if (service->maintenance.term != raft_term(service->raft)) { // other leaders may have left work
         service->maintenance.term = raft_term(service->raft);
@@ -104,12 +104,15 @@ void raft_service_maintenance(struct raft_service *service) {
 uint64_t raft_service_maintenance_wake_ns(const struct raft_service *service) {
     const struct raft *raft = service->raft;
     if (!raft_leader_ready(raft) || service->core->restoring) return UINT64_MAX;
+    // A full or stalled log takes neither a tick nor a level. An event wakes the stage when that
+    // is over.
+    bool has_room = raft_service_takes_own(service, sizeof(struct wire_request));
+    if (!machine_is_served(service->machine))
+        return has_room ? raft_service_level_due_ns(service) : UINT64_MAX;
     if (service->maintenance.term != raft_term(raft)) return 0;
     uint64_t wake_ns = raft_local_time(raft, machine_next_due(service->machine));
     wake_ns = min_u64(wake_ns, membership_review_due_ns(service->membership));
-    // A full or stalled log takes neither a tick nor a level. An event wakes the stage when that
-    // is over.
-    if (!raft_service_takes_own(service, sizeof(struct wire_request))) return wake_ns;
+    if (!has_room) return wake_ns;
     wake_ns = min_u64(wake_ns, raft_service_level_due_ns(service));
     return min_u64(wake_ns, raft_local_time(raft, tick_due(service)));
 }

@@ -68,7 +68,7 @@ void raft_service_add_proposal(struct raft_service *service, uint64_t endpoint,
 
 static bool is_ready(const struct raft_service *service) {
     return raft_leader_ready(service->raft) && !service->core->restoring &&
-           !membership_awaits_cluster_uid(service->membership);
+           machine_is_served(service->machine);
 }
 
 bool raft_service_proposes_at_once(const struct raft_service *service) {

@@ -8,10 +8,7 @@
 void raft_service_queue_read(struct raft_service *service, uint64_t endpoint,
                              const struct wire_request *request) {
     struct reads *reads = &service->reads;
-    // While the cluster still awaits its first number, a read would report a number that is about
-    // to change.
-    if (reads->last - reads->first == READS_MAX ||
-        membership_awaits_cluster_uid(service->membership)) {
+    if (reads->last - reads->first == READS_MAX) {
         service_refuse(service->shared, endpoint, request, WIRE_BUSY, CONSENSUS_COUNT_BUSY_READS);
         return;
     }

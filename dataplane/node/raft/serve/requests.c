@@ -6,6 +6,7 @@
 static uint16_t check_feature_level(const struct raft_service *service,
                                     const struct wire_request *request) {
     uint32_t level = machine_level(service->machine);
+    if (level < FEATURE_LEVEL_OLDEST_SERVED) return WIRE_BUSY;
     if (level >= FEATURE_LEVEL_NEWEST || machine_level_of(request) <= level) return WIRE_OK;
     bool behind = !raft_leader_ready(service->raft) || service->core->restoring ||
                   machine_applied(service->machine) < raft_commit(service->raft);
