@@ -4,14 +4,12 @@
 #include <string.h>
 
 #include "base.h"
-#include "feature_levels.h"
 #include "handshaker_internal.h"
 #include "members.h"
 
 // A node that has restarted waits this long for another member, before it refuses tickets that it
 // can't open.
 #define EXPECT_KEYS_NS (30 * SECOND_NS)
-#define REPLAY_NS      (10 * SECOND_NS) // a level reached so soon after its start may be old
 
 static_assert(KEYRING_KEYS + SECRETS_MAX <= TICKET_KEYS_MAX, "room for all keys");
 static_assert(sizeof(struct keyring_offer) <= HANDSHAKE_EXTRA_MAX, "and for an offer");
@@ -94,20 +92,10 @@ static void maintain_keys(struct handshaker *handshaker) {
     handshaker_publish(handshaker);
 }
 
-// Tickets of older releases have no fingerprint, so a revocation could miss them. They get their
-// grace when the level rises, and not again at each start.
 void handshaker_follow(struct handshaker *handshaker, struct handshaker_time time,
                        const struct handshaker_cluster *cluster) {
     handshaker->time = time;
     handshaker->unretired_from = cluster->unretired_from;
-    handshaker->may_go_back =
-        cluster->holds && cluster->level < FEATURE_RANDOM_KEYS && handshaker->secret_count > 0;
-    if (cluster->level >= FEATURE_FINAL_REVOCATION &&
-        handshaker->keys.unversioned_end_s == TICKET_NO_END) {
-        bool has_run = time.now_ns > handshaker->began_ns + REPLAY_NS;
-        handshaker->keys.unversioned_end_s = time.wall_s + (has_run ? KEYRING_GRACE_S : 0);
-        handshaker->unpublished = true;
-    }
     if (!keyring_set_roster(&handshaker->ring, &cluster->roster, time.wall_s)) return;
     calls_follow_roster(handshaker);
     maintain_keys(handshaker);
@@ -121,10 +109,9 @@ struct serving { // the context of grant_ticket()
 };
 #define EXPELLED "it has the certificate of a node that was removed"
 
-// A member that is reached by the secret can't get this node's random keys, and neither can one
-// that returns to an older release.
+// A member that is reached by the secret can't get this node's random keys.
 static struct ticket_key choose_key(const struct handshaker *handshaker, enum ticket_use use) {
-    if (use == TICKET_FOR_CLIENTS && (!handshaker->keys.certified || handshaker->may_go_back ||
+    if (use == TICKET_FOR_CLIENTS && (!handshaker->keys.certified ||
                                       calls_count_using_secret(handshaker) > 0))
         return handshaker->secret_keys[0];
     return keyring_sealing_key(&handshaker->ring, use, handshaker->maintained_s);
@@ -251,7 +238,6 @@ struct handshaker *handshaker_create(const struct handshaker_options *options, c
     handshaker->options.secrets = NULL;
     handshaker->queue.wake = options->wake;
     handshaker->queue.context = options->context;
-    handshaker->keys.unversioned_end_s = TICKET_NO_END;
     handshaker->secret_count = options->secrets->count;
     handshaker->queue.counters[HANDSHAKER_COUNT_PRE_SHARED] = handshaker->secret_count > 0;
     for (uint32_t i = 0; i < handshaker->secret_count; i++)
@@ -266,7 +252,6 @@ bool handshaker_begin(struct handshaker *handshaker, struct handshaker_time time
                       const struct handshaker_cluster *cluster, const struct keyring_file *file) {
     bool loaded = file != NULL &&
                   keyring_load(&handshaker->ring, file, cluster->roster.cluster_uid, time.wall_s);
-    handshaker->began_ns = time.now_ns;
     handshaker->expects_keys_ns = time.now_ns + EXPECT_KEYS_NS;
     handshaker_follow(handshaker, time, cluster);
     maintain_keys(handshaker);

@@ -58,8 +58,6 @@ struct handshake_queue *handshaker_queue(struct handshaker *handshaker);
 // What the node knows about its cluster. Pass each change to handshaker_follow().
 struct handshaker_cluster {
     struct keyring_roster roster;
-    uint64_t level; // the feature level
-    uint64_t holds; // 1: the node holds that level, so the cluster may return to an older release
     uint64_t unretired_from; // no node id from this one on was removed. 0: not known
 };
 // Call this before the first poll. `file` is the last result of handshaker_take_file(), or NULL.

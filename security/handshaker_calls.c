@@ -2,7 +2,7 @@
 // ticket for a link. Later ones renew that ticket, and fetch the other node's new keys.
 //
 // A node that accepts the secret makes the ticket itself if the handshake fails, or if it has no
-// certificate. The other node may run an older release, or have only the secret.
+// certificate. The other node may have only the secret.
 #include <string.h>
 
 #include "base.h"

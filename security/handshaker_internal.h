@@ -27,10 +27,9 @@ struct handshaker {
     struct handshake_trust trust;
     struct ticket_keys keys; // what the port stage should accept
     bool unpublished;        // `keys` has changes that the port stage has not got yet
-    bool may_go_back;        // the cluster may return to a release that knows only the secret
     bool removed;            // another node has said that this node was removed
     uint64_t unretired_from; // no node id from this one on was removed. 0: not known
-    uint64_t began_ns, maintained_s;
+    uint64_t maintained_s;
     uint64_t expects_keys_ns; // until then, another member may still open the stored keys
     struct call calls[DIALER_LINKS];
     struct keyring ring;

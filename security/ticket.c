@@ -55,16 +55,17 @@ enum ticket_standing ticket_evaluate(const struct ticket_keys *keys, struct tick
         !(key->use & (origin.node != 0 ? TICKET_FOR_NODES : TICKET_FOR_CLIENTS)) ||
         (key->use == TICKET_FOR_NODES && members_have_retired(&keys->members, origin.node)))
         return TICKET_VOID;
+    // Such a ticket has no fingerprint, so a revocation could miss it.
+    if (origin.version == 0 && origin.node == 0) return TICKET_VOID;
     uint64_t end_s = min_u64(key->end_s, issuer_end_s(keys, origin.issuer));
     end_s = min_u64(end_s, issuer_end_s(keys, origin.gateway.issuer));
-    if (origin.version == 0 && origin.node == 0) end_s = min_u64(end_s, keys->unversioned_end_s);
     return end_s == TICKET_NO_END ? TICKET_GOOD : wall_s < end_s ? TICKET_ENDING : TICKET_VOID;
 }
 
 // ---------------------------------------------------------------- sealing
 
-// What is encrypted. Older releases must still read it during an upgrade, so the fingerprint is spread over
-// the bytes that they ignore: its first one is here, and the others are in `identity.reserved`.
+// What is encrypted. The first byte of the fingerprint is here, and the others are in
+// `identity.reserved`.
 struct ticket_content {
     uint64_t expires_s;
     uint16_t node;

@@ -83,7 +83,6 @@ struct ticket_keys { // which tickets a node accepts
     uint32_t count, issuer_count;
     bool certified;  // the node has a certificate, so other nodes can get tickets from it
     bool incomplete; // the node has just started, and expects more keys from the other nodes
-    uint64_t unversioned_end_s;  // when the clients' tickets of version 0 end
     struct wire_members members; // nodes that this table has removed are refused
     struct ticket_issuer {
         uint64_t id, end_s; // a CA or a secret, and when its tickets end

@@ -228,8 +228,6 @@ void host_tend(struct host *host, const struct host *first) {
     host->seen = host_snapshot(host);
     const struct handshaker_cluster cluster = {
         {host->seen.health.cluster_uid, host->seen.members, host->seen.former_nodes},
-        host->seen.health.level,
-        (host->seen.release.flags & WIRE_RELEASE_HOLDS) != 0,
         host->seen.unretired_from};
     if (host->security != NULL) host_security_maintain(host->security, &cluster);
     host_follow_hold(host, first);

@@ -359,8 +359,6 @@ void node_cluster(const struct node *node, struct handshaker_cluster *cluster) {
         node->consensus.protocol->members_may_change ? node->consensus.core.cluster_uid : 0;
     *cluster = (struct handshaker_cluster){
         .roster = {cluster_uid, .former = machine_former_nodes(node->consensus.machine)},
-        .level = machine_level(node->consensus.machine),
-        .holds = (node_version(node).flags & WIRE_RELEASE_HOLDS) != 0,
         .unretired_from = node_unretired_from(node)};
     if (members != NULL) cluster->roster.members = *members;
 }

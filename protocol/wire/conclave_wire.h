@@ -33,7 +33,7 @@
 #define WIRE_NAME_MAX  255u
 #define WIRE_VALUE_MAX 1024u
 
-// Flags of frames. Older releases drop frames with flags, so they are used from feature level 4 on.
+// Flags of frames.
 //
 // RELAY: the client can't reach the leader. A follower passes the frame on to the leader, and the
 // leader's replies back to the client. The flag stays set all the way.
@@ -49,8 +49,7 @@ struct wire_frame {
     uint64_t cluster; // 0 only in a client's WIRE_OP_STATUS, which asks for the cluster's id
     uint32_t group;   // wire_group_encode(): number of the Raft group, and number of groups
     uint16_t source;  // node id of the sender, 0 for a client
-    // Node id of the receiver; other nodes drop the frame. 0: not named. Only nodes name it, and only
-    // for nodes that support feature level 7: older releases drop such frames.
+    // Node id of the receiver; other nodes drop the frame. 0: not named. Only nodes name it.
     uint16_t target;
     // Between nodes: the sender's cluster UID, 0 if it has none yet. In relayed
     // frames between nodes: the client's endpoint. From and to clients: 0.
@@ -69,7 +68,7 @@ enum wire_type {
     WIRE_APPEND_REPLY = 4,
     WIRE_SNAPSHOT = 5, // one chunk of InstallSnapshot
     WIRE_SNAPSHOT_REPLY = 6,
-    WIRE_HELLO = 7,  // asks for or reports the state of a node's disk; the first release ignores it
+    WIRE_HELLO = 7,  // asks for or reports the state of a node's disk
     WIRE_REPAIR = 8, // asks for or brings entries that damage cut from a log; ignored likewise
     WIRE_MEMBERS = 9,    // the sender's table of members, for a node that has another one
     WIRE_PROBE = 10,     // finds out whether a path carries long frames (path.h)
@@ -241,8 +240,8 @@ enum wire_disk {
 // The hello is always the only message of its frame. An answer is as long as its question.
 struct wire_hello {
     struct wire_head head;
-    // Random number of the question; the answer repeats it. From `level` 7 on, its lowest 16 bits are
-    // the id of the node that is asked: the frame cannot name a node whose release is not known yet.
+    // Random number of the question; the answer repeats it. Its lowest 16 bits are the id of the
+    // node that is asked. The frame names no node, so that whoever has the address answers.
     uint64_t nonce;
     uint64_t disk;        // id of the sender's data directory
     uint64_t cluster_uid; // 0: unknown
@@ -253,9 +252,7 @@ struct wire_hello {
     uint64_t seen_index;
     uint32_t members; // hash of the sender's voters, see hello_hash()
     uint8_t level;    // highest feature level that it supports
-    // 1: the sender keeps the cluster's level from rising. Release 0.1.0 refuses unknown flags, but
-    // takes this byte for a part of a high `level`, which does no harm.
-    uint8_t holds;
+    uint8_t holds;    // 1: the sender keeps the cluster's level from rising
     uint16_t state; // enum wire_disk
 };
 static_assert(sizeof(struct wire_hello) == 80, "hello is 80 bytes");

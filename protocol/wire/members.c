@@ -147,7 +147,7 @@ static uint16_t add_member(struct wire_members *members, const struct wire_membe
     if (members->count == WIRE_MEMBERS_MAX) return WIRE_REFUSAL_MEMBERS;
     struct wire_member *member = &members->list[members->count++];
     *member = (struct wire_member){
-        .id = change->id, .goal = goal, .flags = rules.marks_unheard ? WIRE_MEMBER_UNHEARD : 0};
+        .id = change->id, .goal = goal, .flags = WIRE_MEMBER_UNHEARD};
     return set_address(members, member, change, rules.groups);
 }
 

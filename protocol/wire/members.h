@@ -38,7 +38,6 @@ struct wire_members members_for_clients(const struct wire_members *members);
 
 struct members_rules {
     uint32_t groups;
-    bool marks_unheard; // the feature level allows WIRE_MEMBER_UNHEARD
     bool overtaken;     // the request was made for another version of the table
 };
 // Applies an operator's request (WIRE_OP_MEMBER_CHANGE) to the goals and addresses. Who votes does

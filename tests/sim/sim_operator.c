@@ -91,7 +91,7 @@ static bool send_command(struct sim_operator *op, const struct command *command)
 // 0, or enum wire_refusal.
 static uint16_t apply_command(const struct sim *sim, struct wire_members *table,
                               const struct command *command) {
-    const struct members_rules rules = {wire_group_count(sim->group), .marks_unheard = true};
+    const struct members_rules rules = {wire_group_count(sim->group)};
     return members_apply_change(table, command->mode, &command->change, rules);
 }
 

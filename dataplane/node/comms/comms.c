@@ -72,8 +72,6 @@ const char *comms_check(const struct comms *comms) {
     const struct peers *peers = &comms->peers;
     const struct wire_members *table = replica_members(&comms->core->replica);
     if (comms->outbox.open != 0 || comms->packet_count != 0) return "a round has kept a frame";
-    if (peers->have_table != (table->version != 0))
-        return "the peers have missed a table of members";
     for (uint32_t i = 0; i < peers->count; i++) {
         const struct peer *peer = &peers->list[i];
         if (peer->id == comms->core->options.id) return "the node is its own peer";

@@ -42,7 +42,6 @@ const char *comms_check(const struct comms *comms); // a broken invariant, or NU
 struct peer {
     uint16_t id;
     bool moved; // the peer has changed its address, and the table does not have the new one yet
-    bool knows_target;     // the peer's release accepts frames that name it
     uint64_t endpoint;     // in use. 0: none is known
     uint64_t heard_ns;     // last heard from `endpoint`. 0: never
     uint64_t recorded;     // in the newest table that this node knows. 0: none
@@ -93,7 +92,6 @@ struct peer *comms_peer_at(struct comms *comms, uint32_t number); // from 0. NUL
         for (struct peer *peer = comms_find_peer(comms, member->id); peer != NULL; peer = NULL)
 
 // True: all members support tables of members, probes, and frames in halves (path.h).
-bool comms_has_table(const struct comms *comms);
 bool comms_is_listed(const struct comms *comms, uint16_t id); // in the configuration
 bool comms_peer_is_silent(const struct comms *comms, const struct peer *peer);
 uint64_t comms_own_endpoint(const struct comms *comms);
@@ -142,12 +140,11 @@ void comms_end_round(struct comms *comms);
 struct route {
     uint64_t endpoint; // 0: none is known
     uint16_t node;     // 0: a client
-    bool named;        // the frame names the node. A sealed frame need not: its channel ends there
+    bool to_anyone;    // the frame does not name the node, so whoever has the address takes it
 };
 
 static inline struct route peer_route(const struct peer *peer) {
-    return (struct route){peer->endpoint | (peer->path.narrow ? ENDPOINT_NARROW : 0), peer->id,
-                          peer->knows_target};
+    return (struct route){peer->endpoint | (peer->path.narrow ? ENDPOINT_NARROW : 0), peer->id};
 }
 
 // Adds a message of `length` bytes to the frame for this client, and fills in its head. The

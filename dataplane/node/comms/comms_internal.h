@@ -27,7 +27,6 @@ struct outbox {
 struct peers {
     uint32_t count;
     uint64_t own;    // this node's endpoint
-    bool have_table; // then all members support feature level 4
     struct peer list[PEERS_MAX];
     // The endpoints of options.nodes. Another thread writes them when names resolve differently.
     _Atomic uint64_t listed[RAFT_NODES_MAX][NODE_ADDRESSES_MAX];

@@ -65,10 +65,6 @@ struct peer *comms_peer_at(struct comms *comms, uint32_t number) {
     return number < comms->peers.count ? &comms->peers.list[number] : NULL;
 }
 
-bool comms_has_table(const struct comms *comms) {
-    return comms->peers.have_table;
-}
-
 uint64_t comms_own_endpoint(const struct comms *comms) {
     return comms->peers.own;
 }
@@ -109,7 +105,6 @@ static void use_endpoint(struct peer *peer, uint64_t endpoint) {
 
 void comms_follow_table(struct comms *comms) {
     const struct wire_members *table = replica_members(&comms->core->replica);
-    comms->peers.have_table = table->version != 0;
     for (const struct wire_member *member = table->list; member < table->list + table->count;
          member++) {
         uint64_t recorded = comms_member_endpoint(comms, member);
@@ -189,16 +184,6 @@ static void note_misplaced(struct comms *comms, uint16_t id, uint64_t endpoint) 
                                                    .id = id};
 }
 
-// A node may be set back to an older release. It then says so with a HELLO, except for the first release,
-// which cannot run in a cluster with a cluster UID.
-static void note_release(const struct comms *comms, struct peer *peer,
-                         const struct wire_frame *frame, const struct wire_head *first) {
-    if (first->type == WIRE_HELLO)
-        peer->knows_target = ((const struct wire_hello *)first)->level >= FEATURE_FRAME_TARGETS;
-    else if (comms->core->cluster_uid == 0 && frame->target == 0)
-        peer->knows_target = false;
-}
-
 bool comms_is_foreign(const struct comms *comms, const struct wire_frame *frame) {
     return frame->counter != comms->core->cluster_uid && frame->counter != 0 &&
            comms->core->cluster_uid != 0 && !(frame->flags & WIRE_FRAME_RELAY);
@@ -221,7 +206,6 @@ struct peer *comms_admit_sender_at(struct comms *comms, const struct packet *pac
     if (peer == NULL && first->type != WIRE_HELLO)
         core_count(comms->core,
                    foreign ? CONSENSUS_COUNT_DROP_CLUSTER_UID : CONSENSUS_COUNT_DROP_SOURCE, 1);
-    if (peer != NULL) note_release(comms, peer, frame, first);
     return peer;
 }
 

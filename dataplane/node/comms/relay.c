@@ -6,7 +6,7 @@
 static void address_to(struct packet *packet, struct route route, uint64_t counter) {
     struct wire_frame *frame = (struct wire_frame *)packet->data;
     frame->flags = WIRE_FRAME_RELAY;
-    frame->target = route.named ? route.node : 0;
+    frame->target = route.node;
     frame->counter = counter;
     packet->endpoint = route.endpoint | (route.node != 0 ? ENDPOINT_NARROW : 0);
     packet->to_node = route.node;

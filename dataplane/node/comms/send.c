@@ -38,7 +38,7 @@ __attribute__((always_inline)) static inline struct open_frame *open_frame(struc
     wire_begin(&frame->writer, packet->data, WIRE_FRAME_MAX, comms->core->options.cluster,
                comms->core->options.group, comms->core->options.id);
     if (route.node != 0) ((struct wire_frame *)packet->data)->counter = comms->core->cluster_uid;
-    if (route.named) ((struct wire_frame *)packet->data)->target = route.node;
+    if (!route.to_anyone) ((struct wire_frame *)packet->data)->target = route.node;
     return frame;
 }
 
@@ -159,7 +159,7 @@ void comms_send_reply(struct comms *comms, uint64_t endpoint, const struct machi
 // Probes of the paths to the other members (path.h). The protocol decides when one is due.
 
 static void send_probe(struct comms *comms, const struct peer *peer, bool is_long) {
-    struct route whole = {peer->endpoint, peer->id, peer->knows_target};
+    struct route whole = {peer->endpoint, peer->id};
     struct wire_writer *writer = comms_own_frame(comms, whole);
     if (writer != NULL) path_write_probe(writer, is_long);
     comms_flush(comms);

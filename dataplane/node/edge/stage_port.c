@@ -93,7 +93,7 @@ static void address_refusals(struct packet *refusals, const struct packet *asked
     if (in->source == 0) return;
     refusals->endpoint |= ENDPOINT_NARROW;
     out->flags = WIRE_FRAME_RELAY;
-    out->target = in->target != 0 ? in->source : 0;
+    out->target = in->source;
     out->counter = in->counter;
 }
 
@@ -167,7 +167,7 @@ static void answer_probe(struct stage_port *stage, uint64_t now_ns, struct packe
     struct wire_frame *frame = (struct wire_frame *)packet->data;
     packet->to_node = frame->source;
     packet->endpoint &= ~ENDPOINT_NARROW;
-    if (frame->target != 0) frame->target = frame->source;
+    frame->target = frame->source;
     frame->source = stage->node;
     ((struct wire_head *)(frame + 1))->flags = WIRE_PROBE_ANSWER;
     wire_finish(&(struct wire_writer){packet->data, WIRE_FRAME_MAX, packet->length});

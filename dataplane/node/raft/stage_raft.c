@@ -90,6 +90,8 @@ static bool open_modules(void *context, const struct consensus_links *links,
     stage->comms = shared->comms;
     if (!open_core(stage, found, error)) return false;
     raft_io_open(&stage->io, shared);
+    stage->io.own_log_size =
+        wire_log_size(stage->core->options.log_entries, stage->core->options.log_bytes);
     stage->tracer = tracer_open(shared, &stage->io, links->port_traced, error);
     stage->membership = membership_open(shared, &stage->io, error);
     stage->snapshots = raft_snapshots_open(shared, &stage->io, error);
@@ -148,19 +150,14 @@ static void allow_deferral(struct stage_raft *stage) {
     if (count != stage->served.count || watches_count(stage->shared->watches) > 0)
         stage->served.until_ns = core->now_ns + SERVED_LINGER_NS;
     stage->served.count = count;
-    bool deferrable = core->now_ns >= stage->served.until_ns && !core->restoring &&
-                      machine_has(stage->shared->machine, FEATURE_DEFERRED_FOLLOWERS);
+    bool deferrable = core->now_ns >= stage->served.until_ns && !core->restoring;
     if (deferrable != raft_is_deferrable(stage->raft) && stage->io.event_count < RAFT_EVENTS_MAX)
         raft_io_add_event(&stage->io, RAFT_EVENT_DEFERRABLE)->deferrable = deferrable;
 }
 
 // After entries were applied. All nodes use as much of their logs as the smallest one has.
 static void follow_log_size(struct stage_raft *stage) {
-    const struct node_options *o = &stage->core->options;
-    const struct machine *machine = stage->shared->machine;
-    if (stage->io.own_log_size == 0 && machine_has(machine, FEATURE_LOG_SIZES))
-        stage->io.own_log_size = wire_log_size(o->log_entries, o->log_bytes);
-    uint16_t size = machine_log_size(machine);
+    uint16_t size = machine_log_size(stage->shared->machine);
     if (size == stage->log_size) return;
     stage->log_size = size;
     raft_io_add_event(&stage->io, RAFT_EVENT_LIMIT_LOG)->log_limit =

@@ -26,7 +26,7 @@ static const char *own_settings(const struct reports *reports) {
 
 // ---------------------------------------------------------------- messages
 
-// Each message has its own frame, because release 0.1.0 drops a frame with an unknown message.
+// Each message has its own frame.
 static void send_part(struct reports *reports, const struct peer *peer, uint32_t flags,
                       const void *body, uint32_t bytes) {
     comms_flush(reports->comms);

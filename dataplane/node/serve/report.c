@@ -125,7 +125,6 @@ static void report_followers(const struct service *service, struct wire_report *
 
 // A follower asks all members twice a second: see hello.c.
 static void report_unheard(const struct service *service, struct wire_report *report) {
-    if (!machine_has(service->machine, FEATURE_REPORTS)) return;
     for (uint32_t i = 0; i < report->members.count; i++) {
         const struct peer *peer = comms_find_peer(service->comms, report->members.list[i].id);
         if (peer != NULL && peer->heard_ns + UNHEARD_NS < service->core->now_ns)

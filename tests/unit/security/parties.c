@@ -41,7 +41,6 @@ struct acceptor *parties_node(const struct secrets *secrets, uint64_t cluster, u
         node, node + 1,
         &(struct acceptor_options){
             cluster, 0, 1, seed, PARTIES_CHANNELS, {seed}, parties_cipher(), parties_send});
-    node->keys.unversioned_end_s = TICKET_NO_END;
     for (uint32_t i = 0; i < secrets->count; i++)
         node->keys.list[node->keys.count++] = ticket_key_of_secret(secrets->list[i], cluster);
     node->wall_s = PARTIES_WALL_S;

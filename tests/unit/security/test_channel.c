@@ -370,7 +370,6 @@ static void a_ticket_counts_only_while_all_its_origins_do(void **state) {
     const struct ticket_keys keys = {.count = 3,
                                      .issuer_count = 2,
                                      .certified = true,
-                                     .unversioned_end_s = 50,
                                      .members = {.count = 1, .retired = 3, .list = {{.id = 2}}},
                                      .issuers = {{7, TICKET_NO_END}, {8, 50}},
                                      .list = {{CLIENTS, TICKET_FOR_CLIENTS, TICKET_NO_END},
@@ -389,8 +388,8 @@ static void a_ticket_counts_only_while_all_its_origins_do(void **state) {
         {{NODES, 7, 2, 2}, TICKET_GOOD, TICKET_GOOD},
         {{NODES, 7, 3, 2}, TICKET_VOID, TICKET_VOID}, // removed
         {{NODES, 7, 4, 2}, TICKET_GOOD, TICKET_GOOD}, // about to join
-        {{SECRET, 0, 0, 0}, TICKET_ENDING, TICKET_VOID},
-        {{SECRET, 0, 2, 0}, TICKET_GOOD, TICKET_GOOD},
+        {{SECRET, 0, 0, 0}, TICKET_VOID, TICKET_VOID}, // without a fingerprint
+        {{SECRET, 0, 2, 1}, TICKET_GOOD, TICKET_GOOD},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         assert_int_equal(ticket_evaluate(&keys, cases[i].origin, 49), cases[i].before);

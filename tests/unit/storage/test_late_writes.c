@@ -88,37 +88,22 @@ static bool kernel_has_io_uring(void) {
     return syscall(SYS_io_uring_setup, 1, NULL) < 0 && errno == EFAULT;
 }
 
-// The product can also see an open file through a lease, but only if it owns the file. So this checks
-// that the lock is there as well.
-static void expect_lock(int other_fd) {
-    struct flock found = {.l_type = F_WRLCK};
-    assert_int_equal(fcntl(other_fd, F_OFD_GETLK, &found), 0);
-    assert_int_equal(found.l_type, kernel_has_io_uring() ? F_RDLCK : F_UNLCK);
-}
-
-enum release { THIS_RELEASE, EARLIER_RELEASE }; // which takes no locks on the files
-
-static void leave_a_write_behind(enum release release) {
+static void leave_a_write_behind(void) {
+    if (!kernel_has_io_uring()) skip(); // threads leave no write behind
     struct disk *disk = disk_uring_open(directory, error);
     assert_int_equal(open_store(disk), 0);
     int fd = descriptor_of("wal-02.seg"), lock = descriptor_of("lock"), ready[2];
-    char path[96];
-    snprintf(path, sizeof path, "%s/wal-02.seg", directory);
-    int other = open(path, O_RDWR);
-    expect_lock(other);
-    if (release == EARLIER_RELEASE) disk->ops->close(disk);
     assert_int_equal(pipe(ready), 0);
     child = fork();
     if (child == 0) {
-        if (release == THIS_RELEASE) close(lock);
+        close(lock);
         close(ready[1]);
-        write_when_told(release == THIS_RELEASE ? fd : other);
+        write_when_told(fd);
     }
-    close(other);
     close(ready[1]);
     assert_int_equal(read(ready[0], block, 1), 0);
     close(ready[0]);
-    if (release == THIS_RELEASE) disk->ops->close(disk);
+    disk->ops->close(disk);
     dup2(messages[1], STDERR_FILENO);
 }
 
@@ -131,15 +116,7 @@ static void has_waited(struct disk *disk) {
 
 static void test_a_node_waits(void **state) {
     (void)state;
-    leave_a_write_behind(THIS_RELEASE);
-    struct disk *disk = disk_uring_open(directory, error);
-    assert_int_equal(open_store(disk), 0);
-    has_waited(disk);
-}
-
-static void test_a_node_waits_for_an_earlier_release(void **state) {
-    (void)state;
-    leave_a_write_behind(EARLIER_RELEASE);
+    leave_a_write_behind();
     struct disk *disk = disk_uring_open(directory, error);
     assert_int_equal(open_store(disk), 0);
     has_waited(disk);
@@ -149,7 +126,7 @@ static void test_a_node_waits_for_an_earlier_release(void **state) {
 static void test_a_recovery_waits(void **state) {
     (void)state;
     struct store_owner owner;
-    leave_a_write_behind(THIS_RELEASE);
+    leave_a_write_behind();
     struct disk *disk = disk_uring_open(directory, error);
     assert_true(store_read_owner(disk, &owner));
     assert_int_equal(open_store(disk), 0); // and not for itself
@@ -160,7 +137,7 @@ static void test_a_recovery_waits(void **state) {
 static void test_a_view_waits(void **state) {
     (void)state;
     struct store_owner owner;
-    leave_a_write_behind(THIS_RELEASE);
+    leave_a_write_behind();
     struct disk *disk = disk_view_open(directory, error);
     assert_true(store_read_owner(disk, &owner));
     has_waited(disk);
@@ -170,7 +147,7 @@ static void test_a_waiting_server_can_be_stopped(void **state) {
     (void)state;
     sigset_t term;
     int number;
-    leave_a_write_behind(THIS_RELEASE);
+    leave_a_write_behind();
     sigemptyset(&term);
     sigaddset(&term, SIGTERM);
     sigprocmask(SIG_BLOCK, &term, NULL);
@@ -189,7 +166,6 @@ static void test_a_waiting_server_can_be_stopped(void **state) {
 SUITE(late_writes) {
     const struct CMUnitTest tests[] = {
         TEST(test_a_node_waits),
-        TEST(test_a_node_waits_for_an_earlier_release),
         TEST(test_a_recovery_waits),
         TEST(test_a_view_waits),
         TEST(test_a_waiting_server_can_be_stopped),

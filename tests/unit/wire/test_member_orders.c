@@ -160,7 +160,7 @@ static void try_steps(struct world *w, uint32_t left) {
 static void try_command(const struct world *from, uint32_t left, uint8_t mode,
                         struct wire_member_change change) {
     static const char *const names[] = {"", "add", "remove", "replace", "move", "promote"};
-    const struct members_rules rules = {.groups = 1, .marks_unheard = true};
+    const struct members_rules rules = {.groups = 1};
     const struct members_view view = view_of(&from->first);
     struct wire_members table = from->first.table;
     if (members_apply_change(&table, mode, &change, rules) != 0 ||

@@ -17,7 +17,7 @@ static struct wire_members table;
 static uint16_t ask(uint8_t mode, struct wire_member_change change) {
     bool with_address = mode == WIRE_CHANGE_ADD || mode == WIRE_CHANGE_REPLACE;
     if (with_address && change.port == 0) change.port = 10 * change.id;
-    const struct members_rules rules = {.groups = 2, .marks_unheard = true};
+    const struct members_rules rules = {.groups = 2};
     struct wire_members before = table;
     uint16_t refusal = members_apply_change(&table, mode, &change, rules);
     if (refusal != 0) assert_memory_equal(&before, &table, sizeof table);
@@ -100,7 +100,7 @@ static void a_withdrawn_id_hides_no_other_typo(void **state) {
     assert_int_equal(ASK(REMOVE, .id = 55), 0);
     // The request that has removed node 66 may still wait for its answer.
     const struct wire_member_change first = {.id = 66};
-    const struct members_rules rules = {.groups = 2, .marks_unheard = true, .overtaken = true};
+    const struct members_rules rules = {.groups = 2, .overtaken = true};
     assert_int_equal(members_apply_change(&table, WIRE_CHANGE_REMOVE, &first, rules), 0);
 }
 

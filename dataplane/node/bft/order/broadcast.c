@@ -17,8 +17,8 @@ void broadcast_announce(struct order *order, struct slot *slot) {
 }
 
 // A copy with flags is a *complaint*: its sender has lacked the request for this many times
-// order_noise_ns(). Release 0.6.0 takes it for an outdated copy. The sender may not know that the
-// request is the client's own, so only the primary that has proposed it gets this message.
+// order_noise_ns(). The sender may not know that the request is the client's own, so only the
+// primary that has proposed it gets this message.
 void broadcast_complain(struct order *order, const struct order_lack *lack) {
     const struct wire_request *request = (const void *)lack->request;
     uint64_t noise_ns = order_noise_ns(order),

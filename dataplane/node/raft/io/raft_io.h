@@ -14,7 +14,7 @@ struct raft_io {
     struct raft *raft;
 
     uint32_t event_count;
-    uint16_t own_log_size;       // wire_log_size(). 0 until the cluster has FEATURE_LOG_SIZES
+    uint16_t own_log_size;       // wire_log_size()
     uint16_t own_fitness;        // flags: how well it could lead. 0 unless members have ranks
     struct raft_effects effects; // of the last raft_step()
     struct raft_event events[RAFT_EVENTS_MAX]; // for the next raft_step()

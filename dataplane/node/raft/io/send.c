@@ -51,7 +51,6 @@ void raft_io_send(struct raft_io *io, const struct raft_message *m, uint32_t roo
     case WIRE_APPEND_REPLY: {
         uint32_t flags =
             m->flags | io->own_fitness | (uint32_t)io->own_log_size << WIRE_APPEND_LOG_SIZE_SHIFT;
-        if (io->own_log_size == 0) flags &= ~WIRE_APPEND_COMMITTED; // both need the same level
         struct wire_append_reply *out =
             comms_node_message(io->comms, route, m->type, flags, sizeof *out);
         if (out == NULL) return;
@@ -63,7 +62,7 @@ void raft_io_send(struct raft_io *io, const struct raft_message *m, uint32_t roo
         out->incarnation = m->append_reply.incarnation;
         out->promise_us = m->append_reply.promise_us;
         out->limits = io->core->limits_mark;
-        if (comms_has_table(io->comms)) out->room_kib = room_kib; // older nodes expect 0
+        out->room_kib = room_kib;
         return;
     }
     default:
@@ -73,12 +72,6 @@ void raft_io_send(struct raft_io *io, const struct raft_message *m, uint32_t roo
 
 void raft_io_probe_paths(struct raft_io *io) {
     EACH_MEMBER(io->comms, raft_members(io->raft), member, peer) {
-        // Older nodes know neither probes nor halves. The cluster's level can't tell: after a
-        // start, it is only known when entries have got through.
-        if (!comms_has_table(io->comms) && peer->hello.said.level < FEATURE_MEMBERS) {
-            peer->path = (struct path){0};
-            continue;
-        }
         uint64_t received = raft_received(io->raft, peer->id);
         bool stuck = received == peer->seen.received && received < peer->seen.last;
         bool due = peer->path.narrow || comms_peer_is_silent(io->comms, peer)

@@ -162,13 +162,12 @@ uint64_t membership_review_due_ns(const struct membership *membership) {
     return due ? membership->changes.due_ns : UINT64_MAX;
 }
 
-bool membership_review(struct membership *membership) {
+void membership_review(struct membership *membership) {
     const struct wire_members *table = raft_members(membership->raft);
     membership->changes.due_ns = membership->core->now_ns + membership->core->options.heartbeat_ns;
     // Entries that are not applied yet may raise the level, or limit the state.
     atomic_store(&membership->core->review_due,
                  machine_applied(membership->machine) < raft_commit(membership->raft));
-    if (!machine_has(membership->machine, FEATURE_MEMBERS)) return false;
     EACH_MEMBER(membership->comms, table, member, peer) {
         if (!member_votes(member)) time_catch_up_round(membership, peer);
     }
@@ -177,7 +176,6 @@ bool membership_review(struct membership *membership) {
     if (may_change) plan_table(membership, &next);
     if (memcmp(&next, table, sizeof next) != 0) propose_table(membership, &next);
     if (!may_change || has_work(membership, table)) core_ask_for_review(membership->core);
-    return true;
 }
 
 // ---------------------------------------------------------------- requests of operators
@@ -247,7 +245,6 @@ static uint16_t try_change(struct membership *membership, const struct wire_requ
         return WIRE_BUSY;
     const struct members_rules rules = {
         .groups = wire_group_count(membership->core->options.group),
-        .marks_unheard = machine_has(membership->machine, FEATURE_UNHEARD_MEMBERS),
         .overtaken = request->version != 0 && request->version != table->version};
     const struct members_view view = view_of(membership, table);
     *refusal = members_apply_change(&next, request->mode, &change, rules);

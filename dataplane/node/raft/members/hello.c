@@ -2,8 +2,7 @@
 //
 // A node asks every other node with a WIRE_HELLO until it has an answer. A recovering node
 // continues to ask. So does a leader that wants to raise the feature level, and every
-// follower. Each HELLO has a frame of its own, because the first release drops such frames. The
-// answers have these purposes:
+// follower. Each HELLO has a frame of its own. The answers have these purposes:
 //
 //   First start      A node with a blank disk votes after *all* nodes have answered, and none of
 //                    them has ever had an entry. A majority is not enough: a silent node may have
@@ -30,7 +29,7 @@
 #include "membership_internal.h"
 
 #define ANSWER_FRESH_NS SECOND_NS
-// A node that has never answered may run the first release, or be down for a long time.
+// A node that has never answered may be down for a long time.
 #define ASK_SLOWLY_NS SECOND_NS
 
 // ---------------------------------------------------------------- what is known
@@ -53,16 +52,18 @@ uint16_t hello_own_disk(const struct membership *membership) {
 }
 
 // Without the mixing, most sets of ids with the same sum have the same hash.
-static uint32_t hash_id(uint16_t id, uint32_t level) {
-    uint64_t spread = id * 0x9e3779b97f4a7c15ull;
-    return 1 + (uint32_t)((level >= FEATURE_MIXED_HASH ? random_mix(spread) : spread) >> 32);
+static uint32_t hash_voters(const struct wire_members *members, bool mixes) {
+    uint32_t hash = 0;
+    for (uint32_t i = 0; i < members->count; i++) { // a sum, so their order does not matter
+        uint64_t spread = members->list[i].id * 0x9e3779b97f4a7c15ull;
+        if (mixes) spread = random_mix(spread);
+        if (member_votes(&members->list[i])) hash += 1 + (uint32_t)(spread >> 32);
+    }
+    return hash;
 }
 
-uint32_t hello_hash(const struct wire_members *members, uint32_t level) {
-    uint32_t hash = 0;
-    for (uint32_t i = 0; i < members->count; i++) // a sum, so their order does not matter
-        if (member_votes(&members->list[i])) hash += hash_id(members->list[i].id, level);
-    return hash;
+uint32_t hello_hash(const struct wire_members *members) {
+    return hash_voters(members, true);
 }
 
 bool hello_is_fresh(const struct membership *membership, const struct peer *peer) {
@@ -108,10 +109,12 @@ static void repeat_question(struct membership *membership, struct peer *peer) {
     uint64_t endpoints[PEER_ENDPOINTS_MAX];
     uint32_t count = comms_peer_endpoints(membership->comms, peer, endpoints);
     if (count > 1 && !comms_peer_is_silent(membership->comms, peer)) count = 1;
-    uint32_t hash = hello_hash(raft_members(membership->raft), peer->hello.said.level);
+    uint32_t hash = hello_hash(raft_members(membership->raft));
     peer->hello.asked_ns = membership->core->now_ns;
-    for (uint32_t i = 0; i < count; i++)
-        send_hello(membership, (struct route){endpoints[i], peer->id}, 0, peer->hello.nonce, hash);
+    for (uint32_t i = 0; i < count; i++) {
+        struct route route = {endpoints[i], peer->id, .to_anyone = true};
+        send_hello(membership, route, 0, peer->hello.nonce, hash);
+    }
 }
 
 // Answers to earlier questions no longer count.
@@ -150,11 +153,11 @@ static void answer_question(struct membership *membership, const struct wire_hel
                             uint16_t source, uint64_t endpoint, bool admitted) {
     const struct wire_members *table = raft_members(membership->raft);
     bool member = members_find(table, source) != NULL;
-    struct route back = {endpoint, source, hello->level >= FEATURE_FRAME_TARGETS};
-    uint32_t hash = hello_hash(table, hello->level);
+    struct route back = {endpoint, source};
+    uint32_t hash = hello_hash(table);
     send_hello(membership, back, WIRE_HELLO_ANSWER, hello->nonce, hash ^ (member && !admitted));
-    // The sender knows this node's level only after the first answer.
-    bool agrees = hello->members == hash || hello->members == hello_hash(table, 0);
+    // Release 0.8.0 does not mix until it has an answer.
+    bool agrees = hello->members == hash || hello->members == hash_voters(table, false);
     // A moved disk also has to know up to which entry its table is the newest.
     if (table->version != 0 && (!member || !agrees || hello->state == WIRE_DISK_MOVED))
         send_members(membership, back);
@@ -208,7 +211,7 @@ static void check_for_loss(struct membership *membership, const struct wire_hell
 
 // A question for another node is still answered: that shows its sender who has this address now.
 static bool asks_another_node(const struct membership *membership, const struct wire_hello *hello) {
-    return !(hello->head.flags & WIRE_HELLO_ANSWER) && hello->level >= FEATURE_FRAME_TARGETS &&
+    return !(hello->head.flags & WIRE_HELLO_ANSWER) &&
            (uint16_t)hello->nonce != membership->core->options.id;
 }
 
@@ -259,17 +262,8 @@ static bool drop_and_send_hello(struct membership *membership, struct peer *peer
     return false;
 }
 
-// The first release knows neither HELLO nor cluster UIDs. This node's disk alone does not show that
-// the cluster has no cluster UID: it may be a copy from before the cluster got one.
-static bool may_be_first_release(const struct membership *membership) {
-    const struct wire_frame *frame =
-        (const struct wire_frame *)comms_current_packet(membership->comms)->data;
-    return membership->core->cluster_uid == 0 && frame->counter == 0;
-}
-
 bool membership_admit_vote(struct membership *membership, const struct wire_vote *vote,
                            struct peer *peer) {
-    if (may_be_first_release(membership)) return true;
     struct raft_log_end candidate = {vote->last_term, vote->last_index};
     bool lacks = raft_log_end_before(candidate, rollback_known_end(membership, peer->id));
     return (peer->hello.heard_ns != 0 && !lacks && !membership->core->restoring) ||
@@ -279,7 +273,7 @@ bool membership_admit_vote(struct membership *membership, const struct wire_vote
 // A former leader's entries could hide that this node lacks something, and the two could then commit
 // others in place of the lost ones.
 bool membership_admit_unheard_leader(struct membership *membership, struct peer *peer) {
-    return may_be_first_release(membership) || raft_recovering(membership->raft) ||
+    return raft_recovering(membership->raft) ||
            drop_and_send_hello(membership, peer, CONSENSUS_COUNT_DROP_UNKNOWN_LEADER, false);
 }
 

@@ -23,7 +23,7 @@ void membership_begin(struct membership *membership, struct store *store,
 
 // A ready leader reviews the members at this time, and takes the next step towards the operator's goals.
 uint64_t membership_review_due_ns(const struct membership *membership);
-bool membership_review(struct membership *membership); // false: the cluster has no tables yet
+void membership_review(struct membership *membership);
 // Asks `to` to lead (0: any voter). False: that was just tried, so nothing happens.
 bool membership_hand_over(struct membership *membership, uint16_t to);
 // For a leader that has to go: the healthy member with the best rank. 0: there is none.

@@ -156,10 +156,7 @@ uint32_t ranking_step(struct membership *membership); // only while ranking.acti
 
 void hello_begin(struct membership *membership, const struct store_recovered *found);
 uint32_t hello_step(struct membership *membership);
-// The members in a WIRE_HELLO to or from a node that supports `level`, which is 0 if it is not
-// known. The lowest bit of an answer is inverted if the sender expects the receiver at another
-// address.
-uint32_t hello_hash(const struct wire_members *members, uint32_t level);
+uint32_t hello_hash(const struct wire_members *members); // for a WIRE_HELLO. Only the voters count
 uint16_t hello_own_disk(const struct membership *membership);              // enum wire_disk
 struct raft_log_end hello_own_newest(const struct membership *membership); // or its floor
 struct raft_log_end hello_log_end(const struct membership *membership);

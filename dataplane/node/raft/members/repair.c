@@ -297,8 +297,7 @@ static void answer_with_entries(struct membership *membership, const struct wire
         if (bytes + more > WIRE_APPEND_ENTRY_BYTES) break;
         bytes += more;
     }
-    if (comms_has_table(membership->comms))
-        back.endpoint |= ENDPOINT_NARROW; // without a leader, nobody probes the path
+    back.endpoint |= ENDPOINT_NARROW; // without a leader, nobody probes the path
     comms_flush(membership->comms);       // the message gets its own frame
     struct wire_repair *out = comms_node_message(membership->comms, back, WIRE_REPAIR,
                                                  WIRE_REPAIR_ANSWER, (uint32_t)sizeof *out + bytes);

@@ -21,7 +21,6 @@ uint32_t membership_list_seen(const struct membership *membership,
                               struct wire_seen seen[WIRE_SEEN_MAX]) {
     const struct wire_members *table = raft_members(membership->raft);
     uint32_t count = 0;
-    if (!machine_has(membership->machine, FEATURE_ACKNOWLEDGED)) return 0;
     for (const struct wire_member *m = table->list; m < table->list + table->count; m++) {
         bool own = m->id == membership->core->options.id;
         struct raft_log_end has =

@@ -70,14 +70,6 @@ static void note_early(struct raft_service *service, uint64_t endpoint,
     note->fingerprint = sender->fingerprint;
 }
 
-// Below the level of FEATURE_FINAL_REVOCATION, the state machine would accept an earlier date too.
-static void keep_later_date(const struct raft_service *service, struct wire_request *request) {
-    if (request->before_s == 0 || machine_has(service->machine, FEATURE_FINAL_REVOCATION)) return;
-    struct machine_identity known =
-        machine_find_identity(service->machine, wire_request_name(request), request->name_length);
-    request->before_s = max_u64(request->before_s, known.before_s);
-}
-
 bool raft_service_admit(void *context, uint64_t endpoint, struct wire_request *request,
                         const struct caller_stamp *caller) {
     struct raft_service *service = context;
@@ -92,7 +84,6 @@ bool raft_service_admit(void *context, uint64_t endpoint, struct wire_request *r
         note_early(service, endpoint, request, caller->sender);
         return false;
     }
-    if (op == WIRE_OP_ACCESS_CHANGE && !service->core->restoring) keep_later_date(service, request);
     uint16_t denial = service_stamp_request(service->shared, request, caller);
     if (denial == 0) return true;
     // A follower that has stamped the request may be behind too.

@@ -97,8 +97,8 @@ void raft_service_maintenance(struct raft_service *service) {
     }
     if (tick_due(service) <= time_ns) propose_tick(service, time_ns);
     if (service->core->now_ns < membership_review_due_ns(service->membership)) return;
-    if (membership_review(service->membership) && raft_service_limit_state(service))
-        core_ask_for_review(service->core);
+    membership_review(service->membership);
+    if (raft_service_limit_state(service)) core_ask_for_review(service->core);
 }
 
 uint64_t raft_service_maintenance_wake_ns(const struct raft_service *service) {

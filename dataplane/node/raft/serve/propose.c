@@ -7,16 +7,8 @@
 
 static_assert(WIRE_PACK_BYTES <= RAFT_ENTRY_MAX, "a pack is one entry");
 
-// A node of an older release drops each frame that has a pack. It must still get the entry that has
-// raised the level, so that it stops and says why. No frame has so many entries.
-#define PACKS_AFTER_LEVEL (WIRE_FRAME_MAX / sizeof(struct wire_entry))
-
-static bool may_pack(struct raft_service *service) {
-    struct proposals *proposals = &service->proposals;
-    if (service->core->restoring || !machine_has(service->machine, FEATURE_PACKS)) return false;
-    if (proposals->packs_from == 0)
-        proposals->packs_from = machine_applied(service->machine) + PACKS_AFTER_LEVEL;
-    return raft_last(service->raft) + proposals->entries >= proposals->packs_from &&
+static bool may_pack(const struct raft_service *service) {
+    return !service->core->restoring &&
            raft_service_unapplied(service) + PROPOSALS_MAX <= PENDING_PACKED;
 }
 

@@ -34,11 +34,9 @@ static bool is_silent(const void *context, const struct wire_members *table, uin
     return progress(context, table, position).state == WIRE_PROGRESS_SILENT;
 }
 
-// Followers from before this feature's level leave replies out, which looks like a loss.
 static bool is_lossy(const void *context, const struct wire_members *table, uint32_t position) {
     const struct raft_service *service = context;
-    return machine_has(service->machine, FEATURE_LOG_SIZES) &&
-           raft_peer_is_lossy(service->raft, table->list[position].id);
+    return raft_peer_is_lossy(service->raft, table->list[position].id);
 }
 
 // ---------------------------------------------------------------- opening

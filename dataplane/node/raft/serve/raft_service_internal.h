@@ -36,7 +36,6 @@ struct proposals {      // of this round
     struct raft_event *open;           // of the last entry. NULL: no command may join it
     struct wire_pack_writer pack;      // the last one
     uint32_t pack_bytes;               // that the earlier packs of this round use
-    uint64_t packs_from;               // no entry before this index is a pack. 0: not decided yet
     uint8_t commands[RAFT_EVENTS_MAX]; // of each entry
     struct proposal made[PROPOSALS_MAX];
     _Alignas(8) uint8_t own[OWN_COMMANDS_MAX][WIRE_COMMAND_MAX];

@@ -54,11 +54,6 @@ static bool take_wanted(const struct raft_snapshots *snapshots) {
     if (snapshot_send_needs_whole(snapshots)) return true;
     if (snapshot_space_needs_whole(snapshots->shared) && !snapshot_is_read(snapshots)) return true;
     uint32_t limit = snapshots->core->options.snapshot_percent;
-    // A whole snapshot would end a transfer or a backup. It waits as long as this node's own log
-    // has room.
-    if ((snapshots->sending != 0 || snapshot_backup_runs(snapshots->shared)) &&
-        !machine_has(snapshots->machine, FEATURE_SNAPSHOT_PARTS))
-        limit += (100 - limit) / 2;
     return log_used_percent(snapshots) >= limit && !waits_for_commit(snapshots);
 }
 

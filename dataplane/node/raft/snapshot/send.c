@@ -23,7 +23,6 @@ static void begin_transfers(struct raft_snapshots *snapshots, uint32_t set) {
         if (!(set & bit)) continue;
         struct snapshot_sender *s = &snapshots->senders.list[lowest(bit)];
         *s = (struct snapshot_sender){.peer = peer->id, .id = snapshots->shared->newest};
-        if (!machine_has(snapshots->machine, FEATURE_SNAPSHOT_EDITIONS)) s->id.edition = 0;
         window_begin(&s->window, snapshots->core->now_ns);
         snapshots->sending |= bit;
     }
