@@ -445,18 +445,6 @@ bool machine_restore_is_too_new(const struct machine *machine);
 
 // ---------------------------------------------------------------- streams for backups
 
-// Changes a block of a snapshot's stream so that `conclave snapshot save` of release 0.6.0 accepts
-// it. A restore accepts it too, and gets the same state. Use one mask for each stream. Blocks begin
-// and end at multiples of 8 bytes, and may come again. Parts after a block that has not come yet,
-// and after the first MACHINE_MASK_PARTS, stay as they are.
-#define MACHINE_MASK_PARTS 4096u
-struct machine_mask { // begins with `next` and `count` at 0
-    uint64_t next;    // offset of the first unit that has not been seen
-    uint32_t count;
-    uint64_t levels[MACHINE_MASK_PARTS]; // offset of each part's level
-};
-void machine_mask_block(struct machine_mask *mask, uint64_t offset, void *block, uint32_t bytes);
-
 // What can be said about a stream without loading it, even about that of a later release.
 struct machine_survey {
     bool is_whole;         // the stream ends with a whole part, and each part has the right hash

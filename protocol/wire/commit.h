@@ -26,8 +26,7 @@
 // rounded up to whole seconds if it is above WIRE_TTL_MS_MAX.
 #define WIRE_LONG_TTL_MS_MAX (UINT32_MAX * 1000ull)
 
-// (13) A commit with a `count` is *long*. Its steps are in that many uploads with consecutive ids,
-// because release 0.6.0 could not save a state with a longer upload.
+// (13) A commit with a `count` is *long*. Its steps are in that many uploads with consecutive ids.
 #define WIRE_LONG_STEPS_MAX   8192u
 #define WIRE_STEP_UPLOADS_MAX (WIRE_LONG_STEPS_MAX / WIRE_STEPS_MAX)
 // The sum of wire_step_length(), or the answer is TOO_LARGE. The default history has room for the

@@ -2,8 +2,7 @@
 //
 // A gateway stores the id of such a lease in a shared key, the lease's *record*. Its name is 0,
 // 'l', the gateway's prefix, and 8 bytes. Its value is 8 bytes and the name of an identity, the
-// *grantor*. Gateways of release 0.6.0 need that name to list a user's leases, so it has to stay in
-// the record. But every identity may read shared keys, so the nodes take it out for the others.
+// *grantor*. Every identity may read shared keys, so the nodes take that name out for the others.
 #include "machine/access/access.h"
 
 #define PREFIX_AT  2u // in the name

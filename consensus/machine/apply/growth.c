@@ -141,7 +141,8 @@ void growth_upload(struct machine *m, const struct wire_request *request,
 
 // For a branch that adds so many keys and pieces, or frees them.
 static bool disks_allow(struct machine *m, int64_t keys, int64_t pieces, uint32_t result_pieces) {
-    int64_t more = keys * (int64_t)sizeof(struct key) + pieces * (int64_t)sizeof(struct piece);
+    int64_t key_bytes = record_bytes(TABLE_KEY, m->cluster.level);
+    int64_t more = keys * key_bytes + pieces * (int64_t)sizeof(struct piece);
     if (!machine_has(m, FEATURE_GROWTH_RULES) || !state_has_reached(m, 0)) return true;
     if (more > 0) return false;
     if (more + result_pieces * (int64_t)sizeof(struct piece) <= 0) return true;

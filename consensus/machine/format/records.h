@@ -5,9 +5,8 @@
 // the disk format, and needs a feature level. Records refer to each other by slot number; 0 means
 // none. Values are stored in lists of *pieces* of 60 bytes.
 //
-// `conclave snapshot save` of release 0.6.0 must accept and keep every state. So the structs must
-// not grow, and new data goes into fields that 0.6.0 does not check: see
-// docs/internals/formats.md.
+// A record grows at its end, with a feature level: see record_bytes(), and
+// docs/internals/adding-an-operation.md.
 #ifndef CONCLAVE_MACHINE_RECORDS_H
 #define CONCLAVE_MACHINE_RECORDS_H
 
@@ -282,5 +281,33 @@ enum machine_table { // snapshots contain the tables in this order
 };
 #define TABLES_FIRST                                                                               \
     ((uint32_t)TABLE_PRINCIPAL) // of the first release, and of the head of a snapshot
+
+// How much of a record exists at a feature level. Snapshots store that much, and the limit of the
+// state counts that much, so that nodes of two releases agree. The rest of the record is zero.
+static inline uint32_t record_bytes(enum machine_table table, uint32_t level) {
+    switch (table) {
+    case TABLE_PIECE:
+        return sizeof(struct piece);
+    case TABLE_SESSION:
+        if (level < FEATURE_ACCESS) return offsetof(struct session, owner);
+        if (level < FEATURE_RETRY_NUMBERS) return offsetof(struct session, executed);
+        return sizeof(struct session);
+    case TABLE_LEASE:
+        return sizeof(struct lease);
+    case TABLE_LOCK:
+        return sizeof(struct lock);
+    case TABLE_CLAIM:
+        return sizeof(struct claim);
+    case TABLE_KEY:
+        return sizeof(struct key);
+    case TABLE_PRINCIPAL:
+        return sizeof(struct principal);
+    case TABLE_REVOCATION:
+        return sizeof(struct revocation);
+    case TABLES:
+        break;
+    }
+    return 0;
+}
 
 #endif

@@ -23,7 +23,8 @@
 //   filler    SNAPSHOT_FILLER, without content. A read returns it if it has found nothing else
 //   end       SNAPSHOT_END, then the hash of all units of this part before it
 // Later levels and formats keep these lengths and the hash. In a new kind of unit, `slot` is the
-// length of the content. So every release can check every stream (machine_survey_stream()).
+// length of the content, a multiple of 8. So every release can check every stream
+// (machine_survey_stream()).
 #define SNAPSHOT_HEAD     0x434e434cu
 #define SNAPSHOT_FILLER   0x20202020u
 #define SNAPSHOT_END      0x21444e45u
@@ -43,18 +44,15 @@
 #define SNAPSHOT_ENCODED  7u // from FEATURE_SNAPSHOT_PARTS on
 #define SNAPSHOT_UNIT_MAX 16384u
 
-// Release 0.6.0 refuses a stream above this level. Its nodes must do that, but its `snapshot save`
-// must not. So a node *masks* the level while it serves a backup: it writes this level instead.
-//
-// For that, such a stream has its level a second time, in seen[0].reserved of the cluster, and its
-// hash is always that of the masked stream. `snapshot save` of 0.6.0 keeps the field, and a restore
-// by 0.6.0 clears it.
+// A stream above this level has its level a second time, in seen[0].reserved of the cluster. Its hash
+// is that of the *masked* stream, in which `level` is this one. Releases 0.7.0 and 0.8.0 check that
+// hash, and have served their backups masked.
 #define SNAPSHOT_MASK_LEVEL 12u
 static inline uint32_t snapshot_level_of(const struct machine_cluster *stored) {
     return max_u32(stored->level, stored->seen[0].reserved);
 }
 
-// More numbers are in `reserved` of the next entries of `seen`, which `snapshot save` keeps too.
+// Levels 13 and 14 store these numbers in `reserved` of the next entries of `seen`.
 // Each number takes two entries, beginning at this index.
 enum snapshot_spare { SPARE_PAUSED_MS = 1, SPARE_RESUMED_NS = 3, SPARE_PACKED = 5 };
 #define SPARE_LOG_SIZE    7u // these two take only one entry each

@@ -1,7 +1,6 @@
-// Uploaded steps that release 0.6.0 does not know.
+// How uploaded steps of a level above SNAPSHOT_MASK_LEVEL are stored.
 //
-// Its `conclave snapshot save` loads the state, and checks that each part of an upload of steps is
-// well-formed. So such a part is stored as if it were a single old step that fills the whole part.
+// A part with such steps is stored as if it were a single older step that fills the whole part.
 // That takes two words of the first step, which the part's record keeps: the first word in
 // `wrapped`, and `amount` in the place of a deadline.
 #include "machine/keys/keys.h"

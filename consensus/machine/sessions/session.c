@@ -215,7 +215,7 @@ static void cache_value(struct machine *m, const struct wire_request *request,
         !machine_has(m, FEATURE_COMMAND_MARKS))
         cached->value = key_find(m, WIRE_SPACE_DECISION, request + 1, request->name_length);
     if (retry != WIRE_RETRY_VALUE || reply->value_length == 0) return;
-    cached->op = WIRE_OP_TXN; // release 0.6.0 accepts no other one with a value in a snapshot
+    cached->op = WIRE_OP_TXN; // in a snapshot, no other one has a value
     cached->value = text_store(m, reply->value, reply->value_length);
     cached->value_length = (uint16_t)reply->value_length;
 }

@@ -8,7 +8,7 @@ static enum block_kind kind_of(const struct pool_object *object) {
 static struct snapshot_block begin_block(const struct machine *m, enum block_kind kind) {
     struct snapshot_block block = {.table = (uint16_t)m->out.table, .kind = kind};
     if (kind == BLOCK_OBJECTS)
-        block.bytes = (uint16_t)stored_bytes(m, block.table, m->out.cluster.level);
+        block.bytes = (uint16_t)record_bytes(block.table, m->out.cluster.level);
     if (kind == BLOCK_FIELDS) {
         block.offset = m->pools[block.table].fields_offset;
         block.bytes = m->pools[block.table].fields_bytes;

@@ -18,7 +18,7 @@
 uint64_t machine_state_bytes(const struct machine *m) {
     uint64_t bytes = 0;
     for (uint32_t t = 0; t < TABLES; t++)
-        bytes += (uint64_t)m->pools[t].used * stored_bytes(m, t, m->cluster.level);
+        bytes += (uint64_t)m->pools[t].used * record_bytes(t, m->cluster.level);
     return bytes;
 }
 

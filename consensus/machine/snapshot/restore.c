@@ -100,7 +100,7 @@ static bool restore_object(struct machine *m, const struct snapshot_mark *mark) 
     struct pool *pool = &m->pools[mark->what];
     if (table_has(m, mark->what, mark->slot) || !pool_put(pool, mark->slot, true)) return false;
     memcpy(memset(pool_at(pool, mark->slot), 0, pool->item_bytes), mark + 1,
-           stored_bytes(m, mark->what, FEATURE_ORIGINAL));
+           record_bytes(mark->what, FEATURE_ORIGINAL));
     return true;
 }
 

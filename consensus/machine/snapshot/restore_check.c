@@ -3,10 +3,6 @@
 //
 // The hash of the stream is not enough. If the node that wrote the snapshot had a damaged state, the
 // hash is right, but the damage must not spread to this node.
-//
-// These checks include those of release 0.6.0, whose `snapshot save` must accept every state. So
-// never loosen one, here or in locks/invariants.c: each test that restores a snapshot then also
-// tests that promise.
 #include "machine/access/access.h"
 #include "machine/locks/locks.h"
 #include "machine/sessions/sessions.h"

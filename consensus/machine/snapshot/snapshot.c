@@ -83,16 +83,17 @@ static uint32_t write_object(struct machine *m, uint8_t *at, uint32_t room, uint
     struct pool_object object = next_object(&m->out, pool, budget);
     if (object.slot == 0) return 0;
     return write_unit(&m->out, at, m->out.table, object.slot, object.item,
-                      stored_bytes(m, m->out.table, FEATURE_ORIGINAL));
+                      record_bytes(m->out.table, FEATURE_ORIGINAL));
 }
 
 static uint32_t write_blocks(struct machine *m, uint8_t *at, uint32_t room, uint32_t *budget) {
     struct pool *pool = &m->pools[m->out.table];
     struct pool_object objects[BLOCK_RECORDS_MAX];
     uint32_t count = 0, written = 0;
-    size_t needed = BLOCK_KINDS * BLOCK_UNIT_MAX(0, pool->item_bytes);
+    uint32_t bytes = record_bytes(m->out.table, m->out.cluster.level);
+    size_t needed = BLOCK_KINDS * BLOCK_UNIT_MAX(0, bytes);
     if (room > SNAPSHOT_UNIT_MAX) room = SNAPSHOT_UNIT_MAX;
-    for (; count < BLOCK_RECORDS_MAX && (needed += pool->item_bytes + sizeof(uint64_t)) <= room;
+    for (; count < BLOCK_RECORDS_MAX && (needed += bytes + sizeof(uint64_t)) <= room;
          count++)
         if ((objects[count] = next_object(&m->out, pool, budget)).slot == 0) break;
     for (uint32_t kind = 0; kind < BLOCK_KINDS && count > 0; kind++) {

@@ -75,7 +75,9 @@ struct machine_part snapshot_plan(struct machine *m, const struct machine_mergin
     }
     if (!whole && merge_must_end(m, rules, events)) part.ends_merge = advance_merge(m, EVERYTHING);
     assert(!whole || (part.begins_merge && part.ends_merge));
-    uint64_t weight = max_u64(out->selected_bytes, least) + events;
+    // Uniform machines must write equal streams, even if their releases' records differ in size.
+    uint64_t selected = machine_is_uniform(m) ? state : out->selected_bytes;
+    uint64_t weight = max_u64(selected, least) + events;
     link->merge_weight += weight;
     link->weight = part.ends_merge ? link->merge_weight : link->weight + weight;
     if (part.begins_merge && part.ends_merge) link->previous = 0;

@@ -1,24 +1,13 @@
 // The units of a stream (snapshot_format.h) without their meaning: their lengths and their hash.
-// That is enough to mask the level for a backup, and to check the stream of a later release.
+// That is enough to check the stream of a later release.
 #include "machine/format/hash.h"
 #include "machine/snapshot/snapshot.h"
 
 #define SIZED_BY_MARK UINT32_MAX
 
 static uint32_t content_bytes(uint32_t what) {
+    if (what < TABLES_FIRST) return record_bytes(what, FEATURE_ORIGINAL);
     switch (what) {
-    case TABLE_PIECE:
-        return sizeof(struct piece);
-    case TABLE_SESSION:
-        return offsetof(struct session, owner);
-    case TABLE_LEASE:
-        return sizeof(struct lease);
-    case TABLE_LOCK:
-        return sizeof(struct lock);
-    case TABLE_CLAIM:
-        return sizeof(struct claim);
-    case TABLE_KEY:
-        return sizeof(struct key);
     case SNAPSHOT_HEAD:
         return sizeof(struct snapshot_stream_header);
     case SNAPSHOT_CLUSTER:
@@ -65,33 +54,6 @@ uint64_t unit_hash(uint64_t sum, const void *unit, uint64_t bytes) {
     if (masked.cluster.level == masked.cluster.seen[0].reserved) // else the hash must show damage
         masked.cluster.level = min_u32(masked.cluster.level, SNAPSHOT_MASK_LEVEL);
     return hash_bytes(sum, &masked, sizeof masked);
-}
-
-// ---------------------------------------------------------------- masking
-
-// The values in a stream can look like marks. So only a walk from its beginning finds the levels.
-static void find_levels(struct machine_mask *mask, uint64_t offset, const uint8_t *block,
-                        uint32_t bytes) {
-    struct snapshot_mark mark;
-    while (mask->next >= offset && mask->next + sizeof mark <= offset + bytes) {
-        memcpy(&mark, block + (mask->next - offset), sizeof mark);
-        if (mark.what == SNAPSHOT_CLUSTER && mask->count < MACHINE_MASK_PARTS)
-            mask->levels[mask->count++] =
-                mask->next + sizeof mark + offsetof(struct machine_cluster, level);
-        mask->next += unit_length(&mark);
-    }
-}
-
-void machine_mask_block(struct machine_mask *mask, uint64_t offset, void *block, uint32_t bytes) {
-    uint32_t level;
-    find_levels(mask, offset, block, bytes);
-    for (uint32_t i = 0; i < mask->count; i++) {
-        if (mask->levels[i] < offset || mask->levels[i] + sizeof level > offset + bytes) continue;
-        uint8_t *at = (uint8_t *)block + (mask->levels[i] - offset);
-        memcpy(&level, at, sizeof level);
-        level = min_u32(level, SNAPSHOT_MASK_LEVEL);
-        memcpy(at, &level, sizeof level);
-    }
 }
 
 // ---------------------------------------------------------------- surveying

@@ -298,13 +298,7 @@ static inline const struct revocation *revocation_at(const struct machine *m, ui
 // The size of all objects but the retired values, which are freed whenever their room is needed.
 static inline uint64_t needed_bytes(const struct machine *m) {
     return machine_state_bytes(m) - (uint64_t)m->retired.pieces * sizeof(struct piece) -
-           (uint64_t)m->retired.records * sizeof(struct key);
-}
-// How many bytes of each object of this table a snapshot stores at this feature level.
-static inline uint32_t stored_bytes(const struct machine *m, uint32_t table, uint32_t level) {
-    if (table != TABLE_SESSION || level >= FEATURE_RETRY_NUMBERS) return m->pools[table].item_bytes;
-    return level < FEATURE_ACCESS ? (uint32_t)offsetof(struct session, owner)
-                                  : (uint32_t)offsetof(struct session, executed);
+           (uint64_t)m->retired.records * record_bytes(TABLE_KEY, m->cluster.level);
 }
 
 // Functions take slots of objects, and return 0 if there is no such object. *_index() adds a

@@ -1,8 +1,7 @@
 // Backups: a client reads the leader's snapshot from its disk. The node goes on as usual, but does not
 // merge the parts of that snapshot meanwhile.
 //
-// The node keeps one block of the stream. Questions for another block wait for the disk. It masks
-// the feature level in each block, for the command of release 0.6.0 (snapshot_format.h).
+// The node keeps one block of the stream. Questions for another block wait for the disk.
 #include "snapshot_internal.h"
 
 #define RUNS_NS (2 * SECOND_NS) // after the last request
@@ -87,7 +86,6 @@ void snapshot_backup_read(struct snapshots *snapshots, struct store_request *req
         backup->block_offset = request->snapshot.offset;
         backup->block_bytes = request->bytes;
         memcpy(backup->block, request->data, request->bytes);
-        machine_mask_block(&backup->mask, backup->block_offset, backup->block, backup->block_bytes);
     } else {
         refuse_waiting(snapshots, WIRE_COMPACTED);
     }
@@ -107,7 +105,6 @@ void snapshot_backup_open_stream(struct snapshots *snapshots) {
     if (backup->stream != 0) return;
     backup->stream = snapshots->hooks->new_stream_id(snapshots->context);
     backup->block_bytes = 0;
-    backup->mask.next = backup->mask.count = 0;
 }
 
 // False: there is no such snapshot yet.

@@ -92,7 +92,6 @@ struct snapshot_backup {
     uint32_t waiting_count;
     struct backup_question waiting[BACKUP_WAITING_MAX];
     uint8_t block[STORE_SNAPSHOT_BYTES];
-    struct machine_mask mask; // makes this stream acceptable to release 0.6.0
     struct backup_log log;
 };
 

@@ -1,62 +1,41 @@
-// Streams for backups: masking their level, and checking those of later releases.
+// Streams of other releases: the masked backups of earlier ones, and the units of later ones.
 #include "fixture.h"
-#include "machine/state/state.h"
+#include "machine/snapshot/snapshot.h"
 
 static const struct machine_limits limits = {
     .sessions = 4, .leases = 8, .locks = 4, .claims = 8, .keys = 64, .pieces = 3000};
 
 #define LEVEL_AT (2 * sizeof(struct snapshot_mark) + sizeof(struct snapshot_stream_header))
 
-static void add_part(struct parts *parts) {
-    parts_begin(parts, lab, &(struct machine_merging){.postpone = true});
-    while (stream_pull(&parts->stream, lab)) continue;
-    parts_end(parts, lab, true);
-}
-
 static struct machine_cluster *cluster_at(const struct stream *stream, uint32_t part_offset) {
     return (void *)(stream->bytes + part_offset + LEVEL_AT);
 }
 
-// An upgrade from the first format. A value in the events looks like the beginning of a part.
-static struct stream upgraded_stream(uint32_t *last_part) {
-    struct parts parts = {0};
-    open_lab(&limits, 2);
-    for (char name[] = "a"; name[0] <= 'z'; name[0]++) OK(put(lab, &client, name, name));
-    (void)must_hold(lab, &client, "lock", grant(lab, &client, 1000));
-    add_part(&parts);
-    lab_raise(lab, 0);
-    add_part(&parts);
-    struct stream own = stream_of(lab);
-    OK(client_do(
-        lab, &client,
-        (struct ask){WIRE_OP_PUT, .name = "8 bytes.", .value = own.bytes, .value_length = 512}));
-    stream_free(&own);
-    *last_part = parts.stream.length + PARTS_PADDING;
-    add_part(&parts);
-    return parts.stream;
+static void a_masked_stream_has_the_same_state(void **state) {
+    open_lab(&limits, FEATURE_LEVEL_OLDEST_SERVED);
+    OK(put(lab, &client, "a", "value"));
+    struct stream stream = stream_of(lab);
+    cluster_at(&stream, 0)->level = SNAPSHOT_MASK_LEVEL;
+    struct machine_survey survey = machine_survey_stream(stream.bytes, stream.length);
+    assert_true(survey.is_whole);
+    assert_int_equal(survey.level, FEATURE_LEVEL_OLDEST_SERVED);
+    struct lab *restored = lab_restored(&limits, &stream);
+    assert_equal_machines(lab, restored);
+    lab_close(restored);
+    stream_free(&stream);
 }
 
-static void a_masked_stream_has_level_12_and_the_same_state(void **state) {
-    static struct machine_mask mask;
-    for (uint32_t block = 8; block <= 4096; block *= 8) {
-        uint32_t last_part;
-        struct stream stream = upgraded_stream(&last_part);
-        assert_int_equal(cluster_at(&stream, last_part)->level, FEATURE_LEVEL_NEWEST);
-        mask.next = mask.count = 0;
-        for (uint32_t at = 0; at < stream.length; at += block)
-            for (uint32_t again = 0; again < 2; again++)
-                machine_mask_block(&mask, at, stream.bytes + at,
-                                   min_u32(block, stream.length - at));
-        assert_int_equal(mask.count, 3);
-        assert_int_equal(cluster_at(&stream, 0)->level, 2);
-        assert_int_equal(cluster_at(&stream, last_part)->level, 12);
-        struct machine_survey survey = machine_survey_stream(stream.bytes, stream.length);
-        assert_true(survey.is_whole && survey.level == FEATURE_LEVEL_NEWEST);
-        struct lab *restored = lab_restored(&limits, &stream);
-        assert_equal_machines(lab, restored);
-        lab_close(restored);
-        stream_free(&stream);
-    }
+// Release 0.8.0 reads and counts these lengths. A struct that grows must leave them as they are.
+static void released_records_and_units_keep_their_lengths(void **state) {
+    static const uint32_t records[] = {64, 1584, 56, 80, 80, 96, 1168, 168};
+    for (uint32_t table = 0; table < sizeof records / sizeof *records; table++)
+        assert_int_equal(record_bytes(table, 14), records[table]);
+    static const struct {
+        uint32_t what, bytes;
+    } units[] = {{TABLE_PIECE, 64}, {TABLE_SESSION, 1320}, {TABLE_LEASE, 56}, {TABLE_LOCK, 80}, {TABLE_CLAIM, 80}, {TABLE_KEY, 96}, {SNAPSHOT_HEAD, 80}, {SNAPSHOT_CLUSTER, 240}, {SNAPSHOT_LINK, 40}, {SNAPSHOT_MEMBERS, 376}, {SNAPSHOT_NEWEST, 24}, {SNAPSHOT_LABEL, 80}, {SNAPSHOT_PLACE, 16}, {SNAPSHOT_CLOSED, 8}, {SNAPSHOT_END, 8}, {SNAPSHOT_FILLER, 0}, {SNAPSHOT_REVOKED, 0}, {SNAPSHOT_FORMER, 0}};
+    for (size_t i = 0; i < sizeof units / sizeof *units; i++)
+        assert_int_equal(unit_length(&(struct snapshot_mark){units[i].what, 1}),
+                         sizeof(struct snapshot_mark) + units[i].bytes);
 }
 
 static void a_survey_finds_each_wrong_bit_and_each_missing_end(void **state) {
@@ -88,7 +67,8 @@ static void the_mask_hides_no_damage_of_the_level(void **state) {
 
 SUITE(machine_mask) {
     const struct CMUnitTest tests[] = {
-        TEST(a_masked_stream_has_level_12_and_the_same_state),
+        TEST(a_masked_stream_has_the_same_state),
+        TEST(released_records_and_units_keep_their_lengths),
         TEST(a_survey_finds_each_wrong_bit_and_each_missing_end),
         TEST(the_mask_hides_no_damage_of_the_level),
     };

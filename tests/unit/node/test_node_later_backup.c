@@ -26,14 +26,16 @@ static void make_stream(uint32_t format, uint32_t level) {
     stream = (__typeof__(stream)){{SNAPSHOT_HEAD},
                                   {format, TABLES_FIRST},
                                   {SNAPSHOT_CLUSTER},
-                                  {.level = SNAPSHOT_MASK_LEVEL, .seen = {{.reserved = level}}},
+                                  {.level = level, .seen = {{.reserved = level}}},
                                   {0x5754454e, sizeof stream.content},
                                   {1, 2},
                                   {SNAPSHOT_END}};
+    stream.cluster.level = SNAPSHOT_MASK_LEVEL; // for the hash
     const void *const units[] = {&stream.head, &stream.next, &stream.unknown, &stream.end};
     for (uint32_t i = 0; i < 3; i++)
         stream.sum = hash_bytes(stream.sum, units[i],
                                 (size_t)((const char *)units[i + 1] - (const char *)units[i]));
+    stream.cluster.level = level;
 }
 
 static bool save(size_t bytes) {
