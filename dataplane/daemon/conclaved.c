@@ -421,6 +421,7 @@ int main(int argc, char **argv) {
         return EXIT_USAGE;
     }
     config.path = path;
+    config.checks_releases = true;
     config.node.all_new = first_start;
     if (!config.has_small_numbers) config.node.date_ns = read_date_ns;
     if (config.tokens_above != 0)

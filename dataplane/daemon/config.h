@@ -46,6 +46,7 @@ struct config_beacons { // UDP ports that reveal a crashed leader, see beacon_pr
 struct config {
     struct node_options node; // seed, port and disk are filled in by host_open()
     const char *path;         // of the file. Only conclaved sets it
+    bool checks_releases;     // of the other members at the start. Only conclaved sets it
     uint32_t groups;
     uint64_t tokens_above;  // a new cluster's tokens begin above it. 0: not set
     bool has_small_numbers; // tokens do not come from the date

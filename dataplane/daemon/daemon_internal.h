@@ -55,6 +55,10 @@ struct host_security;
 
 // Reads the key files into config->node.security. Keeps `config` and `name`. NULL: see `error`.
 struct host_security *host_security_open(struct config *config, const char *name, char error[256]);
+// The same for a release probe, which has no node. It has no thread, and neither stores nor shares
+// keys. host_security_poll() does its handshakes.
+struct host_security *host_security_open_for_probe(struct config *config, char error[256]);
+void host_security_poll(struct host_security *security);
 // Reads the keyring and starts the thread. Call it between the node's recovery and its first poll.
 bool host_security_start(struct host_security *security, struct node *node, char error[256]);
 // Call it after the last poll, and before node_close().

@@ -141,7 +141,7 @@ static bool open_disk_port_and_node(struct host *host, host_dpdk_fn dpdk, const 
     placement_prefer(host->numa_nodes[STAGE_PORT]);
     if (host->port == NULL)
         host->port = host_open_port(&host->config, dpdk, first != NULL ? first->port : NULL, error);
-    if (host->port == NULL) return false;
+    if (host->port == NULL || !host_check_releases(host, error)) return false;
     placement_prefer(host->numa_nodes[STAGE_CONSENSUS]);
     if (!open_node(host, error)) return false;
     host->has_moved_tables = false;
@@ -231,6 +231,7 @@ void host_tend(struct host *host, const struct host *first) {
         host->seen.unretired_from};
     if (host->security != NULL) host_security_maintain(host->security, &cluster);
     host_follow_hold(host, first);
+    host_note_level(host);
     if (host->beacon >= 0) beacon_drain(host->beacon);
     node_provide_memory(host->node);
     host->lacking_bytes = node_reserve_space(host->node, host->seen.state_bytes);

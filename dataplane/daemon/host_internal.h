@@ -91,6 +91,7 @@ struct host {
     char settings[WIRE_VALUE_MAX];         // see config_shared_settings()
     struct host_snapshot seen;             // as the last host_tend() saw it
     uint64_t lacking_bytes;                // disk space that was missing at that time
+    bool has_level_file;                   // see host_releases.c
     bool has_hold;                         // HOLD_FILE exists, so the feature level stays
     atomic_bool has_moved_tables;          // since host_place_moved_tables()
     int beacon;                            // a socket. -1: the node has no separate beacon
@@ -124,6 +125,9 @@ struct host_snapshot host_snapshot(const struct host *host);
 void host_follow_hold(struct host *host, const struct host *first);
 enum log_level host_report_hold(struct host *host, char text[HOST_REPORT_BYTES]);
 enum log_level host_report_too_old(struct host *host, char text[HOST_REPORT_BYTES]);
+// Call it when the port is open, and before the node is. False: the node must not start.
+bool host_check_releases(struct host *host, char error[256]);
+void host_note_level(struct host *host); // after `seen` has changed
 void host_open_beacon(struct host *host);                   // one for all groups
 void host_watch_leader(struct host *host, uint64_t now_ns); // after each poll of consensus
 enum log_level host_report_beacon(struct host *host, char text[HOST_REPORT_BYTES]);

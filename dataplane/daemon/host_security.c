@@ -23,6 +23,7 @@ struct host_security {
     const char *name;
     const struct config *config;
     struct node *node;
+    bool is_for_probe; // then there is no node
     struct handshake_server *server;
     struct handshaker *handshaker;
     struct voter_keys voter; // these two only in the Byzantine mode
@@ -153,6 +154,7 @@ static void draw_seed(void *context, uint8_t seed[CIPHER_SECRET_BYTES]) {
 
 static void take_report(void *context, const struct handshaker_report *report) {
     struct host_security *security = context;
+    if (security->is_for_probe) return; // the node will make the same handshakes
     if (report->event == HANDSHAKER_REMOVED) node_tell_removed(security->node);
     handshake_log_report(&security->log, report, wall_s());
 }
@@ -322,7 +324,7 @@ static bool open_handshaker(struct host_security *security, char error[256]) {
     struct handshaker_options options = {.place = {node->cluster, node->group, node->id},
                                          .server = security->server,
                                          .secrets = &secrets,
-                                         .distrusts_nodes = security->config->consensus.bft,
+                                         .distrusts_nodes = security->config->consensus.bft || security->is_for_probe,
                                          .draw_seed = draw_seed,
                                          .report = take_report,
                                          .wake = wake,
@@ -333,7 +335,7 @@ static bool open_handshaker(struct host_security *security, char error[256]) {
     return security->handshaker != NULL;
 }
 
-struct host_security *host_security_open(struct config *config, const char *name, char error[256]) {
+static struct host_security *open_security(struct config *config, const char *name, bool is_for_probe, char error[256]) {
     struct node_security *options = &config->node.security;
     struct host_security *security = calloc(1, sizeof *security);
     if (security == NULL) {
@@ -342,6 +344,7 @@ struct host_security *host_security_open(struct config *config, const char *name
     }
     security->name = security->log.name = name;
     security->config = config;
+    security->is_for_probe = is_for_probe;
     if (config->consensus.bft) {
         security->signer = (struct signer){&security->voter, wake, security};
         config->node.bft.keys = &security->voter;
@@ -358,6 +361,27 @@ struct host_security *host_security_open(struct config *config, const char *name
     options->handshakes = handshaker_queue(security->handshaker);
     options->accepts_open = config->security.accept == CONFIG_BOTH;
     return security;
+}
+
+struct host_security *host_security_open(struct config *config, const char *name, char error[256]) {
+    return open_security(config, name, false, error);
+}
+
+// With the stored keys, the tickets that the members have from this node still work.
+struct host_security *host_security_open_for_probe(struct config *config, char error[256]) {
+    struct host_security *security = open_security(config, "", true, error);
+    if (security == NULL) return NULL;
+    const struct keyring_file *file = &security->file;
+    if (keyring_store_read(config->data_dir, &security->file) == 0)
+        security->cluster.roster.cluster_uid = file->roster.cluster_uid;
+    else
+        file = NULL;
+    (void)handshaker_begin(security->handshaker, time_now(), &security->cluster, file);
+    return security;
+}
+
+void host_security_poll(struct host_security *security) {
+    (void)handshaker_poll(security->handshaker, time_now());
 }
 
 // A file with another cluster UID is no error: the cluster was restored or recovered.
