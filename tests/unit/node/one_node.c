@@ -39,7 +39,8 @@ static struct {
     uint32_t voters;         // nodes that vote. Together with this node, they are a majority
     bool hold, may_fail;
     bool silent, keep_hellos;
-    uint32_t silent_one;
+    uint32_t silent_one, old_one;
+    uint8_t old_level;
     struct wire_hello hello; // the answer of all other nodes
     uint64_t saying;         // endpoint of the frame that is being filled. 0: none
     struct wire_writer writer;
@@ -89,6 +90,8 @@ static void answer_hello(uint64_t to, const struct wire_hello *asked) {
         out->head = head;
         out->head.flags |= f.hello.head.flags;
         out->nonce = asked->nonce;
+        if (out->level == 0) out->level = FEATURE_LEVEL_NEWEST;
+        if (who == f.old_one) out->level = f.old_level;
         if (out->members == 0) out->members = asked->members;
         send_off();
     }
@@ -256,6 +259,11 @@ void one_is_silent(uint32_t who) {
     f.silent_one = who;
 }
 
+void one_is_old(uint32_t who, uint8_t level) {
+    f.old_one = who;
+    f.old_level = level;
+}
+
 void one_replace_disk(void) {
     node_close(f.node);
     disk_memory_destroy(f.disk);
@@ -394,7 +402,7 @@ void one_ack_all(uint64_t term) {
         one_ack(who, term, raft_last(node_raft(f.node)));
 }
 
-void one_lead(uint64_t *term) {
+void one_win(uint64_t *term) {
     const struct raft *raft = node_raft(f.node);
     for (uint32_t i = 0; i < 1000 && raft_role(raft) != WIRE_ROLE_LEADER; i++) {
         one_wait(1);
@@ -406,6 +414,19 @@ void one_lead(uint64_t *term) {
     one_ack_all(*term);
     one_run(3);
     assert_true(raft_leader_ready(raft));
+}
+
+void one_lead(uint64_t *term) {
+    one_win(term);
+    for (uint32_t i = 0; i < 10 && !machine_is_served(node_machine(f.node)); i++) {
+        one_ack_all(*term);
+        one_run(3);
+    }
+    assert_true(machine_is_served(node_machine(f.node)));
+    for (uint32_t i = 0; i < 3; i++) { // its first tick, and the table of members
+        one_ack_all(*term);
+        one_run(3);
+    }
 }
 
 void one_request(const struct wire_request *request, const char *name) {

@@ -18,7 +18,7 @@
 
 // Opens node 1 of a cluster with this number of nodes. It has term 0 and no leader. Its disk is
 // empty, and completes all writes at once. The disks of the other nodes are blank as well, so this
-// is the first start. They support no feature level.
+// is the first start. They support the newest feature level.
 void one_open(uint32_t nodes);
 void one_open_long(uint32_t nodes, uint32_t log_entries); // instead of 256
 void one_close(void);
@@ -28,10 +28,11 @@ void one_restart_after(void (*meanwhile)(struct disk *disk));
 const char *one_restart_refused(void); // returns why. Then the node starts with an empty disk
 void one_replace_disk(void);           // with an empty one, while the node is down
 // How the other nodes answer hello exchanges from now on. NULL: they don't answer. `members` 0:
-// they have the same list of nodes as this one. `keep`: one_count() and one_newest() include the
-// node's HELLO messages.
+// they have the same list of nodes as this one. `level` 0: they support the newest one. `keep`:
+// one_count() and one_newest() include the node's HELLO messages.
 void one_others_are(const struct wire_hello *hello, bool keep);
 void one_is_silent(uint32_t who); // node `who` does not answer hello exchanges. 0: all nodes do
+void one_is_old(uint32_t who, uint8_t level); // node `who` answers with this level
 struct node *one_node(void);
 struct disk *one_disk(void);
 void one_hold_disk(bool hold); // true: writes wait until it is called with false
@@ -61,7 +62,10 @@ uint64_t one_applied_at_last_burst(void); // the last applied entry when the por
 // An AppendEntries of the leader of `term`, with one entry (NULL: none) after `prev`.
 void one_append(uint32_t who, uint64_t term, uint64_t prev, uint64_t prev_term, uint64_t commit,
                 const struct raft_entry *entry);
-// The node wins an election with the vote of node 2, and of node 3 in a cluster of 5.
+// The node wins an election with the vote of node 2, and of node 3 in a cluster of 5. They
+// acknowledge its first entry.
+void one_win(uint64_t *term);
+// The same, and they acknowledge more, until the node has a feature level at which it serves.
 void one_lead(uint64_t *term);
 void one_ack(uint32_t who, uint64_t term, uint64_t match); // acknowledges the newest AppendEntries
 void one_ack_all(uint64_t term); // all voting nodes acknowledge the whole log

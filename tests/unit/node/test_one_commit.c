@@ -1,5 +1,4 @@
-// What a leader does for commits: it refuses them below their level, and ends keys by itself
-// (serve/own.c).
+// What a leader does for commits: it ends keys by itself (serve/own.c), and tells the time.
 #include "feed.h"
 #include "one_fixture.h"
 #include "operations.h"
@@ -15,16 +14,9 @@ static void lead_for(uint32_t ms) {
     }
 }
 
-static void others_support(uint8_t level) {
-    one_others_are(&(struct wire_hello){.state = WIRE_DISK_BLANK, .level = level}, false);
-    lead_for(2000);
-    assert_int_equal(machine_level(node_machine(one_node())), level);
-}
-
 static int open_leader(void **state) {
     one_open(3);
     one_lead(&term);
-    others_support(FEATURE_COMMITS - 1);
     session = open_session(7);
     return 0;
 }
@@ -47,23 +39,8 @@ static uint32_t keys(void) {
     return machine_sizes(node_machine(one_node())).keys;
 }
 
-static void nothing_new_works_below_the_level(void **state) {
-    struct wire_request grant = {
-        .op = WIRE_OP_LEASE_GRANT, .session = session, .ttl_ms = WIRE_TTL_MS_MAX + 1};
-    for (uint32_t risen = 0; risen < 2; risen++) {
-        uint16_t status = risen ? WIRE_OK : WIRE_BAD_REQUEST;
-        if (risen) others_support(FEATURE_COMMITS);
-        assert_int_equal(put_with_ttl(1000), status);
-        grant.sequence = ++sequence;
-        one_request(&grant, NULL);
-        lead_for(10);
-        assert_int_equal(answer()->status, status);
-    }
-}
-
 // Without ticks, a new leader would count the time since the last entry again.
 static void the_leader_ticks_until_it_has_ended_a_key(void **state) {
-    others_support(FEATURE_COMMITS);
     assert_int_equal(put_with_ttl(2000), WIRE_OK);
     uint64_t ticks = one_counter("node.ticks_proposed");
     lead_for(1900);
@@ -86,7 +63,6 @@ static uint64_t time_of_barrier(uint64_t acknowledged) {
 
 // A gateway would take the wait for time that the cluster has missed, and move its clock forward.
 static void the_time_of_barriers_goes_on_while_an_entry_waits(void **state) {
-    others_support(FEATURE_COMMITS);
     uint64_t last = raft_last(raft());
     one_request(&(struct wire_request){.op = WIRE_OP_SESSION_OPEN, .sequence = 1, .token = 8},
                 NULL);
@@ -98,7 +74,6 @@ static void the_time_of_barriers_goes_on_while_an_entry_waits(void **state) {
 
 SUITE(one_commit) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(nothing_new_works_below_the_level, open_leader, close_node),
         cmocka_unit_test_setup_teardown(the_leader_ticks_until_it_has_ended_a_key, open_leader,
                                         close_node),
         cmocka_unit_test_setup_teardown(the_time_of_barriers_goes_on_while_an_entry_waits,

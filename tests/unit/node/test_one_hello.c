@@ -11,9 +11,9 @@
 #include "raft/raft.h"
 #include "suite.h"
 
-static const struct wire_hello blank = {.state = WIRE_DISK_BLANK, .level = 1};
+static const struct wire_hello blank = {.state = WIRE_DISK_BLANK};
 static const struct wire_hello whole = {
-    .state = WIRE_DISK_WHOLE, .level = 1, .term = 3, .last_term = 3, .last_index = 40};
+    .state = WIRE_DISK_WHOLE, .term = 3, .last_term = 3, .last_index = 40};
 
 static struct wire_health health(void) {
     struct wire_health health;
@@ -75,7 +75,7 @@ static void an_empty_disk_is_no_first_start_where_anybody_has_data(void **state)
 }
 
 static void lost_disks_make_no_first_start_either(void **state) {
-    struct wire_hello lost = {.state = WIRE_DISK_LOST, .level = 1};
+    struct wire_hello lost = {.state = WIRE_DISK_LOST};
     one_open(3);
     restart_blank(&lost);
     assert_false(votes());
@@ -138,22 +138,11 @@ static void an_old_disk_is_found_out(void **state) {
     one_close();
 }
 
-static void the_level_rises_when_all_nodes_support_it(void **state) {
+static void a_new_cluster_gets_the_newest_level_and_a_uid(void **state) {
     uint64_t term;
     one_open(3);
     one_lead(&term);
-    one_wait(50);
-    one_ack_all(term);
-    one_run(5);
-    assert_int_equal(machine_level(node_machine(one_node())),
-                     0); // the other nodes support no feature level
-    one_others_are(&blank, false);
-    for (uint32_t i = 0; i < 200 && machine_level(node_machine(one_node())) == 0; i++) {
-        one_wait(10);
-        one_ack_all(term);
-        one_run(5);
-    }
-    assert_int_equal(machine_level(node_machine(one_node())), 1);
+    assert_int_equal(machine_level(node_machine(one_node())), FEATURE_LEVEL_NEWEST);
     assert_int_not_equal(health().cluster_uid, 0);
     uint64_t cluster_uid = health().cluster_uid;
     one_wait(5);
@@ -165,13 +154,7 @@ static void the_level_rises_when_all_nodes_support_it(void **state) {
 static void open_with_cluster_uid(void) {
     uint64_t term;
     one_open(3);
-    one_others_are(&blank, false);
     one_lead(&term);
-    for (uint32_t i = 0; i < 200 && health().cluster_uid == 0; i++) {
-        one_wait(10);
-        one_ack_all(term);
-        one_run(5);
-    }
     assert_int_not_equal(health().cluster_uid, 0);
 }
 
@@ -230,7 +213,7 @@ SUITE(one_hello) {
         cmocka_unit_test(other_lists_of_nodes_are_named),
         cmocka_unit_test(blank_nodes_follow_a_seed_node),
         cmocka_unit_test(an_old_disk_is_found_out),
-        cmocka_unit_test(the_level_rises_when_all_nodes_support_it),
+        cmocka_unit_test(a_new_cluster_gets_the_newest_level_and_a_uid),
         cmocka_unit_test(separate_clusters_do_not_mix),
         cmocka_unit_test(a_distant_leader_is_followed_after_a_restart),
     };

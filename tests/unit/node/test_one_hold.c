@@ -1,9 +1,11 @@
-// Holding the feature level, and confirming an upgrade (dataplane/node/raft/members/release.c).
+// Holding the feature level, confirming an upgrade, and leaving the levels that are not served
+// (dataplane/node/raft/members/release.c).
 #include "feature_levels.h"
 #include "one_fixture.h"
 #include "suite.h"
 
-#define OLD_LEVEL 6u
+#define OLD_LEVEL FEATURE_LEVEL_OLDEST_SERVED
+#define UNSERVED  (FEATURE_LEVEL_OLDEST_SERVED - 1)
 
 static uint32_t level(void) {
     return machine_level(node_machine(one_node()));
@@ -25,8 +27,9 @@ static void lead_for(uint32_t ms) {
 // The node leads a cluster at the level of an older release.
 static int open_old_cluster(void **state) {
     one_open(3);
-    one_lead(&term);
     others_run(OLD_LEVEL, false);
+    one_replace_disk();
+    one_lead(&term);
     lead_for(2000);
     assert_int_equal(level(), OLD_LEVEL);
     return 0;
@@ -95,6 +98,110 @@ static void a_confirmation_asks_all_members_again(void **state) {
     assert_int_equal(one_counter("node.confirmations_refused"), 2);
 }
 
+// ---------------------------------------------------------------- levels that are not served
+
+// The node holds the level, and follows a leader of release 0.8.0 at level 13.
+static int open_unserved_cluster(void **state) {
+    const struct machine_limits limits = one_limits();
+    const struct {
+        struct wire_request request;
+        struct wire_level level;
+    } raise = {{{WIRE_REQUEST, sizeof raise},
+                .op = WIRE_OP_RAISE_LEVEL,
+                .value_length = sizeof raise.level,
+                .level = UNSERVED},
+               {.cluster_uid = 1}};
+    one_open(3);
+    one_append(2, 1, 0, 0, 0, &(struct raft_entry){1, 1, &limits, sizeof limits, RAFT_ENTRY_NOOP});
+    one_append(2, 1, 1, 1, 2, &(struct raft_entry){1, 2, &raise, sizeof raise, RAFT_ENTRY_COMMAND});
+    one_wait(5);
+    others_run(OLD_LEVEL, true);
+    one_restart();
+    node_hold_level(one_node(), true);
+    return 0;
+}
+
+static uint16_t status_of(uint16_t op) {
+    one_forget();
+    one_request(&(struct wire_request){.op = op, .sequence = 1, .token = op == WIRE_OP_SESSION_OPEN},
+                op == WIRE_OP_GET ? "key" : NULL);
+    one_wait(25);
+    lead_for(10);
+    return answer()->status;
+}
+
+static void a_hold_keeps_no_level_that_is_not_served(void **state) {
+    one_lead(&term);
+    others_run(FEATURE_LEVEL_NEWEST, true);
+    lead_for(2000);
+    assert_int_equal(level(), FEATURE_LEVEL_OLDEST_SERVED);
+    assert_int_equal(status_of(WIRE_OP_SESSION_OPEN), WIRE_OK);
+}
+
+static void nothing_is_served_until_the_level_has_risen(void **state) {
+    one_win(&term);
+    assert_int_equal(level(), UNSERVED);
+    assert_int_equal(node_version(one_node()).level_allowed, FEATURE_LEVEL_OLDEST_SERVED);
+    one_request(&(struct wire_request){.op = WIRE_OP_SESSION_OPEN, .sequence = 1, .token = 1}, NULL);
+    one_run(3);
+    assert_int_equal(answer()->status, WIRE_BUSY);
+    one_forget();
+    one_request(&(struct wire_request){.op = WIRE_OP_GET, .sequence = 2}, "key");
+    one_run(3);
+    assert_int_equal(answer()->status, WIRE_BUSY);
+}
+
+static void a_member_that_is_down_keeps_no_level_that_is_not_served(void **state) {
+    one_is_silent(3);
+    others_run(FEATURE_LEVEL_NEWEST, false);
+    one_restart();
+    one_lead(&term);
+    lead_for(2000);
+    assert_int_equal(level(), FEATURE_LEVEL_OLDEST_SERVED);
+}
+
+static void win_beside_an_old_member(void) {
+    others_run(OLD_LEVEL, false);
+    one_is_old(3, UNSERVED);
+    one_restart();
+    one_win(&term);
+}
+
+static void the_level_stays_while_a_member_reports_less(void **state) {
+    win_beside_an_old_member();
+    lead_for(3000);
+    assert_int_equal(level(), UNSERVED);
+    assert_int_equal(one_counter("node.levels_proposed"), 0);
+    assert_int_equal(node_too_old_member(one_node()), 3);
+    assert_int_equal(status_of(WIRE_OP_SESSION_OPEN), WIRE_BUSY);
+    assert_int_equal(status_of(WIRE_OP_GET), WIRE_BUSY);
+    one_is_silent(3);
+    lead_for(2000);
+    assert_int_equal(level(), FEATURE_LEVEL_OLDEST_SERVED);
+}
+
+static void the_leader_yields_to_an_old_member(void **state) {
+    win_beside_an_old_member();
+    assert_int_equal(raft_transferee(raft()), 3);
+}
+
+// The member has answered as release 0.8.0, and now asks as an older one.
+static void a_question_with_an_old_level_outweighs_an_earlier_answer(void **state) {
+    one_wait(10);
+    one_others_are(NULL, false);
+    struct wire_hello *question = one_say(3, WIRE_HELLO, 0, sizeof *question);
+    question->nonce = ONE_ID;
+    question->level = UNSERVED;
+    question->state = WIRE_DISK_BLANK;
+    one_win(&term);
+    lead_for(100);
+    assert_int_equal(level(), UNSERVED);
+    others_run(OLD_LEVEL, false); // the question was stale
+    lead_for(1000);
+    assert_int_equal(level(), FEATURE_LEVEL_OLDEST_SERVED);
+}
+
+#define UNSERVED_CLUSTER(name) cmocka_unit_test_setup_teardown(name, open_unserved_cluster, close_node)
 #define OLD_CLUSTER(name) cmocka_unit_test_setup_teardown(name, open_old_cluster, close_node)
 
 SUITE(one_hold) {
@@ -103,6 +210,12 @@ SUITE(one_hold) {
         OLD_CLUSTER(another_member_holds_the_level),
         OLD_CLUSTER(a_confirmation_ends_the_hold),
         OLD_CLUSTER(a_confirmation_asks_all_members_again),
+        UNSERVED_CLUSTER(a_hold_keeps_no_level_that_is_not_served),
+        UNSERVED_CLUSTER(nothing_is_served_until_the_level_has_risen),
+        UNSERVED_CLUSTER(a_member_that_is_down_keeps_no_level_that_is_not_served),
+        UNSERVED_CLUSTER(the_level_stays_while_a_member_reports_less),
+        UNSERVED_CLUSTER(the_leader_yields_to_an_old_member),
+        UNSERVED_CLUSTER(a_question_with_an_old_level_outweighs_an_earlier_answer),
     };
     return cmocka_run_group_tests_name("one_hold", tests, NULL, NULL);
 }

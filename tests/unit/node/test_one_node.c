@@ -443,8 +443,6 @@ static void a_deposed_leader_lists_no_leases(void **state) {
 }
 
 static void a_deposed_leader_tells_no_time(void **state) {
-    one_others_are(&(struct wire_hello){.state = WIRE_DISK_BLANK, .level = FEATURE_COMMITS}, false);
-    one_restart();
     assert_deposed_leader_refuses(WIRE_OP_BARRIER);
 }
 

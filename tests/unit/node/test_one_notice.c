@@ -14,13 +14,6 @@ static uint64_t run(uint64_t session, struct wire_request request, const char *n
 static int hold_two(void **state) {
     one_open(3);
     one_lead(&term);
-    one_others_are(&(struct wire_hello){.state = WIRE_DISK_BLANK, .level = FEATURE_END_NOTICES},
-                   false);
-    for (uint32_t ms = 0; ms < 2000; ms += 10) {
-        one_wait(10);
-        one_ack_all(term);
-        one_run(5);
-    }
     holder = open_session(7);
     other = open_session(8);
     lease = run(holder, (struct wire_request){.op = WIRE_OP_LEASE_GRANT, .ttl_ms = 60000}, NULL);

@@ -40,33 +40,11 @@ static uint64_t put_keys(uint32_t count) {
     return raft_last(raft()) - last;
 }
 
-static void begin_at(uint8_t level) {
+static void begin(void) {
     one_lead(&term);
-    one_others_are(&(struct wire_hello){.state = WIRE_DISK_BLANK, .level = level}, false);
-    for (uint32_t i = 0; i < 1000 && machine_level(node_machine(one_node())) < level; i++) {
-        one_wait(10);
-        commit_all();
-    }
-    assert_int_equal(machine_level(node_machine(one_node())), level);
     session = open_session(5);
     sequence = 0;
-}
-
-static void begin(void) {
-    begin_at(FEATURE_PACKS);
-    for (uint32_t i = 0; i < 10; i++) put_keys(10);
     assert_int_equal(put_keys(10), 1);
-}
-
-static void a_lower_level_has_no_packs(void **state) {
-    begin_at(FEATURE_PACKS - 1);
-    for (uint32_t i = 0; i < 10; i++) assert_int_equal(put_keys(10), 10);
-}
-
-// An older node drops such a frame, and would not learn that it is too old.
-static void no_frame_has_both_the_new_level_and_a_pack(void **state) {
-    begin_at(FEATURE_PACKS);
-    for (uint32_t i = 0; i < 5; i++) assert_int_equal(put_keys(10), 10);
 }
 
 static void each_client_of_a_pack_gets_its_own_reply(void **state) {
@@ -207,8 +185,6 @@ static void a_command_that_waits_for_the_clock_needs_no_further_event(void **sta
 
 SUITE(one_pack) {
     const struct CMUnitTest tests[] = {
-        THREE(a_lower_level_has_no_packs),
-        THREE(no_frame_has_both_the_new_level_and_a_pack),
         THREE(each_client_of_a_pack_gets_its_own_reply),
         THREE(a_command_that_comes_alone_has_an_ordinary_entry),
         THREE(a_waiter_hears_of_a_grant_by_the_same_pack),

@@ -7,16 +7,14 @@
 
 // Another thread ends the hold just after the stage has asked its parts for their wake time.
 static void end_hold_unnoticed(void) {
+    one_others_are(
+        &(struct wire_hello){.state = WIRE_DISK_BLANK, .level = FEATURE_LEVEL_OLDEST_SERVED},
+        false);
+    one_replace_disk();
     one_lead(&term);
-    one_others_are(&(struct wire_hello){.state = WIRE_DISK_BLANK, .level = FEATURE_CLUSTER_UID},
-                   false);
-    for (uint32_t ms = 0; ms < 4000; ms += 10) {
-        if (ms == 2000) {
-            node_hold_level(one_node(), true);
-            one_others_are(
-                &(struct wire_hello){.state = WIRE_DISK_BLANK, .level = FEATURE_LEVEL_NEWEST},
-                false);
-        }
+    node_hold_level(one_node(), true);
+    one_others_are(&(struct wire_hello){.state = WIRE_DISK_BLANK}, false);
+    for (uint32_t ms = 0; ms < 2000; ms += 10) {
         one_ack_all(term);
         one_wait(10);
     }

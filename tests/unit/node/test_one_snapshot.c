@@ -452,17 +452,8 @@ static uint32_t replace_rotten_snapshots(void) {
     return chunk->edition;
 }
 
-// Older releases would drop a chunk with an edition.
-static void a_rotten_snapshot_is_replaced(void **state) {
+static void a_rotten_snapshot_is_replaced_by_the_next_edition(void **state) {
     one_lead(&term);
-    assert_int_equal(replace_rotten_snapshots(), 0);
-}
-
-static void a_replacement_has_the_next_edition(void **state) {
-    one_lead(&term);
-    one_others_are(&(struct wire_hello){.state = WIRE_DISK_BLANK, .level = FEATURE_LEVEL_NEWEST},
-                   false);
-    (void)chunk_to(3, 2000);
     assert_int_not_equal(replace_rotten_snapshots(), 0);
 }
 
@@ -592,8 +583,7 @@ SUITE(one_snapshot) {
         THREE(a_damaged_snapshot_is_not_replaced_by_an_older_one),
         THREE(failed_snapshots_cost_nothing),
         THREE(half_a_snapshot_holds_up_none),
-        THREE(a_rotten_snapshot_is_replaced),
-        THREE(a_replacement_has_the_next_edition),
+        THREE(a_rotten_snapshot_is_replaced_by_the_next_edition),
         THREE(two_snapshots_of_one_entry_are_not_mixed),
         THREE(a_replaced_snapshot_is_not_sent_on),
         THREE(a_sender_believes_what_it_is_told_again_and_again),

@@ -63,7 +63,7 @@ static void rebuild(struct disk *disk) {
 
 // ---------------------------------------------------------------- with a node
 
-static const struct wire_hello blank = {.state = WIRE_DISK_BLANK, .level = 1};
+static const struct wire_hello blank = {.state = WIRE_DISK_BLANK};
 
 static bool is_seed_node(void) {
     const struct wire_hello *hello = one_newest(2, WIRE_HELLO);
