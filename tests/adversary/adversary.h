@@ -28,6 +28,7 @@ enum lie {
     LIE_TIME,       // stamps from the future and from the past
     LIE_DELAY,      // waits before each batch, but never for a timeout
     LIE_REPLAY,     // proposes the opening of a session again
+    LIE_EARLY,      // in place of a higher feature level, proposes a tick that needs that level
     LIES
 };
 extern const char *const lie_names[LIES];

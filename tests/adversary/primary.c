@@ -5,7 +5,7 @@
 
 const char *const lie_names[LIES] = {"replies", "shun",   "alter",      "macs",   "report",
                                      "commit",  "chunks", "equivocate", "censor", "forge",
-                                     "time",    "delay",  "replay"};
+                                     "time",    "delay",  "replay", "early"};
 
 static void make_tick(struct adversary *adversary, struct raft_entry *entry, uint64_t applied) {
     *(struct wire_request *)adversary->forged = (struct wire_request){
@@ -51,6 +51,11 @@ static bool is_disliked(const struct adversary *adversary, const struct raft_ent
                                   : random_mix(request->session) % 100 < adversary->percent);
 }
 
+static bool raises_level(const struct raft_entry *entry) {
+    const struct wire_request *request = entry->data;
+    return entry->length > 0 && request->op == WIRE_OP_RAISE_LEVEL;
+}
+
 static void alter_proposal(struct adversary *adversary, struct bft *bft, struct bft_event *event) {
     uint32_t count = 0;
     for (const struct raft_entry *entry = event->propose.entries;
@@ -61,6 +66,10 @@ static void alter_proposal(struct adversary *adversary, struct bft *bft, struct 
         make_tick(adversary, &adversary->entries[count++], 0);
     else if (adversary_sometimes(adversary, LIE_FORGE))
         forge(adversary, &adversary->entries[adversary_draw(adversary, count)]);
+    if (raises_level(adversary->entries) && adversary_always(adversary, LIE_EARLY)) {
+        make_tick(adversary, adversary->entries, 0);
+        ((struct wire_request *)adversary->forged)->count = 1;
+    }
     count += count == 1 && replay(adversary, bft);
     event->propose.entries = adversary->entries;
     event->propose.count = count;

@@ -28,6 +28,7 @@ for name in a b c d; do expect 0 conclave put $name 1 --credentials <(cat "$admi
 conclave get --prefix '' --credentials /dev/stdin < <(cat "$admin") > /dev/null
 expect 0 conclave lock a --credentials <(cat "$admin") -- true
 conclave shell --credentials <(cat "$admin") <<< $'status\nget a' > /dev/null # status runs in a child
+conclave shell --credentials <(cat "$admin") <<< "snapshot save $CLUSTER_DIR/piped" > /dev/null # needs conclave-tools
 mkfifo "$CLUSTER_DIR/fifo"
 cat "$admin" > "$CLUSTER_DIR/fifo" &
 (cd "$CLUSTER_DIR" && expect 0 conclave get a --credentials fifo)

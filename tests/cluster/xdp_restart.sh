@@ -24,7 +24,7 @@ done
 say "a program that libxdp had begun to remove: it counts no users"
 program=$(find /usr/lib*/bpf /usr/lib/*/bpf -name xsk_def_xdp_prog.o 2> /dev/null | head -1) || true
 head -c 4 /dev/zero > "$CLUSTER_DIR/zero"
-llvm-objcopy --update-section .data="$CLUSTER_DIR/zero" "$program" "$CLUSTER_DIR/xsk_def_xdp_prog.o" || skip "needs llvm-objcopy and libxdp's program"
+"llvm-objcopy$LLVM_SUFFIX" --update-section .data="$CLUSTER_DIR/zero" "$program" "$CLUSTER_DIR/xsk_def_xdp_prog.o" || skip "needs llvm-objcopy and libxdp's program"
 in_net ip -force link set d1 xdp obj "$CLUSTER_DIR/xsk_def_xdp_prog.o" sec xdp 2> /dev/null || skip "ip cannot load XDP programs"
 cluster_start 1
 eventually "the node" serves
