@@ -111,8 +111,8 @@ struct serving { // the context of grant_ticket()
 
 // A member that is reached by the secret can't get this node's random keys.
 static struct ticket_key choose_key(const struct handshaker *handshaker, enum ticket_use use) {
-    if (use == TICKET_FOR_CLIENTS && (!handshaker->keys.certified ||
-                                      calls_count_using_secret(handshaker) > 0))
+    if (use == TICKET_FOR_CLIENTS &&
+        (!handshaker->keys.certified || calls_count_using_secret(handshaker) > 0))
         return handshaker->secret_keys[0];
     return keyring_sealing_key(&handshaker->ring, use, handshaker->maintained_s);
 }

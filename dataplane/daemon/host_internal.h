@@ -23,8 +23,8 @@ struct host_snapshot { // what the consensus thread publishes for other threads
     uint64_t unretired_from;         // no id from this one on was removed. 0: not known
     struct node_misplaced misplaced; // a node's packet from an unexpected address
     uint64_t state_bytes;
-    uint64_t number;  // the newest token or revision
-    uint64_t damages; // how many the background check of the disk has found
+    uint64_t number;         // the newest token or revision
+    uint64_t damages;        // how many the background check of the disk has found
     uint64_t too_old_member; // see node_too_old_member()
     int32_t snapshot_error;
     struct node_byzantine_faults lies; // faulty nodes in the Byzantine mode
@@ -127,7 +127,7 @@ enum log_level host_report_hold(struct host *host, char text[HOST_REPORT_BYTES])
 enum log_level host_report_too_old(struct host *host, char text[HOST_REPORT_BYTES]);
 // Call it when the port is open, and before the node is. False: the node must not start.
 bool host_check_releases(struct host *host, char error[256]);
-void host_note_level(struct host *host); // after `seen` has changed
+void host_note_level(struct host *host);                    // after `seen` has changed
 void host_open_beacon(struct host *host);                   // one for all groups
 void host_watch_leader(struct host *host, uint64_t now_ns); // after each poll of consensus
 enum log_level host_report_beacon(struct host *host, char text[HOST_REPORT_BYTES]);

@@ -324,7 +324,8 @@ static bool open_handshaker(struct host_security *security, char error[256]) {
     struct handshaker_options options = {.place = {node->cluster, node->group, node->id},
                                          .server = security->server,
                                          .secrets = &secrets,
-                                         .distrusts_nodes = security->config->consensus.bft || security->is_for_probe,
+                                         .distrusts_nodes = security->config->consensus.bft ||
+                                                            security->is_for_probe,
                                          .draw_seed = draw_seed,
                                          .report = take_report,
                                          .wake = wake,
@@ -335,7 +336,8 @@ static bool open_handshaker(struct host_security *security, char error[256]) {
     return security->handshaker != NULL;
 }
 
-static struct host_security *open_security(struct config *config, const char *name, bool is_for_probe, char error[256]) {
+static struct host_security *open_security(struct config *config, const char *name,
+                                           bool is_for_probe, char error[256]) {
     struct node_security *options = &config->node.security;
     struct host_security *security = calloc(1, sizeof *security);
     if (security == NULL) {

@@ -68,8 +68,8 @@ enum wire_type {
     WIRE_APPEND_REPLY = 4,
     WIRE_SNAPSHOT = 5, // one chunk of InstallSnapshot
     WIRE_SNAPSHOT_REPLY = 6,
-    WIRE_HELLO = 7,  // asks for or reports the state of a node's disk
-    WIRE_REPAIR = 8, // asks for or brings entries that damage cut from a log; ignored likewise
+    WIRE_HELLO = 7,      // asks for or reports the state of a node's disk
+    WIRE_REPAIR = 8,     // asks for or brings entries that damage cut from a log; ignored likewise
     WIRE_MEMBERS = 9,    // the sender's table of members, for a node that has another one
     WIRE_PROBE = 10,     // finds out whether a path carries long frames (path.h)
     WIRE_HALF = 11,      // half of a frame that is too long for its path
@@ -253,7 +253,7 @@ struct wire_hello {
     uint32_t members; // hash of the sender's voters, see hello_hash()
     uint8_t level;    // highest feature level that it supports
     uint8_t holds;    // 1: the sender keeps the cluster's level from rising
-    uint16_t state; // enum wire_disk
+    uint16_t state;   // enum wire_disk
 };
 static_assert(sizeof(struct wire_hello) == 80, "hello is 80 bytes");
 static_assert(offsetof(struct wire_hello, members) == 72, "no padding");

@@ -146,8 +146,7 @@ static uint16_t add_member(struct wire_members *members, const struct wire_membe
     if (change->id <= members->retired) return WIRE_REFUSAL_ID_RETIRED;
     if (members->count == WIRE_MEMBERS_MAX) return WIRE_REFUSAL_MEMBERS;
     struct wire_member *member = &members->list[members->count++];
-    *member = (struct wire_member){
-        .id = change->id, .goal = goal, .flags = WIRE_MEMBER_UNHEARD};
+    *member = (struct wire_member){.id = change->id, .goal = goal, .flags = WIRE_MEMBER_UNHEARD};
     return set_address(members, member, change, rules.groups);
 }
 

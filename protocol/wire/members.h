@@ -38,7 +38,7 @@ struct wire_members members_for_clients(const struct wire_members *members);
 
 struct members_rules {
     uint32_t groups;
-    bool overtaken;     // the request was made for another version of the table
+    bool overtaken; // the request was made for another version of the table
 };
 // Applies an operator's request (WIRE_OP_MEMBER_CHANGE) to the goals and addresses. Who votes does
 // not change. If the table already is as requested, it stays as it is. 0, or enum wire_refusal.

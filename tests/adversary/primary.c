@@ -5,7 +5,7 @@
 
 const char *const lie_names[LIES] = {"replies", "shun",   "alter",      "macs",   "report",
                                      "commit",  "chunks", "equivocate", "censor", "forge",
-                                     "time",    "delay",  "replay", "early"};
+                                     "time",    "delay",  "replay",     "early"};
 
 static void make_tick(struct adversary *adversary, struct raft_entry *entry, uint64_t applied) {
     *(struct wire_request *)adversary->forged = (struct wire_request){

@@ -106,7 +106,8 @@ uint64_t machine_digest(const struct machine *m) {
             else if (t == TABLE_PRINCIPAL)
                 digest += principal_digest(m, principal_at(m, slot));
             else if (t == TABLE_REVOCATION)
-                digest += hash_bytes(slot, revocation_at(m, slot), record_bytes(t, m->cluster.level));
+                digest +=
+                    hash_bytes(slot, revocation_at(m, slot), record_bytes(t, m->cluster.level));
         }
     }
     return digest;

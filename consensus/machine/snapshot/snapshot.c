@@ -93,8 +93,7 @@ static uint32_t write_blocks(struct machine *m, uint8_t *at, uint32_t room, uint
     uint32_t bytes = record_bytes(m->out.table, m->out.cluster.level);
     size_t needed = BLOCK_KINDS * BLOCK_UNIT_MAX(0, bytes);
     if (room > SNAPSHOT_UNIT_MAX) room = SNAPSHOT_UNIT_MAX;
-    for (; count < BLOCK_RECORDS_MAX && (needed += bytes + sizeof(uint64_t)) <= room;
-         count++)
+    for (; count < BLOCK_RECORDS_MAX && (needed += bytes + sizeof(uint64_t)) <= room; count++)
         if ((objects[count] = next_object(&m->out, pool, budget)).slot == 0) break;
     for (uint32_t kind = 0; kind < BLOCK_KINDS && count > 0; kind++) {
         uint32_t length =

@@ -26,7 +26,7 @@ struct outbox {
 
 struct peers {
     uint32_t count;
-    uint64_t own;    // this node's endpoint
+    uint64_t own; // this node's endpoint
     struct peer list[PEERS_MAX];
     // The endpoints of options.nodes. Another thread writes them when names resolve differently.
     _Atomic uint64_t listed[RAFT_NODES_MAX][NODE_ADDRESSES_MAX];

@@ -32,7 +32,12 @@ static void released_records_and_units_keep_their_lengths(void **state) {
         assert_int_equal(record_bytes(table, 14), records[table]);
     static const struct {
         uint32_t what, bytes;
-    } units[] = {{TABLE_PIECE, 64}, {TABLE_SESSION, 1320}, {TABLE_LEASE, 56}, {TABLE_LOCK, 80}, {TABLE_CLAIM, 80}, {TABLE_KEY, 96}, {SNAPSHOT_HEAD, 80}, {SNAPSHOT_CLUSTER, 240}, {SNAPSHOT_LINK, 40}, {SNAPSHOT_MEMBERS, 376}, {SNAPSHOT_NEWEST, 24}, {SNAPSHOT_LABEL, 80}, {SNAPSHOT_PLACE, 16}, {SNAPSHOT_CLOSED, 8}, {SNAPSHOT_END, 8}, {SNAPSHOT_FILLER, 0}, {SNAPSHOT_REVOKED, 0}, {SNAPSHOT_FORMER, 0}};
+    } units[] = {{TABLE_PIECE, 64},       {TABLE_SESSION, 1320},   {TABLE_LEASE, 56},
+                 {TABLE_LOCK, 80},        {TABLE_CLAIM, 80},       {TABLE_KEY, 96},
+                 {SNAPSHOT_HEAD, 80},     {SNAPSHOT_CLUSTER, 240}, {SNAPSHOT_LINK, 40},
+                 {SNAPSHOT_MEMBERS, 376}, {SNAPSHOT_NEWEST, 24},   {SNAPSHOT_LABEL, 80},
+                 {SNAPSHOT_PLACE, 16},    {SNAPSHOT_CLOSED, 8},    {SNAPSHOT_END, 8},
+                 {SNAPSHOT_FILLER, 0},    {SNAPSHOT_REVOKED, 0},   {SNAPSHOT_FORMER, 0}};
     for (size_t i = 0; i < sizeof units / sizeof *units; i++)
         assert_int_equal(unit_length(&(struct snapshot_mark){units[i].what, 1}),
                          sizeof(struct snapshot_mark) + units[i].bytes);

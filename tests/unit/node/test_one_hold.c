@@ -123,8 +123,9 @@ static int open_unserved_cluster(void **state) {
 
 static uint16_t status_of(uint16_t op) {
     one_forget();
-    one_request(&(struct wire_request){.op = op, .sequence = 1, .token = op == WIRE_OP_SESSION_OPEN},
-                op == WIRE_OP_GET ? "key" : NULL);
+    one_request(
+        &(struct wire_request){.op = op, .sequence = 1, .token = op == WIRE_OP_SESSION_OPEN},
+        op == WIRE_OP_GET ? "key" : NULL);
     one_wait(25);
     lead_for(10);
     return answer()->status;
@@ -142,7 +143,8 @@ static void nothing_is_served_until_the_level_has_risen(void **state) {
     one_win(&term);
     assert_int_equal(level(), UNSERVED);
     assert_int_equal(node_version(one_node()).level_allowed, FEATURE_LEVEL_OLDEST_SERVED);
-    one_request(&(struct wire_request){.op = WIRE_OP_SESSION_OPEN, .sequence = 1, .token = 1}, NULL);
+    one_request(&(struct wire_request){.op = WIRE_OP_SESSION_OPEN, .sequence = 1, .token = 1},
+                NULL);
     one_run(3);
     assert_int_equal(answer()->status, WIRE_BUSY);
     one_forget();
@@ -201,7 +203,8 @@ static void a_question_with_an_old_level_outweighs_an_earlier_answer(void **stat
     assert_int_equal(level(), FEATURE_LEVEL_OLDEST_SERVED);
 }
 
-#define UNSERVED_CLUSTER(name) cmocka_unit_test_setup_teardown(name, open_unserved_cluster, close_node)
+#define UNSERVED_CLUSTER(name)                                                                     \
+    cmocka_unit_test_setup_teardown(name, open_unserved_cluster, close_node)
 #define OLD_CLUSTER(name) cmocka_unit_test_setup_teardown(name, open_old_cluster, close_node)
 
 SUITE(one_hold) {

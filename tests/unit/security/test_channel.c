@@ -386,8 +386,8 @@ static void a_ticket_counts_only_while_all_its_origins_do(void **state) {
         {{CLIENTS, 7, 2, 2}, TICKET_VOID, TICKET_VOID}, // another member could have made it
         {{NODES, 7, 0, 2}, TICKET_VOID, TICKET_VOID},
         {{NODES, 7, 2, 2}, TICKET_GOOD, TICKET_GOOD},
-        {{NODES, 7, 3, 2}, TICKET_VOID, TICKET_VOID}, // removed
-        {{NODES, 7, 4, 2}, TICKET_GOOD, TICKET_GOOD}, // about to join
+        {{NODES, 7, 3, 2}, TICKET_VOID, TICKET_VOID},  // removed
+        {{NODES, 7, 4, 2}, TICKET_GOOD, TICKET_GOOD},  // about to join
         {{SECRET, 0, 0, 0}, TICKET_VOID, TICKET_VOID}, // without a fingerprint
         {{SECRET, 0, 2, 1}, TICKET_GOOD, TICKET_GOOD},
     };

@@ -54,8 +54,8 @@ bool order_access_may_change(const struct order *order);
 // What all nodes say that they support. An entry that needs more would stop a node, so the backups
 // check this too.
 struct order_common {
-    uint32_t level; // feature level
-    bool limits;    // all nodes have the same limits as this node
+    uint32_t level;   // feature level
+    bool limits;      // all nodes have the same limits as this node
     uint16_t too_old; // a running node that does not support FEATURE_LEVEL_OLDEST_SERVED, or 0
 };
 struct order_common order_common(const struct order *order);

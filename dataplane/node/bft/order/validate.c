@@ -91,7 +91,8 @@ static enum validation check_own_command(const struct order *order,
     case WIRE_OP_EXPIRE_KEYS:
         return VALIDATION_GOOD;
     case WIRE_OP_TICK:
-        return (request->applied | request->state_hash | request->value_length | request->count) == 0
+        return (request->applied | request->state_hash | request->value_length | request->count) ==
+                       0
                    ? VALIDATION_GOOD
                    : VALIDATION_LIE;
     case WIRE_OP_RAISE_LIMITS:

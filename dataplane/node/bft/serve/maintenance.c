@@ -84,8 +84,7 @@ static bool level_is_overdue(const struct bft_service *service) {
 static void watch_primary(struct bft_service *service, uint64_t time_ns) {
     uint64_t late_ns = time_ns - min_u64(time_ns, bft_timeout_ns(service->core->replica.bft));
     service->maintenance.watch_ns = service->core->now_ns + service->core->options.heartbeat_ns;
-    bool lacks = level_is_overdue(service) ||
-                 checkpoints_limit_is_overdue(service->checkpoints);
+    bool lacks = level_is_overdue(service) || checkpoints_limit_is_overdue(service->checkpoints);
     if ((lacks || machine_next_due(service->machine) <= late_ns) &&
         order_may_blame(service->order) && (lacks || is_overdue(service->machine, late_ns)))
         order_blame(service->order, ORDER_COUNT_WITHHELD);

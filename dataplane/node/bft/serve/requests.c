@@ -13,8 +13,8 @@ bool bft_service_admit(void *context, uint64_t endpoint, struct wire_request *re
         return service_ask_to_repeat(service->shared, endpoint, request);
     uint16_t denial = service_stamp_request(service->shared, request, caller);
     if (denial == 0) return true;
-    if (!machine_is_served(service->machine) ||
-        replica_recovering(&service->core->replica) || order_access_may_change(service->order))
+    if (!machine_is_served(service->machine) || replica_recovering(&service->core->replica) ||
+        order_access_may_change(service->order))
         return service_ask_to_repeat(service->shared, endpoint, request);
     service_deny(service->shared, endpoint, request, caller, denial);
     return false;
@@ -97,8 +97,8 @@ static uint16_t find_early_denial(const struct bft_service *service,
     if (wire_op_is_logged(request->op)) return 0;
     uint16_t denial = machine_denial(service->machine, request);
     if (denial == 0 || denial >= WIRE_DENIED_IDENTITY || denial == WIRE_MAY_LOCK) return 0;
-    bool is_sure = !replica_recovering(&service->core->replica) &&
-                   !order_access_may_change(service->order);
+    bool is_sure =
+        !replica_recovering(&service->core->replica) && !order_access_may_change(service->order);
     return is_sure ? denial : 0;
 }
 
@@ -131,8 +131,9 @@ static void submit(struct bft_service *service, uint64_t endpoint,
 
 // The first command of a cluster sets its level and its first number.
 static bool is_ready_for(const struct bft_service *service, const struct wire_request *request) {
-    return !service->core->restoring && machine_level(service->machine) >=
-                                            max_u32(machine_level_of(request), FEATURE_LEVEL_OLDEST_SERVED);
+    return !service->core->restoring &&
+           machine_level(service->machine) >=
+               max_u32(machine_level_of(request), FEATURE_LEVEL_OLDEST_SERVED);
 }
 
 // While an older node is a member or one is down, the level will not rise. A client believes a

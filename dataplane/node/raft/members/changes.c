@@ -243,9 +243,9 @@ static uint16_t try_change(struct membership *membership, const struct wire_requ
     if (table->version == 0 || membership->changes.proposed ||
         !raft_may_change_members(membership->raft))
         return WIRE_BUSY;
-    const struct members_rules rules = {
-        .groups = wire_group_count(membership->core->options.group),
-        .overtaken = request->version != 0 && request->version != table->version};
+    const struct members_rules rules = {.groups = wire_group_count(membership->core->options.group),
+                                        .overtaken = request->version != 0 &&
+                                                     request->version != table->version};
     const struct members_view view = view_of(membership, table);
     *refusal = members_apply_change(&next, request->mode, &change, rules);
     if (*refusal == 0) *refusal = members_check_change(table, &view, request->mode, &change);

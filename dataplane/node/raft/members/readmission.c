@@ -20,8 +20,7 @@ static uint16_t find_disagreement(const struct membership *membership,
     const struct wire_members *own = raft_members(membership->raft),
                               *newer = hello_newer_table(membership);
     const struct wire_members_message *other = &membership->hello_exchange.other;
-    uint32_t hash = hello_hash(own),
-             newer_hash = newer != NULL ? hello_hash(newer) : hash;
+    uint32_t hash = hello_hash(own), newer_hash = newer != NULL ? hello_hash(newer) : hash;
     if (said->cluster_uid != 0 && membership->core->cluster_uid != 0 &&
         said->cluster_uid != membership->core->cluster_uid)
         return WIRE_WAIT_CLUSTER_UID;

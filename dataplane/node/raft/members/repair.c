@@ -298,7 +298,7 @@ static void answer_with_entries(struct membership *membership, const struct wire
         bytes += more;
     }
     back.endpoint |= ENDPOINT_NARROW; // without a leader, nobody probes the path
-    comms_flush(membership->comms);       // the message gets its own frame
+    comms_flush(membership->comms);   // the message gets its own frame
     struct wire_repair *out = comms_node_message(membership->comms, back, WIRE_REPAIR,
                                                  WIRE_REPAIR_ANSWER, (uint32_t)sizeof *out + bytes);
     if (out == NULL) return; // the other node asks again
