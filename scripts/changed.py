@@ -38,8 +38,8 @@ def base_commit(root: Path) -> str:
     return git(root, "merge-base", "HEAD", *(mains[-1:] if on_main else mains)).strip()
 
 
-def changed_files(root: Path = ROOT) -> list[str]:
-    edited = git(root, "diff", "-z", "--name-only", "--no-renames", base_commit(root))
+def changed_files(root: Path = ROOT, base: str = "") -> list[str]:
+    edited = git(root, "diff", "-z", "--name-only", "--no-renames", base or base_commit(root))
     new = git(root, "ls-files", "-z", "--others", "--exclude-standard")
     return sorted(set((edited + new).split("\0")) - {""})
 

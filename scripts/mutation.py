@@ -182,11 +182,3 @@ class Product:
             except MutantError as error:
                 problems.append(str(error))
         return problems
-
-    def has_changed(self, mutant: Mutant, earlier: "Product") -> bool:
-        """Whether a function that the mutant changes is new or different, compared with the earlier code."""
-        for path, token in (self.place(mutant, edit) for edit in mutant.edits):
-            function = joined(self.files[path].function_at(token)[1])
-            if not any(function in source.searchable for source in earlier.files.values()):
-                return True
-        return False

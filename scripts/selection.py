@@ -94,8 +94,6 @@ def describe(meson: dict[str, Any], sanitized: dict[str, list[str]]) -> Test:
     if tier == "release":
         step = next(step for step, patterns in STEPS.items() if test.is_among(patterns.split()))
         test.labels.add(f"step:{step}")
-        if step.startswith("full"):
-            test.labels.add("suite:full")  # for ./scripts/test --only full
     for sanitizer in "address", "thread":
         in_ci, in_release = (test.is_among(sanitized.get(f"{sanitizer} {each}", [])) for each in TIERS[1:])
         if in_ci or in_release:

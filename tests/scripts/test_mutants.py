@@ -35,7 +35,7 @@ def examine(tests, unit="", *arguments):
 
 
 def chosen(*arguments):
-    return [each.name for each in SCRIPT.chosen(SCRIPT.parse(list(arguments)), {})]
+    return [each.name for each in SCRIPT.chosen(SCRIPT.parse(list(arguments)))]
 
 
 class Mutants(unittest.TestCase):

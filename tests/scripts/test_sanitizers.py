@@ -7,6 +7,9 @@ from pathlib import Path
 
 from checkout import ROOT
 
+import inputs
+
+CLANG = inputs.shell("echo $CLANG").strip()
 PROGRAM = """#include <stdlib.h>
 int main(int count, char **words) {
     char *byte = calloc(1, 1);
@@ -15,11 +18,11 @@ int main(int count, char **words) {
 }"""
 
 
-@unittest.skipUnless(shutil.which("clang"), "clang is not installed")
+@unittest.skipUnless(shutil.which(CLANG), f"{CLANG} is not installed")
 class Reports(unittest.TestCase):
     def test_each_kind(self):
         with tempfile.TemporaryDirectory() as folder:
-            command = ["clang", "-fsanitize=address,undefined", "-no-pie", "-xc", "-", "-o", f"{folder}/program"]
+            command = [CLANG, "-fsanitize=address,undefined", "-no-pie", "-xc", "-", "-o", f"{folder}/program"]
             subprocess.run(command, input=PROGRAM, text=True, check=True)
             for count, said in enumerate(["", "heap-use-after-free", "shift exponent"]):
                 (reports := Path(folder, str(count))).mkdir()

@@ -47,7 +47,7 @@ class Allowed(CheckoutTest):
                 self.accepts(retired_words, "docs/new.md", line)
 
     def test_released_names(self):
-        self.passes("conclave_gateway_loans_taken_total", "CLUSTER_PATIENCE=90", "./scripts/test --doors")
+        self.passes("conclave_gateway_loans_taken_total", "CLUSTER_PATIENCE=90")
         self.passes("trains = off", "[port] trains", "the field `birth`", '{"Verb": "set"}', "status->birth")
 
     def test_a_released_name_does_not_excuse_its_line(self):
