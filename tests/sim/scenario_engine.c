@@ -157,8 +157,7 @@ void play_release_overtaken(struct scenario *s) {
     program_deliver_kept(&e);
     program_run(&e, 500);
     GIVEN(s, e.results == 3 && e.result.status == WIRE_OK);
-    uint64_t believed = engine_lock_held(e.engine, s->sim->now_ns, "l", 1),
-             held = caller_holder(other, "l");
+    uint64_t believed = e.result.token, held = caller_holder(other, "l");
     MUST(s, believed == held && held > token,
          "a client that gave token %lu back believes to hold with token %lu; the cluster says %lu",
          (unsigned long)token, (unsigned long)believed, (unsigned long)held);

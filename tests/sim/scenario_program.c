@@ -10,6 +10,11 @@ static void on_taken(void *context, uint8_t space, const char *name, uint32_t na
     ((struct program *)context)->taken++;
 }
 
+static void on_notice(void *context, const struct engine_user *user, uint64_t hold, uint64_t token,
+                      uint16_t reason) {
+    ((struct program *)context)->wanted += reason == WIRE_WANTED;
+}
+
 void program_open_for(struct program *e, struct scenario *s, uint32_t operations) {
     struct engine_options options = {.endpoint_count = s->sim->node_count,
                                      .seed = 1,
@@ -20,6 +25,7 @@ void program_open_for(struct program *e, struct scenario *s, uint32_t operations
                                      .locks = operations,
                                      .watches = 1,
                                      .taken = on_taken,
+                                     .tell_user = on_notice,
                                      .context = e};
     for (uint32_t i = 0; i < s->sim->node_count; i++)
         options.endpoints[i] = s->sim->machines[i].endpoint;

@@ -23,7 +23,7 @@ struct program {
     struct engine_result result; // newest
     uint64_t result_ns;
     uint32_t results;
-    uint32_t taken; // grants
+    uint32_t taken, wanted; // grants
 };
 
 void program_open(struct program *e, struct scenario *s);

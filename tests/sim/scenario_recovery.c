@@ -18,14 +18,13 @@ static uint64_t put_us(struct program *e) {
     return program_finish(e, engine_start(e->engine, NOW(e), &put, program_answered, e));
 }
 
-static uint16_t start_acquire(struct program *e, uint64_t lease,
-                              struct engine_acquire_flags acquire_flags) {
+static uint16_t start_acquire(struct program *e, uint64_t lease, const struct engine_user *user) {
     const struct engine_acquire_options options = {.space = WIRE_SPACE_LOCK,
                                                    .name = "l",
                                                    .name_length = 1,
                                                    .lease = lease,
                                                    .wait_ms = WIRE_WAIT_FOREVER,
-                                                   .acquire_flags = acquire_flags};
+                                                   .user = user};
     return engine_acquire(e->engine, NOW(e), &options, program_answered, e);
 }
 
@@ -122,7 +121,7 @@ static uint64_t hand_over_us(struct program *e, struct caller *holder, uint64_t 
 static uint64_t begin_waiting(struct program *e, uint64_t lease, struct caller *holder,
                               uint32_t ms) {
     uint64_t token = caller_acquire(holder, "l");
-    GIVEN(e->scenario, start_acquire(e, lease, (struct engine_acquire_flags){0}) == WIRE_OK);
+    GIVEN(e->scenario, start_acquire(e, lease, NULL) == WIRE_OK);
     program_run(e, ms);
     return token;
 }
@@ -183,9 +182,7 @@ void play_grant_finds_no_address(struct scenario *s) {
     finish(&e);
 }
 
-static void on_wanted(void *context, const char *name, uint64_t token) {
-    ((struct program *)context)->results++;
-}
+static void ignore_wanted(void *context, const struct conclave_grant *grant) {}
 
 // A holder's lock is wanted, and then taken away. The event is lost, or the leader is new.
 void play_notice_waits_for_renewal(struct scenario *s) {
@@ -193,17 +190,16 @@ void play_notice_waits_for_renewal(struct scenario *s) {
     struct caller *other = scenario_cluster(s, 3, LARGE_LOGS, 1);
     uint64_t lease = program_open_with_lease(&e, s);
     for (uint32_t round = 0; round < 2; round++) {
-        (void)program_finish(&e,
-                             start_acquire(&e, lease, engine_acquire_flags_for(0, on_wanted, &e)));
+        const struct engine_user user = {.on_wanted = ignore_wanted};
+        (void)program_finish(&e, start_acquire(&e, lease, &user));
         uint64_t token = e.result.token;
         program_run(&e, 3300);
         if (round == 1) crash_leader(&e);
-        uint32_t results = e.results;
         lose(&e, WIRE_EVENT, 1 - round);
         const struct ask acquire = {.op = WIRE_OP_LOCK_ACQUIRE, .name = "l", .amount = 100};
         (void)caller_send(other, scenario_leader(s), &acquire);
         program_run(&e, HAND_OVER_US / 1000);
-        MUST(s, e.results == results + 1, "in round %u, a recall comes late", round);
+        MUST(s, e.wanted == round + 1, "in round %u, a recall comes late", round);
         program_run(&e, 200);
         lose(&e, WIRE_EVENT, 1);
         const struct ask force = {.op = WIRE_OP_FORCE_RELEASE, .name = "l", .token = token};
@@ -227,7 +223,7 @@ void play_event_overtakes_reply(struct scenario *s) {
     struct caller *holder = scenario_cluster(s, 3, LARGE_LOGS, 1);
     uint64_t lease = program_open_with_lease(&e, s), token = caller_acquire(holder, "l"), from;
     _Alignas(8) uint8_t reply[WIRE_FRAME_MAX], event[WIRE_FRAME_MAX];
-    GIVEN(s, start_acquire(&e, lease, (struct engine_acquire_flags){0}) == WIRE_OK);
+    GIVEN(s, start_acquire(&e, lease, NULL) == WIRE_OK);
     program_step(&e);
     uint32_t reply_length = receive_next(&e, &from, reply);
     (void)caller_send(holder, 1, &(struct ask){.op = WIRE_OP_RELEASE, .name = "l", .token = token});

@@ -235,7 +235,6 @@ enum sim_hold_count { // what programs do: sim_program.h
     SIM_HOLD_DOWNGRADE,
     SIM_HOLD_EARLY_DOWNGRADE,
     SIM_HOLD_UPGRADE,
-    SIM_HOLD_CANCELLED,
     SIM_HOLD_ABANDONED,
     SIM_HOLD_LEFT_UPGRADE,
     SIM_HOLD_RELEASED_UPGRADE,

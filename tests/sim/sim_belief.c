@@ -12,11 +12,8 @@ bool belief_is_contested(const struct client *client, uint32_t target) {
 }
 
 uint64_t belief_of(struct client *client, uint32_t target) {
-    const struct target *t = client_target(target);
-    char name[16];
-    if (client->engine == NULL || client_holds(client, target) == NULL) return 0;
-    uint32_t length = sim_workload_name(target, name);
-    return engine_held_token(client->engine, client_clock(client), t->space, name, length);
+    const struct task *task = client->engine != NULL ? client_holds(client, target) : NULL;
+    return task != NULL ? task_token(task, target) : 0;
 }
 
 static bool is_alone(uint32_t target, uint8_t mode) {

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "sim_client.h"
+#include "wire.h"
 
 uint64_t client_clock(struct client *client) {
     return sim_clock(client->sim, &client->machine);
@@ -138,6 +139,7 @@ static void begin_incarnation(struct client *client) {
         .locks = CLIENT_LOCKS,
         .watches = CLIENT_WATCHES,
         .taken = task_on_taken,
+        .tell_user = task_on_notice,
         .context = client,
     };
     if (options.seed % 3 == 0) { // with so small a window, a few changes need several sessions
@@ -151,7 +153,6 @@ static void begin_incarnation(struct client *client) {
     memset(memory, 0, bytes);
     client->engine = engine_create(memory, &options, client_clock(client));
     sim_net_tell_resets(sim->net, client->endpoint, take_reset, client);
-    client->recalls = 0;
     client->task_count = client->program != NULL ? 0 : 1 + (uint32_t)sim_draw(sim, CLIENT_TASKS);
     memset(&client->ghost, 0, sizeof client->ghost);
     memset(client->key_calls, 0, sizeof client->key_calls);
@@ -236,8 +237,11 @@ static void step_client(struct client *client) {
          (length = sim_net_receive(sim->net, client->endpoint, &from, bytes, sizeof bytes)) > 0;) {
         recorder_received(&sim->recorder, number, sim->now_ns, bytes, length);
         if (client->deaf) kept_lose_wanted(bytes, length);
+        uint64_t before = engine_counter(client->engine, ENGINE_COUNT_WANTED);
         engine_receive(client->engine, client_clock(client), from, bytes, length);
-        client->recalls = engine_counter(client->engine, ENGINE_COUNT_WANTED);
+        uint64_t wanted = engine_counter(client->engine, ENGINE_COUNT_WANTED) - before;
+        if (wanted > 0 && wire_check(bytes, length) == WIRE_VALID)
+            kept_note_wanted(client, bytes, wanted);
     }
     engine_tick(client->engine, client_clock(client));
     belief_note(client); // record grants before they are released

@@ -41,7 +41,7 @@ struct lease {
     bool leasing;                 // requested
     uint64_t next_ns;             // when to request the next one
     const struct target *shunned; // not requested again under this lease; or NULL
-    uint64_t granted[SIM_NAMES], wanted[SIM_NAMES]; // the last tokens that the engine has told so
+    uint64_t granted[SIM_NAMES], wanted[SIM_NAMES]; // the last tokens that the engine has heard so
 };
 
 struct target { // a name for which clients compete
@@ -61,9 +61,12 @@ struct task { // one lock at a time, or several together
     uint16_t permits; // as it requested; other clients may use another number
     uint32_t priority;
     uint64_t token;
+    uint64_t hold;        // the id of its grant; 0: it has a bare token
+    bool bare;            // it acquires as conclave_call() does
     bool doubled;         // its release was sent twice
     bool has_flags;       // it keeps the lock, or listens
     bool converts;        // up, and has no answer yet
+    bool has_upgraded;    // or has tried to, so its token may have changed without an answer
     bool again;           // requests the same again at once
     uint64_t next_ns;     // when it acts again
     uint64_t begun_ns;    // of the open operation
@@ -122,7 +125,6 @@ struct client {
     uint64_t completed_from_ns; // start of the newest operation that succeeded
     bool deaf;                  // see SIM_DEAF
     bool has_sent_flags;
-    uint64_t recalls;     // ENGINE_COUNT_WANTED after the last datagram
     bool new_credentials; // its engine has yet to be told
     struct lease leases[CLIENT_LEASES];
     uint32_t task_count;
@@ -189,13 +191,16 @@ bool sim_token_holds(const struct machine *machine, uint32_t target, uint64_t to
 void task_rest(struct task *task, uint64_t rest_ns); // at most for this time
 struct call *task_begin_call(struct task *task);
 bool call_is_open(const struct call *call, enum stage stage);
-void task_on_granted(struct task *task, uint64_t token);
-void task_on_unwanted(const struct call *call, const struct engine_result *result);
+void task_on_granted(struct task *task, const struct engine_result *result);
+// The token with which it believes to hold this name. 0: its grant or its lease is lost.
+uint64_t task_token(const struct task *task, uint32_t target);
 void task_take(struct task *task);
 void task_give(struct task *task);
 void task_give_up(struct task *task); // stops waiting
 void task_on_taken(void *client, uint8_t space, const char *name, uint32_t length, uint64_t token,
                    uint16_t reason); // engine_taken_fn
+void task_on_notice(void *client, const struct engine_user *user, uint64_t hold, uint64_t token,
+                    uint16_t reason);
 
 // sim_abandoned.c
 // Like engine_start(), with the client as the context. A hasty client gives up an older call.
@@ -204,7 +209,10 @@ void abandoned_start_call(struct client *client, const struct engine_call *call,
 void abandoned_check_frame(const struct client *client, const void *frame); // that it sends
 
 // sim_kept.c
-struct engine_acquire_flags kept_draw_flags(struct task *task);
+void kept_draw_flags(struct task *task, struct engine_acquire_options *want,
+                     struct engine_user *user);
+// After the engine has taken this frame, and has counted so many more grants as wanted.
+void kept_note_wanted(struct client *client, const void *frame, uint64_t count);
 void kept_check_grant(struct task *task, uint64_t token);
 bool kept_converts(struct task *task); // instead of releasing its lock
 // Has the cluster granted a conversion of which the client has not heard yet?

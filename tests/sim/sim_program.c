@@ -52,10 +52,11 @@ void program_end(struct program *program) {
 
 // The release of a stale token goes to the cluster like that of any other client, and ends nothing.
 static bool has_present_token(const struct worker *worker) {
-    const struct engine_release_options grant = worker_grant(worker);
-    return !worker->program->client->workload->forced[worker->lock] && worker_holds(worker) &&
-           engine_lock_held(worker_engine(worker), worker_clock(worker), grant.name,
-                            grant.name_length) == grant.token;
+    if (worker->stage != STAGE_HOLDING || worker->program->client->workload->forced[worker->lock])
+        return false;
+    if (worker->bare) return worker_holds(worker);
+    return engine_hold_token(worker_engine(worker), worker_clock(worker), worker->hold, 0) ==
+           worker->token;
 }
 
 static void release_in_child(struct worker *worker) {

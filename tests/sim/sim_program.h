@@ -20,13 +20,13 @@ enum style {
     STYLE_LONG_WAY, // bare tokens, and a lease for each worker. In other styles they share one
     STYLE_GRANTS,
     STYLE_KEPT_GRANTS,
-    STYLE_KEPT_TOKENS,
-    STYLE_MIXED, // each acquire has another one
+    STYLE_MIXED, // each acquire has another one, but only the first worker takes bare tokens
     STYLES
 };
 
 struct fence { // an exclusive hold, for its writes
     uint64_t token, lease;
+    uint64_t hold;    // the id of its grant; 0: it has a bare token
     uint64_t evicted; // ENGINE_COUNT_KEPT_EVICTED at its release
     uint32_t lock;    // number of the target
     uint32_t record;  // number of the hold in the history; 0: there was no room
@@ -52,7 +52,6 @@ struct worker {
     uint32_t lock;    // number of the target
     uint8_t mode;
     bool bare, keeps, listens; // how it has acquired
-    bool cancelled;
     bool has_worked; // in this mode
     bool has_upgraded;
     bool upgrades;     // `awaited` is a conversion up

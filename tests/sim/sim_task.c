@@ -1,8 +1,9 @@
 // One task of a client: it takes a lock, a permit, a leadership or several locks together, holds
-// them for a while, and releases them. See sim_client.c.
+// them for a while, and releases them. See sim_client.c. Most acquires yield a grant, and the others
+// a bare token, as with conclave_call().
 //
 // Some clients are hasty: they do not wait for the answer to a release, for the end of a
-// cancelled wait or for the end of a lease, but request the same again at once. A client that does
+// wait that they gave up, or for the end of a lease, but request the same again at once. A client that does
 // not know whether it got the lock asks again, ends its lease, or keeps the lease and leaves the lock
 // to the engine. conclave.h allows all of this.
 #include <stdlib.h>
@@ -44,12 +45,23 @@ struct call *task_begin_call(struct task *task) {
 struct task *client_holds(struct client *client, uint32_t target) {
     for (uint32_t i = 0; i < client->task_count; i++) {
         struct task *task = &client->tasks[i];
-        if (task->stage != STAGE_HOLDING && task->stage != STAGE_RELEASING) continue;
-        if (task->stage == STAGE_HOLDING && task->name == target) return task;
+        if (task->stage != STAGE_HOLDING) continue;
+        if (task->name == target) return task;
         for (uint32_t k = 0; k < task->more_count; k++)
             if (task->more[k] == target) return task;
     }
     return NULL;
+}
+
+uint64_t task_token(const struct task *task, uint32_t target) {
+    struct client *client = task->client;
+    uint64_t now_ns = client_clock(client);
+    if (task->bare)
+        return engine_lease_remaining_ns(client->engine, now_ns, task->lease->id) ? task->token : 0;
+    uint32_t index = 0;
+    for (uint32_t i = 0; i < task->more_count; i++)
+        if (task->more[i] == target) index = i + 1;
+    return engine_hold_token(client->engine, now_ns, task->hold, index);
 }
 
 bool call_is_open(const struct call *call, enum stage stage) {
@@ -78,23 +90,25 @@ static void remember(struct client *client, const struct task *task, uint32_t ta
     client->old[at].name = target;
 }
 
-void task_on_granted(struct task *task, uint64_t token) {
+void task_on_granted(struct task *task, const struct engine_result *result) {
     struct client *client = task->client;
     struct sim *sim = client->sim;
-    char name[16];
-    uint32_t length = sim_workload_name(task->name, name);
+    const char *name = targets[task->name].name;
+    uint64_t token = result->token;
+    if (task->bare != (result->hold == 0))
+        sim_broken(sim, "client %u has not got the kind of hold that it asked for", client->number);
     kept_check_grant(task, token);
     if (task->name < SIM_NAMES) task->lease->granted[task->name] = token;
     task->converts = false;
     sim->stats.grants++;
     task->token = token;
+    task->hold = result->hold;
     task->doubled = false;
     finished(task, STAGE_HOLDING, 300 * SIM_MS);
     remember(client, task, task->name);
     for (uint32_t i = 0; i < task->more_count; i++) remember(client, task, task->more[i]);
     sim_trace(sim, "client %u holds %s with token %lu", client->number, name, (unsigned long)token);
-    uint64_t held = engine_held_token(client->engine, client_clock(client),
-                                      targets[task->name].space, name, length);
+    uint64_t held = task_token(task, task->name);
     if (held != 0 && held != token) // 0: the grant came too late to be used
         sim_broken(sim, "client %u was told token %lu but holds %lu", client->number,
                    (unsigned long)token, (unsigned long)held);
@@ -105,24 +119,6 @@ void task_on_granted(struct task *task, uint64_t token) {
 static void end_lease_if_denied(void *client, const struct engine_result *result) {
     struct lease *lease = client_lease(client, result->lease);
     if (result->status == WIRE_DENIED && lease != NULL) client_give_up_lease(lease);
-}
-
-// A cancelled wait has ended, and its task does something else now. Release a grant that was faster
-// than the cancel.
-void task_on_unwanted(const struct call *call, const struct engine_result *result) {
-    struct client *client = call->task->client;
-    struct lease *lease = client_lease(client, result->lease);
-    if (lease == NULL || result->status != WIRE_OK) return;
-    if (call->name < SIM_NAMES) lease->granted[call->name] = result->token;
-    const struct target *target = &targets[call->name];
-    struct engine_release_options grant = {.space = target->space,
-                                           .name = target->name,
-                                           .name_length = (uint32_t)strlen(target->name),
-                                           .token = result->token,
-                                           .lease = lease->id};
-    if (engine_release(client->engine, client_clock(client), &grant, end_lease_if_denied, client) !=
-        WIRE_OK)
-        client_give_up_lease(lease);
 }
 
 // Requests the same as last time, without a delay.
@@ -155,13 +151,10 @@ static void on_acquired(void *context, const struct engine_result *result) {
     const struct call *call = context;
     struct task *task = call->task;
     struct sim *sim = task->client->sim;
-    if (!call_is_open(call, STAGE_ACQUIRING)) {
-        task_on_unwanted(call, result);
-        return;
-    }
+    if (!call_is_open(call, STAGE_ACQUIRING)) return; // its lease is gone
     switch (result->status) {
     case WIRE_OK:
-        task_on_granted(task, result->token);
+        task_on_granted(task, result);
         return;
     case WIRE_WOULD_BLOCK:
     case WIRE_WAIT_TIMEOUT:
@@ -178,17 +171,15 @@ static void on_acquired(void *context, const struct engine_result *result) {
     }
 }
 
-// One of several locks is released. The others follow.
-static void go_on_giving(struct task *task) {
-    task->stage = STAGE_HOLDING;
-    task_rest(task, 10 * SIM_MS);
-    task->name = task->more[--task->more_count];
-    task->doubled = false;
-}
-
 static void given_back(struct task *task) {
     finished(task, STAGE_FREE, 50 * SIM_MS);
-    if (task->more_count > 0) go_on_giving(task);
+}
+
+static bool is_contested(const struct task *task) {
+    bool contested = belief_is_contested(task->client, task->name);
+    for (uint32_t i = 0; i < task->more_count; i++)
+        contested |= belief_is_contested(task->client, task->more[i]);
+    return contested;
 }
 
 static void on_released(void *context, const struct engine_result *result) {
@@ -219,7 +210,7 @@ static void on_released(void *context, const struct engine_result *result) {
     bool alive =
         engine_lease_remaining_ns(client->engine, client_clock(client), task->lease->id) > 0;
     if (alive && task->lease->id > sim->restored.number && !task->doubled &&
-        !client_in_doubt(client) && !belief_is_contested(client, task->name))
+        !client_in_doubt(client) && !is_contested(task))
         sim_broken(sim, "client %u: an acknowledged grant (token %lu) was gone: status %u",
                    client->number, (unsigned long)task->token, result->status);
     given_back(task);
@@ -240,9 +231,27 @@ void task_on_taken(void *context, uint8_t space, const char *name, uint32_t leng
             sim_broken(sim, "client %u is told that %s was taken from it (%u), which nobody did",
                        client->number, targets[i].name, reason);
         for (struct task *task = client->tasks; task < client->tasks + client->task_count; task++)
-            if (task->stage == STAGE_HOLDING && task->name == i && task->token == token)
+            if (task->stage == STAGE_HOLDING && task->bare && task->name == i &&
+                task->token == token)
                 given_back(task);
     }
+}
+
+// A lost grant of several locks may still have some of them, until it is released.
+void task_on_notice(void *context, const struct engine_user *user, uint64_t hold, uint64_t token,
+                    uint16_t reason) {
+    struct client *client = context;
+    struct task *task = user->context;
+    if (reason == WIRE_WANTED || task->stage != STAGE_HOLDING || task->hold != hold) return;
+    uint64_t now_ns = client_clock(client);
+    sim_trace(client->sim, "client %u loses token %lu (%u)", client->number, (unsigned long)token,
+              reason);
+    if (engine_lease_remaining_ns(client->engine, now_ns, task->lease->id) > 0 &&
+        !is_contested(task) && !(reason == WIRE_UNKNOWN && task->has_upgraded))
+        sim_broken(client->sim, "client %u loses %s without a cause (%u)", client->number,
+                   targets[task->name].name, reason);
+    (void)engine_hold_release(client->engine, now_ns, hold, NULL, NULL);
+    given_back(task);
 }
 
 // ---------------------------------------------------------------- what it asks for
@@ -314,7 +323,8 @@ static struct engine_acquire_options draw_acquire_options(const struct task *tas
     return want;
 }
 
-static uint16_t take_several(struct task *task, uint64_t wait_ms, struct call *call) {
+static uint16_t take_several(struct task *task, const struct engine_acquire_options *want,
+                             struct call *call) {
     struct client *client = task->client;
     uint8_t wanted[CLIENT_AT_ONCE * 16];
     uint32_t length = 0;
@@ -329,7 +339,18 @@ static uint16_t take_several(struct task *task, uint64_t wait_ms, struct call *c
         if (i > 0) task->more[task->more_count++] = name;
     }
     return engine_acquire_all(client->engine, client_clock(client), wanted, length, task->lease->id,
-                              wait_ms, NULL, on_acquired, call);
+                              want->wait_ms, want->user, on_acquired, call);
+}
+
+static bool reuse_kept(struct task *task, const struct engine_acquire_options *want) {
+    struct client *client = task->client;
+    struct engine_result kept = {0};
+    kept.token = engine_reuse_kept(client->engine, client_clock(client), want, &kept.hold);
+    if (kept.token == 0) return false;
+    task->again = false;
+    task->cancel_ns = 0;
+    task_on_granted(task, &kept);
+    return true;
 }
 
 void task_take(struct task *task) {
@@ -337,6 +358,7 @@ void task_take(struct task *task) {
     struct sim *sim = client->sim;
     if (!task->again) choose(task);
     task->more_count = 0;
+    task->has_upgraded = false;
     task->has_flags = task->name < SIM_NAMES && sim_strikes(sim, SIM_KEEP);
     client->has_sent_flags |= task->has_flags;
     if (!may_ask_for(task, task->name) && !may_take_turns(task)) {
@@ -345,28 +367,23 @@ void task_take(struct task *task) {
         return;
     }
     struct engine_acquire_options want = draw_acquire_options(task);
-    if (task->has_flags) want.acquire_flags = kept_draw_flags(task);
+    struct engine_user user = {.context = task};
+    if (task->has_flags) kept_draw_flags(task, &want, &user);
     struct call *call = task_begin_call(task);
     sim->stats.requests++;
     sim_trace(sim, "client %u asks for %s (%u), for %ld ms", client->number, want.name, want.mode,
               (long)want.wait_ms);
     bool several =
         task->name < SIM_NAMES && !task->again && !task->has_flags && sim_strikes(sim, SIM_SEVERAL);
-    uint64_t kept = task->has_flags && sim_draw(sim, 2)
-                        ? engine_reuse_kept(client->engine, client_clock(client), &want, NULL)
-                        : 0;
-    if (kept != 0) {
-        task->again = false;
-        task->cancel_ns = 0;
-        task_on_granted(task, kept);
-        return;
-    }
+    task->bare = !several && !task->has_flags && sim_draw(sim, 3) == 0;
+    want.user = task->bare ? NULL : &user;
+    if (task->has_flags && sim_draw(sim, 2) == 0 && reuse_kept(task, &want)) return;
     // A client that wants several locks has no place in a queue, and may wait as long as others
     // want one of them. The same holds for a candidate, as long as there are stronger ones.
     bool ranked = want.space == WIRE_SPACE_ELECTION && want.mode != WIRE_POLICY_FIFO;
     if ((several || ranked) && want.wait_ms > 1000) want.wait_ms = 100;
     uint16_t status =
-        several ? take_several(task, want.wait_ms, call)
+        several ? take_several(task, &want, call)
                 : engine_acquire(client->engine, client_clock(client), &want, on_acquired, call);
     // An earlier wait may still be open here, or the engine may be full.
     task->stage = status == WIRE_OK ? STAGE_ACQUIRING : STAGE_FREE;
@@ -376,21 +393,16 @@ void task_take(struct task *task) {
     task->cancel_ns = cancels ? sim->now_ns + sim_draw(sim, 100 * SIM_MS) : 0;
 }
 
-// the release has been sent, and that is enough.
+// The release has been sent, and that is enough.
 static void not_awaited(struct task *task) {
-    if (task->more_count > 0) {
-        go_on_giving(task);
-        return;
-    }
     if (task->name < SIM_NAMES) // perhaps a different use than before
         task->mode =
             sim_strikes(task->client->sim, SIM_SHARE) ? WIRE_MODE_SHARED : WIRE_MODE_EXCLUSIVE;
     ask_again(task);
 }
 
-void task_give(struct task *task) {
+static uint16_t release_token(const struct task *task, engine_done_fn done, struct call *call) {
     struct client *client = task->client;
-    struct sim *sim = client->sim;
     const char *name = targets[task->name].name;
     struct engine_release_options grant = {.space = targets[task->name].space,
                                            .name = name,
@@ -398,23 +410,31 @@ void task_give(struct task *task) {
                                            .token = task->token};
     // Several holders that share may have got it in one entry, with one token. They may even be two
     // leases of one client.
-    if (task->mode == WIRE_MODE_SHARED) grant.lease = task->lease->id;
+    if (task->mode == WIRE_MODE_SHARED || done == NULL) grant.lease = task->lease->id;
+    return engine_release(client->engine, client_clock(client), &grant, done, call);
+}
+
+void task_give(struct task *task) {
+    struct client *client = task->client;
+    struct sim *sim = client->sim;
+    uint64_t now_ns = client_clock(client);
+    if (task->has_upgraded) // perhaps after it had stopped waiting for that
+        task->lease->granted[task->name] = task_token(task, task->name);
     task->stage = STAGE_RELEASING;
     struct call *call = task_begin_call(task);
     if (task->has_flags && sim_draw(sim, 2) &&
-        engine_release_kept(client->engine, client_clock(client), &grant, &(bool){false})) {
+        engine_hold_release_kept(client->engine, now_ns, task->hold, &(bool){false})) {
         given_back(task);
         return;
     }
     uint16_t status =
-        engine_release(client->engine, client_clock(client), &grant, on_released, call);
+        task->bare ? release_token(task, on_released, call)
+                   : engine_hold_release(client->engine, now_ns, task->hold, on_released, call);
     if (status != WIRE_OK) {
         task->stage = STAGE_HOLDING;
         task_rest(task, 50 * SIM_MS);
     } else if (!task->has_flags && sim_strikes(sim, SIM_MISCHIEF)) {
-        grant.lease = task->lease->id;
-        task->doubled =
-            engine_release(client->engine, client_clock(client), &grant, NULL, NULL) == WIRE_OK;
+        task->doubled = release_token(task, NULL, NULL) == WIRE_OK;
         sim->stats.mischief += task->doubled;
     }
     if (task->stage == STAGE_RELEASING && sim_strikes(sim, SIM_HASTY)) not_awaited(task);
@@ -426,14 +446,10 @@ void task_give_up(struct task *task) {
     task->cancel_ns = 0;
     if (task->stage != STAGE_ACQUIRING) return;
     sim_trace(client->sim, "client %u no longer waits for %s", client->number, target->name);
-    if (task->has_flags)
-        (void)engine_cancel_with(client->engine, client_clock(client),
-                                 &task->calls[task->call_number % CLIENT_CALLS]);
-    else
-        (void)engine_cancel(client->engine, client_clock(client), target->space, target->name,
-                            (uint32_t)strlen(target->name), task->lease->id);
+    struct call *call = &task->calls[task->call_number % CLIENT_CALLS];
+    if (!engine_give_up_claim(client->engine, client_clock(client), call)) return;
     if (task->more_count > 0 || !sim_strikes(client->sim, SIM_HASTY)) return;
-    // The wait has not ended yet. When it has, the task asks again under the same lease.
+    // The engine has yet to withdraw the acquire at the cluster.
     struct lease *other = &client->leases[sim_draw(client->sim, CLIENT_LEASES)];
     if (other->id != 0) task->lease = other;
     ask_again(task);

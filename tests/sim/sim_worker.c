@@ -201,11 +201,8 @@ static void on_released(void *context, const struct engine_result *result) {
 }
 
 bool worker_release_kept(const struct worker *worker) {
-    const struct engine_release_options grant = worker_grant(worker);
-    struct engine *engine = worker_engine(worker);
-    bool goes_back;
-    if (worker->bare) return engine_release_kept(engine, worker_clock(worker), &grant, &goes_back);
-    return engine_hold_release_kept(engine, worker_clock(worker), worker->hold, &goes_back);
+    return !worker->bare && engine_hold_release_kept(worker_engine(worker), worker_clock(worker),
+                                                     worker->hold, &(bool){false});
 }
 
 static bool start_release(struct worker *worker, struct fence fence, bool holds) {
@@ -233,12 +230,10 @@ static void abandon(struct worker *worker) {
 void worker_release(struct worker *worker) {
     struct sim *sim = worker_sim(worker);
     struct engine *engine = worker_engine(worker);
-    if (worker->upgrades && worker->bare) abandon(worker);
-    if (worker->stage != STAGE_HOLDING) return;
     if (worker->upgrades) program_count(worker->program, SIM_HOLD_RELEASED_UPGRADE);
     bool holds = worker_holds(worker), succeeds = holds;
     const struct fence fence = {holds && worker->mode == WIRE_MODE_EXCLUSIVE ? worker->token : 0,
-                                worker->lease_id, engine_counter(engine, ENGINE_COUNT_KEPT_EVICTED),
+                                worker->lease_id, worker->hold, engine_counter(engine, ENGINE_COUNT_KEPT_EVICTED),
                                 worker->lock, worker->record};
     uint64_t way = sim_draw(sim, 3);
     trace(worker, "releases in way", way);
@@ -275,10 +270,9 @@ static bool waits_behind(const struct worker *first, const struct worker *other)
            other->lease_id == first->lease_id;
 }
 
-// Below FEATURE_KEPT_LOCKS, a reader that listens gets no lock at all.
+// A bare token does not hear of a waiting writer, so no reader joins it.
 static bool can_join(const struct worker *first, const struct worker *other) {
-    return other->mode == WIRE_MODE_SHARED && !other->cancelled &&
-           (!other->listens || first->listens || first->keeps);
+    return other->mode == WIRE_MODE_SHARED && !first->bare;
 }
 
 static void expect_readers(const struct worker *first) {
@@ -295,12 +289,12 @@ static void expect_readers(const struct worker *first) {
 }
 
 static void begin_hold(struct worker *worker, const struct engine_result *result) {
-    static const enum sim_hold_count ways[2][2] = {{SIM_HOLD_GRANT, SIM_HOLD_KEPT_GRANT},
-                                                   {SIM_HOLD_TOKEN, SIM_HOLD_KEPT_TOKEN}};
+    enum sim_hold_count token = result->index == 0 ? SIM_HOLD_KEPT_TOKEN : SIM_HOLD_TOKEN;
+    enum sim_hold_count grant = worker->keeps ? SIM_HOLD_KEPT_GRANT : SIM_HOLD_GRANT;
     worker->token = result->token;
     worker->hold = result->hold;
     worker->has_upgraded = worker->is_owed = false;
-    program_count(worker->program, ways[worker->bare][worker->keeps]);
+    program_count(worker->program, worker->bare ? token : grant);
     if (result->index == 0) program_count(worker->program, SIM_HOLD_WITHOUT_PACKET);
     begin_record(worker, worker->mode, 0);
     if (worker->stage != STAGE_HOLDING) return;
@@ -333,21 +327,19 @@ static void on_acquired(void *errand, const struct engine_result *result) {
     if (worker != NULL) take_result(worker, result);
 }
 
-static void ignore_wanted_token(void *context, const char *name, uint64_t token) {}
 static void ignore_wanted_grant(void *context, const struct conclave_grant *grant) {}
 
-// Bare tokens under one lease exclude each other only if they keep or listen.
+// Bare tokens under one lease would not exclude each other: the second acquire re-enters.
 static void choose(struct worker *worker) {
     struct sim *sim = worker_sim(worker);
     enum style own = worker->program->style;
     enum style style = own == STYLE_MIXED ? (enum style)sim_draw(sim, STYLE_MIXED) : own;
-    worker->bare = style == STYLE_LONG_WAY || style == STYLE_KEPT_TOKENS;
-    worker->keeps = style == STYLE_KEPT_GRANTS || style == STYLE_KEPT_TOKENS;
-    worker->listens = style == STYLE_LONG_WAY ? own == STYLE_MIXED : sim_draw(sim, 4) == 0;
+    worker->bare = style == STYLE_LONG_WAY && (own == style || worker == worker->program->workers);
+    worker->keeps = style == STYLE_KEPT_GRANTS;
+    worker->listens = !worker->bare && sim_draw(sim, 4) == 0;
     worker->lock = SIM_TARGETS + (number_of(worker) + (sim_draw(sim, 4) == 0)) % SIM_FENCED;
     worker->mode = sim_draw(sim, 2) == 0 ? WIRE_MODE_SHARED : WIRE_MODE_EXCLUSIVE;
     worker->lease_id = worker->lease->id;
-    worker->cancelled = false;
     worker->order = ++worker->program->acquires;
     worker->begun_ns = sim->now_ns;
 }
@@ -365,8 +357,7 @@ static void acquire(struct worker *worker) {
         .name_length = (uint32_t)strlen(name_of(worker)),
         .lease = worker->lease_id,
         .wait_ms = waits_ms[sim_draw(sim, WAITS)],
-        .acquire_flags = engine_acquire_flags_for(
-            keep_ns, worker->bare && worker->listens ? ignore_wanted_token : NULL, NULL),
+        .acquire_flags = engine_acquire_flags_for(keep_ns, NULL, NULL),
         .user = worker->bare ? NULL : &user};
     struct engine_result reused = {0};
     trace(worker, "asks in mode", worker->mode);
@@ -387,13 +378,13 @@ static void acquire(struct worker *worker) {
 // ---------------------------------------------------------------- converting
 
 static struct engine_convert_options conversion(const struct worker *worker, uint8_t mode) {
-    return (struct engine_convert_options){worker_grant(worker), worker->hold, mode};
+    return (struct engine_convert_options){.hold = worker->hold, .mode = mode};
 }
 
 bool worker_convert_down(const struct worker *worker) {
     const struct engine_convert_options down = conversion(worker, WIRE_MODE_SHARED);
-    return engine_convert(worker_engine(worker), worker_clock(worker), &down, NULL, NULL) ==
-           WIRE_OK;
+    return !worker->bare && engine_convert(worker_engine(worker), worker_clock(worker), &down, NULL,
+                                           NULL) == WIRE_OK;
 }
 
 static void downgrade(struct worker *worker) {
@@ -409,7 +400,6 @@ static void on_upgraded(void *errand, const struct engine_result *result) {
     if (worker == NULL) return;
     trace(worker, "upgrade, status", result->status);
     worker_pause(worker);
-    if (result->status == WIRE_UNKNOWN && worker->bare) worker_end_hold(worker);
     if (result->status != WIRE_OK) return;
     if (result->token <= worker->token || result->hold != worker->hold)
         sim_broken(worker_sim(worker), "an upgrade has kept its token, or changed its grant");
@@ -434,18 +424,10 @@ static void upgrade(struct worker *worker) {
 // ---------------------------------------------------------------- its steps
 
 static void stop_waiting(struct worker *worker) {
-    uint64_t way = sim_draw(worker_sim(worker), worker->upgrades ? 3 : 2);
-    trace(worker, "stops waiting in way", way);
+    bool releases = worker->upgrades && sim_draw(worker_sim(worker), 3) == 0;
+    trace(worker, "stops waiting, and releases:", releases);
     worker->next_ns = UINT64_MAX;
-    if (way == 0) {
-        program_count(worker->program, SIM_HOLD_CANCELLED);
-        worker->cancelled = true;
-        (void)engine_cancel_with(worker_engine(worker), worker_clock(worker), worker->awaited);
-    } else if (way == 1) {
-        abandon(worker);
-    } else {
-        worker_release(worker);
-    }
+    (releases ? worker_release : abandon)(worker);
 }
 
 static void work(struct worker *worker) {
@@ -458,7 +440,7 @@ static void work(struct worker *worker) {
     worker->has_worked = true;
     if (!has_worked)
         (writes ? fenced_write : fenced_load)(worker);
-    else if (sim_draw(sim, 4) == 0)
+    else if (!worker->bare && sim_draw(sim, 4) == 0)
         (writes ? downgrade : upgrade)(worker);
     else
         worker_release(worker);
